@@ -9,7 +9,7 @@ import { limitText, quantity } from "./words";
 export type Alert = Schemas["Alert"];
 
 export const events: Record<string, string> = {
-  "budget.*": "All budget events", "budget.threshold_reached": "Threshold reached", "budget.exhausted": "Budget exhausted", "budget.soft_limit_exceeded": "Soft limit exceeded", "budget.pace": "Budget forecast to run out",
+  "budget.*": "All budget events", "budget.threshold_reached": "Threshold reached", "budget.exhausted": "Budget exhausted", "budget.soft_limit_exceeded": "Warn-only limit exceeded", "budget.pace": "Budget forecast to run out",
   "spend.spike": "Unusual spend", "summary.weekly": "Weekly summary", "request.*": "Budget requests", "key.*": "All key events", "member.*": "Members invited and locked", "statement.finalized": "Statement finalized", "provider.failing": "Provider failing", "backup.failed": "Backup failed",
   "reconciliation.*": "Cost report differs or fails", "trust.unsafe": "Unsafe trust", "price.*": "Prices missing or changed",
   "cache.failing": "Prompt cache failing",
@@ -28,7 +28,7 @@ const others: Record<string, string> = {
   "request.created": "has a request for more", "request.approved": "had a request approved", "request.denied": "had a request denied", "key.created": "has a new key", "key.revoked": "had a key revoked", "key.exposed": "had a key exposed in a request to a model: rotate it", "member.invited": "has a new member",
   "key.owner_left": "has keys that still work although their owners have left: revoke them or hand them over",
   "key.expiring": "has a key that expires soon",
-  "trust.unsafe": "has a trust that lets strangers spend: give it a claim that names your organization",
+  "trust.unsafe": "has a trust that lets strangers spend: give it a claim that names your company",
   "price.missing": "has calls that are refused for lack of a price: set one on the Prices page", "price.changed": "has prices that the daily refresh changed greatly: see the audit log",
   "member.locked": "has a member who is locked out", "statement.finalized": "has a final statement", "provider.failing": "has a provider that fails", "backup.failed": "could not back up the cluster",
   "reconciliation.differs": "has a provider’s bill that differs from the ledger", "reconciliation.failed": "cannot read a provider’s cost report",
@@ -69,7 +69,7 @@ export function says(a: Alert, zone: string): string {
   switch (a.event) {
     case "budget.threshold_reached": return `has used ${a.threshold}% of ${budget}`;
     case "budget.exhausted": return `has used up ${budget}`;
-    case "budget.soft_limit_exceeded": return `is over its soft limit of ${budget}`;
+    case "budget.soft_limit_exceeded": return `is over its warn-only limit of ${budget}`;
     case "budget.pace": return `runs out of ${budget}${a.exhausted_at ? ` on ${shortDate(a.exhausted_at, zone)}` : ""} at this pace`;
   }
   const standIn = a.event === "price.missing" && (a.details as { stand_in?: string } | undefined)?.stand_in;

@@ -40,29 +40,24 @@ function rounded(amount: bigint, decimals: number, places: number): string {
   return `${amount < 0n ? "−" : ""}$${whole.format(BigInt(text.slice(0, -places)))}.${text.slice(-places)}`;
 }
 
-/** For sentences. Dollars are in cents, and below $0.10 have two significant digits: "$1.50", "$0.05", "$0.0043", "1,234,567". */
-export function show(capability: string, amount: Amount): string {
-  if (capability !== "usd") return exact(capability, amount);
-  const value = BigInt(amount);
-  const digits = (value < 0n ? -value : value).toString().length;
-  return rounded(value, 9, Math.min(9, Math.max(2, 11 - digits))).replace(/(\.\d\d\d*?)0*$/, "$1");
-}
+/** Dollars are in cents: "$1.50", "<$0.01", "1,234,567". */
+export const show = (capability: string, amount: Amount) => (capability === "usd" ? fixed(amount, 2) : exact(capability, amount));
 
-/** The decimals of a column of dollars: cents, unless even its largest amount needs more. */
-export function placesFor(column: (Amount | string | null | undefined)[]): number {
-  const largest = column.reduce<number>((most, amount) => Math.max(most, Math.abs(Number(amount)) || 0), 0);
-  if (largest === 0 || largest >= 1e8) return 2;
-  return largest >= 1e6 ? 4 : 6;
-}
+/** The decimals that give a single call's cost two significant digits, or cents. */
+export const placesOfCall = (amount: Amount) => Math.min(9, Math.max(2, 11 - String(amount).replace("-", "").length));
+
+/** "$1.50", "$0.05", "$0.0043". */
+export const costOfCall = (amount: Amount) => fixed(amount, placesOfCall(amount)).replace(/(\.\d\d\d*?)0*$/, "$1");
 
 /** The decimals of a column of single calls or of prices, where fractions of a cent matter. */
 export const finePlaces = 4;
 
-/** Dollars in a column. An amount that would round to nothing is "<$0.01". */
+/** An amount that would round to nothing is "<$0.01". */
 export function fixed(amount: Amount, places: number): string {
   const value = BigInt(amount);
   const step = 10n ** BigInt(9 - places);
-  return value > 0n && 2n * value < step ? `<${rounded(step, 9, places)}` : rounded(value, 9, places);
+  const vanishes = value !== 0n && 2n * (value < 0n ? -value : value) < step;
+  return vanishes ? `${value < 0n ? "−" : ""}<${rounded(step, 9, places)}` : rounded(value, 9, places);
 }
 
 /** For figures at a glance: "$12,345", "26.4M". */
@@ -74,8 +69,8 @@ export function brief(capability: string, amount: Amount): string {
 /** For charts only, which draw doubles. */
 export const toUnits = (capability: string, amount: Amount) => Number(amount) / 10 ** decimalsOf(capability);
 
-/** Dollars on a chart, as `show` has them. An axis has no need of ".00". */
-export const dollars = (v: number) => show("usd", BigInt(Math.round(v * 1e9))).replace(/\.00$/, "");
+/** Dollars on a chart. An axis may have fractions of a cent, and has no need of ".00". */
+export const dollars = (v: number) => (Math.abs(v) < 0.01 ? costOfCall(Math.round(v * 1e9)) : show("usd", BigInt(Math.round(v * 1e9)))).replace(/\.00$/, "");
 
 /** What a person types, in whole units: "250", "1,200.50". Undefined: not an amount of this capability. A comma only groups thousands, so "7,50" is not 750. */
 export function parseAmount(capability: string, text: string): bigint | undefined {

@@ -18,7 +18,7 @@ export function put(path: string[], body: unknown): Write {
 /** Makes a write, or throws its problem. */
 export function send(write: Write): Promise<unknown> {
   if (write.from || write.only) return take(api.POST("/v1/edit", { body: write }));
-  const request = write.method === "POST" ? api.POST : api.PUT;
+  const request = api[write.method as "PUT"];
   return take(request(write.path as never, { body: write.body } as never));
 }
 

@@ -3,6 +3,7 @@ import type { Amount } from "./amount";
 import { api, take, type Schemas } from "./client";
 import { live, useAsk } from "./queries";
 import type { Span } from "./time";
+import { percentOf } from "./words";
 
 export type CacheGroup = Schemas["CacheGroup"];
 export type CacheMiss = Schemas["CacheMiss"];
@@ -34,7 +35,10 @@ export const causes: Record<string, string> = {
   other: "Prompt changed, or cache lost",
 };
 
-export const percent = (part: Amount, whole: Amount) => `${Math.round((100 * Number(part)) / (Number(whole) || 1))}%`;
+export function percent(part: Amount, whole: Amount): string {
+  const share = Number(part) / (Number(whole) || 1);
+  return percentOf(share < 0.01 ? Math.max(0, share) : Math.round(share * 100) / 100);
+}
 
 /** Undefined unless Claude's other cache lifetime would be cheaper. */
 export function cheaperLifetime(g: CacheGroup): { text: string; setting: string } | undefined {
@@ -52,7 +56,7 @@ const reasons: Record<string, [rise: string, fall: string]> = {
   output: ["Longer responses", "Shorter responses"],
   cache: ["Worse caching", "Better caching"],
   prices: ["Higher prices", "Lower prices"],
-  booked: ["Bills and entries", "Bills and entries"],
+  booked: ["Booked bills", "Booked bills"],
 };
 
 export const reasonOf = (driver: string, falls = false) => reasons[driver]?.[falls ? 1 : 0] ?? "Other";

@@ -1,90 +1,145 @@
-// The hard dollar limits of a person, a team or a key, and the writes that change one.
+// The budgets of a person, a key, a team or a customer, and what the caller may do to the limit of each.
 import { useActivity, type Activity } from "./activity";
-import { api, take, type Schemas } from "./client";
-import { hasCredits } from "./credits";
-import { useChain, useMe } from "./me";
-import { useAccount, type Balance, type Kin } from "./queries";
+import type { Schemas } from "./client";
+import { credited, hasCredits, isVendors } from "./credits";
+import { useChain, useMayBudget, useMe } from "./me";
+import { useAccount, useMainCapability, type Balance, type Kin } from "./queries";
 import { limitsAll } from "./stops";
 
-/** A member, or a team or a key. A member's own key has both. */
-export type Holder = { name: string; entity?: string; member?: string };
-
-/** A limit that can be changed. */
-export type Limit = {
-  /** Of the budget. Until a member's first call, it stands for one that a default will give. */
-  id: string;
-  entity: string; subject?: string; default?: string; cadence: Schemas["Budget"]["cadence"]; resetsAt: string | null;
-  /** Whose team limit it has. */
-  team?: string;
-  /** The lasting limit, and the limit in this period, with raises. */
-  base: bigint; total: bigint;
-  used: bigint; thresholds?: number[];
+/** An entity, a member, or both for a member's personal key. */
+export type Holder = {
+  name: string;
+  entity?: string;
+  member?: string;
+  /** These in place of the entity's own, such as an end user's. */
+  budgets?: Balance[];
+  /** The ids of the budgets to which the caller may add as a lead. */
+  leadRaises?: string[];
 };
 
-/** A limit that applies whatever is changed. */
-export type OtherLimit = { name: string; remaining: bigint; limit?: bigint; every?: string | { every: string; count?: number } };
+/** A setter may do anything. A lead may give, up to an amount if that is known, or lower. */
+type Rights = { sets?: boolean; gives?: boolean; upTo?: bigint; lowers?: boolean };
 
-export const hasBegun = (l: Limit) => !l.id.startsWith("due_");
+export type Limit = Pick<Balance, "entity" | "subject" | "capability" | "cadence" | "models" | "default" | "policy"> & {
+  /** Empty for a budget that is still to be made. Until a member's first call, it begins with due_. */
+  id: string;
+  scope?: string[];
+  /** Whose team limit it has. */
+  team?: string;
+  /** The lasting limit, and the limit in this period. Both are undefined if it is unlimited. */
+  base?: bigint;
+  total?: bigint;
+  used: bigint;
+  soft?: boolean;
+  prepaid?: boolean;
+  isPool?: boolean;
+  startedAt?: string;
+  resetsAt?: string | null;
+  thresholds?: number[];
+  may: Rights;
+};
 
-const isMain = (a: Schemas["Allowance"]) => a.capability === "usd" && !a.soft && !a.models?.length && a.remaining != null;
+/** A hard limit on all calls, which applies whatever is changed. */
+export type OtherLimit = { name: string; capability: string; remaining: bigint };
 
-const otherOf = (a: Schemas["Allowance"]): OtherLimit => ({ name: a.name, remaining: BigInt(a.remaining!), limit: a.limit == null ? undefined : BigInt(a.limit), every: a.every });
+const big = (n?: number | null) => BigInt(n ?? 0);
 
-const mainBudgetsOf = (k: Kin) => k.budgets.filter((b) => b.capability === "usd" && limitsAll(b));
-
-const otherOfBalance = (k: Kin, b: Balance): OtherLimit => ({ name: b.policy ? `the policy ${b.policy}` : k.name || k.id, remaining: BigInt(b.available!), limit: BigInt(b.limit!), every: b.cadence });
-
-/** The activity has only those shared budgets that end first today. `above` has those that may do so after the change. */
-function ofMember(activity: Activity, above: Kin[], mayChange: (entity: string) => boolean) {
-  const isTheirs = (b: Balance) => activity.limits?.some((l) => l.budget.assignment === b.assignment);
-  const own: Limit[] = [], others = above.flatMap((k) => mainBudgetsOf(k).filter((b) => !isTheirs(b)).map((b) => otherOfBalance(k, b)));
-  const isAbove = (a: Schemas["Allowance"]) => a.of === "shared" && above.some((k) => k.budgets.some((b) => b.assignment === a.assignment));
-  for (const a of activity.budgets.filter((x) => isMain(x) && !isAbove(x))) {
-    const at = activity.limits?.find((l) => l.budget.assignment === a.assignment);
-    if (!at || at.policy || hasCredits(a) || !mayChange(at.entity)) others.push(otherOf(a));
-    else {
-      const { default: from, cadence, limit, alert_thresholds: thresholds } = at.budget, moved = BigInt(at.moved ?? 0);
-      own.push({ id: a.assignment!, entity: at.entity, team: at.team, subject: at.subject, default: from, cadence, thresholds, resetsAt: a.resets_at, base: BigInt(limit!), total: BigInt(a.limit!) + moved, used: BigInt(a.used ?? 0) + BigInt(a.reserved ?? 0) + moved });
-    }
-  }
-  return { own, others };
+function ofBalance(b: Balance, may: Rights): Limit {
+  const total = b.limit == null ? undefined : big(b.limit) - credited(b);
+  return {
+    ...b,
+    id: b.assignment,
+    total,
+    base: total === undefined ? undefined : total - big(b.raised) - big(b.carried),
+    used: big(b.used) + big(b.reserved) + big(b.in_doubt) - credited(b),
+    soft: b.enforcement === "soft",
+    prepaid: hasCredits(b),
+    isPool: b.unallocated != null,
+    startedAt: b.period_start,
+    resetsAt: b.resets_at,
+    may: isVendors(b) ? {} : may,
+  };
 }
 
-function ofEntity(chain: Kin[], owner?: Activity) {
-  const own: Limit[] = [], others = owner?.budgets.filter((a) => isMain(a) && a.of === "member").map(otherOf) ?? [];
-  for (const k of chain) {
-    for (const b of mainBudgetsOf(k)) {
-      const total = BigInt(b.limit!), base = total - BigInt(b.raised ?? 0) - BigInt(b.carried ?? 0);
-      if (k !== chain.at(-1) || b.policy || hasCredits(b)) others.push(otherOfBalance(k, b));
-      else own.push({ id: b.assignment, entity: k.id, default: b.default, cadence: b.cadence, resetsAt: b.resets_at, base, total, used: BigInt(b.used) + BigInt(b.reserved) + BigInt(b.in_doubt) });
-    }
-  }
-  return { own, others };
+function ofMember({ budgets, limits }: Activity, sets: (entity: string) => boolean): Limit[] {
+  return budgets.flatMap((a) => {
+    const at = limits?.find((l) => l.budget.assignment === a.assignment);
+    if (!at || hasCredits(a)) return [];
+    const upTo = a.approval_limit ? big(a.approval_limit) : undefined;
+    return {
+      ...at.budget,
+      ...at,
+      id: a.assignment!,
+      base: at.budget.limit == null ? undefined : big(at.budget.limit),
+      total: a.limit == null ? undefined : big(a.limit) + big(at.moved),
+      used: big(a.used) + big(a.reserved) + big(at.moved),
+      soft: a.soft,
+      resetsAt: a.resets_at,
+      thresholds: at.budget.alert_thresholds,
+      may: sets(at.entity) ? { sets: true } : { gives: a.may_give, upTo, lowers: a.may_lower },
+    };
+  });
 }
 
-/** The limits of a holder, the tightest of its own first. `place` is where a first limit would be set. */
+/** The hard limits along a chain, and those that the activity of a member adds to them. */
+function othersOf(chain: Kin[], activity: Activity | undefined, own: Limit[]): OtherLimit[] {
+  const above = chain.flatMap((k) =>
+    k.budgets.filter(limitsAll).map((b) => ({ ...b, name: k.name || k.id, remaining: b.available })),
+  );
+  const personal = activity?.budgets.filter((a) => !a.soft && !a.models?.length && a.remaining != null) ?? [];
+  return [...above, ...personal]
+    .filter((b) => !own.some((l) => l.id === b.assignment))
+    .map(({ name, capability, remaining }) => ({ name, capability, remaining: big(remaining) }));
+}
+
+/** A limit on all calls. */
+export const isGeneral = (l: Limit) => !l.models?.length && !l.scope?.length && !l.prepaid;
+
+export const remainingOf = (l: Limit) => (l.total === undefined ? Infinity : Math.max(0, Number(l.total - l.used)));
+
+/** A holder's limits, the likeliest to be meant first. If none is on all calls, one of them is still to be made. */
 export function useLimits(of: Holder) {
   const me = useMe();
   const { id: account } = useAccount();
-  const activity = useActivity(of.entity && !me.holds("member:read") ? undefined : of.member);
-  const chain = useChain(of.entity ?? activity.data?.keys.find((k) => k.key.status === "active")?.key.entity ?? activity.data?.places[0]?.id);
+  const main = useMainCapability();
+  const readsMember = of.entity ? me.holds("member:read") : me.can("assignment:read");
+  const activity = useActivity(readsMember && me.can("ledger:read") ? of.member : undefined).data;
+  const home = activity?.keys.find((k) => k.key.status === "active")?.key.entity ?? activity?.places[0]?.id;
+  const chain = useChain(of.entity ?? home).data?.items ?? [];
+  const setsHere = useMayBudget(of.entity, of.budgets?.[0]?.subject);
   const everywhere = me.holds("assignment:write");
+  const places = me.places("assignment:write");
   // What is set at an admin's own place, or above it, is changed from above.
-  const mayChange = (entity: string) => everywhere || (entity !== account && !me.places("assignment:write").includes(entity));
-  const found = of.entity ? chain.data && ofEntity(chain.data.items, activity.data) : activity.data && ofMember(activity.data, chain.data?.items ?? [], mayChange);
-  found?.own.sort((a, b) => Number(a.total - a.used) - Number(b.total - b.used));
-  const member = of.entity ? undefined : activity.data;
-  const entity = of.entity ?? (everywhere ? account : member?.places.map((p) => p.id).find(mayChange));
-  return { found, error: of.entity ? chain.error : activity.error, place: entity ? { entity, subject: member && `member:${member.member.ledger_email ?? member.member.email}` } : undefined };
+  const isBelowAdmin = (entity: string) => {
+    const level = chain.findIndex((k) => k.id === entity);
+    return chain.slice(0, Math.max(0, level)).some((k) => places.includes(k.id));
+  };
+  const setsAt = (entity: string) => everywhere || isBelowAdmin(entity);
+
+  let own: Limit[] = [];
+  let first: Pick<Limit, "entity" | "subject"> | undefined;
+  if (of.entity) {
+    const balances = of.budgets ?? chain.at(-1)?.budgets ?? [];
+    own = balances.map((b) => ofBalance(b, { sets: setsHere, gives: of.leadRaises?.includes(b.assignment) }));
+    if (setsHere && !of.budgets && chain.length) first = { entity: of.entity };
+  } else if (activity) {
+    own = ofMember(activity, setsAt);
+    const entity = everywhere ? account : activity.places.map((p) => p.id).find(setsAt);
+    if (entity) first = { entity, subject: `member:${activity.member.ledger_email ?? activity.member.email}` };
+  }
+  const isMain = (l: Limit) => isGeneral(l) && l.capability === main;
+  if (first && !own.some(isMain)) {
+    own.push({ ...first, id: "", capability: main, cadence: "month", used: 0n, may: { sets: true } });
+  }
+  const rank = (l: Limit) => [!!l.id && isMain(l), !!l.id && isGeneral(l), !l.id, true].indexOf(true);
+  own.sort((a, b) => rank(a) - rank(b) || remainingOf(a) - remainingOf(b));
+  return { own, others: othersOf(chain, activity, own), chain };
 }
 
-/** Raises or lowers a limit for a while. */
-export async function raise(account: string, l: Limit, body: Schemas["Raise"]) {
-  const post = (id: string) => take(api.POST("/v1/accounts/{account}/assignments/{id}/raises", { params: { path: { account, id } }, body }));
-  if (hasBegun(l)) return post(l.id);
-  // Only a budget that exists has raises. An exception makes it, and deleting that returns it to its default.
-  const exception = { entity: l.entity, subject: l.subject, capability: "usd", cadence: l.cadence, limit: l.base as unknown as number, alert_thresholds: l.thresholds };
-  const made = await take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account } }, body: { assignments: [exception] } }));
-  const id = made.assignments[0]!.id!;
-  return post(id).finally(() => take(api.DELETE("/v1/accounts/{account}/assignments/{id}", { params: { path: { account, id } } })));
+export function mayChange({ may, total, policy, prepaid }: Limit): boolean {
+  const takesRaises = total !== undefined && !prepaid;
+  if (may.sets) return !policy || takesRaises;
+  return takesRaises && !!(may.gives || may.lowers);
 }
+
+export type Cadence = Schemas["Budget"]["cadence"];

@@ -7,7 +7,7 @@ export type Explained = { lines: string[]; advice?: string };
 
 /** Names in requests that the forms call something else. Any other name is read as words: `base_url` as "base URL". */
 const labels: Record<string, string> = {
-  assignment: "budget", assignments: "budgets", cadence: "period", capability: "metric", concurrent: "concurrency", credential: "API key", entity: "place", every: "period",
+  assignment: "budget", assignments: "budgets", cadence: "period", capability: "unit", concurrent: "concurrency", credential: "API key", entities: "places", entity: "place", every: "period",
   expires_at: "expiry", ips: "IP addresses", jwks: "public keys", params: "parameters", parent: "place above it", to: "recipients", until: "end", usd: "dollars",
 };
 
@@ -42,7 +42,8 @@ function reword(text: string): string {
   const outside = (part: string) => part
     .replace(/\b[a-z]+:[a-z]+\b/g, (id) => (permissions[id] ? `the permission to ${permissions[id]}` : id))
     .replace(/\b([a-z_]+)\[(\d+)\]/g, (_, list: string, i: string) => `${wordsOf(list).replace(/s$/, "")} ${Number(i) + 1}`)
-    .replace(/(?<=^|\s)([a-z]+(_[a-z]+)+|capability|cadence)(?=$|[\s,;:])/g, wordsOf);
+    .replace(/\ban entity\b/g, "a place")
+    .replace(/(?<=^|\s)([a-z]+(_[a-z]+)+|capability|cadence|entity|entities|assignments?)(?=$|[\s,;:])/g, wordsOf);
   const advised = forPrograms.reduce((so, [pattern, instead]) => so.replace(pattern, instead), text);
   return advised.split(/("(?:[^"\\]|\\.)*")/).map((part, i) => (i % 2 ? `“${part.slice(1, -1).replace(/\\(["\\])/g, "$1")}”` : outside(part))).join("");
 }

@@ -10,7 +10,7 @@ const things: Record<string, string> = {
   entity: "the tree", assignment: "budgets", key: "keys", policy: "policies", member: "members", role: "roles", ledger: "calls and costs", statement: "statements", alert: "alerts",
   request: "", provider: "providers", content: "log exports and guardrails", audit: "the audit trail", token: "access tokens", account: "settings",
 };
-const others: Record<string, string> = { "key:own": "create their own keys", "request:read": "see requests for more", "request:write": "request more budget", "request:approve": "approve requests for more", "ledger:write": "set retention and write off lost calls", "ledger:correct": "correct calls", "statement:write": "change invoice details", "statement:finalize": "finalize statements" };
+const others: Record<string, string> = { "key:own": "create personal keys", "request:read": "see requests for more", "request:write": "ask for more", "request:approve": "approve requests for more", "ledger:write": "set retention and write off lost calls", "ledger:correct": "correct calls", "statement:write": "change invoice details", "statement:finalize": "finalize statements" };
 
 /** Every permission with its words: "key:write" is "change keys". */
 export const permissions: Record<string, string> = {
@@ -32,7 +32,7 @@ export const oneOf = (type: string) => (type === "account" ? "the account" : `${
 
 export const useRoles = () => useAsk(["roles"], (account) => take(api.GET("/v1/accounts/{account}/roles", { params: { path: { account } } })), { refetchInterval: false, staleTime: 60_000, enabled: useMe().can("role:read") }).data?.items ?? [];
 
-const built: Record<string, string> = { owner: "Owner", auditor: "Auditor", finance: "Finance", org_admin: "Organization admin", project_admin: "Project admin", team_lead: "Team lead", member: "Member" };
+const built: Record<string, string> = { owner: "Owner", auditor: "Auditor", finance: "Finance", org_admin: "Organization admin", project_admin: "Team admin", team_lead: "Team lead", member: "Member" };
 /** A custom role may have one of these ids. */
 const later: Record<string, string> = { support: "Support", bookkeeper: "Finance with bookkeeping" };
 export const nameOfRole = (roles: Role[], id: string) => built[id] ?? (roles.find((r) => r.id === id)?.name || later[id] || id);

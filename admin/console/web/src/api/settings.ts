@@ -26,6 +26,7 @@ export const settings: Setting[] = [
   { name: "Alert channels", words: "slack webhook email notifications", page: "alerts", q: { view: "channels" }, needs: "alert:read" },
   { name: "Weekly summary", words: "email report digest subscribe", page: "teams", q: {}, needs: "statement:write" },
   { name: "Default budgets", words: "each member everybody per user key end user session approval limit", page: "budgets", q: { view: "defaults" }, needs: "assignment:read" },
+  { name: "New department, project or customer", words: "add organization division level tree", page: "budgets", q: { new: "place" }, needs: "entity:write" },
   { name: "Guardrails", words: "pii mask redact scan bedrock dlp", page: "policies", q: { view: "guardrails" }, needs: "content:read" },
   { name: "Roles", words: "permissions custom rbac", page: "members", q: { view: "roles" }, needs: "role:read" },
   { name: "MCP servers", words: "tools prices", page: "providers", q: {}, needs: "provider:read" },

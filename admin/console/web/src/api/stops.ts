@@ -73,7 +73,7 @@ export async function stoppedByPolicy(account: string, id: string, to: Proposal,
   const names = await take(api.POST("/v1/accounts/{account}/names", { params: { path: { account } }, body: { ids: ids.slice(0, named + 1) } }));
   return {
     title: `This stops calls of ${someOf(ids.map((entity) => ownedName(names.items.find((n) => n.id === entity) ?? { name: entity })))}`,
-    says: `It would have refused ${after.refused.toLocaleString("en")} of the last 30 days’ ${count(after.calls, "call")}. To see them first without refusing any, set the policy’s mode to Observe.`,
+    says: `It would have refused ${after.refused.toLocaleString("en")} of the last 30 days’ ${count(after.calls, "call")}. To see them first without refusing any, set the policy’s mode to “Only record”.`,
   };
 }
 

@@ -9,7 +9,7 @@ export const noun = (capability: string) => (capability === "usd" ? "spend" : ca
 
 type Cadence = Parameters<typeof periodOf>[0];
 
-export const periods = { minute: "Per-minute", hour: "Hourly", day: "Daily", week: "Weekly", month: "Monthly", quarter: "Quarterly", year: "Yearly", never: "Lifetime" };
+export const periods = { minute: "Per-minute", hour: "Hourly", day: "Daily", week: "Weekly", month: "Monthly", quarter: "Quarterly", year: "Yearly", never: "Total" };
 
 const onModels = (models?: string[] | null) => (models?.length ? ` on ${models.join(", ")}` : "");
 
@@ -24,14 +24,29 @@ export function budgetName(b: { capability: string; cadence?: Cadence; every?: s
 /** "$7.00", "5,000 tokens". */
 export const quantity = (capability: string, amount: Amount) => `${show(capability, amount)}${capability === "usd" ? "" : ` ${noun(capability)}`}`;
 
-/** "$7.00/day", "5,000 tokens lifetime on gpt-*". */
+/** "$7.00/day", "5,000 tokens in total on gpt-*". */
 export function limitText(b: { capability: string; limit?: Amount | null; cadence: Cadence; models?: string[] | null }): string {
   const period = periodOf(b.cadence);
   const amount = b.limit == null ? `Unlimited ${noun(b.capability)}` : quantity(b.capability, b.limit);
-  return `${amount}${period === "never" ? " lifetime" : `/${period}`}${onModels(b.models)}`;
+  return `${amount}${period === "never" ? " in total" : `/${period}`}${onModels(b.models)}`;
 }
 
 export const dollarLimit = (limit: Amount | null | undefined, cadence: Cadence) => limitText({ capability: "usd", limit, cadence });
+
+/** "a day", for a budget. */
+export function perPeriod(cadence: Cadence): string {
+  const period = periodOf(cadence);
+  return { never: "in total", hour: "an hour" }[period] ?? `${/^\d/.test(period) ? "per" : "a"} ${period}`;
+}
+
+/** A share from 0 to 1 and beyond. Nothing above zero is "0%", and nothing below the whole is "100%". */
+export const percentOf = (share: number) => (share > 0 && share < 0.01 ? "<1%" : `${Math.floor(share * 100 + 1e-9)}%`);
+
+/** The setup makes this project for those who have no team. It does not make an account one that has projects. */
+export const isFirstProject = (e: { id: string; type?: string }) => e.id === "general" && e.type === "project";
+
+/** What kind of place an entity is. */
+export const kindOf = (e: { id: string; type?: string }) => (isFirstProject(e) ? "" : e.type);
 
 /** "Research team" as an id: "research-team". */
 export const slug = (name: string) => name.trim().toLowerCase().replace(/[^a-z0-9]+/g, "-").replace(/^-|-$/g, "");

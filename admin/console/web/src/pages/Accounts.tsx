@@ -10,7 +10,7 @@ import { readPages } from "../api/lists";
 import { useMe, useScope } from "../api/me";
 import { useOfferedPlans } from "../api/plans";
 import { useCapabilities, useMainCapability } from "../api/queries";
-import { budgetName } from "../api/words";
+import { budgetName, percentOf } from "../api/words";
 import { Amount } from "../parts/Amount";
 import { tone } from "../parts/Bar";
 import { Head } from "../parts/Card";
@@ -144,7 +144,7 @@ function Summaries({ title, noun, metric, of, plans, ask, open, children }: Prop
         <Select
           size="xs"
           w={130}
-          aria-label="Metric"
+          aria-label="Unit"
           value={capability}
           allowDeselect={false}
           onChange={(v) => set({ metric: v ?? undefined })}
@@ -184,7 +184,7 @@ const exportOnly = (name: string, value: (r: Summary) => string | undefined): Ta
 
 function usedText({ utilization }: Summary) {
   if (utilization == null) return "–";
-  return utilization >= 10 ? ">999%" : `${Math.floor(utilization * 100)}%`;
+  return utilization >= 10 ? ">999%" : percentOf(utilization);
 }
 
 const columnsOf = (capability: string, nameOfPlan: (id: string) => string): TableColumn<Summary>[] => [

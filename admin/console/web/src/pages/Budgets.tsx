@@ -1,13 +1,14 @@
-// The whole tree of budgets, or the fullest of them; a limit is changed in place.
+// The whole tree of budgets, or the fullest of them.
 import { Button, SegmentedControl, Select, TextInput } from "@mantine/core";
 import { useDebouncedCallback } from "@mantine/hooks";
 import { IconPlus, IconSearch } from "@tabler/icons-react";
-import { useEffect, useMemo, useState } from "react";
+import { useEffect, useMemo } from "react";
 import { To, useAddress } from "../address";
 import { nameOf } from "../api/amount";
 import { api, take, type Schemas } from "../api/client";
 import { useChain, useMayBelow, useMe } from "../api/me";
 import { useAccount, useAsk, useCapabilities } from "../api/queries";
+import { Actions } from "../parts/Actions";
 import { BudgetCells, HolderCell, placeOf } from "../parts/BudgetCells";
 import { BudgetTree } from "../parts/BudgetTree";
 import { Head } from "../parts/Card";
@@ -52,12 +53,12 @@ export function Budgets() {
     <div className="page fill">
       <Head title="Budgets">
         {!defaults && <TextInput size="xs" type="search" aria-label="Find by name" placeholder="Find by name" leftSection={<IconSearch size={14} />} defaultValue={query.search} onChange={(e) => search(e.currentTarget.value)} w={170} />}
-        {!defaults && capabilities.length !== 1 && <Select size="xs" aria-label="Metric" w={140} clearable placeholder="All metrics" value={query.capability ?? null} onChange={(v) => set({ capability: v ?? undefined })}
+        {!defaults && capabilities.length !== 1 && <Select size="xs" aria-label="Unit" w={140} clearable placeholder="All units" value={query.capability ?? null} onChange={(v) => set({ capability: v ?? undefined })}
           data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))} comboboxProps={{ withinPortal: true }} />}
         <SegmentedControl size="xs" aria-label="View" value={query.view ?? "tree"} onChange={(v) => go("budgets", v === "defaults" ? { view: v } : { ...(!defaults && query), view: v === "tree" ? undefined : v })}
           data={[{ value: "tree", label: "Tree" }, { value: "fullest", label: "Highest utilization" }, ...(hasDefaults ? [{ value: "defaults", label: place.root ? "Limits for everyone" : "Defaults" }] : [])]} />
-        {!defaults && roots.length === 1 && <AddBelow id={roots[0]!} />}
         {me.can("assignment:write") && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: defaults ? "default" : "budget" })}>{defaults ? "New default" : "New budget"}</Button>}
+        {!defaults && roots.length === 1 && <AddBelow id={roots[0]!} />}
       </Head>
       {place.root && <CustomerCredits />}
       {place.root && <OwnSpendable />}
@@ -74,13 +75,18 @@ export function Budgets() {
   );
 }
 
-/** Adds an entity at the top of the tree. The panel of every other entity has the same. */
+/** Adds an entity at the top of the tree. The menu of every other entity has the same. */
 function AddBelow({ id }: { id: string }) {
-  const [adding, setAdding] = useState(false);
+  const { query, set } = useAddress();
   const parent = useChain(id).data?.items.at(-1);
   const { usual } = useChildTypes(parent);
   if (!useMayBelow("entity:write", id) || !parent || !usual) return null;
-  return <><Button variant="default" onClick={() => setAdding(true)}>New {(usual.name || usual.id).toLowerCase()}</Button>{adding && <NewEntity parent={parent} close={() => setAdding(false)} />}</>;
+  return (
+    <>
+      <Actions of="budgets" items={[{ may: true, label: `Add ${(usual.name || usual.id).toLowerCase()}`, run: () => set({ new: "place" }) }]} />
+      {query.new === "place" && <NewEntity parent={parent} close={() => set({ new: undefined }, { replace: true })} />}
+    </>
+  );
 }
 
 /** Opens the tree down to an entity that the address names without saying where it hangs. */

@@ -3,7 +3,6 @@ import { Badge, Button, Checkbox, Group, Menu, Modal, Radio, Stack, Text } from 
 import { IconDots } from "@tabler/icons-react";
 import { useState } from "react";
 import { To } from "../address";
-import { placesFor } from "../api/amount";
 import { api, take, type Problem, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
@@ -86,9 +85,8 @@ const fullest = 100; // budgets whose leases are looked at
 function Leases({ nodes }: { nodes: string[] }) {
   const { data, error } = useAsk(["leases"], (account) => take(api.GET("/v1/accounts/{account}/tree", { params: { path: { account }, query: { sort_by: "utilization", order: "desc", limit: fullest } } })));
   const rows = data?.items.filter((b) => Object.values(b.leased).some(Boolean));
-  const dollars = rows?.filter((b) => b.capability === "usd").flatMap((b) => Object.values(b.leased)) ?? [];
   return (
-    <Card title="Leases" places={placesFor(dollars)} note={`what each node can grant without the leader, for this account’s ${data?.next ? `${fullest} most used ` : ""}budgets`}>
+    <Card title="Leases" note={`what each node can grant without the leader, for this account’s ${data?.next ? `${fullest} most used ` : ""}budgets`}>
       <Failure error={error} />
       {rows?.length === 0 && <Text size="sm" c="dimmed">None. A node takes a lease when it checks a call.</Text>}
       {!!rows?.length && (

@@ -84,7 +84,7 @@ function Spend() {
         <Select
           size="xs"
           w={130}
-          aria-label="Metric"
+          aria-label="Unit"
           value={capability}
           allowDeselect={false}
           onChange={(v) => set({ metric: v === "usd" ? undefined : v! })}

@@ -14,10 +14,12 @@ import { MemberCache } from "../parts/CacheCost";
 import { Card, Head } from "../parts/Card";
 import { ClientSetup } from "../parts/ClientSetup";
 import { Help } from "../parts/Help";
+import { AskForMore } from "../parts/limit/AskForMore";
 import { Copyable, quote } from "../parts/Same";
 import { Failure, Waiting } from "../parts/Say";
+import { Archived } from "../parts/Stopped";
 import { UsableModels } from "../parts/UsableModels";
-import { Allowances, Remaining, RequestMore } from "./home/Allowances";
+import { Allowances, placesOf, Remaining } from "./home/Allowances";
 import { OwnKeys } from "./home/OwnKeys";
 import { NewKey } from "./keys/NewKey";
 import { approversOf, State, useRequests } from "./Requests";
@@ -30,10 +32,12 @@ export function Home() {
   const activity = useActivity(me.member).data;
   const budgets = data ? [...data.budgets, ...data.keys.filter((k) => k.key.status === "active").flatMap((k) => k.budgets)] : [];
   const asked = query.budget && me.can("request:write") ? budgets.find((b) => b.assignment === query.budget) : undefined;
+  const places = data ? placesOf(data.keys, me.places("key:own")) : [];
   const add = !!data?.places.length && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: "key" })}>New key</Button>;
   return (
     <div className="page home">
       <Head title="Home" note={data && (data.member.name || data.member.email)}>{add}</Head>
+      {places.map((id) => <Archived key={id} entity={id} />)}
       <KnownBills />
       <Help />
       <Failure error={error} />
@@ -42,7 +46,7 @@ export function Home() {
         <>
           <Boundary name="Warnings"><Warnings budgets={budgets} shared={activity?.pending_requests[0]} /></Boundary>
           <div className="tiles">
-            <Boundary name="Remaining" box="tile"><Remaining of={data.budgets} /></Boundary>
+            <Boundary name="Remaining" box="tile"><Remaining of={data.budgets} place={places.length === 1 ? places[0] : undefined} /></Boundary>
             <Spent name="Spent today" usage={data.spend.today} calls={data.spend.events_today} />
             <Spent name="Spent this month" usage={data.spend.month} calls={data.spend.events_month} />
           </div>
@@ -65,7 +69,7 @@ export function Home() {
         </>
       )}
       {query.new === "key" && add && <NewKey own close={() => set({ new: undefined }, { replace: true })} />}
-      {asked && <RequestMore of={asked} close={() => set({ budget: undefined }, { replace: true })} />}
+      {asked && <AskForMore budget={asked} close={() => set({ budget: undefined }, { replace: true })} />}
     </div>
   );
 }
@@ -81,7 +85,7 @@ function Warnings({ budgets, shared }: { budgets: Allowance[]; shared?: Activity
   return (
     <Alert role="note" color="orange" variant="light" p="sm" flex="none" mb="sm">
       {waiting
-        ? <>Your calls are waiting for {quantity(waiting.capability!, waiting.amount ?? 0)} more. {waiting.review!.may_raise ? "You can raise the budget yourself" : `Asking ${approversOf(waiting)}`}. <To page="requests" q={{ request: waiting.id }} underline="always">View the request</To></>
+        ? <>Your calls are waiting for {quantity(waiting.capability!, waiting.amount ?? 0)} more. {waiting.review!.may_raise ? "You can change the limit yourself" : `Asking ${approversOf(waiting)}`}. <To page="requests" q={{ request: waiting.id }} underline="always">View the request</To></>
         : shared ? <>Calls are waiting for {quantity(shared.capability, shared.amount)} more for {shared.budget_name}. Asking {shared.approvers?.slice(0, 3).join(" or ") || "an administrator"}.</>
         : <>You have used {String(BigInt(low!.used!) * 100n / BigInt(low!.limit!))}% of your {budgetName(low!).toLowerCase()}.</>}
     </Alert>

@@ -38,7 +38,7 @@ export function Keys() {
   const makes = me.can("key:write") || me.sees("home");
   return (
     <div className="page fill">
-      <Head title="Keys" note={keys.data?.next && `The first ${mostRead.toLocaleString("en")}. Choose an entity to see others.`}>
+      <Head title="Keys" note={keys.data?.next && `The first ${mostRead.toLocaleString("en")}. Choose a team to see others.`}>
         <EntityFilter />
         {makes && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: "key" })}>New key</Button>}
       </Head>
@@ -49,7 +49,7 @@ export function Keys() {
           empty={query.entity ? "There are no keys here" : (
             <div className="empty">
               <b>No keys yet</b>
-              <span>A key identifies a person, an agent or a job. Its calls are charged to a team or a project, and it can have its own budgets.</span>
+              <span>A key identifies a person, an agent or a job. Its calls are charged to a team, and it can have its own budgets.</span>
               {makes && <Button onClick={() => set({ new: "key" })}>New key</Button>}
               {me.holds("key:write") && <FirstStep to="key" />}
             </div>

@@ -8,8 +8,9 @@ import { useMe } from "../api/me";
 import { useAsk } from "../api/queries";
 import { useRoles } from "../api/roles";
 import { usePlacesOfType } from "../api/teams";
+import { Actions } from "../parts/Actions";
 import { Head } from "../parts/Card";
-import { EraseButton } from "../parts/Erase";
+import { Erase, mayErase } from "../parts/Erase";
 import { FirstStep } from "../parts/FirstStep";
 import { Invite } from "../parts/Invite";
 import { Roles } from "../parts/Roles";
@@ -53,9 +54,11 @@ function List() {
     <div className="page fill">
       <Head title="Members" note={list.data?.next && `The first ${maxMembers.toLocaleString("en")} by name`}>
         <SegmentedControl size="xs" aria-label="View" value={query.view ?? "people"} onChange={(v) => set({ view: v === "people" ? undefined : v })} data={[{ value: "people", label: "People" }, { value: "roles", label: "Roles" }]} />
-        {query.view !== "roles" && <EraseButton kind="member" />}
-        {invite && <Button variant="default" onClick={() => set({ new: "import" })}>Import</Button>}
         {invite}
+        <Actions of="members" items={[
+          { may: invite, label: "Import", run: () => set({ new: "import" }) },
+          { may: mayErase(me), label: "Erase a person", run: () => set({ new: "erasure" }), danger: true },
+        ]} />
       </Head>
       {query.view === "roles" ? <Roles /> : (
         <div className="split">
@@ -72,6 +75,7 @@ function List() {
             )} />
         </div>
       )}
+      {query.new === "erasure" && mayErase(me) && <Erase firstKind="member" close={() => set({ new: undefined }, { replace: true })} />}
       {query.new === "import" && invite && <Import close={() => set({ new: undefined }, { replace: true })} />}
       {query.new === "member" && invite && <Invite close={() => set({ new: undefined }, { replace: true })} />}
     </div>

@@ -4,7 +4,7 @@ import { IconCircleCheck } from "@tabler/icons-react";
 import { useMemo, type ReactNode } from "react";
 import { To, useAddress, type Query } from "../address";
 import { placeOfSpike, says, spikeOf } from "../api/alerts";
-import { dollars, placesFor, show } from "../api/amount";
+import { costOfCall, dollars, show } from "../api/amount";
 import { api, take } from "../api/client";
 import { changeText, previous } from "../api/compare";
 import { defaultText, each, useInheritedDefaults } from "../api/defaults";
@@ -13,14 +13,13 @@ import { useNames } from "../api/names";
 import { useHealth as useProviderHealth } from "../api/providers";
 import { useAccount, useAsk } from "../api/queries";
 import { between, isoDay, periodParts, periodOf, type Span } from "../api/time";
-import { namedIn, reason, useRefusals, whoWas } from "../api/refusals";
+import { useReason, useRefusals, whoWas } from "../api/refusals";
 import { useGuardrailHealth, useMCPHealth } from "../api/services";
 import { isEmpty, byModel, toChart, top, totalOf } from "../api/top";
 import { explain, useUncertain } from "../api/uncertain";
 import { budgetName } from "../api/words";
 import { Chart } from "../charts";
 import { Amount } from "../parts/Amount";
-import { CacheTile } from "../parts/CacheCost";
 import { Card, Head } from "../parts/Card";
 import { useChannels } from "../parts/Channels";
 import { forecast } from "../parts/forecast";
@@ -28,7 +27,7 @@ import { hasCredits } from "../api/credits";
 import { Bar } from "../parts/Bar";
 import { Boundary } from "../parts/Boundary";
 import { Holder, placeOf } from "../parts/BudgetCells";
-import { ForecastTile } from "../parts/ForecastTile";
+import { MonthTiles } from "../parts/ForecastTile";
 import { PlacePicker } from "../parts/PlacePicker";
 import { RangePicker, useSpan, useZoom } from "../parts/RangePicker";
 import { Ranking } from "../parts/Ranking";
@@ -57,19 +56,15 @@ export function Overview() {
   if (!me.can("ledger:read")) return <Page><Boundary name="Runs out first" box="card wide"><RunsOut /></Boundary></Page>;
   const total = models.data?.total;
   const ofCalls = BigInt(total?.usage.usd ?? 0) - BigInt(total?.usage.booked_usd ?? 0);
-  const perCall = !!total?.events && `${show("usd", ofCalls / BigInt(total.events))} each on average`;
+  const perCall = !!total?.events && `${costOfCall(ofCalls / BigInt(total.events))} each on average`;
   if (total && isEmpty(total) && !query.range) return <Page range={standard}><Checklist /></Page>;
   return (
     <Page range={standard}>
       <Failure error={models.error} />
-      <div className="tiles five">
+      <div className="tiles">
+        <MonthTiles entity={entity} />
         <Tile name="Spend" span={span} note={<Change span={span} now={total?.usage.usd} />}><Amount short capability="usd" value={total && (total.usage.usd ?? 0)} /></Tile>
         <Tile name="Calls" span={span} note={perCall}><Amount short capability="requests" value={total?.events} /></Tile>
-        <Tile name="Tokens" span={span} note={<Cached usage={total?.usage} />}>
-          <Amount short capability="tokens" value={total && (total.usage.tokens ?? 0)} />
-        </Tile>
-        <Boundary name="Cache misses" box="tile"><CacheTile span={span} /></Boundary>
-        <ForecastTile entity={entity} />
       </div>
       <div className="overview">
         <Card title="Spend by model" wide>
@@ -87,7 +82,7 @@ export function Overview() {
           )}
           {chart && <ul className="legend">{chart.series.map((s) => <li key={s.name}><i style={{ background: s.colour }} />{s.name}</li>)}</ul>}
         </Card>
-        <Boundary name="Top spenders" box="card"><Spenders span={span} /></Boundary>
+        <Boundary name="Who spent most" box="card"><Spenders span={span} /></Boundary>
         {me.can("assignment:read") && <Boundary name="Runs out first" box="card wide"><RunsOut /></Boundary>}
         <Boundary name="Needs attention" box="card"><Decisions span={span} /></Boundary>
       </div>
@@ -109,7 +104,7 @@ const Page = ({ children, range }: { children: ReactNode; range?: string }) => (
 
 function Tile({ name, span, note, children }: { name: string; span: Span; note?: ReactNode; children: ReactNode }) {
   const { query } = useAddress();
-  return <section className="tile" aria-label={name}><h2>{name}</h2><Boundary name={name}><strong><To plain page="ledger" q={{ range: span.name, entity: query.entity }}>{children}</To></strong><span className="note">{note}</span></Boundary></section>;
+  return <section className="tile" aria-label={name}><h2>{name} · {span.label}</h2><Boundary name={name}><strong><To plain page="ledger" q={{ range: span.name, entity: query.entity }}>{children}</To></strong><span className="note">{note}</span></Boundary></section>;
 }
 
 /** Against the period before, if calls were recorded all through it. */
@@ -121,11 +116,6 @@ function Change({ span, now }: { span: Span; now?: number }) {
   const first = was?.series[0]?.bucket;
   if (!was?.total.usage.usd || now === undefined || !first || Date.parse(first) > before.from.getTime() + 2 * 86_400_000) return null;
   return <>{changeText(now, was.total.usage.usd)} vs. {before.label}</>;
-}
-
-function Cached({ usage }: { usage?: Record<string, number> }) {
-  const input = Number(usage?.input_tokens ?? 0), cached = Number(usage?.cached_tokens ?? 0);
-  return input && cached ? <>{Math.round((cached / input) * 100)}% of input from a cache</> : null;
 }
 
 /** Who spent most. Unless a level is chosen, it is the first that accounts for half of the spend. */
@@ -146,7 +136,7 @@ function Spenders({ span }: { span: Span }) {
   });
   const level = levels.find((l) => l.value === data?.who);
   return (
-    <Card title="Top spenders"
+    <Card title="Who spent most"
       tools={<Select size="xs" w={140} aria-label="Level" allowDeselect={false} value={data?.who ?? null} onChange={(v) => set({ who: v ?? undefined }, { replace: true })} data={levels} />}>
       <Failure error={error} />
       {!data && !error && <Waiting />}
@@ -168,7 +158,6 @@ function RunsOut() {
     <Card
       title="Runs out first"
       wide
-      places={placesFor(rows?.map((r) => (r.capability === "usd" ? r.limit : 0)) ?? [])}
       tools={<To page="budgets" q={{ view: "fullest" }} size="sm">All budgets</To>}
     >
       <Failure error={error} />
@@ -229,7 +218,8 @@ function Decisions({ span }: { span: Span }) {
   const enforced = useRefusals().refused?.filter((r) => !r.observed) ?? [];
   const failed = enforced.filter((r) => r.code === "provider_failed");
   const refused = enforced.filter((r) => !failed.includes(r)).sort((a, b) => b.times.length - a.times.length).slice(0, 3);
-  const { name } = useNames(refused.flatMap((r) => [...whoWas(r), ...namedIn(r)]));
+  const { name } = useNames(refused.flatMap(whoWas));
+  const reason = useReason(refused);
   const { calls = 0, more, reason: commonest, models = [] } = uncertain.data ?? {};
   const since = span.to ? between(span.from) : span.name; // these are counted up to now
   const lost = Object.values(rejected.data?.codes ?? {}).reduce((n, c) => n + Number(c), 0);
@@ -244,13 +234,13 @@ function Decisions({ span }: { span: Span }) {
   }
   if (failing.length) all.push({ n: String(failing.length), what: `alert ${failing.length === 1 ? "channel is" : "channels are"} failing`, why: `${failing[0]!.id}: ${failing[0]!.failing}`, page: "alerts", q: { view: "channels", channel: failing[0]!.id } });
   for (const r of refused) {
-    all.push({ n: `${r.times.length}×`, what: `${whoWas(r).map(name).join(", ") || "A call"} refused`, why: reason(r, name), page: "refusals", q: { refusal: r.id } });
+    all.push({ n: `${r.count}×`, what: `${whoWas(r).map(name).join(", ") || "A call"} refused`, why: reason(r), page: "refusals", q: { refusal: r.id } });
   }
   if (calls) all.push({ n: `${calls}${more ? "+" : ""}`, what: `${calls === 1 ? "call" : "calls"} with an uncertain cost`, why: commonest ? explain(commonest) : "", page: "ledger", q: { flag: "uncertain", range: since } });
   if (models.length) {
     const names = `${models.slice(0, 2).map((m) => m || "no model named").join(", ")}${models.length > 2 ? "…" : ""}`;
     const where = me.holds("ledger:read") && models.some(Boolean) ? { page: "prices", q: {} } : { page: "ledger", q: { flag: "unpriced", range: since } };
-    all.push({ n: String(models.length), what: `${models.length === 1 ? "model" : "models"} without a price`, why: `${names}: ${me.operates ? "set a price, then reprice the calls" : "a cluster admin can set prices"}`, ...where });
+    all.push({ n: String(models.length), what: `${models.length === 1 ? "model" : "models"} without a price`, why: `${names}: ${me.operates ? "set a price, then reprice the calls" : "an operator can set prices"}`, ...where });
   }
   if (Number(strange.data?.events))
     all.push({
@@ -259,7 +249,7 @@ function Decisions({ span }: { span: Span }) {
       why: `${strange
         .data!.items.slice(0, 2)
         .map((i) => i.entity ?? "unnamed")
-        .join(", ")}: no such entity, so no customer or team was charged. Create the entities, or fix the client`,
+        .join(", ")}: no such customer or team, so none was charged. Create them, or fix the client`,
       page: "ledger",
       q: { flag: "unattributed", range: span.name },
     });

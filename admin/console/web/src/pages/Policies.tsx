@@ -8,6 +8,7 @@ import { edit, put } from "../api/edit";
 import { mostDrawn } from "../api/lists";
 import { useMay, useMe } from "../api/me";
 import { useName } from "../api/names";
+import { isKeyRules, usePolicies, usePolicyName } from "../api/policies";
 import { live, useAccount, useAsk, useChange } from "../api/queries";
 import { stoppedByPolicy } from "../api/stops";
 import { count } from "../api/words";
@@ -29,15 +30,16 @@ import { usePaged } from "../parts/usePaged";
 import { Guardrails } from "./policies/Guardrails";
 import { NamesWarning } from "./policies/NamesWarning";
 import { OnePot, PolicyForm } from "./policies/PolicyForm";
-import { bindingOf, isFromSetup, noBindings, rules, usePolicies, type Policy } from "./policies/rules";
+import { bindingOf, isFromSetup, noBindings, rules, type Policy } from "./policies/rules";
 
 export function Policies() {
   const { query, set } = useAddress();
   const me = useMe(), writes = me.can("policy:write");
   const { data, error } = usePolicies(me.can("policy:read"));
   const open = data?.items.find((p) => p.id === query.policy);
-  const listed = data?.items.filter((p) => query.show === "all" || p === open || !isFromSetup(p));
-  const unlisted = (data?.items.length ?? 0) - (listed?.length ?? 0);
+  const policies = data?.items.filter((p) => !isKeyRules(p.id!));
+  const listed = policies?.filter((p) => query.show === "all" || p === open || !isFromSetup(p));
+  const unlisted = (policies?.length ?? 0) - (listed?.length ?? 0);
   const setupLink = unlisted > 0 && (
     <To page="policies" q={{ ...query, show: "all" }}>Show {unlisted} from the setup</To>
   );
@@ -68,7 +70,7 @@ export function Policies() {
               <b>{unlisted ? "No policies of your own yet" : "No policies yet"}</b>
               <span>
                 A policy limits models, IP addresses, members, rates and concurrency. It applies to everybody, or to
-                the keys, teams and projects that you choose.
+                the keys and teams that you choose.
               </span>
               {writes && <><Button onClick={() => set({ new: "policy" })}>New policy</Button><FirstStep to="policy" /></>}
             </div>
@@ -80,7 +82,7 @@ export function Policies() {
   );
 }
 
-const Mode = ({ of: p }: { of: Policy }) => <>{p.mode === "observe" && <Badge size="xs" variant="light" color="gray" ml={6}>observe</Badge>}{p.default && <Badge size="xs" variant="light" ml={6}>default</Badge>}{p.unbound && <Badge size="xs" variant="light" color="orange" ml={6} title="It applies to no call">not bound</Badge>}</>;
+const Mode = ({ of: p }: { of: Policy }) => <>{p.mode === "observe" && <Badge size="xs" variant="light" color="gray" ml={6}>only records</Badge>}{p.default && <Badge size="xs" variant="light" ml={6}>default</Badge>}{p.unbound && <Badge size="xs" variant="light" color="orange" ml={6} title="It applies to no call">not bound</Badge>}</>;
 
 const columns: Column<Policy>[] = [
   { name: "Name", width: "minmax(9rem, 1fr)", cell: (p) => <><b className="who">{p.name || p.id}</b><Mode of={p} /></> },
@@ -146,7 +148,7 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
       {bound.data && !all.length && !p.default && <Text size="sm" c="dimmed">{me.holds("policy:read") ? `Nothing. It has no effect until ${p.allowance ? "you set it as a customer’s plan" : "it is bound"}.` : "Nothing that you can see."}</Text>}
       {binds && (
         <form onSubmit={(e) => { e.preventDefault(); (add.objection ? add.anyway : add.submit)(); }}>
-          <Group gap={8} align="end"><EntityField size="xs" flex={1} label="Bind to" placeholder="A team, a project or a key" value={who} onChange={setWho} /><Button type="submit" variant="light" loading={add.isPending} disabled={!who}>{add.objection ? "Bind anyway" : "Bind"}</Button></Group>
+          <Group gap={8} align="end"><EntityField size="xs" flex={1} label="Bind to" placeholder="A team or a key" value={who} onChange={setWho} /><Button type="submit" variant="light" loading={add.isPending} disabled={!who}>{add.objection ? "Bind anyway" : "Bind"}</Button></Group>
         </form>
       )}
       <Warnings of={warnings} />
@@ -169,7 +171,7 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
               ) : all.length ? (
                 <>
                   Its rules stop applying to <b>{count(keys.length, "key")}</b> and{" "}
-                  <b>{count(entities.length, "entity", "entities")}</b>, with everything below them.
+                  <b>{count(entities.length, "place")}</b>, with everything below them.
                 </>
               ) : (
                 "It is not bound to anything."
@@ -211,6 +213,7 @@ const parts = ["models", "tools", "ips", "members", "rate_limits", "concurrent",
 /** What applies to an entity, each rule with the policy it comes from. */
 function EffectiveFor({ id }: { id: string }) {
   const name = useName(id);
+  const nameOfPolicy = usePolicyName();
   const { data, error } = useAsk(["policies", "effective", id], (account) => take(api.GET("/v1/accounts/{account}/policies/effective", { params: { path: { account }, query: id.startsWith("key_") ? { key: id } : { entity: id } } })));
   const rows = data ? parts.flatMap((part) => (data[part] ?? []).map((c) => ({ ...c, text: rules({ [part]: part === "rate_limits" || part === "budgets" || part === "guardrails" ? [c.value] : c.value }).join(" · ") }))) : [];
   return (
@@ -223,8 +226,8 @@ function EffectiveFor({ id }: { id: string }) {
           <thead><tr><th scope="col">Rule</th><th scope="col" className="text">Policy</th><th scope="col" className="text">Bound to</th></tr></thead>
           <tbody>{rows.map((c, i) => (
             <tr key={i} className={c.decides ? "" : "dim"}>
-              <th scope="row">{c.text}{!c.decides && <small> another is stricter, or it only observes</small>}</th>
-              <td className="text"><To page="policies" q={{ policy: c.policy, entity: id }}>{c.policy}</To></td><td className="text"><Name id={c.bound_to} /></td>
+              <th scope="row">{c.text}{!c.decides && <small> another is stricter, or it only records</small>}</th>
+              <td className="text">{isKeyRules(c.policy) ? "The key’s own rules" : <To page="policies" q={{ policy: c.policy, entity: id }}>{nameOfPolicy(c.policy)}</To>}</td><td className="text"><Name id={c.bound_to} /></td>
             </tr>
           ))}</tbody>
         </table></div>

@@ -1,7 +1,7 @@
 // What each model costs, where that price comes from, and which models were called without one.
 import { Button, Select, TextInput } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
-import { IconPlus, IconSearch, IconUpload } from "@tabler/icons-react";
+import { IconPlus, IconSearch } from "@tabler/icons-react";
 import { useState } from "react";
 import { To, useAddress } from "../address";
 import { finePlaces, fixed } from "../api/amount";
@@ -12,6 +12,7 @@ import { numbersOf, perMillion, sources, tokenPrices, useModelPrices, type Model
 import { useAccount, useAsk } from "../api/queries";
 import { date } from "../api/time";
 import { count } from "../api/words";
+import { Actions } from "../parts/Actions";
 import { Head } from "../parts/Card";
 import { Grid, type Column } from "../parts/Grid";
 import { Failure } from "../parts/Say";
@@ -36,9 +37,11 @@ export function Prices() {
   return (
     <div className="page fill prices">
       <Head title="Prices" note="USD per million tokens, the same for all accounts">
-        {setsDiscounts && <Button variant="default" onClick={() => set({ new: "discount" })}>Discounts</Button>}
-        {me.operates && <Button variant="default" leftSection={<IconUpload size={15} />} onClick={() => set({ new: "import" })}>Import</Button>}
         {me.operates && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: "price" })}>Set a price</Button>}
+        <Actions of="prices" items={[
+          { may: setsDiscounts, label: "Discounts", run: () => set({ new: "discount" }) },
+          { may: me.operates, label: "Import", run: () => set({ new: "import" }) },
+        ]} />
       </Head>
       <Layers />
       <StandIns />

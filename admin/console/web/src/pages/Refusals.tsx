@@ -1,30 +1,32 @@
 // Why was this refused? With the proof, the chain, and what ends it.
-import { Alert, Badge, Button, SegmentedControl, Select, Text, TextInput } from "@mantine/core";
+import { Alert, Badge, Button, Group, Select, Text, TextInput } from "@mantine/core";
 import { IconCheck, IconShieldCheck } from "@tabler/icons-react";
 import { useMemo, useState, type ReactNode } from "react";
 import { To, useAddress } from "../address";
-import { placesFor, show, typed } from "../api/amount";
+import { costOfCall, placesOfCall, show, typed } from "../api/amount";
 import { hasCredits } from "../api/credits";
 import { api, take } from "../api/client";
 import { useMay, useMe } from "../api/me";
-import { useNames } from "../api/names";
+import { useName, useNames } from "../api/names";
+import { isKeyRules } from "../api/policies";
 import { useAccount, useAsk } from "../api/queries";
-import { codes, namedIn, reason, useRefusals, whoWas, type Refused } from "../api/refusals";
+import { codes, useReason, useRefusals, whoWas, type Refused } from "../api/refusals";
 import { fromNow, moment } from "../api/time";
 import { budgetName, quantity } from "../api/words";
 import { Amount, Precision } from "../parts/Amount";
 import { Bar } from "../parts/Bar";
 import { Beside } from "../parts/Beside";
-import { LimitForm } from "../parts/BudgetCard";
 import { Holder, placeOf, valueOf } from "../parts/BudgetCells";
 import { Head } from "../parts/Card";
 import { EntityFilter } from "../parts/EntityFilter";
 import { Grid, type Column } from "../parts/Grid";
 import { Help } from "../parts/Help";
+import { AskForMore } from "../parts/limit/AskForMore";
+import { ChangeLimit } from "../parts/limit/ChangeLimit";
 import { Name } from "../parts/Name";
 import { CreditForm } from "../parts/CreditForm";
 import { CreditBalance } from "../parts/Credits";
-import { RaiseForm } from "../parts/RaiseForm";
+import { PolicyLink } from "../parts/PolicyLink";
 import { quote, Same } from "../parts/Same";
 import { Failure, Waiting } from "../parts/Say";
 
@@ -43,7 +45,7 @@ export function Refusals() {
       </Head>
       <div className={open ? "split open" : "split"}>
         <Grid label="Refusals" rows={refused} error={error} columns={columns} id={(r) => r.id} selected={(r) => r.id === open?.id} onSelect={(r) => set({ refusal: r?.id }, { replace: !!query.refusal })}
-          phone={{ second: (r) => <>{moment(r.at, zone)}{r.times.length > 1 && ` · ${r.times.length} times`} · <Reason of={r} /></>, height: 72 }}
+          phone={{ second: (r) => <>{moment(r.at, zone)}{r.times.length > 1 && ` · ${r.count} times`} · <Reason of={r} /></>, height: 72 }}
           empty={<div className="empty"><IconShieldCheck size={30} stroke={1.4} />
             <b>{query.entity || query.code || query.request ? "No refusals match" : "No refusals"}</b>
             <span>Nodes keep recent refusals in memory, so a restart clears this list.</span>
@@ -56,18 +58,18 @@ export function Refusals() {
 
 const columnsOf = (zone: string): Column<Refused>[] => [
   { name: "Last seen", width: "8.6rem", mid: true, cell: (r) => <time dateTime={r.at}>{moment(r.at, zone)}</time> },
-  { name: "Who", width: "minmax(5rem, 1fr)", cell: (r) => <><b className="who">{whoWas(r).length ? <Name id={whoWas(r)} /> : "A token"}</b>{r.observed && <Badge size="xs" variant="light" color="gray" ml={6}>observed</Badge>}</> },
+  { name: "Who", width: "minmax(5rem, 1fr)", cell: (r) => <><b className="who">{whoWas(r).length ? <Name id={whoWas(r)} /> : "A token"}</b>{r.observed && <Badge size="xs" variant="light" color="gray" ml={6}>recorded only</Badge>}</> },
   { name: "Reason", width: "minmax(6rem, 1fr)", cell: (r) => codes[r.code] ?? r.code },
   { name: "Decided by", width: "minmax(10rem, 2fr)", wide: true, cell: (r) => <Reason of={r} /> },
-  { name: "Count", width: "4rem", right: true, mid: true, cell: (r) => r.times.length },
+  { name: "Count", width: "4rem", right: true, mid: true, cell: (r) => r.count },
 ];
 
 /** What a check from the console cannot repeat: it has no address, member, secret or provider. */
 const unrepeatable = ["invalid_request", "ip_blocked", "member_blocked", "entity_blocked", "key_unknown", "model_unpriced", "no_provider", "provider_blocked", "tier_blocked", "provider_failed", "too_many_subjects", "guardrail_blocked", "guardrail_unavailable", "guardrail_unsupported"];
 
 function Reason({ of: r }: { of: Refused }) {
-  const { name } = useNames(namedIn(r));
-  return <span className="dim">{reason(r, name)}</span>;
+  const reason = useReason([r]);
+  return <span className="dim">{reason(r)}</span>;
 }
 
 function RefusalPanel({ of: r, close }: { of: Refused; close: () => void }) {
@@ -80,33 +82,32 @@ function RefusalPanel({ of: r, close }: { of: Refused; close: () => void }) {
   const balances = useAsk(["balances", d?.entity, d?.subject], (account) => take(api.GET("/v1/accounts/{account}/balances", { params: { path: { account }, query: { entity: d!.entity, subject: d!.subject } } })), { enabled: !!d && reads });
   const full = balances.data?.items.find((b) => b.assignment === d?.assignment);
   const needs = d && BigInt((full ?? d).used) + BigInt((full ?? d).reserved) + BigInt(d.requested);
-  const [lasts, setLasts] = useState(true);
+  const [asking, setAsking] = useState(false);
+  const asks = !!d?.assignment && !may && (!full || hasCredits(full)) && me.can("request:write"); // else ChangeLimit offers it
+  const holder = useName(d?.subject ? valueOf(d.subject) : d?.entity);
   const name = whoWas(r).map(names.name).join(", ") || "A caller";
-  // Once the limit is raised far enough, the form makes way. It would only propose the next raise.
+  // Once the limit is raised far enough, the button makes way. Its form would only propose the next raise.
   const raised = full && (full.limit == null || (full.limit > d!.limit && full.limit >= needs!));
   const remedy = raised && hasCredits(full) ? <CreditBalance of={full} /> : raised ? <Text size="sm" mb={8}>The limit of <To page="budgets" q={placeOf(full)}><Holder of={full} /></To> is <b>{full.limit == null ? "lifted" : show(full.capability, full.limit)}</b> now.</Text> : (
     <>
-      {d?.assignment && !may && me.can("request:write") && <section className="budget" aria-label="Request more"><h3>Request more</h3><RaiseForm budget={full ?? { ...d, assignment: d.assignment }} give={false} needs={needs ?? undefined} /></section>}
       {full && may && hasCredits(full) && <section className="budget"><h3>Grant credits to <Holder of={full} /></h3><CreditForm key={String(full.limit)} budget={full} /></section>}
-      {full && may && !hasCredits(full) && (
-        <section className="budget" aria-label="Raise the limit">
-          <h3>Raise the limit of <Holder of={full} /></h3>
-          {!full.policy && <SegmentedControl size="xs" fullWidth mt={8} aria-label="Kind of raise" value={lasts ? "good" : "while"} onChange={(v) => setLasts(v === "good")} data={[{ value: "good", label: "Permanent" }, { value: "while", label: "Temporary" }]} />}
-          {lasts && !full.policy ? <LimitForm key={String(full.limit)} budget={full} needs={needs ?? undefined} /> : <RaiseForm budget={full} give needs={needs ?? undefined} />}
-        </section>
-      )}
+      <Group mb={8}>
+        {full && !hasCredits(full) && <ChangeLimit of={{ name: holder, entity: full.entity, budgets: [full] }} needs={needs ?? undefined} />}
+        {asks && <Button onClick={() => setAsking(true)}>Ask for more</Button>}
+      </Group>
+      {asks && asking && <AskForMore budget={{ ...d, remaining: Math.max(0, Number(d.limit) - Number(d.used)) }} needs={needs ?? undefined} close={() => setAsking(false)} />}
     </>
   );
   return (
-    <Beside title={`${codes[r.code] ?? r.code}: ${name}`} sub={`${r.times.length === 1 ? "Once" : `${r.times.length} times`}, last ${fromNow(r.at)}`} close={close}>
+    <Beside title={`${codes[r.code] ?? r.code}: ${name}`} sub={`${r.times.length === 1 ? "Once" : `${r.count} times`}, last ${fromNow(r.at)}`} close={close}>
       <Text size="sm">
         {d ? (
           <>
-            A call by <b>{name}</b> needed <b>{quantity(d.capability, d.requested)}</b>{r.model && <> for {r.model}</>}. That is more than {r.code === "exceeds_limit" ? "the whole" : "what remained of the"} budget “{budgetName(d)}” of <b><Holder of={d} /></b>.
+            A call by <b>{name}</b> needed <b>{d.capability === "usd" ? costOfCall(d.requested) : quantity(d.capability, d.requested)}</b>{r.model && <> for {r.model}</>}. That is more than {r.code === "exceeds_limit" ? "the whole" : "what remained of the"} budget “{budgetName(d)}” of <b><Holder of={d} /></b>.
             {r.code !== "exceeds_limit" && d.resets_at && <> It resets {fromNow(d.resets_at)}.</>}
           </>
         ) : r.policy ? (
-          <>The policy <To page="policies" q={{ policy: r.policy }}>{r.policy}</To>, bound to {names.name(r.bound_to)}, refused it{r.detail ? <>: {r.detail}</> : "."}</>
+          <>It was refused by <PolicyLink id={r.policy} />{!isKeyRules(r.policy) && ` of ${names.name(r.bound_to)}`}{r.detail ? <>: {r.detail}</> : "."}</>
         ) : r.provider ? (
           <>A call for {r.model} failed at <b>{r.provider}</b>: {r.detail}. The latest had the request ID {r.request_id}.</>
         ) : (r.detail ?? "The key or the account does not accept calls.")}
@@ -124,7 +125,7 @@ function RefusalPanel({ of: r, close }: { of: Refused; close: () => void }) {
 /** The sum that passed the limit, with enough decimals to show both the call and the excess. */
 function Proof({ of: d }: { of: NonNullable<Refused["denied_by"]> }) {
   const total = BigInt(d.used) + BigInt(d.reserved) + BigInt(d.requested);
-  const places = Math.max(placesFor([d.requested]), placesFor([total - BigInt(d.limit)]));
+  const places = Math.max(placesOfCall(d.requested), placesOfCall(total - BigInt(d.limit)));
   const amount = (value: number | bigint) => <Amount capability={d.capability} value={value} />;
   return (
     <Precision value={places}>

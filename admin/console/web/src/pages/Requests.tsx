@@ -56,7 +56,7 @@ export function Requests() {
       <div className={open ? "split open" : "split"}>
         <Grid label="Approvals" rows={rows} error={error} columns={columnsOf(zone)} id={(r) => r.id!} selected={(r) => r === open} onSelect={(r) => set({ request: r?.id }, { replace: !!query.request })}
           phone={{ second: (r) => [moment(r.created_at!, zone), reasonOf(r)].filter(Boolean).join(" · ") }}
-          empty={<div className="empty"><IconMoodCheck size={30} stroke={1.4} /><b>{view === "all" ? "No requests yet" : "No pending requests"}</b><span>{place.root ? "Users request more at their budget." : <>Members request more budget from <To page="home">Home</To> or from a refusal.</>} An approval takes effect at once.</span></div>} />
+          empty={<div className="empty"><IconMoodCheck size={30} stroke={1.4} /><b>{view === "all" ? "No requests yet" : "No pending requests"}</b><span>{place.root ? "Users ask for more at their budget." : <>Members ask for more from <To page="home">Home</To> or from a refusal.</>} An approval takes effect at once.</span></div>} />
         {open && <RequestPanel key={open.id} of={open} close={() => set({ request: undefined })} />}
       </div>
     </div>
@@ -142,10 +142,10 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
           <Same cli={amount === BigInt(r.amount ?? 0) ? `request approve ${quote(account)} ${r.id}` : undefined} call={{ method: "POST", path: `/v1/accounts/${account}/requests/${r.id}/approve`, body: { amount, until: r.until } }} />
         </>
       )}
-      {review && !review.may_decide && <Text size="sm">{review.may_raise && !review.approvers.length ? "Nobody else can decide this, and you can raise the budget yourself." : `Waiting for ${approversOf(r)} to decide.`}</Text>}
+      {review && !review.may_decide && <Text size="sm">{review.may_raise && !review.approvers.length ? "Nobody else can decide this, and you can change the limit yourself." : `Waiting for ${approversOf(r)} to decide.`}</Text>}
       {review?.may_withdraw && (
         <Group gap={8}>
-          {review.may_raise && <Button loading={raise.isPending} onClick={() => raise.mutate(undefined)}>Raise by {quantity(capability, asked)}</Button>}
+          {review.may_raise && <Button loading={raise.isPending} onClick={() => raise.mutate(undefined)}>Add {quantity(capability, asked)}</Button>}
           <Button variant="default" loading={withdraw.isPending} onClick={() => withdraw.mutate(undefined)}>Withdraw</Button>
         </Group>
       )}

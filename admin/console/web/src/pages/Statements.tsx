@@ -3,12 +3,11 @@ import { Badge, Button, Group, Menu, Modal, Select, Stack, Text } from "@mantine
 import { IconLock } from "@tabler/icons-react";
 import { useState } from "react";
 import { To, useAddress } from "../address";
-import { placesFor } from "../api/amount";
 import { api, download, take, type Problem, type Schemas } from "../api/client";
 import { useMay, useMe, useScope } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { date, isoDay, monthName, monthsUntil } from "../api/time";
-import { Amount, Precision } from "../parts/Amount";
+import { Amount } from "../parts/Amount";
 import { Bill } from "../parts/Bill";
 import { Billed, exchangeRate, InvoiceWarnings } from "../parts/Billed";
 import { Head } from "../parts/Card";
@@ -90,7 +89,7 @@ export function Statements() {
         {!final && <Grouping groupBy={groups ?? usual?.group_by ?? data?.layout.group_by} />}
         <ExportMenu of={isPlaceholderData ? undefined : data} fileName={fileName} download={save}>
           {(!entity || addresses) && <Menu.Divider />}
-          {!entity && <Menu.Item onClick={() => setChoosesPart(true)}>Only one team or project</Menu.Item>}
+          {!entity && <Menu.Item onClick={() => setChoosesPart(true)}>Only one team</Menu.Item>}
           {setsInvoice && <Menu.Item onClick={() => setEditing(true)}>Invoice settings</Menu.Item>}
           {addresses && <Menu.Item onClick={() => setEditing(true)}>Invoice details</Menu.Item>}
         </ExportMenu>
@@ -121,7 +120,7 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
   const pagedUsage = usePaged("rows", usage);
   const adjustments = usePaged("adjustments", allAdjustments);
   return (
-    <section className="card sheet" aria-label={monthName(month)}><Precision value={placesFor(usage.map((r) => r.usage.usd))}>
+    <section className="card sheet" aria-label={monthName(month)}>
       <header>
         <h2>{s.entity_name && `${s.entity_name}, `}{monthName(month)}</h2>
         {s.final ? <Badge color="teal" variant="light" size="sm">final since {s.finalized_at && date(s.finalized_at, zone)}</Badge> : <Badge color="orange" variant="light" size="sm">preview</Badge>}
@@ -173,7 +172,7 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
       <Text size="xs" c="dimmed" mt="sm">
         {Number(s.lines.count).toLocaleString("en")} ledger lines, up to line {String(s.lines.last_seq ?? 0)}. Days begin at midnight in {s.timezone}. {s.final ? " It never changes: late events go into the next statement as adjustments." : " It changes with every call until it is finalized."}
       </Text>
-    </Precision></section>
+    </section>
   );
 }
 

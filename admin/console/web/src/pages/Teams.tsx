@@ -3,7 +3,7 @@ import { useAddress } from "../address";
 import { api, take, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useAsk } from "../api/queries";
-import { count, dollarLimit } from "../api/words";
+import { count, dollarLimit, percentOf } from "../api/words";
 import { Amount } from "../parts/Amount";
 import { Head } from "../parts/Card";
 import { Name } from "../parts/Name";
@@ -88,10 +88,14 @@ function budgetText({ id, budget }: Row) {
 const share = ({ budget }: Row) =>
   budget && Number(budget.limit) ? Math.floor((Number(budget.used) / Number(budget.limit)) * 100) : undefined;
 
+const shareText = ({ budget }: Row) =>
+  percentOf(Number(budget?.limit) ? Number(budget!.used) / Number(budget!.limit) : 1);
+
 const secondLine = (t: Row) =>
   [
+    t.archived && "archived",
     t.id && count(t.people ?? 0, "person", "people"),
-    t.budget && `${share(t) ?? 100}% of ${budgetText(t)}`,
+    t.budget && `${shareText(t)} of ${budgetText(t)}`,
     t.leads?.join(", "),
   ]
     .filter(Boolean)
@@ -162,7 +166,8 @@ const columns: TableColumn<Row>[] = [
     right: true,
     wide: true,
     value: share,
-    cell: (t) => share(t) !== undefined && <span className={share(t)! >= 100 ? "full" : undefined}>{share(t)}%</span>,
+    cell: (t) =>
+      share(t) !== undefined && <span className={share(t)! >= 100 ? "full" : undefined}>{shareText(t)}</span>,
   },
   dollars("This month", "month", (t) => t.spend?.month),
   {

@@ -33,7 +33,7 @@ export const pages: PageEntry[] = [
   { id: "overview", name: "Overview", hint: "what is spent, by whom, at what pace", icon: IconChartAreaLine, component: Overview, key: "o" },
   { id: "budgets", name: "Budgets", hint: "limits, utilization and default budgets", icon: IconSitemap, component: Budgets, key: "b" },
   { id: "customers", name: "Customers", hint: "customers by spend, balance and utilization", icon: IconBuildingStore, component: Customers, key: "u" },
-  { id: "explore", name: "Explore", hint: "any metric by any group", icon: IconChartHistogram, component: Explore, key: "e" },
+  { id: "explore", name: "Explore", hint: "spend and usage by any group", icon: IconChartHistogram, component: Explore, key: "e" },
   { id: "ledger", name: "Ledger", hint: "the logs of every call, and what it cost", icon: IconReceipt, component: Ledger, key: "l" },
   { id: "refusals", name: "Refusals", hint: "why a call was refused", icon: IconBan, component: Refusals, key: "r" },
   { id: "alerts", name: "Alerts", hint: "events and channels", icon: IconBell, component: Alerts, key: "n" },

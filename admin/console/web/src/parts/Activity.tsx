@@ -4,9 +4,8 @@ import { useMemo } from "react";
 import { To } from "../address";
 import type { Activity } from "../api/activity";
 import { dollars, finePlaces } from "../api/amount";
-import { useNames } from "../api/names";
 import { useAccount } from "../api/queries";
-import { codes, group, namedIn, reason } from "../api/refusals";
+import { codes, group, useReason } from "../api/refusals";
 import { fromNow, span } from "../api/time";
 import { isEmpty, byModel, nameOfItem, toChart } from "../api/top";
 import { count } from "../api/words";
@@ -52,14 +51,16 @@ export function RecentCalls({ of: { calls, member } }: { of: Activity }) {
   );
 }
 
+const refusalsOfActivity = 10; // as the node lists
+
 export function RecentRefusals({ of: { refusals } }: { of: Activity }) {
-  const refused = group(refusals);
-  const { name } = useNames(refused.flatMap(namedIn));
+  const refused = group(refusals, refusalsOfActivity);
+  const reason = useReason(refused);
   if (!refused.length) return null;
   return (
     <Card title="Recent refusals">
       <ul className="decisions">
-        {refused.map((r) => <li key={r.id}><To plain page="refusals" q={{ refusal: r.id }}><b>{r.times.length}×</b><span>{codes[r.code] ?? r.code}<small>{fromNow(r.at)} · {reason(r, name)}</small></span></To></li>)}
+        {refused.map((r) => <li key={r.id}><To plain page="refusals" q={{ refusal: r.id }}><b>{r.count}×</b><span>{codes[r.code] ?? r.code}<small>{fromNow(r.at)} · {reason(r)}</small></span></To></li>)}
       </ul>
     </Card>
   );

@@ -4,7 +4,7 @@ import { brief, decimalsOf, exact, fixed, nameOf, show, type Amount as Value } f
 
 type Props = { capability: string; value: Value | null | undefined; short?: boolean };
 
-/** The decimals of all dollars inside it, which stand in a column. */
+/** The decimals of all dollars inside it, for single calls and prices. Elsewhere they are cents. */
 export const Precision = createContext<number | undefined>(undefined);
 
 /** An amount: rounded to be read, with every digit where it is pointed at, and the integer of the API in the page. */

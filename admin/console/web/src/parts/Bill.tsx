@@ -4,9 +4,10 @@ import { useDebouncedValue } from "@mantine/hooks";
 import { IconFileUpload } from "@tabler/icons-react";
 import { useState } from "react";
 import { To } from "../address";
+import { decimalsOf, show } from "../api/amount";
 import { api, take, type Schemas } from "../api/client";
 import { base64, dateFormats } from "../api/csv";
-import { exactPlacesFor } from "../api/decimal";
+import { shift } from "../api/decimal";
 import { useAccount, useAsk } from "../api/queries";
 import { billedIn, useSpentProviders } from "../api/spentProviders";
 import { between } from "../api/time";
@@ -84,23 +85,28 @@ function Comparison({ name, at, bytes }: Required<Dropped>) {
   const ready = known || !!(map.date && map.cost);
   const { data, error } = useAsk(["bill", at, how], (a) => take(api.POST("/v1/accounts/{account}/reconciliations", { params: { path: { account: a } }, body: { file, ...how } })),
     { enabled: ready, refetchInterval: false, refetchOnWindowFocus: false, placeholderData: undefined });
+  const [needsHelp, setNeedsHelp] = useState(false); // a bill that the node recognizes needs no field
+  if (error && !needsHelp) setNeedsHelp(true);
   if (data?.format && !format) setFormat(data.format);
   if (known && columns.length > 1 && error?.reason === "format_unknown") {
     setMap(Object.fromEntries(Object.entries(columnHints).map(([key, hint]) => [key, columns.find((c) => hint.test(c)) ?? null])));
   }
   return (
     <>
-      <div className="fields">
-        <TagsInput size="xs" label="Provider" placeholder={providers.length ? "" : "All"} data={spentAt} value={providers} onChange={setProviders} />
-        {Object.keys(map).map((key) => <Select key={key} size="xs" label={`Column of the ${key}`} data={columns} value={map[key]} onChange={(v) => setMap({ ...map, [key]: v })} />)}
-        <Select size="xs" label="Date format" placeholder="Detect from the file" data={dateFormats} value={dates} onChange={setDates} />
-        <Select size="xs" label="Decimal separator" placeholder="Detect from the file" data={["point", "comma"]} value={mark} onChange={(v) => setMark(v as typeof mark)} />
-        <TagsInput size="xs" label="Exchange rate" placeholder="EUR=1.08" value={rates} onChange={setRates} />
-        <TagsInput size="xs" label="Only these models" placeholder="gpt-*" value={only} onChange={setOnly} />
-        <TagsInput size="xs" label="Model aliases" placeholder="gpt-4o-2024*=gpt-4o" value={aliases} onChange={setAliases} />
-        <Select size="xs" label="Time zone of the bill" searchable limit={20} allowDeselect={false} data={zones} value={timezone} onChange={(v) => setTimezone(v!)} />
-        <TextInput size="xs" label="Ignore differences up to" leftSection="$" inputMode="decimal" value={typed} onChange={(e) => setTyped(e.currentTarget.value)} />
-      </div>
+      <details open={needsHelp}>
+        <Text component="summary" size="sm" mb="xs">{providers.length ? `Compared with ${providers.join(", ")}` : "Compared with all providers"}. Change that, or how the file is read</Text>
+        <div className="fields">
+          <TagsInput size="xs" label="Provider" placeholder={providers.length ? "" : "All"} data={spentAt} value={providers} onChange={setProviders} />
+          {Object.keys(map).map((key) => <Select key={key} size="xs" label={`Column of the ${key}`} data={columns} value={map[key]} onChange={(v) => setMap({ ...map, [key]: v })} />)}
+          <Select size="xs" label="Date format" placeholder="Detect from the file" data={dateFormats} value={dates} onChange={setDates} />
+          <Select size="xs" label="Decimal separator" placeholder="Detect from the file" data={["point", "comma"]} value={mark} onChange={(v) => setMark(v as typeof mark)} />
+          <TagsInput size="xs" label="Exchange rate" placeholder="EUR=1.08" value={rates} onChange={setRates} />
+          <TagsInput size="xs" label="Only these models" placeholder="gpt-*" value={only} onChange={setOnly} />
+          <TagsInput size="xs" label="Model aliases" placeholder="gpt-4o-2024*=gpt-4o" value={aliases} onChange={setAliases} />
+          <Select size="xs" label="Time zone of the bill" searchable limit={20} allowDeselect={false} data={zones} value={timezone} onChange={(v) => setTimezone(v!)} />
+          <TextInput size="xs" label="Ignore differences up to" leftSection="$" inputMode="decimal" value={typed} onChange={(e) => setTyped(e.currentTarget.value)} />
+        </div>
+      </details>
       <Failure error={error} />
       {!ready && <Text size="sm" role="status">Choose the columns that hold the date and the cost.</Text>}
       {ready && !data && !error && <Waiting rows={4} />}
@@ -114,9 +120,6 @@ function Comparison({ name, at, bytes }: Required<Dropped>) {
 type Side = "ours" | "theirs" | "difference";
 
 function Differences({ of: r }: { of: Schemas["Reconciliation"] }) {
-  const inDollars = [...r.items.map((d) => d.amounts), ...r.totals].filter((a) => a.capability === "usd");
-  const places = exactPlacesFor(inDollars.flatMap((a) => [a.ours, a.theirs, a.difference]));
-  const decimal = (a: Schemas["BillAmounts"], side: Side) => everyDigit(a, side, places);
   return (
     <>
       <Alert role="status" p="xs" variant="light" color={r.beyond_tolerance ? "orange" : "teal"}>
@@ -144,9 +147,8 @@ function Differences({ of: r }: { of: Schemas["Reconciliation"] }) {
   );
 }
 
-/** Shows every digit of an amount that the node sends as text. */
-function everyDigit(a: Schemas["BillAmounts"], side: Side, places: number) {
-  const [whole = "0", digits = ""] = a[side].replace("-", "").split(".");
-  const money = a.capability === "usd", fraction = money ? digits.padEnd(places, "0") : digits;
-  return <data value={a[side]}>{a[side].startsWith("-") && "−"}{money && "$"}{BigInt(whole).toLocaleString("en")}{fraction && `.${fraction}`}</data>;
+/** An amount that the node sends as decimal text. */
+function decimal(a: Schemas["BillAmounts"], side: Side) {
+  const units = BigInt(shift(a[side], decimalsOf(a.capability)).split(".")[0]!);
+  return <data value={a[side]} title={a[side]}>{show(a.capability, units)}</data>;
 }

@@ -3,7 +3,7 @@ import type { Query } from "../address";
 import { nameOf, type Amount as Value } from "../api/amount";
 import { hasCredits } from "../api/credits";
 import { useMainCapability, type Balance } from "../api/queries";
-import { budgetName } from "../api/words";
+import { budgetName, kindOf } from "../api/words";
 import { Amount } from "./Amount";
 import { Bar, fullness, tone } from "./Bar";
 import { Name } from "./Name";
@@ -27,7 +27,7 @@ export function LimitBelow({ of: b }: { of: Pick<Balance, "capability" | "limit"
   return <small className="unit-below narrow-only">{b.limit != null && <>of <Amount short capability={b.capability} value={b.limit} /></>}<Unit of={b.capability} /></small>;
 }
 
-/** The cells of a row that say how full a budget is. Credits have no usage of a period, so a narrow list shows `usage`. */
+/** The cells of a row that say how full a budget is. Credits have no usage of a period, so the list shows `usage`. */
 export function BudgetCells({ budget: b, others = 0, usage }: { budget: Balance; others?: number; usage?: ReactNode }) {
   const main = useMainCapability();
   return (
@@ -38,7 +38,7 @@ export function BudgetCells({ budget: b, others = 0, usage }: { budget: Balance;
         <FromDefault of={b} />
       </span>
       {hasCredits(b)
-        ? <span role="gridcell" className="right"><span className="narrow-only">{usage ?? <span className="dim">Prepaid</span>}</span></span>
+        ? <span role="gridcell" className="right">{usage ?? <span className="dim narrow-only">Prepaid</span>}</span>
         : <span role="gridcell" className={`right ${tone(fullness(b))}`}><Amount capability={b.capability} value={b.used} /><LimitBelow of={b} /></span>}
       <span role="gridcell" className="right dim wide-only">{hasCredits(b) ? "Prepaid" : b.limit == null ? "Unlimited" : <Amount capability={b.capability} value={b.limit} />}</span>
       <span role="gridcell" className="wide-only dim" title={budgetName(b)}>{budgetName(b)}{others > 0 && <small> and {others} more</small>}</span>
@@ -59,7 +59,7 @@ export function Holder({ of: b }: { of: Held }) {
 
 /** The first cell of a row of the tree that is listed without the rows above it. */
 export function HolderCell({ of: r }: { of: Held & { id: string; type: string } }) {
-  const kind = r.subject?.split(":")[0]!.replaceAll("_", " ") ?? r.type;
+  const kind = r.subject?.split(":")[0]!.replaceAll("_", " ") ?? kindOf(r);
   return <span className="tree-name"><b><Holder of={{ ...r, name: r.name || r.id }} /></b><small>{kind}</small></span>;
 }
 

@@ -90,10 +90,10 @@ export function BudgetFields({ value: d, onChange, autoFocus }: { value: Draft; 
     <div className="budget-fields">
       <TextInput label="Limit" placeholder={unlimited(d) ? "Unlimited" : d.capability === "usd" ? "20.00" : "1,000,000"} leftSection={d.capability === "usd" ? "$" : undefined} inputMode="decimal" data-autofocus={autoFocus || undefined}
         value={d.text} onChange={(e) => onChange({ ...d, text: e.currentTarget.value })} error={d.text && !hasLimit(d) ? `Enter a ${decimalsOf(d.capability) ? "" : "whole "}number, such as 20` : undefined} />
-      <Select label="Metric" value={d.capability} allowDeselect={false} onChange={(v) => v && onChange({ ...d, capability: v })} data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))} />
+      <Select label="Unit" value={d.capability} allowDeselect={false} onChange={(v) => v && onChange({ ...d, capability: v })} data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))} />
       <PeriodField value={d.every} onChange={(every) => onChange({ ...d, every })} />
       <TagsInput label="Models" placeholder={d.models.length ? "" : "All, or claude-opus-*"} value={d.models} onChange={(models) => onChange({ ...d, models })} />
-      <Select label="Enforcement" value={d.soft ? "soft" : "hard"} allowDeselect={false} onChange={(v) => onChange({ ...d, soft: v === "soft" })} data={[{ value: "hard", label: "Hard limit" }, { value: "soft", label: "Soft limit" }]} />
+      <Select label="At the limit" value={d.soft ? "soft" : "hard"} allowDeselect={false} onChange={(v) => onChange({ ...d, soft: v === "soft" })} data={[{ value: "hard", label: "Refuse calls" }, { value: "soft", label: "Only warn" }]} />
       <TextInput label="Alert at" placeholder="e.g. 50, 80" rightSection="%" value={d.alerts} onChange={(e) => onChange({ ...d, alerts: e.currentTarget.value })} error={!thresholdsOf(d) && "Enter whole percentages"} />
     </div>
   );

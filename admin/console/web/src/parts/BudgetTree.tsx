@@ -5,12 +5,12 @@ import { useElementSize } from "@mantine/hooks";
 import { useQueries } from "@tanstack/react-query";
 import { defaultRangeExtractor, useVirtualizer } from "@tanstack/react-virtual";
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState, type KeyboardEvent, type ReactNode } from "react";
-import { placesFor } from "../api/amount";
 import { api, take, type Problem, type Schemas } from "../api/client";
 import { live, useMainCapability, type Balance, type Kin } from "../api/queries";
+import { kindOf } from "../api/words";
 import { BudgetCells, UsageBelow } from "./BudgetCells";
 import { fullness } from "./Bar";
-import { Amount, Precision } from "./Amount";
+import { WholeRow } from "./Grid";
 import { InheritedCell } from "./Inherited";
 import { Name } from "./Name";
 import { heightOfNotes, NoteCell } from "./NoteCell";
@@ -153,23 +153,21 @@ export function BudgetTree({ account, roots, capability, open, selected, empty, 
     e.preventDefault();
   };
 
-  const places = useMemo(() => placesFor(rows.map((r) => ("kin" in r ? usageOf(r.kin).usd : 0))), [rows]);
   if (error && !rows.length) return <Failure error={error} />;
   return (
     <div ref={frame} className="treegrid" role="treegrid" aria-label="Budgets" aria-rowcount={rows.length + 1}>
       <div role="row" className="row head-row">
         <span role="columnheader">Name</span>
-        <span role="columnheader" className="right wide-only">{rows.some((r) => "kin" in r && r.kin.period) ? "This period" : "This month"}</span>
         <span role="columnheader" className="mid-only">Utilization</span>
         <span role="columnheader" className="right">Used</span>
         <span role="columnheader" className="right wide-only">Limit</span>
         <span role="columnheader" className="wide-only">Budget</span>
         <span role="columnheader" className="right">Can spend</span>
       </div>
-      {waiting && <Waiting />}
       <div ref={box} role="rowgroup" className="rows">
+        {waiting && <WholeRow><Waiting /></WholeRow>}
         <div role="presentation" style={{ height: list.getTotalSize(), position: "relative" }}>
-          <Precision value={places}>{items.map(({ index, start, size }) => {
+          {items.map(({ index, start, size }) => {
             const row = rows[index]!;
             const place = { transform: `translateY(${start}px)`, height: size, "--level": Math.max(0, row.level - 1) };
             if ("more" in row) {
@@ -191,18 +189,17 @@ export function BudgetTree({ account, roots, capability, open, selected, empty, 
                     ? <button type="button" tabIndex={-1} className={isOpen ? "caret open" : "caret"} aria-label={isOpen ? `Close ${kin.name || kin.id}` : `Open ${kin.name || kin.id}`} onClick={(e) => { e.stopPropagation(); toggle(kin.id); }}>›</button>
                     : level > 0 && <i className="caret" />}
                   <b title={kin.id}>{kin.type === "key" ? <Name id={kin.id} /> : kin.name || kin.id}</b>
-                  <small>{kin.archived ? "archived " : ""}{kin.type}</small>
+                  <small>{kin.archived ? "archived " : ""}{kindOf(kin)}</small>
                 </span>
-                <span role="gridcell" className="right wide-only dim"><Amount capability={capability ?? main} value={usageOf(kin)[capability ?? main] ?? 0} /></span>
                 {b ? <BudgetCells budget={b} others={kin.budgets.length - 1} usage={usage} /> : <InheritedCell chain={chain} capability={capability} />}
-                {!b && <span role="gridcell" className="right narrow-only">{usage}</span>}
+                {!b && <><span role="gridcell" className="right dim">{usage}</span><span role="gridcell" className="unlimited-period wide-only dim">this {kin.period ? "period" : "month"}</span></>}
                 <SpendableCell of={spending} entity={kin.id} />
                 <NoteCell notes={notes[index]!} />
               </div>
             );
-          })}</Precision>
+          })}
         </div>
-        {empty && rows.length === 1 && rows.every((r) => "kin" in r && !r.kin.children && !r.kin.budgets.length) && <div role="row"><div role="gridcell" className="nothing">{empty}</div></div>}
+        {empty && rows.length === 1 && rows.every((r) => "kin" in r && !r.kin.children && !r.kin.budgets.length) && <WholeRow className="nothing">{empty}</WholeRow>}
       </div>
     </div>
   );

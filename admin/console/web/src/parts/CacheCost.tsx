@@ -1,32 +1,11 @@
-// What cache misses cost: on Overview, and on a member's page.
+// What cache misses cost: in Explore, and on a member's page.
 import { Code, Text } from "@mantine/core";
 import { To } from "../address";
 import { show } from "../api/amount";
 import { cheaperLifetime, percent, useCacheUsage, type CacheGroup } from "../api/insight";
 import { useScope } from "../api/me";
-import type { Span } from "../api/time";
-import { Amount } from "./Amount";
 import { Card } from "./Card";
 import { useSpan } from "./RangePicker";
-
-export function CacheTile({ span }: { span: Span }) {
-  const entity = useScope("ledger:read");
-  const total = useCacheUsage(span, { entity }).data?.total;
-  const note = total?.judged_usd
-    ? `${percent(total.excess_usd, total.judged_usd)} of coding agents’ spend`
-    : "No calls of coding agents";
-  return (
-    <section className="tile" aria-label="Cost of cache misses">
-      <h2>Cost of cache misses</h2>
-      <strong>
-        <To plain page="explore" q={{ view: "cache", range: span.name, entity }}>
-          <Amount short capability="usd" value={total?.excess_usd} />
-        </To>
-      </strong>
-      <span className="note">{total && note}</span>
-    </section>
-  );
-}
 
 export function CacheSummary({ of: total }: { of: CacheGroup }) {
   const cheaper = cheaperLifetime(total);

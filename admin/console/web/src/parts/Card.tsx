@@ -1,11 +1,19 @@
 import { Title } from "@mantine/core";
 import type { ReactNode } from "react";
+import { place } from "../place";
 import { Precision } from "./Amount";
 import { Boundary } from "./Boundary";
+import { Archived, Frozen } from "./Stopped";
 
-/** The head of a page: its name, and what chooses what is shown. */
+/** The head of a page: its name, what chooses what is shown, and what stops all calls. */
 export function Head({ title, note, children }: { title: string; note?: ReactNode; children?: ReactNode }) {
-  return <header className="head"><Title order={1} size="h3">{title}</Title>{note && <span className="head-note">{note}</span>}<div className="head-tools">{children}</div></header>;
+  return (
+    <>
+      <header className="head"><Title order={1} size="h3">{title}</Title>{note && <span className="head-note">{note}</span>}<div className="head-tools">{children}</div></header>
+      <Frozen />
+      {place.root && <Archived entity={place.root} />}
+    </>
+  );
 }
 
 type CardProps = {

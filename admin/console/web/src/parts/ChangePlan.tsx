@@ -25,7 +25,7 @@ export function ChangePlan({ of: k, close }: { of: Kin; close: () => void }) {
       {change.data?.warnings && <SavedWith warnings={change.data.warnings} close={close} />}
       <form hidden={!!change.data?.warnings} onSubmit={(e) => { e.preventDefault(); change.mutate(); }}>
         <Stack gap="sm">
-          <MultiSelect {...longPicker} label="Policies" description="Budgets with the same metric, period and models keep their usage. Others start at zero." maxValues={16} disabled={!bound.data}
+          <MultiSelect {...longPicker} label="Policies" description="Budgets with the same unit, period and models keep their usage. Others start at zero." maxValues={16} disabled={!bound.data}
             value={body.policies} onChange={setChosen} data={all.data?.items.map((p) => ({ value: p.id!, label: p.name || p.id! })) ?? []} />
           {all.data && bound.data && <Text size="sm" role="status">{budgets.length ? `They give it ${budgets.map(limitText).join(", ")}.` : "They give it no budget."}</Text>}
           {chosen && <AlreadyUsed entity={k.id} budgets={budgets} />}

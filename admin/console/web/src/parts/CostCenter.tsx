@@ -3,22 +3,10 @@ import { Button, Group, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, take } from "../api/client";
 import { edit } from "../api/edit";
-import { useMay, useMe } from "../api/me";
+import { useMay } from "../api/me";
 import { useAccount, useAsk, useChange, type Kin } from "../api/queries";
 import { FormDialog } from "./Form";
 import { Failure } from "./Say";
-
-/** For those who keep the books, and change nothing else of an entity. */
-export function CostCenterButton({ of }: { of: Kin }) {
-  const [isOpen, setOpen] = useState(false);
-  if (!useMe().holds("ledger:book")) return null;
-  return (
-    <>
-      <Button variant="default" onClick={() => setOpen(true)}>Cost center</Button>
-      {isOpen && <CostCenter of={of} close={() => setOpen(false)} />}
-    </>
-  );
-}
 
 export function CostCenter({ of: k, close }: { of: Kin; close: () => void }) {
   const { id: account } = useAccount();
@@ -32,7 +20,7 @@ export function CostCenter({ of: k, close }: { of: Kin; close: () => void }) {
   const save = useChange((_: void, a) => edit(["accounts", a, "entities"], having(data?.metadata?.[key]), having(value.trim())), close);
   return (
     <FormDialog title={`Cost center of ${k.name || k.id}`} close={close} submit={() => save.mutate()}>
-      <TextInput label="Cost center" description="Entities below inherit it. Leave it empty to inherit from above." value={value} onChange={(e) => setTyped(e.currentTarget.value)} data-autofocus />
+      <TextInput label="Cost center" description="Everything below inherits it. Leave it empty to inherit from above." value={value} onChange={(e) => setTyped(e.currentTarget.value)} data-autofocus />
       {choosesKey && <TextInput label="Metadata key" required value={key} onChange={(e) => setKey(e.currentTarget.value.trim())} />}
       <Failure error={error ?? save.error} />
       <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={typed === undefined}>Save</Button></Group>

@@ -35,9 +35,9 @@ export function CostReportForm({ of: r, close }: { of?: CostReport; close: () =>
       </Text>
       {!r && <SegmentedControl aria-label="Kind" value={kind} onChange={setKind} data={[{ value: "openai", label: "OpenAI" }, { value: "anthropic", label: "Anthropic" }]} />}
       {!r && <TextInput label="Name" placeholder={kind} value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />}
-      <PasswordInput label="Admin key" description="The organization’s admin key, not an API key. Encrypted at rest, and never shown again." placeholder={r && "Leave empty to keep the stored one"} autoComplete="off" value={key} onChange={(e) => setKey(e.currentTarget.value)} />
+      <PasswordInput label="Admin key" description="The provider’s admin key, not an API key. Encrypted at rest, and never shown again." placeholder={r && "Leave empty to keep the stored one"} autoComplete="off" value={key} onChange={(e) => setKey(e.currentTarget.value)} />
       {!r && me.operates && <Checkbox label="Only this account’s own providers" description="Otherwise the cluster’s providers, summed over all accounts." checked={own} onChange={(e) => setOwn(e.currentTarget.checked)} />}
-      <TagsInput label="Providers" description="Whose requests this organization is billed for." data={known.filter((p) => p.own === own).map((p) => p.id!)} value={providers} onChange={setProviders} />
+      <TagsInput label="Providers" description="Whose requests this bill is for." data={known.filter((p) => p.own === own).map((p) => p.id!)} value={providers} onChange={setProviders} />
       <TagsInput label="Models" description="Also count events of these models that did not go through a gateway." placeholder={kind === "openai" ? "gpt-*" : "claude-*"} value={models} onChange={setModels} />
       <Group grow align="start">
         <TextInput label="Tolerance in USD a day" inputMode="decimal" value={tolerance} onChange={(e) => setTolerance(e.currentTarget.value)} />

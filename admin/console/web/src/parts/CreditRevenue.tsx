@@ -86,7 +86,7 @@ function notesOf(report: Report): string[] {
   if (report.next) notes.push(`The total and the export have all ${report.rows.toLocaleString("en")} rows.`);
   if (report.total.prices !== "known") notes.push("Credits without a price add cost but no revenue.");
   if (isOfFeatures)
-    notes.push("A call's feature is its subject or metadata of that name. It earns overage when that period ends.");
+    notes.push("A call's feature is its tag or metadata of that name. It earns overage when that period ends.");
   return notes;
 }
 

@@ -1,6 +1,5 @@
 // A month's credits, by budget: from the opening balance to the closing one.
 import { Text } from "@mantine/core";
-import { placesFor } from "../api/amount";
 import { api, take } from "../api/client";
 import { useMe } from "../api/me";
 import { useAsk } from "../api/queries";
@@ -20,9 +19,8 @@ export function CreditStatements({ month }: { month: string }) {
   const { data, error } = useAsk(["credit statements", month], (account) => take(api.GET("/v1/accounts/{account}/credit-statements", { params: { path: { account }, query: { month, limit: 100 } } })),
     { enabled: me.can("assignment:read"), refetchInterval: 15_000, placeholderData: undefined });
   if (!data?.items.length && !data?.next) return <Failure error={error} />;
-  const dollars = data.items.filter((s) => s.capability === "usd").flatMap((s) => figures.map((f) => s[f]));
   const balances = (
-    <Card title="Prepaid credits" note="By when usage was settled. A negative balance is an overdraft." wide places={placesFor(dollars)}>
+    <Card title="Prepaid credits" note="By when usage was settled. A negative balance is an overdraft." wide>
       <div className="table-scroll" tabIndex={0}>
         <table>
           <thead><tr><th>Customer</th>{figures.map((f) => <th key={f}>{columns[f]}</th>)}</tr></thead>

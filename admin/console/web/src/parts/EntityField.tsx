@@ -3,6 +3,7 @@ import { useDebouncedValue } from "@mantine/hooks";
 import { api, take } from "../api/client";
 import { useMe } from "../api/me";
 import { useAsk } from "../api/queries";
+import { kindOf } from "../api/words";
 
 /** The entities of a type among the account's first ones, to offer before anything is typed. all: there are no others. */
 export function useFirstOfType(type: string | string[] | undefined) {
@@ -29,7 +30,7 @@ export function EntityField({ value, type, ...props }: Omit<AutocompleteProps, "
     <Autocomplete onBlur={takeName} {...props} value={value} data={ids.length === 1 && ids[0] === value ? [] : ids} filter={({ options }) => options}
       renderOption={({ option }) => {
         const f = found.find((x) => x.id === option.value);
-        return <span className="action"><span>{f?.name || option.value}</span><small>{[option.value, f?.type, f?.path.slice(1).join(" › ")].filter(Boolean).join(" · ")}</small></span>;
+        return <span className="action"><span>{f?.name || option.value}</span><small>{[f?.type !== "key" && option.value, f && kindOf(f), f?.path.slice(1).join(" › ")].filter(Boolean).join(" · ")}</small></span>;
       }} />
   );
 }

@@ -14,7 +14,7 @@ export function EntityFilter() {
   const choose = (entity: string) => { if (entity !== shown && entity !== query.entity) set({ entity: entity || undefined, line: undefined }); };
   if (!useMe().can("entity:read")) return null;
   return (
-    <EntityField size="xs" w={150} aria-label="Team or project filter" placeholder="Team or project" clearable value={text} onChange={(v) => { setText(v); if (v === "") choose(""); }}
+    <EntityField size="xs" w={150} aria-label="Team filter" placeholder="Team or key" clearable value={text} onChange={(v) => { setText(v); if (v === "") choose(""); }}
       onOptionSubmit={choose} onBlur={() => choose(text.trim())} onKeyDown={(e) => { if (e.key === "Enter") choose(text.trim()); }} />
   );
 }

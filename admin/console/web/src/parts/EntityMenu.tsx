@@ -1,14 +1,15 @@
 // What is done to an entity itself: something new below it, another name or place, and its end.
-import { ActionIcon, Group, Menu, Select, Text, TextInput } from "@mantine/core";
-import { IconArchive, IconArrowsMove, IconDots, IconPencil, IconShield, IconTag } from "@tabler/icons-react";
+import { Group, Select, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { useAddress } from "../address";
 import { api, take } from "../api/client";
 import { edit } from "../api/edit";
-import { useMay } from "../api/me";
+import { useMay, useMayBelow, useMe } from "../api/me";
 import { useAccount, useChange, type Kin } from "../api/queries";
 import { stoppedByMove } from "../api/stops";
 import { slug } from "../api/words";
+import { place } from "../place";
+import { Actions } from "./Actions";
 import { ChangePlan } from "./ChangePlan";
 import { useCheckedSave } from "./CheckedSave";
 import { Confirm, WhatStops } from "./Confirm";
@@ -16,29 +17,32 @@ import { CostCenter } from "./CostCenter";
 import { EntityField } from "./EntityField";
 import { FormDialog, SaveButtons } from "./Form";
 import { quote, Same } from "./Same";
-import { useTypes } from "./useTypes";
+import { useTypes, useUnusedTypes } from "./useTypes";
 
-type Doing = "rename" | "center" | "plan" | "move" | "archive";
+type Doing = "add" | "rename" | "center" | "plan" | "move" | "archive";
 
 export function EntityMenu({ of: k }: { of: Kin }) {
   const { id: account } = useAccount();
   const [doing, setDoing] = useState<Doing>();
   const close = () => setDoing(undefined);
   const mayBind = useMay("policy:write", k.id);
+  const writes = useMay("entity:write", k.id) && !!k.parent;
+  const books = useMe().holds("ledger:book") && !!k.parent;
+  const { usual } = useChildTypes(k);
+  const mayAdd = useMayBelow("entity:write", k.id) && !!usual && !k.archived && (k.type !== "team" || !!place.root);
   const path = { account, id: k.id };
-  const archive = useChange((_: void) => take(api.POST(k.archived ? "/v1/accounts/{account}/entities/{id}/unarchive" : "/v1/accounts/{account}/entities/{id}/archive", { params: { path } })));
+  const archive = useChange((_: void) => take(api.POST("/v1/accounts/{account}/entities/{id}/archive", { params: { path } })));
   return (
     <>
-      <Menu position="bottom-end" shadow="md">
-        <Menu.Target><ActionIcon variant="subtle" color="gray" aria-label={`More for ${k.name || k.id}`}><IconDots size={18} /></ActionIcon></Menu.Target>
-        <Menu.Dropdown>
-          <Menu.Item leftSection={<IconPencil size={15} />} onClick={() => setDoing("rename")}>Rename</Menu.Item>
-          <Menu.Item leftSection={<IconTag size={15} />} onClick={() => setDoing("center")}>Cost center</Menu.Item>
-          {mayBind && <Menu.Item leftSection={<IconShield size={15} />} onClick={() => setDoing("plan")}>Policies</Menu.Item>}
-          {!k.archived && <Menu.Item leftSection={<IconArrowsMove size={15} />} onClick={() => setDoing("move")}>Move</Menu.Item>}
-          <Menu.Item leftSection={<IconArchive size={15} />} color={k.archived ? undefined : "red"} onClick={() => (k.archived ? archive.mutate() : setDoing("archive"))}>{k.archived ? "Restore" : "Archive"}</Menu.Item>
-        </Menu.Dropdown>
-      </Menu>
+      <Actions of={k.name || k.id} items={[
+        { may: mayAdd, label: `Add ${(usual?.name || usual?.id)?.toLowerCase()}`, run: () => setDoing("add") },
+        { may: writes, label: "Rename", run: () => setDoing("rename") },
+        { may: writes || books, label: "Cost center", run: () => setDoing("center") },
+        { may: writes && mayBind, label: "Policies", run: () => setDoing("plan") },
+        { may: writes && !k.archived, label: "Move", run: () => setDoing("move") },
+        { may: writes && !k.archived, label: "Archive", run: () => setDoing("archive"), danger: true },
+      ]} />
+      {doing === "add" && <NewEntity parent={k} close={close} />}
       {doing === "rename" && <Rename of={k} close={close} />}
       {doing === "center" && <CostCenter of={k} close={close} />}
       {doing === "plan" && <ChangePlan of={k} close={close} />}
@@ -58,7 +62,8 @@ export function useChildTypes(parent?: Pick<Kin, "type">) {
   const types = all.filter((t) => !t.parents?.length || t.parents.includes(parent?.type ?? ""));
   const depth = all.find((t) => t.id === parent?.type)?.depth ?? -1;
   const deeper = types.filter((t) => t.depth > depth);
-  const common = deeper.find((t) => t.id !== "customer" && t.id !== "department"); // every setup has those two, and few use them
+  const unused = useUnusedTypes();
+  const common = deeper.find((t) => t.id !== "customer" && !unused.includes(t.id)); // every setup has customers, and few sell
   return { types, usual: common ?? deeper[0] ?? types[0] };
 }
 
@@ -72,9 +77,9 @@ export function NewEntity({ parent, close }: { parent: Pick<Kin, "id" | "name" |
   const type = chosen ?? usual?.id ?? "";
   const id = text ?? slug(name);
   const body = { entities: [{ id, type, parent: parent.id, name }] };
-  const create = useChange((_: void) => take(api.PUT("/v1/accounts/{account}/entities", { params: { path: { account } }, body })), () => { set({ entity: id, open: [query.open, parent.id === account ? "" : parent.id].filter(Boolean).join(",") }); close(); });
+  const create = useChange((_: void) => take(api.PUT("/v1/accounts/{account}/entities", { params: { path: { account } }, body })), () => { set({ new: undefined, entity: id, open: [query.open, parent.id === account ? "" : parent.id].filter(Boolean).join(",") }); close(); });
   return (
-    <FormDialog title={`New entity below ${parent.name || parent.id}`} close={close} submit={() => create.mutate()}>
+    <FormDialog title={`New ${(types.find((t) => t.id === type)?.name || type).toLowerCase()} in ${parent.name || parent.id}`} close={close} submit={() => create.mutate()}>
       <Group grow align="start">
         <TextInput label="Name" placeholder="Research" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
         <Select label="Type" value={type} allowDeselect={false} onChange={(v) => v && setType(v)} data={types.map((t) => ({ value: t.id, label: t.name || t.id }))} />

@@ -1,28 +1,28 @@
 // An entity with every budget that its calls are charged to: its own, and those above it.
 import { Breadcrumbs, Button, Group, Text } from "@mantine/core";
-import { useState } from "react";
 import { To, useAddress } from "../address";
 import { api, take } from "../api/client";
 import { balanceText, hasCredits } from "../api/credits";
-import { useMay, useMayBelow, useMe } from "../api/me";
+import { useMay, useMe } from "../api/me";
+import { useName } from "../api/names";
 import { useAsk, useCapabilities, useMainCapability } from "../api/queries";
 import { Amount } from "./Amount";
 import { Beside } from "./Beside";
 import { useRefusals } from "../api/refusals";
 import { between, fromNow } from "../api/time";
-import { budgetName } from "../api/words";
+import { budgetName, kindOf } from "../api/words";
 import { place } from "../place";
 import { Bar } from "./Bar";
 import { BudgetCard } from "./BudgetCard";
 import { FromDefault } from "./BudgetCells";
-import { ChangeLimitButton } from "./ChangeLimit";
-import { CostCenterButton } from "./CostCenter";
-import { EntityMenu, NewEntity, useChildTypes } from "./EntityMenu";
+import { EntityMenu } from "./EntityMenu";
 import { InheritedList } from "./Inherited";
+import { ChangeLimit } from "./limit/ChangeLimit";
 import { Failure, Waiting } from "./Say";
 import { SpendableList } from "./Spendable";
 import { usageOf } from "../api/plans";
 import { PlanCard } from "./Plan";
+import { Archived } from "./Stopped";
 
 function RefusedLately({ id }: { id: string }) {
   const { refused } = useRefusals({ entity: id });
@@ -34,20 +34,18 @@ function RefusedLately({ id }: { id: string }) {
 export function EntityPanel({ id, close }: { id: string; close: () => void }) {
   const { set, query } = useAddress();
   const mayBudget = useMay("assignment:write", id);
-  const mayChange = useMay("entity:write", id);
   const { data, error } = useAsk(["family", "chain", id], (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id }, query: { period: "current" } } })), { placeholderData: undefined });
   const self = data?.items.at(-1);
+  const name = useName(id);
   const me = useMe();
   const main = useMainCapability();
   const shown = useCapabilities().map((c) => c.id);
-  const [adding, setAdding] = useState(false);
-  const below = useChildTypes(self).usual;
-  const mayAdd = useMayBelow("entity:write", id) && !!below && self?.type !== "key" && !self?.archived;
   const isTeam = self?.type === "team" && !place.root && me.sees("teams");
   const range = self?.period ? between(self.period.start) : "month";
   const above = data?.items.slice(0, -1).reverse().filter((k) => k.budgets.length) ?? [];
   return (
-    <Beside title={self?.name || id} sub={self && <>{self.type} · <code>{self.id}</code>{self.archived && " · archived"}</>} tools={self && self.type !== "key" && self.parent && (mayChange ? <EntityMenu of={self} /> : <CostCenterButton of={self} />)} close={close}>
+    <Beside title={self?.name || name} sub={self && <>{kindOf(self)} {self.type !== "key" && <code>{self.id}</code>}</>} tools={self && self.type !== "key" && <EntityMenu of={self} />} close={close}>
+      {id !== place.root && <Archived entity={id} />}
       <Failure error={error} />
       {!data && !error && <Waiting />}
       {data && self && (
@@ -65,9 +63,10 @@ export function EntityPanel({ id, close }: { id: string; close: () => void }) {
           </Group>
           {!self.archived && <SpendableList of={self} />}
           {me.can("ledger:read") && <RefusedLately id={id} />}
-          {isTeam && <Group gap="sm"><ChangeLimitButton of={{ entity: id, name: self.name || id }} /><To page="teams" q={{ team: id }} size="sm">Lead, members and requests</To></Group>}
-          {mayAdd && !isTeam && <Group><Button variant="default" onClick={() => setAdding(true)}>Add {(below.name || below.id).toLowerCase()}</Button></Group>}
-          {adding && <NewEntity parent={self} close={() => setAdding(false)} />}
+          <Group gap="sm">
+            {!self.archived && <ChangeLimit of={{ entity: id, name: self.name || id }} />}
+            {isTeam && <To page="teams" q={{ team: id }} size="sm">Lead, members and requests</To>}
+          </Group>
           {self.type !== "key" && <PlanCard entity={id} name={self.name || id} offer={!self.period?.of_plan && !self.archived} />}
           <div className="section"><h3>Budgets</h3>{mayBudget && <Button variant="light" size="compact-xs" onClick={() => set({ new: "budget" })}>New budget</Button>}</div>
           {self.budgets.length === 0 && <Text size="sm" c="dimmed">None of its own.</Text>}

@@ -12,19 +12,19 @@ import { Failure } from "./Say";
 /** Only owners erase. An admin token acts as one. */
 export const mayErase = (me: ReturnType<typeof useMe>) => me.roles.some((r) => r.role === "owner") || me.role === "root" || me.role === "admin";
 
-export function EraseButton({ kind }: { kind: "member" | "end_user" }) {
+export function EraseButton() {
   const { query, set } = useAddress();
   const open = query.new === "erasure", setOpen = (to: boolean) => set({ new: to ? "erasure" : undefined }, { replace: true });
   if (!mayErase(useMe())) return null;
   return (
     <>
       <Button variant="default" onClick={() => setOpen(true)}>Erase a person</Button>
-      {open && <Erase firstKind={kind} close={() => setOpen(false)} />}
+      {open && <Erase firstKind="end_user" close={() => setOpen(false)} />}
     </>
   );
 }
 
-function Erase({ firstKind, close }: { firstKind: string; close: () => void }) {
+export function Erase({ firstKind, close }: { firstKind: string; close: () => void }) {
   const { id, name } = useAccount();
   const [kind, setKind] = useState(firstKind);
   const [value, setValue] = useState("");
@@ -72,8 +72,8 @@ const kinds: Record<string, [string, string]> = {
   vendor_logins: ["login at a vendor", "logins at vendors"],
   help_text: ["mention in the help text", "mentions in the help text"],
   members: ["membership", "memberships"], budgets: ["budget", "budgets"], pseudonyms: ["link to a pseudonym", "links to pseudonyms"],
-  keys: ["key’s name", "keys’ names"], entities: ["mention in an entity", "mentions in entities"], policies: ["mention in a policy", "mentions in policies"],
-  requests: ["request’s reason", "requests’ reasons"], raises: ["mention in a raise", "mentions in raises"], tokens: ["mention in a token’s name", "mentions in tokens’ names"],
+  keys: ["key’s name", "keys’ names"], entities: ["mention in a place’s details", "mentions in places’ details"], policies: ["mention in a policy", "mentions in policies"],
+  requests: ["request’s reason", "requests’ reasons"], raises: ["reason for a temporary limit", "reasons for temporary limits"], tokens: ["mention in a token’s name", "mentions in tokens’ names"],
   channels: ["address in an alert channel", "addresses in alert channels"], alerts: ["mention in an alert", "mentions in alerts"], deliveries: ["mention in a delivery", "mentions in deliveries"],
 };
 

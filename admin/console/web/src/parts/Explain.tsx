@@ -24,7 +24,7 @@ export function Explain({ member, name }: { member: string; name: string }) {
       <div className="section"><h3>Check a permission of {name}</h3></div>
       <Group gap={8} grow align="end">
         <Select size="xs" aria-label="Permission" searchable value={action} allowDeselect={false} onChange={(v) => v && setAction(v)} data={Object.entries(permissions).map(([value, label]) => ({ value, label }))} />
-        <EntityField size="xs" aria-label="Where" placeholder={`at ${account}, a team, a project…`} value={entity} onChange={setEntity} onOptionSubmit={setAsked} onBlur={() => setAsked(entity.trim())} onKeyDown={(e) => { if (e.key === "Enter") setAsked(entity.trim()); }} />
+        <EntityField size="xs" aria-label="Where" placeholder={`at ${account}, or a team`} value={entity} onChange={setEntity} onOptionSubmit={setAsked} onBlur={() => setAsked(entity.trim())} onKeyDown={(e) => { if (e.key === "Enter") setAsked(entity.trim()); }} />
       </Group>
       <Failure error={error} />
       {data && (

@@ -111,10 +111,10 @@ export function Grid<T>({ label, columns, rows: given, id, error, empty, selecte
           </span>
         ))}
       </div>
-      <Failure error={error} />
-      {!error && !given && <Waiting />}
+      {error && <WholeRow><Failure error={error} /></WholeRow>}
       <div ref={box} role="rowgroup" className="rows">
-        {given?.length === 0 && !error && <div role="row"><div role="gridcell" className="nothing">{empty}</div></div>}
+        {!error && !given && <WholeRow><Waiting /></WholeRow>}
+        {given?.length === 0 && !error && <WholeRow className="nothing">{empty}</WholeRow>}
         <div role="presentation" style={{ height: list.getTotalSize(), position: "relative" }}>
           {items.map(({ index, start, size }) => {
             const row = rows[index]!;
@@ -152,6 +152,11 @@ export function Grid<T>({ label, columns, rows: given, id, error, empty, selecte
     </div>
   );
 }
+
+/** A grid may hold nothing but rows of cells, also while it is loading or has failed. */
+export const WholeRow = ({ className, children }: { className?: string; children: ReactNode }) => (
+  <div role="row"><div role="gridcell" className={className}>{children}</div></div>
+);
 
 const Cells = ({ of, children }: { of: { places?: number }; children: ReactNode }) => (
   <Precision value={of.places ?? 2}>{children}</Precision>

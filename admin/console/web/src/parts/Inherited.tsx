@@ -26,16 +26,17 @@ function useDefaultsOf(chain: Kin[]) {
 /** The cell of the tree's row for the last entity of a chain. It takes the place of a budget's cells. */
 export function InheritedCell({ chain, capability }: { chain: Kin[]; capability?: string }) {
   const counts = (b: { capability: string }) => !capability || b.capability === capability;
-  const defaults = useDefaultsOf(chain).filter((l) => counts(l.budget)).map((l) => l.text);
+  const all = useDefaultsOf(chain).filter((l) => counts(l.budget));
+  const defaults = all.map((l) => l.text);
+  const setHere = all.filter((l) => (l.setAt ?? chain[0]!.id) === chain.at(-1)!.id).map((l) => l.text); // others would repeat on every row
   const stop = chain.at(-1)?.spending?.find((s) => counts(s) && isSpent(s));
   const shared = chain.slice(0, -1).findLast((k) => k.budgets.some((b) => counts(b) && b.limit != null));
-  const says = [...defaults, ...(shared ? ["Shares a budget above it"] : [])];
+  const says = setHere.join(" · ") || (shared && "Shares a budget above it") || (defaults.length > 0 && "Default budgets apply");
   const details = [...defaults, ...(shared ? [`Shares the budget of ${shared.name || shared.id}`] : [])];
   if (stop) return <span role="gridcell" className="inherited mid-only full" title={`Its calls are refused: ${whyNoMore(stop)}`}><b>Stopped</b>: nothing is left for it</span>;
   return (
     <span role="gridcell" className="inherited mid-only dim" title={details.join("\n")}>
-      {says[0] ?? (place.root ? "No limit of its own" : "No budget")}
-      <span className="wide-only">{says.slice(1).map((text) => ` · ${text}`)}</span>
+      {says || (place.root ? "No limit of its own" : "No budget")}
     </span>
   );
 }

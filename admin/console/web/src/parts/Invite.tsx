@@ -12,8 +12,10 @@ import { fromNow, startOfTyped } from "../api/time";
 import { addresses, inviteAll, ManyInvited, maxInvited } from "../pages/members/InviteMany";
 import { EntityField } from "./EntityField";
 import { FormDialog } from "./Form";
+import { Name } from "./Name";
 import { Failure, Warnings } from "./Say";
 import { Copyable, quote, Same } from "./Same";
+import { useUnusedTypes } from "./useTypes";
 
 /** A role, and the entity of its tier that it is held at. */
 function useGrant() {
@@ -21,7 +23,8 @@ function useGrant() {
   const all = useRoles();
   const teams = usePlacesOfType("team").data ?? [];
   const choices = useRoleChoices();
-  const roles = all.filter((r) => choices.some((c) => c.role === r.id));
+  const unused = useUnusedTypes();
+  const roles = all.filter((r) => choices.some((c) => c.role === r.id && !(r.id === "org_admin" && unused.includes("org"))));
   const [id, setID] = useState("member");
   const [typed, setEntity] = useState<string>();
   const role = roles.find((r) => r.id === id);
@@ -32,10 +35,6 @@ function useGrant() {
   const grant: Held = { role: id, entity: whole ? account : entity.trim() };
   const writesFirst = (a: string, b: string) => Number(a.endsWith(":read")) - Number(b.endsWith(":read"));
   const says = role?.permissions.toSorted(writesFirst).map((p) => permissions[p] ?? p) ?? [];
-  function labelOf(roleID: string) {
-    const isOnlyOfTeams = choices.find((c) => c.role === roleID)?.types.join() === "team";
-    return roleID === "project_admin" && isOnlyOfTeams ? "Team admin" : nameOfRole(roles, roleID);
-  }
   const place = useChain(id === "project_admin" && teams.some((t) => t.id === entity) ? entity : undefined).data?.items.at(-1);
   const fields = (
     <>
@@ -45,9 +44,9 @@ function useGrant() {
           value={id}
           allowDeselect={false}
           onChange={(v) => v && setID(v)}
-          data={roles.map((r) => ({ value: r.id!, label: labelOf(r.id!) }))}
+          data={roles.map((r) => ({ value: r.id!, label: nameOfRole(roles, r.id!) }))}
         />
-        {whole ? <TextInput label="At" value={account} readOnly /> : <EntityField label="At" placeholder={`a ${tiers?.join(" or ") ?? "place"}`} type={tiers} value={entity} onChange={setEntity} required />}
+        {whole ? <TextInput label="At" value={account} readOnly /> : <EntityField label="At" placeholder={`a ${tiers?.filter((t) => !unused.includes(t)).join(" or ") || "place"}`} type={tiers} value={entity} onChange={setEntity} required />}
       </Group>
       {place?.budgets.length === 0 && <Warnings of={["Give this team a budget: its admin can create keys that no member’s limit stops."]} />}
       {says.length > 0 && <Text size="xs" c="dimmed">May {says.slice(0, 6).join(", ")}{says.length > 6 ? ` and ${says.length - 6} more` : ""}.</Text>}
@@ -82,7 +81,7 @@ export function Invite({ close }: { close: () => void }) {
               </Alert>
               <Copyable text={new URL(link, `${node}/`).href} label="Secret" />
             </>
-          ) : <Text size="sm">{made.invitation ? <>An email with a link is on its way. The link works once, and expires {fromNow(made.invitation.expires_at)}.</> : <>{made.email} was a member already, and may act as {grant.role} at {grant.entity} from now on.</>}</Text>}
+          ) : <Text size="sm">{made.invitation ? <>An email with a link is on its way. The link works once, and expires {fromNow(made.invitation.expires_at)}.</> : <>{made.email} was a member already, and may act as {nameOfRole([], grant.role)} at <Name id={grant.entity} /> from now on.</>}</Text>}
           <Group justify="end"><Button onClick={done} data-autofocus>Done</Button></Group>
         </Stack>
       </Modal>
@@ -129,7 +128,7 @@ export function GiveRole({ name, mayEnd, give, error, close }: GiveRoleProps) {
             <TextInput
               type="date"
               label="Until"
-              description="Optional. When that day begins, this role ends, and the own keys that need it stop."
+              description="Optional. When that day begins, this role ends, and the personal keys that need it stop."
               value={day}
               onChange={(e) => setDay(e.currentTarget.value)}
             />

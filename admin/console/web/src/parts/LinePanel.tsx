@@ -2,7 +2,7 @@
 import { Button, Collapse, Group, SegmentedControl, Stack, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../address";
-import { decimalsOf, parseAmount, show, typed } from "../api/amount";
+import { costOfCall, decimalsOf, parseAmount, typed } from "../api/amount";
 import { api, take } from "../api/client";
 import { usePrepaidMetric } from "../api/credits";
 import { useMe, useOwnCalls, useScope } from "../api/me";
@@ -30,7 +30,7 @@ export function LinePanel({ line, close }: { line: Line; close: () => void }) {
   const corrections = others.data?.items.filter((l) => l.seq !== line.seq) ?? [];
   const prepaid = usePrepaidMetric(me.can("credit:grant"));
   return (
-    <Beside title={<>{line.usage.usd === undefined ? "No price" : <Amount capability="usd" value={line.usage.usd} />}<Flags line={line} /></>} sub={`${date(line.at, zone)}, ${moment(line.at, zone).replace(/^.*, /, "")}`} close={close}>
+    <Beside title={<>{line.usage.usd === undefined ? "No price" : <data value={String(line.usage.usd)}>{costOfCall(line.usage.usd)}</data>}<Flags line={line} /></>} sub={`${date(line.at, zone)}, ${moment(line.at, zone).replace(/^.*, /, "")}`} close={close}>
       <dl className="parts">
         <Fact name="Who">{whoOf(line).map((e, i) => <span key={e}>{i > 0 && ", "}<To page="budgets" q={{ entity: e }} size="sm"><Name id={e} /></To></span>)}</Fact>
         {line.key && <Fact name="Key"><To page="keys" q={{ key: line.key }} size="sm"><Name id={line.key} /></To></Fact>}
@@ -45,7 +45,7 @@ export function LinePanel({ line, close }: { line: Line; close: () => void }) {
       {corrections.length > 0 && (
         <>
           <div className="section"><h3>{line.corrects ? "The event, and its other corrections" : "Corrected"}</h3></div>
-          {corrections.map((c) => <To key={c.seq} plain="above" page="ledger" q={{ event: c.event_id, line: String(c.seq) }}><span>{c.kind}<small>{c.reason || moment(c.settled_at, zone)}</small></span><i /><Amount capability="usd" value={c.usage.usd ?? 0} /></To>)}
+          {corrections.map((c) => <To key={c.seq} plain="above" page="ledger" q={{ event: c.event_id, line: String(c.seq) }}><span>{c.kind}<small>{c.reason || moment(c.settled_at, zone)}</small></span><i /><span>{costOfCall(c.usage.usd ?? 0)}</span></To>)}
         </>
       )}
       {Object.keys(line.metadata).length > 0 && (
@@ -95,7 +95,7 @@ function Charged({ line }: { line: Line }) {
             <div key={c.assignment_number + c.period_start}>
               <dt>{!b || !capability ? (c.assignment ? "Another budget" : "A deleted budget")
                 : <>{b.entity && opens(b.entity) ? <To page="budgets" q={placeOf(held)} size="sm"><Holder of={held} /></To> : <Holder of={held} />} <small>{budgetName({ ...b, capability })}</small></>}</dt>
-              <dd>{capability ? <Amount capability={capability} value={c.amount} /> : "–"}</dd>
+              <dd>{capability === "usd" ? costOfCall(c.amount) : capability ? <Amount capability={capability} value={c.amount} /> : "–"}</dd>
             </div>
           );
         })}
@@ -125,7 +125,7 @@ function Correct({ line, close }: { line: Line; close: () => void }) {
         <SegmentedControl size="xs" aria-label="Correction" value={kind} onChange={(v) => setKind(v as Kind)} data={[{ value: "void", label: "Void" }, { value: "adjust", label: "Change the cost" }, { value: "reprice", label: "Reprice", disabled: line.cost_stated }]} />
         {kind === "adjust" && <TextInput label="It cost" leftSection="$" value={usd} onChange={(e) => setUsd(e.currentTarget.value)} error={amount === undefined ? `An amount with at most ${decimalsOf("usd")} decimals` : undefined} />}
         <TextInput label="Reason" placeholder="Recorded in the ledger" value={reason} onChange={(e) => setReason(e.currentTarget.value)} />
-        {after && <Text size="sm" role="status">It will count as {show("usd", after.usd ?? 0)} instead of {show("usd", line.usage.usd ?? 0)}. The original line is kept; a new one records the difference, and budgets are updated.</Text>}
+        {after && <Text size="sm" role="status">It will count as {costOfCall(after.usd ?? 0)} instead of {costOfCall(line.usage.usd ?? 0)}. The original line is kept; a new one records the difference, and budgets are updated.</Text>}
         <Failure error={preview.error ?? save.error} />
         <Group gap={8}><Button type="submit" color={kind === "void" ? "red" : undefined} loading={save.isPending} disabled={!ready || !after}>{kind === "void" ? "Void" : "Save"}</Button><Button variant="default" onClick={close}>Cancel</Button></Group>
         <Same cli={`${cli}${reason ? ` --reason ${quote(reason)}` : ""}`} call={{ method: "POST", path: `/v1/accounts/${account}/adjustments`, body }} />

@@ -10,7 +10,7 @@ import { useAccount } from "../api/queries";
 import { testMCPServer, type MCPServer, type Tool } from "../api/services";
 import { someOf } from "../api/stops";
 import { count } from "../api/words";
-import { Objected, SaveButtons, useCheckedSave, type Objection } from "./CheckedSave";
+import { Objected, useCheckedSave, type Objection } from "./CheckedSave";
 import { objectionOf } from "./ConnectionTest";
 import { FormDialog, SaveButtons } from "./Form";
 import { useToolPrices } from "./MCPToolPrices";
@@ -20,7 +20,7 @@ import { Failure } from "./Say";
 
 function unpriced(tools: Tool[] = []): Objection | undefined {
   const names = tools.filter((t) => t.usd === undefined).map((t) => t.name);
-  return names.length ? { title: `${count(names.length, "tool has", "tools have")} no price`, says: `Hard dollar limits refuse ${someOf(names)}. Enter a price above, or 0 for a tool that is free.` } : undefined;
+  return names.length ? { title: `${count(names.length, "tool has", "tools have")} no price`, says: `Dollar budgets refuse ${someOf(names)}. Enter a price above, or 0 for a tool that is free.` } : undefined;
 }
 
 const headerOf = (text: string) => [text.slice(0, Math.max(0, text.indexOf(":"))).trim(), text.slice(text.indexOf(":") + 1).trim()] as const;

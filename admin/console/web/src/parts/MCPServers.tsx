@@ -21,7 +21,7 @@ function priceLines({ prices = {} }: MCPServer): string[] {
   const cost = (usd: number) => (usd ? `$${exact("usd", usd)}` : "free");
   const named = Object.entries(prices).filter(([tool]) => tool !== "*").map(([tool, usd]) => `${tool}: ${cost(usd)}`);
   const more = named.length - maxPricesShown, rest = prices["*"];
-  return [...named.slice(0, maxPricesShown), ...(more > 0 ? [`and ${more} more`] : []), `${named.length ? "Other" : "All"} tools: ${rest === undefined ? "no price, so hard dollar limits refuse them" : cost(rest)}`];
+  return [...named.slice(0, maxPricesShown), ...(more > 0 ? [`and ${more} more`] : []), `${named.length ? "Other" : "All"} tools: ${rest === undefined ? "no price, so dollar budgets refuse them" : cost(rest)}`];
 }
 
 export function MCPServers() {

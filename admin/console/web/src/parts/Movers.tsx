@@ -1,6 +1,6 @@
 // The groups whose usage changed most since the period before.
 import { Text } from "@mantine/core";
-import { fixed, placesFor, show } from "../api/amount";
+import { show } from "../api/amount";
 import { changeText } from "../api/compare";
 import type { TopItem } from "../api/top";
 import { Card } from "./Card";
@@ -10,7 +10,6 @@ const shown = 5;
 type Props = { all: TopItem[]; comparedWith: string; capability: string; label: (mover: TopItem) => string };
 
 export function Movers({ all, comparedWith, capability, label }: Props) {
-  const places = placesFor(all.flatMap((mover) => [mover.usage.usd, mover.before?.usage.usd]));
   return (
     <Card title="Top movers" note={`vs. ${comparedWith}`}>
       {all.length === 0 && (
@@ -27,7 +26,7 @@ export function Movers({ all, comparedWith, capability, label }: Props) {
               <span>{label(mover)}</span>
               <data value={String(now - before)} className={now > before ? "warm" : undefined}>
                 {now > before && "+"}
-                {capability === "usd" ? fixed(now - before, places) : show(capability, now - before)}
+                {show(capability, now - before)}
               </data>
               <small>{changeText(now, before)}</small>
             </li>

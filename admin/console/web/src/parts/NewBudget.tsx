@@ -56,7 +56,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   })}`;
   return (
     <FormDialog title="New budget" size="lg" close={close} submit={() => create.mutate()}>
-      <EntityField label="For" placeholder="A team, a project, a user, a key…" value={entity} onChange={setEntity} error={top && "Choose a team or user below it"} required data-autofocus={!given || undefined} />
+      <EntityField label="For" placeholder="A team, a key, a customer…" value={entity} onChange={setEntity} error={top && "Choose a team or user below it"} required data-autofocus={!given || undefined} />
       <BudgetFields value={draft} onChange={setDraft} autoFocus={!!given} />
       {!pool && !had && !allocation && <FollowsPeriod entity={entity} budgets={[budget]} />}
       {pool && <Available pool={pool} most={most!} asked={limit} />}
@@ -74,7 +74,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
       {limit !== undefined && <AlreadyUsed entity={entity} budgets={[budget]} backfill={wanted} />}
       <SaveButtons save={create} label="Create" disabled={!entity || limit === undefined || refused || !thresholdsOf(draft)} close={close} />
       <Text size="xs" c="dimmed">
-        Everything below the entity shares this budget, and budgets above it apply too.
+        Everything below it shares this budget, and budgets above it apply too.
         To give each {place.root ? "user" : "member, key"} or team its own, use a <To page="budgets" q={{ view: "defaults" }}>default budget</To>.
       </Text>
       <Same cli={cli + (more?.cli ?? "")} further={more?.calls} call={{ method: "PUT", path: `/v1/accounts/${account}/assignments`, body }} />

@@ -1,10 +1,10 @@
 // By how much a budget's limit was passed, and why.
-import { placesFor, show } from "../api/amount";
+import { show } from "../api/amount";
 import { api, take, type Schemas } from "../api/client";
 import { useMay } from "../api/me";
 import { useAsk, type Balance } from "../api/queries";
 import { place } from "../place";
-import { Amount, Precision } from "./Amount";
+import { Amount } from "./Amount";
 
 const CAUSES: Record<Schemas["OverspendCause"]["cause"], string> = {
   input: "More input than estimated",
@@ -23,24 +23,22 @@ export function Overspend({ budget: b }: { budget: Balance }) {
     { enabled, refetchInterval: 60_000, staleTime: 60_000 });
   if (!enabled || !data?.causes.length) return null;
   return (
-    <Precision value={placesFor([data.passed])}>
-      <dl className="parts" aria-label="Overspend">
-        <div>
-          <dt>Over the limit{data.complete ? null : <small> Causes are from the latest calls</small>}</dt>
-          <dd>
-            <Amount capability={b.capability} value={data.passed} />
-          </dd>
+    <dl className="parts" aria-label="Overspend">
+      <div>
+        <dt>Over the limit{data.complete ? null : <small> Causes are from the latest calls</small>}</dt>
+        <dd>
+          <Amount capability={b.capability} value={data.passed} />
+        </dd>
+      </div>
+      {data.causes.filter((c) => Number(c.passed) > 0).map((c) => (
+        <div key={c.cause}>
+          <dt style={{ paddingLeft: 14, display: "block" }}>
+            {CAUSES[c.cause]}
+            {Number(c.calls) > 0 && <small style={{ display: "block" }}>{Number(c.calls) === 1 ? "1 call" : `${c.calls} calls`}{Number(c.overrun) > 0 && `, ${show(b.capability, c.overrun)} beyond what was reserved`}</small>}
+          </dt>
+          <dd><Amount capability={b.capability} value={c.passed} /></dd>
         </div>
-        {data.causes.filter((c) => Number(c.passed) > 0).map((c) => (
-          <div key={c.cause}>
-            <dt style={{ paddingLeft: 14, display: "block" }}>
-              {CAUSES[c.cause]}
-              {Number(c.calls) > 0 && <small style={{ display: "block" }}>{Number(c.calls) === 1 ? "1 call" : `${c.calls} calls`}{Number(c.overrun) > 0 && `, ${show(b.capability, c.overrun)} beyond what was reserved`}</small>}
-            </dt>
-            <dd><Amount capability={b.capability} value={c.passed} /></dd>
-          </div>
-        ))}
-      </dl>
-    </Precision>
+      ))}
+    </dl>
   );
 }

@@ -11,6 +11,7 @@ import { useAccount, useAsk } from "../api/queries";
 import { mayEndHint, secretIn } from "../api/secrets";
 import { settings } from "../api/settings";
 import { isoDay, monthName, monthsUntil } from "../api/time";
+import { kindOf } from "../api/words";
 import { pages } from "../pages";
 import { useTasks } from "../tasks";
 import { mayErase } from "./Erase";
@@ -111,7 +112,7 @@ const months = (text: string, zone: string) => (text.length < 3 ? [] : monthsUnt
 
 function toThing(f: Schemas["Found"], go: (page: string, q: Record<string, string>) => void, sees: (page: string) => boolean): Action {
   if (f.kind === "event") return { id: `event ${f.id}`, label: f.id, hint: "event in the ledger", icon: IconReceipt, run: () => go("ledger", { event: f.id }) };
-  const hint = [f.name && f.name !== f.id ? f.id : "", f.type, f.path.slice(1).join(" › ")].filter(Boolean).join(" · ");
+  const hint = [f.name && f.name !== f.id && f.kind !== "key" ? f.id : "", kindOf(f), f.path.slice(1).join(" › ")].filter(Boolean).join(" · ");
   if (f.kind === "key") return { id: f.id, label: f.name || f.id, hint, icon: IconKey, run: () => go("keys", { key: f.id }) };
   if (f.type === "customer" && sees("customers")) return { id: f.id, label: f.name || f.id, hint, icon: IconBuildingStore, run: () => go("customers", { customer: f.id }) };
   if (f.type === "team" && sees("teams")) return { id: f.id, label: f.name || f.id, hint, icon: IconUsersGroup, run: () => go("teams", { team: f.id }) };

@@ -60,12 +60,7 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
     else setThen({ at, plan: choice, quantity: then?.quantity ?? seats, overage_limit: then?.overage_limit });
   }
   return (
-    <Modal
-      opened
-      onClose={() => close()}
-      title={`Plan of ${name}`}
-      size="lg"
-    >
+    <Modal opened onClose={() => close()} title={`Plan of ${name}`} size="lg">
       <Form submit={() => save.mutate()}>
         <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
           <Select
@@ -81,9 +76,7 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
         <Text size="sm" role="status">
           {plan && terms && `${allowanceText(terms)}. `}
           {plan && was.plan && "A higher allowance is granted at once, and a lower one from the next renewal."}
-          {!plan &&
-            was.plan &&
-            "No further allowance comes. What remains lasts until the period ends, and packs stay."}
+          {!plan && was.plan && "No further allowance comes. What remains lasts until the period ends, and packs stay."}
         </Text>
         <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
           <Moment

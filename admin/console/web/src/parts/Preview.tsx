@@ -77,8 +77,8 @@ export function WritePreview({ write, without = [], only, surprisesOnly }: Props
     const warnings = data.warnings.filter((w) => only.includes(w.code));
     return <Effects of={{ ...data, changes: [], sample: false, warnings }} />;
   }
-  if (surprisesOnly) return <Effects of={{ ...data, changes: [], warnings: surprises(data) }} />;
-  return <Effects of={{ ...data, warnings: data.warnings.filter((w) => !without.includes(w.code)) }} />;
+  const warnings = (surprisesOnly ? surprises(data) : data.warnings).filter((w) => !without.includes(w.code));
+  return <Effects of={{ ...data, changes: surprisesOnly ? [] : data.changes, warnings }} />;
 }
 
 /** A check for useCheckedSave: it objects if the write has a warning with one of the codes. */

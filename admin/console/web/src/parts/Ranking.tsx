@@ -1,9 +1,8 @@
 // Who spent most, as bars. Each leads to its ledger lines.
 import { Text } from "@mantine/core";
 import { To, type Query } from "../address";
-import { placesFor } from "../api/amount";
 import { nameOfItem, remaindersOf, type Top, type TopItem } from "../api/top";
-import { Amount, Precision } from "./Amount";
+import { Amount } from "./Amount";
 
 type Props = { of: Top; none: string; lines: (item: TopItem) => Query };
 
@@ -18,24 +17,22 @@ export function Ranking({ of, none, lines }: Props) {
   const most = Number(spent(of.items[0]!)) || 1;
   const rest = remaindersOf(of, none);
   return (
-    <Precision value={placesFor([...of.items, ...rest].map(spent))}>
-      <ol className="ranking">
-        {of.items.map((item) => (
-          <li key={`${item.kind} ${item.id}`}>
-            <To plain page="ledger" q={lines(item)}>
-              <span className="ranking-bar" style={{ width: `${(100 * Number(spent(item))) / most}%` }} />
-              <span className="ranking-name">{nameOfItem(item, "")}</span>
-              <Amount capability="usd" value={spent(item)} />
-            </To>
-          </li>
-        ))}
-        {rest.map((item) => (
-          <li key={item.name} className="ranking-rest">
-            <span>{item.name}</span>
+    <ol className="ranking">
+      {of.items.map((item) => (
+        <li key={`${item.kind} ${item.id}`}>
+          <To plain page="ledger" q={lines(item)}>
+            <span className="ranking-bar" style={{ width: `${(100 * Number(spent(item))) / most}%` }} />
+            <span className="ranking-name">{nameOfItem(item, "")}</span>
             <Amount capability="usd" value={spent(item)} />
-          </li>
-        ))}
-      </ol>
-    </Precision>
+          </To>
+        </li>
+      ))}
+      {rest.map((item) => (
+        <li key={item.name} className="ranking-rest">
+          <span>{item.name}</span>
+          <Amount capability="usd" value={spent(item)} />
+        </li>
+      ))}
+    </ol>
   );
 }

@@ -1,11 +1,11 @@
 // Whom a policy would have refused: the calls of the last 30 days are replayed against it.
 import { Button, Text } from "@mantine/core";
 import { To } from "../address";
-import { placesFor, toJSON } from "../api/amount";
+import { toJSON } from "../api/amount";
 import { api, take, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useAsk } from "../api/queries";
-import { Amount, Precision } from "./Amount";
+import { Amount } from "./Amount";
 import { noun } from "../api/words";
 import { Name } from "./Name";
 import { Failure } from "./Say";
@@ -25,23 +25,21 @@ export function Replay({ id, policy, bindings = {} }: { id: string; policy: Sche
       <div className="section"><h3>What it would have refused</h3><Button variant="light" size="compact-xs" loading={isFetching} onClick={() => void refetch()}>Replay 30 days</Button></div>
       <Failure error={error} />
       {data && <Text size="sm" role="status" my={6}>{unbound ? "If it applied to everybody, it" : "It"} would have refused <b>{data.refused.toLocaleString("en")}</b> of {data.calls.toLocaleString("en")} calls.</Text>}
-      <Precision value={placesFor(data?.items.map((i) => i.usd) ?? [])}>
-        <dl className="parts">
-          {data?.items.slice(0, named).map((i, n) => (
-            <div key={n}>
-              <dt>
-                <To plain page="ledger" q={{ entity: i.entity }}>
-                  <Name id={i.entity} />
-                </To>
-                {i.by.capability && <small>{noun(i.by.capability)} limit</small>}
-              </dt>
-              <dd>
-                {i.refused.toLocaleString("en")}×, worth <Amount capability="usd" value={i.usd} />
-              </dd>
-            </div>
-          ))}
-        </dl>
-      </Precision>
+      <dl className="parts">
+        {data?.items.slice(0, named).map((i, n) => (
+          <div key={n}>
+            <dt>
+              <To plain page="ledger" q={{ entity: i.entity }}>
+                <Name id={i.entity} />
+              </To>
+              {i.by.capability && <small>{noun(i.by.capability)} limit</small>}
+            </dt>
+            <dd>
+              {i.refused.toLocaleString("en")}×, worth <Amount capability="usd" value={i.usd} />
+            </dd>
+          </div>
+        ))}
+      </dl>
       {data && data.items.length > named && <div className="note">and {data.items.length - named} more</div>}
       {data?.warnings.map((w) => <div key={w} className="note">{w}</div>)}
     </section>

@@ -9,11 +9,14 @@ import { nameOfRole, oneOf, permissions, permissionsAt, useRoles, type Role } fr
 import { Confirm } from "./Confirm";
 import { FormDialog, SaveButtons } from "./Form";
 import { quote, Same } from "./Same";
-import { useTypes } from "./useTypes";
+import { useOfferedTypes, useTypes, useUnusedTypes } from "./useTypes";
 
 export function Roles() {
   const roles = useRoles();
   const types = useTypes();
+  const unused = useUnusedTypes();
+  const listed = roles.filter((r) => !(r.id === "org_admin" && unused.includes("org")));
+  const tierOf = (r: Role) => (r.builtin && r.tier === "project" && unused.includes("project") ? "team" : r.tier); // built-in roles are held at either
   const me = useMe();
   const { id: account } = useAccount();
   const [editing, setEditing] = useState<Role | "new">();
@@ -25,10 +28,10 @@ export function Roles() {
       <header><Text size="sm" c="dimmed">A role is granted at one place, such as a team, and applies there and below.</Text>{writes && <div className="card-tools"><Button variant="light" size="compact-xs" onClick={() => setEditing("new")}>New role</Button></div>}</header>
       <div className="table-scroll" tabIndex={0}><table aria-label="Roles">
         <thead><tr><th scope="col">Role</th><th scope="col" className="text">Held at</th><th scope="col" className="text">Permissions</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
-        <tbody>{roles.map((r) => (
+        <tbody>{listed.map((r) => (
           <tr key={r.id}>
             <th scope="row">{nameOfRole(roles, r.id!)} {r.builtin && <Badge size="xs" variant="light" color="gray">built in</Badge>}</th>
-            <td className="text">{oneOf(types.find((t) => t.id === r.tier)?.name || r.tier)}</td>
+            <td className="text">{oneOf(types.find((t) => t.id === tierOf(r))?.name || tierOf(r))}</td>
             <td className="text dim">{says(r)}</td>
             <td>{writes && !r.builtin && <Group gap={2} justify="end" wrap="nowrap"><Button size="compact-xs" variant="subtle" aria-label={`Edit ${r.name}`} onClick={() => setEditing(r)}>Edit</Button><Button size="compact-xs" variant="subtle" color="red" aria-label={`Delete ${r.name}`} onClick={() => setDeleting(r)}>Delete</Button></Group>}</td>
           </tr>
@@ -53,9 +56,10 @@ function says(r: Role): string {
 
 function RoleForm({ of: r, close }: { of?: Role; close: () => void }) {
   const { id: account } = useAccount();
-  const types = useTypes();
+  const types = useOfferedTypes(r?.tier);
   const [name, setName] = useState(r?.name ?? "");
-  const [tier, setTier] = useState(r?.tier ?? "project");
+  const [chosenTier, setTier] = useState(r?.tier);
+  const tier = chosenTier ?? ["project", "team"].find((id) => types.some((t) => t.id === id)) ?? "account";
   const [chosen, setChosen] = useState(r?.permissions ?? []);
   const id = r?.id ?? name.trim().toLowerCase().replace(/[^a-z0-9]+/g, "_").replace(/^_|_$/g, "");
   const body = { name, tier, permissions: chosen };

@@ -5,7 +5,7 @@ import { edit, put, send } from "../api/edit";
 import type { Call } from "../api/edit";
 import { quote } from "./Same";
 
-export const STRICT = "The gateway lowers each call's output limit to what its budgets can pay, so the provider itself stops at a hard limit.";
+export const STRICT = "The gateway lowers each call's output limit to what its budgets can pay, so the provider itself stops at the limit.";
 
 export const StrictBox = ({ checked, onChange }: { checked: boolean; onChange: (on: boolean) => void }) =>
   <Checkbox label="Strict limits" description={STRICT} checked={checked} onChange={(e) => onChange(e.currentTarget.checked)} />;

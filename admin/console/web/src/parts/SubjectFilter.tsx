@@ -17,7 +17,7 @@ export function SubjectFilter() {
   };
   return (
     <form onSubmit={(e) => { e.preventDefault(); apply(); }}>
-      <TextInput size="xs" w={170} aria-label="Subject" placeholder="End user or tag (name:value)" value={text} error={wrong && "e.g. end_user:u-17"}
+      <TextInput size="xs" w={170} aria-label="Tag" placeholder="End user or tag (name:value)" value={text} error={wrong && "e.g. end_user:u-17"}
         onChange={(e) => { setText(e.currentTarget.value); setWrong(false); }} />
     </form>
   );

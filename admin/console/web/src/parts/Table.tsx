@@ -17,7 +17,7 @@ import type { ComponentProps, ReactNode } from "react";
 import { useAddress } from "../address";
 import { mostDrawn } from "../api/lists";
 import { withHints } from "../api/secrets";
-import { placesFor, typed, type Amount as Value } from "../api/amount";
+import { typed, type Amount as Value } from "../api/amount";
 import type { Problem } from "../api/client";
 import { saveCSV } from "../api/csv";
 import { count } from "../api/words";
@@ -161,9 +161,7 @@ export function Table<T extends object>(props: Props<T>) {
       props.save ? props.save() : saveRows(`${account}-${label.toLowerCase()}`, columns, counted),
   });
   const mayHaveRows = !!all?.length || (!!paged && isNarrowed);
-  const shown = columns
-    .filter((c) => !c.exportOnly)
-    .map((c) => ({ ...c, places: c.value && placesFor(counted.map(c.value)) }));
+  const shown = columns.filter((c) => !c.exportOnly);
   const find = `Find ${/^[aeio]/.test(noun) ? "an" : "a"} ${noun}`;
   const hasTotal = counted.length > 0 && shown.some((c) => c.total);
   return (

@@ -12,7 +12,7 @@ export function forecast(b: Pick<Balance, "limit" | "used" | "available" | "peri
   if (hasCredits(b)) return { text: { full: "out of credits", warm: "low balance", "": "prepaid" }[creditTone(b)], tone: creditTone(b) };
   if (b.limit == null) return { text: "no limit", tone: "" };
   if (Number(b.available) <= limit / 200 && b.enforcement === "hard") return { text: b.resets_at ? `exhausted until ${day(end)}` : "exhausted", tone: "full" };
-  if (used >= limit) return { text: "over soft limit", tone: "full" };
+  if (used >= limit) return { text: "over its limit", tone: "full" };
   if (!b.resets_at) return { text: "does not reset", tone: "" };
   const start = new Date(b.period_start).getTime();
   const elapsed = now - start;

@@ -3,6 +3,7 @@ import { useGroupings } from "../api/choices";
 import { api, take } from "../api/client";
 import { useMe, useScope } from "../api/me";
 import { useAsk } from "../api/queries";
+import { isFirstProject } from "../api/words";
 import { place } from "../place";
 
 /** The levels of the tree, from the top down, without the account and what stands for keys. */
@@ -14,6 +15,27 @@ export function useTypes() {
     return parents.length ? 1 + Math.max(...parents.map((p) => depth(p, [...seen, id]))) : 0;
   };
   return all.map((t) => ({ ...t, depth: depth(t.id) })).sort((a, b) => a.depth - b.depth || a.id.localeCompare(b.id));
+}
+
+/** Every setup has these types, and a company that has only teams should not have to learn them. */
+const optionalTypes = ["org", "project", "department"];
+
+/** Those of the optional types that the account has no entity of. */
+export function useUnusedTypes(): string[] {
+  const enabled = useMe().can("entity:read");
+  async function isUsed(account: string, type: string) {
+    const { items } = await take(api.GET("/v1/accounts/{account}/entities", { params: { path: { account }, query: { type, limit: 2 } } }));
+    return items.some((e) => !isFirstProject(e));
+  }
+  const read = (account: string) => Promise.all(optionalTypes.map((type) => isUsed(account, type)));
+  const used = useAsk(["types in use"], read, { enabled, refetchInterval: false, staleTime: 60_000 }).data;
+  return enabled ? optionalTypes.filter((_, i) => !used?.[i]) : [];
+}
+
+/** The types to choose from: without the unused ones, unless one of them is chosen already. */
+export function useOfferedTypes(chosen?: string) {
+  const unused = useUnusedTypes();
+  return useTypes().filter((t) => t.id === chosen || !unused.includes(t.id));
 }
 
 /** The types of the entities below an embedded view's top, the most frequent first. Outside a view there are none. */
@@ -37,7 +59,7 @@ export function useTypesInView() {
 
 /** The types that have an entity, and the chosen one. Only readers of the ledger can ask; others get all. */
 export function useTypesInUse(chosen?: string) {
-  const types = useTypes();
+  const types = useOfferedTypes(chosen);
   const entity = useScope("ledger:read");
   const mayAsk = useMe().can("ledger:read");
   const used = useGroupings({ entity }, mayAsk).map((g) => g.entity_type);

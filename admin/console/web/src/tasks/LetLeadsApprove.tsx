@@ -4,9 +4,9 @@ import { useState } from "react";
 import { show, typed } from "../api/amount";
 import { api, take, type Schemas } from "../api/client";
 import { longPicker } from "../api/lists";
+import { usePolicies } from "../api/policies";
 import { useAccount, useAsk } from "../api/queries";
 import { usePlacesOfType } from "../api/teams";
-import { usePolicies } from "../pages/policies/rules";
 import { quote } from "../parts/Same";
 import { useDollars, useEmails, useEverybody, useMemberDefaults } from "./fields";
 import { defaultStep, pathOf, put } from "./steps";
@@ -57,7 +57,7 @@ export function LetLeadsApprove({ close }: { close: () => void }) {
     ...(channel.url ? [put(`channel set ${quote(account)} approvers --slack ${quote(channel.url)} --events request.created`, pathOf(account, "channels", "approvers"), channel)] : []),
   ];
   return (
-    <TaskForm title="Let leads approve" about="When a member’s budget runs out, their team’s lead or their project’s admin can add to it. More than that needs an owner." action="Save" close={close}
+    <TaskForm title="Let leads approve" about="When a member’s budget runs out, their team lead or team admin can add to it. More than that needs an owner." action="Save" close={close}
       valid={everybody.valid && more.valid && waiting.known && lead.valid && slackValid} steps={steps} check={everybody.check}
       invitees={team ? [{ emails: lead.emails, role: { role: "team_lead", entity: team } }] : []}
       outcome={`Leads can add up to ${show("usd", more.amount ?? 0)} for each member, on the Approvals page.${waiting.on ? " Members’ refused calls wait for their decision." : ""}`}>

@@ -6,11 +6,12 @@ import { useInheritedDefaults, type Default } from "../api/defaults";
 import { useMe } from "../api/me";
 import { useAccount } from "../api/queries";
 import { stoppedByDefault } from "../api/stops";
+import { perPeriod } from "../api/words";
 import { DefaultReplay } from "../parts/DefaultReplay";
 import { useFirstOfType } from "../parts/EntityField";
 import { useTypes } from "../parts/useTypes";
 import { addresses, maxInvited } from "../pages/members/InviteMany";
-import { defaultStep, perPeriod } from "./steps";
+import { defaultStep } from "./steps";
 import { usualThresholds } from "../api/thresholds";
 
 /** An amount of dollars above 0, which follows `initial` until somebody types. blank: it begins empty, which is no error yet. */

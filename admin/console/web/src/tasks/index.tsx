@@ -64,7 +64,12 @@ export function Tasks({ only }: { only?: string }) {
       {shown.length > 0 && (
         <div className="tasks" role="group" aria-label="Tasks">
           {shown.map((t) => (
-            <Button key={t.id} variant="default" leftSection={<t.icon size={15} />} onClick={() => set({ task: t.id })}>
+            <Button
+              key={t.id}
+              variant={only ? "filled" : "default"}
+              leftSection={<t.icon size={15} />}
+              onClick={() => set({ task: t.id })}
+            >
               {t.name}
             </Button>
           ))}

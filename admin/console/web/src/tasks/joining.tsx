@@ -35,8 +35,8 @@ export function useJoining(team: string, hasBudget: boolean) {
     steps: movers.flatMap(({ member, homes }) => homes.map((from) => moveStep(account, member, from, team))),
     adminField: hasLead && (
       <Checkbox
-        label="Make them the team’s admin"
-        description="They also manage its policies and its service keys, which can call in any colleague’s name. They cannot raise what the team may spend."
+        label="Make them a team admin"
+        description="They also manage its policies and its shared keys, which can call in any colleague’s name. They cannot change what the team may spend."
         error={lacksBudget && "Give the team a budget first, so that its keys have a limit"}
         checked={isAdmin}
         onChange={(e) => setAdmin(e.currentTarget.checked)}
@@ -44,7 +44,7 @@ export function useJoining(team: string, hasBudget: boolean) {
     ),
     field: (
       <div>
-        {members.many("Members", "Members move here with their own keys. Those who are new get an invitation.")}
+        {members.many("Members", "Members move here with their personal keys. Those who are new get an invitation.")}
         {movers.map(({ member, homes }) => <Text key={member.id} size="sm" mt={4}><b>{nameOfMember(member)}</b> leaves <Name id={homes} />.</Text>)}
         <Failure error={found.error} />
       </div>

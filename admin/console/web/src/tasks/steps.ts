@@ -3,7 +3,6 @@ import { typed } from "../api/amount";
 import type { Schemas } from "../api/client";
 import { send, type Write } from "../api/edit";
 import type { Held } from "../api/roles";
-import { periodOf } from "../api/time";
 import { budgetOptions } from "../parts/BudgetFields";
 import type { Call } from "../api/edit";
 import { flags, quote } from "../parts/Same";
@@ -39,12 +38,6 @@ export function defaultStep(account: string, id: string, to: Schemas["Default"],
   const approvals = Object.entries(to.approval_limits ?? {}).map(([capability, n]) => `${capability}=${typed(capability, n)}`);
   return put(budget && `default set ${quote(account)} ${quote(id)}${flags({ subject, under: under !== account && under, ...budget, "approval-limit": approvals, max, "idle-days": idle })}`,
     pathOf(account, "defaults", id), writable(to), was && writable(was));
-}
-
-/** "a day", for a budget. */
-export function perPeriod(cadence: Parameters<typeof periodOf>[0]): string {
-  const period = periodOf(cadence);
-  return { never: "in all", hour: "an hour" }[period] ?? `${/^\d/.test(period) ? "per" : "a"} ${period}`;
 }
 
 export type Invitees = { emails: string[]; role: Held };

@@ -4,9 +4,10 @@ import { limitOfTeam, type Default } from "../api/defaults";
 import { useMay } from "../api/me";
 import { useAccount } from "../api/queries";
 import { periodOf } from "../api/time";
+import { perPeriod } from "../api/words";
 import { quote } from "../parts/Same";
 import { cadenceIn, useDollars, useMemberDefaults } from "./fields";
-import { defaultStep, pathOf, perPeriod, put, type Step } from "./steps";
+import { defaultStep, pathOf, put, type Step } from "./steps";
 import { usualThresholds } from "../api/thresholds";
 
 /** `above` has the ids from the account down to the team's parent. `suggested` is for where nobody has a limit yet. */

@@ -14,7 +14,7 @@ import { DefaultReplay } from "../../parts/DefaultReplay";
 import { EntityField } from "../../parts/EntityField";
 import { FormDialog, SaveButtons } from "../../parts/Form";
 import { flags, quote, Same } from "../../parts/Same";
-import { useTypes, useTypesInView } from "../../parts/useTypes";
+import { useOfferedTypes, useTypesInView } from "../../parts/useTypes";
 import { FollowsPeriod } from "../../parts/FollowsPeriod";
 import { place } from "../../place";
 
@@ -38,7 +38,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
   const whole = me.holds("assignment:write");
   // Under their own project, its admin may only write a default for a type.
   const project = was || whole || place.root ? undefined : me.roles.find((h) => h.role === "project_admin")?.entity;
-  const allTypes = useTypes();
+  const allTypes = useOfferedTypes(was?.type);
   const inView = useTypesInView();
   const types = place.root ? [...inView, ...allTypes.filter((t) => !inView.some((used) => used.id === t.id))] : allTypes;
   const taken = useDefaults().data?.items.map((d) => d.id) ?? [];
@@ -88,10 +88,10 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
           ...Object.entries(subjects).map(([value, label]) => ({ value: `subject:${value}`, label })), { value: "tag:", label: "Each value of a tag" }, { value: "type:key", label: "Each key" },
           ...types.map((t) => ({ value: `type:${t.id}`, label: `Each ${(t.name || t.id).toLowerCase()}` })),
         ]} />
-        <EntityField label="Under" placeholder={whole ? "The whole account" : kind.startsWith("type:") ? "Your project, or a part of it" : "An entity below your own"} required={!whole} disabled={!!was} value={under} onChange={setUnder} />
+        <EntityField label="Under" placeholder={whole ? "The whole account" : kind.startsWith("type:") ? "Your team, or a part of it" : "A place below your own"} required={!whole} disabled={!!was} value={under} onChange={setUnder} />
       </SimpleGrid>
       {hints[kind] && !place.root && <Text size="xs" c="dimmed" mt={-6}>{hints[kind]}</Text>}
-      {tooHigh && <Text size="sm" role="alert">For a whole project, only an admin above it can set this default. Choose an entity inside the project, or a default for each key.</Text>}
+      {tooHigh && <Text size="sm" role="alert">For all of your team, only an admin above it can set this default. Choose a place inside it, or a default for each key.</Text>}
       {kind === "tag:" && <TextInput label="Tag" placeholder="task" required disabled={!!was} value={tag} onChange={(e) => setTag(e.currentTarget.value)} error={tag && wrongTag && "Use up to 32 lowercase letters, digits and underscores"} />}
       {list.fields}
       {!was && <FollowsPeriod entity={under} budgets={budgets} />}
@@ -99,7 +99,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
         <p className="note">It counts from now. What was used earlier in this period does not count against it.</p>
       )}
       {!wrongTag && <DefaultReplay of={body} />}
-      {delegates && <TextInput label="Leads may approve up to" description={`For each ${name} and period. Leads are the lead of the ${name}’s team and the admins of its project.`} placeholder="Only owners approve" leftSection="$" inputMode="decimal"
+      {delegates && <TextInput label="Leads may approve up to" description={`For each ${name} and period. Leads are the lead of the ${name}’s team, and its team admins.`} placeholder="Only owners approve" leftSection="$" inputMode="decimal"
         value={lead} onChange={(e) => setLead(e.currentTarget.value)} error={wrongLead && "Enter an amount above 0, such as 50"} />}
       {"subject" in who && !place.root && (
         <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
@@ -108,7 +108,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
         </SimpleGrid>
       )}
       {!was && !place.root && <TextInput label="ID" required value={id} onChange={(e) => setID(e.currentTarget.value)} error={duplicate && "A default with this ID exists. Edit it, or choose another ID"} />}
-      {list.valid && name && <Text size="sm" role="status">Each {each(who)} gets <b>{budgets.map(limitText).join(" and ")}</b>, new ones included.{was && " The change applies at once. Usage so far is kept, unless you change the metric, period or models."}</Text>}
+      {list.valid && name && <Text size="sm" role="status">Each {each(who)} gets <b>{budgets.map(limitText).join(" and ")}</b>, new ones included.{was && " The change applies at once. Usage so far is kept, unless you change the unit, period or models."}</Text>}
       <SaveButtons save={save} label={was ? "Save" : "Create"} disabled={!id || !list.valid || wrongTag || wrongLead || duplicate || tooHigh || (!whole && !under)} close={() => close()} />
       {list.valid && <Same cli={budget && `default set ${quote(account)} ${quote(id || "ID")}${flags({ type: body.type, subject: body.subject, under, ...budget, timezone: (zones[0] !== "UTC" || !!was) && zones[0], "customer-managed": was?.customer_managed, max: body.max, "idle-days": body.idle_days, "approval-limit": limits.map(([capability, n]) => `${capability}=${typed(capability, n)}`) })}`}
         call={{ method: "PUT", path: `/v1/accounts/${account}/defaults/${id || "ID"}`, from: form.from, body }} />}

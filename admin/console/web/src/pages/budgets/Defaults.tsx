@@ -61,7 +61,7 @@ function DefaultPanel({ of: d, close }: { of: Default; close: () => void }) {
   const teamLimits = usePaged("team limits", d.team_limits ?? []);
   return (
     <Beside title={`Each ${each(d)}`} sub={!place.root && <code>{d.id}</code>} close={close}>
-      <ul className="says">{d.budgets.map((b, i) => <li key={i}><b>{limitText(b)}</b>{b.enforcement === "soft" && ", soft limit"}</li>)}</ul>
+      <ul className="says">{d.budgets.map((b, i) => <li key={i}><b>{limitText(b)}</b>{b.enforcement === "soft" && ", only warns"}</li>)}</ul>
       <dl className="parts">
         <div><dt>Under</dt><dd><To page="budgets" q={{ entity: d.under }}><Name id={d.under} /></To></dd></div>
         {d.customer_managed && !place.root && <div><dt>Managed by</dt><dd>The customer</dd></div>}
@@ -82,7 +82,7 @@ function DefaultPanel({ of: d, close }: { of: Default; close: () => void }) {
       {teamLimits.pager}
       {may && <Group gap={8}><Button variant="default" onClick={() => setDoing("edit")}>Edit</Button><Button variant="light" color="red" onClick={() => setDoing("delete")}>Delete</Button></Group>}
       <DefaultReplay of={d} />
-      {d.subject ? <Values of={d} may={may} /> : <Text size="sm" c="dimmed">Each {each(d)} shows this budget in the <To page="budgets" q={{ entity: d.under }}>tree</To>. Open one there to make an exception or a raise.</Text>}
+      {d.subject ? <Values of={d} may={may} /> : <Text size="sm" c="dimmed">Each {each(d)} shows this budget in the <To page="budgets" q={{ entity: d.under }}>tree</To>. Open one there to change its limit.</Text>}
       {doing === "edit" && <DefaultForm of={d} close={() => setDoing(undefined)} />}
       {doing === "delete" && (
         <Confirm title={place.root ? "Delete this default?" : `Delete “${d.id}”?`} action="Delete" close={() => setDoing(undefined)} change={remove} same={{ cli: `default delete ${quote(account)} ${quote(d.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/defaults/${d.id}` } }}>

@@ -19,6 +19,7 @@ import { useBudgetList } from "../../parts/BudgetFields";
 import { tightest } from "../../parts/BudgetTree";
 import { Confirm } from "../../parts/Confirm";
 import { FormDialog, SaveButtons } from "../../parts/Form";
+import { ChangeLimit } from "../../parts/limit/ChangeLimit";
 import { lastArgument, quote, Same } from "../../parts/Same";
 import { Failure, Waiting } from "../../parts/Say";
 
@@ -63,7 +64,7 @@ export function Values({ of: d, may }: { of: Default; may: boolean }) {
 function Exception({ of: d, value, close }: { of: Default; value: string; close: () => void }) {
   const { id: account } = useAccount();
   const { set } = useAddress();
-  const list = useBudgetList(d.budgets, { least: 1, note: "Each replaces the default budget with the same metric, period and models." });
+  const list = useBudgetList(d.budgets, { least: 1, note: "Each replaces the default budget with the same unit, period and models." });
   const subject = `${d.subject}:${d.subject === "member" ? value.toLowerCase() : value}`;
   const body = { assignments: list.budgets.map((b) => ({ ...b, entity: d.under ?? account, subject })) };
   const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account: a } }, body })), () => set({ subject }));
@@ -92,6 +93,7 @@ export function ValuePanel({ of: d, subject, close }: { of: Default; subject: st
       {found && (
         <>
           <Text size="sm">Last seen {date(found.last_seen, "UTC")}. <To page="ledger" q={{ entity: d.under, ...(d.subject === "member" ? { member: value } : { subject }) }}>View calls</To></Text>
+          <Group><ChangeLimit of={{ name: value, entity: d.under ?? account, budgets: found.balances }} /></Group>
           {found.balances.map((b) => <BudgetCard key={b.assignment} budget={b} />)}
           {may && <Group><Button variant="light" color="red" onClick={() => setForgetting(true)}>Forget</Button></Group>}
         </>

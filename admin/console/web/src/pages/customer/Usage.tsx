@@ -119,7 +119,7 @@ export function Usage() {
           <Select
             size="xs"
             w={140}
-            aria-label="Metric"
+            aria-label="Unit"
             allowDeselect={false}
             data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))}
             value={capability}

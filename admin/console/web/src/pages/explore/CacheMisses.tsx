@@ -1,7 +1,7 @@
 // What misses of prompt caches cost, by group. A group leads to its misses, and each of those to its ledger line.
 import { Button, Select, Text } from "@mantine/core";
 import { To, useAddress } from "../../address";
-import { show } from "../../api/amount";
+import { costOfCall } from "../../api/amount";
 import { causes, cheaperLifetime, percent, useCacheUsage } from "../../api/insight";
 import type { CacheGroup, CacheMiss, CacheQuery } from "../../api/insight";
 import { useOwnCalls, useScope } from "../../api/me";
@@ -148,7 +148,7 @@ function LatestMisses({ span, filter }: { span: Span; filter: CacheQuery }) {
           <li key={m.seq}>
             <To plain page="ledger" q={lineOf(m)}>
               <span>
-                {show("usd", m.excess_usd)} · {causes[m.cause]}
+                {costOfCall(m.excess_usd)} · {causes[m.cause]}
                 <small>
                   {[moment(m.at, zone), m.model, m.provider, !member && m.member].filter(Boolean).join(" · ")}
                 </small>

@@ -120,7 +120,10 @@ function opens(row: Row, what: ReactNode, tabIndex?: number) {
 }
 
 function percent(part: bigint, whole: bigint, decimals: number) {
-  return whole ? `${((Number(part) / Number(whole)) * 100).toFixed(decimals)}%` : "–";
+  if (!whole) return "–";
+  const share = (Number(part) / Number(whole)) * 100;
+  const least = 10 ** -decimals;
+  return share > 0 && share < least ? `<${least.toFixed(decimals)}%` : `${share.toFixed(decimals)}%`;
 }
 
 function columnsOf(by: Group, capability: string, total: TopItem, opener: (row: Row) => ReactNode): TableColumn<Row>[] {

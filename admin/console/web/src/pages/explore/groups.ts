@@ -3,7 +3,7 @@ import type { Query } from "../../address";
 import { useGroupings } from "../../api/choices";
 import { subjectName } from "../../api/defaults";
 import type { TopItem, TopQuery } from "../../api/top";
-import { useTypes } from "../../parts/useTypes";
+import { useTypes, useUnusedTypes } from "../../parts/useTypes";
 
 export type Group = { value: string; label: string };
 
@@ -35,7 +35,7 @@ const labels: Record<string, string> = {
   tool: "Tool",
   key: "Key",
   member: "Member",
-  spender: "Spender",
+  spender: "Member or key",
   provider: "Provider",
   entity_type: "Level",
 };
@@ -43,7 +43,10 @@ const labels: Record<string, string> = {
 /** The groups that the node offers, and those that can divide one. A link may have chosen a group that is no longer in use. */
 export function useGroups(whose: { entity?: string; member?: string }, asked = "model") {
   const types = useTypes();
-  const offered = useGroupings(whose).map((g) => g.entity_type ?? g.by);
+  const unused = useUnusedTypes().filter((id) => id !== asked);
+  const offered = useGroupings(whose)
+    .map((g) => g.entity_type ?? g.by)
+    .filter((id) => !unused.includes(id));
   const levels = [...types.map((t) => t.id), "key"].filter((id) => offered.includes(id));
   const mayLackSums = whose.member ? !ofSubject(asked) : !!whose.entity && asked === "entity_type";
   const chosen = offered.includes(asked) || !mayLackSums ? asked : "model";

@@ -1,34 +1,46 @@
-// Budgets as their holder sees them: what remains, when it resets, and a way to request more.
-import { Button, Modal, Text } from "@mantine/core";
+// Budgets as their holder sees them: what remains, when it resets, and a way to ask for more.
+import { Button } from "@mantine/core";
 import { useAddress } from "../../address";
+import type { Schemas } from "../../api/client";
 import { hasCredits } from "../../api/credits";
 import type { Allowance } from "../../api/home";
 import { useMe } from "../../api/me";
 import { useAccount } from "../../api/queries";
 import { fromNow, hourMinute, shortDate } from "../../api/time";
-import { budgetName, noun, quantity } from "../../api/words";
+import { budgetName, noun } from "../../api/words";
 import { Amount } from "../../parts/Amount";
 import { Bar } from "../../parts/Bar";
 import { CreditOutlook, GrantList } from "../../parts/Credits";
-import { RaiseForm } from "../../parts/RaiseForm";
+import { useArchived } from "../../parts/Stopped";
 
-export const whose = (a: Allowance) => ({ member: "Across all your keys", key: `Key “${a.name}”`, parent: `Parent key “${a.name}”`, shared: `Shared by ${a.name}` })[a.of];
+type Spendable = Pick<Allowance, "capability" | "remaining" | "soft" | "models" | "of" | "name" | "resets_at">;
 
-export function Resets({ at }: { at: string | null }) {
+const whose = (a: Allowance) => ({ member: "Across all your keys", key: `Key “${a.name}”`, parent: `Parent key “${a.name}”`, shared: `Shared by ${a.name}` })[a.of];
+
+function Resets({ at }: { at: string | null }) {
   const { zone } = useAccount();
   return at ? <>Resets {fromNow(at)} ({shortDate(at, zone)}, {hourMinute(at, zone)}&nbsp;{zone})</> : <>Does not reset</>;
 }
 
-/** The dollar budget for all models that ends first. */
-export function Remaining({ of }: { of: Allowance[] }) {
+/** The dollar budget for all models that ends first. `place` is where the calls are charged. */
+export function Remaining({ of, place, suspended }: { of: Spendable[]; place?: string; suspended?: boolean }) {
   const [least] = of.filter((a) => a.capability === "usd" && a.remaining != null && !a.soft && !a.models?.length).sort((a, b) => Number(a.remaining) - Number(b.remaining));
+  const isArchived = !!useArchived(place);
+  const isStopped = useAccount().frozen || isArchived || suspended;
+  const note = least && `${least.of === "shared" ? `Shared by ${least.name} · ` : ""}${least.resets_at ? `Resets ${fromNow(least.resets_at)}` : "Does not reset"}`;
   return (
     <section className="tile" aria-label="Remaining">
       <h2>Remaining</h2>
-      <strong className={least && Number(least.remaining) === 0 ? "full" : undefined}>{least ? <Amount short capability="usd" value={least.remaining} /> : "No limit"}</strong>
-      <span className="note">{least && `${least.of === "shared" ? `Shared by ${least.name} · ` : ""}${least.resets_at ? `Resets ${fromNow(least.resets_at)}` : "Does not reset"}`}</span>
+      <strong className={isStopped || least?.remaining === 0 ? "full" : undefined}>{isStopped ? "Stopped" : least ? <Amount short capability="usd" value={least.remaining} /> : "No limit"}</strong>
+      <span className="note">{isStopped ? "Calls are refused" : note}</span>
     </section>
   );
+}
+
+/** Where a member's calls are charged: by their keys, or else where they would make one. */
+export function placesOf(keys: Schemas["HomeKey"][], otherwise: (string | undefined)[]): string[] {
+  const ofKeys = keys.filter((k) => k.key.status === "active").map((k) => k.place.id);
+  return [...new Set(ofKeys.length ? ofKeys : otherwise)].filter((id) => id !== undefined);
 }
 
 /** others: they are somebody else's. */
@@ -39,7 +51,7 @@ export function Allowances({ all, others }: { all: Allowance[]; others?: boolean
     <ul className="allowances">
       {all.map((a, i) => (
         <li key={i} aria-label={`${budgetName(a)}, ${whose(a)}`}>
-          <div><b>{budgetName(a)}</b><small>{others && a.of === "member" ? "Across all their keys" : whose(a)}{a.soft && " · soft limit"}</small></div>
+          <div><b>{budgetName(a)}</b><small>{others && a.of === "member" ? "Across all their keys" : whose(a)}{a.soft && " · only warns"}</small></div>
           <div className="right">
             {a.remaining == null ? "Unlimited" : <b className={Number(a.remaining) === 0 ? "full" : undefined}><Amount capability={a.capability} value={a.remaining} /> {a.capability !== "usd" && noun(a.capability)} remaining</b>}
             {a.used != null && !hasCredits(a) && <small><Amount capability={a.capability} value={a.used} />{a.limit != null && <> of <Amount capability={a.capability} value={a.limit} /></>} used</small>}
@@ -48,20 +60,10 @@ export function Allowances({ all, others }: { all: Allowance[]; others?: boolean
           <small>{hasCredits(a) ? <CreditOutlook of={a} /> : <Resets at={a.resets_at} />}</small>
           {!!a.credit_grants?.length && <details className="credit-history"><summary>History</summary><GrantList grants={a.credit_grants} capability={a.capability} /></details>}
           {!others && a.assignment && a.remaining != null && !a.soft && me.can("request:write") && (
-            <Button className="right" variant="light" size="compact-xs" onClick={() => go("home", { budget: a.assignment })}>Request more</Button>
+            <Button className="right" variant="light" size="compact-xs" onClick={() => go("home", { budget: a.assignment })}>Ask for more</Button>
           )}
         </li>
       ))}
     </ul>
-  );
-}
-
-export function RequestMore({ of: a, close }: { of: Allowance; close: () => void }) {
-  return (
-    <Modal opened onClose={close} title="Request more">
-      <Text size="sm"><b>{budgetName(a)}</b> · {whose(a)}</Text>
-      <Text size="sm" c="dimmed">{quantity(a.capability, a.remaining ?? 0)} remaining. <Resets at={a.resets_at} />.</Text>
-      <RaiseForm budget={{ ...a, assignment: a.assignment ?? "" }} give={false} close={close} />
-    </Modal>
   );
 }

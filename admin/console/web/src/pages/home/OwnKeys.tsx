@@ -1,10 +1,9 @@
 import { To } from "../../address";
-import { placesFor } from "../../api/amount";
 import type { Schemas } from "../../api/client";
 import { useAccount } from "../../api/queries";
 import { date, fromNow } from "../../api/time";
 import { count } from "../../api/words";
-import { Amount, Precision } from "../../parts/Amount";
+import { Amount } from "../../parts/Amount";
 import { usePaged } from "../../parts/usePaged";
 import { Status } from "../keys/KeyPanel";
 
@@ -20,7 +19,7 @@ export function OwnKeys({ label, all }: { label: string; all: Schemas["HomeKey"]
   return (
     <div className="table-scroll" tabIndex={0}><table aria-label={label}>
       <thead><tr><th scope="col">Name</th><th scope="col" className="text roomy">Last used</th><th scope="col">Today</th><th scope="col">This month</th></tr></thead>
-      <tbody><Precision value={placesFor(all.map((k) => k.spend.month.usd))}>{rows.map(({ key: k, place, spend, children }) => (
+      <tbody>{rows.map(({ key: k, place, spend, children }) => (
         <tr key={k.id}>
           <th scope="row">
             <To page="keys" q={{ key: k.id }}>
@@ -37,7 +36,7 @@ export function OwnKeys({ label, all }: { label: string; all: Schemas["HomeKey"]
           <td><Amount capability="usd" value={spend.today.usd ?? 0} /></td>
           <td><Amount capability="usd" value={spend.month.usd ?? 0} /></td>
         </tr>
-      ))}</Precision></tbody>
+      ))}</tbody>
     </table>{pager}</div>
   );
 }

@@ -1,18 +1,19 @@
-// Pausing a key and giving it more, which its team's lead may do, too; and editing, delegating and moving it.
-import { Button, Checkbox, Modal, Text, TextInput } from "@mantine/core";
+// Editing, delegating and moving a key, and bringing back one that has stopped.
+import { Anchor, Checkbox, TextInput } from "@mantine/core";
 import { useState } from "react";
+import { To } from "../../address";
 import { api, take, type Schemas } from "../../api/client";
 import { put, send } from "../../api/edit";
-import { useChain, useMay, useMe } from "../../api/me";
-import { useAccount, useChange, type Balance } from "../../api/queries";
+import { useChain, useMay } from "../../api/me";
+import { useAccount, useChange } from "../../api/queries";
 import { isoDay, startOfTyped } from "../../api/time";
-import { budgetName } from "../../api/words";
 import { Confirm } from "../../parts/Confirm";
 import { EntityField } from "../../parts/EntityField";
 import { Name } from "../../parts/Name";
-import { RaiseForm } from "../../parts/RaiseForm";
 import { flags, quote } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
+import { Stopped } from "../../parts/Stopped";
+import { ExpiryField } from "./ExpiryField";
 
 type Key = Schemas["Key"];
 
@@ -60,73 +61,60 @@ export function EditKey({ of: k, close }: { of: Key; close: () => void }) {
       same={{ cli: `key set ${quote(account)} ${k.id}${given}`, call: write }}
     >
       <TextInput label="Name" mb="sm" value={name} onChange={(e) => setName(e.currentTarget.value)} />
-      <TextInput
-        type="date"
-        label="Expires"
-        description={`When that day begins in ${zone}. If empty, only a policy makes it expire.`}
-        value={day}
-        onChange={(e) => setDay(e.currentTarget.value)}
-      />
+      <ExpiryField day={day} onChange={setDay} />
     </Confirm>
   );
 }
 
-export function PauseKey({ of: k }: { of: Key }) {
+/** Why a key's calls are refused, and what brings them back. */
+export function KeyStopped({ of: k, edit }: { of: Key; edit?: () => void }) {
   const writes = useMay("key:write", k.id);
   const leads = useLeadsKey(k);
-  const pause = useChange((off: boolean, account) => {
-    const path = off ? "/v1/accounts/{account}/keys/{id}/disable" : "/v1/accounts/{account}/keys/{id}/enable";
-    return take(api.POST(path, { params: { path: { account, id: k.id! } } }));
-  });
-  const stoppedWithOwner = !!k.owner_status && k.status !== "active";
-  const disabled = k.status === "disabled";
-  if (!(writes || leads) || k.parent || stoppedWithOwner) return null;
-  if (disabled && !writes && !k.disabled_by_lead) {
-    return (
-      <Text size="sm" c="dimmed">
-        An admin has disabled this key, so only an admin can enable it.
-      </Text>
-    );
-  }
-  return (
+  if (k.status === "active") return null;
+  const says = (
     <>
-      <Button variant="default" loading={pause.isPending} onClick={() => pause.mutate(!disabled)}>
-        {disabled ? "Enable" : "Disable"}
-      </Button>
-      {writes && k.disabled_by_lead && (
-        <Button variant="default" onClick={() => pause.mutate(true)}>
-          Keep leads from enabling
-        </Button>
-      )}
-      <Failure error={pause.error} />
+      <b>This key is {k.status},</b> so its calls are refused.
     </>
   );
-}
-
-/** For those who approve requests for a key's budget, and cannot change it. */
-export function GiveKeyMore({ of: k, budget }: { of: Key; budget: Balance }) {
-  const me = useMe();
-  const [open, setOpen] = useState(false);
-  const approves = useMay("request:approve", k.id);
-  const sets = useMay("assignment:write", k.id);
-  const isAnothers = !!me.member && k.member !== me.member;
-  const hasRoom = k.leads_may_raise?.includes(budget.assignment);
-  if (!approves || sets || !isAnothers || !hasRoom || budget.limit == null) return null;
-  const close = () => setOpen(false);
+  if (k.status === "revoked") return <Stopped>{says} That is final: create a new key.</Stopped>;
+  if (k.owner_status) {
+    const owner = (
+      <To page="members" q={{ person: k.member! }} c="inherit" underline="always">
+        Reinstate them
+      </To>
+    );
+    return (
+      <Stopped>
+        <b>Its owner {k.owner_status === "removed" ? "was removed" : "is suspended"},</b> so its calls are refused.{" "}
+        {k.owner_status === "removed" ? "Hand" : <>{owner}, or hand</>} it over if a service depends on it.
+      </Stopped>
+    );
+  }
+  if (k.parent) return <Stopped>{says} Its parent key can make another, if that one works.</Stopped>;
+  if (k.status === "expired") {
+    const later = edit && (
+      <Anchor component="button" inherit c="inherit" underline="always" onClick={edit}>
+        Choose a later date
+      </Anchor>
+    );
+    return (
+      <Stopped>
+        {says} {later ?? "Create a new key, or ask an admin for a later date"}.
+      </Stopped>
+    );
+  }
+  const may = writes || (leads && !!k.disabled_by_lead);
   return (
-    <div>
-      <Button variant="light" size="compact-xs" onClick={() => setOpen(true)}>
-        Give more
-      </Button>
-      {open && (
-        <Modal opened onClose={close} title={`Give “${k.name}” more`}>
-          <Text size="sm" fw={600}>
-            {budgetName(budget)}
-          </Text>
-          <RaiseForm budget={budget} give close={close} />
-        </Modal>
-      )}
-    </div>
+    <Stopped
+      back={{
+        may,
+        label: "Enable",
+        post: `keys/${k.id}/enable`,
+        otherwise: `Only ${k.disabled_by_lead ? "a lead or " : ""}an admin can enable it.`,
+      }}
+    >
+      {says}
+    </Stopped>
   );
 }
 
@@ -154,7 +142,7 @@ export function MoveKey({ of: k, close }: { of: Key; close: () => void }) {
       change={change}
       same={same}
     >
-      <EntityField label="Charge to" placeholder="a team or a project" mb="sm" value={entity} onChange={setEntity} />
+      <EntityField label="Charge to" placeholder="A team" mb="sm" value={entity} onChange={setEntity} />
       <ul className="says">
         <li>Its next calls meet the budgets and policies of the new place.</li>
         {spent && (

@@ -1,30 +1,32 @@
 // One key: its owner, spend and budgets; rotated, disabled and revoked from here.
-import { Alert, Badge, Button, Group, Modal, Select, Stack, Text } from "@mantine/core";
-import { Fragment, useState } from "react";
+import { Badge, Button, Group, Modal, Select, Stack, Text } from "@mantine/core";
+import { useState } from "react";
 import { To } from "../../address";
 import { api, take, type Schemas } from "../../api/client";
 import { useHome } from "../../api/home";
 import { useChain, useMay, useMe } from "../../api/me";
+import { isKeyRules, usePolicyName } from "../../api/policies";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { date, fromNow, moment } from "../../api/time";
 import { top } from "../../api/top";
 import { count } from "../../api/words";
+import { Actions } from "../../parts/Actions";
 import { Amount } from "../../parts/Amount";
 import { useHealth } from "../../parts/Banner";
 import { Beside } from "../../parts/Beside";
 import { BudgetCard } from "../../parts/BudgetCard";
-import { ChangeLimitButton } from "../../parts/ChangeLimit";
 import { Confirm } from "../../parts/Confirm";
 import { Form, SaveButtons } from "../../parts/Form";
+import { ChangeLimit } from "../../parts/limit/ChangeLimit";
 import { Name } from "../../parts/Name";
 import { useSpan } from "../../parts/RangePicker";
 import { quote, Same } from "../../parts/Same";
-import { Failure } from "../../parts/Say";
+import { Failure, Warnings } from "../../parts/Say";
+import { Archived } from "../../parts/Stopped";
 import { place } from "../../place";
 import { Allowances } from "../home/Allowances";
-import { DelegateRotation, EditKey, GiveKeyMore, MoveKey, PauseKey, useLeadsKey } from "./KeyActions";
+import { DelegateRotation, EditKey, KeyStopped, MoveKey, useLeadsKey } from "./KeyActions";
 import { KeyRules } from "./KeyRules";
-import { ownPolicyPrefix } from "./KeyRulesForm";
 import { Secret } from "./Secret";
 
 export type Key = Schemas["Key"];
@@ -40,30 +42,43 @@ export function KeyPanel({ of: k, close }: { of: Key; close: () => void }) {
   const me = useMe();
   const span = useSpan();
   const own = !!k.member && k.member === me.member && me.can("key:own");
-  const writes = useMay("key:write", k.id), reads = useMay("ledger:read", k.id), budgets = useMay("assignment:write", k.id);
+  const writes = useMay("key:write", k.id), reads = useMay("ledger:read", k.id);
   const total = useAsk(["top", "of key", k.id, span.from], (a) => top(a, span, { by: "model", entity: k.id, limit: 1 }), { enabled: (reads || own) && !k.parent }).data?.total;
   const [doing, setDoing] = useState<"rotate" | "revoke" | "hand-over" | "move" | "edit">();
   const balances = useChain(k.id).data?.items.at(-1)?.budgets;
   const allowances = useHome(own && !balances).data?.keys.find((x) => x.key.id === k.id)?.budgets;
   const ownsSecret = own && !k.sign_in;
   const manages = writes || ownsSecret;
-  const isDelegated = useLeadsKey(k) && k.leads_may_rotate;
+  const leads = useLeadsKey(k);
+  const mayGive = useMay("request:approve", k.id) && !!me.member && k.member !== me.member;
+  const holder = { entity: k.id, member: k.member ?? undefined, name: `“${k.name}”`, leadRaises: mayGive ? k.leads_may_raise ?? [] : [] };
   const hasOldSecret = !!(k.old_secrets_until || k.old_secrets_used_at);
-  const nameOfPolicy = (id: string) => (id.startsWith(ownPolicyPrefix(k.id!)) ? "Its own rules" : id);
-  const rotates = manages || isDelegated;
+  const policies = k.policies?.filter((p) => !isKeyRules(p)) ?? [];
+  const nameOfPolicy = usePolicyName();
   const ended = k.status === "revoked", calls = { key: k.id, entity: k.parent ? undefined : k.id, range: "month" };
+  const hasSecret = !k.parent && !k.sign_in;
+  const edits = writes && hasSecret;
+  const rotates = manages || (leads && k.leads_may_rotate);
+  const pauses = (writes || leads) && !k.parent && k.status === "active";
+  const disable = useChange((_: void, account) => take(api.POST("/v1/accounts/{account}/keys/{id}/disable", { params: { path: { account, id: k.id! } } })));
+  const actions = [
+    { may: rotates && hasSecret, label: "Rotate", run: () => setDoing("rotate") },
+    { may: edits, label: "Edit key", run: () => setDoing("edit") },
+    { may: edits && k.member, label: "Hand over", run: () => setDoing("hand-over") },
+    { may: writes && !k.parent && !k.member, label: "Move", run: () => setDoing("move") },
+    { may: pauses, label: "Disable", run: () => disable.mutate() },
+    { may: writes && k.disabled_by_lead, label: "Keep leads from enabling", run: () => disable.mutate() },
+    { may: manages, label: "Revoke", run: () => setDoing("revoke"), danger: true },
+  ];
   return (
-    <Beside title={k.name} sub={<code>{k.id}</code>} close={close}>
-      {k.owner_status && (
-        <Alert role="status" color={k.status === "active" ? "red" : "orange"} variant="light" p="sm">
-          Its owner {k.owner_status === "removed" ? "was removed" : "is suspended"}, {k.status === "active" ? "but the key still works, because they left before keys stopped with their owners. Revoke it, or hand it over." : "so every node refuses the key. Hand it over if a service depends on it."}
-        </Alert>
-      )}
-      {k.outlives_policy && (
-        <Alert role="status" color="orange" variant="light" p="sm">
-          Its secret lasts longer than a policy now allows. Rotate it to get one that expires in time.
-        </Alert>
-      )}
+    <Beside title={k.name} tools={!ended && <Actions of={k.name ?? "the key"} items={actions} />} close={close}>
+      <KeyStopped of={k} edit={edits ? () => setDoing("edit") : undefined} />
+      {!ended && k.entity && <Archived entity={k.entity} />}
+      <Failure error={disable.error} />
+      <Warnings of={[
+        ...(k.owner_status && k.status === "active" ? ["Its owner has left, but the key still works, because that was before keys stopped with their owners. Revoke it, or hand it over."] : []),
+        ...(k.outlives_policy ? ["Its secret lasts longer than a policy now allows. Rotate it to get one that expires in time."] : []),
+      ]} />
       <Group gap="lg" className="facts">
         <div><small>Spent this month</small><b><To plain page="ledger" q={calls}><Amount capability="usd" value={total && (total.usage.usd ?? 0)} /></To></b></div>
         <div><small>Calls</small><b><To plain page="ledger" q={calls}><Amount capability="requests" value={total?.events} /></To></b></div>
@@ -75,21 +90,8 @@ export function KeyPanel({ of: k, close }: { of: Key; close: () => void }) {
         {k.parent
           ? <div><dt>Parent key</dt><dd><To page="keys" q={{ key: k.parent }}><Name id={k.parent} /></To></dd></div>
           : <div><dt>Charged to</dt><dd><To page="budgets" q={{ entity: k.entity }}><Name id={k.entity} /></To></dd></div>}
-        {!!k.policies?.length && (
-          <div>
-            <dt>Policies</dt>
-            <dd>
-              {k.policies.map((p, i) => (
-                <span key={p}>
-                  {i > 0 && ", "}
-                  <To page="policies" q={{ policy: p }}>
-                    {nameOfPolicy(p)}
-                  </To>
-                </span>
-              ))}
-            </dd>
-          </div>
-        )}
+        {policies.length > 0 && <div><dt>Policies</dt><dd>{policies.map((p, i) => <span key={p}>{i > 0 && ", "}<To page="policies" q={{ policy: p }}>{nameOfPolicy(p)}</To></span>)}</dd></div>}
+        <div><dt>ID</dt><dd><code>{k.id}</code></dd></div>
         <div><dt>Key</dt><dd><code>{k.hint}</code></dd></div>
         <div><dt>Created</dt><dd>{k.created_at ? date(k.created_at, zone) : "–"}</dd></div>
         <div><dt>Expires</dt><dd>{k.expires_at ? `${date(k.expires_at, zone)}, ${fromNow(k.expires_at)}` : "Never"}</dd></div>
@@ -102,21 +104,9 @@ export function KeyPanel({ of: k, close }: { of: Key; close: () => void }) {
         )}
       </dl>
       {!ended && !k.parent && !place.root && <KeyRules of={k} />}
-      {(balances ?? allowances) && <div className="section"><h3>Key budgets</h3></div>}
-      {balances ? balances.map((b) => <Fragment key={b.assignment}><BudgetCard budget={b} />{!ended && <GiveKeyMore of={k} budget={b} />}</Fragment>) : allowances && <Allowances all={allowances} />}
-      {(balances ?? allowances)?.length === 0 && <Text size="sm" c="dimmed">None. The budgets above it apply. {budgets && !ended && !k.parent && <To page="budgets" q={{ entity: k.id, new: "budget" }} size="sm">Add a budget</To>}</Text>}
-      {!ended && !k.parent && <Group><ChangeLimitButton of={{ entity: k.id, member: k.member ?? undefined, name: `“${k.name}”` }} /></Group>}
-      {!ended && (
-        <Group gap={8} mt={4}>
-          {rotates && !k.parent && !k.sign_in && <Button variant="default" onClick={() => setDoing("rotate")}>Rotate</Button>}
-          {writes && !k.parent && !k.sign_in && k.member && <Button variant="default" onClick={() => setDoing("hand-over")}>Hand over</Button>}
-          {writes && !k.parent && !k.member && <Button variant="default" onClick={() => setDoing("move")}>Move</Button>}
-          {writes && !k.parent && !k.sign_in && <Button variant="default" onClick={() => setDoing("edit")}>Edit key</Button>}
-          <PauseKey of={k} />
-          {manages && <Button variant="light" color="red" onClick={() => setDoing("revoke")}>Revoke</Button>}
-        </Group>
-      )}
-      {ended && <Text size="sm" c="dimmed">Every node refuses this key. Its spend stays in the ledger.</Text>}
+      {(balances ?? allowances) && <div className="section"><h3>Key budgets</h3>{!ended && !k.parent && <ChangeLimit of={holder} />}</div>}
+      {balances ? balances.map((b) => <BudgetCard key={b.assignment} budget={b} />) : allowances && <Allowances all={allowances} />}
+      {(balances ?? allowances)?.length === 0 && <Text size="sm" c="dimmed">None. The budgets above it apply.</Text>}
       {writes && !ended && !k.parent && !k.member && !place.root && <DelegateRotation of={k} />}
       {doing === "edit" && <EditKey of={k} close={() => setDoing(undefined)} />}
       {doing === "rotate" && <Rotate of={k} close={() => setDoing(undefined)} />}

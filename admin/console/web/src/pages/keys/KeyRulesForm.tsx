@@ -4,6 +4,7 @@ import { Modal, TagsInput, Text } from "@mantine/core";
 import { useState } from "react";
 import { api, take, type Schemas } from "../../api/client";
 import { useEdit } from "../../api/edit";
+import { keyRulesPrefix } from "../../api/policies";
 import { useAccount, useAsk } from "../../api/queries";
 import { useCheckedSave } from "../../parts/CheckedSave";
 import { Form, SaveButtons } from "../../parts/Form";
@@ -18,11 +19,9 @@ import { rateFlags, useRates } from "../policies/useRates";
 type Props = { of: Schemas["Key"]; close: () => void };
 type OwnPolicy = { id: string; stored?: Policy };
 
-export const ownPolicyPrefix = (key: string) => `rules-${key}`;
-
 /** The key's own policy that the caller may change, or else a free id for it. */
 async function findOwnPolicy(account: string, key: string): Promise<OwnPolicy> {
-  const prefix = ownPolicyPrefix(key);
+  const prefix = keyRulesPrefix(key);
   const query = { limit: 1000 };
   const { items } = await take(api.GET("/v1/accounts/{account}/policies", { params: { path: { account }, query } }));
   const named = items.filter((p) => p.id!.startsWith(prefix));
@@ -71,7 +70,7 @@ function Fields({ of: k, close, id, stored }: Props & OwnPolicy) {
   const save = useCheckedSave({ of: body, save: write, then: close });
   return (
     <Form submit={save.submit}>
-      <Text size="sm">For this key alone. Other policies still apply, and so do rules that were set from above.</Text>
+      <Text size="sm">For this key alone. Policies still apply, and so do rules that were set from above.</Text>
       <TagsInput
         label="Allowed models"
         placeholder={allow.length ? "" : "All, or e.g. openai/*"}

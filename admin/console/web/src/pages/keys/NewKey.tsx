@@ -1,22 +1,25 @@
 import { Alert, Checkbox, Group, Modal, MultiSelect, Select, TextInput } from "@mantine/core";
+import { useDebouncedValue } from "@mantine/hooks";
 import { useState } from "react";
+import { useMaxKeyDays } from "../../api/choices";
 import { api, take } from "../../api/client";
 import { useHome } from "../../api/home";
 import { longPicker } from "../../api/lists";
 import { useMe } from "../../api/me";
+import { isKeyRules, usePolicies } from "../../api/policies";
 import { useAccount, useChange } from "../../api/queries";
+import { startOfTyped } from "../../api/time";
 import { budgetOptions, useBudgetList } from "../../parts/BudgetFields";
 import { EntityField } from "../../parts/EntityField";
 import { FormDialog, SaveButtons } from "../../parts/Form";
 import { flags, quote, Same } from "../../parts/Same";
-import { isFromSetup, usePolicies } from "../policies/rules";
-import { ownPolicyPrefix } from "./KeyRulesForm";
-import { useKeyLife } from "./useKeyLife";
+import { isFromSetup } from "../policies/rules";
+import { ExpiryField } from "./ExpiryField";
 import { Secret } from "./Secret";
 
 /** own: the key is the member's own, as every key is that is made without key:write. close gets the id of the new key. */
 export function NewKey({ entity: given, own: fixed, close }: { entity?: string; own?: boolean; close: (id?: string) => void }) {
-  const { id: account } = useAccount();
+  const { id: account, zone } = useAccount();
   const me = useMe();
   const chooses = !fixed && me.can("key:write");
   const [personal, setPersonal] = useState(false);
@@ -26,14 +29,16 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
   const [text, setText] = useState(given ?? (me.holds("key:write") ? "" : (me.places("key:write")[0] ?? "")));
   const [picked, setPicked] = useState<string | null>(null);
   const entity = own ? (picked ?? places[0]?.id ?? "") : text;
-  const [opened] = useState(Date.now);
+  const [day, setDay] = useState("");
   const [policies, setPolicies] = useState<string[]>([]);
-  const { hours, setHours, lives } = useKeyLife(entity, own, policies);
+  const [typedEntity] = useDebouncedValue(entity, 300);
+  const maxDays = useMaxKeyDays({ entity: typedEntity || undefined, own, policies }, !!typedEntity || me.holds("key:write"));
+  const expiry = startOfTyped(day, zone);
   const allowed = usePolicies(chooses && me.can("policy:write")).data?.items.filter((p) => !p.default && !(p.read_only && p.allow_unpriced)) ?? [];
-  const bindable = allowed.filter((p) => !isFromSetup(p) && !p.id!.startsWith(ownPolicyPrefix("key_")));
+  const bindable = allowed.filter((p) => !isFromSetup(p) && !isKeyRules(p.id!));
   const list = useBudgetList([], { note: "Optional limits for this key alone. Budgets above it still apply." });
-  const body = (from: number) => ({ name, entity, own: own || undefined, policies, budgets: list.budgets, expires_at: hours ? new Date(from + Number(hours) * 3_600_000).toISOString() : null });
-  const create = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/keys", { params: { path: { account: a } }, body: body(Date.now()) })));
+  const body = { name, entity, own: own || undefined, policies, budgets: list.budgets, expires_at: expiry };
+  const create = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/keys", { params: { path: { account: a } }, body })));
   const made = create.data, budget = budgetOptions(list.budgets);
   if (made) {
     return (
@@ -46,7 +51,7 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
     <FormDialog title={chooses || fixed ? "New key" : "New personal key"} size="lg" close={() => close()} submit={() => create.mutate()}>
       <Group grow align="start">
         <TextInput label="Name" placeholder={own ? "laptop" : "nightly-report"} value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
-        <Select label="Expires" value={hours} onChange={(v) => setHours(v ?? "")} allowDeselect={false} data={lives} />
+        <ExpiryField day={day} onChange={setDay} maxDays={maxDays} />
       </Group>
       {own
         ? <Select
@@ -59,7 +64,7 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
           allowDeselect={false}
           data={places.map((p) => ({ value: p.id, label: p.name || p.id }))}
         />
-        : <EntityField label="Charged to" description="A team, a project, a user or an agent." value={text} onChange={setText} required />}
+        : <EntityField label="Charged to" description="Usually a team." value={text} onChange={setText} required />}
       {chooses && me.sees("home") && <Checkbox label="This is my personal key" checked={personal} onChange={(e) => setPersonal(e.currentTarget.checked)} />}
       {chooses && bindable.length > 0 && <MultiSelect
         {...longPicker}
@@ -71,13 +76,13 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
       />}
       {!chooses && !fixed && (
         <Alert variant="light" p="xs">
-          This key stops at your own limit, whatever its budget. A service needs a key from an owner or the team’s admin.
+          This key stops at your own limit, whatever its budget. A service needs a shared key, from an owner or a team admin.
         </Alert>
       )}
       {list.fields}
-      <SaveButtons save={create} label="Create" disabled={!name || !entity || !list.valid} close={() => close()} />
-      {list.valid && <Same cli={budget && `key create ${quote(account)} ${quote(entity || "ENTITY")} ${quote(name || "NAME")}${flags({ "expires-in": hours && `${hours}h`, policy: policies, own, ...budget })}`}
-        call={{ method: "POST", path: `/v1/accounts/${account}/keys`, body: body(opened) }} />}
+      <SaveButtons save={create} label="Create" disabled={!name || !entity || !list.valid || expiry === undefined} close={() => close()} />
+      {list.valid && <Same cli={budget && `key create ${quote(account)} ${quote(entity || "ENTITY")} ${quote(name || "NAME")}${flags({ "expires-at": day, policy: policies, own, ...budget })}`}
+        call={{ method: "POST", path: `/v1/accounts/${account}/keys`, body }} />}
     </FormDialog>
   );
 }

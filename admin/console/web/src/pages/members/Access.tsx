@@ -1,5 +1,5 @@
 // What a person may do: their roles, why, and the ways to end their access.
-import { Button, Group, Text } from "@mantine/core";
+import { Button, Text } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../../address";
 import { api, take, type Schemas } from "../../api/client";
@@ -10,6 +10,7 @@ import { nameOfRole, useRoles, type Held } from "../../api/roles";
 import { nameOfMember, usePlacesOfType } from "../../api/teams";
 import { date, fromNow } from "../../api/time";
 import { count } from "../../api/words";
+import { Actions } from "../../parts/Actions";
 import { Card } from "../../parts/Card";
 import { Confirm } from "../../parts/Confirm";
 import { Explain } from "../../parts/Explain";
@@ -19,6 +20,7 @@ import { quote } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
 import { useWarnedEdit } from "../../parts/useWarnedEdit";
 import { EndDate } from "./EndDate";
+import { Move, useMovableFrom } from "./Move";
 import { NotMailed } from "./NotMailed";
 import { WhatEnds } from "./WhatEnds";
 
@@ -134,68 +136,51 @@ export function Access({ of: m }: { of: Member }) {
   );
 }
 
-/** The buttons that suspend, reinstate, sign out and remove somebody else. */
-export function EndAccess({ of: m }: { of: Member }) {
+/** The menu that moves a member, and suspends, signs out and removes somebody else. */
+export function MemberActions({ of: m }: { of: Member }) {
   const { account, set } = useAddress();
   const me = useMe();
-  const [doing, setDoing] = useState<"suspend" | "sign-out" | "revoke-keys" | "remove">();
-  const done = () => setDoing(undefined);
+  const homes = useMovableFrom(m);
+  const [doing, setDoing] = useState<"move" | "suspend" | "sign-out" | "revoke-keys" | "remove">();
+  const path = `/v1/accounts/${account}/members/${m.id}`;
   const request = { params: { path: { account, id: m.id! } } };
-  const resume = useChange<void, unknown>(() => take(api.POST("/v1/accounts/{account}/members/{id}/resume", request)));
-  const suspend = useChange<void, unknown>(() =>
-    take(api.POST("/v1/accounts/{account}/members/{id}/suspend", request)),
-  );
-  const signOut = useChange<void, unknown>(() =>
-    take(api.POST("/v1/accounts/{account}/members/{id}/sign-out", request)),
-  );
-  const revokeKeys = useChange<void, unknown>(() =>
-    take(api.POST("/v1/accounts/{account}/members/{id}/revoke-keys", request)),
-  );
+  const change = useChange<void, unknown>(() => send({ method: "POST", path: `${path}/${doing}` }));
+  function done() {
+    setDoing(undefined);
+    change.reset();
+  }
   const remove = useChange<void, unknown>(
     () => take(api.DELETE("/v1/accounts/{account}/members/{id}", request)),
     () => set({ person: undefined, member: undefined }),
   );
-  if (!me.can("member:write") || m.read_only || m.id === me.member) return null;
+  const manages = me.can("member:write") && !m.read_only && m.id !== me.member;
+  const isActive = manages && m.status === "active";
   const name = nameOfMember(m);
   const roles = m.roles?.length ?? 0;
-  const path = `/v1/accounts/${account}/members/${m.id}`;
   const same = (what: string) => ({
     cli: `member ${what} ${quote(account)} ${m.id}`,
     call: { method: "POST", path: `${path}/${what}` },
   });
   return (
-    <Group gap={8}>
-      {m.status === "suspended" && (
-        <Button variant="default" loading={resume.isPending} onClick={() => resume.mutate()}>
-          Reinstate
-        </Button>
-      )}
-      {m.status === "active" && (
-        <Button variant="default" onClick={() => setDoing("sign-out")}>
-          Sign out
-        </Button>
-      )}
-      {m.status !== "invited" && (
-        <Button variant="default" onClick={() => setDoing("revoke-keys")}>
-          Revoke keys
-        </Button>
-      )}
-      {m.status === "active" && (
-        <Button variant="light" color="red" onClick={() => setDoing("suspend")}>
-          Suspend
-        </Button>
-      )}
-      <Button variant="light" color="red" onClick={() => setDoing("remove")}>
-        Remove
-      </Button>
-      <Failure error={resume.error} />
+    <>
+      <Actions
+        of={name}
+        items={[
+          { may: homes.length, label: "Move", run: () => setDoing("move") },
+          { may: isActive, label: "Sign out", run: () => setDoing("sign-out") },
+          { may: manages && m.status !== "invited", label: "Revoke keys", run: () => setDoing("revoke-keys") },
+          { may: isActive, label: "Suspend", run: () => setDoing("suspend"), danger: true },
+          { may: manages, label: "Remove", run: () => setDoing("remove"), danger: true },
+        ]}
+      />
+      {doing === "move" && <Move member={m} homes={homes} close={done} />}
       {doing === "suspend" && (
-        <Confirm title={`Suspend ${name}?`} action="Suspend" close={done} change={suspend} same={same("suspend")}>
+        <Confirm title={`Suspend ${name}?`} action="Suspend" close={done} change={change} same={same("suspend")}>
           <WhatEnds member={m} /> Reinstating {name} brings back their roles, keys and logins.
         </Confirm>
       )}
       {doing === "sign-out" && (
-        <Confirm title={`Sign ${name} out?`} action="Sign out" close={done} change={signOut} same={same("sign-out")}>
+        <Confirm title={`Sign ${name} out?`} action="Sign out" close={done} change={change} same={same("sign-out")}>
           Every session, login and personal token for this account ends at once, on every node. {name} may sign in
           again. Their API keys keep working.
         </Confirm>
@@ -205,12 +190,12 @@ export function EndAccess({ of: m }: { of: Member }) {
           title={`Revoke all keys of ${name}?`}
           action="Revoke and sign out"
           close={done}
-          change={revokeKeys}
+          change={change}
           same={same("revoke-keys")}
         >
-          For a lost or stolen device. All their own keys, sessions, logins and personal tokens end permanently. {name}{" "}
-          stays a member, and can sign in and create new keys. Their password stays, and so do shared keys and access
-          tokens that they know.
+          For a lost or stolen device. All their personal keys, sessions, logins and personal tokens end permanently.{" "}
+          {name} stays a member, and can sign in and create new keys. Their password stays, and so do shared keys and
+          access tokens that they know.
         </Confirm>
       )}
       {doing === "remove" && (
@@ -232,6 +217,6 @@ export function EndAccess({ of: m }: { of: Member }) {
           . A new invitation brings back no role or key. What {name} has changed stays in the audit trail, by name.
         </Confirm>
       )}
-    </Group>
+    </>
   );
 }

@@ -64,7 +64,8 @@ function EndDateForm({ of: m, close }: { of: Member; close: () => void }) {
         value={day}
         onChange={(e) => setDay(e.currentTarget.value)}
       />
-      When that day begins in {zone}, they are suspended: their sign-in and their own keys stop. They can be reinstated.
+      When that day begins in {zone}, they are suspended: their sign-in and their personal keys stop. They can be
+      reinstated.
     </Confirm>
   );
 }

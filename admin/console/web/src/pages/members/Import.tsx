@@ -35,13 +35,7 @@ const importMembers = (account: string, body: Schemas["MemberImport"]) =>
 export function Import({ close }: { close: () => void }) {
   const [result, setResult] = useState<Result>();
   return (
-    <Modal
-      opened
-      onClose={close}
-      title="Import members"
-      size="xl"
-      closeOnClickOutside={false}
-    >
+    <Modal opened onClose={close} title="Import members" size="xl" closeOnClickOutside={false}>
       {result ? <Imported result={result} close={close} /> : <Form done={setResult} close={close} />}
     </Modal>
   );
@@ -98,7 +92,7 @@ function Form({ done, close }: { done: (result: Result) => void; close: () => vo
       {preview.data && <Changes of={preview.data} />}
       <Checkbox
         label="Remove those who are missing"
-        description="Only plain members whom SCIM does not manage. Their own keys stop permanently."
+        description="Only plain members whom SCIM does not manage. Their personal keys stop permanently."
         checked={removes}
         onChange={(e) => setRemoves(e.currentTarget.checked)}
       />

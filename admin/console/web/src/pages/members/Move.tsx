@@ -15,33 +15,35 @@ import { Same } from "../../parts/Same";
 import { SharedLimits } from "../../tasks/limits";
 import { moveStep, writeOf } from "../../tasks/steps";
 
-type Props = { member: Schemas["Member"]; from?: string };
+type Props = { member: Schemas["Member"] };
 
-/** Offered to those who manage the members of more than one place. A team's lead manages one. */
-export function MoveButton({ member, from, compact }: Props & { compact?: boolean }) {
-  const me = useMe();
-  const [open, setOpen] = useState(false);
-  const managed = me.places("member:write");
+/** From where the caller can move a member. That needs more than one place, and a team's lead manages one. */
+export function useMovableFrom(member: Schemas["Member"]): string[] {
+  const managed = useMe().places("member:write");
   const places = useRoleChoices().find((c) => c.role === "member");
-  if (!places) return null;
+  if (!places) return [];
   const hasTwoPlaces = managed.length > 1 || places.types.length > 1 || places.entity !== managed[0];
-  const homes = homesOf(member).filter((place) => !from || place === from);
-  if (!hasTwoPlaces || !homes.length) return null;
+  return hasTwoPlaces ? homesOf(member) : [];
+}
+
+export function MoveButton({ member, from }: Props & { from: string }) {
+  const [open, setOpen] = useState(false);
+  if (!useMovableFrom(member).includes(from)) return null;
   return (
     <>
-      <Button variant={compact ? "subtle" : "default"} size={compact ? "compact-xs" : undefined} aria-label={compact ? `Move ${nameOfMember(member)}` : undefined} onClick={() => setOpen(true)}>Move</Button>
-      {open && <Move member={member} homes={homes} close={() => setOpen(false)} />}
+      <Button variant="subtle" size="compact-xs" aria-label={`Move ${nameOfMember(member)}`} onClick={() => setOpen(true)}>Move</Button>
+      {open && <Move member={member} homes={[from]} close={() => setOpen(false)} />}
     </>
   );
 }
 
-function Move({ member, homes, close }: Props & { homes: string[]; close: () => void }) {
+export function Move({ member, homes, close }: Props & { homes: string[]; close: () => void }) {
   const { id: account } = useAccount();
   const [from, setFrom] = useState(homes[0]!);
   const [to, setTo] = useState<string | null>(null);
   const { name } = useNames(homes);
   const choices = (all: Schemas["Entity"][] = []) => all.filter((e) => e.id !== from).map((e) => ({ value: e.id, label: e.name || e.id }));
-  const groups = [{ group: "Teams", items: choices(usePlacesOfType("team").data) }, { group: "Projects", items: choices(usePlacesOfType("project").data) }];
+  const groups = [{ group: "Teams", items: choices(usePlacesOfType("team").data) }, { group: "Other places", items: choices(usePlacesOfType("project").data) }];
   const chain = useChain(to).data?.items;
   const step = moveStep(account, member, from, to ?? "TEAM");
   const save = useCheckedSave({ of: step, then: close, save: (a) => moveMember(a, member.id!, { from, to: to! }) });
@@ -52,15 +54,15 @@ function Move({ member, homes, close }: Props & { homes: string[]; close: () => 
         <Select
           {...longPicker}
           label="To"
-          placeholder="A team or a project"
+          placeholder="Choose a team"
           allowDeselect={false}
           value={to}
           onChange={setTo}
           data={groups}
-          nothingFoundMessage="No other team or project"
+          nothingFoundMessage="No other team"
         />
       </SimpleGrid>
-      <Text size="sm">Their own keys and logins go along, with the same secrets. What they have used today still counts for them. Past calls stay with {name(from)}.</Text>
+      <Text size="sm">Their personal keys and logins go along, with the same secrets. What they have used today still counts for them. Past calls stay with {name(from)}.</Text>
       {member.roles?.some((r) => r.entity === from && r.source) && <Text size="sm" className="warm">A group gives them a role in {name(from)}, so they can still create keys there. Change the group, too.</Text>}
       {chain && <div><SharedLimits chain={chain} /></div>}
       <WritePreview write={!!to && writeOf(step)} without={["changes_models"]} />

@@ -4,19 +4,19 @@ import { useActivity } from "../../api/activity";
 import { api, take } from "../../api/client";
 import { useMe } from "../../api/me";
 import { useAsk } from "../../api/queries";
+import { budgetName } from "../../api/words";
 import { RecentCalls, RecentRefusals, SpendByModel, Spent } from "../../parts/Activity";
 import { Boundary } from "../../parts/Boundary";
 import { MemberCache } from "../../parts/CacheCost";
 import { Card, Head } from "../../parts/Card";
-import { ChangeLimitButton } from "../../parts/ChangeLimit";
+import { ChangeLimit } from "../../parts/limit/ChangeLimit";
+import { Raises } from "../../parts/limit/Raises";
 import { Failure, Waiting } from "../../parts/Say";
+import { Archived, Stopped } from "../../parts/Stopped";
 import { UsableModels } from "../../parts/UsableModels";
-import { Allowances, Remaining } from "../home/Allowances";
+import { Allowances, placesOf, Remaining } from "../home/Allowances";
 import { OwnKeys } from "../home/OwnKeys";
-import { Access, EndAccess } from "./Access";
-import { GiveMoreButton } from "./GiveMore";
-import { LeadRaises, LowerLimitButton } from "./LowerLimit";
-import { MoveButton } from "./Move";
+import { Access, MemberActions } from "./Access";
 import { KnownBills } from "../../parts/KnownBills";
 
 export function Person({ id }: { id: string }) {
@@ -26,16 +26,21 @@ export function Person({ id }: { id: string }) {
   const name = member?.name || member?.email || "Member";
   const budgets = data ? [...data.budgets, ...data.keys.filter((k) => k.key.status === "active").flatMap((k) => k.budgets)] : [];
   const mayHideLimits = member?.status === "invited" && !budgets.length; // from a lead, whose invitation proves nothing
+  const raisable = data?.budgets.filter((b) => (b.may_give || b.may_lower) && b.assignment?.startsWith("asg_")) ?? []; // before its first call, a budget has no raises
+  const places = placesOf(data?.keys ?? [], [member?.team]);
   const none = mayHideLimits ? "Any limits show here once they have accepted." : "No budget limits their calls.";
   return (
     <div className="page home">
-      <Head title={name} note={<>{member?.name && member.email} {member && member.status !== "active" && <Badge size="sm" variant="light" color="orange">{member.status}</Badge>}</>}>
-        {member && <ChangeLimitButton of={{ member: id, name }} />}
-        {data && <GiveMoreButton name={name} email={data.member.ledger_email ?? data.member.email} budgets={data.budgets} />}
-        {data && <LowerLimitButton name={name} email={data.member.ledger_email ?? data.member.email} budgets={data.budgets} />}
-        {member && <MoveButton member={member} />}
-        {member && <EndAccess of={member} />}
+      <Head title={name} note={<>{member?.name && member.email} {member?.status === "invited" && <Badge size="sm" variant="light" color="orange">invited</Badge>}</>}>
+        {member && <ChangeLimit of={{ member: id, name }} />}
+        {member && <MemberActions of={member} />}
       </Head>
+      {member?.status === "suspended" && (
+        <Stopped back={{ may: me.can("member:write") && !member.read_only, label: "Reinstate", post: `members/${id}/resume`, otherwise: "An admin can reinstate them." }}>
+          <b>{name} is suspended,</b> so they cannot sign in, and the calls of their personal keys are refused.
+        </Stopped>
+      )}
+      {places.map((place) => <Archived key={place} entity={place} />)}
       <KnownBills />
       <Failure error={unknown ?? (error?.status === 404 ? null : error)} />
       {!member && !unknown && <section className="card"><Waiting /></section>}
@@ -43,7 +48,7 @@ export function Person({ id }: { id: string }) {
       {data && (
         <>
           <div className="tiles">
-            {!mayHideLimits && <Boundary name="Remaining" box="tile"><Remaining of={data.budgets} /></Boundary>}
+            {!mayHideLimits && <Boundary name="Remaining" box="tile"><Remaining of={data.budgets} place={places.length === 1 ? places[0] : undefined} suspended={member?.status === "suspended"} /></Boundary>}
             <Spent name="Spent today" usage={data.spend.today} calls={data.spend.events_today} />
             <Spent name="Spent this month" usage={data.spend.month} calls={data.spend.events_month} />
           </div>
@@ -51,7 +56,7 @@ export function Person({ id }: { id: string }) {
             <div className="stack">
               <Card title="Budgets">
                 {budgets.length ? <Allowances all={budgets} others /> : <Text size="sm" c="dimmed">{none}</Text>}
-                <LeadRaises budgets={data.budgets} />
+                {raisable.map((b) => <Raises key={b.assignment} id={b.assignment!} capability={b.capability} may={me.holds("assignment:write")} name={budgetName(b)} />)}
               </Card>
               {member && <Access of={member} />}
               <Boundary name="Recent refusals" box="card"><RecentRefusals of={data} /></Boundary>
@@ -60,7 +65,7 @@ export function Person({ id }: { id: string }) {
             <div className="stack">
               <Boundary name="Spend by model" box="card"><SpendByModel of={data} /></Boundary>
               <Boundary name="Cache misses" box="card"><MemberCache email={data.member.email} /></Boundary>
-              <Card title="Keys">{data.keys.length ? <OwnKeys label="Keys" all={data.keys} /> : <Text size="sm" c="dimmed">No key of their own.</Text>}</Card>
+              <Card title="Keys">{data.keys.length ? <OwnKeys label="Keys" all={data.keys} /> : <Text size="sm" c="dimmed">No personal key.</Text>}</Card>
               <Boundary name="Recent calls" box="card"><RecentCalls of={data} /></Boundary>
             </div>
           </div>

@@ -26,7 +26,7 @@ const spent = (amount: number | null) => (amount === null ? none : <span classNa
 function Limit({ of: r }: { of: Row }) {
   const keyless = useRoles().filter((role) => !role.permissions?.includes("key:own")).map((role) => role.id);
   if (r.today === null || !r.member.id) return none;
-  if (r.limit === null && !r.last_call && r.member.roles?.every((held) => keyless.includes(held.role))) return <span className="dim">No own keys</span>;
+  if (r.limit === null && !r.last_call && r.member.roles?.every((held) => keyless.includes(held.role))) return <span className="dim">No personal keys</span>;
   if (r.limit === null && r.member.status === "invited") return none; // a lead is not told until they accept
   if (r.limit === null) return <span className="dim">No limit</span>;
   const share = Number(r.limit) > 0 ? Number(r.used) / Number(r.limit) : 1;

@@ -17,7 +17,7 @@ export const scans = { requests: "Requests", responses: "Responses", both: "Requ
 export const modes = {
   enforce: { label: "Block or mask", says: "As the service says. A blocked request costs nothing; a blocked response is charged." },
   redact: { label: "Redact and continue", says: "A notice replaces a blocked text, so an agent’s session goes on." },
-  observe: { label: "Observe", says: "Nothing is changed. Findings are listed under Refusals." },
+  observe: { label: "Only record", says: "Nothing is changed. Findings are listed under Refusals." },
 };
 
 const headerOf = (text: string) => [text.slice(0, Math.max(0, text.indexOf(":"))).trim(), text.slice(text.indexOf(":") + 1).trim()] as const;

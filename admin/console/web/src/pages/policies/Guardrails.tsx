@@ -4,6 +4,7 @@ import { useState } from "react";
 import { To, useAddress } from "../../address";
 import { api, take } from "../../api/client";
 import { useMe } from "../../api/me";
+import { usePolicies } from "../../api/policies";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { useGuardrailHealth } from "../../api/services";
 import { Card } from "../../parts/Card";
@@ -12,7 +13,6 @@ import { HealthCell } from "../../parts/ProviderHealth";
 import { quote } from "../../parts/Same";
 import { Empty, Failure, Waiting } from "../../parts/Say";
 import { GuardrailForm, modes, scans, type Guardrail } from "./GuardrailForm";
-import { usePolicies } from "./rules";
 
 export function useGuardrails() {
   const enabled = useMe().holds("content:read");

@@ -10,7 +10,7 @@ export function NamesWarning() {
   return (
     <Alert role="note" color="orange" variant="light" p="xs" flex="none">
       <Text size="sm">
-        <b>A customer’s key can charge other entities by naming them.</b> Give your backends a key at the account’s root. Then apply
+        <b>A customer’s key can charge others by naming them.</b> Give your backends a key at the account’s root. Then apply
         a <To page="policies" q={{ new: "policy", group: "callers" }}>policy with “Keys spend only their own”</To> to everybody.
       </Text>
     </Alert>

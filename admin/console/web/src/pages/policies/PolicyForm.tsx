@@ -47,7 +47,7 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
   const applies = useAppliesTo(id || "ID", { ...p, allowance: plan.allowance }, bindings);
   const isAccountWide = p.default || applies.everybody;
   const rates = useRates(was?.rate_limits, applies.sharing);
-  const note = isAccountWide ? undefined : "Each chosen team, project or key gets one, which all its calls share.";
+  const note = isAccountWide ? undefined : "Each chosen team or key gets one, which all its calls share.";
   const list = useBudgetList(was?.budgets, { note });
   const valid = plan.valid && rates.valid && list.valid && complete(p.fallbacks);
   const body: Policy = { ...p, rate_limits: rates.limits, budgets: list.budgets, allowance: plan.allowance };
@@ -90,7 +90,7 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
     <FormDialog title={was ? `Edit “${was.name || was.id}”` : "New policy"} size="xl" close={close} submit={save.submit}>
       <SimpleGrid cols={{ base: 1, sm: 2 }} verticalSpacing="sm">
         <TextInput label="Name" placeholder="Strict" value={p.name ?? ""} onChange={(e) => change({ name: e.currentTarget.value })} required={!was} data-autofocus />
-        <Select label="Mode" value={p.mode ?? "enforce"} allowDeselect={false} onChange={(v) => change({ mode: v as Policy["mode"] })} data={[{ value: "enforce", label: "Enforce" }, { value: "observe", label: "Observe: only list what it would refuse" }]} />
+        <Select label="Mode" value={p.mode ?? "enforce"} allowDeselect={false} onChange={(v) => change({ mode: v as Policy["mode"] })} data={[{ value: "enforce", label: "Refuse calls" }, { value: "observe", label: "Only record what it would refuse" }]} />
       </SimpleGrid>
       {was?.default && box(
         "Default policy",
@@ -109,7 +109,7 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
             {tags("Blocked providers", "e.g. openrouter", p.providers?.block, (block) => ({ providers: { ...p.providers, block } }))}
           </Pair>
           {teams.length > 0 && (
-            <MultiSelect {...longPicker} label="Exempt teams" description="The lists of models do not apply to their members and shared keys."
+            <MultiSelect {...longPicker} label="Except for these teams" description="The lists of models do not apply to their members and shared keys."
               data={teams} value={p.models_except ?? []} onChange={(ids) => change({ models_except: ids })} />
           )}
           {box(
@@ -131,7 +131,7 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
             {tags("Blocked IPs", "e.g. 203.0.113.7", p.ips?.block, (block) => ({ ips: { ...p.ips, block } }))}
           </Pair>
           {box("Forbid child keys", "Keys cannot create keys for sub-agents.", p.forbid_child_keys, (on) => ({ forbid_child_keys: on || undefined }))}
-          {box("Keys spend only their own", "Refuse a call that names an entity outside its key’s part of the tree.", !!p.named_entities, (on) => ({ named_entities: on ? "own" : undefined }))}
+          {box("Keys spend only their own", "Refuse a call that names a place outside its key’s part of the tree.", !!p.named_entities, (on) => ({ named_entities: on ? "own" : undefined }))}
         </RuleGroup>
         <RuleGroup id="keys" title="Key expiry" hint="Keys may last forever" of={{ max_key_days: p.max_key_days }}>
           <NumberInput
@@ -176,13 +176,13 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
         </RuleGroup>
         <RuleGroup id="content" title="Content" hint="No guardrails, and stored objects are shared" of={{ guardrails: p.guardrails, confine_objects: p.confine_objects }}>
           <GuardrailField value={p.guardrails ?? []} onChange={(ids) => change({ guardrails: ids })} />
-          {box("Keep stored objects private", "Only the project that made a file, batch or stored response can use it.", p.confine_objects, (on) => ({ confine_objects: on || undefined }))}
+          {box("Keep stored objects private", "Only the team that made a file, batch or stored response can use it.", p.confine_objects, (on) => ({ confine_objects: on || undefined }))}
         </RuleGroup>
-        <RuleGroup id="unpriced" title="Calls without a price" hint="The gateway refuses them under a hard dollar limit"
+        <RuleGroup id="unpriced" title="Calls without a price" hint="The gateway refuses them where a dollar budget can refuse calls"
           of={{ refuse_unpriced: p.refuse_unpriced, refuse_unpriced_tools: p.refuse_unpriced_tools, allow_unpriced: p.allow_unpriced }}>
-          {box("Refuse models without a price", "Under a hard dollar limit, for every caller. Otherwise only the gateway does.", p.refuse_unpriced, (on) => ({ refuse_unpriced: on || undefined }))}
+          {box("Refuse models without a price", "Where a dollar budget can refuse calls, for every caller. Otherwise only the gateway does.", p.refuse_unpriced, (on) => ({ refuse_unpriced: on || undefined }))}
           {box("Refuse hosted tools without a price", "Otherwise they pass, and the cost is marked uncertain.", p.refuse_unpriced_tools, (on) => ({ refuse_unpriced_tools: on || undefined }))}
-          {whole && box("Allow calls without a price", "They pass even under a hard dollar limit, marked uncertain.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined }))}
+          {whole && box("Allow calls without a price", "They pass even where a dollar budget can refuse calls, marked uncertain.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined }))}
         </RuleGroup>
         {showsPlan && (
           <RuleGroup id="plan" title="Plan" hint="No allowance of credits" of={{ allowance: plan.allowance }}>

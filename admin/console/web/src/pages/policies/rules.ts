@@ -1,13 +1,11 @@
 // Policies as people read them.
-import { api, take, type Schemas } from "../../api/client";
-import { useAsk } from "../../api/queries";
+import { show } from "../../api/amount";
+import { type Schemas } from "../../api/client";
 import { count, limitText } from "../../api/words";
 import { allowanceText } from "../../api/plans";
 
 export type Policy = Schemas["Policy"];
 export type Rate = Schemas["RateLimit"];
-
-export const usePolicies = (enabled = true) => useAsk(["policies"], (account) => take(api.GET("/v1/accounts/{account}/policies", { params: { path: { account }, query: { limit: 1000 } } })), { enabled });
 
 export const noBindings = { keys: [] as string[], entities: [] as string[] };
 export const bindingOf = (id: string) => ({ ...noBindings, [id.startsWith("key_") ? "keys" : "entities"]: [id] });
@@ -29,12 +27,21 @@ export function isFromSetup(p: Policy): boolean {
 const list = (name: string, items?: string[]) => (items?.length ? `${name}: ${items.join(", ")}` : "");
 
 const sharers = { key: " per key", member: " per member", binding: ", shared" };
-export const rateText = (r: Rate) => limitText({ ...r, cadence: r.every }) + (r.per ? sharers[r.per] : "");
+
+/** The burst of a new rate limit: at least one unit. */
+export const tenthOf = (limit: number) => ((BigInt(limit) + 9n) / 10n) as unknown as number;
+
+/** It names the peak of a period, if that is well above the rate. */
+export function rateText(r: Rate): string {
+  const burst = r.burst ?? r.limit;
+  const peak = burst > tenthOf(r.limit) ? ` (up to ${show(r.capability, BigInt(r.limit) + BigInt(burst))} after a pause)` : "";
+  return limitText({ ...r, cadence: r.every }) + peak + (r.per ? sharers[r.per] : "");
+}
 
 /** A policy, rule by rule. */
 export const rules = (p: Policy): string[] => [
   p.allowance ? `Allowance: ${allowanceText(p.allowance)}` : "",
-  list("Allowed models", p.models?.allow), list("Blocked models", p.models?.block), list("Exempt teams", p.models_except),
+  list("Allowed models", p.models?.allow), list("Blocked models", p.models?.block), list("Except for", p.models_except),
   list("Allowed providers", p.providers?.allow), list("Blocked providers", p.providers?.block),
   p.forbid_premium_tiers ? "No premium service tiers" : "",
   list("Allowed tools", p.tools?.allow), list("Blocked tools", p.tools?.block),
@@ -44,10 +51,10 @@ export const rules = (p: Policy): string[] => [
   ...(p.rate_limits ?? []).map((r) => `Rate limit: ${rateText(r)}`),
   p.concurrent ? `Concurrency: ${p.concurrent}` : "",
   ...(p.budgets ?? []).map((b) => `${p.default ? "Account-wide budget" : "Budget"}: ${limitText(b)}`),
-  p.strict ? "Strict limits" : "", p.holds ? "Reserves the maximum cost" : "", p.forbid_child_keys ? "No child keys" : "", p.confine_objects ? "Stored objects are private to their project" : "",
+  p.strict ? "Strict limits" : "", p.holds ? "Reserves the maximum cost" : "", p.forbid_child_keys ? "No child keys" : "", p.confine_objects ? "Stored objects are private to their team" : "",
   ...(p.fallbacks ?? []).map((f) => `${f.from} falls back to ${f.to}`),
   p.wait_for_approval_ms ? `${p.wait_own_keys_only ? "Members’ refused" : "Refused"} calls wait ${Math.round(p.wait_for_approval_ms / 6_000) / 10} min for approval` : "",
-  p.named_entities ? "Keys name only their own entities" : "",
+  p.named_entities ? "Keys spend only their own" : "",
   p.max_key_days ? `New secrets expire after ${count(p.max_key_days, "day")}` : "",
   p.refuse_unpriced ? "Refuses models without a price" : "",
   p.allow_unpriced ? "Allows calls without a price" : "", p.refuse_unpriced_tools ? "Refuses hosted tools without a price" : "",

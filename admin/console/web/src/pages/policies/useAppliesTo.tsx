@@ -52,14 +52,14 @@ export function useAppliesTo(id: string, policy: Policy, stored?: Schemas["Bindi
         <Radio.Group label="Applies to" value={chosen} onChange={setChoice}>
           <Group mt={4}>
             <Radio value="everybody" label="Everybody" />
-            <Radio value="some" label="Chosen teams, projects or keys" />
+            <Radio value="some" label="Chosen teams or keys" />
           </Group>
         </Radio.Group>
       )}
       {!stored && chosen === "some" && (
         <EntityField
-          label={reachesAccount ? "Team, project or key" : "Applies to"}
-          placeholder="Nobody yet: type to find a team, a project or a key"
+          label={reachesAccount ? "Team or key" : "Applies to"}
+          placeholder="Nobody yet: type to find a team or a key"
           value={place}
           onChange={setPlace}
         />

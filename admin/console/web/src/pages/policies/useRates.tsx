@@ -3,7 +3,8 @@
 import { Button, Group, Select, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { parseAmount, typed } from "../../api/amount";
-import type { Rate } from "./rules";
+import { quantity } from "../../api/words";
+import { tenthOf, type Rate } from "./rules";
 
 type Per = Rate["per"];
 
@@ -38,6 +39,16 @@ function draftOf(r: Rate): Draft {
 }
 
 const amountOf = (d: Draft, field: "limit" | "burst") => parseAmount(d.capability, d[field]) as number | undefined;
+
+/**
+ * A period admits the limit plus the burst, and the node's default burst is the limit: 60 a minute would admit 120. So
+ * a new rate limit gets a tenth. A stored one that has the node's default keeps it.
+ */
+function burstOf(d: Draft): number {
+  const limit = amountOf(d, "limit") ?? 0;
+  return amountOf(d, "burst") ?? (d.isNew ? tenthOf(limit) : limit);
+}
+
 const hasWrongLimit = (d: Draft) => amountOf(d, "limit") === undefined;
 const hasWrongBurst = (d: Draft) => d.burst !== "" && amountOf(d, "burst") === undefined;
 
@@ -70,7 +81,7 @@ export function useRates(initial: Rate[] = [], sharing?: Sharing) {
     capability: d.capability,
     limit: amountOf(d, "limit") ?? 0,
     every: d.every,
-    burst: amountOf(d, "burst"),
+    burst: d.isNew ? burstOf(d) || undefined : amountOf(d, "burst"),
     per: perOf(d),
   }));
   return { fields, limits, valid: !drafts.some(hasWrongLimit) && !drafts.some(hasWrongBurst) };
@@ -93,7 +104,7 @@ function Row({ of: d, per, change, remove }: RowProps) {
       />
       <Select
         {...choice}
-        aria-label="Rate metric"
+        aria-label="Rate unit"
         w={110}
         value={d.capability}
         onChange={(v) => change({ capability: v as Rate["capability"], burst: "" })}
@@ -119,8 +130,8 @@ function Row({ of: d, per, change, remove }: RowProps) {
       )}
       <TextInput
         size="xs"
-        aria-label="Burst"
-        placeholder="Burst (optional)"
+        aria-label="At once"
+        placeholder={`${typed(d.capability, burstOf(d))} at once`}
         w={130}
         value={d.burst}
         onChange={(e) => change({ burst: e.currentTarget.value })}
@@ -129,6 +140,12 @@ function Row({ of: d, per, change, remove }: RowProps) {
       <Button variant="subtle" color="gray" size="compact-xs" aria-label="Remove this rate limit" onClick={remove}>
         ×
       </Button>
+      {!hasWrongLimit(d) && (
+        <Text size="xs" c="dimmed" w="100%">
+          After a pause, up to {quantity(d.capability, burstOf(d))} can come at once, so any {d.every} admits at most{" "}
+          {quantity(d.capability, BigInt(amountOf(d, "limit")!) + BigInt(burstOf(d)))}.
+        </Text>
+      )}
     </Group>
   );
 }

@@ -40,8 +40,8 @@ export function Import({ close }: { close: () => void }) {
         )}
         {data?.without_price && (
           <Alert color="yellow" variant="light" p="sm" title="Some models of the file have no price">
-            {data.without_price.slice(0, maxIgnoredShown).join(", ")}{data.without_price.length > maxIgnoredShown && ", …"}: such an entry hides the built-in price, and
-            gateways refuse the model under a hard dollar budget.
+            {data.without_price.slice(0, maxIgnoredShown).join(", ")}{data.without_price.length > maxIgnoredShown && ", …"}: such a line hides the built-in price, and
+            gateways refuse the model where a dollar budget can refuse calls.
           </Alert>
         )}
         <Group justify="end">

@@ -1,7 +1,6 @@
 // The models that are charged as a relative until their own price arrives.
 import { Button, Stack } from "@mantine/core";
 import { To, useAddress } from "../../address";
-import { placesFor } from "../../api/amount";
 import { useMe } from "../../api/me";
 import { between } from "../../api/time";
 import { count } from "../../api/words";
@@ -18,11 +17,7 @@ export function StandIns() {
   if (!summary || !rows?.length) return null;
   const range = between(summary.from);
   return (
-    <Card
-      places={placesFor(rows.map((r) => r.usd))}
-      title="Charged as a relative"
-      note="these calls are corrected when their model’s price arrives"
-    >
+    <Card title="Charged as a relative" note="these calls are corrected when their model’s price arrives">
       <Stack gap="xs">
         <div className="table-scroll unpriced" tabIndex={0} role="group" aria-label="Models with a stand-in price">
           <table>

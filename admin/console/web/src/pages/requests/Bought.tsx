@@ -1,10 +1,9 @@
 // What the holder of a request's budget has spent it on, so that nobody decides blind.
 import { Text } from "@mantine/core";
-import { placesFor } from "../../api/amount";
 import { api, take, type Schemas } from "../../api/client";
 import { useAsk } from "../../api/queries";
 import { count } from "../../api/words";
-import { Amount, Precision } from "../../parts/Amount";
+import { Amount } from "../../parts/Amount";
 import { Failure, Waiting } from "../../parts/Say";
 import { isEmpty } from "../../api/top";
 
@@ -20,37 +19,35 @@ export function Bought({ request: r }: { request: Schemas["Request"] }) {
   return (
     <section aria-label={title}>
       <div className="section"><h3>{title}</h3><b><Amount capability={capability} value={top.total.usage[capability] ?? 0} /></b></div>
-      <Precision value={placesFor([top.total.usage.usd])}>
-        <dl className="parts">
-          {top.items.map((i) => (
-            <div key={i.id}>
-              <dt className="cut">
-                {i.id ?? "No model"}
-                <small>· {count(Number(i.events), "call")}</small>
-              </dt>
-              <dd>
-                <Amount capability={capability} value={i.usage[capability] ?? 0} />
-              </dd>
-            </div>
-          ))}
-          {top.groups > top.items.length && (
-            <div>
-              <dt>{count(top.groups - top.items.length, "other model")}</dt>
-              <dd>
-                <Amount capability={capability} value={top.rest.usage[capability] ?? 0} />
-              </dd>
-            </div>
-          )}
-          {today && (
-            <div>
-              <dt>This month, in all</dt>
-              <dd>
-                <Amount capability={capability} value={data.month.total.usage[capability] ?? 0} />
-              </dd>
-            </div>
-          )}
-        </dl>
-      </Precision>
+      <dl className="parts">
+        {top.items.map((i) => (
+          <div key={i.id}>
+            <dt className="cut">
+              {i.id ?? "No model"}
+              <small>· {count(Number(i.events), "call")}</small>
+            </dt>
+            <dd>
+              <Amount capability={capability} value={i.usage[capability] ?? 0} />
+            </dd>
+          </div>
+        ))}
+        {top.groups > top.items.length && (
+          <div>
+            <dt>{count(top.groups - top.items.length, "other model")}</dt>
+            <dd>
+              <Amount capability={capability} value={top.rest.usage[capability] ?? 0} />
+            </dd>
+          </div>
+        )}
+        {today && (
+          <div>
+            <dt>This month, in all</dt>
+            <dd>
+              <Amount capability={capability} value={data.month.total.usage[capability] ?? 0} />
+            </dd>
+          </div>
+        )}
+      </dl>
     </section>
   );
 }

@@ -18,8 +18,8 @@ export function Credits() {
   return (
     <Box>
       <Stack gap="sm">
-        <Text size="sm">A metric can be derived from each call's cost or features, rounded up. Its rates apply to all accounts, and to later calls only.</Text>
-        {own.length > 0 && <Select label="Metric" allowDeselect={false} value={found?.id ?? "*"} onChange={(v) => setChosen(v!)} data={[...own.map((c) => ({ value: c.id, label: c.id })), { value: "*", label: "New metric" }]} />}
+        <Text size="sm">A unit such as credits can be derived from each call's cost or features, rounded up. Its rates apply to all accounts, and to later calls only.</Text>
+        {own.length > 0 && <Select label="Rates of" allowDeselect={false} value={found?.id ?? "*"} onChange={(v) => setChosen(v!)} data={[...own.map((c) => ({ value: c.id, label: c.id })), { value: "*", label: "A new unit" }]} />}
         <Rates key={found?.id} of={found} saved={setChosen} />
       </Stack>
     </Box>

@@ -9,10 +9,10 @@ export function Markups({ of: rules, may, change }: { of: Markup[]; may: boolean
   return (
     <Fieldset legend="Markups and discounts" bg="transparent">
       <Stack gap={6}>
-        <Text size="xs" c="dimmed">One rule applies to a call: that of its nearest entity, and one for its model first. A negative percentage is a discount.</Text>
+        <Text size="xs" c="dimmed">One rule applies to a call: that of its nearest team or customer, and one for its model first. A negative percentage is a discount.</Text>
         {rules.map((r, i) => (
           <Group key={i} gap="xs" align="end" wrap="nowrap">
-            <TextInput size="xs" flex={2} label="Entity id" placeholder="whole account" readOnly={!may} value={r.entity ?? ""} onChange={(e) => set(i, { entity: e.currentTarget.value.trim() })} />
+            <TextInput size="xs" flex={2} label="ID of a team or customer" placeholder="whole account" readOnly={!may} value={r.entity ?? ""} onChange={(e) => set(i, { entity: e.currentTarget.value.trim() })} />
             <TextInput size="xs" flex={2} label="Model" placeholder="all, or claude-*" readOnly={!may} value={r.model ?? ""} onChange={(e) => set(i, { model: e.currentTarget.value.trim() })} />
             <TextInput size="xs" flex={1} label="Percent" required readOnly={!may} value={r.percent} onChange={(e) => set(i, { percent: e.currentTarget.value.trim() })} />
             {may && <CloseButton aria-label={`Remove markup ${i + 1}`} onClick={() => change(rules.filter((_, n) => n !== i))} />}

@@ -122,7 +122,7 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
       {asMember ? (
         <Group grow align="start">
           <TextInput label="Claim with the member’s email" value={memberClaim} onChange={(e) => setMemberClaim(e.currentTarget.value)} required />
-          <EntityField label="Charge to" placeholder="Each member’s own project" value={entity} onChange={setEntity} />
+          <EntityField label="Charge to" placeholder="Each member’s own team" value={entity} onChange={setEntity} />
         </Group>
       ) : <Select
         {...longPicker}
@@ -134,7 +134,7 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
         nothingFoundMessage="Create a key first"
         required
       />}
-      <TagsInput label="Subjects from claims" description="Each value can have a default budget, and callers cannot forge it." placeholder={subjects.length ? "" : "job=run_id"} value={subjects} onChange={setSubjects} splitChars={[]} error={!subjects.every(isPair) && "Write a subject, = and a claim"} />
+      <TagsInput label="Tags from claims" description="Each value can have a default budget, and callers cannot forge it." placeholder={subjects.length ? "" : "job=run_id"} value={subjects} onChange={setSubjects} splitChars={[]} error={!subjects.every(isPair) && "Write a tag, = and a claim"} />
       <JsonInput label="Public keys (JWKS)" description="Only for an issuer that the nodes cannot reach, such as a private Kubernetes cluster." placeholder='{"keys":[…]}' rows={2} value={pasted} onChange={setPasted} error={jwks === null && "Paste a JSON object with keys"} />
       <Failure error={save.error ?? keys.error} />
       <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!complete}>{t ? "Save" : "Create"}</Button></Group>

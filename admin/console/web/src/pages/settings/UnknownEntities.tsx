@@ -17,8 +17,8 @@ export function UnknownEntities() {
   return (
     <Stack gap="xs" mt="lg">
       <Switch
-        label="Refuse calls of unknown entities"
-        description="A call without a key that names no existing entity is charged to no customer or team. It is allowed with a warning, unless this is on. Events are always recorded."
+        label="Refuse calls for unknown teams or customers"
+        description="A call without a key that names no existing team or customer is charged to none. It is allowed with a warning, unless this is on. Events are always recorded."
         checked={on}
         disabled={!data || save.isPending || !me.can("account:write")}
         onChange={() => save.mutate()}

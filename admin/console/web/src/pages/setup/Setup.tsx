@@ -1,7 +1,7 @@
 // The steps from an account to its first governed call. The address names the step.
 import { Button, Text } from "@mantine/core";
 import { useState } from "react";
-import { parseAmount, show } from "../../api/amount";
+import { costOfCall, parseAmount } from "../../api/amount";
 import { To, useAddress } from "../../address";
 import type { Schemas } from "../../api/client";
 import { useMe } from "../../api/me";
@@ -51,7 +51,7 @@ function Wizard() {
 
 function Done({ call, secret }: { call?: Schemas["GatewayTest"]; secret?: string }) {
   const { go } = useAddress();
-  const about = call ? <>The call was checked against your budgets and recorded in the <To page="ledger">ledger</To>{call.cost_usd && `. It cost ${show("usd", parseAmount("usd", call.cost_usd) ?? 0)}`}.</> : "Point your tools at the gateway, and invite your team.";
+  const about = call ? <>The call was checked against your budgets and recorded in the <To page="ledger">ledger</To>{call.cost_usd && `. It cost ${costOfCall(parseAmount("usd", call.cost_usd) ?? 0)}`}.</> : "Point your tools at the gateway, and invite your team.";
   return (
     <StepForm title="Bursar is set up" about={about} submit={() => go("members", { new: "member" })}
       actions={<><Button type="submit" size="sm">Invite people</Button><Button size="sm" variant="default" onClick={() => go("overview")}>Go to Overview</Button></>}>

@@ -40,7 +40,7 @@ export function Booked({ month }: { month: string }) {
         Book a bill
       </Button>
       <Button variant="default" onClick={() => setForm("entry")}>
-        New entry
+        Book by hand
       </Button>
     </Group>
   );
@@ -53,7 +53,7 @@ export function Booked({ month }: { month: string }) {
         <Failure error={error} />
         {rows.length > 0 && (
           <div className="table-scroll" tabIndex={0}>
-            <table aria-label="Manual entries">
+            <table aria-label="Booked by hand">
               <thead>
                 <tr>
                   <th scope="col">Date</th>
@@ -77,7 +77,7 @@ export function Booked({ month }: { month: string }) {
         {pager}
         {data?.next && (
           <p className="note">
-            Only the newest {newestEntries} entries were read. <code>bursar ledger entries</code> lists all.
+            Only the newest {newestEntries} bookings were read. <code>bursar ledger entries</code> lists all.
           </p>
         )}
       </Card>
@@ -126,7 +126,7 @@ function Reverse({ of: x, close }: { of: Entry; close: () => void }) {
   return (
     <Confirm
       calm
-      title="Reverse this entry?"
+      title="Reverse this booking?"
       action="Reverse"
       close={close}
       change={change}
@@ -135,7 +135,7 @@ function Reverse({ of: x, close }: { of: Entry; close: () => void }) {
         call: { method: "POST", path: `/v1/accounts/${account}/manual-entries/${x.id}/reverse` },
       }}
     >
-      The <b>{show("usd", x.usd)}</b> for “{x.reason}” leave reports and budgets again. The ledger keeps the entry and
+      The <b>{show("usd", x.usd)}</b> for “{x.reason}” leave reports and budgets again. The ledger keeps the booking and
       its reversal.
     </Confirm>
   );

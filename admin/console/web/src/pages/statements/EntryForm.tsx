@@ -59,7 +59,7 @@ export function EntryForm({ month, close }: { month: string; close: () => void }
     reason,
   });
   return (
-    <Modal opened onClose={close} title="New manual entry" size="lg">
+    <Modal opened onClose={close} title="Book by hand" size="lg">
       <Stack gap="sm">
         <SegmentedControl aria-label="Kind" value={kind} onChange={setKind} data={["Refund", "Fee", "Move"]} />
         {moves && <SideFields title="From" side={from} change={setFrom} />}
@@ -113,7 +113,7 @@ function SideFields({ title, side, change }: { title: string; side: Side; change
     <Group grow align="start">
       <EntityField
         label={`${title} team`}
-        placeholder={side.member ? "The person’s own" : "Or any other entity"}
+        placeholder={side.member ? "The person’s own" : "Or any other place"}
         value={side.entity ?? ""}
         onChange={(id) => change({ ...side, entity: id || undefined })}
       />

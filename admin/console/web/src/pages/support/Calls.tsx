@@ -2,6 +2,7 @@ import { Button, Text, TextInput } from "@mantine/core";
 import { useDebouncedState } from "@mantine/hooks";
 import { useState } from "react";
 import { To } from "../../address";
+import { costOfCall } from "../../api/amount";
 import { mostDrawn, readPages } from "../../api/lists";
 import { ledger, useAccount, useAsk, whoOf } from "../../api/queries";
 import { moment } from "../../api/time";
@@ -56,7 +57,7 @@ export function Calls({ entity, capability }: { entity: string; capability: stri
                 <Name id={whoOf(line)} />
               )}
             </b>
-            <span>{quantity(capability, line.usage[capability] ?? 0)}</span>
+            <span>{capability === "usd" ? costOfCall(line.usage.usd ?? 0) : quantity(capability, line.usage[capability] ?? 0)}</span>
             <small>
               {[
                 moment(line.corrects ? line.settled_at : line.at, zone),

@@ -9,9 +9,12 @@ import { useRefusals, whoWas } from "../../api/refusals";
 import { moment } from "../../api/time";
 import { BudgetCard } from "../../parts/BudgetCard";
 import { Card, Head } from "../../parts/Card";
+import { EntityMenu } from "../../parts/EntityMenu";
+import { ChangeLimit } from "../../parts/limit/ChangeLimit";
 import { Name } from "../../parts/Name";
 import { PlanCard } from "../../parts/Plan";
 import { Failure, Waiting } from "../../parts/Say";
+import { Archived } from "../../parts/Stopped";
 import { Calls } from "./Calls";
 import { WhoUsed } from "./WhoUsed";
 import "./support.css";
@@ -39,12 +42,15 @@ export function Customer({ id }: { id: string }) {
         <To size="sm" page="customers" q={{ ...query, customer: undefined }}>
           All customers
         </To>
-        <To size="sm" ml="sm" page="budgets" q={{ entity: id }}>
+        <To size="sm" mx="sm" page="budgets" q={{ entity: id }}>
           Show in Budgets
         </To>
+        {customer && !customer.archived && <ChangeLimit of={{ entity: id, name }} />}
+        {customer && <EntityMenu of={customer} />}
       </Head>
+      <Archived entity={id} />
       <Text size="sm" c="dimmed" mb="sm" style={{ overflowWrap: "anywhere" }}>
-        {[id, entity.data?.archived && "archived", ...metadata].filter(Boolean).join(" · ")}
+        {[id, ...metadata].join(" · ")}
       </Text>
       <Failure error={error} />
       {!customer && !error && <Waiting />}
@@ -102,7 +108,7 @@ function RecentRefusals({ entity }: { entity: string }) {
               <Name id={r.entities.length ? r.entities : whoWas(r)} />
             </b>
             <span>
-              {r.times.length > 1 && `${r.times.length} times, last `}
+              {r.times.length > 1 && `${r.count} times, last `}
               {moment(r.at, zone)}
             </span>
             <small>{r.message ?? r.detail}</small>

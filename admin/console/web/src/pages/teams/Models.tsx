@@ -3,6 +3,7 @@ import { Button, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../../address";
 import { useMe } from "../../api/me";
+import { usePolicies } from "../../api/policies";
 import { useAccount, type Kin } from "../../api/queries";
 import { slug } from "../../api/words";
 import { Card } from "../../parts/Card";
@@ -12,7 +13,7 @@ import { Name } from "../../parts/Name";
 import { WritePreview } from "../../parts/Preview";
 import { quote, Same } from "../../parts/Same";
 import { writeOf, pathOf, put, run } from "../../tasks/steps";
-import { usePolicies, type Policy } from "../policies/rules";
+import { type Policy } from "../policies/rules";
 
 export function Models({ chain }: { chain: Kin[] }) {
   const me = useMe();
@@ -74,8 +75,8 @@ function Restrict({ team, policies, close }: { team: Kin; policies: Policy[]; cl
         data-autofocus
       />
       <Text size="sm">
-        The members and shared keys of <Name id={[team.id, ...others]} /> can call it. Everybody else is refused
-        from now on.
+        The members and shared keys of <Name id={[team.id, ...others]} /> can call it. Everybody else is refused from
+        now on.
       </Text>
       <WritePreview write={!!model && writeOf(write)} />
       <SaveButtons save={save} label="Restrict" disabled={!model} close={close} />

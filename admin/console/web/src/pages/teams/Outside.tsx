@@ -1,6 +1,7 @@
 // The members whose own keys a team's budget does not hold yet, or who have another team's limits.
 import { Alert, Button, Group, Text } from "@mantine/core";
 import { useMay, useMe } from "../../api/me";
+import { usePolicies } from "../../api/policies";
 import { useChange } from "../../api/queries";
 import { moveMember, nameOfMember, useTeamMembers, type TeamMember } from "../../api/teams";
 import { count } from "../../api/words";
@@ -8,7 +9,6 @@ import { Name } from "../../parts/Name";
 import { Failure } from "../../parts/Say";
 import { usePaged } from "../../parts/usePaged";
 import { useMemberDefaults } from "../../tasks/fields";
-import { usePolicies } from "../policies/rules";
 
 export function Outside({ team }: { team: string }) {
   const hasTeamLimits = useMemberDefaults().all.some((d) => d.team_limits?.length);

@@ -2,7 +2,7 @@
 import { Button, Text } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../../address";
-import { placesFor, show } from "../../api/amount";
+import { show } from "../../api/amount";
 import { api, take, type Schemas } from "../../api/client";
 import { useMay, useMe } from "../../api/me";
 import { useAccount, useAsk, type Kin } from "../../api/queries";
@@ -14,15 +14,16 @@ import { count } from "../../api/words";
 import { Amount } from "../../parts/Amount";
 import { BudgetCard } from "../../parts/BudgetCard";
 import { Card, Head } from "../../parts/Card";
-import { ChangeLimitButton } from "../../parts/ChangeLimit";
-import { CostCenterButton } from "../../parts/CostCenter";
 import { EntityMenu } from "../../parts/EntityMenu";
+import { ChangeLimit } from "../../parts/limit/ChangeLimit";
 import { Ranking } from "../../parts/Ranking";
 import { Failure, Waiting } from "../../parts/Say";
+import { Archived } from "../../parts/Stopped";
 import { usePaged } from "../../parts/usePaged";
 import { AddMembers } from "../../tasks/AddMembers";
 import { EachMember } from "../../tasks/limits";
 import { only } from "../explore/groups";
+import { Remaining } from "../home/Allowances";
 import { Status } from "../members/columns";
 import { MoveButton } from "../members/Move";
 import { State, useRequests } from "../Requests";
@@ -37,7 +38,6 @@ export function Team({ id }: { id: string }) {
   const members = useTeamMembers(id);
   const seesMembers = me.can("member:read");
   const mayAdd = useMay("member:write", id);
-  const mayChange = useMay("entity:write", id);
   const [adding, setAdding] = useState(false);
   const team = chain.data?.items.at(-1), parent = chain.data?.items.at(-2), all = members.data?.items ?? [];
   const leads = all.filter((m) => isLead(m, id)).map((m) => nameOfMember(m.member));
@@ -45,11 +45,10 @@ export function Team({ id }: { id: string }) {
   return (
     <div className="page home">
       <Head title={name} note={parent && `Part of ${parent.name || parent.id}${!seesMembers ? "" : leads.length ? ` · Led by ${leads.join(", ")}` : " · No lead"}`}>
-        {team && <ChangeLimitButton of={{ entity: id, name }} eachMember={(close) => <MemberLimit chain={chain.data!.items} close={close} />} />}
-        {team && mayAdd && <Button onClick={() => setAdding(true)}>Add members</Button>}
-        {team && mayChange && <EntityMenu of={team} />}
-        {team && !mayChange && <CostCenterButton of={team} />}
+        {team && !team.archived && <ChangeLimit of={{ entity: id, name }} eachMember={(close) => <MemberLimit chain={chain.data!.items} close={close} />} />}
+        {team && <EntityMenu of={team} />}
       </Head>
+      <Archived entity={id} />
       <KnownBills />
       <Failure error={chain.error ?? members.error} />
       {!team && !chain.error && <section className="card"><Waiting /></section>}
@@ -60,7 +59,7 @@ export function Team({ id }: { id: string }) {
           <div className="columns">
             <div className="stack">
               <Spenders team={id} />
-              {seesMembers && <Members team={id} all={members.data?.items} cut={!!members.data?.next} />}
+              {seesMembers && <Members team={id} all={members.data?.items} cut={!!members.data?.next} add={mayAdd && !team.archived ? () => setAdding(true) : undefined} />}
             </div>
             <div className="stack">
               <Card title="Budget" tools={me.sees("budgets") && <To page="budgets" q={{ entity: id }} size="sm">Details</To>}>
@@ -81,23 +80,12 @@ export function Team({ id }: { id: string }) {
 
 const isLead = (m: TeamMember, team: string) => !!m.member.roles?.some((r) => ["team_lead", "project_admin"].includes(r.role) && r.entity === team);
 
-/** Whose budget it is, unless it is the team's own, and when it resets. */
-function noteOn(budget: Schemas["Balance"], holder: Kin, team: Kin) {
-  const reset = budget.resets_at ? `Resets ${fromNow(budget.resets_at)}` : "Does not reset";
-  return holder === team ? reset : `Shared by ${holder.name || holder.id} · ${reset}`;
-}
-
 function Tiles({ chain, members }: { chain: Kin[]; members?: number }) {
   const team = chain.at(-1)!;
-  const [least] = chain.flatMap((holder) => holder.budgets.filter((b) => b.capability === "usd" && limitsAll(b)).map((budget) => ({ holder, budget })))
-    .sort((a, b) => Number(a.budget.available) - Number(b.budget.available));
+  const limits = chain.flatMap((k) => k.budgets.filter(limitsAll).map((b) => ({ ...b, remaining: b.available, name: k.name || k.id, of: k === team ? "member" as const : "shared" as const })));
   return (
     <div className="tiles">
-      <section className="tile" aria-label="Remaining">
-        <h2>Remaining</h2>
-        <strong className={least && Number(least.budget.available) === 0 ? "full" : undefined}>{least ? <Amount short capability="usd" value={least.budget.available} /> : "No limit"}</strong>
-        <span className="note">{least && noteOn(least.budget, least.holder, team)}</span>
-      </section>
+      <Remaining of={limits} place={team.id} />
       <section className="tile" aria-label="Spent this month">
         <h2>Spent this month</h2>
         <strong><To plain page="ledger" q={{ entity: team.id, range: "month" }}><Amount short capability="usd" value={team.this_month.usd ?? 0} /></To></strong>
@@ -119,7 +107,7 @@ function Spenders({ team }: { team: string }) {
   );
   if (!data?.items.length) return null;
   return (
-    <Card title="Top spenders" note="this month">
+    <Card title="Who spent most" note="this month">
       <Ranking
         of={data}
         none="No member or key"
@@ -129,7 +117,7 @@ function Spenders({ team }: { team: string }) {
   );
 }
 
-function Members({ team, all, cut }: { team: string; all?: TeamMember[]; cut: boolean }) {
+function Members({ team, all, cut, add }: { team: string; all?: TeamMember[]; cut: boolean; add?: () => void }) {
   const { zone } = useAccount();
   const reads = useMay("ledger:read", team);
   const spend = useAsk(["top", "members of", team], (a) => top(a, span("month", zone), { by: "member", entity: team, limit: allGroups }), { enabled: reads, refetchInterval: 30_000 }).data;
@@ -142,7 +130,7 @@ function Members({ team, all, cut }: { team: string; all?: TeamMember[]; cut: bo
   const addresses = new Set(all?.map((m) => bookedAs(m.member)));
   const others = spend && all && less(spend.total, spend.items.filter((i) => i.id && addresses.has(i.id))).usage.usd;
   return (
-    <Card title="Members" places={placesFor([spend?.total.usage.usd])} note={reads && "with their spend in the team this month"}>
+    <Card title="Members" tools={add && <Button variant="light" size="compact-xs" onClick={add}>Add members</Button>} note={reads && "with their spend in the team this month"}>
       {!all && <Waiting rows={2} />}
       {all?.length === 0 && <Text size="sm" c="dimmed">Nobody is in this team yet.</Text>}
       {paged.pager}
@@ -153,11 +141,11 @@ function Members({ team, all, cut }: { team: string; all?: TeamMember[]; cut: bo
               <To page="members" q={{ person: m.member.id }} size="sm" fw={600}>{nameOfMember(m.member)}</To> {m.member.status !== "active" && <Status of={m.member} />}
               <small>{[isLead(m, team) && "Lead", m.member.name && m.member.email].filter(Boolean).join(" · ")}</small>
             </div>
-            {reads && <Amount short capability="usd" value={spentBy(m.member)} />}
-            <MoveButton member={m.member} from={team} compact />
+            {reads && <Amount capability="usd" value={spentBy(m.member)} />}
+            <MoveButton member={m.member} from={team} />
           </li>
         ))}
-        {!!others && <li><div className="cut dim">Shared keys and others</div><Amount short capability="usd" value={others} /></li>}
+        {!!others && <li><div className="cut dim">Shared keys and others</div><Amount capability="usd" value={others} /></li>}
       </ul>
       {cut && <Text size="sm" c="dimmed">These are the first {maxTeamMembers.toLocaleString("en")}.</Text>}
     </Card>

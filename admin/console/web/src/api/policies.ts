@@ -1,0 +1,20 @@
+// An account's policies, by name. A key's own rules are stored as a policy, but are never shown as one.
+import { api, take } from "./client";
+import { useMe } from "./me";
+import { useAsk } from "./queries";
+
+export function usePolicies(enabled = true) {
+  const query = { limit: 1000 };
+  const read = (account: string) =>
+    take(api.GET("/v1/accounts/{account}/policies", { params: { path: { account }, query } }));
+  return useAsk(["policies"], read, { enabled });
+}
+
+export const keyRulesPrefix = (key: string) => `rules-${key}`;
+
+export const isKeyRules = (policy: string) => policy.startsWith(keyRulesPrefix("key_"));
+
+export function usePolicyName() {
+  const all = usePolicies(useMe().can("policy:read")).data?.items;
+  return (id: string) => all?.find((p) => p.id === id)?.name || id;
+}

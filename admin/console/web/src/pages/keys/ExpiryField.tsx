@@ -1,0 +1,27 @@
+import { TextInput } from "@mantine/core";
+import { useState } from "react";
+import { useAccount } from "../../api/queries";
+import { isoDay } from "../../api/time";
+import { count } from "../../api/words";
+
+const dayMS = 86_400_000;
+
+/** maxDays: the longest life that a policy allows a new key. */
+type Props = { day: string; onChange: (day: string) => void; maxDays?: number };
+
+export function ExpiryField({ day, onChange, maxDays }: Props) {
+  const { zone } = useAccount();
+  const [opened] = useState(Date.now);
+  const ifEmpty = maxDays ? `in ${count(maxDays, "day")}, unless rotated` : "only if a policy says so";
+  return (
+    <TextInput
+      type="date"
+      label="Expires"
+      description={`When that day begins in ${zone}. If empty, ${ifEmpty}.`}
+      inputWrapperOrder={["label", "input", "description"]}
+      max={maxDays && isoDay(new Date(opened + maxDays * dayMS), zone)}
+      value={day}
+      onChange={(e) => onChange(e.currentTarget.value)}
+    />
+  );
+}

@@ -1,0 +1,94 @@
+// The one way to a limit of a person, a key, a team or a customer. Whoever cannot change any may ask for more.
+import { Button, Modal, SegmentedControl, Select } from "@mantine/core";
+import { useState, type ReactNode } from "react";
+import { mayChange, remainingOf, useLimits, type Holder, type Limit } from "../../api/limits";
+import { useMe } from "../../api/me";
+import { useNames } from "../../api/names";
+import { budgetName, noun } from "../../api/words";
+import { AskForMore } from "./AskForMore";
+import { LimitForm } from "./LimitForm";
+
+type Props = {
+  of: Holder;
+  /** The limit that a refused call would have needed. */
+  needs?: bigint;
+  /** A team's form for what each of its members gets. */
+  eachMember?: (close: () => void) => ReactNode;
+};
+
+const whoseLimit = [
+  { value: "shared", label: "The whole team" },
+  { value: "each", label: "Each member" },
+];
+
+export function ChangeLimit({ of, needs, eachMember }: Props) {
+  const me = useMe();
+  const [isOpen, setOpen] = useState(false);
+  const [whose, setWhose] = useState("shared");
+  const [chosen, choose] = useState<string | null>(null);
+  const limits = useLimits(of);
+  const { name } = useNames(limits.own.flatMap((l) => [l.entity, ...(l.scope ?? [])]));
+  const changeable = limits.own.filter(mayChange);
+  const isAnothers = !!of.member && of.member !== me.member; // nobody asks for a colleague
+  const mayAsk = me.can("request:write") && !isAnothers;
+  const askable = limits.own.filter((l) => mayAsk && !l.soft && !l.prepaid && l.total !== undefined);
+  const offered = changeable.length ? changeable : askable;
+  const limit = offered.find((l) => l.id === chosen) ?? offered[0];
+  if (!limit) return null;
+
+  function labelOf(l: Limit): string {
+    if (!l.id) return `All ${noun(l.capability)} (no limit yet)`;
+    const label = budgetName({ ...l, credit_remaining: l.prepaid ? 0 : undefined });
+    const places = [...(l.subject && offered.some((o) => o.entity !== l.entity) ? [l.entity] : []), ...(l.scope ?? [])];
+    return [label, ...places.map(name)].join(" in ") + (l.policy ? ", from a policy" : "");
+  }
+  function open() {
+    choose(limit!.id); // calls change the order of the budgets
+    setWhose("shared");
+    setOpen(true);
+  }
+  const close = () => setOpen(false);
+  const budgets = offered.map((l) => ({ value: l.id, label: labelOf(l) }));
+  const choice = offered.length > 1 && (
+    <Select label="Budget" allowDeselect={false} value={limit.id} onChange={choose} data={budgets} />
+  );
+  if (!changeable.length) {
+    const asked = { ...limit, assignment: limit.id, limit: limit.total, resets_at: limit.resetsAt };
+    return (
+      <>
+        <Button onClick={open}>Ask for more</Button>
+        {isOpen && (
+          <AskForMore key={limit.id} budget={{ ...asked, remaining: remainingOf(limit) }} needs={needs} close={close}>
+            {choice}
+          </AskForMore>
+        )}
+      </>
+    );
+  }
+  return (
+    <>
+      <Button onClick={open}>Change limit</Button>
+      {isOpen && (
+        <Modal opened onClose={close} title={`Change the limit of ${of.name}`} size={520}>
+          {eachMember && (
+            <SegmentedControl
+              fullWidth
+              mb="sm"
+              aria-label="Whose limit"
+              value={whose}
+              onChange={setWhose}
+              data={whoseLimit}
+            />
+          )}
+          {whose === "each" ? (
+            eachMember?.(close)
+          ) : (
+            <LimitForm key={limit.id} limit={limit} limits={limits} needs={needs} close={close}>
+              {choice}
+            </LimitForm>
+          )}
+        </Modal>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,104 @@
+// The fields of "Change limit": how much, in which period, for how long, and whether it refuses calls.
+import { Group, Radio, Select, SimpleGrid, Text, TextInput } from "@mantine/core";
+import type { ReactNode } from "react";
+import type { Limit } from "../../api/limits";
+import { useNames } from "../../api/names";
+import { useChange } from "../../api/queries";
+import { limitText, perPeriod, quantity } from "../../api/words";
+import { Form, SaveButtons } from "../Form";
+import { Available } from "../Pool";
+import { Same } from "../Same";
+import { Outcome } from "./Outcome";
+import { useLimitChange, type Limits } from "./useLimitChange";
+
+type Props = { limit: Limit; limits: Limits; needs?: bigint; close: () => void; children: ReactNode };
+
+export function LimitForm({ limit, limits, needs, close, children }: Props) {
+  const change = useLimitChange(limit, limits, needs);
+  const { set, steps, duration, period } = change;
+  const save = useChange<void, unknown>(change.save, close);
+  const lasts = duration === "always";
+  const durationNames = {
+    today: "Today only",
+    period: /^[a-z]+$/.test(period) ? `This ${period} only` : "Until it resets",
+    date: "Until a date",
+    always: "From now on",
+  };
+  const [call, ...further] = steps.map(({ write }) =>
+    write.only ? { method: "POST", path: "/v1/edit", body: write } : write,
+  );
+  return (
+    <Form submit={() => call && save.mutate()}>
+      {children}
+      <Now limit={limit} />
+      <SimpleGrid cols={2}>
+        <TextInput
+          data-autofocus
+          label={limit.prepaid ? "Permitted overdraft" : "New limit"}
+          leftSection={limit.capability === "usd" && "$"}
+          inputMode="decimal"
+          value={change.text}
+          onChange={(e) => set({ text: e.currentTarget.value })}
+          onFocus={(e) => e.currentTarget.select()}
+          error={change.fault}
+        />
+        <Select
+          label="Period"
+          allowDeselect={false}
+          disabled={!lasts || change.periods.length < 2}
+          value={period}
+          onChange={(v) => set({ period: v! })}
+          data={change.periods.map((value) => ({ value, label: perPeriod(value) }))}
+        />
+      </SimpleGrid>
+      <Radio.Group label="For how long" value={duration} onChange={(v) => set({ duration: v })}>
+        <Group gap="xs" mt={4}>
+          {change.durations.map((d) => (
+            <Radio key={d} size="xs" value={d} label={durationNames[d]} />
+          ))}
+        </Group>
+      </Radio.Group>
+      {duration === "date" && (
+        <TextInput type="date" label="Until" value={change.day} onChange={(e) => set({ day: e.currentTarget.value })} />
+      )}
+      {!lasts && (
+        <TextInput
+          label="Reason"
+          maxLength={1000}
+          value={change.reason}
+          onChange={(e) => set({ reason: e.currentTarget.value })}
+        />
+      )}
+      {lasts && !limit.prepaid && (
+        <Radio.Group
+          label="At the limit"
+          value={change.soft ? "soft" : "hard"}
+          onChange={(v) => set({ soft: v === "soft" })}
+        >
+          <Group gap="xs" mt={4}>
+            <Radio size="xs" value="hard" label="Refuse calls" />
+            <Radio size="xs" value="soft" label="Only warn" />
+          </Group>
+        </Radio.Group>
+      )}
+      {change.pool && <Available pool={change.pool} most={change.most!} asked={change.amount} />}
+      {call && <Outcome limit={limit} limits={limits} change={change} />}
+      <SaveButtons save={save} label="Save" disabled={!call} close={close} />
+      {call && <Same previewed cli={steps.map((s) => s.cli).join(" &&\nbursar ")} call={call} further={further} />}
+    </Form>
+  );
+}
+
+function Now({ limit: l }: { limit: Limit }) {
+  const { name } = useNames([l.team ?? l.entity]);
+  if (l.prepaid) return <Text size="sm">Calls may go on for this much after the credits are spent.</Text>;
+  if (l.total === undefined) return <Text size="sm">There is no limit yet.</Text>;
+  const source = l.subject ? `, like everybody in ${name(l.team ?? l.entity)}` : ", from a default";
+  return (
+    <Text size="sm">
+      Now <b>{limitText({ ...l, limit: l.total })}</b>
+      {l.default && source}. {quantity(l.capability, l.used)} is used.
+      {l.may.upTo !== undefined && ` You may add up to ${quantity(l.capability, l.may.upTo)} in this period.`}
+    </Text>
+  );
+}

@@ -1,0 +1,76 @@
+// What calls will meet after a change of a limit. The node's preview has no raises, and does not know a member's team.
+import { Text } from "@mantine/core";
+import { isGeneral, remainingOf, type Limit } from "../../api/limits";
+import { useAccount } from "../../api/queries";
+import { date, fromNow } from "../../api/time";
+import { budgetName, limitText, quantity } from "../../api/words";
+import { WritePreview } from "../Preview";
+import { Warning } from "../Warning";
+import { WhatIf } from "../WhatIf";
+import { countsPeriodSoFar } from "./steps";
+import type { LimitChange, Limits } from "./useLimitChange";
+
+type Props = { limit: Limit; limits: Limits; change: LimitChange };
+
+/** The warnings of the node that this component words itself. */
+const worded = ["other_limit_applies", "lifts_limit", "frees_callers"];
+
+export function Outcome({ limit, limits, change }: Props) {
+  const { zone } = useAccount();
+  const { cadence, duration, isNew, meter, soft, targets } = change;
+  const { capability } = limit;
+  const amount = change.amount!;
+  const lasts = duration === "always";
+  const temporary = (limit.total ?? 0n) - (limit.base ?? 0n);
+  const total = lasts && !isNew ? amount + temporary : amount;
+  const remaining = meter ? BigInt(remainingOf({ ...meter, total })) : total;
+  const staying = limits.own
+    .filter((l) => isGeneral(l) && !l.soft && l.total !== undefined && l !== limit && !targets.includes(l))
+    .map((l) => ({ ...l, name: `the budget “${budgetName(l)}”`, remaining: BigInt(remainingOf(l)) }));
+  const [tighter] = [...staying, ...limits.others.map((o) => ({ ...o, name: `the limit of ${o.name}` }))]
+    .filter((o) => o.capability === capability && (soft || o.remaining < remaining))
+    .sort((a, b) => Number(a.remaining - b.remaining));
+
+  const says: string[] = [];
+  if (lasts) {
+    says.push(`The limit becomes ${limitText({ ...limit, cadence, limit: amount })}.`);
+    if (isNew && limit.total !== undefined) says.push(`It replaces ${limitText({ ...limit, limit: limit.total })}.`);
+    if (limit.default) says.push("Later changes for everybody no longer affect it.");
+    if (total !== amount) says.push(`For now it is ${quantity(capability, total)}, because of a temporary change.`);
+  } else {
+    const ends = { today: "today", period: `until it resets ${fromNow(limit.resetsAt ?? "")}` };
+    const when = duration === "date" ? `until ${date(change.until!, zone)} begins` : ends[duration];
+    says.push(`The limit is ${quantity(capability, amount)} ${when}.`);
+    says.push(
+      temporary
+        ? "Earlier changes end when they were to."
+        : `Then it is ${limitText({ ...limit, limit: limit.base })} again.`,
+    );
+  }
+  if (meter && isNew) says.push(`It counts the ${quantity(capability, meter.used)} used so far.`);
+  else if (isNew && countsPeriodSoFar(limit, cadence))
+    says.push(`It counts what was spent earlier this ${change.period}, too.`);
+  else if (isNew) says.push("It counts calls from now on, and nothing that was spent before.");
+  if (soft) says.push("Calls go on beyond it, with an alert.");
+  else if (meter && !tighter && remaining > 0n) says.push(`${quantity(capability, remaining)} can still be spent.`);
+
+  const writes = change.steps.map((s) => s.write);
+  const canReplay = lasts && !soft && !limit.subject && !limit.prepaid;
+  const since = isNew ? undefined : limit.startedAt;
+  const { entity, scope, models } = limit;
+  return (
+    <>
+      <Text size="sm" role="status">
+        {says.join(" ")}
+      </Text>
+      {canReplay && <WhatIf of={{ entity, capability, cadence, scope, models, limit: amount, since }} />}
+      {!soft && remaining === 0n && <Warning>That much is already used, so calls are refused.</Warning>}
+      {tighter && (
+        <Warning>
+          Only <b>{quantity(capability, tighter.remaining)}</b> can be spent, because {tighter.name} also applies.
+        </Warning>
+      )}
+      <WritePreview surprisesOnly write={lasts && writes[0]} without={meter ? [...worded, "stops_callers"] : worded} />
+    </>
+  );
+}
