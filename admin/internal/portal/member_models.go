@@ -113,6 +113,7 @@ func (o *modelOffer) candidates(book *price.Book) (named, known []string) {
 		}
 	}
 	delete(makers, "")
+	maxOutput := map[string]int64{}
 	for m := range book.Models {
 		e := m.Entry()
 		name := strings.TrimPrefix(m.Name, e.Provider+"/")
@@ -121,13 +122,14 @@ func (o *modelOffer) candidates(book *price.Book) (named, known []string) {
 		}
 		matches := func(pattern string) bool { return modelname.MatchCase(pattern, m.Name) }
 		if makers[e.Provider] {
-			known = append(known, name)
+			known, maxOutput[name] = append(known, name), e.Facts.MaxOutput()
 		} else if slices.ContainsFunc(patterns, matches) {
-			known = append(known, m.Name)
+			known, maxOutput[m.Name] = append(known, m.Name), e.Facts.MaxOutput()
 		}
 	}
 	slices.Sort(named)
-	slices.Sort(known)
+	// The price book has no dates. Newer models give longer answers, so this order puts them first.
+	slices.SortFunc(known, func(a, b string) int { return cmp.Or(cmp.Compare(maxOutput[b], maxOutput[a]), cmp.Compare(a, b)) })
 	return named, known
 }
 

@@ -79,14 +79,17 @@ func (r *teamReport) read(ctx context.Context) (out client.TeamReport, err error
 	return out, nil
 }
 
+// findTeams lists archived teams too, because the list is the way to restore one. They get the room that the others leave.
 func (r *teamReport) findTeams() {
 	r.teams = map[string]*client.TeamSpend{}
-	r.m.EachEntity(fsm.EntityQuery{Account: r.account, Part: r.part, Type: people.TypeTeam}, func(v *fsm.View, e *fsm.Entity) bool {
-		if !e.Archived {
-			r.add(v, e.ID)
-		}
-		return len(r.teams) < maxTeams
-	})
+	for _, archived := range []bool{false, true} {
+		r.m.EachEntity(fsm.EntityQuery{Account: r.account, Part: r.part, Type: people.TypeTeam}, func(v *fsm.View, e *fsm.Entity) bool {
+			if e.Archived == archived {
+				r.add(v, e.ID)
+			}
+			return len(r.teams) < maxTeams
+		})
+	}
 }
 
 // add gives the report a team that it lacks, if the reader may see it.
@@ -191,7 +194,7 @@ func (r *teamReport) addMonth(ctx context.Context, start int64, remainder *clien
 		*left = saturate.Add(*left, row.Usage[0].Amount)
 	}
 	for _, row := range rows[0] {
-		r.m.View(func(v *fsm.View) { r.add(v, row.Entity) }) // an archived team is found by its spend
+		r.m.View(func(v *fsm.View) { r.add(v, row.Entity) }) // a team that has moved away is found by its spend
 		if t := r.teams[row.Entity]; t != nil && t.Spend != nil {
 			*field(t.Spend) = row.Usage[0].Amount
 			*left = saturate.Sub(*left, row.Usage[0].Amount)

@@ -111,6 +111,14 @@ type modelRule struct {
 	others        []*access.Policy // that limit the place's models, too
 }
 
+// policyName returns a policy's name in quotes, or its id if it has no name.
+func policyName(p *access.Policy) string {
+	if p.Name == "" {
+		return p.ID
+	}
+	return "“" + p.Name + "”"
+}
+
 // modelRules returns the rules of the sandbox that the caller may read.
 func (p *run) modelRules(ctx context.Context) (all []modelRule) {
 	policies, _, _ := access.ListPolicies(p.box.Machine, p.account, "", access.MaxPolicies) // it is in memory
@@ -125,7 +133,7 @@ func (p *run) modelRules(ctx context.Context) (all []modelRule) {
 					listsNone := len(o.Models.Allow)+len(o.Models.Block) == 0
 					return o.ID == of.ID || listsNone || o.ExemptsFromModels(v, s.TeamOf(v, p.account, place))
 				})
-				all = append(all, modelRule{place, of.ID, patterns, others})
+				all = append(all, modelRule{place, policyName(of), patterns, others})
 			}
 		}
 		for _, x := range policies {
@@ -156,8 +164,8 @@ func (p *run) overruledModels(ctx context.Context) (sentences []string) {
 					return sentences
 				}
 				if refusesAll(lists, book, pattern, names) {
-					sentences = append(sentences, fmt.Sprintf("Policy %s cannot give %s to %s, because policy %s also applies and refuses it. Make the team an exception in %s.",
-						rule.policy, pattern, p.scope.Spender(rule.place, ""), other.ID, other.ID))
+					sentences = append(sentences, fmt.Sprintf("Policy %s cannot give %s to %s, because policy %s also applies and refuses it. Add the team to that policy's exceptions.",
+						rule.policy, pattern, p.scope.Spender(rule.place, ""), policyName(other)))
 				}
 			}
 		}

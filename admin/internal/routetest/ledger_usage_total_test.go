@@ -257,7 +257,7 @@ func TestAMemberReadsTheirOwnCallsAndNobodyElses(t *testing.T) {
 	}
 }
 
-func TestAnArchivedTeamKeepsItsRowWhileItHasSpend(t *testing.T) {
+func TestAnArchivedTeamKeepsItsRow(t *testing.T) {
 	t.Parallel()
 	c := newRandomCompany(t, 1)
 	c.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"spent","type":"team"},{"id":"idle","type":"team"}]}`)
@@ -271,7 +271,7 @@ func TestAnArchivedTeamKeepsItsRowWhileItHasSpend(t *testing.T) {
 	c.Must("POST", "/v1/accounts/acme/entities/idle/archive", "")
 	teams := admintest.Decoded[client.TeamReport](t, c.get(c.Root, "team-spend")).Items
 	archived := slices.DeleteFunc(teams, func(x client.TeamSpend) bool { return !x.Archived })
-	if len(archived) != 1 || archived[0].ID != "spent" || archived[0].Spend.Month != e.Usage[0].Amount {
+	if len(archived) != 2 || archived[0].ID != "idle" || archived[1].Spend.Month != e.Usage[0].Amount {
 		t.Errorf("the archived teams are %+v", archived)
 	}
 }
