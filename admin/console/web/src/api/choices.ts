@@ -1,5 +1,5 @@
 // What the caller may choose in a form. The node says so, by the rules that will judge the write.
-import { api, take, type Schemas } from "./client";
+import { api, get, take, type Schemas } from "./client";
 import { useMe } from "./me";
 import { useAsk } from "./queries";
 
@@ -7,14 +7,12 @@ const seldom = { refetchInterval: 60_000, staleTime: 5_000 };
 const withCommas = { array: { style: "form", explode: false } } as const;
 
 export function useRoleChoices(): Schemas["RoleChoice"][] {
-  const read = (account: string) =>
-    take(api.GET("/v1/accounts/{account}/choices/roles", { params: { path: { account } } }));
+  const read = (account: string) => get("/v1/accounts/{account}/choices/roles", { account });
   return useAsk(["choices", "roles"], read, { ...seldom, enabled: useMe().can("member:write") }).data?.roles ?? [];
 }
 
 export function useGroupings(query: { entity?: string; member?: string }, enabled = true): Schemas["Grouping"][] {
-  const read = (account: string) =>
-    take(api.GET("/v1/accounts/{account}/choices/groupings", { params: { path: { account }, query } }));
+  const read = (account: string) => get("/v1/accounts/{account}/choices/groupings", { account }, query);
   return useAsk(["choices", "groupings", query], read, { ...seldom, enabled }).data?.groupings ?? [];
 }
 

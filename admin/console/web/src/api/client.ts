@@ -60,6 +60,20 @@ export async function take<T>(call: Promise<{ data?: T; error?: unknown; respons
   return data as T;
 }
 
+type Operation<P extends keyof paths, M extends string> = M extends keyof paths[P] ? paths[P][M] : never;
+type Params<O, K extends string> = O extends { parameters: Partial<Record<K, infer V>> } ? V : never;
+type JSONOf<T> = T extends { content: { "application/json": infer V } } ? V : undefined;
+type Body<O> = O extends { requestBody?: infer B } ? JSONOf<B> : never;
+type Answer<O> = O extends { responses: infer R } ? JSONOf<R[keyof R & (200 | 201 | 202 | 204)]> : never;
+
+/** The usual calls, typed by their route: its parameters, and a query or a body. They return the answer, or throw its problem. */
+export const get = <P extends keyof paths, O = Operation<P, "get">>(route: P, path?: NoInfer<Params<O, "path">>, query?: NoInfer<Params<O, "query">>) =>
+  take(api.GET(route as never, { params: { path, query } } as never)) as Promise<NoInfer<Answer<O>>>;
+export const post = <P extends keyof paths, O = Operation<P, "post">>(route: P, path?: NoInfer<Params<O, "path">>, body?: NoInfer<Body<O>>) =>
+  take(api.POST(route as never, { params: { path }, body } as never)) as Promise<NoInfer<Answer<O>>>;
+export const del = <P extends keyof paths, O = Operation<P, "delete">>(route: P, path?: NoInfer<Params<O, "path">>, query?: NoInfer<Params<O, "query">>) =>
+  take(api.DELETE(route as never, { params: { path, query } } as never)) as Promise<NoInfer<Answer<O>>>;
+
 /** The state of the cluster as the node sees it. Reads follow it. */
 export async function health() {
   const said = await take(api.GET("/v1/cluster/health"));
@@ -131,11 +145,11 @@ export const session = {
 
 /** Saves an answer as a file, in a format that the node streams. */
 export async function download(path: string, accept: string, name: string) {
-  const get = () => fetch(node + path, { headers: { ...headers(), Accept: accept }, credentials: renew && "omit" });
-  let answer = await get();
+  const request = () => fetch(node + path, { headers: { ...headers(), Accept: accept }, credentials: renew && "omit" });
+  let answer = await request();
   if (answer.status === 401 && renew) {
     bearer = await renew();
-    answer = await get();
+    answer = await request();
   }
   if (!answer.ok) throw (await answer.json()) as Problem;
   saveFile(name, await answer.blob());

@@ -1,6 +1,6 @@
 // What changed since the period before, and where the month is heading.
 import type { Amount } from "./amount";
-import { api, take } from "./client";
+import { get } from "./client";
 import { useAsk } from "./queries";
 import { bucketAt, ranges, type Span } from "./time";
 import type { TopQuery } from "./top";
@@ -27,5 +27,5 @@ export function changeText(now: Amount, before: Amount): string {
 }
 
 export function useForecast(query: Pick<TopQuery, "entity" | "model" | "capability">) {
-  return useAsk(["forecast", query], (account) => take(api.GET("/v1/accounts/{account}/usage/forecast", { params: { path: { account }, query } })), { refetchInterval: 60_000 });
+  return useAsk(["forecast", query], (account) => get("/v1/accounts/{account}/usage/forecast", { account }, query), { refetchInterval: 60_000 });
 }

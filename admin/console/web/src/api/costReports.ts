@@ -1,6 +1,6 @@
 // The providers' cost reports that are reconciled daily.
 import { quote } from "../parts/Same";
-import { api, take, type Schemas } from "./client";
+import { get, type Schemas } from "./client";
 import { useMe } from "./me";
 import { useAsk } from "./queries";
 
@@ -9,8 +9,8 @@ export type CostReport = Schemas["CostReport"] & { own: boolean }; // of the acc
 /** The account's reports, and the cluster's for an operator. */
 export function useCostReports() {
   const { operator } = useMe();
-  const own = useAsk(["cost reports"], (account) => take(api.GET("/v1/accounts/{account}/cost-reports", { params: { path: { account } } })));
-  const all = useAsk(["cost reports", "all"], () => take(api.GET("/v1/cost-reports")), { enabled: operator });
+  const own = useAsk(["cost reports"], (account) => get("/v1/accounts/{account}/cost-reports", { account }));
+  const all = useAsk(["cost reports", "all"], () => get("/v1/cost-reports"), { enabled: operator });
   const items: CostReport[] | undefined = own.data && [...own.data.items.map((r) => ({ ...r, own: true })), ...(all.data?.items ?? []).map((r) => ({ ...r, own: false }))];
   return { items, error: own.error ?? all.error };
 }

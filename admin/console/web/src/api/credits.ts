@@ -1,6 +1,6 @@
 // Prepaid credits: the grants of a budget, and its balance in words.
 import { show, type Amount } from "./amount";
-import { api, take, type Schemas } from "./client";
+import { get, type Schemas } from "./client";
 import { useAsk } from "./queries";
 import { date, hourMinute, periodOf } from "./time";
 import { place } from "../place";
@@ -37,13 +37,13 @@ export const dayOf = (at: string, zone: string) => (Math.abs(Date.parse(at) - Da
 
 /** The metric in which the account's entities have credit grants, if any have. */
 export const usePrepaidMetric = (enabled = true) =>
-  useAsk(["prepaid metric"], (account) => take(api.GET("/v1/accounts/{account}/credit-statements", { params: { path: { account }, query: { limit: 20 } } })), { enabled, refetchInterval: false, placeholderData: undefined })
+  useAsk(["prepaid metric"], (account) => get("/v1/accounts/{account}/credit-statements", { account }, { limit: 20 }), { enabled, refetchInterval: false, placeholderData: undefined })
     .data?.items.find((s) => !s.subject && !s.deleted)?.capability;
 
 /** The latest grants of a budget. */
 export const useGrants = (assignment: string, limit: number) =>
-  useAsk(["credit grants", assignment, limit], (account) => take(api.GET("/v1/accounts/{account}/assignments/{id}/credit-grants", { params: { path: { account, id: assignment }, query: { limit } } })));
+  useAsk(["credit grants", assignment, limit], (account) => get("/v1/accounts/{account}/assignments/{id}/credit-grants", { account, id: assignment }, { limit }));
 
 /** The latest debits of a budget. */
 export const useDebits = (assignment: string, limit: number) =>
-  useAsk(["credit debits", assignment, limit], (account) => take(api.GET("/v1/accounts/{account}/assignments/{id}/credit-debits", { params: { path: { account, id: assignment }, query: { limit } } })));
+  useAsk(["credit debits", assignment, limit], (account) => get("/v1/accounts/{account}/assignments/{id}/credit-debits", { account, id: assignment }, { limit }));

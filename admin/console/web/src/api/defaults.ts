@@ -1,23 +1,19 @@
 // Default budgets as people read them.
-import { api, take, type Schemas } from "./client";
+import { get, type Schemas } from "./client";
 import { useAsk } from "./queries";
 import { sameMeasure } from "./stops";
 import { count, limitText } from "./words";
 
 export type Default = Schemas["Default"];
 
-export const useDefaults = (enabled = true) => useAsk(["defaults"], (account) => take(api.GET("/v1/accounts/{account}/defaults", { params: { path: { account }, query: { limit: 1000 } } })), { enabled });
+export const useDefaults = (enabled = true) => useAsk(["defaults"], (account) => get("/v1/accounts/{account}/defaults", { account }, { limit: 1000 }), { enabled });
 
 /** Also those that are set above the caller's part of the account. */
 export const useInheritedDefaults = (enabled: boolean) =>
   useAsk(
     ["defaults", "inherited"],
     (account) =>
-      take(
-        api.GET("/v1/accounts/{account}/defaults", {
-          params: { path: { account }, query: { limit: 1000, inherited: true } },
-        }),
-      ),
+      get("/v1/accounts/{account}/defaults", { account }, { limit: 1000, inherited: true }),
     { enabled },
   );
 

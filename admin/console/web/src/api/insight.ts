@@ -1,6 +1,6 @@
 // What cache misses cost, and why spend changed.
 import type { Amount } from "./amount";
-import { api, take, type Schemas } from "./client";
+import { get, type Schemas } from "./client";
 import { live, useAsk } from "./queries";
 import type { Span } from "./time";
 import { percentOf } from "./words";
@@ -22,11 +22,10 @@ export type CacheQuery = {
 
 export function useCacheUsage(span: Span, asked: CacheQuery) {
   const query = { ...asked, from: span.from.toISOString(), to: span.to?.toISOString() };
-  return useAsk(
-    ["cache", query],
-    (account) => take(api.GET("/v1/accounts/{account}/usage/cache", { params: { path: { account }, query } })),
-    { refetchInterval: (q) => (q.state.data?.pending_lines ? live : 30_000), placeholderData: undefined },
-  );
+  return useAsk(["cache", query], (account) => get("/v1/accounts/{account}/usage/cache", { account }, query), {
+    refetchInterval: (q) => (q.state.data?.pending_lines ? live : 30_000),
+    placeholderData: undefined,
+  });
 }
 
 export const causes: Record<string, string> = {

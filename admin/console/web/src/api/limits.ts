@@ -44,7 +44,7 @@ export type OtherLimit = { name: string; capability: string; remaining: bigint }
 
 const big = (n?: number | null) => BigInt(n ?? 0);
 
-function ofBalance(b: Balance, may: Rights): Limit {
+function ofBalance(b: Balance & { alert_thresholds?: number[] }, may: Rights): Limit {
   const total = b.limit == null ? undefined : big(b.limit) - credited(b);
   return {
     ...b,
@@ -56,6 +56,7 @@ function ofBalance(b: Balance, may: Rights): Limit {
     prepaid: hasCredits(b),
     isPool: b.unallocated != null,
     startedAt: b.period_start,
+    thresholds: b.alert_thresholds,
     resetsAt: b.resets_at,
     may: isVendors(b) ? {} : may,
   };

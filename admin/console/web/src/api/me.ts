@@ -2,13 +2,13 @@
 import { useQuery } from "@tanstack/react-query";
 import { useAddress } from "../address";
 import { place } from "../place";
-import { api, consistency, take, type Problem, type Schemas } from "./client";
+import { api, consistency, get, take, type Problem, type Schemas } from "./client";
 import { useAsk } from "./queries";
 
 /** A person, or an access token, as the account in the address sees it. */
 export function useMe() {
   const { account } = useAddress();
-  const { data, error } = useQuery<Schemas["Me"], Problem>({ queryKey: ["me"], queryFn: () => take(api.GET("/v1/me")), staleTime: 60_000, refetchInterval: (q) => !q.state.data && 4_000 });
+  const { data, error } = useQuery<Schemas["Me"], Problem>({ queryKey: ["me"], queryFn: () => get("/v1/me"), staleTime: 60_000, refetchInterval: (q) => !q.state.data && 4_000 });
   const role = data?.token?.role;
   const here = data?.accounts.find((a) => a.account === account);
   const permissions = here?.permissions ?? {};
@@ -81,5 +81,5 @@ export function useOwnCalls(): string | undefined {
 /** An entity with all those above it and their budgets. Nothing is asked where the caller may not read it. */
 export function useChain(id: string | null | undefined) {
   const may = useMay("entity:read", id ?? undefined);
-  return useAsk(["family", "chain", id], (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id: id! }, query: { period: "current" } } })), { enabled: !!id && may, placeholderData: undefined });
+  return useAsk(["family", "chain", id], (account) => get("/v1/accounts/{account}/entities/{id}/chain", { account, id: id! }, { period: "current" }), { enabled: !!id && may, placeholderData: undefined });
 }

@@ -1,5 +1,5 @@
 // Customers' plans and billing periods, as people read them.
-import { api, take, type Schemas } from "./client";
+import { get, type Schemas } from "./client";
 import { useAsk, type Kin } from "./queries";
 import { date, periodOf, shortDate } from "./time";
 import { count, quantity } from "./words";
@@ -9,11 +9,10 @@ export type PlanAllowance = Schemas["PlanAllowance"];
 
 /** An entity's plan. One of a metric that an embedded view hides has no status. */
 export const usePlan = (id: string, enabled = true) =>
-  useAsk(
-    ["plan", id],
-    (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/plan", { params: { path: { account, id } } })),
-    { enabled, placeholderData: undefined },
-  );
+  useAsk(["plan", id], (account) => get("/v1/accounts/{account}/entities/{id}/plan", { account, id }), {
+    enabled,
+    placeholderData: undefined,
+  });
 
 export const hasPlan = (p?: Plan) => !!p?.status && p.status !== "none";
 
@@ -21,12 +20,7 @@ export const hasPlan = (p?: Plan) => !!p?.status && p.status !== "none";
 export const useClosedPeriods = (id: string, limit: number, enabled = true) =>
   useAsk(
     ["plan", id, "periods", limit],
-    (account) =>
-      take(
-        api.GET("/v1/accounts/{account}/entities/{id}/plan/periods", {
-          params: { path: { account, id }, query: { limit } },
-        }),
-      ),
+    (account) => get("/v1/accounts/{account}/entities/{id}/plan/periods", { account, id }, { limit }),
     { enabled },
   );
 
@@ -34,8 +28,7 @@ export const useClosedPeriods = (id: string, limit: number, enabled = true) =>
 export function useOfferedPlans(enabled: boolean) {
   const { data } = useAsk(
     ["policies"],
-    (account) =>
-      take(api.GET("/v1/accounts/{account}/policies", { params: { path: { account }, query: { limit: 1000 } } })),
+    (account) => get("/v1/accounts/{account}/policies", { account }, { limit: 1000 }),
     { enabled },
   );
   return data?.items.filter((p) => p.allowance) ?? [];

@@ -1,12 +1,11 @@
 // An account's policies, by name. A key's own rules are stored as a policy, but are never shown as one.
-import { api, take } from "./client";
+import { get } from "./client";
 import { useMe } from "./me";
 import { useAsk } from "./queries";
 
 export function usePolicies(enabled = true) {
   const query = { limit: 1000 };
-  const read = (account: string) =>
-    take(api.GET("/v1/accounts/{account}/policies", { params: { path: { account }, query } }));
+  const read = (account: string) => get("/v1/accounts/{account}/policies", { account }, query);
   return useAsk(["policies"], read, { enabled });
 }
 

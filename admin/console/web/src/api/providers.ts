@@ -1,5 +1,5 @@
 // The providers that the gateway calls, their health, and which of them serves a model.
-import { api, take, type Schemas } from "./client";
+import { api, get, take, type Schemas } from "./client";
 import { useMe } from "./me";
 import { useAsk } from "./queries";
 
@@ -8,8 +8,8 @@ export type Provider = Schemas["Provider"] & { own: boolean }; // of the account
 /** Those of the account, and those of the cluster as far as the token reaches, in the order in which they are asked. */
 export function useProviders() {
   const me = useMe();
-  const own = useAsk(["providers"], (account) => take(api.GET("/v1/accounts/{account}/providers", { params: { path: { account } } })));
-  const all = useAsk(["providers", "all"], () => take(api.GET("/v1/providers")), { enabled: me.operator });
+  const own = useAsk(["providers"], (account) => get("/v1/accounts/{account}/providers", { account }));
+  const all = useAsk(["providers", "all"], () => get("/v1/providers"), { enabled: me.operator });
   const known = own.data && (!me.operator || all.data);
   const items = known && [...own.data.items.map((p) => ({ ...p, own: true })), ...(all.data?.items ?? []).map((p) => ({ ...p, own: false }))]
     .sort((a, b) => Number(b.own) - Number(a.own) || Number(a.priority) - Number(b.priority));
@@ -21,8 +21,8 @@ export type Health = Schemas["ProviderHealth"];
 /** The last hour of each provider. An operator sees all accounts' requests to the cluster's providers, anybody else the account's. */
 export function useHealth(enabled = true): Health[] {
   const { operator } = useMe();
-  const own = useAsk(["provider health"], (account) => take(api.GET("/v1/accounts/{account}/provider-health", { params: { path: { account } } })), { enabled });
-  const all = useAsk(["provider health", "all"], () => take(api.GET("/v1/provider-health")), { enabled: enabled && operator });
+  const own = useAsk(["provider health"], (account) => get("/v1/accounts/{account}/provider-health", { account }), { enabled });
+  const all = useAsk(["provider health", "all"], () => get("/v1/provider-health"), { enabled: enabled && operator });
   return [...(own.data?.items ?? []).filter((h) => h.own || !operator), ...(all.data?.items ?? [])];
 }
 

@@ -3,7 +3,7 @@ import { hashKey, keepPreviousData, useMutation, useQuery, useQueryClient, type 
 import { useAddress } from "../address";
 import { noAccount } from "../place";
 import { learnUnits } from "./amount";
-import { api, take, type Problem, type Schemas } from "./client";
+import { api, get, take, type Problem, type Schemas } from "./client";
 import { namedLine } from "./pseudonyms";
 import type { paths } from "./schema";
 
@@ -74,7 +74,7 @@ export function useAccount() {
   const all = useAccounts();
   const listed = all.data?.items.find((a) => a.id === account);
   const further = !listed && !!all.data?.next && account !== "" && account !== noAccount; // it may come after the first ones
-  const one = useQuery<Schemas["Account"], Problem>({ queryKey: ["accounts", "one", account], queryFn: () => take(api.GET("/v1/accounts/{account}", { params: { path: { account } } })), enabled: further, ...slow });
+  const one = useQuery<Schemas["Account"], Problem>({ queryKey: ["accounts", "one", account], queryFn: () => get("/v1/accounts/{account}", { account }), enabled: further, ...slow });
   const found = listed ?? one.data;
   const isRefused = one.error?.status === 404 || one.error?.status === 403;
   const isUnlisted = all.isSuccess && account !== "" && !listed;

@@ -1,6 +1,6 @@
 // The latest refused checks, those alike as one: whoever is refused tries again, and a list of tries hides the others.
 import { show } from "./amount";
-import { api, take, type Schemas } from "./client";
+import { get, type Schemas } from "./client";
 import { useNames } from "./names";
 import { isKeyRules, usePolicyName } from "./policies";
 import { useAsk } from "./queries";
@@ -31,7 +31,7 @@ export function group(items: Refusal[], most: number): Refused[] {
 const mostListed = 1000;
 
 export const useRefusals = (filter: { entity?: string; key?: string; code?: string; request_id?: string } = {}) => {
-  const answer = useAsk(["refusals", filter], (account) => take(api.GET("/v1/accounts/{account}/refusals", { params: { path: { account }, query: { ...filter, limit: mostListed } } })));
+  const answer = useAsk(["refusals", filter], (account) => get("/v1/accounts/{account}/refusals", { account }, { ...filter, limit: mostListed }));
   return { refused: answer.data && group(answer.data.items, mostListed), error: answer.error };
 };
 

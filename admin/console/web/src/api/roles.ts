@@ -1,5 +1,5 @@
 // Roles and permissions as people speak of them.
-import { api, take, type Schemas } from "./client";
+import { get, type Schemas } from "./client";
 import { useMe } from "./me";
 import { useAsk } from "./queries";
 
@@ -30,7 +30,7 @@ export const permissionsAt = (tier: string) => Object.keys(permissions).filter((
 /** An entity type in a sentence: "an organization", "a user". */
 export const oneOf = (type: string) => (type === "account" ? "the account" : `${/^([aeio]|u(?!s[ea]|ni))/i.test(type) ? "an" : "a"} ${type.toLowerCase()}`);
 
-export const useRoles = () => useAsk(["roles"], (account) => take(api.GET("/v1/accounts/{account}/roles", { params: { path: { account } } })), { refetchInterval: false, staleTime: 60_000, enabled: useMe().can("role:read") }).data?.items ?? [];
+export const useRoles = () => useAsk(["roles"], (account) => get("/v1/accounts/{account}/roles", { account }), { refetchInterval: false, staleTime: 60_000, enabled: useMe().can("role:read") }).data?.items ?? [];
 
 const built: Record<string, string> = { owner: "Owner", auditor: "Auditor", finance: "Finance", org_admin: "Organization admin", project_admin: "Team admin", team_lead: "Team lead", member: "Member" };
 /** A custom role may have one of these ids. */

@@ -1,6 +1,6 @@
 // Whom a change would stop. Each function is a check for useCheckedSave, and says nothing if the caller may not look.
 import { show } from "./amount";
-import { api, take, type Schemas } from "./client";
+import { api, get, post, type Schemas } from "./client";
 import { readPages } from "./lists";
 import { ownedName } from "./names";
 import type { Balance } from "./queries";
@@ -24,13 +24,13 @@ export const limitsAll = (b: Balance) => b.enforcement === "hard" && b.available
 
 export const untilReset = (b: Balance) => (b.resets_at ? `until it resets ${fromNow(b.resets_at)}` : "until it is raised");
 
-const chainOf = async (account: string, id: string) => (await take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id } } }))).items;
+const chainOf = async (account: string, id: string) => (await get("/v1/accounts/{account}/entities/{id}/chain", { account, id })).items;
 
 /** Those who can spend under a default now, and have already used its new limit. */
 export async function stoppedByDefault(account: string, was: Schemas["Default"], to: Schemas["Default"]): Promise<Objection | undefined> {
   const most = 1000;
   const query = { subtree: to.under, subjects: true, live_keys: true, sort_by: "utilization", order: "desc", limit: most } as const;
-  const { items, next } = await take(api.GET("/v1/accounts/{account}/tree", { params: { path: { account }, query } }));
+  const { items, next } = await get("/v1/accounts/{account}/tree", { account }, query);
   const hasTeamLimit = (row: (typeof items)[number]) => {
     const lasting = row.limit == null ? null : BigInt(row.limit) - BigInt(row.raised ?? 0) - BigInt(row.carried ?? 0);
     const hasIt = (b: Schemas["Budget"]) => sameMeasure(b, row) && String(b.limit) === String(lasting);
@@ -70,7 +70,7 @@ export async function stoppedByPolicy(account: string, id: string, to: Proposal,
   const refusedOf = (entity: string, of = after) => of.items.filter((i) => i.entity === entity).reduce((n, i) => n + i.refused, 0);
   const ids = [...new Set(after.items.map((i) => i.entity))].filter((entity) => refusedOf(entity) > (before ? refusedOf(entity, before) : 0));
   if (!ids.length) return undefined;
-  const names = await take(api.POST("/v1/accounts/{account}/names", { params: { path: { account } }, body: { ids: ids.slice(0, named + 1) } }));
+  const names = await post("/v1/accounts/{account}/names", { account }, { ids: ids.slice(0, named + 1) });
   return {
     title: `This stops calls of ${someOf(ids.map((entity) => ownedName(names.items.find((n) => n.id === entity) ?? { name: entity })))}`,
     says: `It would have refused ${after.refused.toLocaleString("en")} of the last 30 days’ ${count(after.calls, "call")}. To see them first without refusing any, set the policy’s mode to “Only record”.`,
@@ -80,15 +80,11 @@ export async function stoppedByPolicy(account: string, id: string, to: Proposal,
 /** The budgets that are allocated from a pool itself, and not from one of its allocations. Undefined: too many to read. */
 async function allocationsOf(account: string, pool: Balance) {
   const budgets = await readPages((after) =>
-    take(
-      api.GET("/v1/accounts/{account}/assignments", {
-        params: { path: { account }, query: { capability: pool.capability, limit: 1000, after } },
-      }),
-    ),
+    get("/v1/accounts/{account}/assignments", { account }, { capability: pool.capability, limit: 1000, after }),
   );
   if (budgets.next) return undefined;
   const query = { subtree: pool.entity, capabilities: [pool.capability], limit: 1000 };
-  const below = await readPages((after) => take(api.GET("/v1/accounts/{account}/tree", { params: { path: { account }, query: { ...query, after } } })));
+  const below = await readPages((after) => get("/v1/accounts/{account}/tree", { account }, { ...query, after }));
   if (below.next) return undefined;
   const allocated = new Set(budgets.items.filter((a) => a.mode === "allocated").map((a) => a.id));
   const rows = below.items.filter((row) => row.entity !== pool.entity && allocated.has(row.assignment) && sameMeasure(row, pool));
@@ -113,7 +109,7 @@ export async function stoppedByGuarantee(account: string, pool: Balance): Promis
   }
   const [left, promised] = [BigInt(pool.available ?? 0), allocations.reduce((sum, a) => sum + BigInt(a.available ?? 0), 0n)];
   if (left > promised || left === 0n) return undefined;
-  const below = await take(api.GET("/v1/accounts/{account}/entities/{id}/children", { params: { path: { account, id: pool.entity }, query: { limit: 250 } } }));
+  const below = await get("/v1/accounts/{account}/entities/{id}/children", { account, id: pool.entity }, { limit: 250 });
   const others = below.items.filter((k) => k.this_month[pool.capability] && !allocations.some((a) => a.id === k.id || a.parent === k.id)).map((k) => k.name || k.id);
   const short = promised > left ? ` The allocations have ${show(pool.capability, promised)} remaining, but can spend only the ${show(pool.capability, left)} that this budget has left.` : "";
   return {

@@ -1,5 +1,5 @@
 // Teams, who is in them, and moves between them.
-import { api, take, type Schemas } from "./client";
+import { get, post, type Schemas } from "./client";
 import { readPages } from "./lists";
 import { useMe } from "./me";
 import { useAsk } from "./queries";
@@ -10,24 +10,20 @@ export type TeamMember = Schemas["TeamMember"];
 export const maxTeamMembers = 1_000;
 
 export const useTeamMembers = (id: string) => useAsk(["team members", id],
-  (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/members", { params: { path: { account, id }, query: { limit: maxTeamMembers } } })), { enabled: useMe().can("member:read"), placeholderData: undefined, refetchInterval: 15_000 });
+  (account) => get("/v1/accounts/{account}/entities/{id}/members", { account, id }, { limit: maxTeamMembers }), { enabled: useMe().can("member:read"), placeholderData: undefined, refetchInterval: 15_000 });
 
 /** The first teams or projects that the caller may read, by name, however many keys the account has besides. */
 export function usePlacesOfType(type: "team" | "project" | "org") {
   const reads = useMe().can("entity:read");
   return useAsk(["places", type], async (account) => {
     const { items } = await readPages((after) =>
-      take(
-        api.GET("/v1/accounts/{account}/entities", {
-          params: { path: { account }, query: { type, limit: 1000, after } },
-        }),
-      ),
+      get("/v1/accounts/{account}/entities", { account }, { type, limit: 1000, after }),
     );
     return items.filter((e) => !e.archived).sort((a, b) => (a.name || a.id).localeCompare(b.name || b.id));
   }, { enabled: reads, refetchInterval: false });
 }
 
-export const moveMember = (account: string, id: string, body: Schemas["MemberMove"]) => take(api.POST("/v1/accounts/{account}/members/{id}/move", { params: { path: { account, id } }, body }));
+export const moveMember = (account: string, id: string, body: Schemas["MemberMove"]) => post("/v1/accounts/{account}/members/{id}/move", { account, id }, body);
 
 /** From where somebody can move: where they are an ordinary member, or else their team. */
 export function homesOf(m: Schemas["Member"]) {

@@ -1,7 +1,7 @@
 import { colourOfModel } from "../charts/colours";
 import { palette, restColour } from "../theme";
 import { toUnits, type Amount } from "./amount";
-import { api, take, type Schemas } from "./client";
+import { get, type Schemas } from "./client";
 import { ownedName } from "./names";
 import { bucketAt, hourMinute, isoDay, monthName, shortDate, type Bucket, type Span } from "./time";
 import { count } from "./words";
@@ -26,7 +26,7 @@ export const topQuery = (span: Span, q: TopQuery) => ({
 });
 
 /** Who or what used most in a span. */
-export const top = (account: string, span: Span, q: TopQuery) => take(api.GET("/v1/accounts/{account}/usage/top", { params: { path: { account }, query: topQuery(span, q) } }));
+export const top = (account: string, span: Span, q: TopQuery) => get("/v1/accounts/{account}/usage/top", { account }, topQuery(span, q));
 
 type Booked = Partial<Pick<TopItem, "booked_by" | "events">>;
 

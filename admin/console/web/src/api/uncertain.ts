@@ -1,5 +1,5 @@
 // Calls whose cost may be wrong, and why.
-import { api, take } from "./client";
+import { get } from "./client";
 import { useMe } from "./me";
 import { useAsk } from "./queries";
 
@@ -37,7 +37,7 @@ export function explain(reason: string): string {
 /** How many calls since a time are uncertain, and which models were called without a price. */
 export function useUncertain(from: Date, entity?: string) {
   return useAsk(["uncertain", entity, from], async (account) => {
-    const all = await take(api.GET("/v1/accounts/{account}/uncertain", { params: { path: { account }, query: { from: from.toISOString(), entity } } }));
+    const all = await get("/v1/accounts/{account}/uncertain", { account }, { from: from.toISOString(), entity });
     return { calls: all.events, more: all.truncated, reason: all.reasons[0]?.reason, models: all.unpriced_models.map((m) => m.model) };
   }, { enabled: useMe().can("ledger:read"), refetchInterval: 10_000 });
 }

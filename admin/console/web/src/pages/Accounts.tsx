@@ -4,7 +4,7 @@ import { keepPreviousData, useInfiniteQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { useAddress } from "../address";
 import { nameOf } from "../api/amount";
-import { api, take, type Problem, type Schemas } from "../api/client";
+import { api, get, take, type Problem, type Schemas } from "../api/client";
 import { usePrepaidMetric } from "../api/credits";
 import { readPages } from "../api/lists";
 import { useMe, useScope } from "../api/me";
@@ -63,13 +63,7 @@ function CustomerList() {
       of={[account, filter]}
       open={(r) => set({ customer: r.id })}
       plans={new Map(plans.map((p) => [p.id!, p.name || p.id!]))}
-      ask={(q) =>
-        take(
-          api.GET("/v1/accounts/{account}/entity-summaries", {
-            params: { path: { account }, query: { ...q, ...filter } },
-          }),
-        )
-      }
+      ask={(q) => get("/v1/accounts/{account}/entity-summaries", { account }, { ...q, ...filter })}
     >
       {types.length > 1 && (
         <Select
@@ -77,7 +71,6 @@ function CustomerList() {
           w={130}
           aria-label="Type"
           value={type}
-          allowDeselect={false}
           onChange={(v) => set({ type: v ?? undefined })}
           data={types.map((t) => ({ value: t.id, label: t.name || t.id }))}
         />
@@ -146,7 +139,6 @@ function Summaries({ title, noun, metric, of, plans, ask, open, children }: Prop
           w={130}
           aria-label="Unit"
           value={capability}
-          allowDeselect={false}
           onChange={(v) => set({ metric: v ?? undefined })}
           data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))}
         />

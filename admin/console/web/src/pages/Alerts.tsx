@@ -5,7 +5,7 @@ import { useInfiniteQuery } from "@tanstack/react-query";
 import { useEffect } from "react";
 import { To, useAddress } from "../address";
 import { events, needsAttention, says, placeOfSpike, spikeOf, toneOf, type Alert } from "../api/alerts";
-import { api, take, type Problem, type Schemas } from "../api/client";
+import { get, type Problem, type Schemas } from "../api/client";
 import { mostDrawn } from "../api/lists";
 import { useChain, useMe } from "../api/me";
 import { live, useAccount } from "../api/queries";
@@ -18,7 +18,7 @@ import { EntityFilter } from "../parts/EntityFilter";
 import { Grid, type Column } from "../parts/Grid";
 import { Head } from "../parts/Card";
 import { RefreshPrices } from "../parts/RefreshPrices";
-import { Failure, Waiting } from "../parts/Say";
+import { Failure, Note, Waiting } from "../parts/Say";
 import { place } from "../place";
 
 const everyEvent = "all";
@@ -32,7 +32,7 @@ export function Alerts() {
   const filter = { entity: query.entity, event: query.event === everyEvent ? undefined : query.event };
   const list = useInfiniteQuery<Schemas["ListAlert"], Problem, Alert[], unknown[], string | undefined>({
     queryKey: [account, "alerts", filter], initialPageParam: undefined, getNextPageParam: (p) => p.next ?? undefined, enabled: !channels,
-    queryFn: ({ pageParam }) => take(api.GET("/v1/accounts/{account}/alerts", { params: { path: { account }, query: { ...filter, after: pageParam as never, limit: pageParam ? 1000 : 200 } } })),
+    queryFn: ({ pageParam }) => get("/v1/accounts/{account}/alerts", { account }, { ...filter, after: pageParam as never, limit: pageParam ? 1000 : 200 }),
     select: (d) => d.pages.flatMap((p) => p.items),
     refetchInterval: (q) => live * (q.state.data?.pages.length ?? 1),
   });
@@ -101,12 +101,12 @@ function AlertPanel({ of: a, close }: { of: Alert; close: () => void }) {
       {a.assignment && <Failure error={chain.error} />}
       {a.assignment && chain.isLoading && <Waiting rows={6} />}
       {budget && <Curve budget={budget} />}
-      {budget && !same && <Text size="sm" c="dimmed">The chart shows the current period; the alert is from an earlier one.</Text>}
-      {a.assignment && chain.data && !budget && !a.subject && <Text size="sm" c="dimmed">The budget has been deleted.</Text>}
+      {budget && !same && <Note>The chart shows the current period; the alert is from an earlier one.</Note>}
+      {a.assignment && chain.data && !budget && !a.subject && <Note>The budget has been deleted.</Note>}
       {a.event === "cache.failing" && <To size="sm" page="explore" q={{ view: "cache", range: "week" }}>View the cache misses</To>}
       {a.event === "price.missing" && <RefreshPrices />}
       <Text size="sm">{a.event.startsWith("price.") ? <To page="prices">View the prices</To> : a.event === "key.owner_left" ? <To page="keys" q={{ owner: "left" }}>View the keys</To> : a.event === "trust.unsafe" ? <To page="settings" q={{ show: "trusts" }}>View the trusts</To> : a.event === "summary.weekly" ? <To page="teams">View the teams</To> : spikeOf(a) ? <To {...placeOfSpike(a)}>View the spend</To> : <To page="budgets" q={placeOf(a)}>View budgets</To>}{a.event.startsWith("request.") && <> · <To page="requests" q={{ request: a.target }}>View request</To></>}</Text>
-      {!!a.also?.length && <Text size="sm" c="dimmed">It also passed {a.also.join("%, ")}% at that moment. One alert covers them all.</Text>}
+      {!!a.also?.length && <Note>It also passed {a.also.join("%, ")}% at that moment. One alert covers them all.</Note>}
     </Beside>
   );
 }

@@ -1,17 +1,18 @@
 // The whole tree of budgets, or the fullest of them.
-import { Button, SegmentedControl, Select, TextInput } from "@mantine/core";
+import { Button, SegmentedControl, Select } from "@mantine/core";
 import { useDebouncedCallback } from "@mantine/hooks";
 import { IconPlus, IconSearch } from "@tabler/icons-react";
 import { useEffect, useMemo } from "react";
 import { To, useAddress } from "../address";
 import { nameOf } from "../api/amount";
-import { api, take, type Schemas } from "../api/client";
+import { get, type Schemas } from "../api/client";
 import { useChain, useMayBelow, useMe } from "../api/me";
 import { useAccount, useAsk, useCapabilities } from "../api/queries";
 import { Actions } from "../parts/Actions";
 import { BudgetCells, HolderCell, placeOf } from "../parts/BudgetCells";
 import { BudgetTree } from "../parts/BudgetTree";
 import { Head } from "../parts/Card";
+import { Field } from "../parts/controls";
 import { CustomerCredits } from "../parts/Credits";
 import { NewEntity, useChildTypes } from "../parts/EntityMenu";
 import { EntityPanel } from "../parts/EntityPanel";
@@ -30,7 +31,7 @@ const allClosed = "~";
 
 /** The id of the account's only child, or "". It starts open, because the tree would have two rows. */
 function useOnlyChild(enabled: boolean): string {
-  const top = useAsk(["only child"], (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/children", { params: { path: { account, id: account }, query: { limit: 2 } } })), { enabled, refetchInterval: false }).data?.items;
+  const top = useAsk(["only child"], (account) => get("/v1/accounts/{account}/entities/{id}/children", { account, id: account }, { limit: 2 }), { enabled, refetchInterval: false }).data?.items;
   return top?.length === 1 ? top[0]!.id : "";
 }
 
@@ -52,7 +53,7 @@ export function Budgets() {
   return (
     <div className="page fill">
       <Head title="Budgets">
-        {!defaults && <TextInput size="xs" type="search" aria-label="Find by name" placeholder="Find by name" leftSection={<IconSearch size={14} />} defaultValue={query.search} onChange={(e) => search(e.currentTarget.value)} w={170} />}
+        {!defaults && <Field size="xs" type="search" aria-label="Find by name" placeholder="Find by name" leftSection={<IconSearch size={14} />} defaultValue={query.search} onChange={(text) => search(text)} w={170} />}
         {!defaults && capabilities.length !== 1 && <Select size="xs" aria-label="Unit" w={140} clearable placeholder="All units" value={query.capability ?? null} onChange={(v) => set({ capability: v ?? undefined })}
           data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))} comboboxProps={{ withinPortal: true }} />}
         <SegmentedControl size="xs" aria-label="View" value={query.view ?? "tree"} onChange={(v) => go("budgets", v === "defaults" ? { view: v } : { ...(!defaults && query), view: v === "tree" ? undefined : v })}
@@ -117,9 +118,7 @@ function Flat({ select }: { select: (entity?: string) => void }) {
   const me = useMe();
   const places = me.holds("assignment:read") ? [undefined] : me.places("assignment:read");
   const { data, error } = useAsk(["tree", query.capability, places], async (account) => {
-    const pages = await Promise.all(places.map((subtree) => take(api.GET("/v1/accounts/{account}/tree", {
-      params: { path: { account }, query: { subtree, subjects: true, live_keys: true, spendable: true, capabilities: query.capability ? [query.capability] : undefined, sort_by: "utilization", order: "desc", limit: 200 } },
-    }))));
+    const pages = await Promise.all(places.map((subtree) => get("/v1/accounts/{account}/tree", { account }, { subtree, subjects: true, live_keys: true, spendable: true, capabilities: query.capability ? [query.capability] : undefined, sort_by: "utilization", order: "desc", limit: 200 })));
     return { items: [...new Map(pages.flatMap((p) => p.items).map((r) => [r.assignment, r])).values()].sort((a, b) => (b.utilization ?? -1) - (a.utilization ?? -1)) };
   });
   return <Grid label="Budgets" rows={data?.items} error={error} columns={columns} id={(r) => r.assignment} selected={(r) => r.id === query.entity && !r.subject} onSelect={(r) => (r?.subject ? go("budgets", placeOf(r)) : select(r?.id))}

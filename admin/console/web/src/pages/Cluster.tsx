@@ -1,9 +1,9 @@
 // The nodes, what is in doubt, and what ends it.
-import { Badge, Button, Checkbox, Group, Menu, Modal, Radio, Stack, Text } from "@mantine/core";
+import { Badge, Button, Group, Menu, Modal, Radio, Stack, Text } from "@mantine/core";
 import { IconDots } from "@tabler/icons-react";
 import { useState } from "react";
 import { To } from "../address";
-import { api, take, type Problem, type Schemas } from "../api/client";
+import { api, get, take, type Problem, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { fromNow } from "../api/time";
@@ -12,8 +12,9 @@ import { Amount } from "../parts/Amount";
 import { redundancy, useHealth } from "../parts/Banner";
 import { Holder, placeOf } from "../parts/BudgetCells";
 import { Card, Head } from "../parts/Card";
+import { Check } from "../parts/controls";
 import { Deletions } from "../parts/Deletions";
-import { Failure, Waiting } from "../parts/Say";
+import { Failure, Note, Waiting } from "../parts/Say";
 import { Same } from "../parts/Same";
 
 type Member = Schemas["ClusterNode"];
@@ -27,7 +28,7 @@ const statuses = { ok: "Healthy", degraded: "Degraded", unavailable: "Unavailabl
 const tones = { ok: undefined, degraded: "warm", unavailable: "full" };
 
 export function Cluster() {
-  const { data, error } = useAsk(["cluster"], () => take(api.GET("/v1/cluster")));
+  const { data, error } = useAsk(["cluster"], () => get("/v1/cluster"));
   const members = data?.members.filter((m) => m.status !== "removed" || Object.keys(m.in_doubt).length) ?? [];
   const count = (s: string) => members.filter((m) => m.status === s).length;
   const doubtful = members.filter((m) => Object.values(m.in_doubt).some((n) => Number(n) > 0));
@@ -83,12 +84,12 @@ const fullest = 100; // budgets whose leases are looked at
 
 /** What each node may grant of this account's budgets without asking the leader. */
 function Leases({ nodes }: { nodes: string[] }) {
-  const { data, error } = useAsk(["leases"], (account) => take(api.GET("/v1/accounts/{account}/tree", { params: { path: { account }, query: { sort_by: "utilization", order: "desc", limit: fullest } } })));
+  const { data, error } = useAsk(["leases"], (account) => get("/v1/accounts/{account}/tree", { account }, { sort_by: "utilization", order: "desc", limit: fullest }));
   const rows = data?.items.filter((b) => Object.values(b.leased).some(Boolean));
   return (
     <Card title="Leases" note={`what each node can grant without the leader, for this account’s ${data?.next ? `${fullest} most used ` : ""}budgets`}>
       <Failure error={error} />
-      {rows?.length === 0 && <Text size="sm" c="dimmed">None. A node takes a lease when it checks a call.</Text>}
+      {rows?.length === 0 && <Note>None. A node takes a lease when it checks a call.</Note>}
       {!!rows?.length && (
         <div className="table-scroll" tabIndex={0}><table>
           <thead><tr><th scope="col">Budget</th>{nodes.map((n) => <th key={n} scope="col">{n}</th>)}</tr></thead>
@@ -178,7 +179,7 @@ function Act({ what, of: m, close }: { what: Doing; of: Member; close: () => voi
           </Radio.Group>
         )}
         <Failure error={act.error} />
-        {(losesHistory || acceptLoss) && <Checkbox color="red" checked={acceptLoss} onChange={(e) => setAcceptLoss(e.currentTarget.checked)} label="Its disk is gone: remove it, and give up these ledger lines" />}
+        {(losesHistory || acceptLoss) && <Check color="red" checked={acceptLoss} onChange={setAcceptLoss} label="Its disk is gone: remove it, and give up these ledger lines" />}
         <Group justify="end"><Button variant="default" onClick={close} data-autofocus>Cancel</Button><Button color={what === "lead" ? undefined : "red"} loading={act.isPending} onClick={() => act.mutate(undefined)}>{says[0]}</Button></Group>
         <Same cli={cli} call={call} />
       </Stack>

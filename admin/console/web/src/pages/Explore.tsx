@@ -1,5 +1,5 @@
 // Any metric by one or two groups over any time: the first groups as a chart, and all of them as a table.
-import { Button, Select } from "@mantine/core";
+import { Select } from "@mantine/core";
 import { useMemo } from "react";
 import { tidy, To, useAddress } from "../address";
 import { brief, decimalsOf, dollars, nameOf } from "../api/amount";
@@ -10,6 +10,7 @@ import { bucketsFor } from "../api/time";
 import { allGroups, byModel, byRank, toChart, top, topQuery, totalOf, type TopQuery } from "../api/top";
 import { Chart } from "../charts";
 import { Head } from "../parts/Card";
+import { SmallButton } from "../parts/controls";
 import { EntityFilter } from "../parts/EntityFilter";
 import { ForecastTile } from "../parts/ForecastTile";
 import { Movers } from "../parts/Movers";
@@ -86,7 +87,6 @@ function Spend() {
           w={130}
           aria-label="Unit"
           value={capability}
-          allowDeselect={false}
           onChange={(v) => set({ metric: v === "usd" ? undefined : v! })}
           data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))}
         />
@@ -95,7 +95,6 @@ function Spend() {
           w={140}
           aria-label="Group"
           value={by}
-          allowDeselect={false}
           onChange={(v) => set({ by: v === "model" ? undefined : v! })}
           data={groups.map((g) => ({ ...g, label: `By ${g.label.toLowerCase()}` }))}
         />
@@ -114,7 +113,6 @@ function Spend() {
           w={100}
           aria-label="Steps"
           value={bucket}
-          allowDeselect={false}
           onChange={(v) => set({ bucket: v === span.bucket ? undefined : v! })}
           data={Object.entries(steps).map(([value, label]) => ({
             value,
@@ -127,9 +125,7 @@ function Spend() {
       <KnownBills />
       {query.model && (
         <div className="chips">
-          <Button size="compact-xs" variant="light" onClick={() => set({ model: undefined })}>
-            Model {query.model} ×
-          </Button>
+          <SmallButton onClick={() => set({ model: undefined })}>Model {query.model} ×</SmallButton>
         </div>
       )}
       <Failure error={error} />

@@ -2,7 +2,7 @@
 import { Button } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
 import { useAddress } from "../address";
-import { api, take } from "../api/client";
+import { get } from "../api/client";
 import { mostRead, readPages } from "../api/lists";
 import { useMe } from "../api/me";
 import { useAccount, useAsk } from "../api/queries";
@@ -20,18 +20,14 @@ export function Keys() {
   const { zone } = useAccount();
   const keys = useAsk(["keys", query.entity], (account) =>
     readPages((after) =>
-      take(
-        api.GET("/v1/accounts/{account}/keys", {
-          params: { path: { account }, query: { entity: query.entity, limit: 1000, after } },
-        }),
-      ),
+      get("/v1/accounts/{account}/keys", { account }, { entity: query.entity, limit: 1000, after }),
     ),
   );
   const { rows, remainders } = useSpend(keys.data?.items.toSorted(latestFirst));
   const listed = keys.data?.items.find((k) => k.id === query.key);
   const far = useAsk(
     ["key", query.key],
-    (account) => take(api.GET("/v1/accounts/{account}/keys/{id}", { params: { path: { account, id: query.key! } } })),
+    (account) => get("/v1/accounts/{account}/keys/{id}", { account, id: query.key! }),
     { enabled: !!query.key && !listed && !!keys.data?.next, placeholderData: undefined },
   );
   const open = listed ?? far.data;

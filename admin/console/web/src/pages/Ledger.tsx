@@ -13,6 +13,7 @@ import { top } from "../api/top";
 import { noun } from "../api/words";
 import { Amount } from "../parts/Amount";
 import { Head } from "../parts/Card";
+import { SmallButton } from "../parts/controls";
 import { EntityFilter } from "../parts/EntityFilter";
 import { FirstStep } from "../parts/FirstStep";
 import { Flags } from "../parts/Flags";
@@ -65,7 +66,7 @@ export function Ledger() {
         )}
         <Export account={account} filter={filter} />
       </Head>
-      {(["key", "member", "subject", "capability"] as const).map((name) => query[name] && query[name] !== own && <div key={name} className="chips"><Button size="compact-xs" variant="light" onClick={() => set({ [name]: undefined })}><span>Only {name} <Name id={query[name]} /> ×</span></Button></div>)}
+      {(["key", "member", "subject", "capability"] as const).map((name) => query[name] && query[name] !== own && <div key={name} className="chips"><SmallButton onClick={() => set({ [name]: undefined })}><span>Only {name} <Name id={query[name]} /> ×</span></SmallButton></div>)}
       <WrittenOffBetween from={span.from} to={span.to} enabled={me.holds("ledger:read")} />
       <WriteOffOffer error={error} />
       <div className={open ? "split open" : "split"}>

@@ -2,7 +2,7 @@
 import { Button, SegmentedControl } from "@mantine/core";
 import { IconUserPlus } from "@tabler/icons-react";
 import { useAddress } from "../address";
-import { api, take } from "../api/client";
+import { get } from "../api/client";
 import { readPages } from "../api/lists";
 import { useMe } from "../api/me";
 import { useAsk } from "../api/queries";
@@ -24,11 +24,7 @@ const maxMembers = 50_000;
 
 function useMembers(enabled: boolean) {
   const read = (account: string, after?: string) =>
-    take(
-      api.GET("/v1/accounts/{account}/member-spend", {
-        params: { path: { account }, query: { sort_by: "name", limit: 5000, after } },
-      }),
-    );
+    get("/v1/accounts/{account}/member-spend", { account }, { sort_by: "name", limit: 5000, after });
   return useAsk(["members", "all"], (account) => readPages((after) => read(account, after), maxMembers), {
     enabled,
     refetchInterval: 15_000,

@@ -5,7 +5,7 @@ import { useMemo, type ReactNode } from "react";
 import { To, useAddress, type Query } from "../address";
 import { placeOfSpike, says, spikeOf } from "../api/alerts";
 import { costOfCall, dollars, show } from "../api/amount";
-import { api, take } from "../api/client";
+import { get } from "../api/client";
 import { changeText, previous } from "../api/compare";
 import { defaultText, each, useInheritedDefaults } from "../api/defaults";
 import { useMe, useScope } from "../api/me";
@@ -137,7 +137,7 @@ function Spenders({ span }: { span: Span }) {
   const level = levels.find((l) => l.value === data?.who);
   return (
     <Card title="Who spent most"
-      tools={<Select size="xs" w={140} aria-label="Level" allowDeselect={false} value={data?.who ?? null} onChange={(v) => set({ who: v ?? undefined }, { replace: true })} data={levels} />}>
+      tools={<Select size="xs" w={140} aria-label="Level" value={data?.who ?? null} onChange={(v) => set({ who: v ?? undefined }, { replace: true })} data={levels} />}>
       <Failure error={error} />
       {!data && !error && <Waiting />}
       {data && <Ranking of={data} none={`No ${level?.label.toLowerCase()}`} lines={(item) => ({ entity, ...only(data.who, item), range: span.name })} />}
@@ -150,7 +150,7 @@ function RunsOut() {
   const { zone } = useAccount();
   const subtree = useScope("assignment:read");
   const me = useMe();
-  const { data, error } = useAsk(["fullest", subtree], (account) => take(api.GET("/v1/accounts/{account}/tree", { params: { path: { account }, query: { subtree, subjects: true, live_keys: true, sort_by: "utilization", order: "desc", limit: 30 } } })));
+  const { data, error } = useAsk(["fullest", subtree], (account) => get("/v1/accounts/{account}/tree", { account }, { subtree, subjects: true, live_keys: true, sort_by: "utilization", order: "desc", limit: 30 }));
   const rows = data?.items.filter((r) => r.limit != null && !["minute", "hour"].includes(periodParts(periodOf(r.cadence)).every)).slice(0, 7);
   const defaults = useInheritedDefaults(rows?.length === 0).data?.items; // nobody has used one yet, or they are set from above
   const isPartial = !me.holds("assignment:read");
@@ -202,12 +202,12 @@ function Decisions({ span }: { span: Span }) {
   const me = useMe();
   const slow = { refetchInterval: 10_000 };
   const whole = { ...slow, enabled: me.holds("ledger:read") };
-  const strange = useAsk(["unattributed", span.name, span.from], (account) => take(api.GET("/v1/accounts/{account}/unattributed", { params: { path: { account }, query: range } })), whole);
+  const strange = useAsk(["unattributed", span.name, span.from], (account) => get("/v1/accounts/{account}/unattributed", { account }, range), whole);
   const uncertain = useUncertain(span.from, useScope("ledger:read"));
-  const rejected = useAsk(["rejected"], (account) => take(api.GET("/v1/accounts/{account}/rejected", { params: { path: { account } } })), whole);
+  const rejected = useAsk(["rejected"], (account) => get("/v1/accounts/{account}/rejected", { account }), whole);
   const pending = useUndecided();
   const { zone } = useAccount();
-  const spikes = useAsk(["spikes"], (account) => take(api.GET("/v1/accounts/{account}/alerts", { params: { path: { account }, query: { event: "spend.spike", limit: 3 } } })), { ...slow, enabled: me.can("alert:read") })
+  const spikes = useAsk(["spikes"], (account) => get("/v1/accounts/{account}/alerts", { account }, { event: "spend.spike", limit: 3 }), { ...slow, enabled: me.can("alert:read") })
     .data?.items.filter((a) => isoDay(a.at, zone) === isoDay(new Date(), zone)) ?? [];
   const failing = useChannels(me.can("alert:read")).data?.items.filter((c) => c.failing) ?? [];
   const broken = [

@@ -3,7 +3,7 @@ import { Badge, Button, Group, SegmentedControl, Text } from "@mantine/core";
 import { IconPlus, IconTrash } from "@tabler/icons-react";
 import { useState } from "react";
 import { To, useAddress } from "../address";
-import { api, take, type Schemas } from "../api/client";
+import { api, get, take, type Schemas } from "../api/client";
 import { edit, put } from "../api/edit";
 import { mostDrawn } from "../api/lists";
 import { useMay, useMe } from "../api/me";
@@ -16,6 +16,7 @@ import { Beside } from "../parts/Beside";
 import { Head } from "../parts/Card";
 import { Objected, useCheckedSave } from "../parts/CheckedSave";
 import { Confirm } from "../parts/Confirm";
+import { RowButton } from "../parts/controls";
 import { EntityField } from "../parts/EntityField";
 import { EntityFilter } from "../parts/EntityFilter";
 import { FirstStep } from "../parts/FirstStep";
@@ -24,7 +25,7 @@ import { Name } from "../parts/Name";
 import { objectionTo } from "../parts/Preview";
 import { Replay } from "../parts/Replay";
 import { lastArgument, quote, Same } from "../parts/Same";
-import { Failure, Waiting, Warnings } from "../parts/Say";
+import { Failure, Note, Waiting, Warnings } from "../parts/Say";
 import { useWarnedEdit } from "../parts/useWarnedEdit";
 import { usePaged } from "../parts/usePaged";
 import { Guardrails } from "./policies/Guardrails";
@@ -91,7 +92,7 @@ const columns: Column<Policy>[] = [
 
 /** A policy's bindings. Those of a large plan are not polled. */
 function useBindings(id: string) {
-  const read = (account: string) => take(api.GET("/v1/accounts/{account}/policies/{id}/bindings", { params: { path: { account, id } } }));
+  const read = (account: string) => get("/v1/accounts/{account}/policies/{id}/bindings", { account, id });
   const isLarge = (b?: Schemas["Bindings"]) => (b?.keys?.length ?? 0) + (b?.entities?.length ?? 0) > mostDrawn;
   return useAsk(["policy", id, "bindings"], read, { refetchInterval: (q) => (isLarge(q.state.data) ? false : live) });
 }
@@ -145,7 +146,7 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
           />
         ))}
       </dl>
-      {bound.data && !all.length && !p.default && <Text size="sm" c="dimmed">{me.holds("policy:read") ? `Nothing. It has no effect until ${p.allowance ? "you set it as a customer’s plan" : "it is bound"}.` : "Nothing that you can see."}</Text>}
+      {bound.data && !all.length && !p.default && <Note>{me.holds("policy:read") ? `Nothing. It has no effect until ${p.allowance ? "you set it as a customer’s plan" : "it is bound"}.` : "Nothing that you can see."}</Note>}
       {binds && (
         <form onSubmit={(e) => { e.preventDefault(); (add.objection ? add.anyway : add.submit)(); }}>
           <Group gap={8} align="end"><EntityField size="xs" flex={1} label="Bind to" placeholder="A team or a key" value={who} onChange={setWho} /><Button type="submit" variant="light" loading={add.isPending} disabled={!who}>{add.objection ? "Bind anyway" : "Bind"}</Button></Group>
@@ -160,7 +161,7 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
           <Button variant="light" color="red" leftSection={<IconTrash size={14} />} onClick={() => setDoing("delete")}>Delete</Button>
         </Group>
       )}
-      {me.can("policy:write") && p.read_only && <Text size="sm" c="dimmed">This policy belongs to another part of the account, so you cannot edit it.</Text>}
+      {me.can("policy:write") && p.read_only && <Note>This policy belongs to another part of the account, so you cannot edit it.</Note>}
       {doing === "edit" && bound.data && <PolicyForm of={p} bindings={bound.data} close={() => setDoing(undefined)} />}
       {doing === "delete" && (
         <Confirm title={`Delete “${p.name || p.id}”?`} action="Delete" close={() => setDoing(undefined)} change={remove} same={{ cli: `policy delete ${quote(account)} ${lastArgument(p.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/policies/${p.id}` } }}>
@@ -203,7 +204,7 @@ function Binding({ id, isKey, unbind }: { id: string; isKey: boolean; unbind?: (
         )}{" "}
         <small>{isKey ? "key" : reach}</small>
       </dt>
-      <dd>{unbind && may && <Button size="compact-xs" variant="subtle" color="gray" aria-label={`Unbind ${name}`} onClick={unbind}>Unbind</Button>}</dd>
+      <dd>{unbind && may && <RowButton aria-label={`Unbind ${name}`} onClick={unbind}>Unbind</RowButton>}</dd>
     </div>
   );
 }
@@ -214,7 +215,7 @@ const parts = ["models", "tools", "ips", "members", "rate_limits", "concurrent",
 function EffectiveFor({ id }: { id: string }) {
   const name = useName(id);
   const nameOfPolicy = usePolicyName();
-  const { data, error } = useAsk(["policies", "effective", id], (account) => take(api.GET("/v1/accounts/{account}/policies/effective", { params: { path: { account }, query: id.startsWith("key_") ? { key: id } : { entity: id } } })));
+  const { data, error } = useAsk(["policies", "effective", id], (account) => get("/v1/accounts/{account}/policies/effective", { account }, id.startsWith("key_") ? { key: id } : { entity: id }));
   const rows = data ? parts.flatMap((part) => (data[part] ?? []).map((c) => ({ ...c, text: rules({ [part]: part === "rate_limits" || part === "budgets" || part === "guardrails" ? [c.value] : c.value }).join(" · ") }))) : [];
   return (
     <section className="card effective" aria-label={`Effective policy for ${name}`}>

@@ -5,7 +5,7 @@ import { IconPlus, IconSearch } from "@tabler/icons-react";
 import { useState } from "react";
 import { To, useAddress } from "../address";
 import { finePlaces, fixed } from "../api/amount";
-import { api, take } from "../api/client";
+import { get } from "../api/client";
 import { exactPlacesFor, money, shift } from "../api/decimal";
 import { useMe } from "../api/me";
 import { numbersOf, perMillion, sources, tokenPrices, useModelPrices, type ModelPrice, type Source } from "../api/prices";
@@ -93,7 +93,7 @@ const columnsOf = (rows: ModelPrice[] = []): Column<ModelPrice>[] => [
 /** The three layers, in the order in which they win. */
 function Layers() {
   const { zone } = useAccount();
-  const { data, error } = useAsk(["prices", "layers"], () => take(api.GET("/v1/prices/layers")), { refetchInterval: 30_000 });
+  const { data, error } = useAsk(["prices", "layers"], () => get("/v1/prices/layers"), { refetchInterval: 30_000 });
   const { imported, builtin } = data ?? {};
   const layers: [Source, string, number | undefined, string][] = [
     ["override", "Overrides", data?.overrides, "win over all other prices"],

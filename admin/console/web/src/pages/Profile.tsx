@@ -1,35 +1,36 @@
 // One's own account: with what one signs in, where one is signed in, and tokens for one's own programs.
-import { Alert, Badge, Button, Group, Modal, MultiSelect, PasswordInput, Select, Stack, Text, TextInput } from "@mantine/core";
+import { Alert, Badge, Button, Group, Modal, MultiSelect, PasswordInput, Select, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { encode } from "uqr";
-import { api, session, take, type Schemas } from "../api/client";
+import { api, del, get, post, session, take, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { permissions } from "../api/roles";
 import { date, fromNow, moment } from "../api/time";
 import { Card, Head } from "../parts/Card";
 import { Confirm } from "../parts/Confirm";
+import { Field, SmallButton } from "../parts/controls";
 import { Form, SaveButtons } from "../parts/Form";
 import { Logins } from "../parts/Logins";
 import { ConfirmEmail, NameAndEmail } from "../parts/NameAndEmail";
-import { Empty, Failure, Waiting } from "../parts/Say";
+import { Empty, Failure, Note, Waiting } from "../parts/Say";
 import { Copyable } from "../parts/Same";
 
-const useSessions = (enabled = true) => useAsk(["my sessions"], () => take(api.GET("/v1/me/sessions")), { enabled });
+const useSessions = (enabled = true) => useAsk(["my sessions"], () => get("/v1/me/sessions"), { enabled });
 
 export function Profile() {
   const me = useMe();
   const sessions = useSessions(!!me.person);
   const bySSO = sessions.data?.items.some((s) => s.current && s.factors.some((f) => f.startsWith("oidc:")));
   if (!me.known) return <div className="page"><Head title="Profile" /><section className="card"><Waiting /></section></div>;
-  if (!me.person) return <div className="page"><Head title="Profile" /><Empty title="You are signed in with an access token"><Text size="sm" c="dimmed">A token has no profile. Members sign in by email, and manage their password, 2FA and sessions here.</Text></Empty></div>;
+  if (!me.person) return <div className="page"><Head title="Profile" /><Empty title="You are signed in with an access token"><Note>A token has no profile. Members sign in by email, and manage their password, 2FA and sessions here.</Note></Empty></div>;
   return (
     <div className="page">
       <Head title="Profile" note={me.person.email} />
       <div className="stack profile">
         <ConfirmEmail />
         {bySSO === false && <NameAndEmail key={me.person.email} of={me.person} />}
-        {bySSO && <Card title="Password and 2FA"><Text size="sm" c="dimmed">You signed in with SSO, so your identity provider manages these.</Text></Card>}
+        {bySSO && <Card title="Password and 2FA"><Note>You signed in with SSO, so your identity provider manages these.</Note></Card>}
         {bySSO === false && <><Password /><SecondFactor /><Passkeys /></>}
         <Sessions /><Logins /><Tokens />
       </div>
@@ -69,7 +70,7 @@ function SecondFactor() {
   const me = useMe();
   const has = me.factors.includes("totp");
   const [code, setCode] = useState("");
-  const offer = useChange((_: void) => take(api.POST("/v1/me/totp")));
+  const offer = useChange((_: void) => post("/v1/me/totp"));
   const confirm = useChange((_: void) => take(api.POST("/v1/me/totp/confirm", { body: { code: code.trim() } })), () => { setCode(""); offer.reset(); });
   const end = useChange((_: void) => take(api.DELETE("/v1/me/totp", { body: { code: code.trim() } })), () => setCode(""));
   return (
@@ -87,7 +88,7 @@ function SecondFactor() {
             {offer.data && <Code text={offer.data.uri} />}
             <Stack gap="sm" flex={1} miw={220}>
               {offer.data && <Text size="sm">Scan this with an authenticator app, or type the secret into it: <code>{offer.data.secret}</code></Text>}
-              <TextInput label="Code" description={has ? "Enter a code from the app, or a recovery code" : "The code that the app shows"} inputMode="numeric" autoComplete="one-time-code" value={code} onChange={(e) => setCode(e.currentTarget.value)} />
+              <Field label="Code" description={has ? "Enter a code from the app, or a recovery code" : "The code that the app shows"} inputMode="numeric" autoComplete="one-time-code" value={code} onChange={setCode} />
               <Failure error={confirm.error ?? end.error} />
               <Group><Button type="submit" variant={has ? "light" : "filled"} color={has ? "red" : undefined} disabled={!code.trim()} loading={confirm.isPending || end.isPending}>{has ? "Disable 2FA" : "Enable 2FA"}</Button></Group>
             </Stack>
@@ -101,17 +102,17 @@ function SecondFactor() {
 
 function Passkeys() {
   const { zone } = useAccount();
-  const { data, error } = useAsk(["my passkeys"], () => take(api.GET("/v1/me/passkeys")), { refetchInterval: false });
+  const { data, error } = useAsk(["my passkeys"], () => get("/v1/me/passkeys"), { refetchInterval: false });
   const add = useChange(async (_: void) => {
-    const options = (await take(api.POST("/v1/me/passkeys/begin"))) as unknown as { publicKey: PublicKeyCredentialCreationOptionsJSON };
+    const options = (await post("/v1/me/passkeys/begin")) as unknown as { publicKey: PublicKeyCredentialCreationOptionsJSON };
     const made = (await navigator.credentials.create({ publicKey: PublicKeyCredential.parseCreationOptionsFromJSON(options.publicKey) })) as PublicKeyCredential;
     return take(api.POST("/v1/me/passkeys/finish", { body: made.toJSON() as never }));
   });
-  const remove = useChange((id: string) => take(api.DELETE("/v1/me/passkeys/{id}", { params: { path: { id } } })));
+  const remove = useChange((id: string) => del("/v1/me/passkeys/{id}", { id }));
   return (
-    <Card title="Passkeys" note="your device signs you in, without a password" tools={<Button variant="light" size="compact-xs" loading={add.isPending} onClick={() => add.mutate()}>Add a passkey</Button>}>
+    <Card title="Passkeys" note="your device signs you in, without a password" tools={<SmallButton loading={add.isPending} onClick={() => add.mutate()}>Add a passkey</SmallButton>}>
       <Failure error={error ?? remove.error ?? (add.error?.code ? add.error : null)} />
-      {data?.items.length === 0 && <Text size="sm" c="dimmed">None yet.</Text>}
+      {data?.items.length === 0 && <Note>None yet.</Note>}
       <dl className="parts">{data?.items.map((k) => <div key={k.id}><dt>{k.name} <small>{date(k.created_at, zone)}</small></dt><dd><Button size="compact-xs" variant="subtle" color="red" aria-label={`Remove ${k.name}`} onClick={() => remove.mutate(k.id)}>Remove</Button></dd></div>)}</dl>
     </Card>
   );
@@ -120,9 +121,9 @@ function Passkeys() {
 function Sessions() {
   const { zone } = useAccount();
   const { data, error } = useSessions();
-  const end = useChange((id: string) => take(api.DELETE("/v1/me/sessions/{id}", { params: { path: { id } } })));
+  const end = useChange((id: string) => del("/v1/me/sessions/{id}", { id }));
   const [all, setAll] = useState(false);
-  const endAll = useChange((_: void) => take(api.DELETE("/v1/me/sessions")), () => void session.end());
+  const endAll = useChange((_: void) => del("/v1/me/sessions"), () => void session.end());
   return (
     <Card title="Where you are signed in" tools={<Button variant="light" color="red" size="compact-xs" onClick={() => setAll(true)}>Sign out everywhere</Button>}>
       <Failure error={error ?? end.error} />
@@ -150,18 +151,18 @@ const lives = [{ value: "720", label: "in 30 days" }, { value: "2160", label: "i
 function Tokens() {
   const { id: account, zone } = useAccount();
   const me = useMe();
-  const { data, error } = useAsk(["my tokens"], () => take(api.GET("/v1/me/tokens")), { refetchInterval: false });
+  const { data, error } = useAsk(["my tokens"], () => get("/v1/me/tokens"), { refetchInterval: false });
   const [making, setMaking] = useState(false);
   const [name, setName] = useState("");
   const [may, setMay] = useState<string[]>([]);
   const [hours, setHours] = useState("2160");
   const make = useChange((_: void) => take(api.POST("/v1/me/tokens", { body: { name, account, permissions: may, expires_at: hours ? new Date(Date.now() + Number(hours) * 3_600_000).toISOString() : null } })));
-  const end = useChange((id: string) => take(api.DELETE("/v1/me/tokens/{id}", { params: { path: { id } } })));
+  const end = useChange((id: string) => del("/v1/me/tokens/{id}", { id }));
   const close = () => { setMaking(false); setName(""); setMay([]); make.reset(); };
   return (
-    <Card title="Personal tokens" note="for the CLI and the API, with at most your own permissions" tools={<Button variant="light" size="compact-xs" onClick={() => setMaking(true)}>New token</Button>}>
+    <Card title="Personal tokens" note="for the CLI and the API, with at most your own permissions" tools={<SmallButton onClick={() => setMaking(true)}>New token</SmallButton>}>
       <Failure error={error ?? end.error} />
-      {data?.items.length === 0 && <Text size="sm" c="dimmed">None yet.</Text>}
+      {data?.items.length === 0 && <Note>None yet.</Note>}
       <dl className="parts">{data?.items.map((t) => <div key={t.id}><dt><b>{t.name}</b> <small>{t.account}: {t.permissions.map((p) => permissions[p] ?? p).join(", ")}{t.expires_at ? `; expires ${fromNow(t.expires_at)}` : ""}{t.created_at ? `; created ${date(t.created_at, zone)}` : ""}</small></dt><dd><Button size="compact-xs" variant="subtle" color="red" aria-label={`Revoke ${t.name}`} onClick={() => end.mutate(t.id!)}>Revoke</Button></dd></div>)}</dl>
       {making && (
         <Modal opened onClose={close} title={make.data ? `The token “${make.data.name}”` : "New token"} closeOnClickOutside={!make.data}>
@@ -169,9 +170,9 @@ function Tokens() {
             <Stack gap="sm"><Text size="sm">Copy it now. It is not shown again.</Text><Copyable text={make.data.token!} label="Secret" /><Group justify="end"><Button onClick={close}>Done</Button></Group></Stack>
           ) : (
             <Form submit={() => make.mutate()}>
-              <TextInput label="Name" placeholder="e.g. nightly-export" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
+              <Field label="Name" placeholder="e.g. nightly-export" value={name} onChange={setName} required data-autofocus />
               <MultiSelect label="Permissions" searchable value={may} onChange={setMay} data={Object.entries(permissions).filter(([p]) => me.can(p)).map(([value, label]) => ({ value, label }))} />
-              <Select label="Expires" value={hours} allowDeselect={false} onChange={(v) => setHours(v ?? "")} data={lives} />
+              <Select label="Expires" value={hours} onChange={(v) => setHours(v ?? "")} data={lives} />
               <SaveButtons save={make} label="Create" disabled={!name || !may.length} close={close} />
             </Form>
           )}

@@ -1,5 +1,5 @@
 // What the gateway reaches: the providers and their health, the routing of a model, MCP servers and log export.
-import { Badge, Button, Group, Text, TextInput } from "@mantine/core";
+import { Badge, Button, Group, Text } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
 import { useState } from "react";
 import { useAddress } from "../address";
@@ -12,12 +12,13 @@ import { AliasSpares } from "../parts/AliasSpares";
 import { Card, Head } from "../parts/Card";
 import { ClientSetup } from "../parts/ClientSetup";
 import { Confirm } from "../parts/Confirm";
+import { Field } from "../parts/controls";
 import { CostReports } from "../parts/CostReports";
 import { FirstStep } from "../parts/FirstStep";
 import { MCPServers } from "../parts/MCPServers";
 import { ProviderForm } from "../parts/ProviderForm";
 import { HealthCells, healthHeads } from "../parts/ProviderHealth";
-import { Empty, Failure, Waiting } from "../parts/Say";
+import { Empty, Failure, Note, Waiting } from "../parts/Say";
 import { quote } from "../parts/Same";
 import { Sinks } from "../parts/Sinks";
 
@@ -45,7 +46,7 @@ export function Providers() {
           {!items && !error && <Waiting rows={4} />}
           {items && rows === 0 && (
             <Empty title="No provider yet">
-              <Text size="sm" c="dimmed" maw="36rem">Add a provider’s API key here. Applications then call the gateway with Bursar’s keys, and each request is checked against its budgets and recorded with its cost.{mayBeMore ? " The cluster’s operator may have set up providers for all accounts." : ""}</Text>
+              <Note maw="36rem">Add a provider’s API key here. Applications then call the gateway with Bursar’s keys, and each request is checked against its budgets and recorded with its cost.{mayBeMore ? " The cluster’s operator may have set up providers for all accounts." : ""}</Note>
               {add}
               {add && <FirstStep to="provider" />}
             </Empty>
@@ -130,7 +131,7 @@ function Which({ all, mayBeMore }: { all: Provider[]; mayBeMore: boolean }) {
   const steps = routing(data?.[0] ?? []);
   return (
     <div className="which">
-      <TextInput size="xs" w={220} label="Route for a model" placeholder="gpt-4o" value={model} onChange={(e) => set({ model: e.currentTarget.value }, { replace: true })} />
+      <Field size="xs" w={220} label="Route for a model" placeholder="gpt-4o" value={model} onChange={(text) => set({ model: text }, { replace: true })} />
       <Failure error={error} />
       {model && data && (
         <Text size="sm" role="status">

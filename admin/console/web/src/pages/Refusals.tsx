@@ -1,11 +1,11 @@
 // Why was this refused? With the proof, the chain, and what ends it.
-import { Alert, Badge, Button, Group, Select, Text, TextInput } from "@mantine/core";
+import { Alert, Badge, Button, Group, Select, Text } from "@mantine/core";
 import { IconCheck, IconShieldCheck } from "@tabler/icons-react";
 import { useMemo, useState, type ReactNode } from "react";
 import { To, useAddress } from "../address";
 import { costOfCall, placesOfCall, show, typed } from "../api/amount";
 import { hasCredits } from "../api/credits";
-import { api, take } from "../api/client";
+import { get, post } from "../api/client";
 import { useMay, useMe } from "../api/me";
 import { useName, useNames } from "../api/names";
 import { isKeyRules } from "../api/policies";
@@ -18,6 +18,7 @@ import { Bar } from "../parts/Bar";
 import { Beside } from "../parts/Beside";
 import { Holder, placeOf, valueOf } from "../parts/BudgetCells";
 import { Head } from "../parts/Card";
+import { Field, SmallButton } from "../parts/controls";
 import { EntityFilter } from "../parts/EntityFilter";
 import { Grid, type Column } from "../parts/Grid";
 import { Help } from "../parts/Help";
@@ -40,7 +41,7 @@ export function Refusals() {
     <div className="page fill">
       <Head title="Refusals" note="the latest since the nodes started">
         <EntityFilter />
-        <TextInput size="xs" w={190} aria-label="Request ID" placeholder="Request ID" defaultValue={query.request} onChange={(e) => set({ request: e.currentTarget.value.trim() || undefined, refusal: undefined }, { replace: true })} />
+        <Field size="xs" w={190} aria-label="Request ID" placeholder="Request ID" defaultValue={query.request} onChange={(text) => set({ request: text.trim() || undefined, refusal: undefined }, { replace: true })} />
         <Select size="xs" w={190} aria-label="Reason filter" placeholder="All reasons" clearable value={query.code ?? null} onChange={(v) => set({ code: v ?? undefined, refusal: undefined })} data={Object.entries(codes).map(([value, label]) => ({ value, label }))} />
       </Head>
       <div className={open ? "split open" : "split"}>
@@ -79,7 +80,7 @@ function RefusalPanel({ of: r, close }: { of: Refused; close: () => void }) {
   const names = useNames([...whoWas(r), r.bound_to]);
   const known = names.details(whoWas(r)[0])?.id; // a call may name what does not exist
   const may = useMay("assignment:write", d?.entity), reads = useMay("assignment:read", d?.entity), checks = useMay("ledger:read", known) && !!known;
-  const balances = useAsk(["balances", d?.entity, d?.subject], (account) => take(api.GET("/v1/accounts/{account}/balances", { params: { path: { account }, query: { entity: d!.entity, subject: d!.subject } } })), { enabled: !!d && reads });
+  const balances = useAsk(["balances", d?.entity, d?.subject], (account) => get("/v1/accounts/{account}/balances", { account }, { entity: d!.entity, subject: d!.subject }), { enabled: !!d && reads });
   const full = balances.data?.items.find((b) => b.assignment === d?.assignment);
   const needs = d && BigInt((full ?? d).used) + BigInt((full ?? d).reserved) + BigInt(d.requested);
   const [asking, setAsking] = useState(false);
@@ -153,11 +154,11 @@ function subjectOf(subject?: string) {
 function Now({ refusal: r, children }: { refusal: Refused; children: ReactNode }) {
   const { id: account } = useAccount();
   const body = { entities: [...new Set([r.key, ...r.entities])].filter((e): e is string => !!e), usage: r.requested, model: r.model ?? undefined, ...subjectOf(r.denied_by?.subject) };
-  const again = useAsk(["check", body], (a) => take(api.POST("/v1/accounts/{account}/check", { params: { path: { account: a } }, body })));
+  const again = useAsk(["check", body], (a) => post("/v1/accounts/{account}/check", { account: a }, body));
   const d = again.data;
   return (
     <div>
-      <div className="section"><h3>The same call now</h3><Button variant="light" size="compact-xs" loading={again.isFetching && !d} onClick={() => void again.refetch()}>Check again</Button></div>
+      <div className="section"><h3>The same call now</h3><SmallButton loading={again.isFetching && !d} onClick={() => void again.refetch()}>Check again</SmallButton></div>
       <Failure error={again.error} />
       {!d && !again.error && <Waiting rows={3} />}
       {d && (d.allowed

@@ -1,22 +1,23 @@
 // Who requests more, and why: approved or denied on the spot, beside the budget that it is about.
-import { Badge, Button, Group, SegmentedControl, Text, TextInput, type BadgeProps } from "@mantine/core";
+import { Badge, Button, Group, SegmentedControl, Text, type BadgeProps } from "@mantine/core";
 import { IconMoodCheck } from "@tabler/icons-react";
 import { useState } from "react";
 import { To, useAddress } from "../address";
 import { parseAmount, show, typed } from "../api/amount";
-import { api, take, type Schemas } from "../api/client";
+import { api, get, post, take, type Schemas } from "../api/client";
 import { useChain, useMay, useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { fromNow, moment } from "../api/time";
 import { budgetName, quantity } from "../api/words";
 import { Beside } from "../parts/Beside";
 import { Head } from "../parts/Card";
+import { Field } from "../parts/controls";
 import { Curve } from "../parts/Curve";
 import { Grid, type Column } from "../parts/Grid";
 import { Name } from "../parts/Name";
 import { allocatable, Available, lacks, usePoolOf } from "../parts/Pool";
 import { quote, Same } from "../parts/Same";
-import { Failure } from "../parts/Say";
+import { Failure, Note } from "../parts/Say";
 import { Tasks } from "../tasks";
 import { place } from "../place";
 import { Bought } from "./requests/Bought";
@@ -29,7 +30,7 @@ export const State = ({ of: r, ...props }: { of: Request } & BadgeProps) => <Bad
 /** The latest requests that the caller has made or may read, newest first. */
 export function useRequests(state?: "pending", enabled = true) {
   const me = useMe();
-  return useAsk(["requests", state], async (account) => (await take(api.GET("/v1/accounts/{account}/requests", { params: { path: { account }, query: { state, order: "desc", limit: 1000 } } }))).items,
+  return useAsk(["requests", state], async (account) => (await get("/v1/accounts/{account}/requests", { account }, { state, order: "desc", limit: 1000 })).items,
     { enabled: enabled && me.sees("requests") });
 }
 
@@ -93,7 +94,7 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
   const budget = chain.data?.items.at(-1)?.budgets.find((b) => b.assignment === r.assignment);
   // The chain has no budgets of members and subjects.
   const reads = useMay("assignment:read", r.entity);
-  const ofSubject = useAsk(["assignment", r.assignment], (a) => take(api.GET("/v1/accounts/{account}/assignments/{id}", { params: { path: { account: a, id: r.assignment! } } })),
+  const ofSubject = useAsk(["assignment", r.assignment], (a) => get("/v1/accounts/{account}/assignments/{id}", { account: a, id: r.assignment! }),
     { enabled: reads && r.state === "pending" && !!chain.data && !budget, refetchInterval: false, placeholderData: undefined }).data;
   const pool = usePoolOf(budget);
   const named = budget ?? ofSubject;
@@ -101,7 +102,7 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
   const deny = useChange(() => take(api.POST("/v1/accounts/{account}/requests/{id}/deny", { params, body: { reason: why } })));
   const withdraw = useChange(() => take(api.POST("/v1/accounts/{account}/requests/{id}/withdraw", { params })));
   const raise = useChange(async () => {
-    await take(api.POST("/v1/accounts/{account}/assignments/{id}/raises", { params: { path: { account, id: r.assignment! } }, body: { amount: r.amount!, until: r.until, reason: r.reason } }));
+    await post("/v1/accounts/{account}/assignments/{id}/raises", { account, id: r.assignment! }, { amount: r.amount!, until: r.until, reason: r.reason });
     await take(api.POST("/v1/accounts/{account}/requests/{id}/withdraw", { params }));
   });
   const tooMuch = most !== undefined && !!amount && amount > most;
@@ -113,7 +114,7 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
         <Text size="sm">{r.call ? <>A call{r.call.model && <> to <b>{r.call.model}</b></>} needs about <b>{quantity(capability, r.call.amount)}</b>, more than the budget has left. It waits for this decision.</> : "The budget has refused a call, which waits for this decision."}</Text>
       )}
       {r.reason && <Text size="sm">“{r.reason}”</Text>}
-      {r.answer && <Text size="sm" c="dimmed">Response: {r.answer}</Text>}
+      {r.answer && <Note>Response: {r.answer}</Note>}
       <dl className="parts">
         <div><dt>Budget of</dt><dd>{budget ? <To page="budgets" q={{ entity: r.entity }}><Holder of={r} /></To> : <Holder of={r} />}{named && <small>{budgetName(named)}</small>}</dd></div>
         {!!r.limit && <div><dt>Limit when requested</dt><dd>{show(capability, r.limit)}</dd></div>}
@@ -131,12 +132,12 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
         <>
           {pool && <Available pool={pool} most={allocatable(pool)} asked={amount} />}
           <Group align="end" gap={8}>
-            <TextInput size="xs" label="Amount" value={text} onChange={(e) => setText(e.currentTarget.value)} leftSection={capability === "usd" ? "$" : undefined} inputMode="decimal" error={!amount || tooMuch} flex={1} />
+            <Field size="xs" label="Amount" value={text} onChange={setText} unit={capability} error={!amount || tooMuch} flex={1} />
             <Button loading={approve.isPending} disabled={!amount || tooMuch || lacks(pool, amount)} onClick={() => approve.mutate(undefined)}>Approve</Button>
           </Group>
           {most !== undefined && <Text size="xs" c="dimmed">As their lead you can approve up to {quantity(capability, most)}, until the budget resets. An owner can approve more.</Text>}
           <Group align="end" gap={8}>
-            <TextInput size="xs" label="Reason for denying" value={why} onChange={(e) => setWhy(e.currentTarget.value)} flex={1} />
+            <Field size="xs" label="Reason for denying" value={why} onChange={setWhy} flex={1} />
             <Button variant="light" color="red" loading={deny.isPending} onClick={() => deny.mutate(undefined)}>Deny</Button>
           </Group>
           <Same cli={amount === BigInt(r.amount ?? 0) ? `request approve ${quote(account)} ${r.id}` : undefined} call={{ method: "POST", path: `/v1/accounts/${account}/requests/${r.id}/approve`, body: { amount, until: r.until } }} />

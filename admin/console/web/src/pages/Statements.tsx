@@ -3,7 +3,7 @@ import { Badge, Button, Group, Menu, Modal, Select, Stack, Text } from "@mantine
 import { IconLock } from "@tabler/icons-react";
 import { useState } from "react";
 import { To, useAddress } from "../address";
-import { api, download, take, type Problem, type Schemas } from "../api/client";
+import { api, download, get, post, take, type Problem, type Schemas } from "../api/client";
 import { useMay, useMe, useScope } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { date, isoDay, monthName, monthsUntil } from "../api/time";
@@ -38,10 +38,10 @@ export function Statements() {
   const now = isoDay(new Date(), zone).slice(0, 7);
   const month = query.month ?? now;
   const scope = useScope("statement:read"), entity = scope === account ? undefined : scope;
-  const finals = useAsk(["statements"], (a) => take(api.GET("/v1/accounts/{account}/statements", { params: { path: { account: a } } })), { refetchInterval: 30_000, enabled: !entity });
+  const finals = useAsk(["statements"], (a) => get("/v1/accounts/{account}/statements", { account: a }), { refetchInterval: 30_000, enabled: !entity });
   const listed = !entity && !!finals.data?.items.some((s) => s.id === month);
   const rows = query.rows;
-  const settings = useAsk(["invoice"], (a) => take(api.GET("/v1/accounts/{account}/invoice", { params: { path: { account: a } } })), { refetchInterval: false, enabled: me.holds("statement:read") && !entity });
+  const settings = useAsk(["invoice"], (a) => get("/v1/accounts/{account}/invoice", { account: a }), { refetchInterval: false, enabled: me.holds("statement:read") && !entity });
   const usual = entity ? undefined : settings.data?.layout;
   const groups = query.groups === "none" ? "" : query.groups;
   // A choice on the page changes one part of the account's layout, and keeps the rest.
@@ -84,7 +84,7 @@ export function Statements() {
     <div className="page">
       <Head title="Statements">
         {readsAll ? showsFilter && <EntityFilter /> : <PlacePicker permission="statement:read" />}
-        <Select size="xs" w={170} aria-label="Month" value={month} allowDeselect={false} onChange={(v) => set({ month: v === now ? undefined : v! })}
+        <Select size="xs" w={170} aria-label="Month" value={month} onChange={(v) => set({ month: v === now ? undefined : v! })}
           data={monthsUntil(now).map((m) => ({ value: m, label: `${monthName(m)}${finals.data?.items.some((s) => s.id === m) ? " · final" : ""}` }))} />
         {!final && <Grouping groupBy={groups ?? usual?.group_by ?? data?.layout.group_by} />}
         <ExportMenu of={isPlaceholderData ? undefined : data} fileName={fileName} download={save}>
@@ -181,7 +181,7 @@ function Finalize({ of: s, settings, month, close }: { of: Statement; settings?:
   const { group_by, entity_type, depth, merge_models } = s.layout;
   const body = { month, layout: s.layout };
   const rows = entity_type ? `each ${entity_type}` : depth ? `each part of the account at level ${depth}` : "the account";
-  const save = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/statements", { params: { path: { account: a } }, body })), close);
+  const save = useChange((_: void, a) => post("/v1/accounts/{account}/statements", { account: a }, body), close);
   return (
     <Modal opened onClose={close} title={`Finalize ${monthName(month)}?`}>
       <Stack gap="sm">

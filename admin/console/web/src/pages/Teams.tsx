@@ -1,6 +1,6 @@
 // The account's teams as one report: who leads each, its budget, its spend and where that is heading.
 import { useAddress } from "../address";
-import { api, take, type Schemas } from "../api/client";
+import { get, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useAsk } from "../api/queries";
 import { count, dollarLimit, percentOf } from "../api/words";
@@ -23,11 +23,9 @@ export function Teams() {
 
 function List() {
   const { set } = useAddress();
-  const { data, error } = useAsk(
-    ["team spend"],
-    (account) => take(api.GET("/v1/accounts/{account}/team-spend", { params: { path: { account } } })),
-    { refetchInterval: 15_000 },
-  );
+  const { data, error } = useAsk(["team spend"], (account) => get("/v1/accounts/{account}/team-spend", { account }), {
+    refetchInterval: 15_000,
+  });
   const rest = data?.remainder;
   const hasRest = !!rest && !!data.items.length && Object.values(rest).some((amount) => Number(amount) !== 0);
   const restName = Number(rest?.month) < 0 ? "Counted in two teams" : "Outside teams";

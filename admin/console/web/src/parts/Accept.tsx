@@ -1,10 +1,11 @@
 // The page that an invitation leads to, or a link to reset a password.
-import { Button, Paper, PasswordInput, Stack, Text, TextInput, Title } from "@mantine/core";
+import { Button, Paper, PasswordInput, Stack, TextInput, Title } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState, type FormEvent } from "react";
 import { session, type Problem, type Schemas } from "../api/client";
+import { Field } from "./controls";
 import { Mark } from "./Mark";
-import { Failure, Waiting } from "./Say";
+import { Failure, Note, Waiting } from "./Say";
 
 type Details = Schemas["InvitationDetails"];
 
@@ -40,14 +41,14 @@ function Form({ invitation, of: i, then }: { invitation: string; of: Details; th
     <Stack gap="sm" component="form" onSubmit={submit}>
       <div>
         <Title order={1} size="h3">{i.account ? `Join ${i.account}` : "Choose a new password"}</Title>
-        {i.account && <Text size="sm" c="dimmed" mt={4}>{i.invited_by ?? "An administrator"} invited you{roles && ` as ${roles}`}.</Text>}
+        {i.account && <Note mt={4}>{i.invited_by ?? "An administrator"} invited you{roles && ` as ${roles}`}.</Note>}
       </div>
       <Failure error={wrong} />
       <TextInput label="Email" autoComplete="username" value={i.email} readOnly />
-      {i.account && !i.signs_in && <TextInput label="Name" autoComplete="name" autoFocus value={name} onChange={(e) => setName(e.currentTarget.value)} />}
+      {i.account && !i.signs_in && <Field label="Name" autoComplete="name" autoFocus value={name} onChange={setName} />}
       <PasswordInput label="Password" description={i.signs_in ? "The one that you already use for Bursar" : "At least 15 characters"} autoComplete={i.signs_in ? "current-password" : "new-password"}
         value={password} onChange={(e) => setPassword(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }} />
-      {(wrong?.code === "second_factor_required" || code) && <TextInput label="Code" inputMode="numeric" autoComplete="one-time-code" autoFocus value={code} onChange={(e) => setCode(e.currentTarget.value)} />}
+      {(wrong?.code === "second_factor_required" || code) && <Field label="Code" inputMode="numeric" autoComplete="one-time-code" autoFocus value={code} onChange={setCode} />}
       <Button type="submit" size="sm" loading={busy}>{i.account ? "Join" : "Save"}</Button>
     </Stack>
   );

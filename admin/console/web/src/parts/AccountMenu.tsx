@@ -1,10 +1,11 @@
 // The account in the header, and the way to any other that the caller may see.
-import { Badge, Group, Menu, Text, TextInput, UnstyledButton } from "@mantine/core";
+import { Badge, Group, Menu, Text, UnstyledButton } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { IconCheck, IconSearch, IconSelector } from "@tabler/icons-react";
 import { useRef, useState, type KeyboardEvent } from "react";
 import { useAddress } from "../address";
 import { useAccount, useAccounts, useFoundAccounts } from "../api/queries";
+import { Field } from "./controls";
 
 /** How many accounts the menu shows. With more, it has a search. */
 const shown = 10;
@@ -36,7 +37,7 @@ export function AccountMenu() {
         <UnstyledButton className="account" aria-label={`Account: ${name}`}><Text fw={550} truncate component="span">{name}</Text>{badge}<IconSelector size={15} /></UnstyledButton>
       </Menu.Target>
       <Menu.Dropdown mah="80vh" style={{ overflow: "auto" }}>
-        {data.items.length > shown && <TextInput size="xs" mb={4} maxLength={128} aria-label="Find an account" placeholder="Name or ID" leftSection={<IconSearch size={14} />} data-autofocus value={text} onChange={(e) => setText(e.currentTarget.value)} onKeyDown={keys} />}
+        {data.items.length > shown && <Field size="xs" mb={4} maxLength={128} aria-label="Find an account" placeholder="Name or ID" leftSection={<IconSearch size={14} />} data-autofocus value={text} onChange={setText} onKeyDown={keys} />}
         <div ref={list}>
           {items.slice(0, shown).map((a) => (
             <Menu.Item key={a.id} onClick={() => go(page, {}, a.id)} rightSection={a.id === id ? <IconCheck size={14} /> : undefined}>

@@ -1,5 +1,4 @@
 // The cards of a person's history, the same on Home and on the page that an admin sees.
-import { Text } from "@mantine/core";
 import { useMemo } from "react";
 import { To } from "../address";
 import type { Activity } from "../api/activity";
@@ -12,6 +11,7 @@ import { count } from "../api/words";
 import { Chart } from "../charts";
 import { Amount } from "./Amount";
 import { Card } from "./Card";
+import { Note } from "./Say";
 
 export function Spent({ name, usage, calls = 0 }: { name: string; usage: Record<string, number>; calls?: number }) {
   return <section className="tile" aria-label={name}><h2>{name}</h2><strong><Amount short capability="usd" value={usage.usd ?? 0} /></strong><span className="note">{count(Number(calls), "call")}</span></section>;
@@ -22,7 +22,7 @@ export function SpendByModel({ of: { last_30_days: top } }: { of: Activity }) {
   const chart = useMemo(() => toChart(top, span("30d", zone), zone, "usd", byModel), [top, zone]);
   return (
     <Card title="Spend by model" note="last 30 days">
-      {isEmpty(top.total) ? <Text size="sm" c="dimmed">No calls in this time.</Text> : (
+      {isEmpty(top.total) ? <Note>No calls in this time.</Note> : (
         <>
           <Chart label="Spend by model, last 30 days" height={180} times={chart.times} series={chart.series} format={dollars} />
           <ul className="legend">{top.items.map((item, i) => <li key={item.id ?? ""}><i style={{ background: chart.series[i]!.colour }} />{nameOfItem(item, "No model")}&nbsp;<Amount capability="usd" value={item.usage.usd ?? 0} /></li>)}</ul>

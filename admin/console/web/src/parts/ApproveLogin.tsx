@@ -1,9 +1,10 @@
 // Where a person approves the login of a terminal or an agent. A link fills the code in, and never approves.
-import { Alert, Anchor, Button, Group, Paper, Select, Stack, Text, TextInput, Title } from "@mantine/core";
+import { Alert, Anchor, Button, Group, Paper, Select, Stack, Text, Title } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { api, session, take, type Problem, type Schemas } from "../api/client";
+import { api, get, session, take, type Problem, type Schemas } from "../api/client";
 import { fromNow } from "../api/time";
+import { Field } from "./controls";
 import { Mark } from "./Mark";
 import { Failure, Waiting } from "./Say";
 
@@ -15,10 +16,10 @@ export function ApproveLogin({ query }: { query: URLSearchParams }) {
   const [code, setCode] = useState(typed);
   // Each wrong code counts against the person, so nothing is asked twice.
   const request = useQuery<Schemas["LoginRequest"], Problem>({
-    queryKey: ["login request", code], queryFn: () => take(api.GET("/v1/me/login-requests/{code}", { params: { path: { code } } })),
+    queryKey: ["login request", code], queryFn: () => get("/v1/me/login-requests/{code}", { code }),
     enabled: code !== "", retry: false, staleTime: Infinity, refetchOnWindowFocus: false,
   });
-  const me = useQuery({ queryKey: ["login person"], queryFn: () => take(api.GET("/v1/me")) }).data;
+  const me = useQuery({ queryKey: ["login person"], queryFn: () => get("/v1/me") }).data;
   return (
     <main className="sign-in">
       <Paper withBorder p="xl" w="min(27rem, 100%)">
@@ -28,7 +29,7 @@ export function ApproveLogin({ query }: { query: URLSearchParams }) {
             <Stack gap="sm" component="form" onSubmit={(e) => { e.preventDefault(); setCode(typed.trim()); }}>
               <Title order={1} size="h3">Approve a login</Title>
               {me && !me.person ? <Text size="sm" role="alert">A login acts as a member. Sign out, then sign in with your email or SSO.</Text> : <Failure error={request.error} />}
-              <TextInput label="Code" description="Your terminal shows it." placeholder="XXXX-XXXX" autoComplete="off" autoFocus value={typed} onChange={(e) => setTyped(e.currentTarget.value)} />
+              <Field label="Code" description="Your terminal shows it." placeholder="XXXX-XXXX" autoComplete="off" autoFocus value={typed} onChange={setTyped} />
               <Button type="submit" size="sm" disabled={!typed.trim()}>Continue</Button>
             </Stack>
           )}
@@ -65,8 +66,8 @@ function Decision({ of: r, preferred }: { of: Schemas["LoginRequest"]; preferred
       <Title order={1} size="h3">Approve this login?</Title>
       <Text ff="monospace" fz={28} fw={600} ta="center">{r.code}</Text>
       <Text size="sm">A program that calls itself <b>{r.client}</b> asked from <b>{r.ip}</b>, {fromNow(r.created_at)}.</Text>
-      {r.accounts.length > 1 && <Select label="Account" allowDeselect={false} value={account?.id} onChange={setChosen} data={r.accounts.map((a) => ({ value: a.id, label: a.name || a.id }))} />}
-      {account && account.places.length > 1 && <Select label="Charge AI calls to" allowDeselect={false} value={entity?.id} onChange={setPlace} data={account.places.map((p) => ({ value: p.id, label: p.name || p.id }))} />}
+      {r.accounts.length > 1 && <Select label="Account" value={account?.id} onChange={setChosen} data={r.accounts.map((a) => ({ value: a.id, label: a.name || a.id }))} />}
+      {account && account.places.length > 1 && <Select label="Charge AI calls to" value={entity?.id} onChange={setPlace} data={account.places.map((p) => ({ value: p.id, label: p.name || p.id }))} />}
       {possible ? (
         <>
           <Text size="sm">For 30 days it can {[entity && `make AI calls as you, charged to ${entity.name || entity.id}`, r.control && `do all that you can do in ${account.name || account.id}`].filter(Boolean).join(", and ")}.</Text>

@@ -1,11 +1,11 @@
 // A provider's bill is dropped in and compared with the ledger. The node compares and stores nothing.
-import { Alert, Button, FileButton, Select, TagsInput, Text, TextInput } from "@mantine/core";
+import { Alert, Button, FileButton, Select, TagsInput, Text } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { IconFileUpload } from "@tabler/icons-react";
 import { useState } from "react";
 import { To } from "../address";
 import { decimalsOf, show } from "../api/amount";
-import { api, take, type Schemas } from "../api/client";
+import { post, type Schemas } from "../api/client";
 import { base64, dateFormats } from "../api/csv";
 import { shift } from "../api/decimal";
 import { useAccount, useAsk } from "../api/queries";
@@ -13,6 +13,7 @@ import { billedIn, useSpentProviders } from "../api/spentProviders";
 import { between } from "../api/time";
 import { noun } from "../api/words";
 import { Card } from "./Card";
+import { Field } from "./controls";
 import { Copyable, flags, quote, Same } from "./Same";
 import { Failure, Waiting } from "./Say";
 import { useMe } from "../api/me";
@@ -83,7 +84,7 @@ function Comparison({ name, at, bytes }: Required<Dropped>) {
     exchange_rates: rates, timezone, aliases, only, tolerance, providers,
   };
   const ready = known || !!(map.date && map.cost);
-  const { data, error } = useAsk(["bill", at, how], (a) => take(api.POST("/v1/accounts/{account}/reconciliations", { params: { path: { account: a } }, body: { file, ...how } })),
+  const { data, error } = useAsk(["bill", at, how], (a) => post("/v1/accounts/{account}/reconciliations", { account: a }, { file, ...how }),
     { enabled: ready, refetchInterval: false, refetchOnWindowFocus: false, placeholderData: undefined });
   const [needsHelp, setNeedsHelp] = useState(false); // a bill that the node recognizes needs no field
   if (error && !needsHelp) setNeedsHelp(true);
@@ -97,14 +98,14 @@ function Comparison({ name, at, bytes }: Required<Dropped>) {
         <Text component="summary" size="sm" mb="xs">{providers.length ? `Compared with ${providers.join(", ")}` : "Compared with all providers"}. Change that, or how the file is read</Text>
         <div className="fields">
           <TagsInput size="xs" label="Provider" placeholder={providers.length ? "" : "All"} data={spentAt} value={providers} onChange={setProviders} />
-          {Object.keys(map).map((key) => <Select key={key} size="xs" label={`Column of the ${key}`} data={columns} value={map[key]} onChange={(v) => setMap({ ...map, [key]: v })} />)}
-          <Select size="xs" label="Date format" placeholder="Detect from the file" data={dateFormats} value={dates} onChange={setDates} />
-          <Select size="xs" label="Decimal separator" placeholder="Detect from the file" data={["point", "comma"]} value={mark} onChange={(v) => setMark(v as typeof mark)} />
+          {Object.keys(map).map((key) => <Select key={key} size="xs" label={`Column of the ${key}`} clearable data={columns} value={map[key]} onChange={(v) => setMap({ ...map, [key]: v })} />)}
+          <Select size="xs" label="Date format" placeholder="Detect from the file" clearable data={dateFormats} value={dates} onChange={setDates} />
+          <Select size="xs" label="Decimal separator" placeholder="Detect from the file" clearable data={["point", "comma"]} value={mark} onChange={(v) => setMark(v as typeof mark)} />
           <TagsInput size="xs" label="Exchange rate" placeholder="EUR=1.08" value={rates} onChange={setRates} />
           <TagsInput size="xs" label="Only these models" placeholder="gpt-*" value={only} onChange={setOnly} />
           <TagsInput size="xs" label="Model aliases" placeholder="gpt-4o-2024*=gpt-4o" value={aliases} onChange={setAliases} />
-          <Select size="xs" label="Time zone of the bill" searchable limit={20} allowDeselect={false} data={zones} value={timezone} onChange={(v) => setTimezone(v!)} />
-          <TextInput size="xs" label="Ignore differences up to" leftSection="$" inputMode="decimal" value={typed} onChange={(e) => setTyped(e.currentTarget.value)} />
+          <Select size="xs" label="Time zone of the bill" searchable limit={20} data={zones} value={timezone} onChange={(v) => setTimezone(v!)} />
+          <Field size="xs" label="Ignore differences up to" unit="usd" value={typed} onChange={setTyped} />
         </div>
       </details>
       <Failure error={error} />

@@ -1,9 +1,9 @@
 // A budget with everything that is known of it.
-import { Button, Text } from "@mantine/core";
+import { Text } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../address";
 import { show } from "../api/amount";
-import { api, take } from "../api/client";
+import { del } from "../api/client";
 import { credited, hasCredits, isVendors } from "../api/credits";
 import { useChain, useMay, useMayBudget } from "../api/me";
 import { useNames } from "../api/names";
@@ -16,6 +16,7 @@ import { Amount } from "./Amount";
 import { Bar, fullness, tone } from "./Bar";
 import { Boundary } from "./Boundary";
 import { Confirm, Held } from "./Confirm";
+import { SmallButton } from "./controls";
 import { CreditForm, LowBalanceForm } from "./CreditForm";
 import { CreditBalance, CreditHistory } from "./Credits";
 import { Raises } from "./limit/Raises";
@@ -25,6 +26,7 @@ import { LessAbove } from "./Inherited";
 import { Overspend } from "./Overspend";
 import { Guarantee, usePoolOf } from "./Pool";
 import { quote } from "./Same";
+import { Note } from "./Say";
 
 export const BudgetCard = ({ budget }: { budget: Balance }) => <Boundary name="This budget" box="budget"><BudgetDetails budget={budget} /></Boundary>;
 
@@ -60,9 +62,9 @@ function BudgetDetails({ budget: b }: { budget: Balance }) {
       {b.subject && !b.default && <div className="note">An exception. Delete it to return to the default.</div>}
       {b.policy && <div className="note">From <PolicyLink id={b.policy} /></div>}
       {prepaid ? <CreditBalance of={b} /> : <Bar budget={b} big />}
-      {prepaid && b.limit != null && ownLimit > 0n && <Text size="sm" c="dimmed">It may be overdrawn by {show(b.capability, ownLimit)}.</Text>}
-      {prepaid && Number(b.in_doubt) > 0 && <Text size="sm" c="dimmed">{show(b.capability, b.in_doubt)} cannot be spent while a node is down.</Text>}
-      {isForCredits && mayGrant && !granting && <Button variant="light" size="compact-xs" mt={6} onClick={() => setGranting(true)}>Grant credits</Button>}
+      {prepaid && b.limit != null && ownLimit > 0n && <Note>It may be overdrawn by {show(b.capability, ownLimit)}.</Note>}
+      {prepaid && Number(b.in_doubt) > 0 && <Note>{show(b.capability, b.in_doubt)} cannot be spent while a node is down.</Note>}
+      {isForCredits && mayGrant && !granting && <SmallButton mt={6} onClick={() => setGranting(true)}>Grant credits</SmallButton>}
       {granting && <CreditForm budget={b} close={() => setGranting(false)} />}
       {alerting && <LowBalanceForm budget={b} close={() => setAlerting(false)} />}
       {prepaid && <CreditHistory budget={b} may={may} />}
@@ -102,7 +104,7 @@ function Delete({ budget: b, name, close }: { budget: Balance; name: string; clo
   const left = chain.data?.items.flatMap((k) => k.budgets).filter((x) => x.assignment !== b.assignment && x.capability === b.capability && x.available != null && x.enforcement === "hard")
     .sort((x, y) => Number(x.available) - Number(y.available));
   const names = useNames([b.entity, left?.[0]?.entity]);
-  const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/assignments/{id}", { params: { path: { account: a, id: b.assignment } } })));
+  const remove = useChange((_: void, a) => del("/v1/accounts/{account}/assignments/{id}", { account: a, id: b.assignment }));
   return (
     <Confirm title={`Delete “${name}” of ${b.subject ?? names.name(b.entity)}?`} action="Delete" close={close} change={remove}
       same={{ cli: `budget delete ${quote(account)} ${quote(b.assignment)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/assignments/${b.assignment}` } }}>

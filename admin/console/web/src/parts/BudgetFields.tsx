@@ -1,5 +1,5 @@
 // The fields of a budget, the same in every form: of an entity, a key, a policy and a default.
-import { Button, Group, NumberInput, Select, TagsInput, Text, TextInput } from "@mantine/core";
+import { Group, NumberInput, Select, TagsInput, Text } from "@mantine/core";
 import { useState } from "react";
 import { decimalsOf, nameOf, parseAmount, typed } from "../api/amount";
 import type { Schemas } from "../api/client";
@@ -7,6 +7,7 @@ import { useAccount, useCapabilities, useMainCapability } from "../api/queries";
 import { periodOf, periodParts } from "../api/time";
 import { periods } from "../api/words";
 import { usualThresholds } from "../api/thresholds";
+import { Field, RowButton, SmallButton } from "./controls";
 
 type Budget = Schemas["Budget"];
 type Period = string; // as periodOf writes it
@@ -78,7 +79,7 @@ export function PeriodField({ label = "Period", recurring, value, onChange }: Pe
   const counted = Object.entries({ ...(count ? { [every]: `Every N ${every}s` } : {}), ...several }).map(([unit, label]) => ({ value: periodOf({ every: unit, count: count ?? 2 }), label }));
   return (
     <div>
-      <Select label={label} value={value} allowDeselect={false} onChange={(v) => v && onChange(v)} data={[...usual.map(([unit, label]) => ({ value: unit, label })), ...counted]} />
+      <Select label={label} value={value} onChange={(v) => v && onChange(v)} data={[...usual.map(([unit, label]) => ({ value: unit, label })), ...counted]} />
       {count && <NumberInput required mt={6} aria-label={`Number of ${every}s`} leftSection="N" min={2} max={1000} allowDecimal={false} allowNegative={false} defaultValue={count} onChange={(n) => Number(n) > 1 && onChange(periodOf({ every, count: Number(n) }))} />}
     </div>
   );
@@ -88,13 +89,13 @@ export function BudgetFields({ value: d, onChange, autoFocus }: { value: Draft; 
   const capabilities = useCapabilities();
   return (
     <div className="budget-fields">
-      <TextInput label="Limit" placeholder={unlimited(d) ? "Unlimited" : d.capability === "usd" ? "20.00" : "1,000,000"} leftSection={d.capability === "usd" ? "$" : undefined} inputMode="decimal" data-autofocus={autoFocus || undefined}
-        value={d.text} onChange={(e) => onChange({ ...d, text: e.currentTarget.value })} error={d.text && !hasLimit(d) ? `Enter a ${decimalsOf(d.capability) ? "" : "whole "}number, such as 20` : undefined} />
-      <Select label="Unit" value={d.capability} allowDeselect={false} onChange={(v) => v && onChange({ ...d, capability: v })} data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))} />
+      <Field label="Limit" placeholder={unlimited(d) ? "Unlimited" : d.capability === "usd" ? "20.00" : "1,000,000"} unit={d.capability} data-autofocus={autoFocus || undefined}
+        value={d.text} onChange={(text) => onChange({ ...d, text })} error={d.text && !hasLimit(d) ? `Enter a ${decimalsOf(d.capability) ? "" : "whole "}number, such as 20` : undefined} />
+      <Select label="Unit" value={d.capability} onChange={(v) => v && onChange({ ...d, capability: v })} data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))} />
       <PeriodField value={d.every} onChange={(every) => onChange({ ...d, every })} />
       <TagsInput label="Models" placeholder={d.models.length ? "" : "All, or claude-opus-*"} value={d.models} onChange={(models) => onChange({ ...d, models })} />
-      <Select label="At the limit" value={d.soft ? "soft" : "hard"} allowDeselect={false} onChange={(v) => onChange({ ...d, soft: v === "soft" })} data={[{ value: "hard", label: "Refuse calls" }, { value: "soft", label: "Only warn" }]} />
-      <TextInput label="Alert at" placeholder="e.g. 50, 80" rightSection="%" value={d.alerts} onChange={(e) => onChange({ ...d, alerts: e.currentTarget.value })} error={!thresholdsOf(d) && "Enter whole percentages"} />
+      <Select label="At the limit" value={d.soft ? "soft" : "hard"} onChange={(v) => onChange({ ...d, soft: v === "soft" })} data={[{ value: "hard", label: "Refuse calls" }, { value: "soft", label: "Only warn" }]} />
+      <Field label="Alert at" placeholder="e.g. 50, 80" rightSection="%" value={d.alerts} onChange={(text) => onChange({ ...d, alerts: text })} error={!thresholdsOf(d) && "Enter whole percentages"} />
     </div>
   );
 }
@@ -106,12 +107,12 @@ export function useBudgetList(initial: Budget[] | undefined, { least = 0, every 
   const [drafts, setDrafts] = useState(() => (initial?.length ? initial.map(draftOf) : Array.from({ length: least }, () => fresh)));
   const fields = (
     <div>
-      <Group justify="space-between"><Text size="sm" fw={500}>Budgets</Text><Button variant="light" size="compact-xs" onClick={() => setDrafts([...drafts, fresh])}>Add budget</Button></Group>
+      <Group justify="space-between"><Text size="sm" fw={500}>Budgets</Text><SmallButton onClick={() => setDrafts([...drafts, fresh])}>Add budget</SmallButton></Group>
       {note && <Text size="xs" c="dimmed">{note}</Text>}
       {drafts.map((d, i) => (
         <div key={i} className="budget draft" role="group" aria-label={`Budget ${i + 1}`}>
           <BudgetFields value={d} onChange={(to) => setDrafts(drafts.with(i, to))} />
-          {drafts.length > least && <Button variant="subtle" color="gray" size="compact-xs" aria-label={`Remove budget ${i + 1}`} onClick={() => setDrafts(drafts.toSpliced(i, 1))}>×</Button>}
+          {drafts.length > least && <RowButton aria-label={`Remove budget ${i + 1}`} onClick={() => setDrafts(drafts.toSpliced(i, 1))}>×</RowButton>}
         </div>
       ))}
     </div>

@@ -1,11 +1,10 @@
 // The tree of budgets. Rows are fetched when their parent is opened, a page at a time as it comes into view, and only
 // those in view are in the page and asked for again: an account of 100,000 entities costs what is looked at.
-import { Text } from "@mantine/core";
 import { useElementSize } from "@mantine/hooks";
 import { useQueries } from "@tanstack/react-query";
 import { defaultRangeExtractor, useVirtualizer } from "@tanstack/react-virtual";
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState, type KeyboardEvent, type ReactNode } from "react";
-import { api, take, type Problem, type Schemas } from "../api/client";
+import { get, type Problem, type Schemas } from "../api/client";
 import { live, useMainCapability, type Balance, type Kin } from "../api/queries";
 import { kindOf } from "../api/words";
 import { BudgetCells, UsageBelow } from "./BudgetCells";
@@ -15,7 +14,7 @@ import { InheritedCell } from "./Inherited";
 import { Name } from "./Name";
 import { heightOfNotes, NoteCell } from "./NoteCell";
 import { notesOf } from "./RowNotes";
-import { Failure, Waiting } from "./Say";
+import { Failure, Note, Waiting } from "./Say";
 import { isSpent, SpendableCell, spendingOf, type Spending } from "./Spendable";
 import { usageOf } from "../api/plans";
 import { place } from "../place";
@@ -58,8 +57,8 @@ export function BudgetTree({ account, roots, capability, open, selected, empty, 
     queries: wanted.map(({ parent, after }) => ({
       queryKey: [account, "family", parent, after],
       queryFn: (): Promise<Page> => (parent === ""
-        ? take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id: after }, query: { period: period() } } }))
-        : take(api.GET("/v1/accounts/{account}/entities/{id}/children", { params: { path: { account, id: parent }, query: { period: period(), limit: pageSize, after: after || undefined } } }))),
+        ? get("/v1/accounts/{account}/entities/{id}/chain", { account, id: after }, { period: period() })
+        : get("/v1/accounts/{account}/entities/{id}/children", { account, id: parent }, { period: period(), limit: pageSize, after: after || undefined })),
       refetchInterval: parent === "" || seen.includes(`|${parent}:${after}|`) ? live : false as const,
     })),
     // Stable, so that it runs when an answer arrives and not on every scroll.
@@ -171,7 +170,7 @@ export function BudgetTree({ account, roots, capability, open, selected, empty, 
             const row = rows[index]!;
             const place = { transform: `translateY(${start}px)`, height: size, "--level": Math.max(0, row.level - 1) };
             if ("more" in row) {
-              return <div key={`more ${row.more}`} role="row" className="row placed" style={place}><span role="gridcell" style={{ paddingLeft: row.level * 20 + 24 }}><Text size="sm" c="dimmed">Loading…</Text></span></div>;
+              return <div key={`more ${row.more}`} role="row" className="row placed" style={place}><span role="gridcell" style={{ paddingLeft: row.level * 20 + 24 }}><Note>Loading…</Note></span></div>;
             }
             const { kin, level, chain } = row;
             const isOpen = kin.children > 0 && (roots.includes(kin.id) || open.includes(kin.id));

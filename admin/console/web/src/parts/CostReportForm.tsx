@@ -1,5 +1,5 @@
 // Creates or changes a cost report. Saving starts a run.
-import { Checkbox, Group, PasswordInput, SegmentedControl, TagsInput, Text, TextInput } from "@mantine/core";
+import { Group, PasswordInput, SegmentedControl, TagsInput, Text } from "@mantine/core";
 import { useState } from "react";
 import type { Schemas } from "../api/client";
 import { useEdit } from "../api/edit";
@@ -7,6 +7,7 @@ import { accountFlag, pathOf, type CostReport } from "../api/costReports";
 import { useMe } from "../api/me";
 import { useProviders } from "../api/providers";
 import { useAccount, useChange } from "../api/queries";
+import { Check, Field } from "./controls";
 import { FormDialog, SaveButtons } from "./Form";
 import { quote, Same } from "./Same";
 
@@ -34,14 +35,14 @@ export function CostReportForm({ of: r, close }: { of?: CostReport; close: () =>
         it.
       </Text>
       {!r && <SegmentedControl aria-label="Kind" value={kind} onChange={setKind} data={[{ value: "openai", label: "OpenAI" }, { value: "anthropic", label: "Anthropic" }]} />}
-      {!r && <TextInput label="Name" placeholder={kind} value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />}
+      {!r && <Field label="Name" placeholder={kind} value={id} onChange={setID} required data-autofocus />}
       <PasswordInput label="Admin key" description="The provider’s admin key, not an API key. Encrypted at rest, and never shown again." placeholder={r && "Leave empty to keep the stored one"} autoComplete="off" value={key} onChange={(e) => setKey(e.currentTarget.value)} />
-      {!r && me.operates && <Checkbox label="Only this account’s own providers" description="Otherwise the cluster’s providers, summed over all accounts." checked={own} onChange={(e) => setOwn(e.currentTarget.checked)} />}
+      {!r && me.operates && <Check label="Only this account’s own providers" description="Otherwise the cluster’s providers, summed over all accounts." checked={own} onChange={setOwn} />}
       <TagsInput label="Providers" description="Whose requests this bill is for." data={known.filter((p) => p.own === own).map((p) => p.id!)} value={providers} onChange={setProviders} />
       <TagsInput label="Models" description="Also count events of these models that did not go through a gateway." placeholder={kind === "openai" ? "gpt-*" : "claude-*"} value={models} onChange={setModels} />
       <Group grow align="start">
-        <TextInput label="Tolerance in USD a day" inputMode="decimal" value={tolerance} onChange={(e) => setTolerance(e.currentTarget.value)} />
-        <TextInput label="Base URL" placeholder="The provider’s public API" value={url} onChange={(e) => setURL(e.currentTarget.value)} />
+        <Field label="Tolerance in USD a day" inputMode="decimal" value={tolerance} onChange={setTolerance} />
+        <Field label="Base URL" placeholder="The provider’s public API" value={url} onChange={setURL} />
       </Group>
       <SaveButtons save={save} label={r ? "Save" : "Create"} disabled={!id || (!r && !key)} close={close} />
       <Same cli={cli} call={{ method: "PUT", path: pathOf(own, account, id || "ID"), from: form.from, body: { ...body, admin_key: key ? "…" : undefined } }} />

@@ -11,7 +11,7 @@ import { Card } from "./Card";
 import { Confirm } from "./Confirm";
 import { CostReportForm } from "./CostReportForm";
 import { quote } from "./Same";
-import { Failure, Waiting } from "./Say";
+import { Failure, Note, Waiting } from "./Say";
 
 const colors: Record<string, string> = { matches: "teal", differs: "red", failed: "red" };
 const Status = ({ of = "pending" }: { of?: string }) => <Badge size="sm" variant="light" color={colors[of] ?? "gray"}>{of}</Badge>;
@@ -34,7 +34,7 @@ export function CostReports({ besideBills }: { besideBills?: boolean }) {
     <Card title="Daily reconciliation" tools={add}>
       <Failure error={error ?? run.error} />
       {!items && !error && <Waiting rows={2} />}
-      {items?.length === 0 && <Text size="sm" c="dimmed">None.</Text>}
+      {items?.length === 0 && <Note>None.</Note>}
       {!!items?.length && (
         <div className="table-scroll" tabIndex={0}><table aria-label="Cost reports">
           <thead><tr><th scope="col">Name</th><th scope="col" className="text">Bills</th><th scope="col" className="text">Status</th><th scope="col" className="text">Last run</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>

@@ -1,13 +1,14 @@
 // Grants credits by hand, and says when a balance counts as low.
-import { Button, Group, Select, Text, TextInput } from "@mantine/core";
+import { Button, Group, Select, Text } from "@mantine/core";
 import { useState } from "react";
 import { parseAmount, typed } from "../api/amount";
-import { api, take } from "../api/client";
+import { api, get, take } from "../api/client";
 import { parseDecimal } from "../api/decimal";
 import { editBudget } from "../api/edit";
 import { useMe } from "../api/me";
 import { useAccount, useAsk, useChange, type Balance } from "../api/queries";
 import { quantity } from "../api/words";
+import { Field } from "./controls";
 import { flags, quote, Same } from "./Same";
 import { SameBudget } from "./SameBudget";
 import { Failure, SavedWith } from "./Say";
@@ -45,20 +46,20 @@ export function CreditForm({ budget: b, close }: { budget: Balance; close?: () =
   return (
     <form className="limit" aria-label="Grant credits" onSubmit={(e) => { e.preventDefault(); grant.mutate(); }}>
       <Group grow align="start" gap={8}>
-        <TextInput label="Amount" value={text} onChange={(e) => setText(e.currentTarget.value)} leftSection={b.capability === "usd" ? "$" : undefined} inputMode="decimal" error={text && !amount ? "Enter a number above 0, such as 1000" : undefined} />
-        <Select label="Lifetime" value={kind} allowDeselect={false} onChange={(v) => setKind(v ?? "")} data={kinds.filter((k) => mayRenew || k.value !== "month")} />
+        <Field label="Amount" value={text} onChange={setText} unit={b.capability} error={text && !amount ? "Enter a number above 0, such as 1000" : undefined} />
+        <Select label="Lifetime" value={kind} onChange={(v) => setKind(v ?? "")} data={kinds.filter((k) => mayRenew || k.value !== "month")} />
       </Group>
       <Group grow align="start" gap={8} mt={8}>
-        <TextInput label="Reason" description="The customer sees it" placeholder="Order 812" maxLength={1000} value={reason} onChange={(e) => setReason(e.currentTarget.value)} />
-        <TextInput label="Priority" description="The lowest is spent first" inputMode="numeric" value={priority} onChange={(e) => setPriority(e.currentTarget.value)} error={ordered ? undefined : "Enter 0 to 100"} />
+        <Field label="Reason" description="The customer sees it" placeholder="Order 812" maxLength={1000} value={reason} onChange={setReason} />
+        <Field label="Priority" description="The lowest is spent first" inputMode="numeric" value={priority} onChange={setPriority} error={ordered ? undefined : "Enter 0 to 100"} />
       </Group>
-      <TextInput
+      <Field
         mt={8}
         label="Price"
         description="What the customer paid, in your invoice currency. 0: free. Empty: unknown."
         inputMode="decimal"
         value={priceText}
-        onChange={(e) => setPriceText(e.currentTarget.value)}
+        onChange={setPriceText}
         error={isPriceWrong ? "Enter a number, such as 19.99" : undefined}
       />
       {!!amount && Number(b.overdraft) > 0 && <Text size="sm" mt={8} role="status">It first pays the overdraft of {quantity(b.capability, b.overdraft!)}.</Text>}
@@ -73,7 +74,7 @@ export function CreditForm({ budget: b, close }: { budget: Balance; close?: () =
 export function LowBalanceForm({ budget: b, close }: { budget: Balance; close: () => void }) {
   const [text, setText] = useState(b.low_balance ? typed(b.capability, b.low_balance) : "");
   const amount = text === "" ? 0n : parseAmount(b.capability, text);
-  const read = (account: string) => take(api.GET("/v1/accounts/{account}/assignments/{id}", { params: { path: { account, id: b.assignment } } }));
+  const read = (account: string) => get("/v1/accounts/{account}/assignments/{id}", { account, id: b.assignment });
   const stored = useAsk(["assignment", b.assignment], read).data;
   const [alerts, setAlerts] = useState<string>();
   const thresholds = thresholdsOf({ alerts: alerts ?? "" });
@@ -81,16 +82,16 @@ export function LowBalanceForm({ budget: b, close }: { budget: Balance; close: (
   const save = useChange((_: void, account) => editBudget(account, b.assignment, change), close);
   return (
     <form className="limit" onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
-      <TextInput label="Low balance" description={`Alerts once after each grant, when this much or less remains. Empty: no alert.${b.default ? " It makes this budget an exception from its default." : ""}`}
-        value={text} onChange={(e) => setText(e.currentTarget.value)} leftSection={b.capability === "usd" ? "$" : undefined} inputMode="decimal" error={amount === undefined ? "Enter a number, such as 100" : undefined} />
-      <TextInput
+      <Field label="Low balance" description={`Alerts once after each grant, when this much or less remains. Empty: no alert.${b.default ? " It makes this budget an exception from its default." : ""}`}
+        value={text} onChange={setText} unit={b.capability} error={amount === undefined ? "Enter a number, such as 100" : undefined} />
+      <Field
         mt={8}
         label="Alert at"
         description="Percentages used of the live grants. They start again at each grant and renewal."
         placeholder="e.g. 50, 80"
         rightSection="%"
         value={alerts ?? stored?.alert_thresholds?.join(", ") ?? ""}
-        onChange={(e) => setAlerts(e.currentTarget.value)}
+        onChange={setAlerts}
         error={!thresholds && "Enter whole percentages"}
       />
       <Failure error={save.error} />

@@ -1,7 +1,7 @@
 // A month's credits in money: what was sold, earned and is still deferred, against what the calls cost.
 import { Button, Group, SegmentedControl, Text } from "@mantine/core";
 import { useState } from "react";
-import { api, download, take, type Problem, type Schemas } from "../api/client";
+import { download, get, type Problem, type Schemas } from "../api/client";
 import { useAccount, useAsk } from "../api/queries";
 import { Card } from "./Card";
 import { Failure, Waiting } from "./Say";
@@ -43,7 +43,7 @@ export function CreditRevenue({ month }: { month: string }) {
   // It reads every customer, so it does not refresh by itself.
   const { data, error } = useAsk(
     ["credit revenue", month, by],
-    () => take(api.GET("/v1/accounts/{account}/credit-revenue", { params: { path: { account }, query } })),
+    () => get("/v1/accounts/{account}/credit-revenue", { account }, query),
     { refetchInterval: false, placeholderData: undefined },
   );
   function save() {

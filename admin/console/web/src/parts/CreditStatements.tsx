@@ -1,6 +1,6 @@
 // A month's credits, by budget: from the opening balance to the closing one.
 import { Text } from "@mantine/core";
-import { api, take } from "../api/client";
+import { get } from "../api/client";
 import { useMe } from "../api/me";
 import { useAsk } from "../api/queries";
 import { noun } from "../api/words";
@@ -16,7 +16,7 @@ const figures = Object.keys(columns) as (keyof typeof columns)[];
 /** Shows nothing in a month without credits. */
 export function CreditStatements({ month }: { month: string }) {
   const me = useMe();
-  const { data, error } = useAsk(["credit statements", month], (account) => take(api.GET("/v1/accounts/{account}/credit-statements", { params: { path: { account }, query: { month, limit: 100 } } })),
+  const { data, error } = useAsk(["credit statements", month], (account) => get("/v1/accounts/{account}/credit-statements", { account }, { month, limit: 100 }),
     { enabled: me.can("assignment:read"), refetchInterval: 15_000, placeholderData: undefined });
   if (!data?.items.length && !data?.next) return <Failure error={error} />;
   const balances = (

@@ -2,7 +2,7 @@
 import { Button, Text } from "@mantine/core";
 import { useState } from "react";
 import { show } from "../api/amount";
-import { api, take } from "../api/client";
+import { del, post } from "../api/client";
 import { creditTone, dayOf, hasCredits, useDebits, useGrants, type CreditGrant, type Credits } from "../api/credits";
 import { useChain } from "../api/me";
 import { useAccount, useChange, type Balance } from "../api/queries";
@@ -12,7 +12,7 @@ import { place } from "../place";
 import { Amount } from "./Amount";
 import { Confirm } from "./Confirm";
 import { lastArgument, quote } from "./Same";
-import { Failure } from "./Say";
+import { Failure, Note } from "./Say";
 import { usePlan } from "../api/plans";
 import "./credits.css";
 
@@ -37,7 +37,7 @@ export function CreditBalance({ of: b }: { of: Credits & { reserved?: number } }
     <div className="credit-balance">
       <strong className={tone}><Amount capability={b.capability} value={b.credit_remaining} /></strong>
       <span> {b.capability !== "usd" && `${noun(b.capability)} `}remaining{tone === "warm" && ", running low"}</span>
-      <Text size="sm" c="dimmed">{Number(b.reserved) > 0 && <>{show(b.capability, b.reserved!)} reserved for calls in progress. </>}<CreditOutlook of={b} /></Text>
+      <Note>{Number(b.reserved) > 0 && <>{show(b.capability, b.reserved!)} reserved for calls in progress. </>}<CreditOutlook of={b} /></Note>
     </div>
   );
 }
@@ -125,7 +125,7 @@ export function CreditHistory({ budget: b, may }: { budget: Balance; may: boolea
 function VoidGrant({ budget: b, grant: g, close }: { budget: Balance; grant: CreditGrant; close: () => void }) {
   const { id: account } = useAccount();
   const grant = g.id ?? "";
-  const change = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}", { params: { path: { account: a, id: b.assignment, grant } } })));
+  const change = useChange((_: void, a) => del("/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}", { account: a, id: b.assignment, grant }));
   return (
     <Confirm title={`Void “${g.reason || grant}”?`} action="Void" close={close} change={change}
       same={{ cli: `credit void ${quote(account)} ${quote(b.assignment)} ${lastArgument(grant)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/assignments/${b.assignment}/credit-grants/${encodeURIComponent(grant)}` } }}>
@@ -137,7 +137,7 @@ function VoidGrant({ budget: b, grant: g, close }: { budget: Balance; grant: Cre
 function EndGrant({ budget: b, grant: g, close }: { budget: Balance; grant: CreditGrant; close: () => void }) {
   const { id: account, zone } = useAccount();
   const grant = g.id ?? "";
-  const change = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}/end", { params: { path: { account: a, id: b.assignment, grant } } })));
+  const change = useChange((_: void, a) => post("/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}/end", { account: a, id: b.assignment, grant }));
   return (
     <Confirm title={`End “${g.reason || grant}”?`} action="End renewals" close={close} change={change}
       same={{ cli: `credit end ${quote(account)} ${quote(b.assignment)} ${lastArgument(grant)}`, call: { method: "POST", path: `/v1/accounts/${account}/assignments/${b.assignment}/credit-grants/${encodeURIComponent(grant)}/end` } }}>

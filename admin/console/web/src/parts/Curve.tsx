@@ -1,8 +1,8 @@
 // A budget's use over its period, with its limit and the thresholds at which people are told: when each was passed is on the line.
-import { Button, Group, TagsInput, Text } from "@mantine/core";
+import { Button, Group, TagsInput } from "@mantine/core";
 import { useMemo, useState } from "react";
 import { dollars, show, toUnits } from "../api/amount";
-import { api, take } from "../api/client";
+import { get } from "../api/client";
 import { editBudget } from "../api/edit";
 import { useMay } from "../api/me";
 import { useName } from "../api/names";
@@ -13,14 +13,14 @@ import { top } from "../api/top";
 import { Chart } from "../charts";
 import { Bar } from "./Bar";
 import { SameBudget } from "./SameBudget";
-import { Failure, Waiting } from "./Say";
+import { Failure, Note, Waiting } from "./Say";
 
 const day = 86_400_000;
 
 export function Curve({ budget: b }: { budget: Balance }) {
   const { zone } = useAccount();
   const name = useName(b.entity);
-  const terms = useAsk(["assignment", b.assignment], (account) => take(api.GET("/v1/accounts/{account}/assignments/{id}", { params: { path: { account, id: b.assignment } } })));
+  const terms = useAsk(["assignment", b.assignment], (account) => get("/v1/accounts/{account}/assignments/{id}", { account, id: b.assignment }));
   const start = b.resets_at ? b.period_start : terms.data?.created_at; // the period of a lifetime budget starts in 1970
   const from = b.resets_at ? new Date(b.period_start) : bucketAt(new Date(start ?? 0), "day", zone)[0];
   const drawable = useMay("ledger:read", b.entity) && !b.subject && !b.models?.length && !hasCredits(b); // the entity's sums are those of the budget
@@ -58,7 +58,7 @@ function Thresholds({ budget: b, now }: { budget: Balance; now: string[] }) {
   const wrong = text.some((t) => !/^\d+$/.test(t) || Number(t) < 1);
   const change = { alert_thresholds: text.map(Number).sort((x, y) => x - y) };
   const save = useChange((_: void, account) => editBudget(account, b.assignment, change));
-  if (!may || b.default || b.policy) return <Text size="sm" c="dimmed">{now.length ? `Alerts at ${now.join("%, ")}%.` : "No alert thresholds."}</Text>;
+  if (!may || b.default || b.policy) return <Note>{now.length ? `Alerts at ${now.join("%, ")}%.` : "No alert thresholds."}</Note>;
   return (
     <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
       <Group gap={8} align="end" mt={8}><TagsInput size="xs" flex={1} label="Alert thresholds (%)" value={text} onChange={setText} error={wrong ? "Whole numbers, such as 80" : undefined} /><Button type="submit" variant="light" loading={save.isPending} disabled={wrong || text.join() === now.join()}>Save</Button></Group>

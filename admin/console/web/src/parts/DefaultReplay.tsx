@@ -3,7 +3,7 @@ import { Button, Loader, Text } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useState } from "react";
 import { show, toJSON } from "../api/amount";
-import { api, take, type Schemas } from "../api/client";
+import { post, type Schemas } from "../api/client";
 import { each, type Default } from "../api/defaults";
 import { useMay } from "../api/me";
 import { useAccount, useAsk } from "../api/queries";
@@ -35,7 +35,7 @@ function BudgetReplay({ of: body }: { of: Schemas["DefaultSimulation"] }) {
   const [asked] = useDebouncedValue(wanted, 400);
   const { data, error } = useAsk(
     ["default replay", wanted],
-    (account) => take(api.POST("/v1/accounts/{account}/default-simulations", { params: { path: { account } }, body })),
+    (account) => post("/v1/accounts/{account}/default-simulations", { account }, body),
     { enabled: asked === wanted, refetchInterval: false, staleTime: 60_000, placeholderData: undefined },
   );
   if (error) return <div className="note">There is no replay: {error.detail}</div>;

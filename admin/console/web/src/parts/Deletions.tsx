@@ -1,10 +1,10 @@
 // Deleted accounts, and the nodes whose disks may still have erased or purged data.
 import { Badge, Text } from "@mantine/core";
-import { api, take, type Schemas } from "../api/client";
+import { api, get, take, type Schemas } from "../api/client";
 import { useAsk } from "../api/queries";
 import { fromNow } from "../api/time";
 import { Card } from "./Card";
-import { Failure } from "./Say";
+import { Failure, Note } from "./Say";
 
 const stages: Record<Schemas["Deletion"]["status"], { order: number; colour: string }> = {
   scheduled: { order: 0, colour: "orange" }, purging: { order: 1, colour: "blue" }, scrubbing: { order: 2, colour: "blue" }, purged: { order: 3, colour: "gray" },
@@ -13,7 +13,7 @@ const shown = 20;
 
 export function Deletions() {
   const deletions = useAsk(["deletions"], () => take(api.GET("/v1/deletions", { params: { query: { limit: 1000 } } })));
-  const scrub = useAsk(["scrub"], () => take(api.GET("/v1/cluster/scrub"))).data;
+  const scrub = useAsk(["scrub"], () => get("/v1/cluster/scrub")).data;
   const all = [...(deletions.data?.items ?? [])].sort((a, b) => stages[a.status].order - stages[b.status].order || b.deleted_at.localeCompare(a.deleted_at));
   if (!all.length && !scrub?.requested_at) return null;
   const pending = scrub?.nodes?.filter((n) => n.pending).map((n) => n.id) ?? [];
@@ -39,7 +39,7 @@ export function Deletions() {
           ))}</tbody>
         </table></div>
       )}
-      {all.length > shown && <Text size="sm" c="dimmed" mt="sm">For the others, run <code>bursar account deletions</code>.</Text>}
+      {all.length > shown && <Note mt="sm">For the others, run <code>bursar account deletions</code>.</Note>}
     </Card>
   );
 }

@@ -1,6 +1,6 @@
 import { Autocomplete, type AutocompleteProps } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
-import { api, take } from "../api/client";
+import { get } from "../api/client";
 import { useMe } from "../api/me";
 import { useAsk } from "../api/queries";
 import { kindOf } from "../api/words";
@@ -8,7 +8,7 @@ import { kindOf } from "../api/words";
 /** The entities of a type among the account's first ones, to offer before anything is typed. all: there are no others. */
 export function useFirstOfType(type: string | string[] | undefined) {
   const reads = useMe().can("entity:read");
-  const { data } = useAsk(["first entities"], (account) => take(api.GET("/v1/accounts/{account}/entities", { params: { path: { account }, query: { limit: 500 } } })), { enabled: !!type && reads, refetchInterval: false });
+  const { data } = useAsk(["first entities"], (account) => get("/v1/accounts/{account}/entities", { account }, { limit: 500 }), { enabled: !!type && reads, refetchInterval: false });
   return { items: data?.items.filter((e) => [type].flat().includes(e.type) && !e.archived) ?? [], all: !!data && !data.next };
 }
 
@@ -16,7 +16,7 @@ export function useFirstOfType(type: string | string[] | undefined) {
 export function EntityField({ value, type, ...props }: Omit<AutocompleteProps, "data" | "type"> & { value: string; type?: string | string[] }) {
   const [text] = useDebouncedValue(value.trim(), 120);
   const reads = useMe().can("entity:read");
-  const { data } = useAsk(["search", text], (account) => take(api.GET("/v1/accounts/{account}/search", { params: { path: { account }, query: { text, limit: type ? 50 : 8 } } })), { enabled: text !== "" && reads, refetchInterval: false });
+  const { data } = useAsk(["search", text], (account) => get("/v1/accounts/{account}/search", { account }, { text, limit: type ? 50 : 8 }), { enabled: text !== "" && reads, refetchInterval: false });
   const first = useFirstOfType(type).items.slice(0, 50).map((e) => ({ id: e.id, name: e.name, type: e.type, path: [] }));
   const found = value === "" ? first : (data?.items.filter((f) => f.kind !== "event" && (!type || [type].flat().includes(f.type))) ?? []);
   const ids = [...new Set(found.map((f) => f.id))];

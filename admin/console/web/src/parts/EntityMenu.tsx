@@ -1,8 +1,8 @@
 // What is done to an entity itself: something new below it, another name or place, and its end.
-import { Group, Select, Text, TextInput } from "@mantine/core";
+import { Group, Select, Text } from "@mantine/core";
 import { useState } from "react";
 import { useAddress } from "../address";
-import { api, take } from "../api/client";
+import { api, post, take } from "../api/client";
 import { edit } from "../api/edit";
 import { useMay, useMayBelow, useMe } from "../api/me";
 import { useAccount, useChange, type Kin } from "../api/queries";
@@ -13,6 +13,7 @@ import { Actions } from "./Actions";
 import { ChangePlan } from "./ChangePlan";
 import { useCheckedSave } from "./CheckedSave";
 import { Confirm, WhatStops } from "./Confirm";
+import { Field } from "./controls";
 import { CostCenter } from "./CostCenter";
 import { EntityField } from "./EntityField";
 import { FormDialog, SaveButtons } from "./Form";
@@ -31,7 +32,7 @@ export function EntityMenu({ of: k }: { of: Kin }) {
   const { usual } = useChildTypes(k);
   const mayAdd = useMayBelow("entity:write", k.id) && !!usual && !k.archived && (k.type !== "team" || !!place.root);
   const path = { account, id: k.id };
-  const archive = useChange((_: void) => take(api.POST("/v1/accounts/{account}/entities/{id}/archive", { params: { path } })));
+  const archive = useChange((_: void) => post("/v1/accounts/{account}/entities/{id}/archive", path));
   return (
     <>
       <Actions of={k.name || k.id} items={[
@@ -81,10 +82,10 @@ export function NewEntity({ parent, close }: { parent: Pick<Kin, "id" | "name" |
   return (
     <FormDialog title={`New ${(types.find((t) => t.id === type)?.name || type).toLowerCase()} in ${parent.name || parent.id}`} close={close} submit={() => create.mutate()}>
       <Group grow align="start">
-        <TextInput label="Name" placeholder="Research" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
-        <Select label="Type" value={type} allowDeselect={false} onChange={(v) => v && setType(v)} data={types.map((t) => ({ value: t.id, label: t.name || t.id }))} />
+        <Field label="Name" placeholder="Research" value={name} onChange={setName} required data-autofocus />
+        <Select label="Type" value={type} onChange={(v) => v && setType(v)} data={types.map((t) => ({ value: t.id, label: t.name || t.id }))} />
       </Group>
-      <TextInput label="ID" description="Applications use it in API calls. It cannot be changed." value={id} onChange={(e) => setID(e.currentTarget.value)} required />
+      <Field label="ID" description="Applications use it in API calls. It cannot be changed." value={id} onChange={setID} required />
       <SaveButtons save={create} label="Create" disabled={!id || !type} close={close} />
       <Same cli={`entity set ${quote(account)} ${quote(id || "ID")} ${quote(type || "TYPE")} --parent ${quote(parent.id)}${name ? ` --name ${quote(name)}` : ""}`} call={{ method: "PUT", path: `/v1/accounts/${account}/entities`, body }} />
     </FormDialog>
@@ -96,7 +97,7 @@ function Rename({ of: k, close }: { of: Kin; close: () => void }) {
   const save = useChange((_: void, a) => edit(["accounts", a, "entities"], { entities: [{ id: k.id, name: k.name }] }, { entities: [{ id: k.id, name }] }), close);
   return (
     <FormDialog title={`Rename ${k.name || k.id}`} close={close} submit={() => save.mutate()}>
-      <TextInput label="Name" description={`Its ID stays “${k.id}”.`} value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
+      <Field label="Name" description={`Its ID stays “${k.id}”.`} value={name} onChange={setName} required data-autofocus />
       <SaveButtons save={save} label="Save" disabled={name === k.name} close={close} />
     </FormDialog>
   );
@@ -107,7 +108,7 @@ function Move({ of: k, close }: { of: Kin; close: () => void }) {
   const [parent, setParent] = useState("");
   const move = useCheckedSave({
     of: parent, then: close, check: () => stoppedByMove(account, k.id, parent),
-    save: () => take(api.POST("/v1/accounts/{account}/entities/{id}/move", { params: { path: { account, id: k.id } }, body: { parent } })),
+    save: () => post("/v1/accounts/{account}/entities/{id}/move", { account, id: k.id }, { parent }),
   });
   return (
     <FormDialog title={`Move ${k.name || k.id}`} close={close} submit={move.submit}>

@@ -1,7 +1,7 @@
 // An entity with every budget that its calls are charged to: its own, and those above it.
-import { Breadcrumbs, Button, Group, Text } from "@mantine/core";
+import { Breadcrumbs, Group, Text } from "@mantine/core";
 import { To, useAddress } from "../address";
-import { api, take } from "../api/client";
+import { get } from "../api/client";
 import { balanceText, hasCredits } from "../api/credits";
 import { useMay, useMe } from "../api/me";
 import { useName } from "../api/names";
@@ -15,10 +15,11 @@ import { place } from "../place";
 import { Bar } from "./Bar";
 import { BudgetCard } from "./BudgetCard";
 import { FromDefault } from "./BudgetCells";
+import { SmallButton } from "./controls";
 import { EntityMenu } from "./EntityMenu";
 import { InheritedList } from "./Inherited";
 import { ChangeLimit } from "./limit/ChangeLimit";
-import { Failure, Waiting } from "./Say";
+import { Failure, Note, Waiting } from "./Say";
 import { SpendableList } from "./Spendable";
 import { usageOf } from "../api/plans";
 import { PlanCard } from "./Plan";
@@ -34,7 +35,7 @@ function RefusedLately({ id }: { id: string }) {
 export function EntityPanel({ id, close }: { id: string; close: () => void }) {
   const { set, query } = useAddress();
   const mayBudget = useMay("assignment:write", id);
-  const { data, error } = useAsk(["family", "chain", id], (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id }, query: { period: "current" } } })), { placeholderData: undefined });
+  const { data, error } = useAsk(["family", "chain", id], (account) => get("/v1/accounts/{account}/entities/{id}/chain", { account, id }, { period: "current" }), { placeholderData: undefined });
   const self = data?.items.at(-1);
   const name = useName(id);
   const me = useMe();
@@ -68,8 +69,8 @@ export function EntityPanel({ id, close }: { id: string; close: () => void }) {
             {isTeam && <To page="teams" q={{ team: id }} size="sm">Lead, members and requests</To>}
           </Group>
           {self.type !== "key" && <PlanCard entity={id} name={self.name || id} offer={!self.period?.of_plan && !self.archived} />}
-          <div className="section"><h3>Budgets</h3>{mayBudget && <Button variant="light" size="compact-xs" onClick={() => set({ new: "budget" })}>New budget</Button>}</div>
-          {self.budgets.length === 0 && <Text size="sm" c="dimmed">None of its own.</Text>}
+          <div className="section"><h3>Budgets</h3>{mayBudget && <SmallButton onClick={() => set({ new: "budget" })}>New budget</SmallButton>}</div>
+          {self.budgets.length === 0 && <Note>None of its own.</Note>}
           {self.budgets.map((b) => <BudgetCard key={b.assignment} budget={b} />)}
           <InheritedList chain={data.items} />
           {above.length > 0 && <div className="section"><h3>Budgets above it</h3></div>}

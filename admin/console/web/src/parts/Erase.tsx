@@ -1,10 +1,11 @@
 // Erases a person in three steps: who, what would go and what would stay, and the result.
-import { Alert, Button, Group, Modal, Select, Stack, Text, TextInput } from "@mantine/core";
+import { Alert, Button, Group, Modal, Select, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { useAddress } from "../address";
-import { api, take, type Schemas } from "../api/client";
+import { post, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useAccount, useChange } from "../api/queries";
+import { Field } from "./controls";
 import { Form, SaveButtons } from "./Form";
 import { quote, Same } from "./Same";
 import { Failure } from "./Say";
@@ -30,7 +31,7 @@ export function Erase({ firstKind, close }: { firstKind: string; close: () => vo
   const [value, setValue] = useState("");
   const [repeated, setRepeated] = useState("");
   const subject = `${kind}:${value}`;
-  const send = (dryRun: boolean) => (_: void, account: string) => take(api.POST("/v1/accounts/{account}/erasures", { params: { path: { account } }, body: { subject, dry_run: dryRun } }));
+  const send = (dryRun: boolean) => (_: void, account: string) => post("/v1/accounts/{account}/erasures", { account }, { subject, dry_run: dryRun });
   const preview = useChange(send(true)), erase = useChange(send(false));
   const same = <Same cli={`erase ${quote(id)} ${quote(value ? subject : `${kind}:VALUE`)}${preview.data ? "" : " --dry-run"}`} call={{ method: "POST", path: `/v1/accounts/${id}/erasures`, body: { subject, dry_run: !preview.data } }} />;
   const title = erase.data ? `${value} is erased` : preview.data ? `Erase ${value}?` : "Erase a person";
@@ -45,7 +46,7 @@ export function Erase({ firstKind, close }: { firstKind: string; close: () => vo
       ) : preview.data ? (
         <Form submit={() => erase.mutate()}>
           <Effects of={preview.data} />
-          <TextInput label={`This cannot be undone. To confirm, type ${value}`} autoFocus autoComplete="off" value={repeated} onChange={(e) => setRepeated(e.currentTarget.value)} styles={{ label: { overflowWrap: "anywhere" } }} />
+          <Field label={`This cannot be undone. To confirm, type ${value}`} autoFocus autoComplete="off" value={repeated} onChange={setRepeated} styles={{ label: { overflowWrap: "anywhere" } }} />
           <Failure error={erase.error} />
           <Group justify="end">
             <Button variant="default" onClick={close}>Cancel</Button>
@@ -56,9 +57,9 @@ export function Erase({ firstKind, close }: { firstKind: string; close: () => vo
       ) : (
         <Form submit={() => preview.mutate()}>
           <Text size="sm">Removes a name from {name}, on every node. Amounts, statements and hashes stay. You see what changes before you confirm.</Text>
-          <Select label="Who" allowDeselect={false} value={kind} onChange={(v) => setKind(v ?? kind)} data={[{ value: "member", label: "A former member" }, { value: "end_user", label: "An end user" }]} />
-          <TextInput label={kind === "member" ? "Email" : "End user"} description={kind === "member" ? "Remove the member first." : "Exactly as calls send it, such as u-17."}
-            data-autofocus required withAsterisk={false} autoComplete="off" value={value} onChange={(e) => setValue(e.currentTarget.value)} />
+          <Select label="Who" value={kind} onChange={(v) => setKind(v ?? kind)} data={[{ value: "member", label: "A former member" }, { value: "end_user", label: "An end user" }]} />
+          <Field label={kind === "member" ? "Email" : "End user"} description={kind === "member" ? "Remove the member first." : "Exactly as calls send it, such as u-17."}
+            data-autofocus required withAsterisk={false} autoComplete="off" value={value} onChange={setValue} />
           <SaveButtons save={preview} label="Review" close={close} />
           {same}
         </Form>

@@ -1,7 +1,7 @@
 // May she? With what decides it: the place, or the role that is missing.
 import { Alert, Group, Select, Text } from "@mantine/core";
 import { useState } from "react";
-import { api, take } from "../api/client";
+import { post } from "../api/client";
 import { useAccount, useAsk } from "../api/queries";
 import { useNames } from "../api/names";
 import { nameOfRole, permissions, useRoles } from "../api/roles";
@@ -16,14 +16,14 @@ export function Explain({ member, name }: { member: string; name: string }) {
   const [entity, setEntity] = useState("");
   const [asked, setAsked] = useState("");
   const body = { member, action, entity: asked };
-  const { data, error } = useAsk(["explain", body], (a) => take(api.POST("/v1/accounts/{account}/explain", { params: { path: { account: a } }, body })), { enabled: !!asked, refetchInterval: false, placeholderData: undefined });
+  const { data, error } = useAsk(["explain", body], (a) => post("/v1/accounts/{account}/explain", { account: a }, body), { enabled: !!asked, refetchInterval: false, placeholderData: undefined });
   const place = useNames(data?.place.path ?? []).name;
   const held = data?.role.held.map((h) => `${nameOfRole(roles, h.role)} at ${place(h.entity)}`) ?? [];
   return (
     <div className="explain">
       <div className="section"><h3>Check a permission of {name}</h3></div>
       <Group gap={8} grow align="end">
-        <Select size="xs" aria-label="Permission" searchable value={action} allowDeselect={false} onChange={(v) => v && setAction(v)} data={Object.entries(permissions).map(([value, label]) => ({ value, label }))} />
+        <Select size="xs" aria-label="Permission" searchable value={action} onChange={(v) => v && setAction(v)} data={Object.entries(permissions).map(([value, label]) => ({ value, label }))} />
         <EntityField size="xs" aria-label="Where" placeholder={`at ${account}, or a team`} value={entity} onChange={setEntity} onOptionSubmit={setAsked} onBlur={() => setAsked(entity.trim())} onKeyDown={(e) => { if (e.key === "Enter") setAsked(entity.trim()); }} />
       </Group>
       <Failure error={error} />

@@ -1,5 +1,4 @@
 // Says that a new budget resets with its customer's billing period. The node decides that, by the same rule.
-import { Text } from "@mantine/core";
 import type { Schemas } from "../api/client";
 import { useChain } from "../api/me";
 import { useNames } from "../api/names";
@@ -8,6 +7,7 @@ import { useAccount, type Kin } from "../api/queries";
 import { periodOf, periodParts } from "../api/time";
 import { place } from "../place";
 import { Name } from "./Name";
+import { Note } from "./Say";
 
 type Cadence = Schemas["Budget"]["cadence"];
 
@@ -26,9 +26,9 @@ export function FollowsPeriod({ entity, budgets }: { entity: string; budgets: { 
   const self = useChain(exists ? entity : undefined).data?.items.at(-1);
   if (!self?.period || !budgets.some((b) => followsPeriod(self, b.cadence))) return null;
   return (
-    <Text size="sm" c="dimmed">
+    <Note>
       It resets on the billing day of <Name id={self.period.customer} />, whose period is{" "}
       {periodText(self.period, zone)}.
-    </Text>
+    </Note>
   );
 }

@@ -1,10 +1,11 @@
 // A forgotten password: asking for the mail, and the page that its link opens.
-import { Anchor, Button, Paper, PasswordInput, Stack, Text, TextInput, Title } from "@mantine/core";
+import { Anchor, Button, Paper, PasswordInput, Stack, Text, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState, type ReactNode } from "react";
 import { session, type Problem } from "../api/client";
+import { Field } from "./controls";
 import { Mark } from "./Mark";
-import { Failure } from "./Say";
+import { Failure, Note } from "./Say";
 
 /** Without its code a problem gets no promise of an automatic retry, which these forms do not make. */
 const plain = (p: Problem | null) => p && { ...p, code: "", detail: p.detail || "The node does not respond. Is it running?" };
@@ -30,9 +31,9 @@ export function ForgotPassword({ email: typed, back }: { email: string; back: ()
   return (
     <Card title={ask.isSuccess ? "Check your inbox" : "Reset your password"} submit={ask.mutate} back={back}>
       {ask.isSuccess ? <Text size="sm" role="status">If {email.trim()} has a Bursar password, a reset link is on its way. It works once, for an hour.</Text> : <>
-        <Text size="sm" c="dimmed">We will mail you a link. If you sign in with SSO, reset your password at your identity provider.</Text>
+        <Note>We will mail you a link. If you sign in with SSO, reset your password at your identity provider.</Note>
         <Failure error={plain(ask.error)} />
-        <TextInput type="email" label="Email" autoComplete="username" autoFocus value={email} onChange={(e) => setEmail(e.currentTarget.value)} />
+        <Field type="email" label="Email" autoComplete="username" autoFocus value={email} onChange={setEmail} />
         <Button type="submit" size="sm" loading={ask.isPending} disabled={!email.trim()}>Send reset link</Button>
       </>}
     </Card>

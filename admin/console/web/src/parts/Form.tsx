@@ -6,9 +6,9 @@ import { Objected, type CheckedSave } from "./CheckedSave";
 import { Failure } from "./Say";
 import { WarningBox } from "./Warning";
 
-type FormProps = { submit: () => unknown; children: ReactNode };
+type FormProps = { submit: () => unknown; mt?: string; children: ReactNode };
 
-export function Form({ submit, children }: FormProps) {
+export function Form({ submit, ...stack }: FormProps) {
   const [element, place] = useState<HTMLElement | null>(null);
   function onSubmit(e: FormEvent) {
     e.preventDefault();
@@ -17,7 +17,7 @@ export function Form({ submit, children }: FormProps) {
   return (
     <form onSubmit={onSubmit}>
       <WarningBox value={{ element, place }}>
-        <Stack gap="sm">{children}</Stack>
+        <Stack gap="sm" {...stack} />
       </WarningBox>
     </form>
   );

@@ -1,17 +1,18 @@
 // Somebody is invited with a role at a place, or is given one more.
 import { Alert, Button, Group, Modal, Select, Stack, Text, TextInput } from "@mantine/core";
-import { useState, type FormEvent } from "react";
+import { useState } from "react";
 import { useAddress } from "../address";
 import { useRoleChoices } from "../api/choices";
-import { api, node, take, type Problem } from "../api/client";
+import { node, post, type Problem } from "../api/client";
 import { useChain } from "../api/me";
 import { useAccount, useChange } from "../api/queries";
 import { nameOfRole, permissions, useRoles, type Held } from "../api/roles";
 import { usePlacesOfType } from "../api/teams";
 import { fromNow, startOfTyped } from "../api/time";
 import { addresses, inviteAll, ManyInvited, maxInvited } from "../pages/members/InviteMany";
+import { Field } from "./controls";
 import { EntityField } from "./EntityField";
-import { FormDialog } from "./Form";
+import { FormDialog, SaveButtons } from "./Form";
 import { Name } from "./Name";
 import { Failure, Warnings } from "./Say";
 import { Copyable, quote, Same } from "./Same";
@@ -42,7 +43,6 @@ function useGrant() {
         <Select
           label="Role"
           value={id}
-          allowDeselect={false}
           onChange={(v) => v && setID(v)}
           data={roles.map((r) => ({ value: r.id!, label: nameOfRole(roles, r.id!) }))}
         />
@@ -62,7 +62,7 @@ export function Invite({ close }: { close: () => void }) {
   const [name, setName] = useState("");
   const { grant, fields, ready } = useGrant();
   const body = { email: email.trim(), name, roles: [grant] };
-  const invite = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/members", { params: { path: { account: a } }, body })));
+  const invite = useChange((_: void, a) => post("/v1/accounts/{account}/members", { account: a }, body));
   const emails = addresses(email), several = emails.length > 1;
   const many = useChange((_: void, a) => inviteAll(a, emails, grant));
   const made = invite.data;
@@ -90,9 +90,9 @@ export function Invite({ close }: { close: () => void }) {
   return (
     <FormDialog title="Invite a member" close={close} submit={() => (several ? many : invite).mutate()}>
       <Group grow align="start">
-        <TextInput label="Email" inputMode="email" placeholder="ada@acme.test, bob@acme.test" value={email} onChange={(e) => setEmail(e.currentTarget.value)} required data-autofocus
+        <Field label="Email" inputMode="email" placeholder="ada@acme.test, bob@acme.test" value={email} onChange={setEmail} required data-autofocus
           error={emails.length > maxInvited && `Invite at most ${maxInvited} at once`} />
-        {!several && <TextInput label="Name" placeholder="Ada" value={name} onChange={(e) => setName(e.currentTarget.value)} />}
+        {!several && <Field label="Name" placeholder="Ada" value={name} onChange={setName} />}
       </Group>
       {fields}
       <Failure error={invite.error} />
@@ -115,28 +115,11 @@ export function GiveRole({ name, mayEnd, give, error, close }: GiveRoleProps) {
   const { grant, fields, ready } = useGrant();
   const [day, setDay] = useState("");
   const end = startOfTyped(day, zone);
-  const submit = (e: FormEvent) => {
-    e.preventDefault();
-    void give({ ...grant, ends_at: end ?? undefined }).then(close, () => {});
-  };
   return (
-    <Modal opened onClose={close} title={`Give ${name} a role`}>
-      <form onSubmit={submit}>
-        <Stack gap="sm">
-          {fields}
-          {mayEnd && (
-            <TextInput
-              type="date"
-              label="Until"
-              description="Optional. When that day begins, this role ends, and the personal keys that need it stop."
-              value={day}
-              onChange={(e) => setDay(e.currentTarget.value)}
-            />
-          )}
-          <Failure error={error} />
-          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" disabled={!ready || end === undefined}>Save</Button></Group>
-        </Stack>
-      </form>
-    </Modal>
+    <FormDialog title={`Give ${name} a role`} close={close} submit={() => give({ ...grant, ends_at: end ?? undefined }).then(close, () => {})}>
+      {fields}
+      {mayEnd && <Field type="date" label="Until" description="Optional. When that day begins, this role ends, and the personal keys that need it stop." value={day} onChange={setDay} />}
+      <SaveButtons save={{ isPending: false, error }} label="Save" disabled={!ready || end === undefined} close={close} />
+    </FormDialog>
   );
 }

@@ -1,11 +1,11 @@
 // Says, beside sums of spend, up to which day they have each vendor's bill.
 import { Text } from "@mantine/core";
-import { api, take, type Schemas } from "../api/client";
+import { get, type Schemas } from "../api/client";
 import { useAsk } from "../api/queries";
 import { date } from "../api/time";
 
 export function useBills() {
-  const ask = (account: string) => take(api.GET("/v1/accounts/{account}/bills", { params: { path: { account } } }));
+  const ask = (account: string) => get("/v1/accounts/{account}/bills", { account });
   return useAsk(["bills"], ask, { refetchInterval: 60_000 }).data?.items ?? [];
 }
 

@@ -1,5 +1,5 @@
 // What a call used and cost, part by part, and why that may be wrong.
-import { Alert, Table, Text } from "@mantine/core";
+import { Alert, Table } from "@mantine/core";
 import { To } from "../address";
 import { exact } from "../api/amount";
 import type { Schemas } from "../api/client";
@@ -8,6 +8,7 @@ import { useMe } from "../api/me";
 import type { Line } from "../api/queries";
 import { explain } from "../api/uncertain";
 import { noun } from "../api/words";
+import { Note } from "./Say";
 
 type Part = Line | Schemas["LedgerPart"];
 
@@ -25,7 +26,7 @@ export function LineCost({ line }: { line: Line }) {
       ))}
       {!line.parts ? <div><PartCost part={line} total={total} /></div>
         : line.usage.usd !== undefined && <dl className="parts total"><div><dt>{total}</dt><dd>{dollars(line.usage.usd)}</dd></div></dl>}
-      {line.cost_stated && <Text size="sm" c="dimmed">The provider stated this cost. It does not come from the price book, and cannot be repriced.</Text>}
+      {line.cost_stated && <Note>The provider stated this cost. It does not come from the price book, and cannot be repriced.</Note>}
     </>
   );
 }
@@ -94,10 +95,10 @@ function Pricing({ part }: { part: Part }) {
     <>
       <dl className="parts">{facts.map(([name, value]) => <div key={name}><dt>{name}</dt><dd>{value}</dd></div>)}</dl>
       {part.unpriced && (
-        <Text size="sm" c="dimmed" mt={6}>
+        <Note mt={6}>
           {!part.model ? "The call named no model, so it has no price." : <>{part.price_model ? "Some of this usage" : part.model} had no price at the time. {me.operates
             ? <><To page="prices" q={{ edit: part.price_model ?? part.model }}>Set a price</To>, then reprice the call.</> : "A cluster admin can set one."}</>}
-        </Text>
+        </Note>
       )}
     </>
   );

@@ -1,15 +1,16 @@
 // A line of the ledger with everything it is made of: quantity × price = cost, the budgets it was charged to, its place in the chain of hashes.
-import { Button, Collapse, Group, SegmentedControl, Stack, Text, TextInput } from "@mantine/core";
+import { Button, Collapse, Group, SegmentedControl, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../address";
 import { costOfCall, decimalsOf, parseAmount, typed } from "../api/amount";
-import { api, take } from "../api/client";
+import { post } from "../api/client";
 import { usePrepaidMetric } from "../api/credits";
 import { useMe, useOwnCalls, useScope } from "../api/me";
 import { useNames } from "../api/names";
 import { ledger, useAccount, useAsk, useChange, whoOf, type Line } from "../api/queries";
 import { date, moment } from "../api/time";
 import { budgetName } from "../api/words";
+import { Field } from "./controls";
 import { Flags } from "./Flags";
 import { Amount } from "./Amount";
 import { Beside } from "./Beside";
@@ -17,7 +18,7 @@ import { Holder, placeOf } from "./BudgetCells";
 import { LineCost } from "./LineCost";
 import { Name } from "./Name";
 import { Refund } from "./Refund";
-import { Failure } from "./Say";
+import { Failure, Note } from "./Say";
 import { Copyable, quote, Same } from "./Same";
 
 export function LinePanel({ line, close }: { line: Line; close: () => void }) {
@@ -81,7 +82,7 @@ const Fact = ({ name, children }: { name: string; children: React.ReactNode }) =
 function Charged({ line }: { line: Line }) {
   const { details } = useNames(line.charges.map((c) => c.assignment));
   const me = useMe();
-  if (!line.charges.length) return <Text size="sm" c="dimmed">No budget applied to this call.</Text>;
+  if (!line.charges.length) return <Note>No budget applied to this call.</Note>;
   const opens = (entity: string) => line.chain.slice(line.chain.indexOf(entity)).some((e) => me.places("entity:read").includes(e));
   return (
     <>
@@ -115,16 +116,16 @@ function Correct({ line, close }: { line: Line; close: () => void }) {
   const amount = parseAmount("usd", usd);
   const body = { event_id: line.event_id, kind, reason, ...(kind === "adjust" && { usage: { usd: (amount ?? 0n) as unknown as number } }) };
   const ready = kind !== "adjust" || amount !== undefined;
-  const preview = useAsk(["correction", line.event_id, kind, kind === "adjust" ? usd : ""], (a) => take(api.POST("/v1/accounts/{account}/adjustments", { params: { path: { account: a } }, body: { ...body, dry_run: true } })), { enabled: ready, refetchInterval: false });
-  const save = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/adjustments", { params: { path: { account: a } }, body })), close);
+  const preview = useAsk(["correction", line.event_id, kind, kind === "adjust" ? usd : ""], (a) => post("/v1/accounts/{account}/adjustments", { account: a }, { ...body, dry_run: true }), { enabled: ready, refetchInterval: false });
+  const save = useChange((_: void, a) => post("/v1/accounts/{account}/adjustments", { account: a }, body), close);
   const after = preview.data?.counts_as;
   const cli = kind === "void" ? `ledger void ${quote(account)} ${quote(line.event_id)}` : kind === "adjust" ? `ledger adjust ${quote(account)} ${quote(line.event_id)} --usage usd=${amount === undefined ? "AMOUNT" : typed("usd", amount)}` : `ledger reprice ${quote(account)} --event ${quote(line.event_id)}`;
   return (
     <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
       <Stack gap="xs">
         <SegmentedControl size="xs" aria-label="Correction" value={kind} onChange={(v) => setKind(v as Kind)} data={[{ value: "void", label: "Void" }, { value: "adjust", label: "Change the cost" }, { value: "reprice", label: "Reprice", disabled: line.cost_stated }]} />
-        {kind === "adjust" && <TextInput label="It cost" leftSection="$" value={usd} onChange={(e) => setUsd(e.currentTarget.value)} error={amount === undefined ? `An amount with at most ${decimalsOf("usd")} decimals` : undefined} />}
-        <TextInput label="Reason" placeholder="Recorded in the ledger" value={reason} onChange={(e) => setReason(e.currentTarget.value)} />
+        {kind === "adjust" && <Field label="It cost" leftSection="$" value={usd} onChange={setUsd} error={amount === undefined ? `An amount with at most ${decimalsOf("usd")} decimals` : undefined} />}
+        <Field label="Reason" placeholder="Recorded in the ledger" value={reason} onChange={setReason} />
         {after && <Text size="sm" role="status">It will count as {costOfCall(after.usd ?? 0)} instead of {costOfCall(line.usage.usd ?? 0)}. The original line is kept; a new one records the difference, and budgets are updated.</Text>}
         <Failure error={preview.error ?? save.error} />
         <Group gap={8}><Button type="submit" color={kind === "void" ? "red" : undefined} loading={save.isPending} disabled={!ready || !after}>{kind === "void" ? "Void" : "Save"}</Button><Button variant="default" onClick={close}>Cancel</Button></Group>

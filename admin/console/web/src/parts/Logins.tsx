@@ -1,20 +1,20 @@
 // The terminals and agents that are logged in as this person.
-import { Button, Code, Text } from "@mantine/core";
-import { api, node, take } from "../api/client";
+import { Button, Code } from "@mantine/core";
+import { del, get, node } from "../api/client";
 import { useMe } from "../api/me";
 import { useAsk, useChange } from "../api/queries";
 import { fromNow } from "../api/time";
 import { Card } from "./Card";
-import { Failure } from "./Say";
+import { Failure, Note } from "./Say";
 
 export function Logins() {
   const me = useMe();
-  const { data, error } = useAsk(["my logins"], () => take(api.GET("/v1/me/logins")));
-  const end = useChange((id: string) => take(api.DELETE("/v1/me/logins/{id}", { params: { path: { id } } })));
+  const { data, error } = useAsk(["my logins"], () => get("/v1/me/logins"));
+  const end = useChange((id: string) => del("/v1/me/logins/{id}", { id }));
   return (
     <Card title="Logins" note="terminals and agents that act as you">
       <Failure error={error ?? end.error} />
-      {data?.items.length === 0 && <Text size="sm" c="dimmed">None. Run <Code>bursar login {me.gateway || node}</Code> to use the CLI and coding agents without a key.</Text>}
+      {data?.items.length === 0 && <Note>None. Run <Code>bursar login {me.gateway || node}</Code> to use the CLI and coding agents without a key.</Note>}
       {!!data?.items.length && (
         <div className="table-scroll" tabIndex={0}><table aria-label="Logins">
           <thead><tr><th scope="col">Program</th><th scope="col" className="text">Address</th><th scope="col" className="text">Access</th><th scope="col" className="text">Refreshed</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>

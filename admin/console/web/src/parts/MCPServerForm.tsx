@@ -1,5 +1,5 @@
 // Everything that `bursar mcp-server set` takes.
-import { Button, Checkbox, NumberInput, Stack, TagsInput, TextInput } from "@mantine/core";
+import { NumberInput, Stack, TagsInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { typed } from "../api/amount";
@@ -12,6 +12,7 @@ import { someOf } from "../api/stops";
 import { count } from "../api/words";
 import { Objected, useCheckedSave, type Objection } from "./CheckedSave";
 import { objectionOf } from "./ConnectionTest";
+import { Check, Field, SmallButton } from "./controls";
 import { FormDialog, SaveButtons } from "./Form";
 import { useToolPrices } from "./MCPToolPrices";
 import { useCredential } from "./ProviderCredential";
@@ -62,21 +63,21 @@ export function MCPServerForm({ of: was, taken, close }: { of?: MCPServer; taken
   const shown = { ...body, credential: credential.value && "…", headers: body.headers && Object.fromEntries(sent.map(([name]) => [name, "…"])) };
   return (
     <FormDialog title={was ? `Edit “${was.id}”` : "New MCP server"} size="lg" close={close} submit={() => { listing.reset(); save.submit(); }}>
-      {!was && <TextInput label="Name" placeholder="exa" value={id} onChange={(e) => setID(e.currentTarget.value.trim())} error={exists && "There is a server with this name"} required data-autofocus />}
-      <TextInput label="URL" description="Its Streamable HTTP endpoint. The URL is not encrypted, so keep keys out of it." placeholder="https://mcp.example.com/mcp" value={url} onChange={(e) => setURL(e.currentTarget.value.trim())} required />
+      {!was && <Field label="Name" placeholder="exa" value={id} onChange={(text) => setID(text.trim())} error={exists && "There is a server with this name"} required data-autofocus />}
+      <Field label="URL" description="Its Streamable HTTP endpoint. The URL is not encrypted, so keep keys out of it." placeholder="https://mcp.example.com/mcp" value={url} onChange={(text) => setURL(text.trim())} required />
       {credential.fields}
-      {fields(<Button variant="light" size="compact-xs" disabled={!id || !url || !valid || !headersValid} loading={listing.isPending} onClick={() => listing.mutate()}>List its tools</Button>)}
+      {fields(<SmallButton disabled={!id || !url || !valid || !headersValid} loading={listing.isPending} onClick={() => listing.mutate()}>List its tools</SmallButton>)}
       {listing.data && listed?.url === url && <Objected to={listing.data} />}
       <Failure error={listing.error} />
-      {!was && operates && <Checkbox label="Only for this account" description="Otherwise all accounts can call it." checked={own} onChange={(e) => setOwn(e.currentTarget.checked)} />}
+      {!was && operates && <Check label="Only for this account" description="Otherwise all accounts can call it." checked={own} onChange={setOwn} />}
       <details className="proof">
         <summary>More options</summary>
         <Stack gap="sm" mt="xs">
-          <Checkbox label="Errors are free" description="A result with isError is not charged." checked={freeErrors} onChange={(e) => setFreeErrors(e.currentTarget.checked)} />
+          <Check label="Errors are free" description="A result with isError is not charged." checked={freeErrors} onChange={setFreeErrors} />
           <NumberInput label="Longest silence" description="After it, a call ends and is charged." placeholder="120 seconds" suffix=" seconds" min={0.1} max={3600} decimalScale={3} value={timeout ? timeout / 1000 : ""} onChange={(v) => setTimeoutMS(Math.round(Number(v) * 1000) || undefined)} />
           <TagsInput label="Headers" description="For a key that is no bearer token. Encrypted at rest, and never shown again." placeholder={headers.length ? "" : stored.length ? `Leave empty to keep: ${stored.join(", ")}` : "X-Api-Key: …"}
             value={headers} onChange={setHeaders} splitChars={[]} error={!headersValid && "Write a name, a colon and the value"} />
-          {stored.length > 0 && !headers.length && <Checkbox label="Remove the stored headers" checked={dropsHeaders} onChange={(e) => setDropsHeaders(e.currentTarget.checked)} />}
+          {stored.length > 0 && !headers.length && <Check label="Remove the stored headers" checked={dropsHeaders} onChange={setDropsHeaders} />}
         </Stack>
       </details>
       <SaveButtons save={save} label="Test and save" disabled={!id || exists || !url || !valid || !headersValid} close={close} />

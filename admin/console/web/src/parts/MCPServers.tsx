@@ -9,10 +9,11 @@ import { useAccount, useChange } from "../api/queries";
 import { useMCPHealth, useMCPServers, type MCPServer } from "../api/services";
 import { Card } from "./Card";
 import { Confirm } from "./Confirm";
+import { SmallButton } from "./controls";
 import { MCPServerForm } from "./MCPServerForm";
 import { HealthCell } from "./ProviderHealth";
 import { quote } from "./Same";
-import { Failure, Waiting } from "./Say";
+import { Failure, Note, Waiting } from "./Say";
 
 const maxPricesShown = 5;
 
@@ -39,14 +40,14 @@ export function MCPServers() {
   const tools = (
     <Group gap="sm">
       {me.can("ledger:read") && <Text size="xs"><To page="explore" q={{ by: "tool" }}>Spend by tool</To></Text>}
-      {me.can("provider:write") && <Button variant="light" size="compact-xs" onClick={() => set({ new: "mcp-server" })}>New MCP server</Button>}
+      {me.can("provider:write") && <SmallButton onClick={() => set({ new: "mcp-server" })}>New MCP server</SmallButton>}
     </Group>
   );
   return (
     <Card title="MCP servers" note={!!items?.length && "health covers the last hour"} tools={tools}>
       <Failure error={error} />
       {!items && !error && <Waiting rows={2} />}
-      {items?.length === 0 && <Text size="sm" c="dimmed">None{me.operator ? "" : " of this account’s own"}. Agents call a server’s tools through the gateway with a Bursar key, under the same budgets as their model calls.</Text>}
+      {items?.length === 0 && <Note>None{me.operator ? "" : " of this account’s own"}. Agents call a server’s tools through the gateway with a Bursar key, under the same budgets as their model calls.</Note>}
       {!!items?.length && (
         <div className="table-scroll" tabIndex={0}><table aria-label="MCP servers">
           <thead><tr><th scope="col">Name</th><th scope="col" className="text">Status</th><th scope="col" className="text">Price per call</th><th scope="col" className="text">URL for agents</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>

@@ -1,8 +1,9 @@
 // The prices of an MCP server's tools, in its form. The tools that the server lists get a row each.
-import { Button, Group, Text, TextInput } from "@mantine/core";
+import { Button, Group, Text } from "@mantine/core";
 import { useState, type ReactNode } from "react";
 import { parseAmount, typed } from "../api/amount";
 import type { Tool } from "../api/services";
+import { Field, RowButton } from "./controls";
 
 type Row = { tool: string; text: string };
 
@@ -16,8 +17,8 @@ export function useToolPrices({ "*": other, ...named }: Record<string, number> =
   const all = [...typedRows, ...(rest.trim() ? [{ tool: "*", text: rest }] : [])].map((r) => [r.tool.trim(), parseAmount("usd", r.text)] as const);
   const repeated = (i: number) => all.some(([tool], at) => at !== i && tool === all[i]![0]);
   const dollars = (label: string, placeholder: string, text: string, set: (text: string) => void) => (
-    <TextInput size="xs" aria-label={label} placeholder={placeholder} leftSection="$" w={120} flex="none" inputMode="decimal" value={text}
-      onChange={(e) => set(e.currentTarget.value)} error={!!text.trim() && parseAmount("usd", text) === undefined} />
+    <Field size="xs" aria-label={label} placeholder={placeholder} unit="usd" w={120} flex="none" value={text}
+      onChange={(text) => set(text)} error={!!text.trim() && parseAmount("usd", text) === undefined} />
   );
   const hasPatterns = typedRows.some((r) => r.tool.includes("*"));
   const fields = (tools: ReactNode) => (
@@ -38,8 +39,8 @@ export function useToolPrices({ "*": other, ...named }: Record<string, number> =
       )}
       {typedRows.map((r, i) => !isListed(r) && (
         <Group key={i} gap={8} mt={6} wrap="nowrap">
-          <TextInput size="xs" aria-label="Tool" placeholder="search, or search_*" flex={1} value={r.tool} onChange={(e) => change(i, { tool: e.currentTarget.value })} error={!!r.tool && repeated(i)} />
-          <Button variant="subtle" color="gray" size="compact-xs" w={24} aria-label="Remove this price" onClick={() => setRows(typedRows.toSpliced(i, 1))}>×</Button>
+          <Field size="xs" aria-label="Tool" placeholder="search, or search_*" flex={1} value={r.tool} onChange={(text) => change(i, { tool: text })} error={!!r.tool && repeated(i)} />
+          <RowButton w={24} aria-label="Remove this price" onClick={() => setRows(typedRows.toSpliced(i, 1))}>×</RowButton>
           {dollars("Dollars per call", "0.005", r.text, (text) => change(i, { text }))}
         </Group>
       ))}

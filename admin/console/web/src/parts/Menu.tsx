@@ -3,7 +3,7 @@ import { Badge, NavLink } from "@mantine/core";
 import { IconChartAreaLine, IconChartHistogram, IconKey, IconSettings, IconSitemap, IconUsers, type Icon } from "@tabler/icons-react";
 import { Link } from "@tanstack/react-router";
 import { tidy, useAddress } from "../address";
-import { api, take } from "../api/client";
+import { get } from "../api/client";
 import { readPages } from "../api/lists";
 import { useMe } from "../api/me";
 import { useAccount, useAsk } from "../api/queries";
@@ -25,7 +25,7 @@ const sections = [
 async function anyCustomer(account: string): Promise<boolean> {
   async function read(after?: string) {
     const query = { type: "customer", limit: after ? 1000 : 10, after };
-    const page = await take(api.GET("/v1/accounts/{account}/entities", { params: { path: { account }, query } }));
+    const page = await get("/v1/accounts/{account}/entities", { account }, query);
     return { ...page, items: page.items.filter((e) => !e.archived) };
   }
   return (await readPages(read, 1)).items.length > 0;
@@ -38,8 +38,8 @@ function useUsedPages(): string[] {
   const { page } = useAddress();
   const exists = me.known && id !== "" && id !== noAccount && !missing;
   const rarely = { refetchInterval: 60_000, placeholderData: undefined };
-  const requests = useAsk(["requests", "any"], (account) => take(api.GET("/v1/accounts/{account}/requests", { params: { path: { account }, query: { limit: 1 } } })), { ...rarely, enabled: exists && me.sees("requests") });
-  const statements = useAsk(["statements"], (account) => take(api.GET("/v1/accounts/{account}/statements", { params: { path: { account } } })), { ...rarely, enabled: exists && me.holds("statement:read") });
+  const requests = useAsk(["requests", "any"], (account) => get("/v1/accounts/{account}/requests", { account }, { limit: 1 }), { ...rarely, enabled: exists && me.sees("requests") });
+  const statements = useAsk(["statements"], (account) => get("/v1/accounts/{account}/statements", { account }), { ...rarely, enabled: exists && me.holds("statement:read") });
   const undecided = useUndecided().length > 0;
   const hasCustomers = useAsk(["customers", "any"], anyCustomer, { ...rarely, enabled: exists && me.can("entity:read") }).data;
   const sells = hasCustomers || page === "customers"; // otherwise the search leads there

@@ -1,9 +1,9 @@
 // The groups whose usage changed most since the period before.
-import { Text } from "@mantine/core";
 import { show } from "../api/amount";
 import { changeText } from "../api/compare";
 import type { TopItem } from "../api/top";
 import { Card } from "./Card";
+import { Note } from "./Say";
 
 const shown = 5;
 
@@ -12,11 +12,7 @@ type Props = { all: TopItem[]; comparedWith: string; capability: string; label: 
 export function Movers({ all, comparedWith, capability, label }: Props) {
   return (
     <Card title="Top movers" note={`vs. ${comparedWith}`}>
-      {all.length === 0 && (
-        <Text size="sm" c="dimmed">
-          Nothing changed.
-        </Text>
-      )}
+      {all.length === 0 && <Note>Nothing changed.</Note>}
       <ol className="movers">
         {all.slice(0, shown).map((mover) => {
           const now = BigInt(mover.usage[capability] ?? 0);

@@ -1,11 +1,12 @@
 // A person's own name and address, and the end of the link that proves a new address.
-import { Alert, Button, Group, PasswordInput, Stack, Text, TextInput } from "@mantine/core";
+import { Alert, Button, Group, PasswordInput, Stack, Text } from "@mantine/core";
 import { useState, type SyntheticEvent } from "react";
 import { useAddress } from "../address";
 import { api, session, take, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useChange } from "../api/queries";
 import { Card } from "./Card";
+import { Field } from "./controls";
 import { Failure } from "./Say";
 
 export function NameAndEmail({ of: person }: { of: Schemas["Person"] }) {
@@ -35,18 +36,8 @@ export function NameAndEmail({ of: person }: { of: Schemas["Person"] }) {
       <form onSubmit={submit}>
         <Stack gap="sm">
           <Group grow align="start">
-            <TextInput
-              label="Your name"
-              autoComplete="name"
-              value={name}
-              onChange={(e) => setName(e.currentTarget.value)}
-            />
-            <TextInput
-              label="Your address"
-              type="email"
-              value={email}
-              onChange={(e) => setEmail(e.currentTarget.value)}
-            />
+            <Field label="Your name" autoComplete="name" value={name} onChange={setName} />
+            <Field label="Your address" type="email" value={email} onChange={setEmail} />
           </Group>
           {hasNewEmail && (
             <Group grow align="start">
@@ -57,14 +48,7 @@ export function NameAndEmail({ of: person }: { of: Schemas["Person"] }) {
                 onChange={(e) => setPassword(e.currentTarget.value)}
                 visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }}
               />
-              {needsCode && (
-                <TextInput
-                  label="2FA code"
-                  autoComplete="one-time-code"
-                  value={code}
-                  onChange={(e) => setCode(e.currentTarget.value)}
-                />
-              )}
+              {needsCode && <Field label="2FA code" autoComplete="one-time-code" value={code} onChange={setCode} />}
             </Group>
           )}
           <Text size="xs" c="dimmed">

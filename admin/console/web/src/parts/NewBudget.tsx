@@ -1,4 +1,4 @@
-import { Checkbox, Text } from "@mantine/core";
+import { Text } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../address";
 import { parseAmount, show, typed } from "../api/amount";
@@ -9,6 +9,7 @@ import { periodOf } from "../api/time";
 import { place } from "../place";
 import { AlreadyUsed } from "./AlreadyUsed";
 import { blank, BudgetFields, budgetOf, thresholdsOf, type Draft } from "./BudgetFields";
+import { Check } from "./controls";
 import { EntityField } from "./EntityField";
 import { FormDialog, SaveButtons } from "./Form";
 import { Name } from "./Name";
@@ -60,14 +61,14 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
       <BudgetFields value={draft} onChange={setDraft} autoFocus={!!given} />
       {!pool && !had && !allocation && <FollowsPeriod entity={entity} budgets={[budget]} />}
       {pool && <Available pool={pool} most={most!} asked={limit} />}
-      {above && <Checkbox label={<>Allocate it from the budget of <Name id={above.entity} /></>} checked={allocating} onChange={(e) => setAllocating(e.currentTarget.checked)}
+      {above && <Check label={<>Allocate it from the budget of <Name id={above.entity} /></>} checked={allocating} onChange={setAllocating}
         description={`${show(above.capability, above.unallocated ?? above.limit!)} is unallocated.${above.guarantee_allocations ? ` ${show(above.capability, allocatable(above))} of that is unspent. Other calls cannot use an allocation up.` : ""}`} />}
-      <Checkbox
+      <Check
         label="Count usage so far this period"
         description={!mayBackfill && "A budget for some models counts calls from now on."}
         checked={wanted}
         disabled={!mayBackfill}
-        onChange={(e) => setBackfill(e.currentTarget.checked)}
+        onChange={setBackfill}
       />
       {offersStrict && <StrictBox checked={strict} onChange={setStrict} />}
       {entity && limit !== undefined && !draft.soft && draft.every !== "never" && <WhatIf of={{ entity, capability: draft.capability, cadence: budget.cadence, models: budget.models, limit }} />}

@@ -1,6 +1,6 @@
 // By how much a budget's limit was passed, and why.
 import { show } from "../api/amount";
-import { api, take, type Schemas } from "../api/client";
+import { get, type Schemas } from "../api/client";
 import { useMay } from "../api/me";
 import { useAsk, type Balance } from "../api/queries";
 import { place } from "../place";
@@ -19,7 +19,7 @@ export function Overspend({ budget: b }: { budget: Balance }) {
   const passed = b.limit != null && BigInt(b.used) > BigInt(b.limit);
   const enabled = useMay("ledger:read", b.entity) && !place.root && b.enforcement === "hard" && passed;
   // It reads ledger lines, so it is not asked for as often as a balance.
-  const { data } = useAsk(["overspend", b.assignment], (account) => take(api.GET("/v1/accounts/{account}/assignments/{id}/overspend", { params: { path: { account, id: b.assignment } } })),
+  const { data } = useAsk(["overspend", b.assignment], (account) => get("/v1/accounts/{account}/assignments/{id}/overspend", { account, id: b.assignment }),
     { enabled, refetchInterval: 60_000, staleTime: 60_000 });
   if (!enabled || !data?.causes.length) return null;
   return (

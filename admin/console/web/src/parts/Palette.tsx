@@ -5,7 +5,7 @@ import { Spotlight } from "@mantine/spotlight";
 import { IconBan, IconBolt, IconBuildingStore, IconBuilding, IconFileInvoice, IconKey, IconReceipt, IconSearch, IconSettings, IconSitemap, IconUser, IconUsersGroup } from "@tabler/icons-react";
 import { useState } from "react";
 import { useAddress } from "../address";
-import { api, session, take, type Schemas } from "../api/client";
+import { api, get, post, session, take, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useAccount, useAsk } from "../api/queries";
 import { mayEndHint, secretIn } from "../api/secrets";
@@ -31,13 +31,13 @@ export function Palette() {
   const me = useMe();
   const { zone } = useAccount();
   const { setColorScheme } = useMantineColorScheme({ keepTransitions: true });
-  const found = useAsk(["search", asked], (account) => take(api.GET("/v1/accounts/{account}/search", { params: { path: { account }, query: { text: asked, limit: 8 } } })),
+  const found = useAsk(["search", asked], (account) => get("/v1/accounts/{account}/search", { account }, { text: asked, limit: 8 }),
     { enabled: asked !== "" && me.can("entity:read"), refetchInterval: false });
-  const people = useAsk(["members", "search", asked], (account) => take(api.GET("/v1/accounts/{account}/members", { params: { path: { account }, query: { search: asked, limit: 5 } } })),
+  const people = useAsk(["members", "search", asked], (account) => get("/v1/accounts/{account}/members", { account }, { search: asked, limit: 5 }),
     { enabled: asked !== "" && me.sees("members"), refetchInterval: false });
   const accounts = useAsk(["accounts", "search", asked], () => take(api.GET("/v1/accounts", { params: { query: { search: asked, limit: 6 } } })), { enabled: asked !== "" && asked.length <= 128, refetchInterval: false });
   const mayNameKey = !!secret || mayEndHint(typed);
-  const keys = useAsk(["keys", "search", typed], (account) => take(api.POST("/v1/accounts/{account}/keys/search", { params: { path: { account } }, body: { text: secret ?? typed } })),
+  const keys = useAsk(["keys", "search", typed], (account) => post("/v1/accounts/{account}/keys/search", { account }, { text: secret ?? typed }),
     { enabled: mayNameKey && me.sees("keys"), refetchInterval: false, placeholderData: undefined });
   const tasks = useTasks();
 

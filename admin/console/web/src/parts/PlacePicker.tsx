@@ -18,7 +18,6 @@ export function PlacePicker({ permission }: { permission: string }) {
       size="xs"
       w={170}
       aria-label="Scope"
-      allowDeselect={false}
       value={scope ?? null}
       onChange={(v) => set({ entity: v ?? undefined })}
       data={places.map((id) => ({ value: id, label: name(id) }))}

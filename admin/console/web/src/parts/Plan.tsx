@@ -8,6 +8,7 @@ import { hasPlan, periodText, useClosedPeriods, useOfferedPlans, usePlan, withSe
 import { useAccount } from "../api/queries";
 import { quantity } from "../api/words";
 import { place } from "../place";
+import { SmallButton } from "./controls";
 import { PlanForm } from "./PlanForm";
 import { Failure, Warnings } from "./Say";
 import "./credits.css";
@@ -44,9 +45,9 @@ export function PlanCard({ entity, name, offer }: { entity: string; name: string
               </Badge>
             )}
             {may && (
-              <Button variant="light" size="compact-xs" ml="auto" onClick={() => setEditing(true)}>
+              <SmallButton ml="auto" onClick={() => setEditing(true)}>
                 Change plan
-              </Button>
+              </SmallButton>
             )}
           </Group>
           <PlanFacts plan={plan} nameOfPlan={nameOfPlan} />

@@ -1,5 +1,5 @@
 // Puts a customer on a plan, or changes, pauses or cancels it. Only the fields that were changed are saved.
-import { Button, Checkbox, Group, Modal, NumberInput, Select, SimpleGrid, Text, TextInput } from "@mantine/core";
+import { Button, Group, Modal, NumberInput, Select, SimpleGrid, Text } from "@mantine/core";
 import { useState } from "react";
 import { parseAmount, typed } from "../api/amount";
 import type { Schemas } from "../api/client";
@@ -8,6 +8,7 @@ import { longPicker } from "../api/lists";
 import { allowanceText, hasPlan, priceError, priceOf, type Plan } from "../api/plans";
 import { useAccount, useChange } from "../api/queries";
 import { hourMinute, isoDay, momentOn } from "../api/time";
+import { Check, Field } from "./controls";
 import { Form } from "./Form";
 import { flags, quote, Same } from "./Same";
 import { Failure } from "./Say";
@@ -66,7 +67,6 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
           <Select
             {...longPicker}
             label="Plan"
-            allowDeselect={false}
             value={plan || cancel}
             onChange={(v) => v && choosePlan(v === cancel ? "" : v)}
             data={[...plans, { value: cancel, label: was.plan ? "None: cancel now" : "None yet" }]}
@@ -85,29 +85,28 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
             value={anchor}
             onChange={(at) => setAnchor(at || was.anchor)}
           />
-          <TextInput
+          <Field
             label="Overage limit"
             description="Beyond all credits, in each period"
             placeholder="None"
             inputMode="decimal"
             value={overage}
             error={isOverageWrong && "Enter a number, such as 500"}
-            onChange={(e) => setOverage(e.currentTarget.value)}
+            onChange={setOverage}
           />
-          <TextInput
+          <Field
             label="Own price"
             description="Of a seat, in your invoice currency"
             placeholder="The plan’s"
             inputMode="decimal"
             value={price}
             error={priceError(price)}
-            onChange={(e) => setPrice(e.currentTarget.value)}
+            onChange={setPrice}
           />
           <Select
             {...longPicker}
             label="Next change"
             description="A trial’s end, a downgrade or a cancellation"
-            allowDeselect={false}
             value={then ? then.plan || cancel : stay}
             onChange={chooseNext}
             data={[{ value: stay, label: "None" }, { value: cancel, label: "Cancel the plan" }, ...plans]}
@@ -130,25 +129,25 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
           )}
         </SimpleGrid>
         {then?.plan && !!overageLimit && (
-          <Checkbox
+          <Check
             label="End overage with that change"
             checked={then.overage_limit === 0}
-            onChange={(e) => setThen({ ...then, overage_limit: e.currentTarget.checked ? 0 : undefined })}
+            onChange={(on) => setThen({ ...then, overage_limit: on ? 0 : undefined })}
           />
         )}
         {canExtend && (
-          <Checkbox
+          <Check
             label="Extend the present period to that day"
             description="No new credits, as for a longer trial. The next change waits until then."
             checked={extend}
-            onChange={(e) => setExtend(e.currentTarget.checked)}
+            onChange={setExtend}
           />
         )}
-        <Checkbox
+        <Check
           label="Paused"
           description="Withholds the allowance, renewals and overage. Packs can still be spent."
           checked={paused}
-          onChange={(e) => setPaused(e.currentTarget.checked)}
+          onChange={setPaused}
         />
         <Failure error={save.error} />
         <Group justify="end">
@@ -202,12 +201,12 @@ function Moment({ label, hint, value, onChange }: FieldProps<string>) {
     else onChange(day && time ? momentOn(day, time, zone).toISOString() : "");
   }
   return (
-    <TextInput
+    <Field
       type="datetime-local"
       label={label}
       description={`${hint}. In ${zone}`}
       defaultValue={firstText}
-      onChange={(e) => change(e.currentTarget.value)}
+      onChange={(text) => change(text)}
     />
   );
 }

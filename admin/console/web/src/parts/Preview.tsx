@@ -8,6 +8,7 @@ import type { Write } from "../api/edit";
 import { parseExact } from "../api/json";
 import { place } from "../place";
 import type { Objection } from "./CheckedSave";
+import { Note } from "./Say";
 import { Warning } from "./Warning";
 
 type Preview = Schemas["Preview"];
@@ -53,9 +54,9 @@ export function Effects({ of }: { of: Preview }) {
           </Table.Tbody>
         </Table>
       )}
-      {changes.length > shownChanges && <Text size="sm" c="dimmed">And {changes.length - shownChanges} more changes.</Text>}
+      {changes.length > shownChanges && <Note>And {changes.length - shownChanges} more changes.</Note>}
       {expected.length > 0 && <Details of={expected} />}
-      {of.sample && <Text size="sm" c="dimmed">This is from a sample of a large account, so more may be affected.</Text>}
+      {of.sample && <Note>This is from a sample of a large account, so more may be affected.</Note>}
     </Stack>
   );
 }

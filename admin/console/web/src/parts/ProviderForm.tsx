@@ -1,4 +1,4 @@
-import { Checkbox, Code, Group, Modal, NumberInput, SegmentedControl, Select, Stack, TagsInput, Text, TextInput } from "@mantine/core";
+import { Checkbox, Code, Group, Modal, NumberInput, SegmentedControl, Select, Stack, TagsInput, Text } from "@mantine/core";
 import { useState } from "react";
 import type { Schemas } from "../api/client";
 import { useEdit } from "../api/edit";
@@ -8,6 +8,7 @@ import { useProviders, type Provider } from "../api/providers";
 import { useAccount } from "../api/queries";
 import { useCheckedSave } from "./CheckedSave";
 import { ConnectionTest, objectionOf, testConnection } from "./ConnectionTest";
+import { Check, Field } from "./controls";
 import { Form, SaveButtons } from "./Form";
 import { useCredential } from "./ProviderCredential";
 import { incomplete, pair, useProviderOptions } from "./ProviderOptions";
@@ -35,7 +36,7 @@ export function ProviderForm({ of: p, close }: { of?: Provider; close: () => voi
   const [preset, setPreset] = useState("openai");
   return (
     <Modal opened onClose={close} title={p ? `Edit “${p.id}”` : "New provider"} size="lg">
-      {!p && <Select label="Provider" mb="sm" value={preset} allowDeselect={false} maxDropdownHeight={420} onChange={(v) => v && setPreset(v)} data={presetGroups} />}
+      {!p && <Select label="Provider" mb="sm" value={preset} maxDropdownHeight={420} onChange={(v) => v && setPreset(v)} data={presetGroups} />}
       {/* Another preset starts from nothing, so that no credential goes to another provider. */}
       <Fields key={preset} of={p} preset={p ? "other" : preset} close={close} />
     </Modal>
@@ -120,9 +121,9 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
   );
   const address = (
     <Group grow align="start">
-      {!p && <TextInput label="Name" placeholder="azure-eu" value={id} onChange={(e) => setID(e.currentTarget.value)} required />}
+      {!p && <Field label="Name" placeholder="azure-eu" value={id} onChange={setID} required />}
       {kind !== "demo" && (
-        <TextInput label="Base URL" placeholder={isCloud(kind) ? "Only for a private endpoint" : "https://api.example.com/v1"} value={url} onChange={(e) => setURL(e.currentTarget.value)} required={!isCloud(kind)} />
+        <Field label="Base URL" placeholder={isCloud(kind) ? "Only for a private endpoint" : "https://api.example.com/v1"} value={url} onChange={setURL} required={!isCloud(kind)} />
       )}
     </Group>
   );
@@ -131,7 +132,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
       {asksAddress && address}
       {asked.length > 0 && (
         <Group grow align="start">
-          {asked.map((f) => <TextInput key={f.name} label={f.label} placeholder={f.placeholder} required={f.required && !url} value={place[f.name]} onChange={(e) => setPlace({ ...place, [f.name]: e.currentTarget.value })} />)}
+          {asked.map((f) => <Field key={f.name} label={f.label} placeholder={f.placeholder} required={f.required && !url} value={place[f.name]} onChange={(text) => setPlace({ ...place, [f.name]: text })} />)}
         </Group>
       )}
       {credential.fields}
@@ -144,18 +145,18 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
           {!asksModels && modelList}
           <TagsInput label="Model aliases" placeholder={aliases.length ? "" : aliasExamples[kind] ?? "fast = gpt-4o-mini"} value={aliases} onChange={setAliases}
             error={badAlias && "Write the name that clients send, =, and the provider’s name for it"} />
-          <Checkbox label="Serve only these names" checked={aliasesOnly} onChange={(e) => setAliasesOnly(e.currentTarget.checked)}
+          <Check label="Serve only these names" checked={aliasesOnly} onChange={setAliasesOnly}
             description="They then reach no provider that serves all models. A name may end with a star, as in groq/* = *" />
           {isHosted && (
-            <Checkbox
+            <Check
               label="Serve new models before their price is known"
               description="They are charged as their nearest relative, and corrected when their price arrives"
               checked={standIns}
-              onChange={(e) => setStandIns(e.currentTarget.checked)}
+              onChange={setStandIns}
             />
           )}
           {kind !== "demo" && (
-            <Checkbox label="Translate for clients of other APIs" checked={translate} onChange={(e) => setTranslate(e.currentTarget.checked)}
+            <Check label="Translate for clients of other APIs" checked={translate} onChange={setTranslate}
               description="OpenAI’s and Anthropic’s SDKs, Codex and Claude Code can then all call its models" />
           )}
           {translate && (
@@ -165,7 +166,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
           )}
           {(kind === "openai" || kind === "azure") && (
             <Group grow align="start">
-              <Select label="APIs that it speaks" value={apis} allowDeselect={false} onChange={(v) => setAPIs(v ?? "")} data={apiChoices(apis)} />
+              <Select label="APIs that it speaks" value={apis} onChange={(v) => setAPIs(v ?? "")} data={apiChoices(apis)} />
               <Checkbox.Group label="Over WebSockets" value={sockets} onChange={setSockets}>
                 <Group mt={8}><Checkbox value="responses" label="Responses" /><Checkbox value="realtime" label="Realtime" /></Group>
               </Checkbox.Group>
@@ -174,7 +175,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
           <Group grow align="start">
             <NumberInput label="Priority" description="Lowest is tried first" allowDecimal={false} value={priority} onChange={setPriority} />
             <NumberInput label="Weight" description="Share at equal priority" placeholder="None" min={1} max={1000} allowDecimal={false} value={weight} onChange={setWeight} />
-            <Select label="On disconnect" description="Drain if it is billed anyway" value={finish} allowDeselect={false} onChange={(v) => setFinish(v as typeof finish)}
+            <Select label="On disconnect" description="Drain if it is billed anyway" value={finish} onChange={(v) => setFinish(v as typeof finish)}
               data={[{ value: "cancel", label: "Cancel the stream" }, { value: "drain", label: "Drain the stream" }, { value: "finish", label: "Finish the stream" }]} />
           </Group>
           <NumberInput label="First byte timeout (ms)" placeholder="900000" min={1} max={7200000} allowDecimal={false} value={timeout} onChange={setFirstByteTimeout} />

@@ -1,8 +1,9 @@
 // The part of the provider form that most providers leave empty: how calls are priced, and extra request headers.
-import { Checkbox, Group, Stack, TagsInput, TextInput } from "@mantine/core";
+import { Group, Stack, TagsInput } from "@mantine/core";
 import { useState } from "react";
 import { parseDecimal } from "../api/decimal";
 import type { Provider } from "../api/providers";
+import { Check, Field } from "./controls";
 import { flags } from "./Same";
 
 /** Splits "name: value" at the first separator. Without one, the value is empty. */
@@ -42,15 +43,15 @@ export function useProviderOptions(p?: Provider, usualPrefix?: string) {
       <summary>Pricing and headers</summary>
       <Stack gap="sm" mt={6}>
         <Group grow align="start">
-          <TextInput label="Price prefix" description="PREFIX/MODEL is looked up first" placeholder={usualPrefix ?? "The provider’s name"} value={prefix} onChange={(e) => setPrefix(e.currentTarget.value)} />
+          <Field label="Price prefix" description="PREFIX/MODEL is looked up first" placeholder={usualPrefix ?? "The provider’s name"} value={prefix} onChange={setPrefix} />
           {p?.price_factor && (
-            <TextInput
+            <Field
               label="Price factor"
               description="0.85 is 15% off under Prices → Discounts"
               placeholder="1"
               inputMode="decimal"
               value={factor}
-              onChange={(e) => setFactor(e.currentTarget.value)}
+              onChange={setFactor}
               error={errors.factor}
             />
           )}
@@ -58,7 +59,7 @@ export function useProviderOptions(p?: Provider, usualPrefix?: string) {
         <TagsInput label="Price models as" description="For models that have another name in the price book" placeholder={priceAs.length ? "" : "prod-chat = azure/eu/gpt-4o"} value={priceAs} onChange={setPriceAs} error={errors.priceAs} />
         <TagsInput label="Headers" placeholder={headers.length ? "" : "OpenAI-Project: proj_…"} splitChars={[]} value={headers} onChange={setHeaders} error={errors.headers}
           description={`Sent with each request. Encrypted at rest, and never shown again.${stored.length ? ` Stored: ${stored.join(", ")}. They stay unless you enter new ones, which replace them all.` : ""}`} />
-        {stored.length > 0 && !headers.length && <Checkbox label="Remove the stored headers" checked={remove} onChange={(e) => setRemove(e.currentTarget.checked)} />}
+        {stored.length > 0 && !headers.length && <Check label="Remove the stored headers" checked={remove} onChange={setRemove} />}
       </Stack>
     </details>
   );

@@ -1,9 +1,10 @@
-import { Button, Group, Menu, TextInput } from "@mantine/core";
+import { Button, Group, Menu } from "@mantine/core";
 import { IconCalendar, IconChevronDown } from "@tabler/icons-react";
 import { useCallback, useMemo, useState } from "react";
 import { useAddress } from "../address";
 import { useAccount } from "../api/queries";
 import { between, bucketAt, isoDay, momentOn, ranges, span, type Bucket, type Span } from "../api/time";
+import { Field } from "./controls";
 
 /** The span of time in the address. It moves on with the clock, a step at a time. A list begins anew with each step. */
 export function useSpan(standard = "month", step: "hour" | "minute" = "hour"): Span {
@@ -47,12 +48,12 @@ export function RangePicker({ standard = "month" }: { standard?: string }) {
         <Menu.Divider />
         <form className="custom-range" onSubmit={(e) => { e.preventDefault(); if (ordered) choose(byHours ? between(...byHours) : `${from}..${to}`); }}>
           <Group gap={6} grow>
-            <TextInput size="xs" type="date" label="From" value={from} max={to} onChange={(e) => setFrom(e.currentTarget.value)} required />
-            <TextInput size="xs" type="date" label="To" value={to} min={from} onChange={(e) => setTo(e.currentTarget.value)} required />
+            <Field size="xs" type="date" label="From" value={from} max={to} onChange={setFrom} required />
+            <Field size="xs" type="date" label="To" value={to} min={from} onChange={setTo} required />
           </Group>
           <Group gap={6} mt={6} grow>
-            <TextInput size="xs" type="time" aria-label="Start time" value={fromTime} onChange={(e) => setFromTime(e.currentTarget.value)} />
-            <TextInput size="xs" type="time" aria-label="End time" value={toTime} error={!ordered} onChange={(e) => setToTime(e.currentTarget.value)} />
+            <Field size="xs" type="time" aria-label="Start time" value={fromTime} onChange={setFromTime} />
+            <Field size="xs" type="time" aria-label="End time" value={toTime} error={!ordered} onChange={setToTime} />
           </Group>
           <Button type="submit" mt={8} fullWidth variant="light" disabled={!ordered}>{byHours ? "Show these hours" : "Show these days"}</Button>
           <div className="note">Times are optional, and in {zone}.</div>

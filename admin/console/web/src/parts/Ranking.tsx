@@ -1,18 +1,13 @@
 // Who spent most, as bars. Each leads to its ledger lines.
-import { Text } from "@mantine/core";
 import { To, type Query } from "../address";
 import { nameOfItem, remaindersOf, type Top, type TopItem } from "../api/top";
 import { Amount } from "./Amount";
+import { Note } from "./Say";
 
 type Props = { of: Top; none: string; lines: (item: TopItem) => Query };
 
 export function Ranking({ of, none, lines }: Props) {
-  if (!of.items.length)
-    return (
-      <Text size="sm" c="dimmed">
-        No spend is attributed at this level.
-      </Text>
-    );
+  if (!of.items.length) return <Note>No spend is attributed at this level.</Note>;
   const spent = (item: TopItem) => item.usage.usd ?? 0;
   const most = Number(spent(of.items[0]!)) || 1;
   const rest = remaindersOf(of, none);

@@ -1,6 +1,6 @@
 // One step to newer prices, wherever a missing one is reported.
 import { Button, Stack, Text } from "@mantine/core";
-import { api, take } from "../api/client";
+import { api, get, take } from "../api/client";
 import { useMe } from "../api/me";
 import { publicPriceMap } from "../api/presets";
 import { useAsk, useChange } from "../api/queries";
@@ -8,7 +8,7 @@ import { Failure } from "./Say";
 
 export function RefreshPrices() {
   const me = useMe();
-  const layers = useAsk(["prices", "layers"], () => take(api.GET("/v1/prices/layers")), { refetchInterval: 30_000 });
+  const layers = useAsk(["prices", "layers"], () => get("/v1/prices/layers"), { refetchInterval: 30_000 });
   const daily = layers.data?.refresh_url;
   const refresh = useChange<void, unknown>(() =>
     take(api.PUT("/v1/prices/refresh", { body: { url: daily ?? publicPriceMap, now: true } })),

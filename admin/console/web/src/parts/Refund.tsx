@@ -1,11 +1,12 @@
-import { Button, Modal, TextInput } from "@mantine/core";
+import { Modal } from "@mantine/core";
 import { useState } from "react";
-import { api, take, type Schemas } from "../api/client";
+import { post, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useAccount, useChange, type Line } from "../api/queries";
 import { quantity } from "../api/words";
 import { place } from "../place";
 import { Confirm } from "./Confirm";
+import { Field, SmallButton } from "./controls";
 import { flags, lastArgument, quote } from "./Same";
 import { Warnings } from "./Say";
 import { sumOf } from "./Table";
@@ -19,9 +20,7 @@ export function Refund({ line, later, capability }: { line: Line; later: Line[];
   const [asking, setAsking] = useState(false);
   const [reason, setReason] = useState("");
   const body = { event_id: line.event_id, event_seq: line.seq, reason };
-  const change = useChange<void, Schemas["Refund"]>(() =>
-    take(api.POST("/v1/accounts/{account}/refunds", { params: { path: { account } }, body })),
-  );
+  const change = useChange<void, Schemas["Refund"]>(() => post("/v1/accounts/{account}/refunds", { account }, body));
   const corrections = later.filter((l) => l.corrects === line.seq);
   const charged = sumOf([line, ...corrections], (l) => l.usage[capability]);
   const may = me.can("credit:grant") || me.holds("ledger:correct");
@@ -39,9 +38,9 @@ export function Refund({ line, later, capability }: { line: Line; later: Line[];
   if (!may || place.root) return null;
   return (
     <>
-      <Button variant="light" size="compact-xs" aria-label={`Refund ${line.event_id}`} onClick={() => setAsking(true)}>
+      <SmallButton aria-label={`Refund ${line.event_id}`} onClick={() => setAsking(true)}>
         Refund
-      </Button>
+      </SmallButton>
       {asking && (
         <Confirm
           calm
@@ -56,14 +55,7 @@ export function Refund({ line, later, capability }: { line: Line; later: Line[];
         >
           The customer gets <b>{quantity(capability, charged)}</b> back, and the features that the call used. The
           provider’s cost stays in the ledger.
-          <TextInput
-            mt="sm"
-            label="Reason"
-            placeholder="Ticket 4812"
-            maxLength={200}
-            value={reason}
-            onChange={(e) => setReason(e.currentTarget.value)}
-          />
+          <Field mt="sm" label="Reason" placeholder="Ticket 4812" maxLength={200} value={reason} onChange={setReason} />
         </Confirm>
       )}
     </>

@@ -1,12 +1,13 @@
 // Whom a policy would have refused: the calls of the last 30 days are replayed against it.
-import { Button, Text } from "@mantine/core";
+import { Text } from "@mantine/core";
 import { To } from "../address";
 import { toJSON } from "../api/amount";
-import { api, take, type Schemas } from "../api/client";
+import { post, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useAsk } from "../api/queries";
 import { Amount } from "./Amount";
 import { noun } from "../api/words";
+import { SmallButton } from "./controls";
 import { Name } from "./Name";
 import { Failure } from "./Say";
 
@@ -17,12 +18,12 @@ export function Replay({ id, policy, bindings = {} }: { id: string; policy: Sche
   const me = useMe();
   const unbound = !policy.default && !bindings.keys?.length && !bindings.entities?.length;
   const proposed = { id, bindings, policy: { ...policy, mode: "enforce" as const, default: policy.default || unbound } };
-  const { data, error, isFetching, refetch } = useAsk(["replay", toJSON(proposed)], (account) => take(api.POST("/v1/accounts/{account}/simulations", { params: { path: { account } }, body: { policies: [proposed] } })),
+  const { data, error, isFetching, refetch } = useAsk(["replay", toJSON(proposed)], (account) => post("/v1/accounts/{account}/simulations", { account }, { policies: [proposed] }),
     { enabled: false, placeholderData: undefined });
   if (!me.holds("ledger:read")) return null;
   return (
     <section aria-label="Replay">
-      <div className="section"><h3>What it would have refused</h3><Button variant="light" size="compact-xs" loading={isFetching} onClick={() => void refetch()}>Replay 30 days</Button></div>
+      <div className="section"><h3>What it would have refused</h3><SmallButton loading={isFetching} onClick={() => void refetch()}>Replay 30 days</SmallButton></div>
       <Failure error={error} />
       {data && <Text size="sm" role="status" my={6}>{unbound ? "If it applied to everybody, it" : "It"} would have refused <b>{data.refused.toLocaleString("en")}</b> of {data.calls.toLocaleString("en")} calls.</Text>}
       <dl className="parts">

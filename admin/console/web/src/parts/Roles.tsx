@@ -1,14 +1,16 @@
 // What each role allows: the built-in ones, and those of the account.
-import { Badge, Button, Group, MultiSelect, Select, Text, TextInput } from "@mantine/core";
+import { Badge, Button, Group, MultiSelect, Select } from "@mantine/core";
 import { useState } from "react";
-import { api, take } from "../api/client";
+import { del } from "../api/client";
 import { useEdit } from "../api/edit";
 import { useMe } from "../api/me";
 import { useAccount, useChange } from "../api/queries";
 import { nameOfRole, oneOf, permissions, permissionsAt, useRoles, type Role } from "../api/roles";
 import { Confirm } from "./Confirm";
+import { Field, SmallButton } from "./controls";
 import { FormDialog, SaveButtons } from "./Form";
 import { quote, Same } from "./Same";
+import { Note } from "./Say";
 import { useOfferedTypes, useTypes, useUnusedTypes } from "./useTypes";
 
 export function Roles() {
@@ -21,11 +23,11 @@ export function Roles() {
   const { id: account } = useAccount();
   const [editing, setEditing] = useState<Role | "new">();
   const [deleting, setDeleting] = useState<Role>();
-  const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/roles/{id}", { params: { path: { account: a, id: deleting!.id! } } })));
+  const remove = useChange((_: void, a) => del("/v1/accounts/{account}/roles/{id}", { account: a, id: deleting!.id! }));
   const writes = me.holds("role:write");
   return (
     <section className="card" aria-label="Roles">
-      <header><Text size="sm" c="dimmed">A role is granted at one place, such as a team, and applies there and below.</Text>{writes && <div className="card-tools"><Button variant="light" size="compact-xs" onClick={() => setEditing("new")}>New role</Button></div>}</header>
+      <header><Note>A role is granted at one place, such as a team, and applies there and below.</Note>{writes && <div className="card-tools"><SmallButton onClick={() => setEditing("new")}>New role</SmallButton></div>}</header>
       <div className="table-scroll" tabIndex={0}><table aria-label="Roles">
         <thead><tr><th scope="col">Role</th><th scope="col" className="text">Held at</th><th scope="col" className="text">Permissions</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
         <tbody>{listed.map((r) => (
@@ -68,8 +70,8 @@ function RoleForm({ of: r, close }: { of?: Role; close: () => void }) {
   return (
     <FormDialog title={r ? `Edit “${r.name}”` : "New role"} size="lg" close={close} submit={() => save.mutate()}>
       <Group grow align="start">
-        <TextInput label="Name" placeholder="Key manager" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
-        <Select label="Held at" value={tier} allowDeselect={false} onChange={(v) => { if (v) { setTier(v); setChosen(chosen.filter((p) => permissionsAt(v).includes(p))); } }} data={[{ value: "account", label: "the account" }, ...types.map((t) => ({ value: t.id, label: oneOf(t.name || t.id) }))]} />
+        <Field label="Name" placeholder="Key manager" value={name} onChange={setName} required data-autofocus />
+        <Select label="Held at" value={tier} onChange={(v) => { if (v) { setTier(v); setChosen(chosen.filter((p) => permissionsAt(v).includes(p))); } }} data={[{ value: "account", label: "the account" }, ...types.map((t) => ({ value: t.id, label: oneOf(t.name || t.id) }))]} />
       </Group>
       <MultiSelect label="Permissions" description="A permission includes seeing what it acts on: who may approve requests also sees them." searchable placeholder={chosen.length ? "" : "Find a permission"} value={chosen} onChange={setChosen}
         data={[...new Set([...permissionsAt(tier), ...chosen])].map((value) => ({ value, label: permissions[value] ?? value }))} />

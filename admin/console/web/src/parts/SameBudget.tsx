@@ -1,5 +1,5 @@
 import { typed } from "../api/amount";
-import { api, take, type Schemas } from "../api/client";
+import { get, type Schemas } from "../api/client";
 import { useAccount, useAsk } from "../api/queries";
 import { periodOf } from "../api/time";
 import { flags, quote, Same } from "./Same";
@@ -7,7 +7,7 @@ import { flags, quote, Same } from "./Same";
 /** A change of a budget, for a shell. Both ways replace the whole budget, so they repeat what stays. */
 export function SameBudget({ id, change }: { id: string; change: Partial<Schemas["Assignment"]> }) {
   const { id: account } = useAccount();
-  const { data } = useAsk(["assignment", id], (a) => take(api.GET("/v1/accounts/{account}/assignments/{id}", { params: { path: { account: a, id } } })), { refetchInterval: false });
+  const { data } = useAsk(["assignment", id], (a) => get("/v1/accounts/{account}/assignments/{id}", { account: a, id }), { refetchInterval: false });
   if (!data) return null;
   const was = { ...data, id: undefined, created_at: undefined, updated_at: undefined, backfill: undefined, default: undefined };
   const b = { ...was, ...change };

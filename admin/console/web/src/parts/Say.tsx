@@ -1,10 +1,13 @@
 // What a page says when it has nothing to show: an error with what to do next, or what to do first.
-import { Alert, Button, Skeleton, Stack, Text, Title } from "@mantine/core";
+import { Alert, Button, Skeleton, Stack, Text, Title, type TextProps } from "@mantine/core";
 import { IconAlertTriangle } from "@tabler/icons-react";
 import type { ReactNode } from "react";
 import type { Problem } from "../api/client";
 import { explain } from "../api/problems";
 import { Warning } from "./Warning";
+
+/** A remark in grey. */
+export const Note = (props: TextProps & { children: ReactNode }) => <Text size="sm" c="dimmed" {...props} />;
 
 /** An error, with what to do next. */
 export function Failure({ error, retry }: { error: Problem | null | undefined; retry?: () => void }) {

@@ -20,7 +20,7 @@ import { MainMenu, SectionPages } from "./Menu";
 import { Palette } from "./Palette";
 import { Banner } from "./Banner";
 import { Boundary } from "./Boundary";
-import { Empty } from "./Say";
+import { Empty, Note } from "./Say";
 
 export function Shell() {
   const [menu, { toggle, close }] = useDisclosure();
@@ -66,7 +66,7 @@ export function Page() {
   const found = pages.find((p) => p.id === page);
   if (missing || account === noAccount) return <NoAccount />;
   if (page === "setup") return <Setup key={account} />;
-  if (!found) return <Empty title="Page not found"><Text size="sm" c="dimmed">Choose a page from the menu.</Text></Empty>;
+  if (!found) return <Empty title="Page not found"><Note>Choose a page from the menu.</Note></Empty>;
   return <Guarded key={account + page} page={found} />;
 }
 

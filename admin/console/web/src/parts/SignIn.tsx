@@ -1,8 +1,9 @@
 // Employees sign in with SSO, a password or a passkey. Access tokens are for operators, and behind a link.
-import { Anchor, Button, Code, Paper, PasswordInput, Stack, Text, TextInput, Title } from "@mantine/core";
+import { Anchor, Button, Code, Paper, PasswordInput, Stack, Text, Title } from "@mantine/core";
 import { IconFingerprint } from "@tabler/icons-react";
 import { useEffect, useState, type ReactNode } from "react";
 import { session, type Problem } from "../api/client";
+import { Field } from "./controls";
 import { ForgotPassword } from "./ForgotPassword";
 import { Mark } from "./Mark";
 import { Failure } from "./Say";
@@ -146,7 +147,7 @@ function PasswordForm({ attempt, email, setEmail, isFirst, forgot }: PasswordPro
         attempt.make(session.withPassword({ email: email.trim(), password, code: code.trim() || undefined }))
       }
     >
-      <TextInput
+      <Field
         type="email"
         label="Email"
         autoComplete="username webauthn"
@@ -154,7 +155,7 @@ function PasswordForm({ attempt, email, setEmail, isFirst, forgot }: PasswordPro
         withAsterisk={false}
         autoFocus={isFirst}
         value={email}
-        onChange={(e) => setEmail(e.currentTarget.value)}
+        onChange={setEmail}
       />
       <PasswordInput
         label="Password"
@@ -166,13 +167,13 @@ function PasswordForm({ attempt, email, setEmail, isFirst, forgot }: PasswordPro
         visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }}
       />
       {asksCode && (
-        <TextInput
+        <Field
           label="Code"
           inputMode="numeric"
           autoComplete="one-time-code"
           autoFocus
           value={code}
-          onChange={(e) => setCode(e.currentTarget.value)}
+          onChange={setCode}
         />
       )}
       <Link onClick={forgot}>Forgot your password?</Link>
@@ -187,14 +188,14 @@ function TokenForm({ attempt, back }: { attempt: Attempt; back: () => void }) {
   const [token, setToken] = useState("");
   return (
     <Form submit={() => attempt.make(session.withToken(token.trim()))}>
-      <TextInput
+      <Field
         type="password"
         label="Token"
         placeholder="bt_…"
         autoComplete="off"
         autoFocus
         value={token}
-        onChange={(e) => setToken(e.currentTarget.value)}
+        onChange={setToken}
       />
       <Button type="submit" size="sm" loading={attempt.busy} disabled={!token.trim()}>
         Sign in

@@ -1,8 +1,9 @@
 // Starts SSO with an account's identity provider, and comes back to the page that is open.
-import { Anchor, Button, Paper, Stack, Text, TextInput, Title } from "@mantine/core";
+import { Anchor, Button, Paper, Stack, Text, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
-import { api, node, take, type Problem } from "../api/client";
+import { get, node, type Problem } from "../api/client";
+import { Field } from "./controls";
 import { Mark } from "./Mark";
 import { Failure } from "./Say";
 
@@ -13,7 +14,7 @@ export function SingleSignOn({ back }: { back: () => void }) {
   // The address of a login or of a page may name the account.
   const [account, setAccount] = useState(new URLSearchParams(location.hash.split("?")[1]).get("account") ?? /^#\/([\w.-]+)\//.exec(location.hash)?.[1] ?? "");
   const find = useMutation<string[], Problem, string>({
-    mutationFn: async (id) => (await take(api.GET("/v1/session/oidc/{account}", { params: { path: { account: id } } }))).items,
+    mutationFn: async (id) => (await get("/v1/session/oidc/{account}", { account: id })).items,
     onSuccess: (providers, id) => { if (providers.length === 1) location.assign(ssoLink(id, providers[0]!)); },
   });
   return (
@@ -24,7 +25,7 @@ export function SingleSignOn({ back }: { back: () => void }) {
           <Title order={1} size="h3">Sign in with SSO</Title>
           <Failure error={find.error} />
           {find.data?.length === 0 && <Text size="sm" role="alert">No account with this ID has SSO. Ask your admin for the ID.</Text>}
-          <TextInput label="Account ID" placeholder="e.g. acme" autoFocus value={account} onChange={(e) => { setAccount(e.currentTarget.value); find.reset(); }} />
+          <Field label="Account ID" placeholder="e.g. acme" autoFocus value={account} onChange={(text) => { setAccount(text); find.reset(); }} />
           {find.data && find.data.length > 1
             ? find.data.map((provider) => (
               <Button key={provider} component="a" size="sm" variant="default" href={ssoLink(find.variables, provider)}>

@@ -1,15 +1,16 @@
 // Who hears of the account's calls. Nothing of a prompt or an answer leaves unless somebody says so here.
-import { Badge, Button, Checkbox, Group, SegmentedControl, Slider, TagsInput, Text, TextInput } from "@mantine/core";
+import { Badge, Button, Group, SegmentedControl, Slider, TagsInput, Text } from "@mantine/core";
 import { useState } from "react";
-import { api, take, type Schemas } from "../api/client";
+import { api, del, get, type Schemas } from "../api/client";
 import { useEdit } from "../api/edit";
 import { useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { Card } from "./Card";
 import { Confirm } from "./Confirm";
+import { Check, Field, SmallButton } from "./controls";
 import { EntityField } from "./EntityField";
 import { FormDialog } from "./Form";
-import { Failure, Waiting } from "./Say";
+import { Failure, Note, Waiting } from "./Say";
 import { quote, Same } from "./Same";
 
 type Sink = Schemas["Sink"];
@@ -17,16 +18,16 @@ type Sink = Schemas["Sink"];
 export function Sinks() {
   const me = useMe();
   const { id: account } = useAccount();
-  const { data, error } = useAsk(["sinks"], (a) => take(api.GET("/v1/accounts/{account}/sinks", { params: { path: { account: a } } })));
+  const { data, error } = useAsk(["sinks"], (a) => get("/v1/accounts/{account}/sinks", { account: a }));
   const [editing, setEditing] = useState<Sink | "new">();
   const [deleting, setDeleting] = useState<Sink>();
-  const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/sinks/{id}", { params: { path: { account: a, id: deleting!.id! } } })));
+  const remove = useChange((_: void, a) => del("/v1/accounts/{account}/sinks/{id}", { account: a, id: deleting!.id! }));
   const writes = me.can("content:write");
   return (
-    <Card title="Log export" tools={writes && <Button variant="light" size="compact-xs" onClick={() => setEditing("new")}>New export</Button>}>
+    <Card title="Log export" tools={writes && <SmallButton onClick={() => setEditing("new")}>New export</SmallButton>}>
       <Failure error={error} />
       {!data && !error && <Waiting rows={2} />}
-      {data?.items.length === 0 && <Text size="sm" c="dimmed">None. An export (a sink, in the API) sends each request’s time, tokens, cost and latency to Langfuse, Grafana or anything that reads OpenTelemetry.</Text>}
+      {data?.items.length === 0 && <Note>None. An export (a sink, in the API) sends each request’s time, tokens, cost and latency to Langfuse, Grafana or anything that reads OpenTelemetry.</Note>}
       {!!data?.items.length && (
         <div className="table-scroll" tabIndex={0}><table aria-label="Log exports">
           <thead><tr><th scope="col">Name</th><th scope="col" className="text">URL</th><th scope="col" className="text">Requests</th><th scope="col" className="text">Content</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
@@ -75,14 +76,14 @@ function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
     <FormDialog title={s ? `Edit “${s.id}”` : "New export"} size="lg" close={close} submit={() => save.mutate()}>
       <SegmentedControl aria-label="Format" value={type} onChange={(v) => setType(v as typeof type)} data={[{ value: "otlp", label: "OpenTelemetry" }, { value: "http", label: "JSON" }]} />
       <Group grow align="start">
-        {!s && <TextInput label="Name" placeholder="langfuse" value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />}
-        <TextInput label="URL" placeholder={type === "otlp" ? "https://cloud.langfuse.com/api/public/otel/v1/traces" : "https://example.com/calls"} value={url} onChange={(e) => setURL(e.currentTarget.value)} required />
+        {!s && <Field label="Name" placeholder="langfuse" value={id} onChange={setID} required data-autofocus />}
+        <Field label="URL" placeholder={type === "otlp" ? "https://cloud.langfuse.com/api/public/otel/v1/traces" : "https://example.com/calls"} value={url} onChange={setURL} required />
       </Group>
       <TagsInput label="Headers" placeholder={headers.length ? "" : s?.header_names?.length ? `Leave empty to keep: ${s.header_names.join(", ")}` : "Authorization: Basic …"} value={headers} onChange={setHeaders} splitChars={[]}
         description="Encrypted at rest, and never shown again." error={headers.some((h) => !headerOf(h)[0] || !headerOf(h)[1]) ? "Write a name, a colon and the value" : undefined} />
       <EntityField label="Only requests of" placeholder="Everyone" value={entity} onChange={setEntity} />
       <div><Text size="sm" fw={500} id="part">Sample rate: {percent} %</Text><Slider mt={6} mb={4} aria-labelledby="part" thumbLabel="Sample rate" min={1} max={100} value={percent} onChange={setPercent} label={(v) => `${v} %`} /></div>
-      <Checkbox label="Include prompts and responses" description={content ? `Every prompt and response goes to ${url || "that URL"}. The audit trail records that you chose this.` : "Otherwise only time, tokens, cost, model, key and latency."} checked={content} onChange={(e) => setContent(e.currentTarget.checked)} color="orange" />
+      <Check label="Include prompts and responses" description={content ? `Every prompt and response goes to ${url || "that URL"}. The audit trail records that you chose this.` : "Otherwise only time, tokens, cost, model, key and latency."} checked={content} onChange={setContent} color="orange" />
       <Failure error={save.error} />
       <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" color={content ? "orange" : undefined} loading={save.isPending} disabled={!id || !url}>{s ? "Save" : "Create"}</Button></Group>
       <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/sinks/${id || "ID"}`, from: form.from, body: { ...body, headers: headers.length ? Object.fromEntries(headers.map((h) => [headerOf(h)[0], "…"])) : undefined } }} />

@@ -39,7 +39,6 @@ export function GroupPicker({ value = "", change, readOnly, others = noGroups }:
         aria-label="Groups"
         readOnly={readOnly}
         value={kind}
-        allowDeselect={false}
         data={[...others, ...kinds]}
         onChange={(v) => choose(v ?? "")}
       />

@@ -13,7 +13,7 @@ import { Failure } from "./Say";
 type WayBack = { may: boolean; label: string; post: string; otherwise: string };
 
 export function Stopped({ back, children }: { back?: WayBack; children: ReactNode }) {
-  const undo = useChange((post: string, account) => send({ method: "POST", path: `/v1/accounts/${account}/${post}` }));
+  const undo = useChange((path: string, account) => send({ method: "POST", path: `/v1/accounts/${account}/${path}` }));
   return (
     <div className="stopped" role="status" aria-label="Stopped">
       <span>

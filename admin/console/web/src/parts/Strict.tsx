@@ -1,14 +1,14 @@
 // The offer of a strict policy beside a budget.
-import { Checkbox } from "@mantine/core";
 import type { Schemas } from "../api/client";
 import { edit, put, send } from "../api/edit";
 import type { Call } from "../api/edit";
+import { Check } from "./controls";
 import { quote } from "./Same";
 
 export const STRICT = "The gateway lowers each call's output limit to what its budgets can pay, so the provider itself stops at the limit.";
 
 export const StrictBox = ({ checked, onChange }: { checked: boolean; onChange: (on: boolean) => void }) =>
-  <Checkbox label="Strict limits" description={STRICT} checked={checked} onChange={(e) => onChange(e.currentTarget.checked)} />;
+  <Check label="Strict limits" description={STRICT} checked={checked} onChange={onChange} />;
 
 /** Each entity gets a policy of its own, because the same people must be able to change both. */
 const strictPolicyOf = (entity: string) => `strict-${entity}`.slice(0, 128);

@@ -1,7 +1,7 @@
 // Narrows a page to one value of a subject, such as end_user:u-17. There may be millions, so it is typed and not picked.
-import { TextInput } from "@mantine/core";
 import { useState } from "react";
 import { useAddress } from "../address";
+import { Field } from "./controls";
 
 const form = /^[a-z0-9_]{1,32}:.+$/;
 
@@ -17,8 +17,8 @@ export function SubjectFilter() {
   };
   return (
     <form onSubmit={(e) => { e.preventDefault(); apply(); }}>
-      <TextInput size="xs" w={170} aria-label="Tag" placeholder="End user or tag (name:value)" value={text} error={wrong && "e.g. end_user:u-17"}
-        onChange={(e) => { setText(e.currentTarget.value); setWrong(false); }} />
+      <Field size="xs" w={170} aria-label="Tag" placeholder="End user or tag (name:value)" value={text} error={wrong && "e.g. end_user:u-17"}
+        onChange={(text) => { setText(text); setWrong(false); }} />
     </form>
   );
 }

@@ -1,5 +1,5 @@
 // A list of all its rows: searched, filtered, sorted, counted, added up and exported. Its state is in the address.
-import { Button, Select, TextInput } from "@mantine/core";
+import { Button, Select } from "@mantine/core";
 import { useDebouncedCallback } from "@mantine/hooks";
 import { IconDownload, IconSearch } from "@tabler/icons-react";
 import { useMutation } from "@tanstack/react-query";
@@ -22,6 +22,7 @@ import type { Problem } from "../api/client";
 import { saveCSV } from "../api/csv";
 import { count } from "../api/words";
 import { Amount } from "./Amount";
+import { Field } from "./controls";
 import { Grid, type Column } from "./Grid";
 import { Failure } from "./Say";
 
@@ -168,7 +169,7 @@ export function Table<T extends object>(props: Props<T>) {
     <div className="table">
       {(mayHaveRows || paged) && (
         <div className="table-tools">
-          <TextInput
+          <Field
             size="xs"
             type="search"
             aria-label={find}
@@ -176,7 +177,7 @@ export function Table<T extends object>(props: Props<T>) {
             maxLength={paged && 128}
             leftSection={<IconSearch size={14} />}
             defaultValue={query.search}
-            onChange={(e) => search(e.currentTarget.value)}
+            onChange={(text) => search(text)}
           />
           {filters.map((f) => (
             <Select

@@ -1,5 +1,5 @@
 // The models that a member may use, what they cost, and a line that calls one.
-import { Text, TextInput, UnstyledButton } from "@mantine/core";
+import { Text, UnstyledButton } from "@mantine/core";
 import { IconSearch } from "@tabler/icons-react";
 import { useState } from "react";
 import type { Activity } from "../api/activity";
@@ -8,7 +8,9 @@ import type { Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { Amount } from "./Amount";
 import { Card } from "./Card";
+import { Field } from "./controls";
 import { Copyable, quote } from "./Same";
+import { Note } from "./Say";
 import "./usable-models.css";
 
 type Model = Schemas["UsableModel"];
@@ -36,10 +38,10 @@ export function UsableModels({ of: { models, calls }, own }: { of: Activity; own
   const places = hasFractions ? finePlaces : 2;
   const pastes = own && gateway;
   const rules = models.policies.flatMap((p) => [p.allow?.length && `Allowed only: ${p.allow.join(", ")}.`, p.block?.length && `Blocked: ${p.block.join(", ")}.`]).filter(Boolean).join(" ");
-  const tools = models.items.length > shortList && <TextInput size="xs" type="search" w={150} aria-label="Find a model" placeholder="Find a model" leftSection={<IconSearch size={14} />} value={search} onChange={(e) => setSearch(e.currentTarget.value)} />;
+  const tools = models.items.length > shortList && <Field size="xs" type="search" w={150} aria-label="Find a model" placeholder="Find a model" leftSection={<IconSearch size={14} />} value={search} onChange={setSearch} />;
   return (
     <Card title="Models" places={places} note={models.items.length > 0 && "per 1M tokens"} tools={tools}>
-      {models.items.length === 0 ? <Text size="sm" c="dimmed">{models.served.length || calls.length ? "The providers’ models are not known here. The gateway lists them at /v1/models." : "No provider is connected yet."}</Text> : (
+      {models.items.length === 0 ? <Note>{models.served.length || calls.length ? "The providers’ models are not known here. The gateway lists them at /v1/models." : "No provider is connected yet."}</Note> : (
         <div className="usable-models" tabIndex={0} role="group" aria-label="Models and prices">
           <table aria-label="Models">
             <thead><tr><th scope="col">Model</th><th scope="col">Input</th><th scope="col">Output</th></tr></thead>

@@ -2,7 +2,7 @@
 import { Loader, Text } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { show } from "../api/amount";
-import { api, take, type Schemas } from "../api/client";
+import { post, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useNames } from "../api/names";
 import { useAccount, useAsk } from "../api/queries";
@@ -19,9 +19,7 @@ export function WhatIf({ of: { since, limit, ...budget } }: { of: Proposed }) {
   const lastMonth = span("last_month", zone).from;
   const from = since && new Date(since) < lastMonth ? new Date(since) : lastMonth;
   const [asked] = useDebouncedValue(limit, 400);
-  const { data, error, isFetching } = useAsk(["what if", budget, String(asked), from], (account) => take(api.POST("/v1/accounts/{account}/simulations", {
-    params: { path: { account } }, body: { from: from.toISOString(), assignments: [{ ...budget, enforcement: "hard", limit: asked as unknown as number }], policies: [] },
-  })), { refetchInterval: false, staleTime: 60_000, enabled: whole });
+  const { data, error, isFetching } = useAsk(["what if", budget, String(asked), from], (account) => post("/v1/accounts/{account}/simulations", { account }, { from: from.toISOString(), assignments: [{ ...budget, enforcement: "hard", limit: asked as unknown as number }], policies: [] }), { refetchInterval: false, staleTime: 60_000, enabled: whole });
   const { name } = useNames(data?.items.slice(0, named).map((i) => i.entity) ?? []);
   if (!whole) return null;
   if (error) return error.errors?.some((e) => e.field === "from") ? <Text size="sm" c="dimmed" className="what-if">There are too many calls to simulate.</Text> : null; // the form says what else is wrong

@@ -1,11 +1,12 @@
 // Says which lost ledger lines a page lacks, and writes a lost segment off.
-import { Alert, Button, TextInput } from "@mantine/core";
+import { Alert } from "@mantine/core";
 import { useState } from "react";
-import { api, take, type Problem, type Schemas } from "../api/client";
+import { get, post, type Problem, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { moment } from "../api/time";
 import { Confirm } from "./Confirm";
+import { Field, SmallButton } from "./controls";
 import { flags, lastArgument } from "./Same";
 
 export function WrittenOff({ ranges }: { ranges?: Schemas["WriteOff"][] | null }) {
@@ -24,7 +25,7 @@ export function WrittenOff({ ranges }: { ranges?: Schemas["WriteOff"][] | null }
 
 /** The write-offs that touch a time. Only a member who may read the whole ledger is told of them. */
 export function WrittenOffBetween({ from, to, enabled }: { from: Date; to?: Date; enabled: boolean }) {
-  const { data } = useAsk(["write-offs"], (account) => take(api.GET("/v1/accounts/{account}/ledger/write-offs", { params: { path: { account } } })), { enabled, refetchInterval: false });
+  const { data } = useAsk(["write-offs"], (account) => get("/v1/accounts/{account}/ledger/write-offs", { account }), { enabled, refetchInterval: false });
   return <WrittenOff ranges={data?.items.filter((w) => new Date(w.last_at) >= from && (!to || new Date(w.first_at) < to))} />;
 }
 
@@ -35,7 +36,7 @@ export function WriteOffOffer({ error }: { error?: Problem | null }) {
   const segment = error?.status === 503 ? /segment (\S+\.parquet)/.exec(error.detail)?.[1] : undefined;
   return (
     <>
-      {segment && me.holds("ledger:write") && <div className="chips"><Button size="compact-xs" variant="light" color="red" onClick={() => choose(segment)}>Write off the missing segment…</Button></div>}
+      {segment && me.holds("ledger:write") && <div className="chips"><SmallButton color="red" onClick={() => choose(segment)}>Write off the missing segment…</SmallButton></div>}
       {chosen && <WriteOffForm segment={chosen} close={() => choose(undefined)} />}
     </>
   );
@@ -45,7 +46,7 @@ function WriteOffForm({ segment, close }: { segment: string; close: () => void }
   const { id: account } = useAccount();
   const [reason, setReason] = useState("");
   const body = { segment, reason: reason.trim() };
-  const change = useChange<void, unknown>(() => take(api.POST("/v1/accounts/{account}/ledger/write-offs", { params: { path: { account } }, body })));
+  const change = useChange<void, unknown>(() => post("/v1/accounts/{account}/ledger/write-offs", { account }, body));
   const same = { cli: `ledger write-off${flags({ account, reason: body.reason })} ${lastArgument(segment)}`, call: { method: "POST", path: `/v1/accounts/${encodeURIComponent(account)}/ledger/write-offs`, body } };
   return (
     <Confirm title="Write off a lost segment" action="Write off" disabled={!body.reason} close={close} change={change} same={same}>
@@ -55,7 +56,7 @@ function WriteOffForm({ segment, close }: { segment: string; close: () => void }
         <li>Statements that are not finalized will lack its lines, and say so. Balances and usage sums keep them.</li>
         <li>It needs an owner’s permissions, and is refused while a copy exists.</li>
       </ul>
-      <TextInput mt="sm" label="How it was lost" description="For the audit trail" required value={reason} onChange={(e) => setReason(e.currentTarget.value)} />
+      <Field mt="sm" label="How it was lost" description="For the audit trail" required value={reason} onChange={setReason} />
     </Confirm>
   );
 }

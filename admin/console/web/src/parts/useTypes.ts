@@ -1,6 +1,6 @@
 import { useQuery } from "@tanstack/react-query";
 import { useGroupings } from "../api/choices";
-import { api, take } from "../api/client";
+import { api, get, take } from "../api/client";
 import { useMe, useScope } from "../api/me";
 import { useAsk } from "../api/queries";
 import { isFirstProject } from "../api/words";
@@ -24,7 +24,7 @@ const optionalTypes = ["org", "project", "department"];
 export function useUnusedTypes(): string[] {
   const enabled = useMe().can("entity:read");
   async function isUsed(account: string, type: string) {
-    const { items } = await take(api.GET("/v1/accounts/{account}/entities", { params: { path: { account }, query: { type, limit: 2 } } }));
+    const { items } = await get("/v1/accounts/{account}/entities", { account }, { type, limit: 2 });
     return items.some((e) => !isFirstProject(e));
   }
   const read = (account: string) => Promise.all(optionalTypes.map((type) => isUsed(account, type)));
@@ -44,9 +44,9 @@ export function useTypesInView() {
   async function read(account: string) {
     const query = { limit: 1000 };
     const pages = await Promise.all([
-      take(api.GET("/v1/accounts/{account}/entities", { params: { path: { account }, query } })),
+      get("/v1/accounts/{account}/entities", { account }, query),
       // In a large tree, the first entities may all be users.
-      take(api.GET("/v1/accounts/{account}/entities/{id}/children", { params: { path: { account, id: place.root } } })),
+      get("/v1/accounts/{account}/entities/{id}/children", { account, id: place.root }),
     ]);
     const typeOf = new Map(pages.flatMap((p) => p.items.map((e) => [e.id, e.type] as const)));
     typeOf.delete(place.root);

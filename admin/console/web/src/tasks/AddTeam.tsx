@@ -1,14 +1,15 @@
 // A team with its budget, its lead and its members.
-import { Checkbox, Select, SimpleGrid, Text, TextInput } from "@mantine/core";
+import { Select, SimpleGrid, Text } from "@mantine/core";
 import { useState } from "react";
 import { useAddress } from "../address";
 import { show, typed } from "../api/amount";
-import { api, take, type Schemas } from "../api/client";
+import { post, type Schemas } from "../api/client";
 import { longPicker } from "../api/lists";
 import { useChain, useMe } from "../api/me";
 import { useAccount, useAsk, type Kin } from "../api/queries";
 import { slug } from "../api/words";
 import { Outside } from "../pages/teams/Outside";
+import { Check, Field } from "../parts/controls";
 import { flags, quote } from "../parts/Same";
 import { cadenceIn, useDollars, useParents } from "./fields";
 import { useJoining } from "./joining";
@@ -48,7 +49,7 @@ function useLeadApproval(team: string, above: Kin[], hasLead: boolean) {
           {each.may && each.field("Another amount is for this team alone.")}
           {changes && more.field("The lead may add up to", each.unit, "For each member who asks.")}
         </SimpleGrid>
-        {offered && <Checkbox label="Let leads approve requests for more" description="This applies to the leads of all teams." checked={delegates} onChange={(e) => setDelegates(e.currentTarget.checked)} />}
+        {offered && <Check label="Let leads approve requests for more" description="This applies to the leads of all teams." checked={delegates} onChange={setDelegates} />}
       </>
     ),
   };
@@ -64,11 +65,11 @@ export function AddTeam({ close }: { close: () => void }) {
   const parents = useParents("team"), monthly = useDollars("", { optional: true });
   const parent = chosen ?? parents.choices[0]?.value;
   const id = slug(name) || (name.trim() && `team-${[...name.trim()].map((c) => c.codePointAt(0)!.toString(36)).join("").slice(0, 24)}`);
-  const namesakes = useAsk(["namesakes", id], () => take(api.POST("/v1/accounts/{account}/names", { params: { path: { account } }, body: { ids: [id] } })), { enabled: !!id, refetchInterval: false }).data;
+  const namesakes = useAsk(["namesakes", id], () => post("/v1/accounts/{account}/names", { account }, { ids: [id] }), { enabled: !!id, refetchInterval: false }).data;
   const taken = id !== begun && !!namesakes?.items.some((n) => n.id === id);
   // The write would replace an entity with this id, so Enter must not be faster than the look above.
   const check = async () => {
-    const { items } = await take(api.POST("/v1/accounts/{account}/names", { params: { path: { account } }, body: { ids: [id] } }));
+    const { items } = await post("/v1/accounts/{account}/names", { account }, { ids: [id] });
     if (id !== begun && items.length) throw Object.assign(new Error(), { code: "conflict", detail: "something in the tree has this name; choose another" });
     return undefined;
   };
@@ -87,14 +88,13 @@ export function AddTeam({ close }: { close: () => void }) {
       outcome={`${name.trim()} is ready${monthly.amount ? `, with ${show("usd", monthly.amount)} a month` : ""}.`}>
       {!possible && <Text size="sm" role="status">{parent ? "This cluster has no teams yet. An operator can add the first." : "A team belongs to a project here. Add one on the Budgets page first."}</Text>}
       <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
-        <TextInput label="Name" placeholder="Research" value={name} onChange={(e) => setName(e.currentTarget.value)} error={taken && "Something in the tree has this name"} required data-autofocus />
+        <Field label="Name" placeholder="Research" value={name} onChange={setName} error={taken && "Something in the tree has this name"} required data-autofocus />
         {monthly.field("Team budget", "a month")}
         {joining.lead.one("Lead")}
         {parents.choices.length > 1 && (
           <Select
             {...longPicker}
             label="Part of"
-            allowDeselect={false}
             value={parent}
             onChange={setParent}
             data={parents.choices}

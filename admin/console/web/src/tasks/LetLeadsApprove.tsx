@@ -1,13 +1,15 @@
 // Leads decide on their members' requests for more, and refused calls wait for that.
-import { Checkbox, Select, SimpleGrid, Text, TextInput } from "@mantine/core";
+import { Select, SimpleGrid } from "@mantine/core";
 import { useState } from "react";
 import { show, typed } from "../api/amount";
-import { api, take, type Schemas } from "../api/client";
+import { get, type Schemas } from "../api/client";
 import { longPicker } from "../api/lists";
 import { usePolicies } from "../api/policies";
 import { useAccount, useAsk } from "../api/queries";
 import { usePlacesOfType } from "../api/teams";
+import { Check, Field } from "../parts/controls";
 import { quote } from "../parts/Same";
+import { Note } from "../parts/Say";
 import { useDollars, useEmails, useEverybody, useMemberDefaults } from "./fields";
 import { defaultStep, pathOf, put } from "./steps";
 import { TaskForm } from "./TaskForm";
@@ -20,7 +22,7 @@ function useWaiting() {
   const { id: account } = useAccount();
   const policies = usePolicies().data?.items;
   const old = policies?.find((p) => p.id === policyID);
-  const bound = useAsk(["policy", policyID, "bindings"], () => take(api.GET("/v1/accounts/{account}/policies/{id}/bindings", { params: { path: { account, id: policyID } } })), { enabled: !!old }).data;
+  const bound = useAsk(["policy", policyID, "bindings"], () => get("/v1/accounts/{account}/policies/{id}/bindings", { account, id: policyID }), { enabled: !!old }).data;
   const was = !!old?.wait_for_approval_ms && !!bound?.entities?.includes(account);
   const [chosen, setOn] = useState<boolean>();
   const on = chosen ?? (!old || was);
@@ -31,7 +33,7 @@ function useWaiting() {
   const bind = put(old ? undefined : `policy bind ${name} ${quote(account)}`, `${path}/bindings`, { keys: bound?.keys ?? [], entities }, { keys: bound?.keys, entities: bound?.entities });
   return {
     on, known: !!policies && (!old || !!bound), steps: [...(on && (!was || !old.wait_own_keys_only) ? [write] : []), ...(on === was ? [] : [bind])],
-    field: <Checkbox label="Members’ calls wait for the decision" description={`A member’s refused call asks for more by itself, and waits up to ${policy.wait_for_approval_ms! / 60_000} minutes. Shared keys are refused at once.`} checked={on} onChange={(e) => setOn(e.currentTarget.checked)} />,
+    field: <Check label="Members’ calls wait for the decision" description={`A member’s refused call asks for more by itself, and waits up to ${policy.wait_for_approval_ms! / 60_000} minutes. Shared keys are refused at once.`} checked={on} onChange={setOn} />,
   };
 }
 
@@ -65,12 +67,12 @@ export function LetLeadsApprove({ close }: { close: () => void }) {
         {forAll && everybody.field}
         {more.field("A lead may add up to", forAll ? everybody.unit : "a period", ofTeams.length ? "For each member, also in teams with their own limit." : "For each member who asks.")}
         {team && lead.one("New lead", "Optional. Present leads stay.")}
-        {team && <Select {...longPicker} label="Of the team" allowDeselect={false} value={team} onChange={setTeam} data={teams} />}
+        {team && <Select {...longPicker} label="Of the team" value={team} onChange={setTeam} data={teams} />}
       </SimpleGrid>
-      {!team && <Text size="sm" c="dimmed">There are no teams yet. “Add a team” names a lead for each.</Text>}
+      {!team && <Note>There are no teams yet. “Add a team” names a lead for each.</Note>}
       {waiting.field}
-      <TextInput label="Slack webhook" description="Optional. Each request is posted there, with a link to decide it." inputWrapperOrder={["label", "input", "description", "error"]} placeholder="https://hooks.slack.com/services/…"
-        value={slack} onChange={(e) => setSlack(e.currentTarget.value)} error={!slackValid && "Enter the whole URL, from https://"} />
+      <Field label="Slack webhook" description="Optional. Each request is posted there, with a link to decide it." inputWrapperOrder={["label", "input", "description", "error"]} placeholder="https://hooks.slack.com/services/…"
+        value={slack} onChange={setSlack} error={!slackValid && "Enter the whole URL, from https://"} />
     </TaskForm>
   );
 }

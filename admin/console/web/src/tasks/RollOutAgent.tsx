@@ -80,7 +80,6 @@ export function RollOutAgent({ close }: { close: () => void }) {
             label="New people join"
             description="Their calls are charged there."
             inputWrapperOrder={["label", "input", "description"]}
-            allowDeselect={false}
             value={place}
             onChange={setPlace}
             data={places}

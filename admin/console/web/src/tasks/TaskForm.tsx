@@ -9,6 +9,7 @@ import { useCheckedSave, type Objection } from "../parts/CheckedSave";
 import { Form, SaveButtons } from "../parts/Form";
 import { Copyable, Same } from "../parts/Same";
 import { useAddress } from "../address";
+import { Note } from "../parts/Say";
 import { inviteSteps, run, type Invitees, type Step } from "./steps";
 
 type Props = {
@@ -47,7 +48,7 @@ export function TaskForm({ title, about, action, valid, steps, invitees, check, 
         </Stack>
       ) : (
         <Form submit={() => valid && save.submit()}>
-          <Text size="sm" c="dimmed">{about}</Text>
+          <Note>{about}</Note>
           {children}
           <SaveButtons save={save} label={action} disabled={!valid} close={close} />
           {valid && <SameSteps steps={all} />}

@@ -7,6 +7,7 @@ import { useMe } from "../api/me";
 import { useAccount } from "../api/queries";
 import { stoppedByDefault } from "../api/stops";
 import { perPeriod } from "../api/words";
+import { Field } from "../parts/controls";
 import { DefaultReplay } from "../parts/DefaultReplay";
 import { useFirstOfType } from "../parts/EntityField";
 import { useTypes } from "../parts/useTypes";
@@ -20,8 +21,8 @@ export function useDollars(initial: string, { optional = false, first = false, b
   const text = changed ?? initial, amount = parseAmount("usd", text) || undefined;
   const valid = !!amount || (optional && !text.trim());
   const field = (label: string, unit: string, description?: string) => (
-    <TextInput label={label} description={description} inputWrapperOrder={["label", "input", "description", "error"]} leftSection="$" rightSection={<small>{unit}</small>} rightSectionWidth={72} rightSectionPointerEvents="none"
-      data-autofocus={first || undefined} inputMode="decimal" placeholder={optional ? "No limit" : undefined} value={text} onChange={(e) => setText(e.currentTarget.value)} onFocus={(e) => e.currentTarget.select()} error={!valid && !(blank && !text) && "Enter an amount above 0, such as 20"} />
+    <Field label={label} description={description} inputWrapperOrder={["label", "input", "description", "error"]} unit="usd" rightSection={<small>{unit}</small>} rightSectionWidth={72} rightSectionPointerEvents="none"
+      data-autofocus={first || undefined} placeholder={optional ? "No limit" : undefined} value={text} onChange={setText} onFocus={(e) => e.currentTarget.select()} error={!valid && !(blank && !text) && "Enter an amount above 0, such as 20"} />
   );
   return { field, valid, amount: amount as unknown as number | undefined }; // it is sent with every digit
 }

@@ -1,10 +1,11 @@
 // People who join a team: members move there with their keys, and the others are invited.
-import { Checkbox, Text } from "@mantine/core";
+import { Text } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useState } from "react";
-import { api, take } from "../api/client";
+import { get } from "../api/client";
 import { useAccount, useAsk } from "../api/queries";
 import { homesOf, nameOfMember } from "../api/teams";
+import { Check } from "../parts/controls";
 import { Name } from "../parts/Name";
 import { Failure } from "../parts/Say";
 import { useEmails } from "./fields";
@@ -16,7 +17,7 @@ export function useJoining(team: string, hasBudget: boolean) {
   const emails = members.emails.filter((e) => !lead.emails.includes(e));
   const [asked] = useDebouncedValue(members.valid ? emails.join() : "", 200);
   const found = useAsk(["members", "named", asked], async (a) => {
-    const pages = await Promise.all(asked.split(",").map((search) => take(api.GET("/v1/accounts/{account}/members", { params: { path: { account: a }, query: { search } } }))));
+    const pages = await Promise.all(asked.split(",").map((search) => get("/v1/accounts/{account}/members", { account: a }, { search })));
     return [...new Map(pages.flatMap((p) => p.items).map((m) => [m.email, m])).values()];
   }, { enabled: asked !== "", refetchInterval: false, placeholderData: undefined, staleTime: 0, gcTime: 0 });
   const known = !emails.length || (asked === emails.join() && found.isSuccess);
@@ -34,12 +35,12 @@ export function useJoining(team: string, hasBudget: boolean) {
     valid: lead.valid && members.valid && known && !lacksBudget, anybody: lead.emails.length + emails.length > 0, lead, invitees,
     steps: movers.flatMap(({ member, homes }) => homes.map((from) => moveStep(account, member, from, team))),
     adminField: hasLead && (
-      <Checkbox
+      <Check
         label="Make them a team admin"
         description="They also manage its policies and its shared keys, which can call in any colleague’s name. They cannot change what the team may spend."
         error={lacksBudget && "Give the team a budget first, so that its keys have a limit"}
         checked={isAdmin}
-        onChange={(e) => setAdmin(e.currentTarget.checked)}
+        onChange={setAdmin}
       />
     ),
     field: (

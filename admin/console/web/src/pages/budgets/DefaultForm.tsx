@@ -1,4 +1,4 @@
-import { NumberInput, Select, SimpleGrid, Text, TextInput } from "@mantine/core";
+import { NumberInput, Select, SimpleGrid, Text } from "@mantine/core";
 import { useState } from "react";
 import { parseAmount, typed } from "../../api/amount";
 import { useEdit } from "../../api/edit";
@@ -10,6 +10,7 @@ import { periodOf } from "../../api/time";
 import { limitText, slug } from "../../api/words";
 import { budgetOptions, useBudgetList } from "../../parts/BudgetFields";
 import { useCheckedSave } from "../../parts/CheckedSave";
+import { Field } from "../../parts/controls";
 import { DefaultReplay } from "../../parts/DefaultReplay";
 import { EntityField } from "../../parts/EntityField";
 import { FormDialog, SaveButtons } from "../../parts/Form";
@@ -84,7 +85,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
   return (
     <FormDialog title={was ? `Edit “${place.root ? `Each ${each(was)}` : was.id}”` : "New default budget"} size="lg" close={() => close()} submit={save.submit}>
       <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
-        <Select label="For" value={kind} allowDeselect={false} disabled={!!was} onChange={(v) => v && setKind(v)} data={[
+        <Select label="For" value={kind} disabled={!!was} onChange={(v) => v && setKind(v)} data={[
           ...Object.entries(subjects).map(([value, label]) => ({ value: `subject:${value}`, label })), { value: "tag:", label: "Each value of a tag" }, { value: "type:key", label: "Each key" },
           ...types.map((t) => ({ value: `type:${t.id}`, label: `Each ${(t.name || t.id).toLowerCase()}` })),
         ]} />
@@ -92,22 +93,22 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
       </SimpleGrid>
       {hints[kind] && !place.root && <Text size="xs" c="dimmed" mt={-6}>{hints[kind]}</Text>}
       {tooHigh && <Text size="sm" role="alert">For all of your team, only an admin above it can set this default. Choose a place inside it, or a default for each key.</Text>}
-      {kind === "tag:" && <TextInput label="Tag" placeholder="task" required disabled={!!was} value={tag} onChange={(e) => setTag(e.currentTarget.value)} error={tag && wrongTag && "Use up to 32 lowercase letters, digits and underscores"} />}
+      {kind === "tag:" && <Field label="Tag" placeholder="task" required disabled={!!was} value={tag} onChange={setTag} error={tag && wrongTag && "Use up to 32 lowercase letters, digits and underscores"} />}
       {list.fields}
       {!was && <FollowsPeriod entity={under} budgets={budgets} />}
       {!was && place.root && (
         <p className="note">It counts from now. What was used earlier in this period does not count against it.</p>
       )}
       {!wrongTag && <DefaultReplay of={body} />}
-      {delegates && <TextInput label="Leads may approve up to" description={`For each ${name} and period. Leads are the lead of the ${name}’s team, and its team admins.`} placeholder="Only owners approve" leftSection="$" inputMode="decimal"
-        value={lead} onChange={(e) => setLead(e.currentTarget.value)} error={wrongLead && "Enter an amount above 0, such as 50"} />}
+      {delegates && <Field label="Leads may approve up to" description={`For each ${name} and period. Leads are the lead of the ${name}’s team, and its team admins.`} placeholder="Only owners approve" unit="usd"
+        value={lead} onChange={setLead} error={wrongLead && "Enter an amount above 0, such as 50"} />}
       {"subject" in who && !place.root && (
         <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
           <NumberInput label="Maximum count" description="New ones beyond it are refused" placeholder="100,000" min={1} max={10_000_000} thousandSeparator="," allowDecimal={false} hideControls value={max} onChange={setMax} />
           <NumberInput label="Idle days" description="Forgotten after this long without spend" placeholder="35" min={1} max={3650} allowDecimal={false} hideControls value={idle} onChange={setIdle} />
         </SimpleGrid>
       )}
-      {!was && !place.root && <TextInput label="ID" required value={id} onChange={(e) => setID(e.currentTarget.value)} error={duplicate && "A default with this ID exists. Edit it, or choose another ID"} />}
+      {!was && !place.root && <Field label="ID" required value={id} onChange={setID} error={duplicate && "A default with this ID exists. Edit it, or choose another ID"} />}
       {list.valid && name && <Text size="sm" role="status">Each {each(who)} gets <b>{budgets.map(limitText).join(" and ")}</b>, new ones included.{was && " The change applies at once. Usage so far is kept, unless you change the unit, period or models."}</Text>}
       <SaveButtons save={save} label={was ? "Save" : "Create"} disabled={!id || !list.valid || wrongTag || wrongLead || duplicate || tooHigh || (!whole && !under)} close={() => close()} />
       {list.valid && <Same cli={budget && `default set ${quote(account)} ${quote(id || "ID")}${flags({ type: body.type, subject: body.subject, under, ...budget, timezone: (zones[0] !== "UTC" || !!was) && zones[0], "customer-managed": was?.customer_managed, max: body.max, "idle-days": body.idle_days, "approval-limit": limits.map(([capability, n]) => `${capability}=${typed(capability, n)}`) })}`}

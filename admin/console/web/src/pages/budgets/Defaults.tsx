@@ -1,8 +1,8 @@
 // Default budgets: one rule that gives each member, key, entity or subject its own.
-import { Button, Group, Text } from "@mantine/core";
+import { Button, Group } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../../address";
-import { api, take } from "../../api/client";
+import { del } from "../../api/client";
 import { defaultText, each, useDefaults, type Default } from "../../api/defaults";
 import { useMay, useMayBelow, useMe } from "../../api/me";
 import { useAccount, useChange } from "../../api/queries";
@@ -13,6 +13,7 @@ import { DefaultReplay } from "../../parts/DefaultReplay";
 import { Grid, type Column } from "../../parts/Grid";
 import { Name } from "../../parts/Name";
 import { quote } from "../../parts/Same";
+import { Note } from "../../parts/Say";
 import { usePaged } from "../../parts/usePaged";
 import { DefaultForm } from "./DefaultForm";
 import { ValuePanel, Values } from "./Values";
@@ -57,7 +58,7 @@ function DefaultPanel({ of: d, close }: { of: Default; close: () => void }) {
   const mayAsMember = d.type ? mayBelow : mayThere; // a subject's budgets are the entity's own
   const may = place.root ? mayBelow && !!d.customer_managed : mayAsMember;
   const [doing, setDoing] = useState<"edit" | "delete">();
-  const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/defaults/{id}", { params: { path: { account: a, id: d.id! } } })), close);
+  const remove = useChange((_: void, a) => del("/v1/accounts/{account}/defaults/{id}", { account: a, id: d.id! }), close);
   const teamLimits = usePaged("team limits", d.team_limits ?? []);
   return (
     <Beside title={`Each ${each(d)}`} sub={!place.root && <code>{d.id}</code>} close={close}>
@@ -82,7 +83,7 @@ function DefaultPanel({ of: d, close }: { of: Default; close: () => void }) {
       {teamLimits.pager}
       {may && <Group gap={8}><Button variant="default" onClick={() => setDoing("edit")}>Edit</Button><Button variant="light" color="red" onClick={() => setDoing("delete")}>Delete</Button></Group>}
       <DefaultReplay of={d} />
-      {d.subject ? <Values of={d} may={may} /> : <Text size="sm" c="dimmed">Each {each(d)} shows this budget in the <To page="budgets" q={{ entity: d.under }}>tree</To>. Open one there to change its limit.</Text>}
+      {d.subject ? <Values of={d} may={may} /> : <Note>Each {each(d)} shows this budget in the <To page="budgets" q={{ entity: d.under }}>tree</To>. Open one there to change its limit.</Note>}
       {doing === "edit" && <DefaultForm of={d} close={() => setDoing(undefined)} />}
       {doing === "delete" && (
         <Confirm title={place.root ? "Delete this default?" : `Delete “${d.id}”?`} action="Delete" close={() => setDoing(undefined)} change={remove} same={{ cli: `default delete ${quote(account)} ${quote(d.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/defaults/${d.id}` } }}>

@@ -1,7 +1,7 @@
 // The entities that a search finds, with or without a budget, and the members and other subjects that have one.
 import { useAddress } from "../../address";
 import { nameOf } from "../../api/amount";
-import { api, take, type Schemas } from "../../api/client";
+import { get, type Schemas } from "../../api/client";
 import { useMe } from "../../api/me";
 import { useAsk, useMainCapability } from "../../api/queries";
 import { Amount } from "../../parts/Amount";
@@ -68,9 +68,7 @@ export function Found({ select }: { select: (entity?: string) => void }) {
   };
   const { data, error } = useAsk(["tree", asked, places], async (account) => {
     const pages = await Promise.all(
-      places.map((subtree) =>
-        take(api.GET("/v1/accounts/{account}/tree", { params: { path: { account }, query: { ...asked, subtree } } })),
-      ),
+      places.map((subtree) => get("/v1/accounts/{account}/tree", { account }, { ...asked, subtree })),
     );
     const rows = new Map(pages.flatMap((p) => p.items).map((r) => [idOf(r), r]));
     return [...rows.values()].sort((a, b) => (b.utilization ?? -1) - (a.utilization ?? -1));

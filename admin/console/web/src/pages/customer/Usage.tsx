@@ -2,7 +2,7 @@
 import { Select, Text } from "@mantine/core";
 import { To, useAddress } from "../../address";
 import { nameOf } from "../../api/amount";
-import { api, download, take } from "../../api/client";
+import { download, get } from "../../api/client";
 import { subjectName } from "../../api/defaults";
 import { useAccount, useAsk, useCapabilities, useMainCapability } from "../../api/queries";
 import { isoDay } from "../../api/time";
@@ -21,12 +21,7 @@ const refetchInterval = 30_000;
 
 /** The ways to group the view's usage, as the export names them. */
 function useGroupings(entity: string) {
-  const read = (account: string) =>
-    take(
-      api.GET("/v1/accounts/{account}/usage/subjects", {
-        params: { path: { account }, query: { entity } },
-      }),
-    );
+  const read = (account: string) => get("/v1/accounts/{account}/usage/subjects", { account }, { entity });
   const subjects = useAsk(["subjects of", entity], read, { refetchInterval: false }).data?.names ?? [];
   const byFeature = featureGroupings(useCapabilities());
   const inView = useTypesInView();
@@ -66,7 +61,7 @@ export function Usage() {
   const ranking = { ...filter, exact: true, ...grouping };
   const { data, error } = useAsk(
     ["usage in view", ranking],
-    () => take(api.GET("/v1/accounts/{account}/usage/top", { params: { path: { account }, query: ranking } })),
+    () => get("/v1/accounts/{account}/usage/top", { account }, ranking),
     { enabled: !!period, refetchInterval },
   );
   const divisions = groupings.filter((g) => g !== by && g.value !== "day" && !g.value.startsWith("entity:"));
@@ -89,7 +84,6 @@ export function Usage() {
           size="xs"
           w={230}
           aria-label="Period"
-          allowDeselect={false}
           data={periods}
           value={period?.value ?? null}
           onChange={(v) => set({ period: v ?? undefined })}
@@ -98,7 +92,6 @@ export function Usage() {
           size="xs"
           w={140}
           aria-label="Group by"
-          allowDeselect={false}
           data={groupings}
           value={by.value}
           onChange={(v) => set({ by: v ?? undefined })}
@@ -120,7 +113,6 @@ export function Usage() {
             size="xs"
             w={140}
             aria-label="Unit"
-            allowDeselect={false}
             data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))}
             value={capability}
             onChange={(v) => set({ capability: v ?? undefined })}

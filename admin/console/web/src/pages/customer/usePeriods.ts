@@ -1,4 +1,4 @@
-import { api, take } from "../../api/client";
+import { get } from "../../api/client";
 import { useChain, useMe } from "../../api/me";
 import { periodText, useClosedPeriods } from "../../api/plans";
 import { useAccount, useAsk } from "../../api/queries";
@@ -16,7 +16,7 @@ export function usePeriods(entity: string) {
   const query = { entity, period: "previous", bucket: "month" } as const;
   const previous = useAsk(
     ["previous period", entity, current?.start],
-    (account) => take(api.GET("/v1/accounts/{account}/usage", { params: { path: { account }, query } })),
+    (account) => get("/v1/accounts/{account}/usage", { account }, query),
     { enabled: !!current, refetchInterval: false },
   ).data?.period;
   if (chain.isLoading) return [];

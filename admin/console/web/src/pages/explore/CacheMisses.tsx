@@ -88,7 +88,6 @@ export function CacheMisses() {
           w={140}
           aria-label="Group"
           value={by.value}
-          allowDeselect={false}
           onChange={(v) => set({ by: v!, group: undefined })}
           data={offered.map((g) => ({ value: g.value, label: `By ${g.name.toLowerCase()}` }))}
         />

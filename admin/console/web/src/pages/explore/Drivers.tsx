@@ -1,6 +1,6 @@
 // Why spend changed: a bar for each driver, to the right for a rise.
 import { fixed, show } from "../../api/amount";
-import { api, take } from "../../api/client";
+import { get } from "../../api/client";
 import { previous } from "../../api/compare";
 import { reasonOf } from "../../api/insight";
 import { useAccount, useAsk } from "../../api/queries";
@@ -22,7 +22,7 @@ export function Drivers({ span, filter }: Props) {
       base_from: base.from.toISOString(),
       base_to: base.to?.toISOString(),
     };
-    return take(api.GET("/v1/accounts/{account}/usage/change", { params: { path: { account }, query } }));
+    return get("/v1/accounts/{account}/usage/change", { account }, query);
   });
   const drivers = (data?.drivers ?? []).filter((d) => Math.abs(Number(d.usd)) >= halfCent);
   if (!data?.base_usd || !drivers.length) return null;

@@ -1,8 +1,8 @@
-import { TextInput } from "@mantine/core";
 import { useState } from "react";
 import { useAccount } from "../../api/queries";
 import { isoDay } from "../../api/time";
 import { count } from "../../api/words";
+import { Field } from "../../parts/controls";
 
 const dayMS = 86_400_000;
 
@@ -14,14 +14,14 @@ export function ExpiryField({ day, onChange, maxDays }: Props) {
   const [opened] = useState(Date.now);
   const ifEmpty = maxDays ? `in ${count(maxDays, "day")}, unless rotated` : "only if a policy says so";
   return (
-    <TextInput
+    <Field
       type="date"
       label="Expires"
       description={`When that day begins in ${zone}. If empty, ${ifEmpty}.`}
       inputWrapperOrder={["label", "input", "description"]}
       max={maxDays && isoDay(new Date(opened + maxDays * dayMS), zone)}
       value={day}
-      onChange={(e) => onChange(e.currentTarget.value)}
+      onChange={onChange}
     />
   );
 }

@@ -1,13 +1,14 @@
 // Editing, delegating and moving a key, and bringing back one that has stopped.
-import { Anchor, Checkbox, TextInput } from "@mantine/core";
+import { Anchor } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../../address";
-import { api, take, type Schemas } from "../../api/client";
+import { post, type Schemas } from "../../api/client";
 import { put, send } from "../../api/edit";
 import { useChain, useMay } from "../../api/me";
 import { useAccount, useChange } from "../../api/queries";
 import { isoDay, startOfTyped } from "../../api/time";
 import { Confirm } from "../../parts/Confirm";
+import { Check, Field } from "../../parts/controls";
 import { EntityField } from "../../parts/EntityField";
 import { Name } from "../../parts/Name";
 import { flags, quote } from "../../parts/Same";
@@ -28,12 +29,12 @@ export function DelegateRotation({ of: k }: { of: Key }) {
   );
   return (
     <>
-      <Checkbox
+      <Check
         label="Team leads may rotate it"
         description="A lead who rotates it gets the new secret."
         checked={!!k.leads_may_rotate}
         disabled={change.isPending}
-        onChange={(e) => change.mutate(e.currentTarget.checked)}
+        onChange={(on) => change.mutate(on)}
       />
       <Failure error={change.error} />
     </>
@@ -60,7 +61,7 @@ export function EditKey({ of: k, close }: { of: Key; close: () => void }) {
       change={change}
       same={{ cli: `key set ${quote(account)} ${k.id}${given}`, call: write }}
     >
-      <TextInput label="Name" mb="sm" value={name} onChange={(e) => setName(e.currentTarget.value)} />
+      <Field label="Name" mb="sm" value={name} onChange={setName} />
       <ExpiryField day={day} onChange={setDay} />
     </Confirm>
   );
@@ -126,7 +127,7 @@ export function MoveKey({ of: k, close }: { of: Key; close: () => void }) {
     place.budgets.some((b) => b.enforcement !== "soft" && !b.subject && b.available === 0),
   );
   const change = useChange<void, unknown>(() =>
-    take(api.POST("/v1/accounts/{account}/keys/{id}/move", { params: { path: { account, id: k.id! } }, body })),
+    post("/v1/accounts/{account}/keys/{id}/move", { account, id: k.id! }, body),
   );
   const same = {
     cli: `key move ${quote(account)} ${k.id} ${quote(body.entity || "ENTITY")}`,

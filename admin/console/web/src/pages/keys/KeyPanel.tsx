@@ -2,7 +2,7 @@
 import { Badge, Button, Group, Modal, Select, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../../address";
-import { api, take, type Schemas } from "../../api/client";
+import { del, post, type Schemas } from "../../api/client";
 import { useHome } from "../../api/home";
 import { useChain, useMay, useMe } from "../../api/me";
 import { isKeyRules, usePolicyName } from "../../api/policies";
@@ -21,7 +21,7 @@ import { ChangeLimit } from "../../parts/limit/ChangeLimit";
 import { Name } from "../../parts/Name";
 import { useSpan } from "../../parts/RangePicker";
 import { quote, Same } from "../../parts/Same";
-import { Failure, Warnings } from "../../parts/Say";
+import { Failure, Note, Warnings } from "../../parts/Say";
 import { Archived } from "../../parts/Stopped";
 import { place } from "../../place";
 import { Allowances } from "../home/Allowances";
@@ -60,7 +60,7 @@ export function KeyPanel({ of: k, close }: { of: Key; close: () => void }) {
   const edits = writes && hasSecret;
   const rotates = manages || (leads && k.leads_may_rotate);
   const pauses = (writes || leads) && !k.parent && k.status === "active";
-  const disable = useChange((_: void, account) => take(api.POST("/v1/accounts/{account}/keys/{id}/disable", { params: { path: { account, id: k.id! } } })));
+  const disable = useChange((_: void, account) => post("/v1/accounts/{account}/keys/{id}/disable", { account, id: k.id! }));
   const actions = [
     { may: rotates && hasSecret, label: "Rotate", run: () => setDoing("rotate") },
     { may: edits, label: "Edit key", run: () => setDoing("edit") },
@@ -106,7 +106,7 @@ export function KeyPanel({ of: k, close }: { of: Key; close: () => void }) {
       {!ended && !k.parent && !place.root && <KeyRules of={k} />}
       {(balances ?? allowances) && <div className="section"><h3>Key budgets</h3>{!ended && !k.parent && <ChangeLimit of={holder} />}</div>}
       {balances ? balances.map((b) => <BudgetCard key={b.assignment} budget={b} />) : allowances && <Allowances all={allowances} />}
-      {(balances ?? allowances)?.length === 0 && <Text size="sm" c="dimmed">None. The budgets above it apply.</Text>}
+      {(balances ?? allowances)?.length === 0 && <Note>None. The budgets above it apply.</Note>}
       {writes && !ended && !k.parent && !k.member && !place.root && <DelegateRotation of={k} />}
       {doing === "edit" && <EditKey of={k} close={() => setDoing(undefined)} />}
       {doing === "rotate" && <Rotate of={k} close={() => setDoing(undefined)} />}
@@ -119,7 +119,7 @@ export function KeyPanel({ of: k, close }: { of: Key; close: () => void }) {
 
 function HandOver({ of: k, close }: { of: Key; close: () => void }) {
   const { id: account } = useAccount();
-  const change = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/keys/{id}/hand-over", { params: { path: { account: a, id: k.id! } } })));
+  const change = useChange((_: void, a) => post("/v1/accounts/{account}/keys/{id}/hand-over", { account: a, id: k.id! }));
   const owner = k.owner?.name || k.owner?.email;
   return (
     <Confirm calm title={`Hand over “${k.name}”?`} action="Hand over" close={close} change={change} same={{ cli: `key hand-over ${quote(account)} ${k.id}`, call: { method: "POST", path: `/v1/accounts/${account}/keys/${k.id}/hand-over` } }}>
@@ -139,13 +139,13 @@ function Rotate({ of: k, close }: { of: Key; close: () => void }) {
   const { id: account } = useAccount();
   const [hours, setHours] = useState("24");
   const body = { overlap_ms: Number(hours) * 3_600_000 };
-  const rotate = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/keys/{id}/rotate", { params: { path: { account: a, id: k.id! } }, body })));
+  const rotate = useChange((_: void, a) => post("/v1/accounts/{account}/keys/{id}/rotate", { account: a, id: k.id! }, body));
   return (
     <Modal opened onClose={close} title={`Rotate “${k.name}”`} size={rotate.data ? "xl" : "md"} closeOnClickOutside={!rotate.data} closeOnEscape={!rotate.data}>
       {rotate.data ? <Secret secret={rotate.data.secret} expires={rotate.data.expires_at} close={close} /> : (
         <Form submit={() => rotate.mutate()}>
           <Text size="sm">The key gets a new secret, and keeps its budgets and spend. Its child keys stop working.{k.rotation_renews && " It also gets a new expiry."}</Text>
-          <Select label="Current secret expires" value={hours} allowDeselect={false} onChange={(v) => v && setHours(v)} data={overlaps} data-autofocus />
+          <Select label="Current secret expires" value={hours} onChange={(v) => v && setHours(v)} data={overlaps} data-autofocus />
           <SaveButtons save={rotate} label="Rotate" close={close} />
           <Same cli={`key rotate ${quote(account)} ${k.id}${hours === "0" ? "" : ` --overlap ${hours}h`}`} call={{ method: "POST", path: `/v1/accounts/${account}/keys/${k.id}/rotate`, body }} />
         </Form>
@@ -157,7 +157,7 @@ function Rotate({ of: k, close }: { of: Key; close: () => void }) {
 function Revoke({ of: k, calls, close }: { of: Key; calls?: number; close: () => void }) {
   const { id: account } = useAccount();
   const nodes = useHealth().data;
-  const revoke = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/keys/{id}", { params: { path: { account: a, id: k.id! } } })).then(() => true));
+  const revoke = useChange((_: void, a) => del("/v1/accounts/{account}/keys/{id}", { account: a, id: k.id! }).then(() => true));
   return (
     <Modal opened onClose={close} title={revoke.data ? "Revoked" : `Revoke “${k.name}”?`} size="md">
       <Stack gap="sm">

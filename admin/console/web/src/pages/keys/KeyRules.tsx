@@ -1,10 +1,10 @@
 // The models that a key may call, and how fast, from all the policies that its calls meet.
-import { Button } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../../address";
-import { api, take, type Schemas } from "../../api/client";
+import { get, type Schemas } from "../../api/client";
 import { useMay } from "../../api/me";
 import { useAsk } from "../../api/queries";
+import { SmallButton } from "../../parts/controls";
 import { Name } from "../../parts/Name";
 import { Failure } from "../../parts/Say";
 import { rules, type Policy, type Rate } from "../policies/rules";
@@ -17,7 +17,7 @@ export function KeyRules({ of: k }: { of: Schemas["Key"] }) {
   const query = { key: k.id };
   const { data, error } = useAsk(
     ["policies", "effective", k.id],
-    (account) => take(api.GET("/v1/accounts/{account}/policies/effective", { params: { path: { account }, query } })),
+    (account) => get("/v1/accounts/{account}/policies/effective", { account }, query),
     { enabled: reads, placeholderData: undefined },
   );
   if (!data) return <Failure error={error} />;
@@ -40,11 +40,7 @@ export function KeyRules({ of: k }: { of: Schemas["Key"] }) {
     <section aria-label="Models and rate limit">
       <div className="section">
         <h3>Models and rate limit</h3>
-        {writes && (
-          <Button variant="light" size="compact-xs" onClick={() => setEditing(true)}>
-            Set rules
-          </Button>
-        )}
+        {writes && <SmallButton onClick={() => setEditing(true)}>Set rules</SmallButton>}
       </div>
       <ul className="says">
         {lines(data.models, (value) => ({ models: value as Policy["models"] }), "All models")}

@@ -2,7 +2,7 @@
 // other callers meet, or one that was set from above: it adds another, and both apply.
 import { Modal, TagsInput, Text } from "@mantine/core";
 import { useState } from "react";
-import { api, take, type Schemas } from "../../api/client";
+import { del, get, type Schemas } from "../../api/client";
 import { useEdit } from "../../api/edit";
 import { keyRulesPrefix } from "../../api/policies";
 import { useAccount, useAsk } from "../../api/queries";
@@ -23,12 +23,12 @@ type OwnPolicy = { id: string; stored?: Policy };
 async function findOwnPolicy(account: string, key: string): Promise<OwnPolicy> {
   const prefix = keyRulesPrefix(key);
   const query = { limit: 1000 };
-  const { items } = await take(api.GET("/v1/accounts/{account}/policies", { params: { path: { account }, query } }));
+  const { items } = await get("/v1/accounts/{account}/policies", { account }, query);
   const named = items.filter((p) => p.id!.startsWith(prefix));
   const editable = named.filter((p) => !p.read_only && !p.default && p.mode !== "observe");
   for (const stored of editable) {
     const path = { account, id: stored.id! };
-    const bound = await take(api.GET("/v1/accounts/{account}/policies/{id}/bindings", { params: { path } }));
+    const bound = await get("/v1/accounts/{account}/policies/{id}/bindings", path);
     const isOnlyOfKey = bound.keys?.join() === key && !bound.entities?.length;
     if (isOnlyOfKey) return { id: path.id, stored };
   }
@@ -63,9 +63,8 @@ function Fields({ of: k, close, id, stored }: Props & OwnPolicy) {
 
   async function write() {
     await run(steps);
-    const params = { path: { account, id } };
-    const saved = await take(api.GET("/v1/accounts/{account}/policies/{id}", { params }));
-    if (rules(saved).length === 0) await take(api.DELETE("/v1/accounts/{account}/policies/{id}", { params }));
+    const saved = await get("/v1/accounts/{account}/policies/{id}", { account, id });
+    if (rules(saved).length === 0) await del("/v1/accounts/{account}/policies/{id}", { account, id });
   }
   const save = useCheckedSave({ of: body, save: write, then: close });
   return (

@@ -1,8 +1,8 @@
-import { Alert, Checkbox, Group, Modal, MultiSelect, Select, TextInput } from "@mantine/core";
+import { Alert, Group, Modal, MultiSelect, Select } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useState } from "react";
 import { useMaxKeyDays } from "../../api/choices";
-import { api, take } from "../../api/client";
+import { post } from "../../api/client";
 import { useHome } from "../../api/home";
 import { longPicker } from "../../api/lists";
 import { useMe } from "../../api/me";
@@ -10,6 +10,7 @@ import { isKeyRules, usePolicies } from "../../api/policies";
 import { useAccount, useChange } from "../../api/queries";
 import { startOfTyped } from "../../api/time";
 import { budgetOptions, useBudgetList } from "../../parts/BudgetFields";
+import { Check, Field } from "../../parts/controls";
 import { EntityField } from "../../parts/EntityField";
 import { FormDialog, SaveButtons } from "../../parts/Form";
 import { flags, quote, Same } from "../../parts/Same";
@@ -38,7 +39,7 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
   const bindable = allowed.filter((p) => !isFromSetup(p) && !isKeyRules(p.id!));
   const list = useBudgetList([], { note: "Optional limits for this key alone. Budgets above it still apply." });
   const body = { name, entity, own: own || undefined, policies, budgets: list.budgets, expires_at: expiry };
-  const create = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/keys", { params: { path: { account: a } }, body })));
+  const create = useChange((_: void, a) => post("/v1/accounts/{account}/keys", { account: a }, body));
   const made = create.data, budget = budgetOptions(list.budgets);
   if (made) {
     return (
@@ -50,7 +51,7 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
   return (
     <FormDialog title={chooses || fixed ? "New key" : "New personal key"} size="lg" close={() => close()} submit={() => create.mutate()}>
       <Group grow align="start">
-        <TextInput label="Name" placeholder={own ? "laptop" : "nightly-report"} value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
+        <Field label="Name" placeholder={own ? "laptop" : "nightly-report"} value={name} onChange={setName} required data-autofocus />
         <ExpiryField day={day} onChange={setDay} maxDays={maxDays} />
       </Group>
       {own
@@ -61,11 +62,10 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
           description="Its calls also count toward your own budgets."
           value={entity || null}
           onChange={setPicked}
-          allowDeselect={false}
           data={places.map((p) => ({ value: p.id, label: p.name || p.id }))}
         />
         : <EntityField label="Charged to" description="Usually a team." value={text} onChange={setText} required />}
-      {chooses && me.sees("home") && <Checkbox label="This is my personal key" checked={personal} onChange={(e) => setPersonal(e.currentTarget.checked)} />}
+      {chooses && me.sees("home") && <Check label="This is my personal key" checked={personal} onChange={setPersonal} />}
       {chooses && bindable.length > 0 && <MultiSelect
         {...longPicker}
         label="Policies"

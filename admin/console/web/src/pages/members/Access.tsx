@@ -1,8 +1,8 @@
 // What a person may do: their roles, why, and the ways to end their access.
-import { Button, Text } from "@mantine/core";
+import { Text } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../../address";
-import { api, take, type Schemas } from "../../api/client";
+import { del, type Schemas } from "../../api/client";
 import { put, send } from "../../api/edit";
 import { useMe } from "../../api/me";
 import { useAccount, useChange } from "../../api/queries";
@@ -13,11 +13,12 @@ import { count } from "../../api/words";
 import { Actions } from "../../parts/Actions";
 import { Card } from "../../parts/Card";
 import { Confirm } from "../../parts/Confirm";
+import { RowButton, SmallButton } from "../../parts/controls";
 import { Explain } from "../../parts/Explain";
 import { GiveRole } from "../../parts/Invite";
 import { Name } from "../../parts/Name";
 import { quote } from "../../parts/Same";
-import { Failure } from "../../parts/Say";
+import { Failure, Note } from "../../parts/Say";
 import { useWarnedEdit } from "../../parts/useWarnedEdit";
 import { EndDate } from "./EndDate";
 import { Move, useMovableFrom } from "./Move";
@@ -63,13 +64,7 @@ export function Access({ of: m }: { of: Member }) {
     <Card
       title="Roles"
       note={since}
-      tools={
-        writes && (
-          <Button variant="light" size="compact-xs" onClick={() => setGiving(true)}>
-            Add role
-          </Button>
-        )
-      }
+      tools={writes && <SmallButton onClick={() => setGiving(true)}>Add role</SmallButton>}
     >
       <NotMailed of={m} />
       <dl className="parts">
@@ -87,27 +82,20 @@ export function Access({ of: m }: { of: Member }) {
                 <small>managed by {r.source}</small>
               ) : (
                 writes && (
-                  <Button
-                    size="compact-xs"
-                    variant="subtle"
-                    color="gray"
+                  <RowButton
                     aria-label={`Remove role ${nameOfRole(roles, r.role)} at ${r.entity}`}
                     loading={remove.isPending}
                     onClick={() => remove.mutate(changeTo(held.filter((h) => h !== r)))}
                   >
                     Remove role
-                  </Button>
+                  </RowButton>
                 )
               )}
             </dd>
           </div>
         ))}
       </dl>
-      {!held.length && (
-        <Text size="sm" c="dimmed">
-          None: {name} sees nothing here.
-        </Text>
-      )}
+      {!held.length && <Note>None: {name} sees nothing here.</Note>}
       <Failure error={remove.error} />
       {remove.question}
       {hasLeftTeam && held.length > 0 && (
@@ -116,10 +104,10 @@ export function Access({ of: m }: { of: Member }) {
         </Text>
       )}
       {m.second_factor && (
-        <Text size="sm" c="dimmed" mt={8}>
+        <Note mt={8}>
           {m.last_sign_in_at && `Last sign-in ${fromNow(m.last_sign_in_at)} · `}
           {factors[m.second_factor]}
-        </Text>
+        </Note>
       )}
       <EndDate of={m} />
       <Explain member={m.id!} name={name} />
@@ -143,14 +131,13 @@ export function MemberActions({ of: m }: { of: Member }) {
   const homes = useMovableFrom(m);
   const [doing, setDoing] = useState<"move" | "suspend" | "sign-out" | "revoke-keys" | "remove">();
   const path = `/v1/accounts/${account}/members/${m.id}`;
-  const request = { params: { path: { account, id: m.id! } } };
   const change = useChange<void, unknown>(() => send({ method: "POST", path: `${path}/${doing}` }));
   function done() {
     setDoing(undefined);
     change.reset();
   }
   const remove = useChange<void, unknown>(
-    () => take(api.DELETE("/v1/accounts/{account}/members/{id}", request)),
+    () => del("/v1/accounts/{account}/members/{id}", { account, id: m.id! }),
     () => set({ person: undefined, member: undefined }),
   );
   const manages = me.can("member:write") && !m.read_only && m.id !== me.member;

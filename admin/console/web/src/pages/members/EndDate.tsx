@@ -1,12 +1,13 @@
 // The date on which a member is suspended, as for a contractor.
-import { Button, Group, Text, TextInput } from "@mantine/core";
+import { Group, Text } from "@mantine/core";
 import { useState } from "react";
-import { api, take, type Schemas } from "../../api/client";
+import { post, type Schemas } from "../../api/client";
 import { useMe } from "../../api/me";
 import { useAccount, useChange } from "../../api/queries";
 import { nameOfMember } from "../../api/teams";
 import { date, hourMinute, isoDay, startOfTyped } from "../../api/time";
 import { Confirm } from "../../parts/Confirm";
+import { Field, RowButton } from "../../parts/controls";
 import { quote } from "../../parts/Same";
 
 type Member = Schemas["Member"];
@@ -22,11 +23,7 @@ export function EndDate({ of: m }: { of: Member }) {
       <Text size="sm" c={m.ends_at ? undefined : "dimmed"}>
         {m.ends_at ? `Access ends on ${date(m.ends_at, zone)} at ${hourMinute(m.ends_at, zone)}` : "No end date"}
       </Text>
-      {writes && (
-        <Button size="compact-xs" variant="subtle" color="gray" onClick={() => setOpen(true)}>
-          {m.ends_at ? "Change end date" : "Set end date"}
-        </Button>
-      )}
+      {writes && <RowButton onClick={() => setOpen(true)}>{m.ends_at ? "Change end date" : "Set end date"}</RowButton>}
       {open && <EndDateForm of={m} close={() => setOpen(false)} />}
     </Group>
   );
@@ -40,7 +37,7 @@ function EndDateForm({ of: m, close }: { of: Member; close: () => void }) {
   const isUnfinished = end === undefined;
   const body = { ends_at: end ?? null };
   const change = useChange<void, unknown>(() =>
-    take(api.POST("/v1/accounts/{account}/members/{id}/end-date", { params: { path: { account, id: m.id! } }, body })),
+    post("/v1/accounts/{account}/members/{id}/end-date", { account, id: m.id! }, body),
   );
   const same = {
     cli: `member end-date ${quote(account)} ${m.id} ${day ? `--at ${day}` : "--never"}`,
@@ -56,13 +53,13 @@ function EndDateForm({ of: m, close }: { of: Member; close: () => void }) {
       change={change}
       same={same}
     >
-      <TextInput
+      <Field
         type="date"
         label="First day without access"
         description="Leave it empty for no end."
         mb="sm"
         value={day}
-        onChange={(e) => setDay(e.currentTarget.value)}
+        onChange={setDay}
       />
       When that day begins in {zone}, they are suspended: their sign-in and their personal keys stop. They can be
       reinstated.

@@ -1,14 +1,15 @@
 // Members from a spreadsheet: what it would change, and then what it has changed.
-import { Alert, Button, Checkbox, FileButton, Group, Modal, Stack, Table, Tabs, Text } from "@mantine/core";
+import { Alert, Button, FileButton, Group, Modal, Stack, Table, Tabs, Text } from "@mantine/core";
 import { IconDownload, IconFileUpload } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { api, node, take, type Problem, type Schemas } from "../../api/client";
+import { node, post, type Problem, type Schemas } from "../../api/client";
 import { base64, saveCSV } from "../../api/csv";
 import { useAccount, useChange } from "../../api/queries";
 import { count } from "../../api/words";
+import { Check } from "../../parts/controls";
 import { flags, quote, Same } from "../../parts/Same";
-import { Failure, Waiting } from "../../parts/Say";
+import { Failure, Note, Waiting } from "../../parts/Say";
 
 type Result = Schemas["ImportedMembers"];
 
@@ -30,7 +31,7 @@ const actions = {
 };
 
 const importMembers = (account: string, body: Schemas["MemberImport"]) =>
-  take(api.POST("/v1/accounts/{account}/member-imports", { params: { path: { account } }, body }));
+  post("/v1/accounts/{account}/member-imports", { account }, body);
 
 export function Import({ close }: { close: () => void }) {
   const [result, setResult] = useState<Result>();
@@ -68,10 +69,10 @@ function Form({ done, close }: { done: (result: Result) => void; close: () => vo
   const options = flags({ "remove-missing": removes, reinvite });
   return (
     <Stack gap="sm">
-      <Text size="sm" c="dimmed">
+      <Note>
         A CSV file or an Excel workbook with the columns email, name, team and role, or your directory’s export. Only
         the email is required, and an empty cell changes nothing. You see the changes before they are made.
-      </Text>
+      </Note>
       <Group gap="sm">
         <FileButton key={file?.at} accept=".csv,.tsv,.txt,.xlsx,text/csv" onChange={(f) => void choose(f)}>
           {(props) => (
@@ -90,17 +91,13 @@ function Form({ done, close }: { done: (result: Result) => void; close: () => vo
       {preview.isLoading && <Waiting rows={3} />}
       <WrongRows error={preview.error ?? save.error} />
       {preview.data && <Changes of={preview.data} />}
-      <Checkbox
+      <Check
         label="Remove those who are missing"
         description="Only plain members whom SCIM does not manage. Their personal keys stop permanently."
         checked={removes}
-        onChange={(e) => setRemoves(e.currentTarget.checked)}
+        onChange={setRemoves}
       />
-      <Checkbox
-        label="Reinvite those who have not accepted"
-        checked={reinvite}
-        onChange={(e) => setReinvite(e.currentTarget.checked)}
-      />
+      <Check label="Reinvite those who have not accepted" checked={reinvite} onChange={setReinvite} />
       <Group justify="end" gap="xs" className="form-buttons">
         <Button variant="default" onClick={close}>
           Cancel

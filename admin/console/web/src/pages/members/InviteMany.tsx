@@ -1,6 +1,6 @@
 // What came of inviting several people: each is invited by itself, so one wrong address holds up nobody.
 import { Alert, Button, Group, Modal, Stack, Text } from "@mantine/core";
-import { api, node, take, type Problem, type Schemas } from "../../api/client";
+import { node, post, type Problem, type Schemas } from "../../api/client";
 import { problemText } from "../../api/problems";
 import type { Held } from "../../api/roles";
 import { count } from "../../api/words";
@@ -19,7 +19,7 @@ export function addresses(text: string) {
 export async function inviteAll(account: string, emails: string[], grant: Held): Promise<Invited[]> {
   const all: Invited[] = [];
   for (const email of emails) {
-    all.push(await take(api.POST("/v1/accounts/{account}/members", { params: { path: { account } }, body: { email, roles: [grant] } }))
+    all.push(await post("/v1/accounts/{account}/members", { account }, { email, roles: [grant] })
       .then((member) => ({ email, member }), (e: Problem) => ({ email, failure: problemText(e) })));
   }
   return all;

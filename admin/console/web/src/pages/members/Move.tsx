@@ -50,12 +50,11 @@ export function Move({ member, homes, close }: Props & { homes: string[]; close:
   return (
     <FormDialog title={`Move ${nameOfMember(member)}`} close={close} submit={() => to && save.submit()}>
       <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
-        <Select label="From" allowDeselect={false} readOnly={homes.length < 2} value={from} onChange={(v) => v && setFrom(v)} data={homes.map((id) => ({ value: id, label: name(id) }))} />
+        <Select label="From" readOnly={homes.length < 2} value={from} onChange={(v) => v && setFrom(v)} data={homes.map((id) => ({ value: id, label: name(id) }))} />
         <Select
           {...longPicker}
           label="To"
           placeholder="Choose a team"
-          allowDeselect={false}
           value={to}
           onChange={setTo}
           data={groups}

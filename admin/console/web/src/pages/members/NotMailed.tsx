@@ -1,6 +1,6 @@
 // An invitation whose mail is waiting or has failed, and sending it again.
 import { Alert, Button, Stack, Text } from "@mantine/core";
-import { api, node, take, type Schemas } from "../../api/client";
+import { node, post, type Schemas } from "../../api/client";
 import { useMe } from "../../api/me";
 import { useChange } from "../../api/queries";
 import { Copyable } from "../../parts/Same";
@@ -9,7 +9,7 @@ import { Failure } from "../../parts/Say";
 export function NotMailed({ of: m }: { of: Schemas["Member"] }) {
   const invites = useMe().can("member:write");
   const resend = useChange((_: void, account) =>
-    take(api.POST("/v1/accounts/{account}/members", { params: { path: { account } }, body: { email: m.email } })),
+    post("/v1/accounts/{account}/members", { account }, { email: m.email }),
   );
   const link = resend.data?.invitation?.link;
   if (!m.invitation?.not_mailed && !link) return null;

@@ -1,7 +1,7 @@
 // One person: what they spend and on what, what limits them, what they may do, and a way to stop it all.
-import { Badge, Text } from "@mantine/core";
+import { Badge } from "@mantine/core";
 import { useActivity } from "../../api/activity";
-import { api, take } from "../../api/client";
+import { get } from "../../api/client";
 import { useMe } from "../../api/me";
 import { useAsk } from "../../api/queries";
 import { budgetName } from "../../api/words";
@@ -11,7 +11,7 @@ import { MemberCache } from "../../parts/CacheCost";
 import { Card, Head } from "../../parts/Card";
 import { ChangeLimit } from "../../parts/limit/ChangeLimit";
 import { Raises } from "../../parts/limit/Raises";
-import { Failure, Waiting } from "../../parts/Say";
+import { Failure, Note, Waiting } from "../../parts/Say";
 import { Archived, Stopped } from "../../parts/Stopped";
 import { UsableModels } from "../../parts/UsableModels";
 import { Allowances, placesOf, Remaining } from "../home/Allowances";
@@ -21,7 +21,7 @@ import { KnownBills } from "../../parts/KnownBills";
 
 export function Person({ id }: { id: string }) {
   const me = useMe();
-  const { data: member, error: unknown } = useAsk(["member", id], (account) => take(api.GET("/v1/accounts/{account}/members/{id}", { params: { path: { account, id } } })), { placeholderData: undefined });
+  const { data: member, error: unknown } = useAsk(["member", id], (account) => get("/v1/accounts/{account}/members/{id}", { account, id }), { placeholderData: undefined });
   const { data, error } = useActivity(me.can("ledger:read") && me.can("assignment:read") ? id : undefined);
   const name = member?.name || member?.email || "Member";
   const budgets = data ? [...data.budgets, ...data.keys.filter((k) => k.key.status === "active").flatMap((k) => k.budgets)] : [];
@@ -55,7 +55,7 @@ export function Person({ id }: { id: string }) {
           <div className="columns">
             <div className="stack">
               <Card title="Budgets">
-                {budgets.length ? <Allowances all={budgets} others /> : <Text size="sm" c="dimmed">{none}</Text>}
+                {budgets.length ? <Allowances all={budgets} others /> : <Note>{none}</Note>}
                 {raisable.map((b) => <Raises key={b.assignment} id={b.assignment!} capability={b.capability} may={me.holds("assignment:write")} name={budgetName(b)} />)}
               </Card>
               {member && <Access of={member} />}
@@ -65,7 +65,7 @@ export function Person({ id }: { id: string }) {
             <div className="stack">
               <Boundary name="Spend by model" box="card"><SpendByModel of={data} /></Boundary>
               <Boundary name="Cache misses" box="card"><MemberCache email={data.member.email} /></Boundary>
-              <Card title="Keys">{data.keys.length ? <OwnKeys label="Keys" all={data.keys} /> : <Text size="sm" c="dimmed">No personal key.</Text>}</Card>
+              <Card title="Keys">{data.keys.length ? <OwnKeys label="Keys" all={data.keys} /> : <Note>No personal key.</Note>}</Card>
               <Boundary name="Recent calls" box="card"><RecentCalls of={data} /></Boundary>
             </div>
           </div>

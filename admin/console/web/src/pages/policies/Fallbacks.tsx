@@ -1,6 +1,7 @@
 // The models that the gateway tries when a budget for some models is spent.
-import { Button, Group, Text, TextInput } from "@mantine/core";
+import { Group, Text } from "@mantine/core";
 import type { Schemas } from "../../api/client";
+import { Field, RowButton, SmallButton } from "../../parts/controls";
 
 type Fallback = Schemas["Fallback"];
 
@@ -13,16 +14,16 @@ export function Fallbacks({ value, onChange }: { value?: Fallback[] | null; onCh
     <div>
       <Group justify="space-between">
         <Text size="sm" fw={500}>Fallbacks</Text>
-        <Button variant="light" size="compact-xs" disabled={rows.length >= maxFallbacks} onClick={() => onChange([...rows, { from: "", to: "" }])}>Add fallback</Button>
+        <SmallButton disabled={rows.length >= maxFallbacks} onClick={() => onChange([...rows, { from: "", to: "" }])}>Add fallback</SmallButton>
       </Group>
       {rows.length > 0 && <Text size="xs" c="dimmed">When a budget for some models is exceeded, the gateway tries the other model. The first match applies.</Text>}
       {rows.map((f, i) => (
         <Group key={i} gap={8} mt={6} align="start">
-          <TextInput size="xs" aria-label="Requested model" placeholder="e.g. claude-opus-*" required flex={1} miw={120} value={f.from} onChange={(e) => change(i, { from: e.currentTarget.value.trim() })} />
+          <Field size="xs" aria-label="Requested model" placeholder="e.g. claude-opus-*" required flex={1} miw={120} value={f.from} onChange={(text) => change(i, { from: text.trim() })} />
           <Text size="sm" mt={4} aria-hidden>→</Text>
-          <TextInput size="xs" aria-label="Fallback model" placeholder="e.g. claude-sonnet-5" required flex={1} miw={120} value={f.to} onChange={(e) => change(i, { to: e.currentTarget.value.trim() })}
+          <Field size="xs" aria-label="Fallback model" placeholder="e.g. claude-sonnet-5" required flex={1} miw={120} value={f.to} onChange={(text) => change(i, { to: text.trim() })}
             error={f.to.includes("*") && "Name one model, without *"} />
-          <Button variant="subtle" color="gray" size="compact-xs" mt={4} aria-label="Remove this fallback" onClick={() => onChange(rows.length > 1 ? rows.toSpliced(i, 1) : undefined)}>×</Button>
+          <RowButton mt={4} aria-label="Remove this fallback" onClick={() => onChange(rows.length > 1 ? rows.toSpliced(i, 1) : undefined)}>×</RowButton>
         </Group>
       ))}
     </div>

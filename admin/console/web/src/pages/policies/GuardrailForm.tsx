@@ -1,5 +1,5 @@
 // Everything that `bursar guardrail set` takes.
-import { Checkbox, JsonInput, NumberInput, SegmentedControl, Select, SimpleGrid, Stack, TagsInput, Text, TextInput } from "@mantine/core";
+import { JsonInput, NumberInput, SegmentedControl, Select, SimpleGrid, Stack, TagsInput, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import type { Schemas } from "../../api/client";
 import { useEdit } from "../../api/edit";
@@ -7,6 +7,7 @@ import { useAccount } from "../../api/queries";
 import { testGuardrail } from "../../api/services";
 import { useCheckedSave } from "../../parts/CheckedSave";
 import { objectionOf } from "../../parts/ConnectionTest";
+import { Check, Field } from "../../parts/controls";
 import { FormDialog, SaveButtons } from "../../parts/Form";
 import { useCredential } from "../../parts/ProviderCredential";
 import { flags, quote, Same } from "../../parts/Same";
@@ -70,7 +71,7 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
   return (
     <FormDialog title={was ? `Edit “${was.id}”` : "New guardrail"} size="lg" close={close} submit={save.submit}>
       <SegmentedControl aria-label="Service" value={g.type} onChange={(type) => change({ type, url: undefined })} data={[{ value: "http", label: "Your service" }, { value: "bedrock", label: "Amazon Bedrock" }]} />
-      {!was && <TextInput label="Name" placeholder="pii" value={id} onChange={(e) => setID(e.currentTarget.value)} error={exists && "There is a guardrail with this name"} required data-autofocus />}
+      {!was && <Field label="Name" placeholder="pii" value={id} onChange={setID} error={exists && "There is a guardrail with this name"} required data-autofocus />}
       {bedrock ? (
         <SimpleGrid cols={{ base: 1, sm: 3 }} verticalSpacing="sm">
           <TextInput label="Guardrail ID or ARN" required {...text("guardrail_id")} />
@@ -80,11 +81,11 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
       ) : <TextInput label="URL" description="It gets the texts of calls, in LiteLLM’s generic guardrail API." placeholder="https://scan.example.com/check" required {...text("url")} />}
       {credential.fields}
       <SimpleGrid cols={{ base: 1, sm: 2 }} verticalSpacing="sm">
-        <Select label="Scans" value={g.scan} allowDeselect={false} onChange={(v) => change({ scan: v as Guardrail["scan"] })} data={Object.entries(scans).map(([value, label]) => ({ value, label }))} />
-        <Select label="On a finding" value={g.mode} allowDeselect={false} onChange={(v) => change({ mode: v as Guardrail["mode"] })} data={Object.entries(modes).map(([value, m]) => ({ value, label: m.label }))} />
+        <Select label="Scans" value={g.scan} onChange={(v) => change({ scan: v as Guardrail["scan"] })} data={Object.entries(scans).map(([value, label]) => ({ value, label }))} />
+        <Select label="On a finding" value={g.mode} onChange={(v) => change({ mode: v as Guardrail["mode"] })} data={Object.entries(modes).map(([value, m]) => ({ value, label: m.label }))} />
       </SimpleGrid>
       <Text size="xs" c="dimmed" mt={-6}>{modes[g.mode ?? "enforce"].says}{g.scan !== "requests" && " Streams arrive in steps of about 1 KB of text."}</Text>
-      {g.mode !== "observe" && <Checkbox label="Fail open" description="While the service fails, calls pass unscanned. Otherwise they are refused." color="orange" checked={!!g.fail_open} onChange={(e) => change({ fail_open: e.currentTarget.checked })} />}
+      {g.mode !== "observe" && <Check label="Fail open" description="While the service fails, calls pass unscanned. Otherwise they are refused." color="orange" checked={!!g.fail_open} onChange={(on) => change({ fail_open: on })} />}
       <details className="proof">
         <summary>More options</summary>
         <Stack gap="sm" mt="xs">

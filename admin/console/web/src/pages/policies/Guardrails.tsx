@@ -1,8 +1,8 @@
 // Outside services that scan the texts of calls, and the policies that name them.
-import { Badge, Button, Group, MultiSelect, TagsInput, Text } from "@mantine/core";
+import { Badge, Button, Group, MultiSelect, TagsInput } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../../address";
-import { api, take } from "../../api/client";
+import { del, get } from "../../api/client";
 import { useMe } from "../../api/me";
 import { usePolicies } from "../../api/policies";
 import { useAccount, useAsk, useChange } from "../../api/queries";
@@ -11,12 +11,12 @@ import { Card } from "../../parts/Card";
 import { Confirm } from "../../parts/Confirm";
 import { HealthCell } from "../../parts/ProviderHealth";
 import { quote } from "../../parts/Same";
-import { Empty, Failure, Waiting } from "../../parts/Say";
+import { Empty, Failure, Note, Waiting } from "../../parts/Say";
 import { GuardrailForm, modes, scans, type Guardrail } from "./GuardrailForm";
 
 export function useGuardrails() {
   const enabled = useMe().holds("content:read");
-  return useAsk(["guardrails"], (account) => take(api.GET("/v1/accounts/{account}/guardrails", { params: { path: { account } } })), { enabled });
+  return useAsk(["guardrails"], (account) => get("/v1/accounts/{account}/guardrails", { account }), { enabled });
 }
 
 export function Guardrails() {
@@ -28,7 +28,7 @@ export function Guardrails() {
   const policies = usePolicies(useMe().can("policy:read")).data?.items;
   const [editing, setEditing] = useState<Guardrail>();
   const [deleting, setDeleting] = useState<Guardrail>();
-  const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/guardrails/{id}", { params: { path: { account: a, id: deleting!.id! } } })));
+  const remove = useChange((_: void, a) => del("/v1/accounts/{account}/guardrails/{id}", { account: a, id: deleting!.id! }));
   const naming = (g: Guardrail) => policies?.filter((p) => p.guardrails?.includes(g.id!)) ?? [];
   const close = () => { setEditing(undefined); set({ new: undefined }, { replace: true }); };
   return (
@@ -37,7 +37,7 @@ export function Guardrails() {
       {!data && !error && <Waiting rows={2} />}
       {data?.items.length === 0 && (
         <Empty title="No guardrails yet">
-          <Text size="sm" c="dimmed" maw="36rem">A guardrail sends prompts and responses to your scanning service or to Amazon Bedrock Guardrails, and blocks or masks what that finds, such as card numbers or secrets.</Text>
+          <Note maw="36rem">A guardrail sends prompts and responses to your scanning service or to Amazon Bedrock Guardrails, and blocks or masks what that finds, such as card numbers or secrets.</Note>
           {writes && <Button onClick={() => set({ new: "guardrail" })}>New guardrail</Button>}
         </Empty>
       )}

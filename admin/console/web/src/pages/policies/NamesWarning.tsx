@@ -1,11 +1,11 @@
 // Tells an account whose customers hold keys that no policy keeps those keys to their own entities.
 import { Alert, Text } from "@mantine/core";
 import { To } from "../../address";
-import { api, take } from "../../api/client";
+import { get } from "../../api/client";
 import { useAsk } from "../../api/queries";
 
 export function NamesWarning() {
-  const { data } = useAsk(["policies", "named entities"], (account) => take(api.GET("/v1/accounts/{account}/policies/effective", { params: { path: { account }, query: { entity: account } } })));
+  const { data } = useAsk(["policies", "named entities"], (account) => get("/v1/accounts/{account}/policies/effective", { account }, { entity: account }));
   if (!data?.customers_name_others) return null;
   return (
     <Alert role="note" color="orange" variant="light" p="xs" flex="none">

@@ -1,5 +1,5 @@
 // Everything that `bursar policy set` takes.
-import { Checkbox, MultiSelect, NumberInput, Select, SimpleGrid, TagsInput, Text, TextInput } from "@mantine/core";
+import { MultiSelect, NumberInput, Select, SimpleGrid, TagsInput, Text } from "@mantine/core";
 import { useState, type ReactNode } from "react";
 import { To, useAddress } from "../../address";
 import type { Schemas } from "../../api/client";
@@ -14,6 +14,7 @@ import { slug } from "../../api/words";
 import { budgetOptions, useBudgetList } from "../../parts/BudgetFields";
 import { useCheckedSave } from "../../parts/CheckedSave";
 import { objectionOf } from "../../parts/ConnectionTest";
+import { Check, Field } from "../../parts/controls";
 import { FormDialog, SaveButtons } from "../../parts/Form";
 import { Replay } from "../../parts/Replay";
 import { flags, quote } from "../../parts/Same";
@@ -84,13 +85,13 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
     <TagsInput label={label} placeholder={value?.length ? "" : example} value={value ?? []} onChange={(all) => change(to(all))} />
   );
   const box = (label: string, description: string, checked: boolean | undefined, to: (on: boolean) => Policy) => (
-    <Checkbox label={label} description={description} checked={!!checked} onChange={(e) => change(to(e.currentTarget.checked))} />
+    <Check label={label} description={description} checked={!!checked} onChange={(on) => change(to(on))} />
   );
   return (
     <FormDialog title={was ? `Edit “${was.name || was.id}”` : "New policy"} size="xl" close={close} submit={save.submit}>
       <SimpleGrid cols={{ base: 1, sm: 2 }} verticalSpacing="sm">
-        <TextInput label="Name" placeholder="Strict" value={p.name ?? ""} onChange={(e) => change({ name: e.currentTarget.value })} required={!was} data-autofocus />
-        <Select label="Mode" value={p.mode ?? "enforce"} allowDeselect={false} onChange={(v) => change({ mode: v as Policy["mode"] })} data={[{ value: "enforce", label: "Refuse calls" }, { value: "observe", label: "Only record what it would refuse" }]} />
+        <Field label="Name" placeholder="Strict" value={p.name ?? ""} onChange={(text) => change({ name: text })} required={!was} data-autofocus />
+        <Select label="Mode" value={p.mode ?? "enforce"} onChange={(v) => change({ mode: v as Policy["mode"] })} data={[{ value: "enforce", label: "Refuse calls" }, { value: "observe", label: "Only record what it would refuse" }]} />
       </SimpleGrid>
       {was?.default && box(
         "Default policy",
@@ -207,8 +208,8 @@ function HostedMCP({ tools = {}, onChange }: { tools: Policy["tools"]; onChange:
   const { allow = [], block = [] } = tools, everything = (list: string[]) => list.includes("*");
   const implied = everything(block) || (allow.length > 0 && !everything(allow) && !allow.includes(hostedMCP));
   return (
-    <Checkbox label="Refuse hosted MCP tools" description={implied ? "The lists of tools above refuse them." : "Providers call those servers themselves, past the gateway."} disabled={implied} checked={implied || block.includes(hostedMCP)}
-      onChange={(e) => onChange({ allow, block: e.currentTarget.checked ? [...block, hostedMCP] : block.filter((item) => item !== hostedMCP) })} />
+    <Check label="Refuse hosted MCP tools" description={implied ? "The lists of tools above refuse them." : "Providers call those servers themselves, past the gateway."} disabled={implied} checked={implied || block.includes(hostedMCP)}
+      onChange={(on) => onChange({ allow, block: on ? [...block, hostedMCP] : block.filter((item) => item !== hostedMCP) })} />
   );
 }
 

@@ -7,7 +7,7 @@ import { useMe } from "../../api/me";
 import { testMCPServer, useMCPServers, type MCPServer } from "../../api/services";
 import { Objected } from "../../parts/CheckedSave";
 import { objectionOf } from "../../parts/ConnectionTest";
-import { Failure } from "../../parts/Say";
+import { Failure, Note } from "../../parts/Say";
 import type { Policy } from "./rules";
 
 type Lists = NonNullable<Policy["tools"]>;
@@ -41,7 +41,7 @@ export function ToolChoices({ value: lists = {}, onChange }: { value?: Lists; on
       )}
       <Failure error={listing.error} />
       {objection && <Objected to={objection} />}
-      {listing.data?.ok && !listing.data.tools?.length && <Text size="sm" c="dimmed">It lists no tools.</Text>}
+      {listing.data?.ok && !listing.data.tools?.length && <Note>It lists no tools.</Note>}
       {!!listing.data?.tools?.length && (
         <ul className="tool-list" aria-label="Tools">
           {listing.data.tools.map((t) => (

@@ -1,11 +1,12 @@
 // The fields that make a policy a plan.
-import { Select, SimpleGrid, Text, TextInput } from "@mantine/core";
+import { Select, SimpleGrid, Text } from "@mantine/core";
 import { useState } from "react";
 import { nameOf, parseAmount, typed } from "../../api/amount";
 import { priceError, priceOf, type PlanAllowance } from "../../api/plans";
 import { useCapabilities } from "../../api/queries";
 import { periodOf, periodParts } from "../../api/time";
 import { PeriodField } from "../../parts/BudgetFields";
+import { Field } from "../../parts/controls";
 
 const zoneOf = (a?: PlanAllowance) => (typeof a?.cadence === "object" ? a.cadence.timezone : undefined);
 
@@ -39,48 +40,47 @@ export function useAllowance(was?: PlanAllowance) {
   const fields = (
     <>
       <SimpleGrid cols={{ base: 1, sm: 3 }} verticalSpacing="sm">
-        <TextInput
+        <Field
           label="Allowance"
           placeholder="None"
           inputMode="decimal"
           value={amount}
           error={errors.amount}
-          onChange={(e) => setAmount(e.currentTarget.value)}
+          onChange={setAmount}
         />
         <Select
           label="Paid in"
           value={capability}
-          allowDeselect={false}
           onChange={(v) => v && setCapability(v)}
           data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))}
         />
         <PeriodField label="Renews" recurring value={every} onChange={setEvery} />
-        <TextInput
+        <Field
           label="Roll-over"
           description="The most that stays at a renewal"
           placeholder="None"
           inputMode="decimal"
           value={rollOver}
           error={errors.rollOver}
-          onChange={(e) => setRollOver(e.currentTarget.value)}
+          onChange={setRollOver}
         />
-        <TextInput
+        <Field
           label="Price"
           description="In your invoice currency"
           placeholder="Unknown"
           inputMode="decimal"
           value={price}
           error={errors.price}
-          onChange={(e) => setPrice(e.currentTarget.value)}
+          onChange={setPrice}
         />
-        <TextInput
+        <Field
           label="Overage rate"
           description="What one further credit costs"
           placeholder="Unknown"
           inputMode="decimal"
           value={overagePrice}
           error={errors.overagePrice}
-          onChange={(e) => setOveragePrice(e.currentTarget.value)}
+          onChange={setOveragePrice}
         />
       </SimpleGrid>
       <Text size="xs" c="dimmed">

@@ -1,9 +1,10 @@
 // The rate limits of a form. One that does not say who shares it is shared by all calls below each binding. So in a
 // policy for everybody, 60 requests a minute would be the whole company's, unless the form says "for each key".
-import { Button, Group, Select, Text, TextInput } from "@mantine/core";
+import { Group, Select, Text } from "@mantine/core";
 import { useState } from "react";
 import { parseAmount, typed } from "../../api/amount";
 import { quantity } from "../../api/words";
+import { Field, RowButton, SmallButton } from "../../parts/controls";
 import { tenthOf, type Rate } from "./rules";
 
 type Per = Rate["per"];
@@ -62,9 +63,7 @@ export function useRates(initial: Rate[] = [], sharing?: Sharing) {
         <Text size="sm" fw={500}>
           Rate limits
         </Text>
-        <Button variant="light" size="compact-xs" onClick={() => setDrafts([...drafts, fresh])}>
-          Add rate limit
-        </Button>
+        <SmallButton onClick={() => setDrafts([...drafts, fresh])}>Add rate limit</SmallButton>
       </Group>
       {drafts.map((d, i) => (
         <Row
@@ -90,20 +89,19 @@ export function useRates(initial: Rate[] = [], sharing?: Sharing) {
 type RowProps = { of: Draft; per: Per; change: (to: Partial<Draft>) => void; remove: () => void };
 
 function Row({ of: d, per, change, remove }: RowProps) {
-  const choice = { size: "xs", allowDeselect: false };
   return (
     <Group gap={8} mt={6}>
-      <TextInput
+      <Field
         size="xs"
         aria-label="Rate"
         value={d.limit}
-        onChange={(e) => change({ limit: e.currentTarget.value })}
+        onChange={(text) => change({ limit: text })}
         error={hasWrongLimit(d)}
         flex={1}
         miw={70}
       />
       <Select
-        {...choice}
+        size="xs"
         aria-label="Rate unit"
         w={110}
         value={d.capability}
@@ -111,7 +109,7 @@ function Row({ of: d, per, change, remove }: RowProps) {
         data={metrics}
       />
       <Select
-        {...choice}
+        size="xs"
         aria-label="Rate period"
         w={120}
         value={d.every}
@@ -120,7 +118,7 @@ function Row({ of: d, per, change, remove }: RowProps) {
       />
       {per && (
         <Select
-          {...choice}
+          size="xs"
           aria-label="Sharing"
           w={150}
           value={per}
@@ -128,18 +126,18 @@ function Row({ of: d, per, change, remove }: RowProps) {
           data={sharers}
         />
       )}
-      <TextInput
+      <Field
         size="xs"
         aria-label="At once"
         placeholder={`${typed(d.capability, burstOf(d))} at once`}
         w={130}
         value={d.burst}
-        onChange={(e) => change({ burst: e.currentTarget.value })}
+        onChange={(text) => change({ burst: text })}
         error={hasWrongBurst(d)}
       />
-      <Button variant="subtle" color="gray" size="compact-xs" aria-label="Remove this rate limit" onClick={remove}>
+      <RowButton aria-label="Remove this rate limit" onClick={remove}>
         ×
-      </Button>
+      </RowButton>
       {!hasWrongLimit(d) && (
         <Text size="xs" c="dimmed" w="100%">
           After a pause, up to {quantity(d.capability, burstOf(d))} can come at once, so any {d.every} admits at most{" "}

@@ -1,12 +1,13 @@
 // The discounts that providers give, and a form that sets one.
-import { Autocomplete, Button, Group, Text, TextInput } from "@mantine/core";
+import { Autocomplete, Button, Group, Text } from "@mantine/core";
 import { useState } from "react";
-import { api, take } from "../../api/client";
+import { get } from "../../api/client";
 import { parseDecimal } from "../../api/decimal";
 import { useMe } from "../../api/me";
 import { useProviders } from "../../api/providers";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { useCheckedSave } from "../../parts/CheckedSave";
+import { Field } from "../../parts/controls";
 import { FormDialog, SaveButtons } from "../../parts/Form";
 import { quote, Same } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
@@ -17,7 +18,7 @@ const reachOf = (d: Discount) => (d.provider ? "all calls through this provider"
 export function DiscountForm({ close }: { close: () => void }) {
   const { id: account } = useAccount();
   const { operates } = useMe();
-  const layers = useAsk(["prices", "layers"], () => take(api.GET("/v1/prices/layers")));
+  const layers = useAsk(["prices", "layers"], () => get("/v1/prices/layers"));
   const { items, error } = useProviders();
   const providers = items?.filter((p) => p.own || operates) ?? [];
   const all = discountsOf(layers.data?.discounts ?? [], providers);
@@ -52,12 +53,12 @@ export function DiscountForm({ close }: { close: () => void }) {
           value={name}
           onChange={(to) => setName(to.trim())}
         />
-        <TextInput
+        <Field
           label="Discount"
           rightSection="%"
           inputMode="decimal"
           value={text}
-          onChange={(e) => setText(e.currentTarget.value)}
+          onChange={setText}
           error={text !== "" && !hasPercent && "Enter a number between 0 and 100"}
         />
       </Group>

@@ -1,5 +1,5 @@
 // Sets an override. An override replaces a model's whole entry, so the form starts from the prices in force.
-import { Button, Checkbox, Group, SegmentedControl, SimpleGrid, TagsInput, Text, TextInput } from "@mantine/core";
+import { Button, Group, SegmentedControl, SimpleGrid, TagsInput, Text, TextInput } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useState } from "react";
 import { useAddress } from "../../address";
@@ -9,9 +9,10 @@ import { byMillion, exactly, numbersOf, otherNumbers, overridePath, perMillion, 
 import { useAccount, useChange } from "../../api/queries";
 import { isoDay, span } from "../../api/time";
 import { count } from "../../api/words";
+import { Check } from "../../parts/controls";
 import { FormDialog } from "../../parts/Form";
 import { flags, quote, Same } from "../../parts/Same";
-import { Failure } from "../../parts/Say";
+import { Failure, Note } from "../../parts/Say";
 import { OtherPrices } from "./PricePanel";
 
 type Field = (typeof tokenPrices)[number] & { text: string; price?: string };
@@ -83,7 +84,7 @@ export function PriceForm({ of, close }: { of?: string; close: () => void }) {
         : <Fields fields={fields} focus={!!of} change={(key, text) => setTyped({ ...typed, [key]: text })} />}
       {!isAlias && others > 0 && (
         <div>
-          <Checkbox label={`Keep its ${count(others, "other price")}`} checked={keep} onChange={(e) => setKeep(e.currentTarget.checked)} />
+          <Check label={`Keep its ${count(others, "other price")}`} checked={keep} onChange={setKeep} />
           <details className="proof"><summary>Show {others === 1 ? "it" : "them"}</summary><OtherPrices entry={base} /></details>
         </div>
       )}
@@ -91,10 +92,10 @@ export function PriceForm({ of, close }: { of?: string; close: () => void }) {
         value={tags} onChange={setTags} error={malformed && "Write the key, =, and a number"} />}
       <TextInput type="date" label="Effective from" max={today} value={day} onChange={(e) => setDay(e.currentTarget.value)}
         description={now && !now.used ? "Optional. A model’s first price covers all earlier calls." : "Optional. Empty means now; choose an earlier day to reprice past calls."} />
-      <Text size="sm" c="dimmed">
+      <Note>
         The price applies to all accounts, and wins over imported and built-in prices. Calls in the ledger keep their cost until you reprice them.
         {base.aliases && now?.used?.model === model && ` Its other names keep the old price: ${base.aliases.join(", ")}.`}
-      </Text>
+      </Note>
       <Failure error={error ?? save.error} />
       <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!ready}>Save</Button></Group>
       <Same cli={noCommand ? undefined : `prices set ${quote(model || "MODEL")}${flags({ ...options, "effective-at": from })}`} call={{ method: "PUT", path: overridePath(model || "MODEL") + (from ? `?effective_at=${from}` : ""), body }} />

@@ -2,7 +2,7 @@
 import { Badge, Button, Group, Text } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../../address";
-import { api, take } from "../../api/client";
+import { del } from "../../api/client";
 import { exactPlacesFor, money, shift } from "../../api/decimal";
 import { useMe } from "../../api/me";
 import {
@@ -23,7 +23,7 @@ import { date, hourMinute } from "../../api/time";
 import { Beside } from "../../parts/Beside";
 import { Confirm } from "../../parts/Confirm";
 import { quote, Same } from "../../parts/Same";
-import { Failure, Waiting } from "../../parts/Say";
+import { Failure, Note, Waiting } from "../../parts/Say";
 
 const colours: Record<string, string> = { override: "grape", imported: "blue", builtin: "gray" };
 export const SourceBadge = ({ source }: { source: string }) => <Badge size="sm" variant="light" color={colours[source]}>{sources[source]}</Badge>;
@@ -47,7 +47,7 @@ export function PricePanel({ model, close }: { model: string; close: () => void 
       )}
       {data && !used && <Text size="sm">This model has no price.{!me.operates && " A cluster admin can set one."}</Text>}
       {used && used.model !== model && <Text size="sm">It is priced as <To page="prices" q={{ model: used.model }}>{used.model}</To> ({sources[used.source]?.toLowerCase()}).</Text>}
-      {own?.hides[0] && <Text size="sm" c="dimmed">This replaces its {own.hides[0] === "builtin" ? "built-in" : "imported"} prices.</Text>}
+      {own?.hides[0] && <Note>This replaces its {own.hides[0] === "builtin" ? "built-in" : "imported"} prices.</Note>}
       {used && <AllPrices entry={used.prices} />}
       {me.sees("ledger") && <To page="ledger" q={{ model }} size="sm">Show its calls</To>}
       <Same cli={`prices show ${quote(model)}`} call={{ method: "GET", path: `/v1/prices?model=${encodeURIComponent(model)}` }} />
@@ -76,7 +76,7 @@ function AllPrices({ entry }: { entry: Entry }) {
           <PriceList all={numbersOf(change)} />
         </div>
       ))}
-      {entry.unimplemented_keys && <Text size="sm" c="dimmed">Bursar cannot charge these yet, and marks the calls that they apply to as uncertain: {entry.unimplemented_keys.join(", ")}.</Text>}
+      {entry.unimplemented_keys && <Note>Bursar cannot charge these yet, and marks the calls that they apply to as uncertain: {entry.unimplemented_keys.join(", ")}.</Note>}
     </>
   );
 }
@@ -95,7 +95,7 @@ function PriceList({ all }: { all: [string, string][] }) {
 }
 
 function Remove({ of: { model, hides }, close }: { of: ModelPrice; close: () => void }) {
-  const remove = useChange<void, unknown>(() => take(api.DELETE("/v1/prices/overrides/{model}", { params: { path: { model } } })), close);
+  const remove = useChange<void, unknown>(() => del("/v1/prices/overrides/{model}", { model }), close);
   return (
     <Confirm title={`Remove the override of “${model}”?`} action="Remove" close={close} change={remove} same={{ cli: `prices unset ${quote(model)}`, call: { method: "DELETE", path: overridePath(model) } }}>
       <ul className="says">

@@ -1,11 +1,12 @@
 // The models that are charged as a relative until their own price arrives.
-import { Button, Stack } from "@mantine/core";
+import { Stack } from "@mantine/core";
 import { To, useAddress } from "../../address";
 import { useMe } from "../../api/me";
 import { between } from "../../api/time";
 import { count } from "../../api/words";
 import { Amount } from "../../parts/Amount";
 import { Card } from "../../parts/Card";
+import { SmallButton } from "../../parts/controls";
 import { RefreshPrices } from "../../parts/RefreshPrices";
 import { useMissingPrices } from "./Unpriced";
 
@@ -36,14 +37,9 @@ export function StandIns() {
                   </td>
                   <td>
                     {me.operates && (
-                      <Button
-                        size="compact-xs"
-                        variant="light"
-                        aria-label={`Set a price for ${r.model}`}
-                        onClick={() => set({ edit: r.model })}
-                      >
+                      <SmallButton aria-label={`Set a price for ${r.model}`} onClick={() => set({ edit: r.model })}>
                         Set a price
-                      </Button>
+                      </SmallButton>
                     )}
                   </td>
                 </tr>

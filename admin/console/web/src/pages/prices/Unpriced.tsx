@@ -3,13 +3,14 @@ import { Button, Group } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../../address";
 import { show } from "../../api/amount";
-import { api, take, type Schemas } from "../../api/client";
+import { api, post, take, type Schemas } from "../../api/client";
 import { useMe } from "../../api/me";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { between, fromNow, span } from "../../api/time";
 import { count } from "../../api/words";
 import { Card } from "../../parts/Card";
 import { Confirm } from "../../parts/Confirm";
+import { SmallButton } from "../../parts/controls";
 import { flags, quote } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
 
@@ -46,7 +47,7 @@ export function Unpriced() {
               <td className="dim">latest {fromNow(r.last_at)}{r.account !== account && ` in ${r.account}`}</td>
               <td>
                 <Group gap={6} justify="end" wrap="nowrap">
-                  {me.operates && <Button size="compact-xs" variant="light" aria-label={`Set a price for ${r.model}`} onClick={() => set({ edit: r.model })}>Set a price</Button>}
+                  {me.operates && <SmallButton aria-label={`Set a price for ${r.model}`} onClick={() => set({ edit: r.model })}>Set a price</SmallButton>}
                   {me.holds("ledger:correct") && <Button size="compact-xs" variant="default" aria-label={`Reprice calls of ${r.model}`} onClick={() => setRepricing(r)}>Reprice calls</Button>}
                 </Group>
               </td>
@@ -66,7 +67,7 @@ async function reprice({ account, model }: Row, from: string, dryRun: boolean) {
   const sum = { calls: 0, was: 0n, is: 0n, more: false };
   let after: string | undefined, pages = 0;
   do {
-    const page = await take(api.POST("/v1/accounts/{account}/adjustments/reprice", { params: { path: { account } }, body: { model, from, after, limit: 1000, dry_run: dryRun } }));
+    const page = await post("/v1/accounts/{account}/adjustments/reprice", { account }, { model, from, after, limit: 1000, dry_run: dryRun });
     for (const item of page.items) {
       sum.calls++;
       sum.was += BigInt(item.from);

@@ -1,21 +1,20 @@
 // What the holder of a request's budget has spent it on, so that nobody decides blind.
-import { Text } from "@mantine/core";
-import { api, take, type Schemas } from "../../api/client";
+import { get, type Schemas } from "../../api/client";
 import { useAsk } from "../../api/queries";
 import { count } from "../../api/words";
 import { Amount } from "../../parts/Amount";
-import { Failure, Waiting } from "../../parts/Say";
+import { Failure, Note, Waiting } from "../../parts/Say";
 import { isEmpty } from "../../api/top";
 
 export function Bought({ request: r }: { request: Schemas["Request"] }) {
   const capability = r.capability ?? "usd";
   // It is asked once: the right to it ends with the decision, which anybody may make meanwhile.
-  const { data, error } = useAsk(["request spend", r.id], (account) => take(api.GET("/v1/accounts/{account}/requests/{id}/spend", { params: { path: { account, id: r.id! } } })),
+  const { data, error } = useAsk(["request spend", r.id], (account) => get("/v1/accounts/{account}/requests/{id}/spend", { account, id: r.id! }),
     { refetchInterval: false, staleTime: "static", gcTime: 0, placeholderData: undefined });
   if (!data) return error ? <Failure error={error} /> : <Waiting rows={2} />;
   const today = Number(data.today.total.events) > 0, top = today ? data.today : data.month;
   const title = today ? "Spent today" : "Spent this month";
-  if (isEmpty(top.total)) return <Text size="sm" c="dimmed">No calls this month.</Text>;
+  if (isEmpty(top.total)) return <Note>No calls this month.</Note>;
   return (
     <section aria-label={title}>
       <div className="section"><h3>{title}</h3><b><Amount capability={capability} value={top.total.usage[capability] ?? 0} /></b></div>

@@ -1,11 +1,12 @@
 // The account itself: its name, and whether its calls pass.
 import { Button, Group, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
-import { api, take } from "../../api/client";
+import { api, post, take } from "../../api/client";
 import { useMe } from "../../api/me";
 import { useAccount, useChange } from "../../api/queries";
 import { Box } from "../../parts/Card";
 import { Confirm, WhatStops } from "../../parts/Confirm";
+import { Field } from "../../parts/controls";
 import { Form } from "../../parts/Form";
 import { Failure } from "../../parts/Say";
 import { quote } from "../../parts/Same";
@@ -24,11 +25,11 @@ export function Account() {
   const [text, setText] = useState(name);
   const [asking, setAsking] = useState(false);
   const save = useChange((_: void, account) => take(api.PUT("/v1/accounts/{account}", { params: { path: { account } }, body: { name: text } })));
-  const freeze = useChange((_: void, account) => take(api.POST(frozen ? "/v1/accounts/{account}/unfreeze" : "/v1/accounts/{account}/freeze", { params: { path: { account } } })));
+  const freeze = useChange((_: void, account) => post(frozen ? "/v1/accounts/{account}/unfreeze" : "/v1/accounts/{account}/freeze", { account }));
   return (
     <Box>
       <Form submit={() => save.mutate()}>
-        <TextInput label="Name" value={text} onChange={(e) => setText(e.currentTarget.value)} readOnly={!me.can("account:write")} required />
+        <Field label="Name" value={text} onChange={setText} readOnly={!me.can("account:write")} required />
         <TextInput label="Time zone" description="Usage is summed by its days and months. It is fixed once there are calls." value={zone} readOnly />
         <Failure error={save.error} />
         {me.can("account:write") && <Group><Button type="submit" loading={save.isPending} disabled={!text || text === name}>Save</Button></Group>}

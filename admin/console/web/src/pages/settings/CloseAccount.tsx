@@ -1,17 +1,18 @@
 // Deleting a frozen account, and undoing that within the grace period.
-import { Button, Code, Text, TextInput } from "@mantine/core";
+import { Button, Code, Text } from "@mantine/core";
 import { useState } from "react";
-import { api, take } from "../../api/client";
+import { del, get, post } from "../../api/client";
 import { useMe } from "../../api/me";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { date, hourMinute } from "../../api/time";
 import { Confirm } from "../../parts/Confirm";
+import { Field } from "../../parts/controls";
 import { Failure } from "../../parts/Say";
 import { quote } from "../../parts/Same";
 
 /** When a deleted account will be purged. */
 export function usePurgeAt() {
-  return useAsk(["purge"], (account) => take(api.GET("/v1/accounts/{account}", { params: { path: { account } } })), { placeholderData: undefined }).data?.purge_at;
+  return useAsk(["purge"], (account) => get("/v1/accounts/{account}", { account }), { placeholderData: undefined }).data?.purge_at;
 }
 
 export function CloseAccount() {
@@ -19,7 +20,7 @@ export function CloseAccount() {
   const me = useMe();
   const [asking, setAsking] = useState(false);
   const purgeAt = usePurgeAt();
-  const undelete = useChange((_: void, account) => take(api.POST("/v1/accounts/{account}/undelete", { params: { path: { account } } })));
+  const undelete = useChange((_: void, account) => post("/v1/accounts/{account}/undelete", { account }));
   const exporting = <Text size="sm" mt={6}>To keep the ledger, statements, audit trail and configuration, run <Code>bursar account export {quote(id)} DIR</Code>.</Text>;
   if (purgeAt) {
     return (
@@ -47,7 +48,7 @@ export function CloseAccount() {
 function ConfirmDeletion({ close }: { close: () => void }) {
   const { id, name } = useAccount();
   const [typed, setTyped] = useState("");
-  const remove = useChange((_: void, account) => take(api.DELETE("/v1/accounts/{account}", { params: { path: { account } } })));
+  const remove = useChange((_: void, account) => del("/v1/accounts/{account}", { account }));
   return (
     <Confirm title={`Delete ${name}?`} action="Delete" disabled={typed !== id} close={close} change={remove} same={{ cli: `account delete ${quote(id)}`, call: { method: "DELETE", path: `/v1/accounts/${id}` } }}>
       <ul className="says">
@@ -55,7 +56,7 @@ function ConfirmDeletion({ close }: { close: () => void }) {
         <li>Then its ledger, statements, budgets, keys and members are purged. <b>That cannot be undone</b>, and its ID cannot be used again.</li>
         <li>Its audit trail stays, and so do backups and exports.</li>
       </ul>
-      <TextInput mt="sm" label={<>Type <b>{id}</b> to confirm</>} value={typed} onChange={(e) => setTyped(e.currentTarget.value)} autoComplete="off" />
+      <Field mt="sm" label={<>Type <b>{id}</b> to confirm</>} value={typed} onChange={setTyped} autoComplete="off" />
     </Confirm>
   );
 }

@@ -1,11 +1,12 @@
 // Capabilities that are derived from cost, for those who run the cluster.
-import { Button, Group, NumberInput, Select, Stack, TagsInput, Text, TextInput } from "@mantine/core";
+import { Button, Group, NumberInput, Select, Stack, TagsInput, Text } from "@mantine/core";
 import { useState } from "react";
 import type { Schemas } from "../../api/client";
 import { useEdit } from "../../api/edit";
 import { useMe } from "../../api/me";
 import { useCapabilities, useChange } from "../../api/queries";
 import { Box } from "../../parts/Card";
+import { Field } from "../../parts/controls";
 import { Form } from "../../parts/Form";
 import { flags, quote, Same } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
@@ -19,7 +20,7 @@ export function Credits() {
     <Box>
       <Stack gap="sm">
         <Text size="sm">A unit such as credits can be derived from each call's cost or features, rounded up. Its rates apply to all accounts, and to later calls only.</Text>
-        {own.length > 0 && <Select label="Rates of" allowDeselect={false} value={found?.id ?? "*"} onChange={(v) => setChosen(v!)} data={[...own.map((c) => ({ value: c.id, label: c.id })), { value: "*", label: "A new unit" }]} />}
+        {own.length > 0 && <Select label="Rates of" value={found?.id ?? "*"} onChange={(v) => setChosen(v!)} data={[...own.map((c) => ({ value: c.id, label: c.id })), { value: "*", label: "A new unit" }]} />}
         <Rates key={found?.id} of={found} saved={setChosen} />
       </Stack>
     </Box>
@@ -41,15 +42,15 @@ function Rates({ of, saved }: { of?: Schemas["Capability"]; saved: (id: string) 
   return (
     <Form submit={() => save.mutate(undefined)}>
       <Group grow align="start">
-        <TextInput label="ID" required disabled={!!of} value={c.id} onChange={(e) => setC({ ...c, id: e.currentTarget.value })} />
-        <TextInput label="Unit" required disabled={!!of} value={c.unit} onChange={(e) => setC({ ...c, unit: e.currentTarget.value })} />
+        <Field label="ID" required disabled={!!of} value={c.id} onChange={(text) => setC({ ...c, id: text })} />
+        <Field label="Unit" required disabled={!!of} value={c.unit} onChange={(text) => setC({ ...c, unit: text })} />
         <NumberInput label="Decimals" min={0} max={18} allowDecimal={false} disabled={!!of} value={c.decimals} onChange={(v) => setC({ ...c, decimals: Number(v) })} />
-        <TextInput label="Units per dollar" placeholder="Not derived" inputMode="decimal" value={rate} onChange={(e) => setRate(e.currentTarget.value.trim())} />
+        <Field label="Units per dollar" placeholder="Not derived" inputMode="decimal" value={rate} onChange={(text) => setRate(text.trim())} />
       </Group>
       {rate && exceptions.map((x, i) => (
         <Group key={i} align="end" role="group" aria-label={`Exception ${i + 1}`}>
           <TagsInput flex={1} label="Models" placeholder="claude-opus-*" value={x.models} onChange={(models) => setExceptions(exceptions.with(i, { ...x, models }))} />
-          <TextInput label="Units per dollar" required inputMode="decimal" value={x.rate} onChange={(e) => setExceptions(exceptions.with(i, { ...x, rate: e.currentTarget.value.trim() }))} />
+          <Field label="Units per dollar" required inputMode="decimal" value={x.rate} onChange={(text) => setExceptions(exceptions.with(i, { ...x, rate: text.trim() }))} />
           <Button variant="subtle" color="gray" onClick={() => setExceptions(exceptions.toSpliced(i, 1))}>Remove</Button>
         </Group>
       ))}

@@ -1,13 +1,13 @@
 // Whether gateways take the end user and the session from what clients send to providers.
 import { Stack, Switch } from "@mantine/core";
-import { api, take } from "../../api/client";
+import { api, get, take } from "../../api/client";
 import { useMe } from "../../api/me";
 import { useAsk, useChange } from "../../api/queries";
 import { Failure } from "../../parts/Say";
 
 export function DetectSubjects() {
   const me = useMe();
-  const { data, error } = useAsk(["account"], (account) => take(api.GET("/v1/accounts/{account}", { params: { path: { account } } })), { refetchInterval: false });
+  const { data, error } = useAsk(["account"], (account) => get("/v1/accounts/{account}", { account }), { refetchInterval: false });
   const save = useChange((on: boolean, account) => take(api.PUT("/v1/accounts/{account}", { params: { path: { account } }, body: { detect_subjects: on } })));
   const on = data?.detect_subjects ?? true;
   return (

@@ -1,7 +1,9 @@
-import { Button, Group, Select, Text, TextInput } from "@mantine/core";
+import { Button, Group, Select } from "@mantine/core";
 import type { ReactNode } from "react";
 import { useMe } from "../../api/me";
 import { useCapabilities } from "../../api/queries";
+import { Field } from "../../parts/controls";
+import { Note } from "../../parts/Say";
 
 type FeatureRate = [feature: string, rate: string];
 
@@ -20,28 +22,23 @@ export function FeatureRates({ metric, rates, change }: Props): ReactNode {
           <Select
             flex={1}
             label="Feature"
-            allowDeselect={false}
             data={[feature, ...unpriced]}
             value={feature}
             onChange={(chosen) => change(rates.with(i, [chosen ?? feature, rate]))}
           />
-          <TextInput
+          <Field
             label="Price of one"
             required
             inputMode="decimal"
             value={rate}
-            onChange={(e) => change(rates.with(i, [feature, e.currentTarget.value.trim()]))}
+            onChange={(text) => change(rates.with(i, [feature, text.trim()]))}
           />
           <Button variant="subtle" color="gray" onClick={() => change(rates.toSpliced(i, 1))}>
             Remove
           </Button>
         </Group>
       ))}
-      {rates.length > 0 && (
-        <Text size="sm" c="dimmed">
-          A call with one of these features is charged its price, and not for its cost.
-        </Text>
-      )}
+      {rates.length > 0 && <Note>A call with one of these features is charged its price, and not for its cost.</Note>}
       {operates && next && (
         <Group>
           <Button variant="default" onClick={() => change([...rates, [next, ""]])}>

@@ -1,9 +1,11 @@
 // Where the account's people get help.
-import { Button, Group, Stack, TextInput } from "@mantine/core";
+import { Button, Group } from "@mantine/core";
 import { useState } from "react";
 import { api, take } from "../../api/client";
 import { useMe } from "../../api/me";
 import { useAccount, useChange } from "../../api/queries";
+import { Field } from "../../parts/controls";
+import { Form } from "../../parts/Form";
 import { Failure } from "../../parts/Say";
 
 export function HelpForm() {
@@ -16,38 +18,31 @@ export function HelpForm() {
   const text = edited.help_text ?? help.text;
   const url = edited.help_url ?? help.url;
   return (
-    <form
-      onSubmit={(e) => {
-        e.preventDefault();
-        save.mutate();
-      }}
-    >
-      <Stack gap="sm" mt="lg">
-        <TextInput
-          label="Help text"
-          description="Home shows it, and refusals end with it."
-          placeholder="e.g. Questions? Ask in #ai-help."
-          readOnly={!writes}
-          value={text}
-          onChange={(e) => setEdited({ ...edited, help_text: e.currentTarget.value })}
-        />
-        <TextInput
-          label="Help link"
-          type="url"
-          placeholder="https://…"
-          readOnly={!writes}
-          value={url}
-          onChange={(e) => setEdited({ ...edited, help_url: e.currentTarget.value })}
-        />
-        <Failure error={save.error} />
-        {writes && (
-          <Group>
-            <Button type="submit" loading={save.isPending} disabled={text === help.text && url === help.url}>
-              Update help
-            </Button>
-          </Group>
-        )}
-      </Stack>
-    </form>
+    <Form mt="lg" submit={() => save.mutate()}>
+      <Field
+        label="Help text"
+        description="Home shows it, and refusals end with it."
+        placeholder="e.g. Questions? Ask in #ai-help."
+        readOnly={!writes}
+        value={text}
+        onChange={(text) => setEdited({ ...edited, help_text: text })}
+      />
+      <Field
+        label="Help link"
+        type="url"
+        placeholder="https://…"
+        readOnly={!writes}
+        value={url}
+        onChange={(text) => setEdited({ ...edited, help_url: text })}
+      />
+      <Failure error={save.error} />
+      {writes && (
+        <Group>
+          <Button type="submit" loading={save.isPending} disabled={text === help.text && url === help.url}>
+            Update help
+          </Button>
+        </Group>
+      )}
+    </Form>
   );
 }

@@ -1,13 +1,14 @@
 // What the next statements say as invoices: the parties, the numbers, the due date, the currency, markups and tax.
-import { Button, Checkbox, Fieldset, Group, NumberInput, SimpleGrid, Stack, Text, Textarea, TextInput } from "@mantine/core";
+import { Button, Fieldset, Group, NumberInput, SimpleGrid, Stack, Text, Textarea, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { toJSON } from "../../api/amount";
-import { api, take, type Schemas } from "../../api/client";
+import { get, type Schemas } from "../../api/client";
 import { useEdit } from "../../api/edit";
 import { useMe } from "../../api/me";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { costUnit, InvoiceWarnings } from "../../parts/Billed";
 import { Box } from "../../parts/Card";
+import { Check, Field } from "../../parts/controls";
 import { Form } from "../../parts/Form";
 import { quote, Same } from "../../parts/Same";
 import { Failure, Waiting } from "../../parts/Say";
@@ -19,7 +20,7 @@ type Settings = Schemas["InvoiceSettings"];
 export function Invoice() {
   const { id: account } = useAccount();
   const may = useMe().holds("statement:write");
-  const { data, error } = useAsk(["invoice"], (a) => take(api.GET("/v1/accounts/{account}/invoice", { params: { path: { account: a } } })), { refetchInterval: false });
+  const { data, error } = useAsk(["invoice"], (a) => get("/v1/accounts/{account}/invoice", { account: a }), { refetchInterval: false });
   const [changes, setChanges] = useState<Settings>({});
   const s: Settings = { ...data, ...changes };
   const currency = s.currency || "USD";
@@ -39,20 +40,20 @@ export function Invoice() {
           <TextInput label="Invoice number prefix" placeholder={s.numbers ? "" : "not numbered"} readOnly={!may} value={s.numbers?.prefix ?? ""}
             onChange={({ currentTarget: { value } }) => change({ numbers: value || data.numbers ? { digits: 4, ...data.numbers, prefix: value } : undefined })} />
           <NumberInput label="Days until due" placeholder="no due date" min={0} max={3650} allowDecimal={false} hideControls readOnly={!may} value={s.due_days || ""} onChange={(v) => change({ due_days: Number(v) })} />
-          <TextInput label="Currency" placeholder="USD" maxLength={3} readOnly={!may} value={s.currency ?? ""}
-            onChange={(e) => change({ currency: e.currentTarget.value.toUpperCase(), exchange_rate: undefined })} />
-          <TextInput label={`Exchange rate (${currency} for 1 ${costUnit(s.capability)})`} placeholder="not converted" inputMode="decimal"
+          <Field label="Currency" placeholder="USD" maxLength={3} readOnly={!may} value={s.currency ?? ""}
+            onChange={(text) => change({ currency: text.toUpperCase(), exchange_rate: undefined })} />
+          <Field label={`Exchange rate (${currency} for 1 ${costUnit(s.capability)})`} placeholder="not converted" inputMode="decimal"
             readOnly={!may} disabled={currency === costUnit(s.capability)} value={s.exchange_rate ?? ""}
-            onChange={(e) => change({ exchange_rate: e.currentTarget.value.trim() || undefined })} />
+            onChange={(text) => change({ exchange_rate: text.trim() || undefined })} />
           <TextInput label="Tax rate (%)" placeholder="no tax line" readOnly={!may} value={s.tax?.percent ?? ""}
             onChange={({ currentTarget: { value } }) => change({ tax: value.trim() ? { ...s.tax, percent: value.trim() } : undefined })} />
-          <TextInput label="Tax name" placeholder="Tax" readOnly={!may} disabled={!s.tax} value={s.tax?.name ?? ""} onChange={(e) => change({ tax: s.tax && { ...s.tax, name: e.currentTarget.value } })} />
+          <Field label="Tax name" placeholder="Tax" readOnly={!may} disabled={!s.tax} value={s.tax?.name ?? ""} onChange={(text) => change({ tax: s.tax && { ...s.tax, name: text } })} />
         </SimpleGrid>
         <InvoiceWarnings of={data} />
         <Markups of={s.markups ?? []} may={may} change={(markups) => change({ markups })} />
-        <Checkbox label="Show the cost and the markup" description="Otherwise the PDF shows only what is charged." disabled={!may} checked={!!s.show_cost} onChange={(e) => change({ show_cost: e.currentTarget.checked })} />
+        <Check label="Show the cost and the markup" description="Otherwise the PDF shows only what is charged." disabled={!may} checked={!!s.show_cost} onChange={(on) => change({ show_cost: on })} />
         <Group gap="xs"><Text size="sm">Default groups</Text><GroupPicker readOnly={!may} value={s.layout?.group_by} change={(group_by) => change({ layout: { ...s.layout, group_by } })} /></Group>
-        <TextInput label="Note on tax" readOnly={!may} value={s.tax_note ?? ""} onChange={(e) => change({ tax_note: e.currentTarget.value })} />
+        <Field label="Note on tax" readOnly={!may} value={s.tax_note ?? ""} onChange={(text) => change({ tax_note: text })} />
         <Failure error={save.error} />
         {may && <Group><Button type="submit" loading={save.isPending} disabled={!Object.keys(changes).length}>Save</Button>{save.isSuccess && <Text size="sm" role="status">Saved.</Text>}</Group>}
         <Same cli={`statement settings ${quote(account)} - <<< ${quote(toJSON(body))}`} call={{ method: "PUT", path: `/v1/accounts/${account}/invoice`, from: form.from, body }} />
@@ -62,7 +63,7 @@ export function Invoice() {
 }
 
 export function Party({ legend, of: p = {}, may, change }: { legend: string; of?: Schemas["Party"]; may: boolean; change: (to: Schemas["Party"]) => void }) {
-  const field = (label: string, name: "name" | "tax_id" | "contact") => <TextInput size="xs" label={label} readOnly={!may} value={p[name] ?? ""} onChange={(e) => change({ ...p, [name]: e.currentTarget.value })} />;
+  const field = (label: string, name: "name" | "tax_id" | "contact") => <Field size="xs" label={label} readOnly={!may} value={p[name] ?? ""} onChange={(text) => change({ ...p, [name]: text })} />;
   return (
     <Fieldset legend={legend} bg="transparent">
       <Stack gap={6}>

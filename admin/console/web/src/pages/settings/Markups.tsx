@@ -1,6 +1,7 @@
 // The markups and discounts of an account's next statements.
-import { Button, CloseButton, Fieldset, Group, Stack, Text, TextInput } from "@mantine/core";
+import { Button, CloseButton, Fieldset, Group, Stack, Text } from "@mantine/core";
 import type { Schemas } from "../../api/client";
+import { Field } from "../../parts/controls";
 
 type Markup = Schemas["Markup"];
 
@@ -12,9 +13,9 @@ export function Markups({ of: rules, may, change }: { of: Markup[]; may: boolean
         <Text size="xs" c="dimmed">One rule applies to a call: that of its nearest team or customer, and one for its model first. A negative percentage is a discount.</Text>
         {rules.map((r, i) => (
           <Group key={i} gap="xs" align="end" wrap="nowrap">
-            <TextInput size="xs" flex={2} label="ID of a team or customer" placeholder="whole account" readOnly={!may} value={r.entity ?? ""} onChange={(e) => set(i, { entity: e.currentTarget.value.trim() })} />
-            <TextInput size="xs" flex={2} label="Model" placeholder="all, or claude-*" readOnly={!may} value={r.model ?? ""} onChange={(e) => set(i, { model: e.currentTarget.value.trim() })} />
-            <TextInput size="xs" flex={1} label="Percent" required readOnly={!may} value={r.percent} onChange={(e) => set(i, { percent: e.currentTarget.value.trim() })} />
+            <Field size="xs" flex={2} label="ID of a team or customer" placeholder="whole account" readOnly={!may} value={r.entity ?? ""} onChange={(text) => set(i, { entity: text.trim() })} />
+            <Field size="xs" flex={2} label="Model" placeholder="all, or claude-*" readOnly={!may} value={r.model ?? ""} onChange={(text) => set(i, { model: text.trim() })} />
+            <Field size="xs" flex={1} label="Percent" required readOnly={!may} value={r.percent} onChange={(text) => set(i, { percent: text.trim() })} />
             {may && <CloseButton aria-label={`Remove markup ${i + 1}`} onClick={() => change(rules.filter((_, n) => n !== i))} />}
           </Group>
         ))}

@@ -1,6 +1,6 @@
 // Whether people are kept out of the account's history, and the way to erase one.
 import { Group, Stack, Switch } from "@mantine/core";
-import { api, take } from "../../api/client";
+import { get } from "../../api/client";
 import { edit } from "../../api/edit";
 import { useMe } from "../../api/me";
 import { people } from "../../api/pseudonyms";
@@ -10,7 +10,7 @@ import { Failure } from "../../parts/Say";
 
 export function Pseudonyms() {
   const me = useMe();
-  const { data, error } = useAsk(["account"], (account) => take(api.GET("/v1/accounts/{account}", { params: { path: { account } } })), { refetchInterval: false });
+  const { data, error } = useAsk(["account"], (account) => get("/v1/accounts/{account}", { account }), { refetchInterval: false });
   const present = data?.pseudonymize ?? [], on = people.every((subject) => present.includes(subject));
   const others = present.filter((subject) => !people.includes(subject)), next = on ? others : [...people, ...others];
   const save = useChange((_: void, account) => edit(["accounts", account], { pseudonymize: present }, { pseudonymize: next }));

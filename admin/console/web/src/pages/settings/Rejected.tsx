@@ -1,18 +1,18 @@
 // What was turned away.
 import { Text } from "@mantine/core";
-import { api, take } from "../../api/client";
+import { get } from "../../api/client";
 import { useAccount, useAsk } from "../../api/queries";
 import { fromNow, moment } from "../../api/time";
 import { Box } from "../../parts/Card";
-import { Failure, Waiting } from "../../parts/Say";
+import { Failure, Note, Waiting } from "../../parts/Say";
 import { quote, Same } from "../../parts/Same";
 
 export function Rejected() {
   const { id: account, zone } = useAccount();
-  const { data, error } = useAsk(["rejected"], (a) => take(api.GET("/v1/accounts/{account}/rejected", { params: { path: { account: a } } })));
+  const { data, error } = useAsk(["rejected"], (a) => get("/v1/accounts/{account}/rejected", { account: a }));
   return (
     <Box>
-      <Text size="sm" c="dimmed" mb="sm">Events that a node rejected as invalid. They are not in the ledger: fix the client, and resend them.</Text>
+      <Note mb="sm">Events that a node rejected as invalid. They are not in the ledger: fix the client, and resend them.</Note>
       <Failure error={error} />
       {!data && !error && <Waiting rows={4} />}
       {data?.items.length === 0 && <Text size="sm">None since the nodes started.</Text>}

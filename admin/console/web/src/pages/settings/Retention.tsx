@@ -1,12 +1,13 @@
 // How long the ledger keeps its lines.
-import { Button, Checkbox, Group, NumberInput, Text } from "@mantine/core";
+import { Button, Group, NumberInput, Text } from "@mantine/core";
 import { useState } from "react";
-import { api, take, type Schemas } from "../../api/client";
+import { get, type Schemas } from "../../api/client";
 import { useEdit } from "../../api/edit";
 import { useMe } from "../../api/me";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { moment } from "../../api/time";
 import { Box } from "../../parts/Card";
+import { Check } from "../../parts/controls";
 import { Form } from "../../parts/Form";
 import { Failure, Waiting } from "../../parts/Say";
 import { quote, Same } from "../../parts/Same";
@@ -14,7 +15,7 @@ import { quote, Same } from "../../parts/Same";
 const size = (bytes: number) => (bytes < 1e6 ? `${Math.round(bytes / 1e3)} kB` : bytes < 1e9 ? `${(bytes / 1e6).toFixed(1)} MB` : `${(bytes / 1e9).toFixed(1)} GB`);
 
 export function Retention() {
-  const { data, error } = useAsk(["retention"], (account) => take(api.GET("/v1/accounts/{account}/retention", { params: { path: { account } } })), { refetchInterval: false });
+  const { data, error } = useAsk(["retention"], (account) => get("/v1/accounts/{account}/retention", { account }), { refetchInterval: false });
   if (!data) return <Box>{error ? <Failure error={error} /> : <Waiting rows={4} />}</Box>;
   return <Keep of={data} />;
 }
@@ -31,9 +32,9 @@ function Keep({ of: r }: { of: Schemas["Retention"] }) {
     <Box>
       <Form submit={() => save.mutate()}>
         <Text size="sm">The ledger has {Number(r.last_seq ?? 0).toLocaleString("en")} lines and takes about {size(Number(r.disk_bytes?.total ?? 0))} on this node's disk.{r.dropped_until ? ` Those up to ${moment(r.dropped_until, zone)} were dropped.` : ""}</Text>
-        <Checkbox label="Keep all lines forever" checked={days === null} disabled={!me.holds("ledger:write")} onChange={(e) => setDays(e.currentTarget.checked ? null : 400)} />
+        <Check label="Keep all lines forever" checked={days === null} disabled={!me.holds("ledger:write")} onChange={(on) => setDays(on ? null : 400)} />
         {days !== null && <NumberInput label="Days to keep a line" description="At least 30. Only lines of finalized months are dropped." min={30} max={36500} value={days} disabled={!me.holds("ledger:write")} onChange={(v) => setDays(Number(v) || 30)} />}
-        {days !== null && <Checkbox label="Only drop what was exported and acknowledged" checked={exported} disabled={!me.holds("ledger:write")} onChange={(e) => setExported(e.currentTarget.checked)} />}
+        {days !== null && <Check label="Only drop what was exported and acknowledged" checked={exported} disabled={!me.holds("ledger:write")} onChange={setExported} />}
         <Failure error={save.error} />
         {me.holds("ledger:write") && <Group><Button type="submit" loading={save.isPending} disabled={days === r.days && exported === (r.require_export ?? false)}>Save</Button></Group>}
         <Same cli={`retention set ${quote(account)} ${days === null ? "--for-ever" : `--days ${days}${exported ? " --require-export" : ""}`}`} call={{ method: "PUT", path: `/v1/accounts/${account}/retention`, from: form.from, body }} />

@@ -1,12 +1,12 @@
 // The account's saved settings, for a shell.
 import { Box } from "@mantine/core";
-import { api, take } from "../../api/client";
+import { get } from "../../api/client";
 import { useAccount, useAsk } from "../../api/queries";
 import { flags, quote, Same } from "../../parts/Same";
 
 export function SameAccount() {
   const { id, name } = useAccount();
-  const read = (account: string) => take(api.GET("/v1/accounts/{account}", { params: { path: { account } } }));
+  const read = (account: string) => get("/v1/accounts/{account}", { account });
   const { data } = useAsk(["account"], read, { refetchInterval: false });
   if (!data) return null;
   const { help_text, help_url, align_budgets = false, detect_subjects = true, pseudonymize } = data;

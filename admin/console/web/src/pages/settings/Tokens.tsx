@@ -1,14 +1,15 @@
 // Who may reach the API: applications, scripts, and people without an account of their own.
-import { Badge, Button, Checkbox, Group, Modal, Select, Stack, Text, TextInput } from "@mantine/core";
+import { Badge, Button, Group, Modal, Select, Stack, Text } from "@mantine/core";
 import { useState } from "react";
-import { api, take, type Schemas } from "../../api/client";
+import { api, del, take, type Schemas } from "../../api/client";
 import { useMe } from "../../api/me";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { date } from "../../api/time";
 import { Box } from "../../parts/Card";
 import { Confirm } from "../../parts/Confirm";
+import { Check, Field } from "../../parts/controls";
 import { Form, SaveButtons } from "../../parts/Form";
-import { Failure, Waiting } from "../../parts/Say";
+import { Failure, Note, Waiting } from "../../parts/Say";
 import { Copyable, quote, Same } from "../../parts/Same";
 import { usePaged } from "../../parts/usePaged";
 
@@ -26,7 +27,7 @@ export function Tokens() {
   const paged = usePaged("tokens", rows);
   return (
     <Box>
-      <Group justify="space-between" mb="sm"><Text size="sm" c="dimmed">Access tokens authenticate to the API: applications use them to check and record calls, people and scripts to administer.</Text>{me.can("token:write") && <Button onClick={() => setMaking(true)}>New token</Button>}</Group>
+      <Group justify="space-between" mb="sm"><Note>Access tokens authenticate to the API: applications use them to check and record calls, people and scripts to administer.</Note>{me.can("token:write") && <Button onClick={() => setMaking(true)}>New token</Button>}</Group>
       <Failure error={error} />
       {!rows && !error && <Waiting rows={4} />}
       {paged.pager}
@@ -51,7 +52,7 @@ export function Tokens() {
 const opens: Record<string, string> = { backup: "Backup jobs that use it", service: "Applications that use it", auditor: "Clients that read with it", admin: "Clients that administer with it", root: "Clients that administer the cluster with it" };
 
 function Revoke({ of: t, close }: { of: Token; close: () => void }) {
-  const revoke = useChange((_: void) => take(api.DELETE("/v1/tokens/{id}", { params: { path: { id: t.id! } } })));
+  const revoke = useChange((_: void) => del("/v1/tokens/{id}", { id: t.id! }));
   return (
     <Confirm title={`Revoke “${t.name}”?`} action="Revoke" close={close} change={revoke} same={{ cli: `token delete ${t.id}`, call: { method: "DELETE", path: `/v1/tokens/${t.id}` } }}>
       {opens[t.role] ?? "Clients that use it"} will be refused on every node, {t.account ? `in ${t.account}` : "in every account"}, permanently. {t.role === "service" && "Calls in progress cannot be settled with it: have the application use another one first."}
@@ -74,9 +75,9 @@ function NewToken({ close }: { close: () => void }) {
         <Stack gap="sm"><Text size="sm">Copy it now. It is not shown again.</Text><Copyable text={create.data.token!} label="Secret" /><Group justify="end"><Button onClick={close}>Done</Button></Group></Stack>
       ) : (
         <Form submit={() => create.mutate()}>
-          <TextInput label="Name" placeholder="e.g. chat-backend" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
-          <Select label="Role" value={role} allowDeselect={false} onChange={(v) => setRole(v as typeof role)} data={Object.entries(roles).filter(([r]) => (r === "backup" ? me.role === "root" && me.everywhere : r !== "root" || me.role === "root")).map(([value, label]) => ({ value, label }))} />
-          {me.everywhere && role !== "backup" && <Checkbox label={`Only for ${account}`} checked={own} onChange={(e) => setOwn(e.currentTarget.checked)} />}
+          <Field label="Name" placeholder="e.g. chat-backend" value={name} onChange={setName} required data-autofocus />
+          <Select label="Role" value={role} onChange={(v) => setRole(v as typeof role)} data={Object.entries(roles).filter(([r]) => (r === "backup" ? me.role === "root" && me.everywhere : r !== "root" || me.role === "root")).map(([value, label]) => ({ value, label }))} />
+          {me.everywhere && role !== "backup" && <Check label={`Only for ${account}`} checked={own} onChange={setOwn} />}
           <SaveButtons save={create} label="Create" disabled={!name} close={close} />
           <Same cli={`token create ${quote(name || "NAME")} --role ${role}${own ? ` --account ${quote(account)}` : ""}`} call={{ method: "POST", path: "/v1/tokens", body }} />
         </Form>

@@ -1,7 +1,7 @@
 // Issuers whose tokens the gateway accepts in place of API keys.
-import { Alert, Badge, Button, Group, JsonInput, SegmentedControl, Select, TagsInput, Text, TextInput } from "@mantine/core";
+import { Alert, Badge, Button, Group, JsonInput, SegmentedControl, Select, TagsInput } from "@mantine/core";
 import { useState } from "react";
-import { api, take, type Schemas } from "../../api/client";
+import { del, get, type Schemas } from "../../api/client";
 import { useEdit } from "../../api/edit";
 import { longPicker } from "../../api/lists";
 import { useMe } from "../../api/me";
@@ -9,11 +9,12 @@ import { useAccount, useAsk, useChange } from "../../api/queries";
 import { trustPresets } from "../../api/trusts";
 import { Card } from "../../parts/Card";
 import { Confirm } from "../../parts/Confirm";
+import { Field, SmallButton } from "../../parts/controls";
 import { EntityField } from "../../parts/EntityField";
 import { FormDialog } from "../../parts/Form";
 import { Name } from "../../parts/Name";
 import { flags, quote, Same } from "../../parts/Same";
-import { Failure, Waiting } from "../../parts/Say";
+import { Failure, Note, Waiting } from "../../parts/Say";
 
 type Trust = Schemas["Trust"];
 
@@ -24,15 +25,15 @@ const isPair = (text: string) => /^[^=]+=.+/.test(text);
 export function Trusts() {
   const { id: account } = useAccount();
   const writes = useMe().can("token:write");
-  const { data, error } = useAsk(["trusts"], (a) => take(api.GET("/v1/accounts/{account}/trusts", { params: { path: { account: a } } })));
+  const { data, error } = useAsk(["trusts"], (a) => get("/v1/accounts/{account}/trusts", { account: a }));
   const [editing, setEditing] = useState<Trust | "new">();
   const [deleting, setDeleting] = useState<Trust>();
-  const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/trusts/{id}", { params: { path: { account: a, id: deleting!.id! } } })));
+  const remove = useChange((_: void, a) => del("/v1/accounts/{account}/trusts/{id}", { account: a, id: deleting!.id! }));
   return (
-    <Card title="Trusted tokens" tools={writes && <Button variant="light" size="compact-xs" onClick={() => setEditing("new")}>New trust</Button>}>
+    <Card title="Trusted tokens" tools={writes && <SmallButton onClick={() => setEditing("new")}>New trust</SmallButton>}>
       <Failure error={error} />
       {!data && !error && <Waiting rows={2} />}
-      {data?.items.length === 0 && <Text size="sm" c="dimmed">None. With a trust, a CI job, a pod or your own app calls the gateway with the JWT that it already has, so there is no key to store.</Text>}
+      {data?.items.length === 0 && <Note>None. With a trust, a CI job, a pod or your own app calls the gateway with the JWT that it already has, so there is no key to store.</Note>}
       {!!data?.items.length && (
         <div className="table-scroll" tabIndex={0}><table aria-label="Trusts">
           <thead><tr><th scope="col">Name</th><th scope="col" className="text">Issuer</th><th scope="col" className="text">Tokens</th><th scope="col" className="text">Act as</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
@@ -98,7 +99,7 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
     setAudience(chosen ? `bursar:${account}` : "");
     setSubjects(chosen ? [chosen.subject] : []);
   }
-  const keys = useAsk(["keys to trust"], (a) => take(api.GET("/v1/accounts/{account}/keys", { params: { path: { account: a }, query: { limit: 1000 } } })), { refetchInterval: false });
+  const keys = useAsk(["keys to trust"], (a) => get("/v1/accounts/{account}/keys", { account: a }, { limit: 1000 }), { refetchInterval: false });
   const choices = keys.data?.items.filter((k) => !k.parent && !k.sign_in && k.status === "active").map((k) => ({ value: k.id!, label: `${k.name} (${k.entity})` })) ?? [];
   const jwks = keySet(pasted), exists = !t && taken.includes(id);
   const target = asMember ? { member_claim: memberClaim, entity: entity || undefined } : { key: key ?? undefined };
@@ -112,16 +113,16 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
       {t?.unsafe && <Alert color="red" title="Strangers can spend through this trust">Its {t.unsafe}.</Alert>}
       {!t && <SegmentedControl aria-label="Tokens come from" value={source} onChange={choose} data={[...Object.entries(trustPresets).map(([value, { label }]) => ({ value, label })), { value: "other", label: "Other" }]} />}
       <Group grow align="start">
-        {!t && <TextInput label="Name" placeholder="ci" value={id} onChange={(e) => setID(e.currentTarget.value)} error={exists && "There is a trust with this name"} required data-autofocus />}
-        <TextInput label="Audience" placeholder={`bursar:${account}`} value={audience} onChange={(e) => setAudience(e.currentTarget.value)} required />
+        {!t && <Field label="Name" placeholder="ci" value={id} onChange={setID} error={exists && "There is a trust with this name"} required data-autofocus />}
+        <Field label="Audience" placeholder={`bursar:${account}`} value={audience} onChange={setAudience} required />
       </Group>
-      {preset && <TextInput label={preset.owner.label} description={preset.owner.help} placeholder={preset.owner.example} value={owner} onChange={(e) => setOwner(e.currentTarget.value)} error={!!owner && ownerWrong && preset.owner.fix} required />}
-      <TextInput label="Issuer" description={preset?.issuerHelp} placeholder="https://acme.okta.com" value={issuer} onChange={(e) => setIssuer(e.currentTarget.value)} required />
+      {preset && <Field label={preset.owner.label} description={preset.owner.help} placeholder={preset.owner.example} value={owner} onChange={setOwner} error={!!owner && ownerWrong && preset.owner.fix} required />}
+      <Field label="Issuer" description={preset?.issuerHelp} placeholder="https://acme.okta.com" value={issuer} onChange={setIssuer} required />
       <TagsInput label={preset ? "Further claims that must match" : "Claims that must match"} description="A * stands for any text." placeholder={claims.length ? "" : preset?.further ?? "groups=ci"} value={claims} onChange={setClaims} splitChars={[]} error={!claims.every(isPair) && "Write a claim, = and a pattern"} />
       <SegmentedControl aria-label="A token acts as" value={asMember ? "member" : "key"} onChange={(v) => setAsMember(v === "member")} data={[{ value: "key", label: "Acts as a key" }, { value: "member", label: "Acts as a member" }]} />
       {asMember ? (
         <Group grow align="start">
-          <TextInput label="Claim with the member’s email" value={memberClaim} onChange={(e) => setMemberClaim(e.currentTarget.value)} required />
+          <Field label="Claim with the member’s email" value={memberClaim} onChange={setMemberClaim} required />
           <EntityField label="Charge to" placeholder="Each member’s own team" value={entity} onChange={setEntity} />
         </Group>
       ) : <Select

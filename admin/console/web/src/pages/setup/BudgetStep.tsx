@@ -1,9 +1,10 @@
 // One default budget for every member.
-import { Button, Group, NativeSelect, TextInput } from "@mantine/core";
+import { Button, Group, NativeSelect } from "@mantine/core";
 import { useState } from "react";
 import { exact, parseAmount } from "../../api/amount";
 import { api, take } from "../../api/client";
 import { useAccount, useChange } from "../../api/queries";
+import { Field } from "../../parts/controls";
 import { Failure } from "../../parts/Say";
 import { makeStrict, StrictBox } from "../../parts/Strict";
 import { StepForm } from "./Frame";
@@ -30,7 +31,7 @@ export function BudgetStep({ next }: { next: () => void }) {
         <Button size="sm" variant="subtle" onClick={next}>Skip</Button>
       </>}>
       <Group grow align="start">
-        <TextInput label="Amount per person" leftSection="$" inputMode="decimal" autoFocus value={amount} error={!limit && "Enter an amount above 0, such as 20"} onChange={(e) => setAmount(e.currentTarget.value)} />
+        <Field label="Amount per person" unit="usd" autoFocus value={amount} error={!limit && "Enter an amount above 0, such as 20"} onChange={setAmount} />
         <NativeSelect label="Resets" value={every} onChange={(e) => setEvery(e.currentTarget.value as typeof every)} data={[{ value: "day", label: "Daily" }, { value: "week", label: "Weekly" }, { value: "month", label: "Monthly" }]} />
       </Group>
       <StrictBox checked={strict} onChange={setStrict} />

@@ -1,15 +1,16 @@
 // One real call through the gateway, and the way on if its model has no price.
-import { Alert, Autocomplete, Button, Group, Text, TextInput } from "@mantine/core";
+import { Alert, Autocomplete, Button, Group, Text } from "@mantine/core";
 import { IconAlertTriangle } from "@tabler/icons-react";
 import { useState } from "react";
 import { To } from "../../address";
-import { api, take, type Schemas } from "../../api/client";
+import { api, post, take, type Schemas } from "../../api/client";
 import { parseDecimal, shift } from "../../api/decimal";
 import { useMe } from "../../api/me";
 import { exactly } from "../../api/prices";
 import { askRoutes, useProviders } from "../../api/providers";
 import { useAsk, useChange } from "../../api/queries";
 import { testConnection, TestResult } from "../../parts/ConnectionTest";
+import { Field } from "../../parts/controls";
 import { Copyable } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
 import { StepForm } from "./Frame";
@@ -40,11 +41,11 @@ export function CallStep({ secret, next }: { secret: string; next: (call: Schema
     }
     const [route] = await askRoutes(account, providers, name);
     const dialect = route?.provider.kind === "anthropic" ? "anthropic" : "openai";
-    return take(api.POST("/v1/accounts/{account}/gateway/test", { params: { path: { account } }, body: { key: secret, model: name, api: dialect } }));
+    return post("/v1/accounts/{account}/gateway/test", { account }, { key: secret, model: name, api: dialect });
   }, (call, name) => (call.ok ? next(call) : setUnpriced(call.code === "model_unpriced" ? name : undefined)));
   const price = (label: string, of: "input" | "output") => (
-    <TextInput label={label} description="Per million tokens" leftSection="$" inputMode="decimal" autoFocus={of === "input"} required withAsterisk={false} value={prices[of]}
-      error={prices[of] !== "" && !parseDecimal(prices[of]) && "Enter a number, such as 0.15"} onChange={(e) => setPrices({ ...prices, [of]: e.currentTarget.value })} />
+    <Field label={label} description="Per million tokens" unit="usd" autoFocus={of === "input"} required withAsterisk={false} value={prices[of]}
+      error={prices[of] !== "" && !parseDecimal(prices[of]) && "Enter a number, such as 0.15"} onChange={(text) => setPrices({ ...prices, [of]: text })} />
   );
   return (
     <StepForm title="Make a test call" about="Bursar sends one short prompt through the gateway with your key. The provider bills it like any other call." submit={() => send.mutate(model.trim())}

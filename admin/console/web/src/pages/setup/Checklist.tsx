@@ -1,9 +1,9 @@
 // What the Overview shows in a month without calls: for the owner of an account that has never had one, what is left to do.
-import { Button, Text } from "@mantine/core";
+import { Button } from "@mantine/core";
 import { To, useAddress } from "../../address";
 import { useMe } from "../../api/me";
 import { Card } from "../../parts/Card";
-import { Empty, Failure, Waiting } from "../../parts/Say";
+import { Empty, Failure, Note, Waiting } from "../../parts/Say";
 import { Tick } from "./Frame";
 import { useProgress } from "./progress";
 import { steps } from "./steps";
@@ -12,7 +12,7 @@ export function Checklist() {
   return useMe().holds("account:write") ? <Progress /> : <NoCalls />;
 }
 
-const NoCalls = () => <Empty title="No calls this month"><Text size="sm" c="dimmed">Calls appear here within seconds.</Text></Empty>;
+const NoCalls = () => <Empty title="No calls this month"><Note>Calls appear here within seconds.</Note></Empty>;
 
 function Progress() {
   const { go } = useAddress();

@@ -1,7 +1,8 @@
 // What every step of the setup has: where it stands among the steps, a title, and one form.
-import { Group, Stack, Text, Title } from "@mantine/core";
+import { Group, Stack, Title } from "@mantine/core";
 import { IconCheck } from "@tabler/icons-react";
 import type { ReactNode } from "react";
+import { Note } from "../../parts/Say";
 import { steps, type Step } from "./steps";
 import "./setup.css";
 
@@ -23,7 +24,7 @@ export function StepForm({ title, about, submit, actions, children }: { title: s
   return (
     <form className="card" aria-label={title} onSubmit={(e) => { e.preventDefault(); submit(); }}>
       <Stack gap="sm">
-        <div><Title order={2} size="h4">{title}</Title><Text size="sm" c="dimmed" mt={4}>{about}</Text></div>
+        <div><Title order={2} size="h4">{title}</Title><Note mt={4}>{about}</Note></div>
         {children}
         <Group gap="xs" mt={4}>{actions}</Group>
       </Stack>

@@ -5,7 +5,7 @@ import { To, useAddress } from "../../address";
 import { useMe } from "../../api/me";
 import { useAccounts } from "../../api/queries";
 import { FirstStep } from "../../parts/FirstStep";
-import { Empty } from "../../parts/Say";
+import { Empty, Note } from "../../parts/Say";
 import { noAccount } from "../../place";
 import { Cluster } from "../Cluster";
 import { Owner } from "./Owner";
@@ -19,6 +19,6 @@ export function NoAccount() {
   if (arrived || !me.known) return null;
   if (first) return <Empty title={`The account “${account}” does not exist, or you have no access to it`}><Text size="sm"><To account={first.id} page="overview">Go to {first.name}</To></Text></Empty>;
   if (page === "cluster" && me.operator) return <Cluster />;
-  if (!me.operates) return <Empty title="There is no account yet"><Text size="sm" c="dimmed">An operator of the cluster creates the first one.</Text></Empty>;
+  if (!me.operates) return <Empty title="There is no account yet"><Note>An operator of the cluster creates the first one.</Note></Empty>;
   return <div className="page"><Owner /><div className="wizard"><FirstStep to="account" /></div></div>;
 }

@@ -1,8 +1,9 @@
 // The first step of the setup: the account and its owner. It takes the one-time link, or an operator's token.
-import { Anchor, Autocomplete, Button, Checkbox, Group, PasswordInput, SimpleGrid, TextInput, Title } from "@mantine/core";
+import { Anchor, Autocomplete, Button, Group, PasswordInput, SimpleGrid, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { session, type Problem } from "../../api/client";
+import { Check, Field } from "../../parts/controls";
 import { Mark } from "../../parts/Mark";
 import { Failure } from "../../parts/Say";
 import { StepForm, Steps } from "./Frame";
@@ -40,18 +41,18 @@ export function Owner({ link, leave }: { link?: string; leave?: () => void }) {
           {leave && <Anchor component="button" type="button" size="sm" ml="xs" onClick={leave}>Already set up? Sign in</Anchor>}
         </>}>
         <SimpleGrid cols={{ base: 1, xs: 2 }} spacing="sm">
-          <TextInput label="Your name" autoComplete="name" autoFocus required withAsterisk={false} value={name} error={wrong("name")} onChange={(e) => setName(e.currentTarget.value)} />
-          <TextInput type="email" label="Email" autoComplete="username" required withAsterisk={false} value={email} error={wrong("email")} onChange={(e) => setEmail(e.currentTarget.value)} />
+          <Field label="Your name" autoComplete="name" autoFocus required withAsterisk={false} value={name} error={wrong("name")} onChange={setName} />
+          <Field type="email" label="Email" autoComplete="username" required withAsterisk={false} value={email} error={wrong("email")} onChange={setEmail} />
         </SimpleGrid>
         <PasswordInput label="Password" description="At least 15 characters" autoComplete="new-password" required withAsterisk={false} value={password} error={wrong("password")}
           onChange={(e) => setPassword(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }} />
         <SimpleGrid cols={{ base: 1, xs: 2 }} spacing="sm">
-          <TextInput label="Company" description="The account’s name" autoComplete="organization" required withAsterisk={false} value={company} error={wrong("account_name")} onChange={(e) => setCompany(e.currentTarget.value)} />
-          <TextInput label="Account id" description="Used in the API; it cannot be changed" required withAsterisk={false} value={account} error={wrong("account")} onChange={(e) => setID(e.currentTarget.value)} />
+          <Field label="Company" description="The account’s name" autoComplete="organization" required withAsterisk={false} value={company} error={wrong("account_name")} onChange={setCompany} />
+          <Field label="Account id" description="Used in the API; it cannot be changed" required withAsterisk={false} value={account} error={wrong("account")} onChange={setID} />
         </SimpleGrid>
         <Autocomplete label="Time zone" description="Days and months begin in it. It cannot be changed after the first call." placeholder="UTC" data={zones} limit={20} value={zone} error={wrong("timezone")} onChange={setZone} />
-        <Checkbox label="Use pseudonyms for people (recommended)" description="The ledger can never be edited. With pseudonyms you can still erase a person later, and reports show names all the same."
-          checked={pseudonyms} onChange={(e) => setPseudonyms(e.currentTarget.checked)} />
+        <Check label="Use pseudonyms for people (recommended)" description="The ledger can never be edited. With pseudonyms you can still erase a person later, and reports show names all the same."
+          checked={pseudonyms} onChange={setPseudonyms} />
         {!atFields && <Failure error={create.error} />}
       </StepForm>
     </div>

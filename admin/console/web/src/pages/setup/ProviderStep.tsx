@@ -1,5 +1,5 @@
 // Tests a provider, and saves it if the test passes.
-import { Button, Checkbox, Group, PasswordInput, Radio, Text, TextInput } from "@mantine/core";
+import { Button, Group, PasswordInput, Radio, Text } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../../address";
 import { api, take, type Schemas } from "../../api/client";
@@ -7,6 +7,7 @@ import { useMe } from "../../api/me";
 import { presets as known, publicPriceMap } from "../../api/presets";
 import { useChange } from "../../api/queries";
 import { testConnection, TestResult } from "../../parts/ConnectionTest";
+import { Check, Field } from "../../parts/controls";
 import { Failure } from "../../parts/Say";
 import { StepForm } from "./Frame";
 
@@ -51,18 +52,18 @@ export function ProviderStep({ next }: { next: () => void }) {
       <Radio.Group aria-label="Provider" value={preset} onChange={(v) => { setPreset(v); setKey(""); save.reset(); }}>
         <Group gap="md">{Object.entries(presets).map(([value, p]) => <Radio key={value} value={value} label={p.label} />)}</Group>
       </Radio.Group>
-      {custom && <TextInput type="url" label="Base URL" description="Ollama, vLLM, OpenRouter and others" placeholder="http://localhost:11434/v1" autoFocus required withAsterisk={false} value={url} onChange={(e) => setURL(e.currentTarget.value)} />}
+      {custom && <Field type="url" label="Base URL" description="Ollama, vLLM, OpenRouter and others" placeholder="http://localhost:11434/v1" autoFocus required withAsterisk={false} value={url} onChange={setURL} />}
       {kind === "demo" ? <Text size="sm">The demo provider is built in. It makes up its responses, and needs no API key.</Text> : (
         <PasswordInput label="API key" description={`${custom ? "Leave it empty if the server needs none. " : ""}It is stored encrypted.`} autoComplete="off" autoFocus={!custom} required={!custom} withAsterisk={false}
           value={key} onChange={(e) => setKey(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }} />
       )}
-      {custom && <TextInput label="Name" required withAsterisk={false} value={name} onChange={(e) => setName(e.currentTarget.value)} />}
+      {custom && <Field label="Name" required withAsterisk={false} value={name} onChange={setName} />}
       {kind !== "demo" && (
-        <Checkbox label="Translate for clients of other APIs" checked={translate} onChange={(e) => setTranslate(e.currentTarget.checked)}
+        <Check label="Translate for clients of other APIs" checked={translate} onChange={setTranslate}
           description="OpenAI’s and Anthropic’s SDKs, Codex and Claude Code can then all call its models" />
       )}
       {me.operates && (
-        <Checkbox label="Refresh prices daily" checked={refresh} onChange={(e) => setRefresh(e.currentTarget.checked)}
+        <Check label="Refresh prices daily" checked={refresh} onChange={setRefresh}
           description="From LiteLLM’s public price map on GitHub. Otherwise, a new model is charged as its nearest relative until you upgrade or set its price" />
       )}
       {save.data && <TestResult result={save.data} />}

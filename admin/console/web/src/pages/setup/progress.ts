@@ -1,5 +1,5 @@
 // How far an account is set up. It is read from the cluster, so a setup can be resumed in any browser.
-import { api, take } from "../../api/client";
+import { get } from "../../api/client";
 import { useProviders } from "../../api/providers";
 import { ledger, useAsk } from "../../api/queries";
 import { steps, type Step } from "./steps";
@@ -10,9 +10,9 @@ export function useProgress() {
   const found = useAsk(["setup"], async (account) => {
     const path = { account }, query = { limit: 1 };
     const [defaults, budgets, keys, calls] = await Promise.all([
-      take(api.GET("/v1/accounts/{account}/defaults", { params: { path } })),
-      take(api.GET("/v1/accounts/{account}/assignments", { params: { path, query } })),
-      take(api.GET("/v1/accounts/{account}/keys", { params: { path, query } })),
+      get("/v1/accounts/{account}/defaults", path),
+      get("/v1/accounts/{account}/assignments", path, query),
+      get("/v1/accounts/{account}/keys", path, query),
       ledger(account, query),
     ]);
     return { budget: defaults.items.length + budgets.items.length > 0, key: keys.items.length > 0, call: calls.items.length > 0 };

@@ -3,7 +3,6 @@ import {
   Alert,
   Autocomplete,
   Button,
-  Checkbox,
   FileButton,
   Group,
   Modal,
@@ -12,17 +11,17 @@ import {
   Stack,
   TagsInput,
   Text,
-  TextInput,
 } from "@mantine/core";
 import { IconFileUpload } from "@tabler/icons-react";
 import { useState } from "react";
 import { show } from "../../api/amount";
-import { api, take, type Schemas } from "../../api/client";
+import { post, type Schemas } from "../../api/client";
 import { base64, dateFormats } from "../../api/csv";
 import { useAccount, useChange } from "../../api/queries";
+import { Check, Field } from "../../parts/controls";
 import { dayText, useBills } from "../../parts/KnownBills";
 import { flags, quote, Same } from "../../parts/Same";
-import { Failure, Waiting, Warnings } from "../../parts/Say";
+import { Failure, Note, Waiting, Warnings } from "../../parts/Say";
 import { addDays, stopText, useDryRun } from "./booking";
 
 type Reading = Pick<Schemas["BillImport"], "map" | "where" | "date_format" | "decimal" | "exchange_rates">;
@@ -62,12 +61,7 @@ export function BillImport({ close }: { close: () => void }) {
   };
   const content = clear ? undefined : file?.content;
   const send = (dry_run: boolean) =>
-    take(
-      api.POST("/v1/accounts/{account}/bill-imports", {
-        params: { path: { account } },
-        body: { ...fields, file: content, dry_run },
-      }),
-    );
+    post("/v1/accounts/{account}/bill-imports", { account }, { ...fields, file: content, dry_run });
   const save = useChange<void, unknown>(() => send(false), close);
   const isFilled = clear ? [vendor, from, to].every(Boolean) : content !== undefined;
   const preview = useDryRun([fields, file?.at], isFilled && !save.isPending, () => send(true));
@@ -103,10 +97,10 @@ export function BillImport({ close }: { close: () => void }) {
           void choose(e.dataTransfer.files[0] ?? null);
         }}
       >
-        <Text size="sm" c="dimmed">
+        <Note>
           Drop the export of ChatGPT, Claude, Copilot or Cursor here. It states its vendor and its days, and replaces
           what is booked for them.
-        </Text>
+        </Note>
         <Group gap="sm">
           <FileButton key={file?.at} accept=".csv,.tsv,.txt,.gz,.xlsx,text/csv" onChange={(f) => void choose(f)}>
             {(props) => (
@@ -117,12 +111,7 @@ export function BillImport({ close }: { close: () => void }) {
           </FileButton>
           <Text size="sm">{file?.name}</Text>
           {bills.length > 0 && (
-            <Checkbox
-              ml="auto"
-              label="Take these days back instead"
-              checked={clear}
-              onChange={(e) => setClear(e.currentTarget.checked)}
-            />
+            <Check ml="auto" label="Take these days back instead" checked={clear} onChange={setClear} />
           )}
         </Group>
         {file && file.content === undefined && (
@@ -145,24 +134,24 @@ export function BillImport({ close }: { close: () => void }) {
             value={report}
             onChange={setReport}
           />
-          <TextInput label="First day" type="date" value={from} onChange={(e) => setFrom(e.currentTarget.value)} />
-          <TextInput label="Last day" type="date" value={last} onChange={(e) => setLast(e.currentTarget.value)} />
+          <Field label="First day" type="date" value={from} onChange={setFrom} />
+          <Field label="Last day" type="date" value={last} onChange={setLast} />
         </SimpleGrid>
         {asksPrice && (
-          <TextInput
+          <Field
             label="Price of a credit"
             description="In dollars, from your contract"
             inputMode="decimal"
             value={price}
-            onChange={(e) => setPrice(e.currentTarget.value)}
+            onChange={setPrice}
           />
         )}
-        <Checkbox
+        <Check
           label="Count it against no budget"
           description="For fees that people cannot influence, such as seats. Reports still have it."
           disabled={clear}
           checked={exempt ?? !!preview.data?.exempt}
-          onChange={(e) => setExempt(e.currentTarget.checked)}
+          onChange={setExempt}
         />
         <TagsInput
           label="Logins"
@@ -219,6 +208,7 @@ function ReadingFields({ of, change }: { of: Reading; change: (more: Reading) =>
         <Select
           label="Date format"
           placeholder="Detect"
+          clearable
           data={dateFormats}
           value={of.date_format}
           onChange={(v) => change({ date_format: v ?? undefined })}
@@ -226,6 +216,7 @@ function ReadingFields({ of, change }: { of: Reading; change: (more: Reading) =>
         <Select
           label="Decimal separator"
           placeholder="Detect"
+          clearable
           data={["point", "comma"] as const}
           value={of.decimal}
           onChange={(v) => change({ decimal: v ?? undefined })}

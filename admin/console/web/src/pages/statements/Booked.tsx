@@ -2,7 +2,7 @@
 import { Button, Group } from "@mantine/core";
 import { useState } from "react";
 import { show } from "../../api/amount";
-import { api, take, type Schemas } from "../../api/client";
+import { api, get, take, type Schemas } from "../../api/client";
 import { useMe } from "../../api/me";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { Card } from "../../parts/Card";
@@ -26,7 +26,7 @@ export function Booked({ month }: { month: string }) {
   const query = { limit: newestEntries };
   const { data, error } = useAsk(
     ["manual entries"],
-    (account) => take(api.GET("/v1/accounts/{account}/manual-entries", { params: { path: { account }, query } })),
+    (account) => get("/v1/accounts/{account}/manual-entries", { account }, query),
     { refetchInterval: false },
   );
   const { rows, pager } = usePaged(

@@ -1,12 +1,14 @@
 // A fee, a refund, or a move of spend.
-import { Autocomplete, Button, Group, Modal, SegmentedControl, Stack, TextInput } from "@mantine/core";
+import { Autocomplete, Group, SegmentedControl } from "@mantine/core";
 import { useState } from "react";
 import { parseAmount, typed } from "../../api/amount";
-import { api, take } from "../../api/client";
+import { post } from "../../api/client";
 import { useAccount, useChange } from "../../api/queries";
 import { isoDay } from "../../api/time";
 import { useSpentProviders } from "../../api/spentProviders";
+import { Field } from "../../parts/controls";
 import { EntityField } from "../../parts/EntityField";
+import { FormDialog, SaveButtons } from "../../parts/Form";
 import { flags, quote, Same } from "../../parts/Same";
 import { Failure, Warnings } from "../../parts/Say";
 import { lastDayOf, stopText, useDryRun } from "./booking";
@@ -41,10 +43,7 @@ export function EntryForm({ month, close }: { month: string; close: () => void }
     usd: usd as unknown as number,
     reason,
   };
-  const send = (dry_run: boolean) =>
-    take(
-      api.POST("/v1/accounts/{account}/manual-entries", { params: { path: { account } }, body: { ...body, dry_run } }),
-    );
+  const send = (dry_run: boolean) => post("/v1/accounts/{account}/manual-entries", { account }, { ...body, dry_run });
   const save = useChange<void, unknown>(() => send(false), close);
   const isFilled = [amount, provider, date, reason, isNamed(to), !moves || isNamed(from)].every(Boolean);
   const preview = useDryRun(body, isFilled && !save.isPending, () => send(true));
@@ -59,52 +58,30 @@ export function EntryForm({ month, close }: { month: string; close: () => void }
     reason,
   });
   return (
-    <Modal opened onClose={close} title="Book by hand" size="lg">
-      <Stack gap="sm">
-        <SegmentedControl aria-label="Kind" value={kind} onChange={setKind} data={["Refund", "Fee", "Move"]} />
-        {moves && <SideFields title="From" side={from} change={setFrom} />}
-        <SideFields title={moves ? "To" : "For"} side={to} change={setTo} />
-        <Group grow align="start">
-          <TextInput
-            label="Amount"
-            leftSection="$"
-            inputMode="decimal"
-            value={text}
-            onChange={(e) => setText(e.currentTarget.value)}
-            error={text && !amount && "Enter an amount above 0"}
-          />
-          <Autocomplete label="Provider" data={providers} value={provider} onChange={setProvider} />
-          <TextInput
-            label="Date"
-            type="date"
-            max={today}
-            value={date}
-            onChange={(e) => setDate(e.currentTarget.value)}
-          />
-        </Group>
-        <TextInput
-          label="Reason"
-          placeholder="Credit note 1042"
-          maxLength={200}
-          value={reason}
-          onChange={(e) => setReason(e.currentTarget.value)}
+    <FormDialog title="Book by hand" size="lg" close={close} submit={() => preview.data && save.mutate()}>
+      <SegmentedControl aria-label="Kind" value={kind} onChange={setKind} data={["Refund", "Fee", "Move"]} />
+      {moves && <SideFields title="From" side={from} change={setFrom} />}
+      <SideFields title={moves ? "To" : "For"} side={to} change={setTo} />
+      <Group grow align="start">
+        <Field
+          label="Amount"
+          unit="usd"
+          value={text}
+          onChange={setText}
+          error={text && !amount && "Enter an amount above 0"}
         />
-        <Warnings of={[...stops, ...(preview.data?.warnings ?? [])]} />
-        <Failure error={preview.error ?? save.error} />
-        <Group justify="end" gap="xs">
-          <Button variant="default" onClick={close}>
-            Cancel
-          </Button>
-          <Button disabled={!preview.data} loading={save.isPending} onClick={() => save.mutate()}>
-            Book
-          </Button>
-        </Group>
-        <Same
-          cli={`ledger book ${quote(account)}${options}`}
-          call={{ method: "POST", path: `/v1/accounts/${account}/manual-entries`, body }}
-        />
-      </Stack>
-    </Modal>
+        <Autocomplete label="Provider" data={providers} value={provider} onChange={setProvider} />
+        <Field label="Date" type="date" max={today} value={date} onChange={setDate} />
+      </Group>
+      <Field label="Reason" placeholder="Credit note 1042" maxLength={200} value={reason} onChange={setReason} />
+      <Warnings of={[...stops, ...(preview.data?.warnings ?? [])]} />
+      <Failure error={preview.error} />
+      <SaveButtons save={save} label="Book" disabled={!preview.data} close={close} />
+      <Same
+        cli={`ledger book ${quote(account)}${options}`}
+        call={{ method: "POST", path: `/v1/accounts/${account}/manual-entries`, body }}
+      />
+    </FormDialog>
   );
 }
 
@@ -117,11 +94,11 @@ function SideFields({ title, side, change }: { title: string; side: Side; change
         value={side.entity ?? ""}
         onChange={(id) => change({ ...side, entity: id || undefined })}
       />
-      <TextInput
+      <Field
         label={`${title} person`}
         placeholder="An email, or nobody"
         value={side.member ?? ""}
-        onChange={(e) => change({ ...side, member: e.currentTarget.value.trim() || undefined })}
+        onChange={(text) => change({ ...side, member: text.trim() || undefined })}
       />
     </Group>
   );

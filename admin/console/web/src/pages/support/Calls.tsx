@@ -1,4 +1,4 @@
-import { Button, Text, TextInput } from "@mantine/core";
+import { Button } from "@mantine/core";
 import { useDebouncedState } from "@mantine/hooks";
 import { useState } from "react";
 import { To } from "../../address";
@@ -8,9 +8,10 @@ import { ledger, useAccount, useAsk, whoOf } from "../../api/queries";
 import { moment } from "../../api/time";
 import { quantity } from "../../api/words";
 import { Card } from "../../parts/Card";
+import { Field } from "../../parts/controls";
 import { Name } from "../../parts/Name";
 import { isRefund, Refund } from "../../parts/Refund";
-import { Failure } from "../../parts/Say";
+import { Failure, Note } from "../../parts/Say";
 
 const firstShown = 6;
 
@@ -30,22 +31,18 @@ export function Calls({ entity, capability }: { entity: string; capability: stri
     <Card
       title="Calls"
       tools={
-        <TextInput
+        <Field
           size="xs"
           type="search"
           maxLength={128}
           aria-label="Find a call by its ID"
           placeholder="Find a call by its ID"
-          onChange={(e) => setEvent(e.currentTarget.value.trim())}
+          onChange={(text) => setEvent(text.trim())}
         />
       }
     >
       <Failure error={error} />
-      {data && !lines.length && (
-        <Text size="sm" c="dimmed">
-          {event ? "This customer has no call with that ID." : "No calls yet."}
-        </Text>
-      )}
+      {data && !lines.length && <Note>{event ? "This customer has no call with that ID." : "No calls yet."}</Note>}
       <ul className="credit-grants">
         {lines.map((line) => (
           <li key={line.seq}>
@@ -57,7 +54,11 @@ export function Calls({ entity, capability }: { entity: string; capability: stri
                 <Name id={whoOf(line)} />
               )}
             </b>
-            <span>{capability === "usd" ? costOfCall(line.usage.usd ?? 0) : quantity(capability, line.usage[capability] ?? 0)}</span>
+            <span>
+              {capability === "usd"
+                ? costOfCall(line.usage.usd ?? 0)
+                : quantity(capability, line.usage[capability] ?? 0)}
+            </span>
             <small>
               {[
                 moment(line.corrects ? line.settled_at : line.at, zone),

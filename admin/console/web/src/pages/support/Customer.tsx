@@ -1,7 +1,7 @@
 // One customer, as support needs it: what it has, who has used it, and why calls were refused.
 import { Stack, Text } from "@mantine/core";
 import { To, useAddress } from "../../address";
-import { api, take } from "../../api/client";
+import { get } from "../../api/client";
 import { hasCredits, usePrepaidMetric } from "../../api/credits";
 import { useChain, useMay } from "../../api/me";
 import { useAccount, useAsk, useMainCapability } from "../../api/queries";
@@ -13,7 +13,7 @@ import { EntityMenu } from "../../parts/EntityMenu";
 import { ChangeLimit } from "../../parts/limit/ChangeLimit";
 import { Name } from "../../parts/Name";
 import { PlanCard } from "../../parts/Plan";
-import { Failure, Waiting } from "../../parts/Say";
+import { Failure, Note, Waiting } from "../../parts/Say";
 import { Archived } from "../../parts/Stopped";
 import { Calls } from "./Calls";
 import { WhoUsed } from "./WhoUsed";
@@ -21,11 +21,9 @@ import "./support.css";
 
 export function Customer({ id }: { id: string }) {
   const { query } = useAddress();
-  const entity = useAsk(
-    ["entity", id],
-    (account) => take(api.GET("/v1/accounts/{account}/entities/{id}", { params: { path: { account, id } } })),
-    { refetchInterval: false },
-  );
+  const entity = useAsk(["entity", id], (account) => get("/v1/accounts/{account}/entities/{id}", { account, id }), {
+    refetchInterval: false,
+  });
   const chain = useChain(id);
   const readsCalls = useMay("ledger:read", id);
   const prepaid = usePrepaidMetric();
@@ -61,11 +59,7 @@ export function Customer({ id }: { id: string }) {
             {budgets.map((b) => (
               <BudgetCard key={b.assignment} budget={b} />
             ))}
-            {budgets.length === 0 && (
-              <Text size="sm" c="dimmed">
-                It has no credits or limits of its own.
-              </Text>
-            )}
+            {budgets.length === 0 && <Note>It has no credits or limits of its own.</Note>}
             {readsCalls && <RecentRefusals entity={id} />}
           </Stack>
           {readsCalls && (
@@ -96,11 +90,7 @@ function RecentRefusals({ entity }: { entity: string }) {
       }
     >
       <Failure error={error} />
-      {shown?.length === 0 && (
-        <Text size="sm" c="dimmed">
-          None. A node forgets its refusals when it restarts.
-        </Text>
-      )}
+      {shown?.length === 0 && <Note>None. A node forgets its refusals when it restarts.</Note>}
       <ul className="credit-grants">
         {shown?.map((r) => (
           <li key={r.id}>

@@ -1,6 +1,6 @@
 import { Button, Group, Select, Text } from "@mantine/core";
 import { useState } from "react";
-import { api, take } from "../../api/client";
+import { get } from "../../api/client";
 import { subjectName } from "../../api/defaults";
 import { mostDrawn } from "../../api/lists";
 import { periodText } from "../../api/plans";
@@ -28,13 +28,9 @@ function useGroupings({ id, type, children }: Kin) {
   async function read(account: string) {
     const path = { account };
     const [subjects, ...firstOfType] = await Promise.all([
-      take(api.GET("/v1/accounts/{account}/usage/subjects", { params: { path, query: { entity: id } } })),
+      get("/v1/accounts/{account}/usage/subjects", path, { entity: id }),
       ...types.map((t) =>
-        take(
-          api.GET("/v1/accounts/{account}/entity-summaries", {
-            params: { path, query: { subtree: id, entity_type: t.id, limit: 1 } },
-          }),
-        ),
+        get("/v1/accounts/{account}/entity-summaries", path, { subtree: id, entity_type: t.id, limit: 1 }),
       ),
     ]);
     return [
@@ -66,7 +62,7 @@ export function WhoUsed({ customer, capability }: { customer: Kin; capability: s
   const query = { entity: customer.id, capability, ...range, group_by: type ? "entity" : by, entity_type: type, limit };
   const { data, error } = useAsk(
     ["who used", query],
-    (account) => take(api.GET("/v1/accounts/{account}/usage/top", { params: { path: { account }, query } })),
+    (account) => get("/v1/accounts/{account}/usage/top", { account }, query),
     { enabled: !!by, refetchInterval: 30_000 },
   );
   return (
@@ -78,20 +74,11 @@ export function WhoUsed({ customer, capability }: { customer: Kin; capability: s
             size="xs"
             w={140}
             aria-label="Period"
-            allowDeselect={false}
             data={periods}
             value={period}
             onChange={(v) => setPeriod(v as typeof period)}
           />
-          <Select
-            size="xs"
-            w={130}
-            aria-label="Group by"
-            allowDeselect={false}
-            data={groupings.data}
-            value={by}
-            onChange={choose}
-          />
+          <Select size="xs" w={130} aria-label="Group by" data={groupings.data} value={by} onChange={choose} />
         </Group>
       }
     >

@@ -1,5 +1,5 @@
 // The models that only some teams may call, as one team has them.
-import { Button, Text, TextInput } from "@mantine/core";
+import { Button, Text } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../../address";
 import { useMe } from "../../api/me";
@@ -8,10 +8,12 @@ import { useAccount, type Kin } from "../../api/queries";
 import { slug } from "../../api/words";
 import { Card } from "../../parts/Card";
 import { useCheckedSave } from "../../parts/CheckedSave";
+import { Field } from "../../parts/controls";
 import { FormDialog, SaveButtons } from "../../parts/Form";
 import { Name } from "../../parts/Name";
 import { WritePreview } from "../../parts/Preview";
 import { quote, Same } from "../../parts/Same";
+import { Note } from "../../parts/Say";
 import { writeOf, pathOf, put, run } from "../../tasks/steps";
 import { type Policy } from "../policies/rules";
 
@@ -29,11 +31,7 @@ export function Models({ chain }: { chain: Kin[] }) {
   );
   return (
     <Card title="Restricted models" tools={restrict}>
-      {!restricting.length && (
-        <Text size="sm" c="dimmed">
-          No model is only for some teams.
-        </Text>
-      )}
+      {!restricting.length && <Note>No model is only for some teams.</Note>}
       {restricting.map((p) => (
         <Text key={p.id} size="sm">
           <To page="policies" q={{ policy: p.id }}>
@@ -66,12 +64,12 @@ function Restrict({ team, policies, close }: { team: Kin; policies: Policy[]; cl
   const others = stored?.models_except?.filter((other) => other !== team.id) ?? [];
   return (
     <FormDialog title={`Restrict a model to ${name}`} close={close} submit={() => model && save.submit()}>
-      <TextInput
+      <Field
         label="Model"
         description="A name, or a pattern with *."
         placeholder="claude-opus-*"
         value={text}
-        onChange={(e) => setText(e.currentTarget.value)}
+        onChange={setText}
         data-autofocus
       />
       <Text size="sm">

@@ -1,9 +1,8 @@
 // One team: its lead and members, its budget, what it spends, and who asks for more.
-import { Button, Text } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../../address";
 import { show } from "../../api/amount";
-import { api, take, type Schemas } from "../../api/client";
+import { get, type Schemas } from "../../api/client";
 import { useMay, useMe } from "../../api/me";
 import { useAccount, useAsk, type Kin } from "../../api/queries";
 import { limitsAll } from "../../api/stops";
@@ -14,10 +13,11 @@ import { count } from "../../api/words";
 import { Amount } from "../../parts/Amount";
 import { BudgetCard } from "../../parts/BudgetCard";
 import { Card, Head } from "../../parts/Card";
+import { SmallButton } from "../../parts/controls";
 import { EntityMenu } from "../../parts/EntityMenu";
 import { ChangeLimit } from "../../parts/limit/ChangeLimit";
 import { Ranking } from "../../parts/Ranking";
-import { Failure, Waiting } from "../../parts/Say";
+import { Failure, Note, Waiting } from "../../parts/Say";
 import { Archived } from "../../parts/Stopped";
 import { usePaged } from "../../parts/usePaged";
 import { AddMembers } from "../../tasks/AddMembers";
@@ -34,7 +34,7 @@ import { KnownBills } from "../../parts/KnownBills";
 
 export function Team({ id }: { id: string }) {
   const me = useMe();
-  const chain = useAsk(["family", "chain", id], (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id }, query: { period: "current" } } })), { placeholderData: undefined });
+  const chain = useAsk(["family", "chain", id], (account) => get("/v1/accounts/{account}/entities/{id}/chain", { account, id }, { period: "current" }), { placeholderData: undefined });
   const members = useTeamMembers(id);
   const seesMembers = me.can("member:read");
   const mayAdd = useMay("member:write", id);
@@ -64,7 +64,7 @@ export function Team({ id }: { id: string }) {
             <div className="stack">
               <Card title="Budget" tools={me.sees("budgets") && <To page="budgets" q={{ entity: id }} size="sm">Details</To>}>
                 {team.budgets.map((b) => <BudgetCard key={b.assignment} budget={b} />)}
-                {!team.budgets.length && <Text size="sm" c="dimmed">The team has no limit of its own.</Text>}
+                {!team.budgets.length && <Note>The team has no limit of its own.</Note>}
                 <EachMember chain={chain.data.items} />
               </Card>
               <Models chain={chain.data.items} />
@@ -130,9 +130,9 @@ function Members({ team, all, cut, add }: { team: string; all?: TeamMember[]; cu
   const addresses = new Set(all?.map((m) => bookedAs(m.member)));
   const others = spend && all && less(spend.total, spend.items.filter((i) => i.id && addresses.has(i.id))).usage.usd;
   return (
-    <Card title="Members" tools={add && <Button variant="light" size="compact-xs" onClick={add}>Add members</Button>} note={reads && "with their spend in the team this month"}>
+    <Card title="Members" tools={add && <SmallButton onClick={add}>Add members</SmallButton>} note={reads && "with their spend in the team this month"}>
       {!all && <Waiting rows={2} />}
-      {all?.length === 0 && <Text size="sm" c="dimmed">Nobody is in this team yet.</Text>}
+      {all?.length === 0 && <Note>Nobody is in this team yet.</Note>}
       {paged.pager}
       <ul className="team-list">
         {paged.rows.map((m) => (
@@ -147,7 +147,7 @@ function Members({ team, all, cut, add }: { team: string; all?: TeamMember[]; cu
         ))}
         {!!others && <li><div className="cut dim">Shared keys and others</div><Amount capability="usd" value={others} /></li>}
       </ul>
-      {cut && <Text size="sm" c="dimmed">These are the first {maxTeamMembers.toLocaleString("en")}.</Text>}
+      {cut && <Note>These are the first {maxTeamMembers.toLocaleString("en")}.</Note>}
     </Card>
   );
 }
@@ -162,7 +162,7 @@ function Requests({ team, members }: { team: string; members: TeamMember[] }) {
   return (
     <Card title="Requests for more">
       <Failure error={error} />
-      {rows?.length === 0 && <Text size="sm" c="dimmed">None yet.</Text>}
+      {rows?.length === 0 && <Note>None yet.</Note>}
       {paged.pager}
       <ul className="team-list">
         {paged.rows.map((r) => (

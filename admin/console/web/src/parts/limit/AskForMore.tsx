@@ -1,11 +1,12 @@
 // A request for more of a budget, by somebody who may not change its limit.
-import { Button, Group, Modal, Select, Text, TextInput } from "@mantine/core";
+import { Button, Group, Modal, Select, Text } from "@mantine/core";
 import { useState, type ReactNode } from "react";
 import { decimalsOf, parseAmount, roundUp, show, typed, type Amount } from "../../api/amount";
-import { api, take } from "../../api/client";
+import { post } from "../../api/client";
 import { useAccount, useChange } from "../../api/queries";
 import { fromNow } from "../../api/time";
 import { budgetName, quantity } from "../../api/words";
+import { Field } from "../controls";
 import { FormDialog, SaveButtons } from "../Form";
 import { Same } from "../Same";
 
@@ -41,10 +42,7 @@ export function AskForMore({ budget: b, needs, close, children }: Props) {
     until: hours ? new Date(from + Number(hours) * hourMS).toISOString() : undefined,
     reason,
   });
-  const params = { path: { account } };
-  const ask = useChange((_: void) =>
-    take(api.POST("/v1/accounts/{account}/requests", { params, body: body(Date.now()) })),
-  );
+  const ask = useChange((_: void) => post("/v1/accounts/{account}/requests", { account }, body(Date.now())));
   if (ask.data) {
     const approvers = ask.data.review?.approvers.map((p) => p.name || p.email).join(", ");
     return (
@@ -69,24 +67,22 @@ export function AskForMore({ budget: b, needs, close, children }: Props) {
         {b.resets_at && ` It resets ${fromNow(b.resets_at)}.`}
       </Text>
       <Group grow align="start">
-        <TextInput
+        <Field
           data-autofocus
           label="Amount"
-          leftSection={b.capability === "usd" && "$"}
-          inputMode="decimal"
+          unit={b.capability}
           value={text}
-          onChange={(e) => setText(e.currentTarget.value)}
+          onChange={setText}
           error={text && !amount && "Enter a number above 0, such as 25"}
         />
         <Select
           label="For how long"
-          allowDeselect={false}
           value={hours}
           onChange={(v) => setHours(v!)}
           data={choices.filter((c) => c.value || b.resets_at)}
         />
       </Group>
-      <TextInput label="Reason" maxLength={1000} value={reason} onChange={(e) => setReason(e.currentTarget.value)} />
+      <Field label="Reason" maxLength={1000} value={reason} onChange={setReason} />
       {!!amount && b.limit != null && (
         <Text size="sm" role="status">
           The limit would be {show(b.capability, BigInt(b.limit) + amount)}.

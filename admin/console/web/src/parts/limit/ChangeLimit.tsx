@@ -49,9 +49,7 @@ export function ChangeLimit({ of, needs, eachMember }: Props) {
   }
   const close = () => setOpen(false);
   const budgets = offered.map((l) => ({ value: l.id, label: labelOf(l) }));
-  const choice = offered.length > 1 && (
-    <Select label="Budget" allowDeselect={false} value={limit.id} onChange={choose} data={budgets} />
-  );
+  const choice = offered.length > 1 && <Select label="Budget" value={limit.id} onChange={choose} data={budgets} />;
   if (!changeable.length) {
     const asked = { ...limit, assignment: limit.id, limit: limit.total, resets_at: limit.resetsAt };
     return (

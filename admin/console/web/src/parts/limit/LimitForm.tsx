@@ -1,10 +1,11 @@
 // The fields of "Change limit": how much, in which period, for how long, and whether it refuses calls.
-import { Group, Radio, Select, SimpleGrid, Text, TextInput } from "@mantine/core";
+import { Group, Radio, Select, SimpleGrid, Text } from "@mantine/core";
 import type { ReactNode } from "react";
 import type { Limit } from "../../api/limits";
 import { useNames } from "../../api/names";
 import { useChange } from "../../api/queries";
 import { limitText, perPeriod, quantity } from "../../api/words";
+import { Field } from "../controls";
 import { Form, SaveButtons } from "../Form";
 import { Available } from "../Pool";
 import { Same } from "../Same";
@@ -32,19 +33,17 @@ export function LimitForm({ limit, limits, needs, close, children }: Props) {
       {children}
       <Now limit={limit} />
       <SimpleGrid cols={2}>
-        <TextInput
+        <Field
           data-autofocus
           label={limit.prepaid ? "Permitted overdraft" : "New limit"}
-          leftSection={limit.capability === "usd" && "$"}
-          inputMode="decimal"
+          unit={limit.capability}
           value={change.text}
-          onChange={(e) => set({ text: e.currentTarget.value })}
+          onChange={(text) => set({ text })}
           onFocus={(e) => e.currentTarget.select()}
           error={change.fault}
         />
         <Select
           label="Period"
-          allowDeselect={false}
           disabled={!lasts || change.periods.length < 2}
           value={period}
           onChange={(v) => set({ period: v! })}
@@ -59,15 +58,10 @@ export function LimitForm({ limit, limits, needs, close, children }: Props) {
         </Group>
       </Radio.Group>
       {duration === "date" && (
-        <TextInput type="date" label="Until" value={change.day} onChange={(e) => set({ day: e.currentTarget.value })} />
+        <Field type="date" label="Until" value={change.day} onChange={(text) => set({ day: text })} />
       )}
       {!lasts && (
-        <TextInput
-          label="Reason"
-          maxLength={1000}
-          value={change.reason}
-          onChange={(e) => set({ reason: e.currentTarget.value })}
-        />
+        <Field label="Reason" maxLength={1000} value={change.reason} onChange={(text) => set({ reason: text })} />
       )}
       {lasts && !limit.prepaid && (
         <Radio.Group

@@ -1,9 +1,9 @@
 // The temporary changes of a limit. Each can be ended before its time.
-import { Button } from "@mantine/core";
 import { show } from "../../api/amount";
-import { api, take } from "../../api/client";
+import { del, get } from "../../api/client";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { moment } from "../../api/time";
+import { RowButton } from "../controls";
 import { Failure } from "../Say";
 
 /** may: end any of them. Without it, a lead ends those of leads. */
@@ -14,10 +14,8 @@ const raises = "/v1/accounts/{account}/assignments/{id}/raises";
 export function Raises({ id, capability, may, name }: Props) {
   const { id: account, zone } = useAccount();
   const path = { account, id };
-  const { data, error } = useAsk(["raises", id], () => take(api.GET(raises, { params: { path } })));
-  const end = useChange((raise: string) =>
-    take(api.DELETE(`${raises}/{raise}`, { params: { path: { ...path, raise } } })),
-  );
+  const { data, error } = useAsk(["raises", id], () => get(raises, path));
+  const end = useChange((raise: string) => del(`${raises}/{raise}`, { ...path, raise }));
   return (
     <>
       <Failure error={error ?? end.error} />
@@ -33,17 +31,14 @@ export function Raises({ id, capability, may, name }: Props) {
             <dd>
               {show(capability, r.amount)}
               {(may || r.may_undo) && (
-                <Button
-                  size="compact-xs"
-                  variant="subtle"
-                  color="gray"
+                <RowButton
                   ml={6}
                   loading={end.isPending}
                   onClick={() => end.mutate(r.id!)}
                   aria-label={`End the change of ${show(capability, r.amount)}`}
                 >
                   End
-                </Button>
+                </RowButton>
               )}
             </dd>
           </div>

@@ -1,7 +1,7 @@
 // What is typed into "Change limit", and the writes that it means.
 import { useState } from "react";
 import { parseAmount, roundUp, show, typed } from "../../api/amount";
-import { api, take } from "../../api/client";
+import { get } from "../../api/client";
 import { useInheritedDefaults } from "../../api/defaults";
 import { send } from "../../api/edit";
 import type { Cadence, Limit, useLimits } from "../../api/limits";
@@ -54,11 +54,11 @@ export function useLimitChange(limit: Limit, { own, chain }: Limits, needs?: big
   const period = (lasts ? draft.period : undefined) ?? periodOf(limit.cadence);
 
   const path = { account, id: limit.id };
-  const stored = useAsk(
-    ["assignment", limit.id],
-    () => take(api.GET("/v1/accounts/{account}/assignments/{id}", { params: { path } })),
-    { enabled: !!limit.may.sets && limit.id.startsWith("asg_"), refetchInterval: false, placeholderData: undefined },
-  );
+  const stored = useAsk(["assignment", limit.id], () => get("/v1/accounts/{account}/assignments/{id}", path), {
+    enabled: !!limit.may.sets && limit.id.startsWith("asg_"),
+    refetchInterval: false,
+    placeholderData: undefined,
+  });
   const defaults = useInheritedDefaults(me.can("assignment:read"));
   const pool = usePools(limit.subject ? undefined : limit.entity).pools.find((p) =>
     measures(p, limit.capability, period, limit.models),
@@ -67,7 +67,10 @@ export function useLimitChange(limit: Limit, { own, chain }: Limits, needs?: big
   /** The holder's budgets that count what this one does, in some period. A person may have one at several levels. */
   const counting = (cadence: string) =>
     own.filter(
-      (l) => l.id && sameMeasure(l, { ...limit, cadence: cadence as Cadence }) && String(l.scope ?? "") === String(limit.scope ?? ""),
+      (l) =>
+        l.id &&
+        sameMeasure(l, { ...limit, cadence: cadence as Cadence }) &&
+        String(l.scope ?? "") === String(limit.scope ?? ""),
     );
   const alike = counting(periodOf(limit.cadence)).filter((l) => l === limit || (l.may.sets && !l.policy));
   const isNew = !limit.id || period !== periodOf(limit.cadence);
