@@ -1,7 +1,7 @@
 // A call that waits for approval, the lead who decides on a phone, and a member's page.
 import type { Browser } from "@playwright/test";
 import { as, dollars, emptyAccount, invite, join, unique, type Held } from "./company";
-import { ask, barriers, expect, ingest, test, url, watch } from "./console";
+import { ask, barriers, chooseAction, expect, ingest, test, url, watch } from "./console";
 
 /** An account in which every member has a dollar a day, and Ada has made a key of her own. */
 async function adaHasADollar(browser: Browser) {
@@ -58,7 +58,7 @@ test("a member is found by name, and one button on their page stops their key", 
   await expect(page.getByText(email).first()).toBeVisible();
   await expect(page.getByRole("region", { name: "Recent calls" })).toContainText("laptop");
   await expect.poll(() => barriers(page)).toEqual([]);
-  await page.getByRole("button", { name: "Suspend" }).click();
+  await chooseAction(page, "Suspend");
   await page.getByRole("dialog").getByRole("button", { name: "Suspend" }).click();
   await expect.poll(() => chat(key.secret)).toBe(401);
 });

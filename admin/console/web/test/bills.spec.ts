@@ -21,7 +21,7 @@ test("a bill and a refund are booked, and the refund is reversed", async ({ page
   await expect(total).toContainText("$60.00");
   await expect(page.getByText("claude through")).toBeVisible();
 
-  await page.getByRole("button", { name: "New entry" }).click();
+  await page.getByRole("button", { name: "Book by hand" }).click();
   await form.getByRole("combobox", { name: "For team" }).fill("web");
   await form.getByRole("combobox", { name: "Provider" }).fill("claude");
   await form.getByLabel("Amount").fill("12.50");

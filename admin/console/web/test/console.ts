@@ -72,6 +72,15 @@ export async function chooseExport(page: Page, name: string) {
   await page.getByRole("menuitem", { name, exact: true }).click();
 }
 
+/** Chooses an item of the menu of a page, or of the panel that is open. */
+export async function chooseAction(page: Page, name: string) {
+  await expect(async () => { // the menu has an item once the node has said that it is allowed
+    const menu = page.locator('.head [aria-label^="More for"], .beside-tools [aria-label^="More for"]').last();
+    if ((await menu.getAttribute("aria-expanded")) !== "true") await menu.click({ timeout: 5_000 });
+    await page.getByRole("menuitem", { name, exact: true }).click({ timeout: 5_000 });
+  }).toPass({ timeout: 45_000 });
+}
+
 /** The integer of the API that an amount on the page stands for. */
 export const amountIn = (page: Page, name: string) => page.getByRole("region", { name, exact: true }).locator("data").first();
 

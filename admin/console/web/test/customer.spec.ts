@@ -82,7 +82,7 @@ test("a customer's admin limits everybody, approves, is alerted and downloads us
       await press("Create");
       await expect(form).toBeHidden();
     }
-    await expect(frame.getByRole("columnheader", { name: "This period" })).toBeVisible();
+    await expect(row("Sales").getByText("this period")).toBeVisible();
     await frame.getByRole("searchbox").fill("bob"); // who has no limit yet
     await expect(row("Bob")).toContainText(/No limit of its own.*970/);
     await frame.getByRole("searchbox").fill("");
@@ -108,7 +108,7 @@ test("a customer's admin limits everybody, approves, is alerted and downloads us
     await frame.getByText("Highest utilization").click();
     await expect(frame.getByRole("columnheader", { name: "Can spend" })).toBeVisible();
     await row("Ann").click();
-    await press(/^Change Monthly/);
+    await press("Change limit");
     await frame.getByLabel("New limit").fill("100");
     await press("Save");
     await expect(frame.getByLabel("New limit")).toBeHidden();
@@ -147,7 +147,7 @@ test("a customer's admin limits everybody, approves, is alerted and downloads us
     top = "ann";
     await page.reload();
     await row("Ann").click();
-    await press("Request more");
+    await press("Ask for more");
     await frame.locator("form").getByRole("textbox").first().fill("20");
     await Promise.all([
       page.waitForResponse((r) => r.request().method() === "POST" && r.url().endsWith("/requests")),

@@ -25,9 +25,9 @@ test("a default gives each end user a budget for some models; one gets an except
   await expect(details.getByRole("list", { name: "Values" }).getByRole("link")).toHaveText(["u-17$1.50 of $2.00"]);
   await details.getByRole("link", { name: "u-17" }).click();
   await expect(details).toContainText("From the default budget each-end-user");
-  await details.getByRole("button", { name: "Change Yearly spend on gpt-4*" }).click();
-  await details.getByLabel("New limit").fill("9");
-  await details.getByRole("button", { name: "Save" }).click();
+  await details.getByRole("button", { name: "Change limit" }).click();
+  await dialog.getByLabel("New limit").fill("9");
+  await dialog.getByRole("button", { name: "Save" }).click();
   await expect(details).toContainText(/An exception.*Remaining\$7\.50/);
   expect([await check(call("u-17", 5)), await check(call("v-1", 1))]).toMatchObject([{ allowed: true }, { allowed: false }]);
 

@@ -73,7 +73,7 @@ test("a customer's admin allocates credits in the documented page, and sees no d
 test("a rate is set in a form", async ({ open }) => {
   await ask("/v1/capabilities", "PUT", { capabilities: [{ id: "points", unit: "point" }] });
   const page = await open("/acme/settings?show=credits");
-  await page.getByLabel("Metric", { exact: true }).first().click();
+  await page.getByLabel("Rates of", { exact: true }).first().click();
   await page.getByRole("option", { name: "points" }).click();
   await page.getByLabel("Units per dollar").fill("2.5");
   await page.getByRole("button", { name: "Add exception" }).click();

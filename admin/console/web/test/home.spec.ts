@@ -30,7 +30,7 @@ test("a member joins, makes a key, sees what is left, and gets the amount that t
   await expect(amountIn(page, "Remaining")).toHaveText("$0.00");
   await expect(page.getByRole("row", { name: "laptop" })).toContainText("$21.00");
   await expect.poll(() => barriers(page)).toEqual([]);
-  await page.getByRole("button", { name: "Request more" }).click();
+  await page.getByRole("button", { name: "Ask for more" }).click();
   await dialog.getByLabel("Amount").fill("7,50"); // not $750
   await expect(dialog.getByRole("button", { name: "Send request" })).toBeDisabled();
   await dialog.getByLabel("Amount").fill("1,200.50");
@@ -42,7 +42,7 @@ test("a member joins, makes a key, sees what is left, and gets the amount that t
   const admin = await (await browser.newContext()).newPage();
   await join(admin, account, `${unique("owner")}@acme.test`, { role: "owner", entity: account });
   await admin.goto(`${url}/console/#/${account}`);
-  await expect(admin.getByRole("region", { name: "Top spenders" })).toContainText("Grace Hopper$21.00"); // no user has spent, so members are ranked
+  await expect(admin.getByRole("region", { name: "Who spent most" })).toContainText("Grace Hopper$21.00"); // no user has spent, so members are ranked
   await expect(admin.getByRole("region", { name: "Runs out first" })).toContainText("Grace HopperYearly spend$21.00 of $20.00");
   await admin.getByRole("region", { name: "Needs attention" }).getByRole("link", { name: "for more" }).click();
   await expect(admin.getByRole("heading", { name: "Grace Hopper requests $8.00 more" })).toBeVisible();
@@ -70,7 +70,7 @@ test("an admin of two projects sees each one's spend by member, and what changed
   await page.goto(`${url}/console/#/${account}/overview?range=week`);
   await page.getByRole("combobox", { name: "Scope" }).click();
   await page.getByRole("option", { name: "Web app" }).click();
-  await expect(page.getByRole("region", { name: "Top spenders" })).toContainText("Ada Lovelace$50.00");
+  await expect(page.getByRole("region", { name: "Who spent most" })).toContainText("Ada Lovelace$50.00");
   await expect(amountIn(page, "Month-end forecast")).toBeVisible();
   expect(faults).toEqual([]);
 });

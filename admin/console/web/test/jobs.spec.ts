@@ -2,7 +2,7 @@
 // leads.spec.ts has the cells about limits, end dates and a stolen device.
 import type { Page } from "@playwright/test";
 import { as, dollars, emptyAccount, join, unique } from "./company";
-import { ask, check, expect, ingest, test, url, watch } from "./console";
+import { ask, check, chooseAction, expect, ingest, test, url, watch } from "./console";
 
 type Key = { id: string; secret: string; member: string };
 type Member = { email: string; roles: { role: string; entity: string }[] };
@@ -63,11 +63,11 @@ test("a lead invites, imports, finds, appoints, pauses and removes", async ({ pa
 
   await go("keys");
   await page.getByRole("row", { name: /nightly/ }).click();
-  await press("Disable");
+  await chooseAction(page, "Disable");
   await expect.poll(() => decision(shared.secret)).toBe("key_disabled");
   await press("Enable");
   await expect.poll(() => decision(shared.secret)).toBe("ok");
-  await press("Rotate");
+  await chooseAction(page, "Rotate");
   await submit("Rotate");
   await expect(dialog).toContainText(/bk_\w{30}/);
   expect(await decision(/bk_\w{30,}/.exec(await dialog.innerText())![0])).toBe("ok");
@@ -87,15 +87,15 @@ test("a lead invites, imports, finds, appoints, pauses and removes", async ({ pa
     .click();
   await expect.poll(() => rolesOf(ada)).toEqual(["member at web"]);
 
-  await press("Sign out");
+  await chooseAction(page, "Sign out");
   await submit("Sign out");
   await expect.poll(async () => (await hers.request.get(`${url}${path}/keys`)).ok()).toBe(false);
-  await press("Suspend");
+  await chooseAction(page, "Suspend");
   await submit("Suspend");
   await expect.poll(() => decision(key.secret)).not.toBe("ok");
   await press("Reinstate");
   await expect.poll(() => decision(key.secret)).toBe("ok");
-  await press("Remove");
+  await chooseAction(page, "Remove");
   await submit("Remove");
   await expect.poll(() => decision(key.secret)).not.toBe("ok");
 });
@@ -110,7 +110,7 @@ test("a new team's admin makes a service's key, which stops at the team's budget
   await press(/^Add (a )?team/);
   await dialog.getByLabel("Name").fill("Lab");
   await dialog.getByLabel("Lead", { exact: true }).fill(lee);
-  await dialog.getByLabel("Make them the team’s admin").check();
+  await dialog.getByLabel("Make them a team admin").check();
   await expect(dialog.getByRole("button", { name: "Add team" })).toBeDisabled();
   await dialog.getByLabel("Team budget").fill("500");
   await submit("Add team");
@@ -122,7 +122,7 @@ test("a new team's admin makes a service's key, which stops at the team's budget
   await his.goto(`${url}/console/#/${account}/keys?new=key`);
   const form = his.getByRole("dialog");
   await form.getByLabel("Name").fill("service");
-  await expect(form.getByRole("combobox", { name: "Expires" })).toHaveValue("In 90 days, unless rotated");
+  await expect(form.getByLabel("Expires")).toHaveAccessibleDescription(/in 90 days, unless rotated/);
   await form.getByRole("button", { name: "Create" }).click();
   await expect(form).toContainText(/bk_\w{30}/);
   const secret = /bk_\w{30,}/.exec(await form.innerText())![0];
@@ -137,7 +137,7 @@ test("finance with the books enters a cost center, and voids no call", async ({ 
   await join(page, account, `${unique("fin")}@acme.test`, { role: "bookkeeper", entity: account });
   const faults = await watch(page);
   await go("teams?team=web");
-  await press("Cost center");
+  await chooseAction(page, "Cost center");
   await dialog.getByRole("textbox", { name: "Cost center" }).fill("4100");
   await submit("Save");
   await expect.poll(() => ask(`${path}/entities/web`)).toMatchObject({ metadata: { cost_center: "4100" } });

@@ -1,4 +1,4 @@
-import { ask, check, expect, test } from "./console";
+import { ask, check, chooseAction, expect, test } from "./console";
 
 test("a key is made, let through, revoked, and refused on every node", async ({ open }) => {
   const name = `browser-${Date.now()}`;
@@ -22,8 +22,7 @@ test("a key is made, let through, revoked, and refused on every node", async ({ 
     return said.allowed ? "allowed" : said.code;
   };
   expect(await verdict()).toBe("allowed");
-  const details = page.getByRole("complementary");
-  await details.getByRole("button", { name: "Revoke" }).click();
+  await chooseAction(page, "Revoke");
   await page.getByRole("dialog").getByRole("button", { name: "Revoke" }).click();
   await expect(page.getByRole("dialog").getByRole("status")).toContainText("3 of 3 nodes");
   expect(await verdict()).toBe("key_revoked");

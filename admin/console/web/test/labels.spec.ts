@@ -92,7 +92,8 @@ test("Budgets and the team's page agree on a team's limit", async ({ open }) => 
   const page = await open(`/${account}/budgets?entity=web`);
   await expect(page.getByRole("row", { name: "Web" })).toContainText("Each member: $50.00/day");
   await expect(page.getByRole("complementary")).toContainText("Each member: $50.00/day");
-  await expect(page.getByRole("row", { name: "Search" })).toContainText("Each member: $20.00/day");
+  await expect(page.getByRole("row", { name: "Initech" })).toContainText("Each member: $20.00/day");
+  await expect(page.getByRole("row", { name: "Search" })).toContainText("Default budgets apply");
   await open(`/${account}/teams?team=web`);
   await expect(page.getByText("Each member gets $50.00/day")).toBeVisible();
 });

@@ -1,5 +1,5 @@
 import { as, dollars, emptyAccount, join, unique } from "./company";
-import { ask, barriers, check, expect, test, url } from "./console";
+import { ask, barriers, check, chooseAction, expect, test, url } from "./console";
 
 type Key = { id: string; secret: string };
 
@@ -25,24 +25,26 @@ test("a lead gives more, sets an end date and pauses a key", async ({ page, brow
   const details = page.getByRole("complementary");
 
   await page.goto(`${url}/console/#/${account}/members?person=${member}`);
-  await page.getByRole("button", { name: "Give more" }).click();
+  const save = dialog.getByRole("button", { name: "Save" });
+  await page.getByRole("button", { name: "Change limit" }).click();
   await expect(dialog).toContainText("You may add up to $12.00");
-  await dialog.getByLabel("Amount").fill("13");
-  await expect(dialog.getByRole("button", { name: "Raise" })).toBeDisabled();
-  await dialog.getByLabel("Amount").fill("5");
+  await expect(dialog.getByRole("radio", { name: /From now on|Only warn/ })).toHaveCount(0);
+  await dialog.getByLabel("New limit").fill("33");
+  await expect(save).toBeDisabled();
+  await dialog.getByLabel("New limit").fill("25");
   await expect.poll(() => barriers(page)).toEqual([]);
-  await dialog.getByRole("button", { name: "Raise" }).click();
+  await save.click();
   await expect(page.getByRole("region", { name: "Remaining" })).toContainText("$25.00");
-  await page.getByRole("button", { name: "End the raise of $5.00" }).click();
+  await page.getByRole("button", { name: "End the change of $5.00" }).click();
   await expect(page.getByRole("region", { name: "Remaining" })).toContainText("$20.00");
-  await page.getByRole("button", { name: "Lower limit" }).click();
+  await page.getByRole("button", { name: "Change limit" }).click();
   await dialog.getByLabel("New limit").fill("3");
-  await dialog.getByRole("button", { name: "Lower", exact: true }).click();
+  await save.click();
   await expect(page.getByRole("region", { name: "Remaining" })).toContainText("$3.00");
 
-  await page.getByRole("button", { name: "Revoke keys" }).click();
+  await chooseAction(page, "Revoke keys");
   await dialog.getByRole("button", { name: "Revoke and sign out" }).click();
-  await expect(page.getByText("No key of their own.")).toBeVisible();
+  await expect(page.getByText("No personal key.")).toBeVisible();
 
   await page.getByRole("button", { name: "Set end date" }).click();
   await dialog.getByLabel("First day without access").fill("2099-04-01");
@@ -50,15 +52,16 @@ test("a lead gives more, sets an end date and pauses a key", async ({ page, brow
   await expect(page.getByText(/Access ends on .*2099 at 00:00/)).toBeVisible();
 
   await page.goto(`${url}/console/#/${account}/keys?key=${key.id}`);
-  await details.getByRole("button", { name: "Give more" }).click();
-  await dialog.getByRole("button", { name: "Raise" }).click();
-  await expect(details).toContainText("Raised until");
-  await details.getByRole("button", { name: "Disable" }).click();
+  await details.getByRole("button", { name: "Change limit" }).click();
+  await dialog.getByLabel("New limit").fill("25");
+  await save.click();
+  await expect(details).toContainText("Added until");
+  await chooseAction(page, "Disable");
   await expect(details.getByRole("button", { name: "Enable" })).toBeVisible();
   expect(await check({ key: key.secret })).toMatchObject({ code: "key_disabled" });
   await ask(`${path}/keys/${key.id}/disable`, "POST");
   await page.reload();
-  await expect(details).toContainText("only an admin can enable it");
+  await expect(details).toContainText("Only an admin can enable it");
 });
 
 test("a key is found by its secret, which reaches no address, and is moved", async ({ open }) => {
@@ -75,7 +78,7 @@ test("a key is found by its secret, which reaches no address, and is moved", asy
   await page.getByRole("textbox", { name: "Search" }).fill(`OPENAI_API_KEY="${key.secret}"`);
   await page.getByRole("button", { name: /nightly/ }).click();
 
-  await page.getByRole("complementary").getByRole("button", { name: "Move" }).click();
+  await chooseAction(page, "Move");
   await page.getByRole("combobox", { name: "Charge to" }).fill("search");
   await page.getByRole("dialog").getByRole("button", { name: "Move" }).click();
   await expect(page.getByRole("complementary").getByRole("link", { name: "Search" })).toBeVisible();

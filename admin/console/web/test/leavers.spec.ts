@@ -1,5 +1,5 @@
 import { as, emptyAccount, join, unique } from "./company";
-import { barriers, check, expect, test } from "./console";
+import { barriers, check, chooseAction, expect, test } from "./console";
 
 test("suspending a member says what stops, stops it, and a key can be handed over", async ({ open, browser }) => {
   const account = await emptyAccount("leaver");
@@ -11,7 +11,7 @@ test("suspending a member says what stops, stops it, and a key can be handed ove
   const page = await open(`/${account}/members`);
   const dialog = page.getByRole("dialog"), details = page.getByRole("complementary");
   await page.getByRole("row", { name: "Ada Lovelace" }).click();
-  await page.getByRole("button", { name: "Suspend" }).click();
+  await chooseAction(page, "Suspend");
   await expect(dialog).toContainText("1 API key of their own stops");
   await dialog.getByRole("button", { name: "Suspend" }).click();
   await expect(page.getByRole("button", { name: "Reinstate" })).toBeVisible();
@@ -23,7 +23,7 @@ test("suspending a member says what stops, stops it, and a key can be handed ove
   await page.getByRole("row", { name: /nightly.*suspended.*disabled/ }).click();
   await expect(details.getByRole("status").filter({ hasText: "Its owner is suspended" })).toBeVisible();
   await expect.poll(() => barriers(page)).toEqual([]);
-  await details.getByRole("button", { name: "Hand over" }).click();
+  await chooseAction(page, "Hand over");
   await expect(dialog).toContainText("It becomes a shared key of Search");
   await dialog.getByRole("button", { name: "Hand over" }).click();
   await expect(details).toContainText("None (shared key)");

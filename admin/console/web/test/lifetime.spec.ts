@@ -30,7 +30,7 @@ test("a card that throws takes only itself down, and can be tried again", async 
   await signIn(page, `/${account}/overview?range=month`);
   const failed = page.getByRole("alert").filter({ hasText: "Runs out first could not be shown" });
   await expect(failed).toBeVisible();
-  await expect(page.getByRole("region", { name: "Top spenders" })).toBeVisible();
+  await expect(page.getByRole("region", { name: "Who spent most" })).toBeVisible();
   await expect(page.getByRole("link", { name: "Activity" })).toBeVisible();
 
   await page.unroute("**/tree?*");

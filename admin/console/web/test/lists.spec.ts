@@ -26,7 +26,7 @@ test("a plan of 2,000 customers draws 100, and a change keeps all others", async
   await expect(pager).toContainText("101–200 of 1,999");
   expect(await ask(`${path}/policies/pro/bindings`)).toMatchObject({ entities: ids.filter((id) => id !== "c1100") });
 
-  await page.getByPlaceholder("A team, a project or a key").fill("c1100");
+  await page.getByPlaceholder("A team or a key").fill("c1100");
   await page.getByRole("button", { name: "Bind", exact: true }).click();
   await expect(pager).toContainText("101–200 of 2,000");
   expect(await ask(`${path}/policies/pro/bindings`)).toMatchObject({ entities: ids });

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { ask, expect, test } from "./console";
+import { ask, chooseAction, expect, test } from "./console";
 
 test("somebody is invited with a role at a place, and it is explained what he may do", async ({ open }) => {
   const email = `ada-${Date.now()}@acme.test`;
@@ -9,7 +9,7 @@ test("somebody is invited with a role at a place, and it is explained what he ma
   await dialog.getByLabel("Email").fill(email);
   await dialog.getByRole("textbox", { name: "Name" }).fill("Ada");
   await dialog.getByRole("combobox", { name: "Role" }).click();
-  await page.getByRole("option", { name: "Project admin" }).click();
+  await page.getByRole("option", { name: "Team admin" }).click();
   await dialog.getByRole("combobox", { name: /^At/ }).fill("chatbot");
   await dialog.getByRole("button", { name: "Invite" }).click();
   await dialog.getByRole("button", { name: "Done" }).click();
@@ -24,7 +24,7 @@ test("somebody is invited with a role at a place, and it is explained what he ma
   await expect(said).toContainText("No");
   const { allowed } = await ask("/v1/accounts/acme/explain", "POST", { member: ada.id, action: "assignment:write", entity: "search" });
   expect(allowed).toBe(false);
-  await details.getByRole("button", { name: "Remove", exact: true }).click();
+  await chooseAction(page, "Remove");
   await dialog.getByRole("button", { name: "Remove" }).click();
   await expect(page.getByRole("row", { name: email })).toHaveCount(0);
 });

@@ -1,7 +1,7 @@
 // A company's first month on a real install. Each step is made in the console, and proved by a call or a sum.
 import type { APIRequestContext, Page } from "@playwright/test";
 import { dollars } from "./company";
-import { barriers, expect, openPage } from "./console";
+import { barriers, chooseAction, expect, openPage } from "./console";
 import { password, providerKey, test } from "./install";
 
 const zone = "Asia/Tokyo";
@@ -52,7 +52,7 @@ test("a company's first month", async ({ page, install, playwright }) => {
   const visit = (place: string) => page.goto(page.url().replace(/#.*/, `#/initech/${place}`));
   const changeLimit = async (amount: string, duration: string) => {
     await button(page, "Change limit").click();
-    await dialog.getByText(duration, { exact: true }).click();
+    await dialog.getByRole("radio", { name: duration }).check();
     await dialog.getByLabel("New limit").fill(amount);
     await expect(dialog.getByRole("status").first()).toBeVisible();
     await expectPlainWords(page);
@@ -171,7 +171,7 @@ test("a company's first month", async ({ page, install, playwright }) => {
 
   await test.step("a leaver is removed", async () => {
     await visit(`members?member=${people.get("cy")!.id}`);
-    await button(page, "Remove").click();
+    await chooseAction(page, "Remove");
     await expectPlainWords(page);
     await save("Remove");
     expect([await call("cy"), await call("ed")]).toEqual([401, 200]);

@@ -14,8 +14,8 @@ test("a form shows what it would change and whom that frees, and writes nothing"
   await blocked.press("Enter");
   const preview = dialog.getByRole("group", { name: "What this changes" });
   await expect(preview.getByRole("row", { name: /blocked models/ })).toContainText("gpt-4o*, opus*");
-  await expect(preview.getByRole("note")).toContainText("o1* is no longer blocked for the whole account.");
-  await expect(preview.getByRole("note")).toBeInViewport();
+  await expect(dialog.getByRole("note")).toContainText("o1* is no longer blocked for the whole account.");
+  await expect(dialog.getByRole("note")).toBeInViewport();
   const [warning, save] = [await preview.boundingBox(), await dialog.getByRole("button", { name: "Save" }).boundingBox()];
   expect(warning!.y).toBeLessThan(save!.y);
   expect(await ask(policy)).toMatchObject({ models: { block: ["gpt-4o*", "o1*"] } });

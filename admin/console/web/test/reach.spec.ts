@@ -35,7 +35,7 @@ test("at 200 % zoom nothing is cut off, and everything is reached by keyboard", 
   const details = page.getByRole("complementary");
   await expect(details.getByRole("heading", { name: "Bob" })).toBeVisible();
   await settled(); // the latest refusals appear above the budget, and move it
-  const change = details.getByRole("button", { name: "Change Monthly spend" });
+  const change = details.getByRole("button", { name: "Change limit" });
   for (let i = 0; i < 40 && !(await change.evaluate((e) => e === document.activeElement)); i++) await page.keyboard.press("Tab");
   await expect(change).toBeFocused();
   // Another test's refusal of Bob may move it meanwhile, so it is reached anew for each look.
@@ -46,9 +46,9 @@ test("at 200 % zoom nothing is cut off, and everything is reached by keyboard", 
     await expect(change).toBeInViewport({ timeout: 2000 });
   }).toPass({ timeout: 45_000 });
   await page.keyboard.press("Enter");
-  await expect(details.getByLabel("New limit")).toBeFocused();
+  await expect(page.getByLabel("New limit")).toBeFocused();
   await page.keyboard.press("Escape");
-  await expect(details.getByLabel("New limit")).toHaveCount(0);
+  await expect(page.getByLabel("New limit")).toHaveCount(0);
   await page.keyboard.press("Escape");
   await expect(details).toHaveCount(0);
   expect(await page.evaluate(() => document.documentElement.scrollWidth - innerWidth)).toBeLessThanOrEqual(0);

@@ -13,13 +13,16 @@ test("why bob was refused: the proof, the level that is full, and a limit that l
   expect(used + reserved + requested).toBeGreaterThan(limit);
   await expect(details.getByRole("table", { name: "Proof" })).toContainText("$20.00");
   await expect(details.getByRole("status").filter({ hasText: "refused again" })).toContainText("Bob");
-  await expect(details.getByText(/bursar budget set/)).toContainText("--alert-thresholds 50,80,100"); // the command keeps what the form keeps
-  await expect(details.getByText("It would have refused")).toBeVisible(); // the button has its final place then
-  await details.getByRole("button", { name: "Save" }).click(); // what is proposed has room
+  await details.getByRole("button", { name: "Change limit" }).click();
+  const dialog = page.getByRole("dialog");
+  await expect(dialog.getByText(/bursar budget set/)).toContainText("--keep"); // the command keeps what the form keeps
+  await expect(dialog.getByText("It would have refused")).toBeVisible(); // the button has its final place then
+  await dialog.getByRole("button", { name: "Save" }).click(); // what is proposed has room
   await expect(details.getByRole("status").filter({ hasText: "It would pass now" })).toBeVisible();
   await expect(details).toContainText("is $25.00 now");
   const [budget] = (await ask("/v1/accounts/acme/balances?entity=bob")).items;
   expect(budget.limit).toBe(25_000_000_000);
+  expect(await ask(`/v1/accounts/acme/assignments/${budget.assignment}`)).toMatchObject({ alert_thresholds: [50, 80, 100] });
   await expect.poll(async () => (await check(bob)).allowed).toBe(true);
 });
 
@@ -27,15 +30,18 @@ test("a limit is raised for a while, shows it apart, and ends before its time", 
   const page = await open("/acme/budgets?entity=editor");
   const details = page.getByRole("complementary"), card = details.getByRole("region", { name: /tokens/ }).first();
   const before = (await ask("/v1/accounts/acme/balances?entity=editor&capability=tokens")).items[0].limit;
-  await card.getByRole("button", { name: /^More for/ }).click();
-  await page.getByRole("menuitem", { name: "Raise temporarily" }).click();
-  await card.getByLabel("Amount").fill("5000");
-  await card.getByLabel("Reason").fill("launch week");
-  await card.getByRole("button", { name: "Raise", exact: true }).click();
-  await expect(card.getByRole("button", { name: "End the raise of 5,000" })).toBeVisible(); // the form shows the reason too, before it is sent
+  const dialog = page.getByRole("dialog");
+  await details.getByRole("button", { name: "Change limit" }).click();
+  await dialog.getByRole("combobox", { name: "Budget" }).click();
+  await page.getByRole("option", { name: /tokens/ }).click();
+  await dialog.getByRole("radio", { name: "Today only" }).check();
+  await dialog.getByLabel("New limit").fill(String(before + 5000));
+  await dialog.getByLabel("Reason").fill("launch week");
+  await dialog.getByRole("button", { name: "Save" }).click();
+  await expect(card.getByRole("button", { name: "End the change of 5,000" })).toBeVisible();
   await expect(card).toContainText("launch week");
   expect((await ask("/v1/accounts/acme/balances?entity=editor&capability=tokens")).items[0]).toMatchObject({ limit: before + 5000, raised: 5000 });
-  await card.getByRole("button", { name: "End the raise of 5,000" }).click();
+  await card.getByRole("button", { name: "End the change of 5,000" }).click();
   await expect(card.getByText("launch week")).toHaveCount(0);
   expect((await ask("/v1/accounts/acme/balances?entity=editor&capability=tokens")).items[0].limit).toBe(before);
 });

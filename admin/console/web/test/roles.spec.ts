@@ -124,16 +124,21 @@ for (const [tier, at] of [["account", ""], ["project", "search"]] as const) {
 }
 
 const dismisses = /^(Close|Cancel|Done|Copy)/;
-const final = /^(Delete|Revoke|Remove|Archive|Deny|Forget|Withdraw|Approve)/; // these end what is open, so they come last
+const final = /^(Delete|Revoke|Remove|Archive|Deny|Forget|Withdraw|Approve|More for)/; // these end what is open, so they come last
 
-/** Opens a menu and chooses its first item. A menu closes when its panel is drawn anew, and hides while its button is out of view. */
-async function chooseFirst(button: Locator) {
-  const item = button.page().getByRole("menuitem").first(), soon = { timeout: 3_000 };
+/** Opens a menu and chooses its first item that is not yet tried, if any. A menu closes when its panel is drawn anew, and hides while its button is out of view. */
+async function chooseNext(button: Locator, tried: string[]) {
+  const items = button.page().getByRole("menuitem"), soon = { timeout: 3_000 };
+  let name: string | undefined;
   await expect(async () => {
     await button.scrollIntoViewIfNeeded(soon);
     if ((await button.getAttribute("aria-expanded", soon)) !== "true") await button.dispatchEvent("click", {}, soon);
-    await item.dispatchEvent("click", {}, soon);
+    await items.first().waitFor(soon);
+    name = (await items.allTextContents()).find((label) => !tried.includes(label));
+    await (name ? items.getByText(name, { exact: true }) : button).dispatchEvent("click", {}, soon);
   }).toPass({ timeout: 45_000 });
+  if (name) tried.push(name);
+  return name;
 }
 
 /** Fills what a form requires, and submits it. place is an entity at which the role may act. */
@@ -172,6 +177,10 @@ for (const [role, { at, menu }] of Object.entries(roles).slice(3)) {
       await expect(dialog).toHaveCount(0);
       expect(faults.filter((f) => !/status of (400|404|409)/.test(f)), `${what} at ${page.url()}`).toEqual([]);
     };
+    const chooseAll = async (menu: Locator) => {
+      const tried = ["Archive"]; // it would end what the later pages show
+      while ((await menu.count()) && (await chooseNext(menu, tried))) await follow(tried.at(-1)!);
+    };
     const pressAll = async (within: Locator) => {
       const buttons = within.locator("button:enabled:not([role='tab'], form.limit *)");
       const names = () => namesOf(buttons);
@@ -179,9 +188,8 @@ for (const [role, { at, menu }] of Object.entries(roles).slice(3)) {
       for (const name of [...new Set(await names())].filter((n) => n && !reads.test(n) && !dismisses.test(n)).sort((a, b) => Number(final.test(a)) - Number(final.test(b)))) {
         if (page.url() !== start) await goTo(page, start).then(settled);
         if (!(await names()).includes(name)) continue;
-        if (name.startsWith("More for")) await chooseFirst(within.getByRole("button", { name, exact: true }).first()); // the items of a menu need the same permission
-        else await press(buttons, name);
-        await follow(name);
+        if (name.startsWith("More for")) await chooseAll(within.getByRole("button", { name, exact: true }).first());
+        else await press(buttons, name).then(() => follow(name));
       }
     };
 

@@ -1,5 +1,5 @@
 import { emptyAccount } from "./company";
-import { amountIn, ask, day, expect, ingest, signIn, test } from "./console";
+import { amountIn, ask, chooseAction, day, expect, ingest, signIn, test } from "./console";
 
 test("the overview's numbers are the API's, to the unit", async ({ open, page }) => {
   const [from, to] = [day(-1).toISOString(), day(0).toISOString()];
@@ -9,7 +9,7 @@ test("the overview's numbers are the API's, to the unit", async ({ open, page })
   await expect(amountIn(page, "Spend")).toHaveAttribute("value", String(total.usage.usd));
   await expect(amountIn(page, "Calls")).toHaveAttribute("value", String(total.events));
   const { items } = await ask(`/v1/accounts/acme/usage/top?group_by=entity&entity_type=user&from=${from}&to=${to}`);
-  const first = page.getByRole("region", { name: "Top spenders" }).getByRole("listitem").first();
+  const first = page.getByRole("region", { name: "Who spent most" }).getByRole("listitem").first();
   await expect(first).toContainText(items[0].name);
   await expect(first.locator("data")).toHaveAttribute("value", String(items[0].usage.usd));
 });
@@ -38,7 +38,7 @@ test("the tree opens by keyboard, says so in its address, and another tab shows 
   await expect(page.getByRole("complementary")).toHaveCount(0);
 });
 
-test("a limit is changed in place, and a second browser sees it", async ({ open, browser }) => {
+test("a limit is changed, and a second browser sees it", async ({ open, browser }) => {
   const page = await open("/acme/budgets?entity=translator&new=budget");
   const dialog = page.getByRole("dialog");
   await dialog.getByLabel("Limit", { exact: true }).fill("12.50");
@@ -55,9 +55,9 @@ test("a limit is changed in place, and a second browser sees it", async ({ open,
   await signIn(there, "/acme/budgets?entity=translator");
   await expect(there.getByRole("complementary").getByText("$12.50").first()).toBeVisible();
 
-  await details.getByRole("button", { name: "Change Monthly spend" }).click();
-  await details.getByLabel("New limit").fill("9007199.254740993"); // more nano-dollars than a double can tell apart
-  await details.getByRole("button", { name: "Save" }).click();
+  await details.getByRole("button", { name: "Change limit" }).click();
+  await page.getByLabel("New limit").fill("9007199.254740993"); // more nano-dollars than a double can tell apart
+  await dialog.getByRole("button", { name: "Save" }).click();
   await expect(details.locator('data[value="9007199254740993"]').first()).toBeVisible();
   await expect(there.getByRole("complementary").locator('data[value="9007199254740993"]').first()).toBeVisible(); // without a reload
   const { items } = await ask("/v1/accounts/acme/balances?entity=translator");
@@ -68,16 +68,16 @@ test("a limit is changed in place, and a second browser sees it", async ({ open,
 test("a limit says whom it would have refused, and the end of a budget what holds its calls then", async ({ open }) => {
   const page = await open("/acme/budgets?entity=analyst");
   const details = page.getByRole("complementary");
-  await details.getByRole("button", { name: "Change Monthly spend" }).click();
-  await details.getByLabel("New limit").fill("10");
-  const said = details.getByRole("status").filter({ hasText: "It would have refused" });
+  await details.getByRole("button", { name: "Change limit" }).click();
+  await page.getByLabel("New limit").fill("10");
+  const said = page.getByRole("status").filter({ hasText: "It would have refused" });
   await expect(said).toContainText(/Dave \d+×/);
   const from = new Date(Date.UTC(new Date().getUTCFullYear(), new Date().getUTCMonth() - 1, 1)).toISOString();
   const { refused } = await ask("/v1/accounts/acme/simulations", "POST", { from, assignments: [{ entity: "analyst", capability: "usd", limit: 10_000_000_000, cadence: "month" }] });
   const shown = Number(/(\d+) calls/.exec((await said.textContent())!)![1]);
   expect(refused - shown, "calls that were made since").toBeLessThan(40);
   expect(shown).toBeLessThanOrEqual(refused);
-  await details.getByRole("button", { name: "Cancel" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Cancel" }).click();
 
   await details.getByRole("button", { name: "More for Monthly spend" }).click();
   await page.getByRole("menuitem", { name: "Delete" }).click();
@@ -90,7 +90,7 @@ test("a team is added below a project, and its end says what stops", async ({ op
   const name = `shift-${Date.now()}`;
   const page = await open("/acme/budgets?entity=chatbot");
   const dialog = page.getByRole("dialog"), details = page.getByRole("complementary");
-  await details.getByRole("button", { name: "Add team" }).click();
+  await chooseAction(page, "Add team");
   await dialog.getByRole("textbox", { name: "Name" }).fill(name);
   await dialog.getByRole("button", { name: "Create" }).click();
   await expect(details.getByRole("heading", { name })).toBeVisible();
@@ -127,9 +127,9 @@ test("a call's cost is explained by its terms, and new calls come in on top", as
   await expect(details.getByRole("link", { name: "newcomer" }).first()).toBeVisible();
 });
 
-test("the demo's broken cache is two clicks from the overview, and leads to its ledger lines", async ({ open }) => {
-  const page = await open("/acme/overview?range=30d");
-  await amountIn(page, "Cost of cache misses").click();
+test("the demo's broken cache is found from Explore, and leads to its ledger lines", async ({ open }) => {
+  const page = await open("/acme/explore?range=30d");
+  await page.getByRole("link", { name: "Cache misses" }).click();
   await page.getByLabel("Find a member").fill("Merry");
   await expect(page).toHaveURL(/search=Merry/);
   await page.getByRole("row", { name: /^Merry Meerkat 29 / }).click();

@@ -13,7 +13,7 @@ test("an end user's calls are found from Explore, from a line and by typing", as
   await calls.getByRole("row").nth(1).click();
   await page.getByRole("link", { name: "42", exact: true }).click();
   await expect(calls).toHaveAttribute("aria-rowcount", "4");
-  await page.getByRole("textbox", { name: "Subject" }).fill("end_user:u-2");
+  await page.getByRole("textbox", { name: "Tag" }).fill("end_user:u-2");
   await page.keyboard.press("Enter");
   await expect(calls).toHaveAttribute("aria-rowcount", "2");
 });

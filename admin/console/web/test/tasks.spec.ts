@@ -93,7 +93,7 @@ test("one form gives everybody a coding agent, and the tree then shows their bud
   expect(await rolesOf(account)).toEqual(["bob member=search", "cy member=search"]);
   expect(await ask(`${path}/providers/openai`)).toMatchObject({ credential_set: true });
   await page.getByRole("navigation").getByRole("link", { name: "Budgets" }).click();
-  await expect(page.getByRole("treegrid").getByRole("row")).toContainText([/Name/, ...Array<string>(3).fill("Each member: $25.00/day")]);
+  await expect(page.getByRole("treegrid").getByRole("row")).toContainText([/Name/, "Each member: $25.00/day", ...Array<string>(2).fill("Default budgets apply")]);
 });
 
 test("a policy, a default, a budget and a guarantee say first whom they stop", async ({ open }) => {
@@ -152,7 +152,7 @@ test("an error names no field's path or permission's id", async ({ open }) => {
   const page = await open("/acme/settings");
   const problems: [object, string][] = [
     [{ errors: [{ field: "roles[0].entity", message: 'is "a_b", of type "team"; choose a project' }] }, "The place is “a_b”, of type “team”. Choose a project."],
-    [{ errors: [{ field: "rate_limits[1].burst", message: "has the capability of rate_limits[0]; send each once" }] }, "The burst in rate limit 2 has the metric of rate limit 1. Keep only one."],
+    [{ errors: [{ field: "rate_limits[1].burst", message: "has the capability of rate_limits[0]; send each once" }] }, "The burst in rate limit 2 has the unit of rate limit 1. Keep only one."],
     [{ detail: 'this needs key:write for "eng"; bursar member explain shows which role would, and where' }, "This needs the permission to change keys for “eng”."],
     [{ detail: '"eng" has $5.00 of its $7.00 left to allocate', numbers: { available: 5e9, limit: 7e9 } }, "“eng” has $5.00 of its $7.00 left to allocate."],
     [{ code: "internal", detail: "the request could not be completed" }, "Something went wrong."],

@@ -2,7 +2,7 @@
 import type { Page } from "@playwright/test";
 import { readFileSync } from "node:fs";
 import { dollars, emptyAccount } from "./company";
-import { ask, chooseExport, expect, ingest, test } from "./console";
+import { ask, chooseAction, chooseExport, expect, ingest, test } from "./console";
 
 async function search(page: Page, text: string, found: string) {
   await page.keyboard.press("Control+k");
@@ -76,7 +76,7 @@ test("one form sets and removes a seller's discount and a provider's price facto
   }
   expect(await ask(provider)).toMatchObject({ price_factor: "0.875", priority: 3 });
   expect(await ask("/v1/prices/layers")).toMatchObject({ discounts: [{ name: seller, percent: "12.5" }] });
-  await page.getByRole("button", { name: "Discounts" }).click();
+  await chooseAction(page, "Discounts");
   for (const name of ["eu", seller]) await form.getByRole("button", { name: `Remove the discount of ${name}` }).click();
   await expect(form).not.toContainText("12.5%");
   expect(await ask(provider)).not.toHaveProperty("price_factor");
