@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/price/catalog"
 	"github.com/bursar-dev/bursar/internal/modelname"
 	"github.com/bursar-dev/bursar/internal/preset"
 	"github.com/bursar-dev/bursar/internal/seller"
@@ -113,7 +114,6 @@ func (o *modelOffer) candidates(book *price.Book) (named, known []string) {
 		}
 	}
 	delete(makers, "")
-	maxOutput := map[string]int64{}
 	for m := range book.Models {
 		e := m.Entry()
 		name := strings.TrimPrefix(m.Name, e.Provider+"/")
@@ -122,15 +122,26 @@ func (o *modelOffer) candidates(book *price.Book) (named, known []string) {
 		}
 		matches := func(pattern string) bool { return modelname.MatchCase(pattern, m.Name) }
 		if makers[e.Provider] {
-			known, maxOutput[name] = append(known, name), e.Facts.MaxOutput()
+			known = append(known, name)
 		} else if slices.ContainsFunc(patterns, matches) {
-			known, maxOutput[m.Name] = append(known, m.Name), e.Facts.MaxOutput()
+			known = append(known, m.Name)
 		}
 	}
 	slices.Sort(named)
-	// The price book has no dates. Newer models give longer answers, so this order puts them first.
-	slices.SortFunc(known, func(a, b string) int { return cmp.Or(cmp.Compare(maxOutput[b], maxOutput[a]), cmp.Compare(a, b)) })
+	sortNewestFirst(book, known)
 	return named, known
+}
+
+// sortNewestFirst sorts by the longest answer: the price book has no dates, and newer models give longer ones.
+func sortNewestFirst(book *price.Book, names []string) {
+	if builtin, err := catalog.Facts(); err == nil { // without them, the order is by name
+		book = price.Stack(book, builtin)
+	}
+	longest := map[string]int64{}
+	for _, name := range names {
+		longest[name] = price.FactsOf(book, []string{name}).MaxOutput()
+	}
+	slices.SortFunc(names, func(a, b string) int { return cmp.Or(cmp.Compare(longest[b], longest[a]), cmp.Compare(a, b)) })
 }
 
 // isCurrentName reports whether a name is neither a snapshot's nor that of a base for fine-tuning.

@@ -176,7 +176,7 @@ test("a customer's view says that calls stop, and names nothing above the custom
     await page.goto(`${url}/console/governance.html?account=${c.account}`);
     await expect(notice(page)).toContainText("are refused");
     await page.getByRole("row", { name: "Globex" }).click();
-    await expect(page.getByRole("complementary")).toContainText("Monthly spend");
+    await expect(page.getByRole("complementary")).toContainText("Spent this month");
     await expect(page.locator("body")).not.toContainText(/Engineering|Initech|\beng\b/);
     await post(c, undo);
   }

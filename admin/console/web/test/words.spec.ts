@@ -5,7 +5,7 @@ import { password, test } from "./install";
 import { everyView, goTo } from "./views";
 
 const unneeded =
-  /\b(organi[sz]ations?|departments?|projects?|entit(y|ies)|metrics?|bursts?|hard|soft|subjects?|service keys?|team’s admin|exempt teams?|spenders?|observe|request more)\b/gi;
+  /\b(organi[sz]ations?|departments?|projects?|entit(y|ies)|metrics?|bursts?|hard|soft|(?<!Bursar-)subjects?|service keys?|team’s admin|exempt teams?|spenders?|observe|request more)\b/gi;
 const generatedID = /\b(rules-)?(key|mem|per|asg|tok)_[0-9A-Z]{26}/g;
 
 /** What a reader meets: texts, hints and labels, also of closed groups. Commands and ids to copy keep the API's names. */

@@ -35,6 +35,9 @@ export const useRefusals = (filter: { entity?: string; key?: string; code?: stri
   return { refused: answer.data && group(answer.data.items, mostListed), error: answer.error };
 };
 
+/** "3×", or "10+". */
+export const timesOf = ({ count }: Refused) => (count.endsWith("+") ? count : `${count}×`);
+
 /** Each code as a person says it. */
 export const codes: Record<string, string> = {
   budget_exhausted: "Budget exceeded", exceeds_limit: "Larger than the limit", rate_limited: "Rate limited", model_blocked: "Model not allowed", tool_blocked: "Tool not allowed", ip_blocked: "IP not allowed",

@@ -13,7 +13,7 @@ import { useNames } from "../api/names";
 import { useHealth as useProviderHealth } from "../api/providers";
 import { useAccount, useAsk } from "../api/queries";
 import { between, isoDay, periodParts, periodOf, type Span } from "../api/time";
-import { useReason, useRefusals, whoWas } from "../api/refusals";
+import { timesOf, useReason, useRefusals, whoWas } from "../api/refusals";
 import { useGuardrailHealth, useMCPHealth } from "../api/services";
 import { isEmpty, byModel, toChart, top, totalOf } from "../api/top";
 import { explain, useUncertain } from "../api/uncertain";
@@ -234,7 +234,7 @@ function Decisions({ span }: { span: Span }) {
   }
   if (failing.length) all.push({ n: String(failing.length), what: `alert ${failing.length === 1 ? "channel is" : "channels are"} failing`, why: `${failing[0]!.id}: ${failing[0]!.failing}`, page: "alerts", q: { view: "channels", channel: failing[0]!.id } });
   for (const r of refused) {
-    all.push({ n: `${r.count}×`, what: `${whoWas(r).map(name).join(", ") || "A call"} refused`, why: reason(r), page: "refusals", q: { refusal: r.id } });
+    all.push({ n: timesOf(r), what: `${whoWas(r).map(name).join(", ") || "A call"} refused`, why: reason(r), page: "refusals", q: { refusal: r.id } });
   }
   if (calls) all.push({ n: `${calls}${more ? "+" : ""}`, what: `${calls === 1 ? "call" : "calls"} with an uncertain cost`, why: commonest ? explain(commonest) : "", page: "ledger", q: { flag: "uncertain", range: since } });
   if (models.length) {

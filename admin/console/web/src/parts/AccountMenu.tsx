@@ -1,5 +1,5 @@
 // The account in the header, and the way to any other that the caller may see.
-import { Badge, Group, Menu, Text, UnstyledButton } from "@mantine/core";
+import { Menu, Text, UnstyledButton } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { IconCheck, IconSearch, IconSelector } from "@tabler/icons-react";
 import { useRef, useState, type KeyboardEvent } from "react";
@@ -12,15 +12,14 @@ const shown = 10;
 
 export function AccountMenu() {
   const { page, go } = useAddress();
-  const { id, name, frozen } = useAccount();
+  const { id, name } = useAccount();
   const { data } = useAccounts();
   const [opened, setOpened] = useState(false);
   const [text, setText] = useState("");
   const [search] = useDebouncedValue(text.trim(), 150);
   const found = useFoundAccounts(search, shown + 1);
   const list = useRef<HTMLDivElement>(null);
-  const badge = frozen && <Badge size="xs" color="red" variant="light">frozen</Badge>;
-  if (!data || data.items.length < 2) return <Group gap={6} wrap="nowrap" miw={0}><Text fw={550} truncate>{name}</Text>{badge}</Group>;
+  if (!data || data.items.length < 2) return <Text fw={550} truncate>{name}</Text>;
   const items = (search && found.data?.items) || data.items;
   const settled = search === text.trim() && !found.isFetching;
   const keys = (e: KeyboardEvent) => {
@@ -34,7 +33,7 @@ export function AccountMenu() {
   return (
     <Menu position="bottom-start" shadow="md" width={280} withInitialFocusPlaceholder={data.items.length <= shown} opened={opened} onChange={(to) => { setOpened(to); setText(""); }}>
       <Menu.Target>
-        <UnstyledButton className="account" aria-label={`Account: ${name}`}><Text fw={550} truncate component="span">{name}</Text>{badge}<IconSelector size={15} /></UnstyledButton>
+        <UnstyledButton className="account" aria-label={`Account: ${name}`}><Text fw={550} truncate component="span">{name}</Text><IconSelector size={15} /></UnstyledButton>
       </Menu.Target>
       <Menu.Dropdown mah="80vh" style={{ overflow: "auto" }}>
         {data.items.length > shown && <Field size="xs" mb={4} maxLength={128} aria-label="Find an account" placeholder="Name or ID" leftSection={<IconSearch size={14} />} data-autofocus value={text} onChange={setText} onKeyDown={keys} />}

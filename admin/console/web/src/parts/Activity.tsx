@@ -4,7 +4,7 @@ import { To } from "../address";
 import type { Activity } from "../api/activity";
 import { dollars, finePlaces } from "../api/amount";
 import { useAccount } from "../api/queries";
-import { codes, group, useReason } from "../api/refusals";
+import { codes, group, timesOf, useReason } from "../api/refusals";
 import { fromNow, span } from "../api/time";
 import { isEmpty, byModel, nameOfItem, toChart } from "../api/top";
 import { count } from "../api/words";
@@ -60,7 +60,7 @@ export function RecentRefusals({ of: { refusals } }: { of: Activity }) {
   return (
     <Card title="Recent refusals">
       <ul className="decisions">
-        {refused.map((r) => <li key={r.id}><To plain page="refusals" q={{ refusal: r.id }}><b>{r.count}×</b><span>{codes[r.code] ?? r.code}<small>{fromNow(r.at)} · {reason(r)}</small></span></To></li>)}
+        {refused.map((r) => <li key={r.id}><To plain page="refusals" q={{ refusal: r.id }}><b>{timesOf(r)}</b><span>{codes[r.code] ?? r.code}<small>{fromNow(r.at)} · {reason(r)}</small></span></To></li>)}
       </ul>
     </Card>
   );

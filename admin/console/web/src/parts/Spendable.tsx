@@ -26,7 +26,7 @@ export const isLimitedFromAbove = (s: Spending, entity: string): boolean =>
 /** Why no more can be spent, as the end of a sentence. */
 export function whyNoMore(s: Spending): string {
   const by = s.limited_by;
-  if (!by) return "spending is paused";
+  if (!by) return "calls are stopped";
   if (by.unallocated && isSpent(s)) return `it has no allocation, and the rest of ${by.name} is used up`;
   if (by.unallocated) return `the rest of ${by.name} is allocated to others`;
   return isSpent(s) ? `the budget of ${by.name} is used up` : `that is all that ${by.name} has left`;

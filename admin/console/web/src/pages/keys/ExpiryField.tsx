@@ -12,7 +12,7 @@ type Props = { day: string; onChange: (day: string) => void; maxDays?: number };
 export function ExpiryField({ day, onChange, maxDays }: Props) {
   const { zone } = useAccount();
   const [opened] = useState(Date.now);
-  const ifEmpty = maxDays ? `in ${count(maxDays, "day")}, unless rotated` : "only if a policy says so";
+  const ifEmpty = maxDays ? `in ${count(maxDays, "day")}, unless rotated` : "never, unless a policy says so";
   return (
     <Field
       type="date"

@@ -51,7 +51,7 @@ export function KeyPanel({ of: k, close }: { of: Key; close: () => void }) {
   const manages = writes || ownsSecret;
   const leads = useLeadsKey(k);
   const mayGive = useMay("request:approve", k.id) && !!me.member && k.member !== me.member;
-  const holder = { entity: k.id, member: k.member ?? undefined, name: `“${k.name}”`, leadRaises: mayGive ? k.leads_may_raise ?? [] : [] };
+  const holder = { entity: k.id, member: k.owner_status ? undefined : (k.member ?? undefined), name: `“${k.name}”`, leadRaises: mayGive ? k.leads_may_raise ?? [] : [] };
   const hasOldSecret = !!(k.old_secrets_until || k.old_secrets_used_at);
   const policies = k.policies?.filter((p) => !isKeyRules(p)) ?? [];
   const nameOfPolicy = usePolicyName();

@@ -44,7 +44,7 @@ export function LimitForm({ limit, limits, needs, close, children }: Props) {
         />
         <Select
           label="Period"
-          disabled={!lasts || change.periods.length < 2}
+          readOnly={!lasts || change.periods.length < 2}
           value={period}
           onChange={(v) => set({ period: v! })}
           data={change.periods.map((value) => ({ value, label: perPeriod(value) }))}

@@ -129,7 +129,8 @@ export function useLimitChange(limit: Limit, { own, chain }: Limits, needs?: big
   const isLoading = stored.isLoading || defaults.isLoading;
   return {
     ...draft,
-    ...{ text, amount, soft, period, cadence, duration, durations, until, fault, pool, most, isNew, meter, targets },
+    ...{ text, amount, soft, period, cadence, duration, until, fault, pool, most, isNew, meter, targets },
+    durations: isNew ? durations.slice(-1) : durations,
     set: (to: Partial<Draft>) => setDraft({ ...draft, ...to }),
     periods: [...new Set([periodOf(limit.cadence), ...usual].sort((a, b) => usual.indexOf(a) - usual.indexOf(b)))],
     steps: fault || isOverPool || lacksDate || isLoading ? [] : steps(),
