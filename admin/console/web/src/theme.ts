@@ -14,6 +14,7 @@ export const theme = createTheme({
     Tooltip: { defaultProps: { withArrow: true, openDelay: 250, events: { hover: true, focus: true, touch: false } } },
     Button: { defaultProps: { size: "xs" } },
     Badge: { defaultProps: { tt: "none", fw: 550, radius: "sm" } },
+    PasswordInput: { defaultProps: { visibilityToggleButtonProps: { "aria-label": "Show what is typed" } } },
     Select: { defaultProps: { allowDeselect: false } },
     TextInput: { defaultProps: { size: "sm" } },
     Modal: { defaultProps: { centered: false, closeButtonProps: { "aria-label": "Close" }, overlayProps: { backgroundOpacity: 0.35 } } },

@@ -46,5 +46,5 @@ test("the audit trail names people, is filtered by actor and exported, and its c
   const rows = readFileSync(await (await table).path(), "utf8").trim().split("\n");
   expect(rows.map((row) => row.split(",")[1])).toEqual(["What happened", ...(await sentences.allTextContents())]);
   await page.getByRole("button", { name: "Verify" }).click();
-  await expect(page.getByText("entries are intact")).toBeVisible();
+  await expect(page.getByText("changes are intact")).toBeVisible();
 });

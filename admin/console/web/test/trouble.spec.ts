@@ -38,7 +38,7 @@ test("segments that are short of copies show, and a removal that loses lines nee
   await expect(tile).toContainText("1 without any copy");
   await expect(tile).toContainText("Last full check unknown");
 
-  await page.getByRole("button", { name: /^Actions for/ }).first().click();
+  await page.getByRole("button", { name: /^More for/ }).first().click();
   await page.getByRole("menuitem", { name: "Remove" }).click();
   const dialog = page.getByRole("dialog");
   await dialog.getByRole("button", { name: "Remove", exact: true }).click();

@@ -6,6 +6,8 @@ import { everyView, goTo } from "./views";
 
 const unneeded =
   /\b(organi[sz]ations?|departments?|projects?|entit(y|ies)|metrics?|bursts?|hard|soft|(?<!Bursar-)subjects?|service keys?|team’s admin|exempt teams?|spenders?|observe|request more)\b/gi;
+/** The audit trail says what the setup has made, under the names that it gave. */
+const madeBySetup = /^Bursar (created the type \w+|added the project General to Initech)\.$/;
 const generatedID = /\b(rules-)?(key|mem|per|asg|tok)_[0-9A-Z]{26}/g;
 
 /** What a reader meets: texts, hints and labels, also of closed groups. Commands and ids to copy keep the API's names. */
@@ -64,6 +66,7 @@ test("a company with only teams meets no needless word, and no generated id", as
   async function read() {
     await settled();
     for (const line of (await page.evaluate(wordsOfPage)).split("\n")) {
+      if (madeBySetup.test(line)) continue;
       if (line.match(unneeded) ?? line.match(generatedID)) found.add(`${page.url().split("#")[1]}: ${line}`);
     }
   }

@@ -28,11 +28,11 @@ export function group(items: Refusal[], most: number): Refused[] {
   return [...all.values()].map((r) => ({ ...r, count: `${r.times.length}${items.length < most ? "" : "+"}` }));
 }
 
-const mostListed = 1000;
+const keptByNode = 256; // of an account; with so many, older ones may be missing
 
 export const useRefusals = (filter: { entity?: string; key?: string; code?: string; request_id?: string } = {}) => {
-  const answer = useAsk(["refusals", filter], (account) => get("/v1/accounts/{account}/refusals", { account }, { ...filter, limit: mostListed }));
-  return { refused: answer.data && group(answer.data.items, mostListed), error: answer.error };
+  const answer = useAsk(["refusals", filter], (account) => get("/v1/accounts/{account}/refusals", { account }, { ...filter, limit: 1000 }));
+  return { refused: answer.data && group(answer.data.items, keptByNode), error: answer.error };
 };
 
 /** "3×", or "10+". */

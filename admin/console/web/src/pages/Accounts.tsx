@@ -1,15 +1,14 @@
 // A vendor's customers, which are accounts or the entities of one: who spends most, and who is about to run out.
-import { Badge, Select } from "@mantine/core";
+import { Badge } from "@mantine/core";
 import { keepPreviousData, useInfiniteQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { useAddress } from "../address";
-import { nameOf } from "../api/amount";
 import { api, get, take, type Problem, type Schemas } from "../api/client";
 import { usePrepaidMetric } from "../api/credits";
 import { readPages } from "../api/lists";
 import { useMe, useScope } from "../api/me";
 import { useOfferedPlans } from "../api/plans";
-import { useCapabilities, useMainCapability } from "../api/queries";
+import { useMainCapability } from "../api/queries";
 import { budgetName, percentOf } from "../api/words";
 import { Amount } from "../parts/Amount";
 import { tone } from "../parts/Bar";
@@ -17,6 +16,7 @@ import { Head } from "../parts/Card";
 import { planStatuses } from "../parts/Plan";
 import { saveRows, Table, useOrder, type TableColumn } from "../parts/Table";
 import { useTypes } from "../parts/useTypes";
+import { UnitPicker, ViewPicker } from "../parts/ViewPicker";
 import { Customer } from "./support/Customer";
 
 type Summary = Schemas["Summary"];
@@ -54,6 +54,7 @@ function CustomerList() {
   const prepaid = usePrepaidMetric(); // in dollars, such customers would seem to have no limit
   const plans = useOfferedPlans(useMe().can("policy:read"));
   const type = query.type ?? (types.find((t) => t.id === "customer") ?? types[0])?.id;
+  const choices = types.map((t) => ({ value: t.id, label: t.name || t.id }));
   const filter = { entity_type: type, subtree, plan: query.plan };
   return (
     <Summaries
@@ -65,16 +66,7 @@ function CustomerList() {
       plans={new Map(plans.map((p) => [p.id!, p.name || p.id!]))}
       ask={(q) => get("/v1/accounts/{account}/entity-summaries", { account }, { ...q, ...filter })}
     >
-      {types.length > 1 && (
-        <Select
-          size="xs"
-          w={130}
-          aria-label="Type"
-          value={type}
-          onChange={(v) => set({ type: v ?? undefined })}
-          data={types.map((t) => ({ value: t.id, label: t.name || t.id }))}
-        />
-      )}
+      {types.length > 1 && <ViewPicker label="Type" param="type" value={type} data={choices} />}
     </Summaries>
   );
 }
@@ -94,8 +86,7 @@ type Props = {
 const mostMetadataColumns = 50;
 
 function Summaries({ title, noun, metric, of, plans, ask, open, children }: Props) {
-  const { query, set } = useAddress();
-  const capabilities = useCapabilities();
+  const { query } = useAddress();
   const main = useMainCapability();
   const capability = query.metric ?? metric ?? main;
   const nameOfPlan = (id: string) => plans?.get(id) ?? id;
@@ -134,14 +125,7 @@ function Summaries({ title, noun, metric, of, plans, ask, open, children }: Prop
     <div className="page fill">
       <Head title={title}>
         {children}
-        <Select
-          size="xs"
-          w={130}
-          aria-label="Unit"
-          value={capability}
-          onChange={(v) => set({ metric: v ?? undefined })}
-          data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))}
-        />
+        <UnitPicker param="metric" value={capability} />
       </Head>
       <div className="split">
         <Table

@@ -47,13 +47,13 @@ export function Audit() {
       <Head title="Audit">
         <Select size="xs" w={150} aria-label="Kind of change" placeholder="All changes" clearable value={query.action ?? null} onChange={(v) => set({ action: v ?? undefined })} data={Object.entries(actions).map(([value, label]) => ({ value, label }))} />
         <ActorFilter seen={trail.data ?? []} />
-        {me.everywhere && <Select size="xs" w={170} aria-label="Scope" value={query.all ?? "no"} allowDeselect={false} onChange={(v) => set({ all: v === "yes" ? "yes" : undefined })} data={[{ value: "no", label: "This account" }, { value: "yes", label: "The whole cluster" }]} />}
+        {me.everywhere && <Select size="xs" w={170} aria-label="Scope" value={query.all ?? "no"} onChange={(v) => set({ all: v === "yes" ? "yes" : undefined })} data={[{ value: "no", label: "This account" }, { value: "yes", label: "The whole cluster" }]} />}
         <RangePicker standard="30d" />
         <Button variant="default" leftSection={<IconShieldCheck size={15} />} loading={verify.isPending} onClick={() => verify.mutate(undefined)}>Verify</Button>
         <Menu position="bottom-end" shadow="md">
           <Menu.Target><Button variant="default" leftSection={<IconDownload size={15} />} loading={save.isPending}>Export</Button></Menu.Target>
           <Menu.Dropdown>
-            <Menu.Label>Every entry that matches the filters</Menu.Label>
+            <Menu.Label>Every change that matches the filters</Menu.Label>
             {formats.map((to) => <Menu.Item key={to.file} onClick={() => save.mutate(to)}>{to.label}</Menu.Item>)}
           </Menu.Dropdown>
         </Menu>
@@ -61,14 +61,14 @@ export function Audit() {
       <Failure error={verify.error ?? save.error} />
       {verify.data && (
         <Alert role="status" mb="sm" p="sm" variant="light" color={verify.data.valid ? "teal" : "red"} withCloseButton closeButtonLabel="Close" onClose={() => verify.reset()}>
-          {verify.data.valid ? `All ${verify.data.entries.toLocaleString("en")} entries are intact: none was changed or removed.` : `The chain is broken at entry ${verify.data.broken_at}. Compare this node's disk with another's before you trust it.`}
+          {verify.data.valid ? `All ${verify.data.entries.toLocaleString("en")} changes are intact: none was altered or removed.` : `The chain is broken at change ${verify.data.broken_at}. Compare this node's disk with another's before you trust it.`}
         </Alert>
       )}
       <div className={open ? "split open" : "split"}>
         <Grid label="Changes" rows={trail.data} error={trail.error} columns={columnsOf(zone)} id={(e) => String(e.seq)} more={() => { if (trail.hasNextPage && !trail.isFetching) void trail.fetchNextPage(); }}
           selected={(e) => e === open}
           onSelect={(e) => set({ entry: e ? String(e.seq) : undefined }, { replace: !!query.entry })}
-          empty="No entries match"
+          empty="No changes match"
           phone={{ second: (e) => moment(e.at, zone), height: 88 }} />
         {open && (
           <Beside
@@ -84,7 +84,7 @@ export function Audit() {
             </dl>
             <Button variant="default" flex="none" onClick={() => set({ actor: open.actor.id })}>Filter by this actor</Button>
             <Difference key={open.seq} all={open.changes ?? []} />
-            <Text size="xs" c="dimmed">Entry {String(open.seq)} at log index {String(open.index)}. Its hash covers it and the one before:</Text>
+            <Text size="xs" c="dimmed">Change {String(open.seq)} at log index {String(open.index)}. Its hash covers it and the one before:</Text>
             <Copyable text={open.hash} />
           </Beside>
         )}

@@ -1,15 +1,13 @@
 // The whole tree of budgets, or the fullest of them.
-import { Button, SegmentedControl, Select } from "@mantine/core";
+import { Button, SegmentedControl } from "@mantine/core";
 import { useDebouncedCallback } from "@mantine/hooks";
 import { IconPlus, IconSearch } from "@tabler/icons-react";
 import { useEffect, useMemo } from "react";
 import { To, useAddress } from "../address";
-import { nameOf } from "../api/amount";
-import { get, type Schemas } from "../api/client";
+import { get } from "../api/client";
 import { useChain, useMayBelow, useMe } from "../api/me";
 import { useAccount, useAsk, useCapabilities } from "../api/queries";
 import { Actions } from "../parts/Actions";
-import { BudgetCells, HolderCell, placeOf } from "../parts/BudgetCells";
 import { BudgetTree } from "../parts/BudgetTree";
 import { Head } from "../parts/Card";
 import { Field } from "../parts/controls";
@@ -17,11 +15,10 @@ import { CustomerCredits } from "../parts/Credits";
 import { NewEntity, useChildTypes } from "../parts/EntityMenu";
 import { EntityPanel } from "../parts/EntityPanel";
 import { FirstStep } from "../parts/FirstStep";
-import { Grid, type Column } from "../parts/Grid";
 import { NewBudget } from "../parts/NewBudget";
 import { Unallocated } from "../parts/Pool";
-import { notesOf } from "../parts/RowNotes";
-import { OwnSpendable, SpendableCell } from "../parts/Spendable";
+import { OwnSpendable } from "../parts/Spendable";
+import { UnitPicker } from "../parts/ViewPicker";
 import { place } from "../place";
 import { Defaults } from "./budgets/Defaults";
 import { Found } from "./budgets/Found";
@@ -54,8 +51,7 @@ export function Budgets() {
     <div className="page fill">
       <Head title="Budgets">
         {!defaults && <Field size="xs" type="search" aria-label="Find by name" placeholder="Find by name" leftSection={<IconSearch size={14} />} defaultValue={query.search} onChange={(text) => search(text)} w={170} />}
-        {!defaults && capabilities.length !== 1 && <Select size="xs" aria-label="Unit" w={140} clearable placeholder="All units" value={query.capability ?? null} onChange={(v) => set({ capability: v ?? undefined })}
-          data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))} comboboxProps={{ withinPortal: true }} />}
+        {!defaults && capabilities.length !== 1 && <UnitPicker param="capability" placeholder="All units" value={query.capability} />}
         <SegmentedControl size="xs" aria-label="View" value={query.view ?? "tree"} onChange={(v) => go("budgets", v === "defaults" ? { view: v } : { ...(!defaults && query), view: v === "tree" ? undefined : v })}
           data={[{ value: "tree", label: "Tree" }, { value: "fullest", label: "Highest utilization" }, ...(hasDefaults ? [{ value: "defaults", label: place.root ? "Limits for everyone" : "Defaults" }] : [])]} />
         {me.can("assignment:write") && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: defaults ? "default" : "budget" })}>{defaults ? "New default" : "New budget"}</Button>}
@@ -65,8 +61,7 @@ export function Budgets() {
       {place.root && <OwnSpendable />}
       {place.root && me.can("assignment:write") && <Unallocated />}
       {defaults ? <Defaults /> : <div className={query.entity ? "split open" : "split"}>
-        {query.search ? <Found select={select} />
-          : flat ? <Flat select={select} />
+        {flat ? <Found select={select} />
           : <BudgetTree account={account} roots={roots} capability={query.capability} open={open} selected={query.entity} onOpen={(o) => set({ open: o.join(",") || allClosed }, { replace: true })} onSelect={select}
             empty={!place.root && me.holds("assignment:write") && <div className="empty"><b>No budgets yet</b><span>Start with one for the whole account, or give everybody their own with a <To page="budgets" q={{ view: "defaults" }} underline="always">default budget</To>.</span><FirstStep to="budget" /></div>} />}
         {query.entity && <EntityPanel key={query.entity} id={query.entity} close={() => select(undefined)} />}
@@ -101,26 +96,4 @@ function useReveal(entity: string | undefined, roots: string[], open: string[], 
     // Only when another entity is chosen: closing a branch by hand must not open it again.
     // eslint-disable-next-line react-hooks/exhaustive-deps
   }, [data?.items.at(-1)?.id, entity, flat]);
-}
-
-type Row = Schemas["TreeRow"];
-
-const columns: Column<Row>[] = [
-  { name: "Name", width: "minmax(8rem, 2.2fr)", cell: (r) => <HolderCell of={r} /> },
-  { name: "Utilization", width: "minmax(6rem, 1.4fr)", mid: true, cells: (r) => <BudgetCells budget={r} /> },
-  { name: "Used", width: "6rem", right: true }, { name: "Limit", width: "6.5rem", right: true, wide: true }, { name: "Budget", width: "12rem", wide: true },
-  { name: "Can spend", width: "5.6rem", right: true, cells: (r) => <SpendableCell of={r} entity={r.id} /> },
-];
-
-/** Budgets by how full they are, without the tree. */
-function Flat({ select }: { select: (entity?: string) => void }) {
-  const { query, go } = useAddress();
-  const me = useMe();
-  const places = me.holds("assignment:read") ? [undefined] : me.places("assignment:read");
-  const { data, error } = useAsk(["tree", query.capability, places], async (account) => {
-    const pages = await Promise.all(places.map((subtree) => get("/v1/accounts/{account}/tree", { account }, { subtree, subjects: true, live_keys: true, spendable: true, capabilities: query.capability ? [query.capability] : undefined, sort_by: "utilization", order: "desc", limit: 200 })));
-    return { items: [...new Map(pages.flatMap((p) => p.items).map((r) => [r.assignment, r])).values()].sort((a, b) => (b.utilization ?? -1) - (a.utilization ?? -1)) };
-  });
-  return <Grid label="Budgets" rows={data?.items} error={error} columns={columns} id={(r) => r.assignment} selected={(r) => r.id === query.entity && !r.subject} onSelect={(r) => (r?.subject ? go("budgets", placeOf(r)) : select(r?.id))}
-    notes={(r) => notesOf(r, r)} empty="No budgets yet" />;
 }

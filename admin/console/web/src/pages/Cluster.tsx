@@ -1,6 +1,5 @@
 // The nodes, what is in doubt, and what ends it.
-import { Badge, Button, Group, Menu, Modal, Radio, Stack, Text } from "@mantine/core";
-import { IconDots } from "@tabler/icons-react";
+import { Badge, Button, Group, Modal, Radio, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../address";
 import { api, get, take, type Problem, type Schemas } from "../api/client";
@@ -8,6 +7,7 @@ import { useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { fromNow } from "../api/time";
 import { budgetName, count as counted, noun } from "../api/words";
+import { Actions } from "../parts/Actions";
 import { Amount } from "../parts/Amount";
 import { redundancy, useHealth } from "../parts/Banner";
 import { Holder, placeOf } from "../parts/BudgetCells";
@@ -125,17 +125,11 @@ function Row({ of: m, commit, led }: { of: Member; commit: number; led: boolean 
       <td>{m.last_heard ? (Date.now() - new Date(m.last_heard).getTime() < 5_000 ? "now" : fromNow(m.last_heard)) : "never"}</td>
       <td>{doubt.length ? doubt.map(([c, n]) => <div key={c}><Amount capability={c} value={n} /> <small>{c !== "usd" && noun(c)}</small></div>) : <span className="dim">{led || m.status === "live" ? "nothing" : "unknown"}</span>}</td>
       <td>
-        {me.operates && led && (
-          <Menu position="bottom-end" shadow="md">
-            <Menu.Target><Button variant="subtle" color="gray" size="compact-xs" aria-label={`Actions for ${m.id}`}><IconDots size={16} /></Button></Menu.Target>
-            <Menu.Dropdown>
-              {m.status === "live" && !m.leader && m.voter && <Menu.Item onClick={() => setDoing("lead")}>Transfer leadership here</Menu.Item>}
-              {m.status !== "removed" && !m.removing && <Menu.Item color="red" onClick={() => setDoing("remove")}>Remove</Menu.Item>}
-              {doubt.length > 0 && <Menu.Item color="red" onClick={() => setDoing("forfeit")}>Forfeit its leases</Menu.Item>}
-              {m.leader && <Menu.Label>The leader can be removed, too: another takes over</Menu.Label>}
-            </Menu.Dropdown>
-          </Menu>
-        )}
+        {me.operates && led && <Actions of={m.id} items={[
+          { may: m.status === "live" && !m.leader && m.voter, label: "Transfer leadership here", run: () => setDoing("lead") },
+          { may: m.status !== "removed" && !m.removing, label: "Remove", run: () => setDoing("remove"), danger: true },
+          { may: doubt.length, label: "Forfeit its leases", run: () => setDoing("forfeit"), danger: true },
+        ]} />}
         {doing && <Act what={doing} of={m} close={() => setDoing(undefined)} />}
       </td>
     </tr>

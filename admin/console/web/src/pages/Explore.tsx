@@ -1,11 +1,10 @@
 // Any metric by one or two groups over any time: the first groups as a chart, and all of them as a table.
-import { Select } from "@mantine/core";
 import { useMemo } from "react";
 import { tidy, To, useAddress } from "../address";
 import { brief, decimalsOf, dollars, nameOf } from "../api/amount";
 import { previous } from "../api/compare";
 import { useMe, useOwnCalls, useScope } from "../api/me";
-import { useAccount, useAsk, useCapabilities } from "../api/queries";
+import { useAccount, useAsk } from "../api/queries";
 import { bucketsFor } from "../api/time";
 import { allGroups, byModel, byRank, toChart, top, topQuery, totalOf, type TopQuery } from "../api/top";
 import { Chart } from "../charts";
@@ -18,9 +17,10 @@ import { PlacePicker } from "../parts/PlacePicker";
 import { RangePicker, useSpan, useZoom } from "../parts/RangePicker";
 import { flags, quote, Same } from "../parts/Same";
 import { Failure, Waiting } from "../parts/Say";
+import { UnitPicker, ViewPicker } from "../parts/ViewPicker";
 import { CacheMisses } from "./explore/CacheMisses";
 import { Drivers } from "./explore/Drivers";
-import { grouping, useGroups } from "./explore/groups";
+import { grouping, useGroups, type Group } from "./explore/groups";
 import { GroupTable, labelOf } from "./explore/GroupTable";
 import { Usage } from "./customer/Usage";
 import { KnownBills } from "../parts/KnownBills";
@@ -29,6 +29,8 @@ const steps = { minute: "Minutes", hour: "Hours", day: "Days", month: "Months" }
 
 /** How many groups the chart has, besides the rest. */
 const charted = 8;
+
+const labelled = (word: string, all: Group[]) => all.map((g) => ({ ...g, label: `${word} ${g.label.toLowerCase()}` }));
 
 export function Explore() {
   const { query } = useAddress();
@@ -44,7 +46,6 @@ function ExploreCalls() {
 function Spend() {
   const { query, set } = useAddress();
   const { id: account, zone } = useAccount();
-  const capabilities = useCapabilities();
   const span = useSpan("30d", "minute");
   const entity = useScope("ledger:read");
   const member = useOwnCalls();
@@ -67,6 +68,9 @@ function Spend() {
     const units = (v: number) => brief(capability, BigInt(Math.round(v * 10 ** decimalsOf(capability))));
     return capability === "usd" ? dollars : units;
   }, [capability]);
+  const subgroups = labelled("Then by", within(by));
+  const offered: string[] = bucketsFor(span);
+  const buckets = Object.entries(steps).map(([value, label]) => ({ value, label, disabled: !offered.includes(value) }));
   const hasDrivers = capability === "usd" && by !== "tool" && span.bucket !== "minute";
   const call = topQuery(span, { ...ask, limit: charted });
   const group = groups.find((g) => g.value === data?.by) ?? { value: data?.by ?? by, label: "Group" };
@@ -82,44 +86,10 @@ function Spend() {
         </To>
         <PlacePicker permission="ledger:read" />
         <EntityFilter />
-        <Select
-          size="xs"
-          w={130}
-          aria-label="Unit"
-          value={capability}
-          onChange={(v) => set({ metric: v === "usd" ? undefined : v! })}
-          data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))}
-        />
-        <Select
-          size="xs"
-          w={140}
-          aria-label="Group"
-          value={by}
-          onChange={(v) => set({ by: v === "model" ? undefined : v! })}
-          data={groups.map((g) => ({ ...g, label: `By ${g.label.toLowerCase()}` }))}
-        />
-        <Select
-          size="xs"
-          w={165}
-          aria-label="Then by"
-          placeholder="Then by…"
-          clearable
-          value={then ?? null}
-          onChange={(v) => set({ then: v ?? undefined })}
-          data={within(by).map((g) => ({ ...g, label: `Then by ${g.label.toLowerCase()}` }))}
-        />
-        <Select
-          size="xs"
-          w={100}
-          aria-label="Steps"
-          value={bucket}
-          onChange={(v) => set({ bucket: v === span.bucket ? undefined : v! })}
-          data={Object.entries(steps).map(([value, label]) => ({
-            value,
-            label,
-            disabled: !bucketsFor(span).some((b) => b === value),
-          }))}
-        />
+        <UnitPicker param="metric" value={capability} />
+        <ViewPicker label="Group" param="by" value={by} data={labelled("By", groups)} />
+        <ViewPicker label="Then by" param="then" placeholder="Then by…" w={165} value={then} data={subgroups} />
+        <ViewPicker label="Steps" param="bucket" w={100} value={bucket} data={buckets} />
         <RangePicker standard="30d" />
       </Head>
       <KnownBills />

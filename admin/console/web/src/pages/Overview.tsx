@@ -4,7 +4,7 @@ import { IconCircleCheck } from "@tabler/icons-react";
 import { useMemo, type ReactNode } from "react";
 import { To, useAddress, type Query } from "../address";
 import { placeOfSpike, says, spikeOf } from "../api/alerts";
-import { costOfCall, dollars, show } from "../api/amount";
+import { costOfCall, dollars } from "../api/amount";
 import { get } from "../api/client";
 import { changeText, previous } from "../api/compare";
 import { defaultText, each, useInheritedDefaults } from "../api/defaults";

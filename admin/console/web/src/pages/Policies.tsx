@@ -3,13 +3,13 @@ import { Badge, Button, Group, SegmentedControl, Text } from "@mantine/core";
 import { IconPlus, IconTrash } from "@tabler/icons-react";
 import { useState } from "react";
 import { To, useAddress } from "../address";
-import { api, get, take, type Schemas } from "../api/client";
+import { get, type Schemas } from "../api/client";
 import { edit, put } from "../api/edit";
 import { mostDrawn } from "../api/lists";
 import { useMay, useMe } from "../api/me";
 import { useName } from "../api/names";
 import { isKeyRules, usePolicies, usePolicyName } from "../api/policies";
-import { live, useAccount, useAsk, useChange } from "../api/queries";
+import { live, useAccount, useAsk } from "../api/queries";
 import { stoppedByPolicy } from "../api/stops";
 import { count } from "../api/words";
 import { Beside } from "../parts/Beside";
@@ -101,7 +101,6 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
   const me = useMe();
   const { id: account } = useAccount();
   const [doing, setDoing] = useState<"edit" | "delete">();
-  const params = { path: { account, id: p.id! } };
   const bound = useBindings(p.id!);
   const keys = bound.data?.keys ?? [], entities = bound.data?.entities ?? [], all = [...keys, ...entities];
   // Only the binding that changes is sent: a plan has one for each customer.
@@ -109,7 +108,6 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
   const unbind = useWarnedEdit("Unbind");
   const unbinding = (id: string) => ({ ...put(["accounts", account, "policies", p.id!, "bindings"], noBindings), from: bindingOf(id) });
   const paged = usePaged("bindings", all);
-  const remove = useChange<void, unknown>(() => take(api.DELETE("/v1/accounts/{account}/policies/{id}", { params })), close);
   const [warnings, setWarnings] = useState<string[] | null>();
   const [who, setWho] = useState("");
   const more = who.startsWith("key_") ? { keys: [...keys, who], entities } : { keys, entities: [...entities, who] };
@@ -164,7 +162,7 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
       {me.can("policy:write") && p.read_only && <Note>This policy belongs to another part of the account, so you cannot edit it.</Note>}
       {doing === "edit" && bound.data && <PolicyForm of={p} bindings={bound.data} close={() => setDoing(undefined)} />}
       {doing === "delete" && (
-        <Confirm title={`Delete “${p.name || p.id}”?`} action="Delete" close={() => setDoing(undefined)} change={remove} same={{ cli: `policy delete ${quote(account)} ${lastArgument(p.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/policies/${p.id}` } }}>
+        <Confirm title={`Delete “${p.name || p.id}”?`} action="Delete" close={() => setDoing(undefined)} then={close} same={{ cli: `policy delete ${quote(account)} ${lastArgument(p.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/policies/${p.id}` } }}>
           <ul className="says">
             <li>
               {isAccountWide ? (

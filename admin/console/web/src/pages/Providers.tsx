@@ -3,11 +3,10 @@ import { Badge, Button, Group, Text } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
 import { useState } from "react";
 import { useAddress } from "../address";
-import { api, take } from "../api/client";
 import { useMe } from "../api/me";
 import { presets } from "../api/presets";
 import { clientAPIs, routing, takes, useHealth, useProviders, useRoutes, type Answering, type ClientAPI, type Health, type Provider } from "../api/providers";
-import { useAccount, useChange } from "../api/queries";
+import { useAccount } from "../api/queries";
 import { AliasSpares } from "../parts/AliasSpares";
 import { Card, Head } from "../parts/Card";
 import { ClientSetup } from "../parts/ClientSetup";
@@ -176,9 +175,8 @@ function Delete({ of: p, all, mayBeMore, close }: { of: Provider; all: Provider[
   const lost = names.filter((_, i) => routes?.[i]?.length === 0);
   const servesPreset = !!p.preset && !p.models?.length && !p.aliases_only;
   const unless = mayBeMore ? ", unless the operator has a provider for them" : "";
-  const remove = useChange((_: void, a) => take(p.own ? api.DELETE("/v1/accounts/{account}/providers/{id}", { params: { path: { account: a, id: p.id! } } }) : api.DELETE("/v1/providers/{id}", { params: { path: { id: p.id! } } })));
   return (
-    <Confirm title={`Delete the provider “${p.id}”?`} action="Delete" close={close} change={remove}
+    <Confirm title={`Delete the provider “${p.id}”?`} action="Delete" close={close}
       same={{ cli: `provider delete ${quote(p.id!)}${p.own ? ` --account ${quote(account)}` : ""}`, call: { method: "DELETE", path: `${p.own ? `/v1/accounts/${account}` : "/v1"}/providers/${p.id}` } }}>
       <ul className="says">
         <li>{p.own ? "This account’s requests stop" : <b>All accounts’ requests stop</b>} going to it. Those in progress finish.</li>

@@ -82,6 +82,7 @@ function RefusalPanel({ of: r, close }: { of: Refused; close: () => void }) {
   const may = useMay("assignment:write", d?.entity), reads = useMay("assignment:read", d?.entity), checks = useMay("ledger:read", known) && !!known;
   const balances = useAsk(["balances", d?.entity, d?.subject], (account) => get("/v1/accounts/{account}/balances", { account }, { entity: d!.entity, subject: d!.subject }), { enabled: !!d && reads });
   const full = balances.data?.items.find((b) => b.assignment === d?.assignment);
+  const ofHolder = balances.data?.items.filter((b) => b.entity === full?.entity && b.subject === full.subject);
   const needs = d && BigInt((full ?? d).used) + BigInt((full ?? d).reserved) + BigInt(d.requested);
   const [asking, setAsking] = useState(false);
   const asks = !!d?.assignment && !may && (!full || hasCredits(full)) && me.can("request:write"); // else ChangeLimit offers it
@@ -93,7 +94,7 @@ function RefusalPanel({ of: r, close }: { of: Refused; close: () => void }) {
     <>
       {full && may && hasCredits(full) && <section className="budget"><h3>Grant credits to <Holder of={full} /></h3><CreditForm key={String(full.limit)} budget={full} /></section>}
       <Group mb={8}>
-        {full && !hasCredits(full) && <ChangeLimit of={{ name: holder, entity: full.entity, budgets: [full] }} needs={needs ?? undefined} />}
+        {full && !hasCredits(full) && <ChangeLimit of={{ name: holder, entity: full.entity, budgets: ofHolder }} refused={{ budget: full.assignment, needs: needs ?? undefined }} />}
         {asks && <Button onClick={() => setAsking(true)}>Ask for more</Button>}
       </Group>
       {asks && asking && <AskForMore budget={{ ...d, remaining: Math.max(0, Number(d.limit) - Number(d.used)) }} needs={needs ?? undefined} close={() => setAsking(false)} />}

@@ -83,17 +83,13 @@ function budgetText({ id, budget }: Row) {
   return dollarLimit(budget.limit, budget.period);
 }
 
-const share = ({ budget }: Row) =>
-  budget && Number(budget.limit) ? Math.floor((Number(budget.used) / Number(budget.limit)) * 100) : undefined;
-
-const shareText = ({ budget }: Row) =>
-  percentOf(Number(budget?.limit) ? Number(budget!.used) / Number(budget!.limit) : 1);
+const share = ({ budget }: Row) => budget && (Number(budget.limit) ? Number(budget.used) / Number(budget.limit) : 1);
 
 const secondLine = (t: Row) =>
   [
     t.archived && "archived",
     t.id && count(t.people ?? 0, "person", "people"),
-    t.budget && `${shareText(t)} of ${budgetText(t)}`,
+    t.budget && `${percentOf(share(t)!)} of ${budgetText(t)}`,
     t.leads?.join(", "),
   ]
     .filter(Boolean)
@@ -163,9 +159,9 @@ const columns: TableColumn<Row>[] = [
     width: "3.8rem",
     right: true,
     wide: true,
-    value: share,
+    value: (t) => t.budget && Math.floor(share(t)! * 100),
     cell: (t) =>
-      share(t) !== undefined && <span className={share(t)! >= 100 ? "full" : undefined}>{shareText(t)}</span>,
+      share(t) !== undefined && <span className={share(t)! >= 1 ? "full" : undefined}>{percentOf(share(t)!)}</span>,
   },
   dollars("This month", "month", (t) => t.spend?.month),
   {

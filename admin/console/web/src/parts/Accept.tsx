@@ -1,10 +1,10 @@
 // The page that an invitation leads to, or a link to reset a password.
-import { Button, Paper, PasswordInput, Stack, TextInput, Title } from "@mantine/core";
+import { Button, PasswordInput, Stack, TextInput, Title } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState, type FormEvent } from "react";
 import { session, type Problem, type Schemas } from "../api/client";
 import { Field } from "./controls";
-import { Mark } from "./Mark";
+import { Entrance } from "./Entrance";
 import { Failure, Note, Waiting } from "./Say";
 
 type Details = Schemas["InvitationDetails"];
@@ -12,16 +12,11 @@ type Details = Schemas["InvitationDetails"];
 export function Accept({ invitation, then }: { invitation: string; then: () => void }) {
   const { data, error } = useQuery<Details, Problem>({ queryKey: ["invitation"], queryFn: () => session.inspect(invitation), staleTime: Infinity });
   return (
-    <main className="sign-in">
-      <Paper withBorder p="xl" w="min(25rem, 100%)">
-        <Stack gap="sm">
-          <Mark size={34} />
-          {data ? <Form invitation={invitation} of={data} then={then} /> : error ? (
-            <><Title order={1} size="h3">This link does not work</Title><Failure error={error} /><Button component="a" href="." variant="default" size="sm">Go to sign-in</Button></>
-          ) : <Waiting rows={5} />}
-        </Stack>
-      </Paper>
-    </main>
+    <Entrance>
+      {data ? <Form invitation={invitation} of={data} then={then} /> : error ? (
+        <><Title order={1} size="h3">This link does not work</Title><Failure error={error} /><Button component="a" href="." variant="default" size="sm">Go to sign-in</Button></>
+      ) : <Waiting rows={5} />}
+    </Entrance>
   );
 }
 
@@ -47,7 +42,7 @@ function Form({ invitation, of: i, then }: { invitation: string; of: Details; th
       <TextInput label="Email" autoComplete="username" value={i.email} readOnly />
       {i.account && !i.signs_in && <Field label="Name" autoComplete="name" autoFocus value={name} onChange={setName} />}
       <PasswordInput label="Password" description={i.signs_in ? "The one that you already use for Bursar" : "At least 15 characters"} autoComplete={i.signs_in ? "current-password" : "new-password"}
-        value={password} onChange={(e) => setPassword(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }} />
+        value={password} onChange={(e) => setPassword(e.currentTarget.value)} />
       {(wrong?.code === "second_factor_required" || code) && <Field label="Code" inputMode="numeric" autoComplete="one-time-code" autoFocus value={code} onChange={setCode} />}
       <Button type="submit" size="sm" loading={busy}>{i.account ? "Join" : "Save"}</Button>
     </Stack>

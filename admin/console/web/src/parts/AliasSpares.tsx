@@ -4,8 +4,8 @@ import { useState } from "react";
 import type { Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import type { Provider } from "../api/providers";
-import { useAccount, useChange } from "../api/queries";
-import { pathOf, put, run } from "../tasks/steps";
+import { useAccount } from "../api/queries";
+import { pathOf, put } from "../tasks/steps";
 import { Confirm } from "./Confirm";
 
 type Alias = Schemas["AliasWithoutSpare"];
@@ -40,16 +40,8 @@ function AddSpare({ of: a, close }: { of: Alias; close: () => void }) {
   const spare = a.spare!;
   const path = a.spare_own ? pathOf(account, "providers", spare) : `/v1/providers/${encodeURIComponent(spare)}`;
   const step = put(a.command?.replace(/^bursar /, ""), path, { aliases: { [a.alias]: a.model } }, { aliases: {} });
-  const add = useChange<void, unknown>(() => run([step]));
   return (
-    <Confirm
-      title={`Add the alias “${a.alias}” to ${spare}?`}
-      action="Add alias"
-      calm
-      close={close}
-      change={add}
-      same={step}
-    >
+    <Confirm title={`Add the alias “${a.alias}” to ${spare}?`} action="Add alias" calm close={close} same={step}>
       <ul className="says">
         <li>
           <b>

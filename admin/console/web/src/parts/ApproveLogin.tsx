@@ -1,11 +1,11 @@
 // Where a person approves the login of a terminal or an agent. A link fills the code in, and never approves.
-import { Alert, Anchor, Button, Group, Paper, Select, Stack, Text, Title } from "@mantine/core";
+import { Alert, Anchor, Button, Group, Select, Stack, Text, Title } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { api, get, session, take, type Problem, type Schemas } from "../api/client";
 import { fromNow } from "../api/time";
 import { Field } from "./controls";
-import { Mark } from "./Mark";
+import { Entrance } from "./Entrance";
 import { Failure, Waiting } from "./Say";
 
 /** The query of the address if it is that of this page. */
@@ -21,22 +21,17 @@ export function ApproveLogin({ query }: { query: URLSearchParams }) {
   });
   const me = useQuery({ queryKey: ["login person"], queryFn: () => get("/v1/me") }).data;
   return (
-    <main className="sign-in">
-      <Paper withBorder p="xl" w="min(27rem, 100%)">
-        <Stack gap="sm">
-          <Mark size={34} />
-          {request.data ? <Decision of={request.data} preferred={query.get("account")} /> : request.isLoading ? <Waiting rows={5} /> : (
-            <Stack gap="sm" component="form" onSubmit={(e) => { e.preventDefault(); setCode(typed.trim()); }}>
-              <Title order={1} size="h3">Approve a login</Title>
-              {me && !me.person ? <Text size="sm" role="alert">A login acts as a member. Sign out, then sign in with your email or SSO.</Text> : <Failure error={request.error} />}
-              <Field label="Code" description="Your terminal shows it." placeholder="XXXX-XXXX" autoComplete="off" autoFocus value={typed} onChange={setTyped} />
-              <Button type="submit" size="sm" disabled={!typed.trim()}>Continue</Button>
-            </Stack>
-          )}
-          {me && <Text size="xs" c="dimmed">Signed in {me.person ? `as ${me.person.email}` : "with an access token"}. <Anchor component="button" type="button" inherit underline="always" onClick={() => void session.end()}>Sign out</Anchor></Text>}
+    <Entrance>
+      {request.data ? <Decision of={request.data} preferred={query.get("account")} /> : request.isLoading ? <Waiting rows={5} /> : (
+        <Stack gap="sm" component="form" onSubmit={(e) => { e.preventDefault(); setCode(typed.trim()); }}>
+          <Title order={1} size="h3">Approve a login</Title>
+          {me && !me.person ? <Text size="sm" role="alert">A login acts as a member. Sign out, then sign in with your email or SSO.</Text> : <Failure error={request.error} />}
+          <Field label="Code" description="Your terminal shows it." placeholder="XXXX-XXXX" autoComplete="off" autoFocus value={typed} onChange={setTyped} />
+          <Button type="submit" size="sm" disabled={!typed.trim()}>Continue</Button>
         </Stack>
-      </Paper>
-    </main>
+      )}
+      {me && <Text size="xs" c="dimmed">Signed in {me.person ? `as ${me.person.email}` : "with an access token"}. <Anchor component="button" type="button" inherit underline="always" onClick={() => void session.end()}>Sign out</Anchor></Text>}
+    </Entrance>
   );
 }
 

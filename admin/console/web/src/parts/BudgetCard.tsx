@@ -3,11 +3,10 @@ import { Text } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../address";
 import { show } from "../api/amount";
-import { del } from "../api/client";
 import { credited, hasCredits, isVendors } from "../api/credits";
 import { useChain, useMay, useMayBudget } from "../api/me";
 import { useNames } from "../api/names";
-import { useAccount, useChange, type Balance } from "../api/queries";
+import { useAccount, type Balance } from "../api/queries";
 import { between, fromNow, moment, periodOf } from "../api/time";
 import { budgetName, noun } from "../api/words";
 import { place } from "../place";
@@ -104,9 +103,8 @@ function Delete({ budget: b, name, close }: { budget: Balance; name: string; clo
   const left = chain.data?.items.flatMap((k) => k.budgets).filter((x) => x.assignment !== b.assignment && x.capability === b.capability && x.available != null && x.enforcement === "hard")
     .sort((x, y) => Number(x.available) - Number(y.available));
   const names = useNames([b.entity, left?.[0]?.entity]);
-  const remove = useChange((_: void, a) => del("/v1/accounts/{account}/assignments/{id}", { account: a, id: b.assignment }));
   return (
-    <Confirm title={`Delete “${name}” of ${b.subject ?? names.name(b.entity)}?`} action="Delete" close={close} change={remove}
+    <Confirm title={`Delete “${name}” of ${b.subject ?? names.name(b.entity)}?`} action="Delete" close={close}
       same={{ cli: `budget delete ${quote(account)} ${quote(b.assignment)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/assignments/${b.assignment}` } }}>
       <ul className="says">
         <li>{hasCredits(b) ? "Its credit grants must be spent or voided first." : b.limit == null ? "It has no limit." : <><b>{show(b.capability, b.used)}</b> of {show(b.capability, b.limit)} is used.</>} If a default budget covers it, that one applies again.</li>

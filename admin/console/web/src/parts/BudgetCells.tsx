@@ -23,25 +23,26 @@ export function UsageBelow({ capability, value }: { capability: string; value: V
 }
 
 /** A budget's limit, below its usage where the limit has no column. */
-export function LimitBelow({ of: b }: { of: Pick<Balance, "capability" | "limit"> }) {
+function LimitBelow({ of: b }: { of: Pick<Balance, "capability" | "limit"> }) {
   return <small className="unit-below narrow-only">{b.limit != null && <>of <Amount short capability={b.capability} value={b.limit} /></>}<Unit of={b.capability} /></small>;
 }
 
 /** The cells of a row that say how full a budget is. Credits have no usage of a period, so the list shows `usage`. */
 export function BudgetCells({ budget: b, others = 0, usage }: { budget: Balance; others?: number; usage?: ReactNode }) {
   const main = useMainCapability();
+  const name = b.assignment ? budgetName(b) : ""; // a search has rows without a budget
   return (
     <>
       <span role="gridcell" className="with-tag mid-only">
-        <Bar budget={b} />
+        {b.assignment ? <Bar budget={b} /> : <span className="dim">No limit of its own</span>}
         {b.capability !== main && !hasCredits(b) && <em className="others wide-only">{nameOf(b.capability).toLowerCase()}</em>}
         <FromDefault of={b} />
       </span>
       {hasCredits(b)
         ? <span role="gridcell" className="right">{usage ?? <span className="dim narrow-only">Prepaid</span>}</span>
         : <span role="gridcell" className={`right ${tone(fullness(b))}`}><Amount capability={b.capability} value={b.used} /><LimitBelow of={b} /></span>}
-      <span role="gridcell" className="right dim wide-only">{hasCredits(b) ? "Prepaid" : b.limit == null ? "Unlimited" : <Amount capability={b.capability} value={b.limit} />}</span>
-      <span role="gridcell" className="wide-only dim" title={budgetName(b)}>{budgetName(b)}{others > 0 && <small> and {others} more</small>}</span>
+      <span role="gridcell" className="right dim wide-only">{hasCredits(b) ? "Prepaid" : b.limit == null ? name && "Unlimited" : <Amount capability={b.capability} value={b.limit} />}</span>
+      <span role="gridcell" className="wide-only dim" title={name}>{name}{others > 0 && <small> and {others} more</small>}</span>
     </>
   );
 }

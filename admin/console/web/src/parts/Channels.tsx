@@ -13,10 +13,12 @@ import { Beside } from "./Beside";
 import { Confirm } from "./Confirm";
 import { EntityField } from "./EntityField";
 import { FirstStep } from "./FirstStep";
+import { Form, SaveButtons } from "./Form";
 import { Grid, type Column } from "./Grid";
 import { Name } from "./Name";
 import { Failure, Waiting } from "./Say";
 import { Copyable, quote, Same } from "./Same";
+import { Warning } from "./Warning";
 
 type Channel = Schemas["Channel"];
 type Delivery = Schemas["Delivery"];
@@ -60,7 +62,6 @@ function ChannelPanel({ of: c, close }: { of: Channel; close: () => void }) {
   const replay = useChange((delivery: string, a) => take(api.POST("/v1/accounts/{account}/channels/{id}/deliveries/{delivery}/replay", { params: { path: { account: a, ...path, delivery } } })));
   const rotate = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/channels/{id}/rotate", { params: { path: { account: a, ...path } }, body: { overlap_ms: 86_400_000 } })));
   const again = useChange((_: void, a) => edit(["accounts", a, "channels", c.id!], { status: c.status }, { status: "active" }));
-  const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/channels/{id}", { params: { path: { account: a, ...path } } })), close);
   const [deleting, setDeleting] = useState(false);
   const waiting = c.pending ?? 0;
   const last = test.data?.attempts.at(-1);
@@ -87,7 +88,7 @@ function ChannelPanel({ of: c, close }: { of: Channel; close: () => void }) {
       {!data && !error && <Waiting rows={4} />}
       {data?.items.length === 0 && <Text size="sm" c="dimmed">Nothing yet.</Text>}
       <ul className="deliveries" aria-label="Deliveries">{data?.items.map((d) => <Sent key={d.id} of={d} zone={zone} replay={may && d.state !== "pending" ? () => replay.mutate(d.id) : undefined} />)}</ul>
-      {deleting && <Confirm title={`Delete the channel “${c.id}”?`} action="Delete" close={() => setDeleting(false)} change={remove} same={{ cli: `channel delete ${quote(account)} ${quote(c.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/channels/${c.id}` } }}>{goes(c)} receives no more alerts.{waiting > 0 && <> <b>{waiting} {waiting === 1 ? "delivery" : "deliveries"}</b> on the way will not arrive.</>}</Confirm>}
+      {deleting && <Confirm title={`Delete the channel “${c.id}”?`} action="Delete" close={() => setDeleting(false)} then={close} same={{ cli: `channel delete ${quote(account)} ${quote(c.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/channels/${c.id}` } }}>{goes(c)} receives no more alerts.{waiting > 0 && <> <b>{waiting} {waiting === 1 ? "delivery" : "deliveries"}</b> on the way will not arrive.</>}</Confirm>}
     </Beside>
   );
 }
@@ -118,24 +119,21 @@ function ChannelForm({ close }: { close: (id?: string) => void }) {
   const create = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/channels/{id}", { params: { path: { account: a, id } }, body })), (made) => { if (!made.secret) close(id); });
   const cli = `channel set ${quote(account)} ${quote(id || "ID")} ${mail ? [...to.map((t) => `--email ${quote(t)}`), ...(concerned ? ["--email-concerned"] : [])].join(" ") : `--${type} ${quote(url || "URL")}`}${hears.length ? ` --events ${quote(hears.join(","))}` : ""}${entity ? ` --entity ${quote(entity)}` : ""}`;
   return (
-    <Modal opened onClose={() => close(create.data?.id)} title={create.data?.secret ? `The secret of “${id}”` : "New channel"} size="lg" closeOnClickOutside={!create.data} closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={() => close(create.data?.id)} title={create.data?.secret ? `The secret of “${id}”` : "New channel"} size="lg" closeOnClickOutside={!create.data}>
       {create.data?.secret ? (
         <Stack gap="sm"><Text size="sm">It signs every request, so that the receiver can verify the sender (Standard Webhooks). Copy it now. It is not shown again.</Text><Copyable text={create.data.secret} label="Secret" /><Group justify="end"><Button onClick={() => close(id)}>Done</Button></Group></Stack>
       ) : (
-        <form onSubmit={(e) => { e.preventDefault(); create.mutate(); }}>
-          <Stack gap="sm">
-            <SegmentedControl aria-label="By" value={type} onChange={(v) => setType(v as typeof type)} data={[{ value: "slack", label: "Slack" }, { value: "email", label: "Email" }, { value: "webhook", label: "Webhook" }]} />
-            <TextInput label="Name" placeholder="e.g. finance" value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />
-            {mail ? <TagsInput label="To" placeholder={to.length ? "" : "ada@acme.test"} value={to} onChange={setTo} description="Each gets at most one email a minute" /> : <TextInput label="Address" placeholder={type === "slack" ? "https://hooks.slack.com/services/…" : "https://example.com/bursar"} value={url} onChange={(e) => setURL(e.currentTarget.value)} required />}
-            {mail && <Checkbox label="Also write to those concerned" description="The member or the leads whose budget or spike it is, and those who may decide a request" checked={concerned} onChange={(e) => setConcerned(e.currentTarget.checked)} />}
-            {mail && !me.sendsMail && <Box role="status" color="orange" variant="light" p="xs">This cluster has no mail server, so the channel cannot deliver until an operator starts the nodes with --smtp-url.</Box>}
-            <MultiSelect label="Events" placeholder={hears.length ? "" : "everything"} value={hears} onChange={setHears} data={Object.entries(events).map(([value, label]) => ({ value, label }))} />
-            <EntityField label="Only for" placeholder={whole ? "The whole account" : ""} required={!whole} value={entity} onChange={setEntity} />
-            <Failure error={create.error} />
-            <Group justify="end"><Button variant="default" onClick={() => close()}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!id || (mail ? !to.length && !concerned : !url)}>Create</Button></Group>
-            <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/channels/${id || "ID"}`, body }} />
-          </Stack>
-        </form>
+        <Form submit={() => create.mutate()}>
+          <SegmentedControl aria-label="By" value={type} onChange={(v) => setType(v as typeof type)} data={[{ value: "slack", label: "Slack" }, { value: "email", label: "Email" }, { value: "webhook", label: "Webhook" }]} />
+          <TextInput label="Name" placeholder="e.g. finance" value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />
+          {mail ? <TagsInput label="To" placeholder={to.length ? "" : "ada@acme.test"} value={to} onChange={setTo} description="Each gets at most one email a minute" /> : <TextInput label="Address" placeholder={type === "slack" ? "https://hooks.slack.com/services/…" : "https://example.com/bursar"} value={url} onChange={(e) => setURL(e.currentTarget.value)} required />}
+          {mail && <Checkbox label="Also write to those concerned" description="The member or the leads whose budget or spike it is, and those who may decide a request" checked={concerned} onChange={(e) => setConcerned(e.currentTarget.checked)} />}
+          {mail && !me.sendsMail && <Warning>This cluster has no mail server, so the channel cannot deliver until an operator starts the nodes with --smtp-url.</Warning>}
+          <MultiSelect label="Events" placeholder={hears.length ? "" : "everything"} value={hears} onChange={setHears} data={Object.entries(events).map(([value, label]) => ({ value, label }))} />
+          <EntityField label="Only for" placeholder={whole ? "The whole account" : ""} required={!whole} value={entity} onChange={setEntity} />
+          <SaveButtons save={create} label="Create" disabled={!id || (mail ? !to.length && !concerned : !url)} close={() => close()} />
+          <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/channels/${id || "ID"}`, body }} />
+        </Form>
       )}
     </Modal>
   );

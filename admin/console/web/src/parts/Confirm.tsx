@@ -4,8 +4,9 @@ import type { UseMutationResult } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { show } from "../api/amount";
 import type { Problem } from "../api/client";
+import { send, type Write } from "../api/edit";
 import { useChain, useMay } from "../api/me";
-import { useAsk, type Balance } from "../api/queries";
+import { useAsk, useChange, type Balance } from "../api/queries";
 import { span } from "../api/time";
 import { top } from "../api/top";
 import { Failure } from "./Say";
@@ -13,10 +14,13 @@ import { Same } from "./Same";
 
 type Props = {
   title: string; action: string; calm?: boolean; disabled?: boolean; close: () => void; children: ReactNode;
-  change: UseMutationResult<unknown, Problem, void>; same: Parameters<typeof Same>[0];
+  /** It sends the call that it shows, unless it is given a change of its own. */
+  same: Parameters<typeof Same>[0]; change?: UseMutationResult<unknown, Problem, void>; then?: () => void;
 };
 
-export function Confirm({ title, action, calm, disabled, close, change, same, children }: Props) {
+export function Confirm({ title, action, calm, disabled, close, change: own, then, same, children }: Props) {
+  const shown = useChange<void, unknown>(() => send(same.call as Write), then);
+  const change = own ?? shown;
   return (
     <Modal opened onClose={close} title={title}>
       <Stack gap="sm">

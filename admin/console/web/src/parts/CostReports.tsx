@@ -75,9 +75,8 @@ export function NewCostReport() {
 }
 
 function Delete({ of: { own, id = "" }, account, close }: { of: CostReport; account: string; close: () => void }) {
-  const remove = useChange((_: void, a) => take(own ? api.DELETE("/v1/accounts/{account}/cost-reports/{id}", { params: { path: { account: a, id } } }) : api.DELETE("/v1/cost-reports/{id}", { params: { path: { id } } })));
   return (
-    <Confirm title={`Delete the cost report “${id}”?`} action="Delete" close={close} change={remove} same={{ cli: `cost-report delete ${quote(id)}${accountFlag(own, account)}`, call: { method: "DELETE", path: pathOf(own, account, id) } }}>
+    <Confirm title={`Delete the cost report “${id}”?`} action="Delete" close={close} same={{ cli: `cost-report delete ${quote(id)}${accountFlag(own, account)}`, call: { method: "DELETE", path: pathOf(own, account, id) } }}>
       Reconciliation stops. The admin key and the results are deleted.
     </Confirm>
   );

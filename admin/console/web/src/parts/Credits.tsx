@@ -2,10 +2,9 @@
 import { Button, Text } from "@mantine/core";
 import { useState } from "react";
 import { show } from "../api/amount";
-import { del, post } from "../api/client";
 import { creditTone, dayOf, hasCredits, useDebits, useGrants, type CreditGrant, type Credits } from "../api/credits";
 import { useChain } from "../api/me";
-import { useAccount, useChange, type Balance } from "../api/queries";
+import { useAccount, type Balance } from "../api/queries";
 import { periodOf } from "../api/time";
 import { noun, quantity } from "../api/words";
 import { place } from "../place";
@@ -125,9 +124,8 @@ export function CreditHistory({ budget: b, may }: { budget: Balance; may: boolea
 function VoidGrant({ budget: b, grant: g, close }: { budget: Balance; grant: CreditGrant; close: () => void }) {
   const { id: account } = useAccount();
   const grant = g.id ?? "";
-  const change = useChange((_: void, a) => del("/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}", { account: a, id: b.assignment, grant }));
   return (
-    <Confirm title={`Void “${g.reason || grant}”?`} action="Void" close={close} change={change}
+    <Confirm title={`Void “${g.reason || grant}”?`} action="Void" close={close}
       same={{ cli: `credit void ${quote(account)} ${quote(b.assignment)} ${lastArgument(grant)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/assignments/${b.assignment}/credit-grants/${encodeURIComponent(grant)}` } }}>
       This takes away the <b>{quantity(b.capability, g.remaining ?? 0)}</b> that remain{g.renews_at && ", and ends the renewals"}. What was spent stays spent. It cannot be undone.
     </Confirm>
@@ -137,9 +135,8 @@ function VoidGrant({ budget: b, grant: g, close }: { budget: Balance; grant: Cre
 function EndGrant({ budget: b, grant: g, close }: { budget: Balance; grant: CreditGrant; close: () => void }) {
   const { id: account, zone } = useAccount();
   const grant = g.id ?? "";
-  const change = useChange((_: void, a) => post("/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}/end", { account: a, id: b.assignment, grant }));
   return (
-    <Confirm title={`End “${g.reason || grant}”?`} action="End renewals" close={close} change={change}
+    <Confirm title={`End “${g.reason || grant}”?`} action="End renewals" close={close}
       same={{ cli: `credit end ${quote(account)} ${quote(b.assignment)} ${lastArgument(grant)}`, call: { method: "POST", path: `/v1/accounts/${account}/assignments/${b.assignment}/credit-grants/${encodeURIComponent(grant)}/end` } }}>
       It no longer renews. The <b>{quantity(b.capability, g.remaining ?? 0)}</b> that remain can be spent until {dayOf(g.renews_at ?? "", zone)}. It cannot be undone.
     </Confirm>

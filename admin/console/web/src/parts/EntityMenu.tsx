@@ -31,8 +31,6 @@ export function EntityMenu({ of: k }: { of: Kin }) {
   const books = useMe().holds("ledger:book") && !!k.parent;
   const { usual } = useChildTypes(k);
   const mayAdd = useMayBelow("entity:write", k.id) && !!usual && !k.archived && (k.type !== "team" || !!place.root);
-  const path = { account, id: k.id };
-  const archive = useChange((_: void) => post("/v1/accounts/{account}/entities/{id}/archive", path));
   return (
     <>
       <Actions of={k.name || k.id} items={[
@@ -49,7 +47,7 @@ export function EntityMenu({ of: k }: { of: Kin }) {
       {doing === "plan" && <ChangePlan of={k} close={close} />}
       {doing === "move" && <Move of={k} close={close} />}
       {doing === "archive" && (
-        <Confirm title={`Archive ${k.name || k.id}?`} action="Archive" close={close} change={archive} same={{ cli: `entity archive ${quote(account)} ${quote(k.id)}`, call: { method: "POST", path: `/v1/accounts/${account}/entities/${k.id}/archive` } }}>
+        <Confirm title={`Archive ${k.name || k.id}?`} action="Archive" close={close} same={{ cli: `entity archive ${quote(account)} ${quote(k.id)}`, call: { method: "POST", path: `/v1/accounts/${account}/entities/${k.id}/archive` } }}>
           Its calls are refused on every node, and those of {k.children ? <b>everything below it</b> : "its keys"}. It can be restored.<WhatStops entity={k.id} />
         </Confirm>
       )}

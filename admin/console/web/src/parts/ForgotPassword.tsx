@@ -1,10 +1,11 @@
 // A forgotten password: asking for the mail, and the page that its link opens.
-import { Anchor, Button, Paper, PasswordInput, Stack, Text, Title } from "@mantine/core";
+import { Anchor, Button, PasswordInput, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState, type ReactNode } from "react";
 import { session, type Problem } from "../api/client";
 import { Field } from "./controls";
-import { Mark } from "./Mark";
+import { Entrance } from "./Entrance";
+import { Form } from "./Form";
 import { Failure, Note } from "./Say";
 
 /** Without its code a problem gets no promise of an automatic retry, which these forms do not make. */
@@ -12,16 +13,12 @@ const plain = (p: Problem | null) => p && { ...p, code: "", detail: p.detail || 
 
 function Card({ title, submit, back, children }: { title: string; submit: () => void; back: () => void; children: ReactNode }) {
   return (
-    <main className="sign-in">
-      <Paper withBorder p="xl" w="min(25rem, 100%)" component="form" onSubmit={(e) => { e.preventDefault(); submit(); }}>
-        <Stack gap="sm">
-          <Mark size={34} />
-          <Title order={1} size="h3">{title}</Title>
-          {children}
-          <Anchor component="button" type="button" size="sm" onClick={back}>Back to sign-in</Anchor>
-        </Stack>
-      </Paper>
-    </main>
+    <Entrance title={title}>
+      <Form submit={submit}>
+        {children}
+        <Anchor component="button" type="button" size="sm" onClick={back}>Back to sign-in</Anchor>
+      </Form>
+    </Entrance>
   );
 }
 
@@ -47,7 +44,7 @@ export function ResetPassword({ token, back }: { token: string; back: () => void
     <Card title={reset.isSuccess ? "Password changed" : "Choose a new password"} submit={reset.mutate} back={back}>
       {reset.isSuccess ? <Text size="sm" role="status">Your sessions and personal tokens have ended, and your passkeys are removed. Sign in with the new password.</Text> : <>
         <Failure error={plain(reset.error)} />
-        <PasswordInput label="New password" description="At least 15 characters, or 8 with 2FA" autoComplete="new-password" autoFocus value={password} onChange={(e) => setPassword(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }} />
+        <PasswordInput label="New password" description="At least 15 characters, or 8 with 2FA" autoComplete="new-password" autoFocus value={password} onChange={(e) => setPassword(e.currentTarget.value)} />
         <Button type="submit" size="sm" loading={reset.isPending} disabled={!password}>Change password</Button>
       </>}
     </Card>

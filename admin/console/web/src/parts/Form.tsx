@@ -1,12 +1,12 @@
 // The frame of every form: its fields, then one box of warnings and one button that saves.
-import { Button, Group, Modal, Stack, type ModalProps } from "@mantine/core";
-import { useContext, useState, type FormEvent, type ReactNode } from "react";
+import { Button, Group, Modal, Stack, type ModalProps, type StackProps } from "@mantine/core";
+import { useContext, useState, type FormEvent } from "react";
 import type { Problem } from "../api/client";
 import { Objected, type CheckedSave } from "./CheckedSave";
 import { Failure } from "./Say";
 import { WarningBox } from "./Warning";
 
-type FormProps = { submit: () => unknown; mt?: string; children: ReactNode };
+type FormProps = Omit<StackProps, "title"> & { submit: () => unknown };
 
 export function Form({ submit, ...stack }: FormProps) {
   const [element, place] = useState<HTMLElement | null>(null);

@@ -3,9 +3,8 @@ import { Button, Group, Text } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../address";
 import { exact } from "../api/amount";
-import { api, take } from "../api/client";
 import { useMe } from "../api/me";
-import { useAccount, useChange } from "../api/queries";
+import { useAccount } from "../api/queries";
 import { useMCPHealth, useMCPServers, type MCPServer } from "../api/services";
 import { Card } from "./Card";
 import { Confirm } from "./Confirm";
@@ -33,10 +32,6 @@ export function MCPServers() {
   const health = useMCPHealth();
   const [editing, setEditing] = useState<MCPServer>();
   const [deleting, setDeleting] = useState<MCPServer>();
-  const remove = useChange((_: void, a) => {
-    const id = deleting!.id!;
-    return take(deleting!.own ? api.DELETE("/v1/accounts/{account}/mcp-servers/{id}", { params: { path: { account: a, id } } }) : api.DELETE("/v1/mcp-servers/{id}", { params: { path: { id } } }));
-  });
   const tools = (
     <Group gap="sm">
       {me.can("ledger:read") && <Text size="xs"><To page="explore" q={{ by: "tool" }}>Spend by tool</To></Text>}
@@ -73,7 +68,7 @@ export function MCPServers() {
       )}
       {(editing || query.new === "mcp-server") && <MCPServerForm of={editing} taken={items ?? []} close={() => { setEditing(undefined); set({ new: undefined }, { replace: true }); }} />}
       {deleting && (
-        <Confirm title={`Delete the MCP server “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} change={remove}
+        <Confirm title={`Delete the MCP server “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)}
           same={{ cli: `mcp-server delete ${quote(deleting.id!)}${deleting.own ? ` --account ${quote(account)}` : ""}`, call: { method: "DELETE", path: `${deleting.own ? `/v1/accounts/${account}` : "/v1"}/mcp-servers/${deleting.id}` } }}>
           {deleting.own ? "This account’s" : "All accounts’"} agents lose its tools, and its credential is deleted. Calls in progress finish.
         </Confirm>

@@ -1,13 +1,14 @@
 // A person's own name and address, and the end of the link that proves a new address.
 import { Alert, Button, Group, PasswordInput, Stack, Text } from "@mantine/core";
-import { useState, type SyntheticEvent } from "react";
+import { useState } from "react";
 import { useAddress } from "../address";
 import { api, session, take, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useChange } from "../api/queries";
 import { Card } from "./Card";
 import { Field } from "./controls";
-import { Failure } from "./Say";
+import { Form } from "./Form";
+import { Failure, Note, Result } from "./Say";
 
 export function NameAndEmail({ of: person }: { of: Schemas["Person"] }) {
   const needsCode = useMe().factors.includes("totp");
@@ -27,46 +28,33 @@ export function NameAndEmail({ of: person }: { of: Schemas["Person"] }) {
     setCode("");
     return `A link is on its way to ${email}. Open it within an hour to change your address.`;
   });
-  function submit(e: SyntheticEvent) {
-    e.preventDefault();
-    save.mutate();
-  }
   return (
     <Card title="Name and email">
-      <form onSubmit={submit}>
-        <Stack gap="sm">
+      <Form submit={() => save.mutate()}>
+        <Group grow align="start">
+          <Field label="Your name" autoComplete="name" value={name} onChange={setName} />
+          <Field label="Your address" type="email" value={email} onChange={setEmail} />
+        </Group>
+        {hasNewEmail && (
           <Group grow align="start">
-            <Field label="Your name" autoComplete="name" value={name} onChange={setName} />
-            <Field label="Your address" type="email" value={email} onChange={setEmail} />
+            <PasswordInput
+              label="Your password"
+              autoComplete="current-password"
+              value={password}
+              onChange={(e) => setPassword(e.currentTarget.value)}
+            />
+            {needsCode && <Field label="2FA code" autoComplete="one-time-code" value={code} onChange={setCode} />}
           </Group>
-          {hasNewEmail && (
-            <Group grow align="start">
-              <PasswordInput
-                label="Your password"
-                autoComplete="current-password"
-                value={password}
-                onChange={(e) => setPassword(e.currentTarget.value)}
-                visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }}
-              />
-              {needsCode && <Field label="2FA code" autoComplete="one-time-code" value={code} onChange={setCode} />}
-            </Group>
-          )}
-          <Text size="xs" c="dimmed">
-            A new address gets a link first. Your keys, limits and history stay yours.
-          </Text>
-          <Failure error={save.error} />
-          {save.data && (
-            <Text size="sm" role="status">
-              {save.data}
-            </Text>
-          )}
-          <Group>
-            <Button type="submit" loading={save.isPending} disabled={hasNewEmail ? !password : !hasNewName}>
-              {hasNewEmail ? "Send the link" : "Update"}
-            </Button>
-          </Group>
-        </Stack>
-      </form>
+        )}
+        <Note size="xs">A new address gets a link first. Your keys, limits and history stay yours.</Note>
+        <Failure error={save.error} />
+        {save.data && <Result>{save.data}</Result>}
+        <Group>
+          <Button type="submit" loading={save.isPending} disabled={hasNewEmail ? !password : !hasNewName}>
+            {hasNewEmail ? "Send the link" : "Update"}
+          </Button>
+        </Group>
+      </Form>
     </Card>
   );
 }

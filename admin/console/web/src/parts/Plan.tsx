@@ -1,5 +1,5 @@
 // A customer's plan: its period, what happens next, and the periods that have closed.
-import { Badge, Button, Group, Text } from "@mantine/core";
+import { Badge, Button, Group } from "@mantine/core";
 import { useState, type ReactNode } from "react";
 import { show } from "../api/amount";
 import { dayOf } from "../api/credits";
@@ -10,7 +10,7 @@ import { quantity } from "../api/words";
 import { place } from "../place";
 import { SmallButton } from "./controls";
 import { PlanForm } from "./PlanForm";
-import { Failure, Warnings } from "./Say";
+import { Failure, Note, Warnings } from "./Say";
 import "./credits.css";
 
 export const planStatuses: Record<string, string> = {
@@ -147,9 +147,7 @@ function ClosedPeriods({ entity, nameOfPlan }: { entity: string; nameOfPlan: (id
         </Button>
       )}
       {data.next && limit === mostShown && (
-        <Text size="xs" c="dimmed">
-          The latest {mostShown.toLocaleString("en")} are shown.
-        </Text>
+        <Note size="xs">The latest {mostShown.toLocaleString("en")} are shown.</Note>
       )}
     </details>
   );

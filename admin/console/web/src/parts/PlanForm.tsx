@@ -1,5 +1,5 @@
 // Puts a customer on a plan, or changes, pauses or cancels it. Only the fields that were changed are saved.
-import { Button, Group, Modal, NumberInput, Select, SimpleGrid, Text } from "@mantine/core";
+import { NumberInput, Select, SimpleGrid } from "@mantine/core";
 import { useState } from "react";
 import { parseAmount, typed } from "../api/amount";
 import type { Schemas } from "../api/client";
@@ -9,9 +9,9 @@ import { allowanceText, hasPlan, priceError, priceOf, type Plan } from "../api/p
 import { useAccount, useChange } from "../api/queries";
 import { hourMinute, isoDay, momentOn } from "../api/time";
 import { Check, Field } from "./controls";
-import { Form } from "./Form";
+import { FormDialog, SaveButtons } from "./Form";
 import { flags, quote, Same } from "./Same";
-import { Failure } from "./Say";
+import { Result } from "./Say";
 
 /** Choices of a list that are no policy's id. */
 const cancel = " cancel";
@@ -61,113 +61,104 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
     else setThen({ at, plan: choice, quantity: then?.quantity ?? seats, overage_limit: then?.overage_limit });
   }
   return (
-    <Modal opened onClose={() => close()} title={`Plan of ${name}`} size="lg">
-      <Form submit={() => save.mutate()}>
-        <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
-          <Select
-            {...longPicker}
-            label="Plan"
-            value={plan || cancel}
-            onChange={(v) => v && choosePlan(v === cancel ? "" : v)}
-            data={[...plans, { value: cancel, label: was.plan ? "None: cancel now" : "None yet" }]}
-          />
-          {plan && <Seats label="Seats" value={seats} onChange={setSeats} />}
-        </SimpleGrid>
-        <Text size="sm" role="status">
-          {plan && terms && `${allowanceText(terms)}. `}
-          {plan && was.plan && "A higher allowance is granted at once, and a lower one from the next renewal."}
-          {!plan && was.plan && "No further allowance comes. What remains lasts until the period ends, and packs stay."}
-        </Text>
-        <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
+    <FormDialog title={`Plan of ${name}`} size="lg" close={() => close()} submit={() => save.mutate()}>
+      <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
+        <Select
+          {...longPicker}
+          label="Plan"
+          value={plan || cancel}
+          onChange={(v) => v && choosePlan(v === cancel ? "" : v)}
+          data={[...plans, { value: cancel, label: was.plan ? "None: cancel now" : "None yet" }]}
+        />
+        {plan && <Seats label="Seats" value={seats} onChange={setSeats} />}
+      </SimpleGrid>
+      <Result>
+        {plan && terms && `${allowanceText(terms)}. `}
+        {plan && was.plan && "A higher allowance is granted at once, and a lower one from the next renewal."}
+        {!plan && was.plan && "No further allowance comes. What remains lasts until the period ends, and packs stay."}
+      </Result>
+      <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
+        <Moment
+          label="Billing day"
+          hint={hasPlan(was) ? "Any renewal" : "Empty: when the plan begins"}
+          value={anchor}
+          onChange={(at) => setAnchor(at || was.anchor)}
+        />
+        <Field
+          label="Overage limit"
+          description="Beyond all credits, in each period"
+          placeholder="None"
+          inputMode="decimal"
+          value={overage}
+          error={isOverageWrong && "Enter a number, such as 500"}
+          onChange={setOverage}
+        />
+        <Field
+          label="Own price"
+          description="Of a seat, in your invoice currency"
+          placeholder="The plan’s"
+          inputMode="decimal"
+          value={price}
+          error={priceError(price)}
+          onChange={setPrice}
+        />
+        <Select
+          {...longPicker}
+          label="Next change"
+          description="A trial’s end, a downgrade or a cancellation"
+          value={then ? then.plan || cancel : stay}
+          onChange={chooseNext}
+          data={[{ value: stay, label: "None" }, { value: cancel, label: "Cancel the plan" }, ...plans]}
+        />
+        {then && (
           <Moment
-            label="Billing day"
-            hint={hasPlan(was) ? "Any renewal" : "Empty: when the plan begins"}
-            value={anchor}
-            onChange={(at) => setAnchor(at || was.anchor)}
-          />
-          <Field
-            label="Overage limit"
-            description="Beyond all credits, in each period"
-            placeholder="None"
-            inputMode="decimal"
-            value={overage}
-            error={isOverageWrong && "Enter a number, such as 500"}
-            onChange={setOverage}
-          />
-          <Field
-            label="Own price"
-            description="Of a seat, in your invoice currency"
-            placeholder="The plan’s"
-            inputMode="decimal"
-            value={price}
-            error={priceError(price)}
-            onChange={setPrice}
-          />
-          <Select
-            {...longPicker}
-            label="Next change"
-            description="A trial’s end, a downgrade or a cancellation"
-            value={then ? then.plan || cancel : stay}
-            onChange={chooseNext}
-            data={[{ value: stay, label: "None" }, { value: cancel, label: "Cancel the plan" }, ...plans]}
-          />
-          {then && (
-            <Moment
-              label="Changes on"
-              hint="A past time applies at once"
-              value={then.at}
-              onChange={(at) => setThen({ ...then, at })}
-            />
-          )}
-          {then?.plan && (
-            <Seats
-              label="Seats after the change"
-              hint="Of the next plan"
-              value={then.quantity ?? 1}
-              onChange={(quantity) => setThen({ ...then, quantity })}
-            />
-          )}
-        </SimpleGrid>
-        {then?.plan && !!overageLimit && (
-          <Check
-            label="End overage with that change"
-            checked={then.overage_limit === 0}
-            onChange={(on) => setThen({ ...then, overage_limit: on ? 0 : undefined })}
+            label="Changes on"
+            hint="A past time applies at once"
+            value={then.at}
+            onChange={(at) => setThen({ ...then, at })}
           />
         )}
-        {canExtend && (
-          <Check
-            label="Extend the present period to that day"
-            description="No new credits, as for a longer trial. The next change waits until then."
-            checked={extend}
-            onChange={setExtend}
+        {then?.plan && (
+          <Seats
+            label="Seats after the change"
+            hint="Of the next plan"
+            value={then.quantity ?? 1}
+            onChange={(quantity) => setThen({ ...then, quantity })}
           />
         )}
+      </SimpleGrid>
+      {then?.plan && !!overageLimit && (
         <Check
-          label="Paused"
-          description="Withholds the allowance, renewals and overage. Packs can still be spent."
-          checked={paused}
-          onChange={setPaused}
+          label="End overage with that change"
+          checked={then.overage_limit === 0}
+          onChange={(on) => setThen({ ...then, overage_limit: on ? 0 : undefined })}
         />
-        <Failure error={save.error} />
-        <Group justify="end">
-          <Button variant="default" onClick={() => close()}>
-            Back
-          </Button>
-          <Button
-            type="submit"
-            loading={save.isPending}
-            disabled={isOverageWrong || !!priceError(price) || then?.at === ""}
-          >
-            Save
-          </Button>
-        </Group>
-        <Same
-          cli={`entity plan ${quote(account)} ${quote(entity)} ${commandOf(body, capability)}`}
-          call={{ method: "PUT", path: `/v1/accounts/${account}/entities/${entity}/plan`, from: form.from, body }}
+      )}
+      {canExtend && (
+        <Check
+          label="Extend the present period to that day"
+          description="No new credits, as for a longer trial. The next change waits until then."
+          checked={extend}
+          onChange={setExtend}
         />
-      </Form>
-    </Modal>
+      )}
+      <Check
+        label="Paused"
+        description="Withholds the allowance, renewals and overage. Packs can still be spent."
+        checked={paused}
+        onChange={setPaused}
+      />
+      <SaveButtons
+        save={save}
+        label="Save"
+        disabled={isOverageWrong || !!priceError(price) || then?.at === ""}
+        close={() => close()}
+      />
+      <Same
+        cli={`entity plan ${quote(account)} ${quote(entity)} ${commandOf(body, capability)}`}
+        call={{ method: "PUT", path: `/v1/accounts/${account}/entities/${entity}/plan`, from: form.from, body }}
+      />
+    </FormDialog>
   );
 }
 

@@ -1,7 +1,6 @@
 // What each role allows: the built-in ones, and those of the account.
 import { Badge, Button, Group, MultiSelect, Select } from "@mantine/core";
 import { useState } from "react";
-import { del } from "../api/client";
 import { useEdit } from "../api/edit";
 import { useMe } from "../api/me";
 import { useAccount, useChange } from "../api/queries";
@@ -23,7 +22,6 @@ export function Roles() {
   const { id: account } = useAccount();
   const [editing, setEditing] = useState<Role | "new">();
   const [deleting, setDeleting] = useState<Role>();
-  const remove = useChange((_: void, a) => del("/v1/accounts/{account}/roles/{id}", { account: a, id: deleting!.id! }));
   const writes = me.holds("role:write");
   return (
     <section className="card" aria-label="Roles">
@@ -40,7 +38,7 @@ export function Roles() {
         ))}</tbody>
       </table></div>
       {editing && <RoleForm of={editing === "new" ? undefined : editing} close={() => setEditing(undefined)} />}
-      {deleting && <Confirm title={`Delete the role “${deleting.name}”?`} action="Delete" close={() => setDeleting(undefined)} change={remove} same={{ cli: `role delete ${quote(account)} ${quote(deleting.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/roles/${deleting.id}` } }}>A role in use cannot be deleted: remove it from its members first.</Confirm>}
+      {deleting && <Confirm title={`Delete the role “${deleting.name}”?`} action="Delete" close={() => setDeleting(undefined)} same={{ cli: `role delete ${quote(account)} ${quote(deleting.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/roles/${deleting.id}` } }}>A role in use cannot be deleted: remove it from its members first.</Confirm>}
     </section>
   );
 }

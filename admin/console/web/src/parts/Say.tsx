@@ -9,6 +9,9 @@ import { Warning } from "./Warning";
 /** A remark in grey. */
 export const Note = (props: TextProps & { children: ReactNode }) => <Text size="sm" c="dimmed" {...props} />;
 
+/** What a choice or a change leads to. A screen reader says it when it appears. */
+export const Result = (props: TextProps & { children: ReactNode }) => <Text size="sm" role="status" {...props} />;
+
 /** An error, with what to do next. */
 export function Failure({ error, retry }: { error: Problem | null | undefined; retry?: () => void }) {
   if (!error) return null;

@@ -1,12 +1,13 @@
 // Employees sign in with SSO, a password or a passkey. Access tokens are for operators, and behind a link.
-import { Anchor, Button, Code, Paper, PasswordInput, Stack, Text, Title } from "@mantine/core";
+import { Anchor, Button, Code, PasswordInput, Text } from "@mantine/core";
 import { IconFingerprint } from "@tabler/icons-react";
-import { useEffect, useState, type ReactNode } from "react";
+import { useEffect, useState } from "react";
 import { session, type Problem } from "../api/client";
 import { Field } from "./controls";
+import { Entrance } from "./Entrance";
 import { ForgotPassword } from "./ForgotPassword";
-import { Mark } from "./Mark";
-import { Failure } from "./Say";
+import { Form } from "./Form";
+import { Failure, Note } from "./Say";
 import { SingleSignOn, ssoLink } from "./SingleSignOn";
 
 type Way = "usual" | "password" | "token" | "sso" | "forgot";
@@ -90,43 +91,22 @@ export function SignIn({
     </>
   );
   return (
-    <main className="sign-in">
-      <Paper withBorder p="xl" w="min(25rem, 100%)">
-        <Stack gap="sm">
-          <Mark size={34} />
-          <Title order={1} size="h3">
-            Sign in to Bursar
-          </Title>
-          {forLogin && <Text size="sm">Then you can approve the login from your terminal.</Text>}
-          {problem?.code === "second_factor_required" ? (
-            <Text size="sm" role="alert">
-              Enter the code from your authenticator app, or a recovery code.
-            </Text>
-          ) : (
-            <Failure error={problem} />
-          )}
-          {way === "token" ? <TokenForm attempt={attempt} back={() => choose("usual")} /> : employeeWays}
-        </Stack>
-      </Paper>
-    </main>
+    <Entrance title="Sign in to Bursar">
+      {forLogin && <Text size="sm">Then you can approve the login from your terminal.</Text>}
+      {problem?.code === "second_factor_required" ? (
+        <Text size="sm" role="alert">
+          Enter the code from your authenticator app, or a recovery code.
+        </Text>
+      ) : (
+        <Failure error={problem} />
+      )}
+      {way === "token" ? <TokenForm attempt={attempt} back={() => choose("usual")} /> : employeeWays}
+    </Entrance>
   );
 }
 
 const Link = (props: { onClick: () => void; children: string }) => (
   <Anchor component="button" type="button" size="xs" ta="left" {...props} />
-);
-
-const Form = ({ submit, children }: { submit: () => void; children: ReactNode }) => (
-  <Stack
-    gap="sm"
-    component="form"
-    onSubmit={(e) => {
-      e.preventDefault();
-      submit();
-    }}
-  >
-    {children}
-  </Stack>
 );
 
 type PasswordProps = {
@@ -164,7 +144,6 @@ function PasswordForm({ attempt, email, setEmail, isFirst, forgot }: PasswordPro
         withAsterisk={false}
         value={password}
         onChange={(e) => setPassword(e.currentTarget.value)}
-        visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }}
       />
       {asksCode && (
         <Field
@@ -200,10 +179,10 @@ function TokenForm({ attempt, back }: { attempt: Attempt; back: () => void }) {
       <Button type="submit" size="sm" loading={attempt.busy} disabled={!token.trim()}>
         Sign in
       </Button>
-      <Text size="xs" c="dimmed">
+      <Note size="xs">
         For a new install, open the link that <Code>bursar serve</Code> has printed, or use the token in the file{" "}
         <Code>root-token</Code> in its data directory.
-      </Text>
+      </Note>
       <Link onClick={back}>Back</Link>
     </Form>
   );

@@ -1,10 +1,11 @@
 // Starts SSO with an account's identity provider, and comes back to the page that is open.
-import { Anchor, Button, Paper, Stack, Text, Title } from "@mantine/core";
+import { Anchor, Button, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { get, node, type Problem } from "../api/client";
 import { Field } from "./controls";
-import { Mark } from "./Mark";
+import { Entrance } from "./Entrance";
+import { Form } from "./Form";
 import { Failure } from "./Say";
 
 export const ssoLink = (account: string, provider: string) =>
@@ -18,24 +19,20 @@ export function SingleSignOn({ back }: { back: () => void }) {
     onSuccess: (providers, id) => { if (providers.length === 1) location.assign(ssoLink(id, providers[0]!)); },
   });
   return (
-    <main className="sign-in">
-      <Paper withBorder p="xl" w="min(25rem, 100%)">
-        <Stack gap="sm" component="form" onSubmit={(e) => { e.preventDefault(); find.mutate(account.trim()); }}>
-          <Mark size={34} />
-          <Title order={1} size="h3">Sign in with SSO</Title>
-          <Failure error={find.error} />
-          {find.data?.length === 0 && <Text size="sm" role="alert">No account with this ID has SSO. Ask your admin for the ID.</Text>}
-          <Field label="Account ID" placeholder="e.g. acme" autoFocus value={account} onChange={(text) => { setAccount(text); find.reset(); }} />
-          {find.data && find.data.length > 1
-            ? find.data.map((provider) => (
-              <Button key={provider} component="a" size="sm" variant="default" href={ssoLink(find.variables, provider)}>
-                Continue with {provider}
-              </Button>
-            ))
-            : <Button type="submit" size="sm" loading={find.isPending} disabled={!account.trim()}>Continue</Button>}
-          <Anchor component="button" type="button" size="xs" ta="left" onClick={back}>Sign in another way</Anchor>
-        </Stack>
-      </Paper>
-    </main>
+    <Entrance title="Sign in with SSO">
+      <Form submit={() => find.mutate(account.trim())}>
+        <Failure error={find.error} />
+        {find.data?.length === 0 && <Text size="sm" role="alert">No account with this ID has SSO. Ask your admin for the ID.</Text>}
+        <Field label="Account ID" placeholder="e.g. acme" autoFocus value={account} onChange={(text) => { setAccount(text); find.reset(); }} />
+        {find.data && find.data.length > 1
+          ? find.data.map((provider) => (
+            <Button key={provider} component="a" size="sm" variant="default" href={ssoLink(find.variables, provider)}>
+              Continue with {provider}
+            </Button>
+          ))
+          : <Button type="submit" size="sm" loading={find.isPending} disabled={!account.trim()}>Continue</Button>}
+        <Anchor component="button" type="button" size="xs" ta="left" onClick={back}>Sign in another way</Anchor>
+      </Form>
+    </Entrance>
   );
 }

@@ -1,7 +1,7 @@
 // Who hears of the account's calls. Nothing of a prompt or an answer leaves unless somebody says so here.
 import { Badge, Button, Group, SegmentedControl, Slider, TagsInput, Text } from "@mantine/core";
 import { useState } from "react";
-import { api, del, get, type Schemas } from "../api/client";
+import { get, type Schemas } from "../api/client";
 import { useEdit } from "../api/edit";
 import { useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
@@ -21,7 +21,6 @@ export function Sinks() {
   const { data, error } = useAsk(["sinks"], (a) => get("/v1/accounts/{account}/sinks", { account: a }));
   const [editing, setEditing] = useState<Sink | "new">();
   const [deleting, setDeleting] = useState<Sink>();
-  const remove = useChange((_: void, a) => del("/v1/accounts/{account}/sinks/{id}", { account: a, id: deleting!.id! }));
   const writes = me.can("content:write");
   return (
     <Card title="Log export" tools={writes && <SmallButton onClick={() => setEditing("new")}>New export</SmallButton>}>
@@ -49,7 +48,7 @@ export function Sinks() {
       )}
       {editing && <SinkForm of={editing === "new" ? undefined : editing} close={() => setEditing(undefined)} />}
       {deleting && (
-        <Confirm title={`Delete the export “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} change={remove} same={{ cli: `sink delete ${quote(account)} ${quote(deleting.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/sinks/${deleting.id}` } }}>
+        <Confirm title={`Delete the export “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} same={{ cli: `sink delete ${quote(account)} ${quote(deleting.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/sinks/${deleting.id}` } }}>
           {new URL(deleting.url).host} gets no more requests. It keeps what it has received.
         </Confirm>
       )}

@@ -4,9 +4,9 @@ import type { ReactNode } from "react";
 import { send } from "../api/edit";
 import { useHome } from "../api/home";
 import { useChain, useMay, useMe } from "../api/me";
+import { useNames } from "../api/names";
 import { useAccount, useChange } from "../api/queries";
 import { place } from "../place";
-import { Name } from "./Name";
 import { Failure } from "./Say";
 
 /** `post` is the path below the account that undoes it. Whoever may not do that reads `otherwise`. */
@@ -59,20 +59,13 @@ export function useArchived(entity: string | undefined): string | undefined {
 export function Archived({ entity }: { entity: string }) {
   const archived = useArchived(entity);
   const may = useMay("entity:write", archived);
+  const { name } = useNames(archived ? [archived, entity] : []);
   if (!archived) return null;
   const otherwise = archived === place.root ? askVendor : "An admin above it can restore it.";
   return (
     <Stopped back={{ may, label: "Restore", post: `entities/${encodeURIComponent(archived)}/unarchive`, otherwise }}>
-      <b>
-        <Name id={archived} /> is archived,
-      </b>{" "}
-      so all calls that are charged to it are refused
-      {archived !== entity && (
-        <>
-          , also those of <Name id={entity} />
-        </>
-      )}
-      .
+      <b>{name(archived)} is archived,</b> so all calls that are charged to it are refused
+      {archived !== entity && `, also those of ${name(entity)}`}.
     </Stopped>
   );
 }

@@ -1,9 +1,9 @@
 // Says which lost ledger lines a page lacks, and writes a lost segment off.
 import { Alert } from "@mantine/core";
 import { useState } from "react";
-import { get, post, type Problem, type Schemas } from "../api/client";
+import { get, type Problem, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
-import { useAccount, useAsk, useChange } from "../api/queries";
+import { useAccount, useAsk } from "../api/queries";
 import { moment } from "../api/time";
 import { Confirm } from "./Confirm";
 import { Field, SmallButton } from "./controls";
@@ -46,10 +46,9 @@ function WriteOffForm({ segment, close }: { segment: string; close: () => void }
   const { id: account } = useAccount();
   const [reason, setReason] = useState("");
   const body = { segment, reason: reason.trim() };
-  const change = useChange<void, unknown>(() => post("/v1/accounts/{account}/ledger/write-offs", { account }, body));
   const same = { cli: `ledger write-off${flags({ account, reason: body.reason })} ${lastArgument(segment)}`, call: { method: "POST", path: `/v1/accounts/${encodeURIComponent(account)}/ledger/write-offs`, body } };
   return (
-    <Confirm title="Write off a lost segment" action="Write off" disabled={!body.reason} close={close} change={change} same={same}>
+    <Confirm title="Write off a lost segment" action="Write off" disabled={!body.reason} close={close} same={same}>
       <code style={{ overflowWrap: "anywhere" }}>{segment}</code>
       <ul className="says">
         <li><b>This cannot be undone.</b> First have an operator try to recover the file from a backup, and let a running restore finish.</li>

@@ -8,7 +8,6 @@ import { objectionTo } from "./Preview";
 
 export function useWarnedEdit(action: string) {
   const [held, setHeld] = useState<{ write: Write; objection: Objection }>();
-  const confirmed = useChange<void, unknown>(() => send(held!.write));
   const change = useChange(async (write: Write) => {
     const objection = await objectionTo(write, `${action}?`, "lifts_limit", "lifts_rule", "goes_on");
     if (objection) setHeld({ write, objection });
@@ -19,7 +18,6 @@ export function useWarnedEdit(action: string) {
       title={held.objection.title}
       action={action}
       close={() => setHeld(undefined)}
-      change={confirmed}
       same={{ call: { method: "POST", path: "/v1/edit", body: held.write } }}
     >
       {held.objection.says}

@@ -58,18 +58,14 @@ export function Tasks({ only }: { only?: string }) {
     (account) => Promise.all(offered.map((t) => t.isDone(account))),
     { enabled: !only, refetchInterval: false, placeholderData: undefined },
   ).data;
+  const variant = only ? "filled" : "default"; // a single task is its page's main button
   const shown = only ? offered : offered.filter((_, i) => done?.[i] === false);
   return (
     <>
       {shown.length > 0 && (
         <div className="tasks" role="group" aria-label="Tasks">
           {shown.map((t) => (
-            <Button
-              key={t.id}
-              variant={only ? "filled" : "default"}
-              leftSection={<t.icon size={15} />}
-              onClick={() => set({ task: t.id })}
-            >
+            <Button key={t.id} variant={variant} leftSection={<t.icon size={15} />} onClick={() => set({ task: t.id })}>
               {t.name}
             </Button>
           ))}

@@ -2,10 +2,9 @@
 import { Button, Group } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../../address";
-import { del } from "../../api/client";
 import { defaultText, each, useDefaults, type Default } from "../../api/defaults";
 import { useMay, useMayBelow, useMe } from "../../api/me";
-import { useAccount, useChange } from "../../api/queries";
+import { useAccount } from "../../api/queries";
 import { count, limitText } from "../../api/words";
 import { Beside } from "../../parts/Beside";
 import { Confirm } from "../../parts/Confirm";
@@ -58,7 +57,6 @@ function DefaultPanel({ of: d, close }: { of: Default; close: () => void }) {
   const mayAsMember = d.type ? mayBelow : mayThere; // a subject's budgets are the entity's own
   const may = place.root ? mayBelow && !!d.customer_managed : mayAsMember;
   const [doing, setDoing] = useState<"edit" | "delete">();
-  const remove = useChange((_: void, a) => del("/v1/accounts/{account}/defaults/{id}", { account: a, id: d.id! }), close);
   const teamLimits = usePaged("team limits", d.team_limits ?? []);
   return (
     <Beside title={`Each ${each(d)}`} sub={!place.root && <code>{d.id}</code>} close={close}>
@@ -86,7 +84,7 @@ function DefaultPanel({ of: d, close }: { of: Default; close: () => void }) {
       {d.subject ? <Values of={d} may={may} /> : <Note>Each {each(d)} shows this budget in the <To page="budgets" q={{ entity: d.under }}>tree</To>. Open one there to change its limit.</Note>}
       {doing === "edit" && <DefaultForm of={d} close={() => setDoing(undefined)} />}
       {doing === "delete" && (
-        <Confirm title={place.root ? "Delete this default?" : `Delete “${d.id}”?`} action="Delete" close={() => setDoing(undefined)} change={remove} same={{ cli: `default delete ${quote(account)} ${quote(d.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/defaults/${d.id}` } }}>
+        <Confirm title={place.root ? "Delete this default?" : `Delete “${d.id}”?`} action="Delete" close={() => setDoing(undefined)} then={close} same={{ cli: `default delete ${quote(account)} ${quote(d.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/defaults/${d.id}` } }}>
           Exceptions and the ledger stay.
         </Confirm>
       )}

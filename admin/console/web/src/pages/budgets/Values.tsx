@@ -5,10 +5,10 @@ import { IconSearch } from "@tabler/icons-react";
 import { useState } from "react";
 import { To } from "../../address";
 import { hasCredits } from "../../api/credits";
-import { del, get } from "../../api/client";
+import { get } from "../../api/client";
 import { each, type Default } from "../../api/defaults";
 import { useMayBudget } from "../../api/me";
-import { useAccount, useAsk, useChange, type Balance } from "../../api/queries";
+import { useAccount, useAsk, type Balance } from "../../api/queries";
 import { date } from "../../api/time";
 import { Amount } from "../../parts/Amount";
 import { Bar } from "../../parts/Bar";
@@ -73,7 +73,6 @@ export function ValuePanel({ of: d, subject, close }: { of: Default; subject: st
   const { data, error } = useValues(d, value, 1); // of those that begin with it, the value itself comes first
   const found = data?.items.find((x) => x.subject === subject);
   const [forgetting, setForgetting] = useState(false);
-  const forget = useChange((_: void, a) => del("/v1/accounts/{account}/defaults/{id}/subjects", { account: a, id: d.id! }, { value }), close);
   return (
     <Beside title={<Holder of={{ entity: "", subject }} />} sub={<code>{subject}</code>} close={close}>
       <Failure error={error} />
@@ -88,7 +87,7 @@ export function ValuePanel({ of: d, subject, close }: { of: Default; subject: st
         </>
       )}
       {forgetting && (
-        <Confirm title={`Forget ${value}?`} action="Forget" close={() => setForgetting(false)} change={forget}
+        <Confirm title={`Forget ${value}?`} action="Forget" close={() => setForgetting(false)} then={close}
           same={{ cli: `default forget ${quote(account)} ${quote(d.id!)} ${lastArgument(value)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/defaults/${d.id}/subjects?${new URLSearchParams({ value }).toString()}` } }}>
           Its budgets and exceptions are deleted, so <b>its next call starts with a full budget</b>. The ledger keeps its calls.
         </Confirm>

@@ -1,5 +1,5 @@
 // Sums of usage in a billing period or a month, with a download: for an embedded view, and for a member without the ledger.
-import { Select, Text } from "@mantine/core";
+import { Text } from "@mantine/core";
 import { To, useAddress } from "../../address";
 import { nameOf } from "../../api/amount";
 import { download, get } from "../../api/client";
@@ -13,6 +13,7 @@ import { Head } from "../../parts/Card";
 import { PlacePicker } from "../../parts/PlacePicker";
 import { Table, type TableColumn } from "../../parts/Table";
 import { useTypes, useTypesInView } from "../../parts/useTypes";
+import { UnitPicker, ViewPicker } from "../../parts/ViewPicker";
 import { place } from "../../place";
 import { usePeriods } from "./usePeriods";
 import { useChain, useScope } from "../../api/me";
@@ -38,7 +39,7 @@ function useGroupings(entity: string) {
 }
 
 export function Usage() {
-  const { query, set } = useAddress();
+  const { query } = useAddress();
   const { id: account, zone } = useAccount();
   const scope = useScope("usage:read") ?? account;
   const entity = place.root || scope;
@@ -80,44 +81,19 @@ export function Usage() {
     <div className="page fill">
       <Head title={place.root ? "Usage" : "Explore"}>
         {!place.root && <PlacePicker permission="usage:read" />}
-        <Select
-          size="xs"
-          w={230}
-          aria-label="Period"
-          data={periods}
-          value={period?.value ?? null}
-          onChange={(v) => set({ period: v ?? undefined })}
-        />
-        <Select
-          size="xs"
-          w={140}
-          aria-label="Group by"
-          data={groupings}
-          value={by.value}
-          onChange={(v) => set({ by: v ?? undefined })}
-        />
+        <ViewPicker label="Period" param="period" w={230} data={periods} value={period?.value} />
+        <ViewPicker label="Group by" param="by" data={groupings} value={by.value} />
         {divisions.length > 0 && (
-          <Select
-            size="xs"
+          <ViewPicker
+            label="Split the export by"
+            param="then"
             w={170}
-            aria-label="Split the export by"
             placeholder="Split the export by…"
-            clearable
             data={divisions}
-            value={division ?? null}
-            onChange={(v) => set({ then: v ?? undefined })}
+            value={division}
           />
         )}
-        {capabilities.length > 1 && (
-          <Select
-            size="xs"
-            w={140}
-            aria-label="Unit"
-            data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))}
-            value={capability}
-            onChange={(v) => set({ capability: v ?? undefined })}
-          />
-        )}
+        {capabilities.length > 1 && <UnitPicker param="capability" value={capability} />}
       </Head>
       {data && (
         <Text size="sm" mb="xs">

@@ -1,5 +1,5 @@
 // What misses of prompt caches cost, by group. A group leads to its misses, and each of those to its ledger line.
-import { Button, Select, Text } from "@mantine/core";
+import { Button, Select } from "@mantine/core";
 import { To, useAddress } from "../../address";
 import { costOfCall } from "../../api/amount";
 import { causes, cheaperLifetime, percent, useCacheUsage } from "../../api/insight";
@@ -16,7 +16,7 @@ import { Head } from "../../parts/Card";
 import { EntityFilter } from "../../parts/EntityFilter";
 import { PlacePicker } from "../../parts/PlacePicker";
 import { RangePicker, useSpan } from "../../parts/RangePicker";
-import { Failure, Waiting } from "../../parts/Say";
+import { Failure, Note, Waiting } from "../../parts/Say";
 import { Table, type TableColumn } from "../../parts/Table";
 
 type Grouping = { value: string; name: string; only: (id: string) => CacheQuery };
@@ -138,9 +138,9 @@ function LatestMisses({ span, filter }: { span: Span; filter: CacheQuery }) {
   return (
     <>
       {data.total.misses > listed && (
-        <Text size="xs" c="dimmed">
+        <Note size="xs">
           The latest {listed} of {data.total.misses.toLocaleString("en")}
-        </Text>
+        </Note>
       )}
       <ul className="decisions" aria-label="Latest misses">
         {data.calls?.map((m) => (

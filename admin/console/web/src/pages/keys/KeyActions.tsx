@@ -2,7 +2,7 @@
 import { Anchor } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../../address";
-import { post, type Schemas } from "../../api/client";
+import type { Schemas } from "../../api/client";
 import { put, send } from "../../api/edit";
 import { useChain, useMay } from "../../api/me";
 import { useAccount, useChange } from "../../api/queries";
@@ -49,7 +49,6 @@ export function EditKey({ of: k, close }: { of: Key; close: () => void }) {
   const expiry = startOfTyped(day, zone);
   const isChanged = day !== stored;
   const write = put(["accounts", account, "keys", k.id!], { name, expires_at: isChanged ? expiry : undefined });
-  const change = useChange<void, unknown>(() => send(write));
   const given = flags({ name, "expires-at": isChanged && day, "never-expires": isChanged && !day });
   return (
     <Confirm
@@ -58,7 +57,6 @@ export function EditKey({ of: k, close }: { of: Key; close: () => void }) {
       action="Save"
       disabled={!name || expiry === undefined}
       close={close}
-      change={change}
       same={{ cli: `key set ${quote(account)} ${k.id}${given}`, call: write }}
     >
       <Field label="Name" mb="sm" value={name} onChange={setName} />
@@ -126,9 +124,6 @@ export function MoveKey({ of: k, close }: { of: Key; close: () => void }) {
   const spent = useChain(body.entity).data?.items.find((place) =>
     place.budgets.some((b) => b.enforcement !== "soft" && !b.subject && b.available === 0),
   );
-  const change = useChange<void, unknown>(() =>
-    post("/v1/accounts/{account}/keys/{id}/move", { account, id: k.id! }, body),
-  );
   const same = {
     cli: `key move ${quote(account)} ${k.id} ${quote(body.entity || "ENTITY")}`,
     call: { method: "POST", path: `/v1/accounts/${account}/keys/${k.id}/move`, body },
@@ -140,7 +135,6 @@ export function MoveKey({ of: k, close }: { of: Key; close: () => void }) {
       action="Move"
       disabled={!body.entity || body.entity === k.entity}
       close={close}
-      change={change}
       same={same}
     >
       <EntityField label="Charge to" placeholder="A team" mb="sm" value={entity} onChange={setEntity} />

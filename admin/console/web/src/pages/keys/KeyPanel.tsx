@@ -119,10 +119,9 @@ export function KeyPanel({ of: k, close }: { of: Key; close: () => void }) {
 
 function HandOver({ of: k, close }: { of: Key; close: () => void }) {
   const { id: account } = useAccount();
-  const change = useChange((_: void, a) => post("/v1/accounts/{account}/keys/{id}/hand-over", { account: a, id: k.id! }));
   const owner = k.owner?.name || k.owner?.email;
   return (
-    <Confirm calm title={`Hand over “${k.name}”?`} action="Hand over" close={close} change={change} same={{ cli: `key hand-over ${quote(account)} ${k.id}`, call: { method: "POST", path: `/v1/accounts/${account}/keys/${k.id}/hand-over` } }}>
+    <Confirm calm title={`Hand over “${k.name}”?`} action="Hand over" close={close} same={{ cli: `key hand-over ${quote(account)} ${k.id}`, call: { method: "POST", path: `/v1/accounts/${account}/keys/${k.id}/hand-over` } }}>
       It becomes a shared key of <b><Name id={k.entity} /></b>, permanently.
       <ul className="says">
         <li>It works without {owner}, and no longer counts toward their budgets.</li>

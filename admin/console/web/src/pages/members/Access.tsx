@@ -2,7 +2,7 @@
 import { Text } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../../address";
-import { del, type Schemas } from "../../api/client";
+import { type Schemas } from "../../api/client";
 import { put, send } from "../../api/edit";
 import { useMe } from "../../api/me";
 import { useAccount, useChange } from "../../api/queries";
@@ -131,15 +131,7 @@ export function MemberActions({ of: m }: { of: Member }) {
   const homes = useMovableFrom(m);
   const [doing, setDoing] = useState<"move" | "suspend" | "sign-out" | "revoke-keys" | "remove">();
   const path = `/v1/accounts/${account}/members/${m.id}`;
-  const change = useChange<void, unknown>(() => send({ method: "POST", path: `${path}/${doing}` }));
-  function done() {
-    setDoing(undefined);
-    change.reset();
-  }
-  const remove = useChange<void, unknown>(
-    () => del("/v1/accounts/{account}/members/{id}", { account, id: m.id! }),
-    () => set({ person: undefined, member: undefined }),
-  );
+  const done = () => setDoing(undefined);
   const manages = me.can("member:write") && !m.read_only && m.id !== me.member;
   const isActive = manages && m.status === "active";
   const name = nameOfMember(m);
@@ -162,12 +154,12 @@ export function MemberActions({ of: m }: { of: Member }) {
       />
       {doing === "move" && <Move member={m} homes={homes} close={done} />}
       {doing === "suspend" && (
-        <Confirm title={`Suspend ${name}?`} action="Suspend" close={done} change={change} same={same("suspend")}>
+        <Confirm title={`Suspend ${name}?`} action="Suspend" close={done} same={same("suspend")}>
           <WhatEnds member={m} /> Reinstating {name} brings back their roles, keys and logins.
         </Confirm>
       )}
       {doing === "sign-out" && (
-        <Confirm title={`Sign ${name} out?`} action="Sign out" close={done} change={change} same={same("sign-out")}>
+        <Confirm title={`Sign ${name} out?`} action="Sign out" close={done} same={same("sign-out")}>
           Every session, login and personal token for this account ends at once, on every node. {name} may sign in
           again. Their API keys keep working.
         </Confirm>
@@ -177,7 +169,6 @@ export function MemberActions({ of: m }: { of: Member }) {
           title={`Revoke all keys of ${name}?`}
           action="Revoke and sign out"
           close={done}
-          change={change}
           same={same("revoke-keys")}
         >
           For a lost or stolen device. All their personal keys, sessions, logins and personal tokens end permanently.{" "}
@@ -190,7 +181,7 @@ export function MemberActions({ of: m }: { of: Member }) {
           title={`Remove ${name}?`}
           action="Remove"
           close={done}
-          change={remove}
+          then={() => set({ person: undefined, member: undefined })}
           same={{ ...same("remove"), call: { method: "DELETE", path } }}
         >
           {m.status !== "invited" && <WhatEnds member={m} />}

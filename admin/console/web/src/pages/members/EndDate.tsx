@@ -1,9 +1,9 @@
 // The date on which a member is suspended, as for a contractor.
 import { Group, Text } from "@mantine/core";
 import { useState } from "react";
-import { post, type Schemas } from "../../api/client";
+import { type Schemas } from "../../api/client";
 import { useMe } from "../../api/me";
-import { useAccount, useChange } from "../../api/queries";
+import { useAccount } from "../../api/queries";
 import { nameOfMember } from "../../api/teams";
 import { date, hourMinute, isoDay, startOfTyped } from "../../api/time";
 import { Confirm } from "../../parts/Confirm";
@@ -36,9 +36,6 @@ function EndDateForm({ of: m, close }: { of: Member; close: () => void }) {
   const end = startOfTyped(day, zone);
   const isUnfinished = end === undefined;
   const body = { ends_at: end ?? null };
-  const change = useChange<void, unknown>(() =>
-    post("/v1/accounts/{account}/members/{id}/end-date", { account, id: m.id! }, body),
-  );
   const same = {
     cli: `member end-date ${quote(account)} ${m.id} ${day ? `--at ${day}` : "--never"}`,
     call: { method: "POST", path: `/v1/accounts/${account}/members/${m.id}/end-date`, body },
@@ -50,7 +47,6 @@ function EndDateForm({ of: m, close }: { of: Member; close: () => void }) {
       action={stored && !day ? "Remove end date" : "Save"}
       disabled={day === stored || isUnfinished}
       close={close}
-      change={change}
       same={same}
     >
       <Field

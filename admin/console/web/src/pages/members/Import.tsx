@@ -1,20 +1,19 @@
 // Members from a spreadsheet: what it would change, and then what it has changed.
-import { Alert, Button, FileButton, Group, Modal, Stack, Table, Tabs, Text } from "@mantine/core";
-import { IconDownload, IconFileUpload } from "@tabler/icons-react";
-import { useQuery } from "@tanstack/react-query";
+import { Alert, Button, Group, Modal, Stack, Table, Tabs, Text } from "@mantine/core";
+import { IconDownload } from "@tabler/icons-react";
 import { useState } from "react";
 import { node, post, type Problem, type Schemas } from "../../api/client";
-import { base64, saveCSV } from "../../api/csv";
+import { saveCSV } from "../../api/csv";
 import { useAccount, useChange } from "../../api/queries";
+import { nameOfRole } from "../../api/roles";
 import { count } from "../../api/words";
 import { Check } from "../../parts/controls";
 import { flags, quote, Same } from "../../parts/Same";
 import { Failure, Note, Waiting } from "../../parts/Say";
+import { useUpload } from "../../parts/useUpload";
+import { useDryRun } from "../statements/booking";
 
 type Result = Schemas["ImportedMembers"];
-
-/** Without content, the file is too large. */
-type Chosen = { name: string; at: number; content?: string };
 
 const maxFileMiB = 8;
 const shownRows = 500;
@@ -44,26 +43,16 @@ export function Import({ close }: { close: () => void }) {
 
 function Form({ done, close }: { done: (result: Result) => void; close: () => void }) {
   const { id: account } = useAccount();
-  const [file, setFile] = useState<Chosen>();
+  const advice = "Delete the columns that are not needed, or save it as CSV.";
+  const { file, field } = useUpload(maxFileMiB, ".csv,.tsv,.txt,.xlsx,text/csv", advice);
   const [removes, setRemoves] = useState(false);
   const [reinvite, setReinvite] = useState(false);
   const body = { file: file?.content, remove_missing: removes, reinvite };
   const save = useChange((_: void, a) => importMembers(a, body), done);
-  const preview = useQuery<Result, Problem>({
-    queryKey: ["member import", file?.at, removes, reinvite],
-    queryFn: () => importMembers(account, { ...body, dry_run: true }),
-    enabled: file?.content !== undefined && !save.isPending,
-    placeholderData: undefined,
-    retry: false,
-    refetchInterval: false,
-    staleTime: Infinity,
-    gcTime: 0,
-  });
-  async function choose(f: File | null) {
-    if (!f) return;
-    const content = f.size > maxFileMiB << 20 ? undefined : base64(new Uint8Array(await f.arrayBuffer()));
-    setFile({ name: f.name, at: (file?.at ?? 0) + 1, content });
-  }
+  const isReady = file?.content !== undefined && !save.isPending;
+  const preview = useDryRun([file?.at, removes, reinvite], isReady, () =>
+    importMembers(account, { ...body, dry_run: true }),
+  );
   const changes = preview.data?.items.filter((m) => m.action !== "unchanged" && m.action !== "missing") ?? [];
   const removed = changes.filter((m) => m.action === "removed").length;
   const options = flags({ "remove-missing": removes, reinvite });
@@ -73,21 +62,7 @@ function Form({ done, close }: { done: (result: Result) => void; close: () => vo
         A CSV file or an Excel workbook with the columns email, name, team and role, or your directory’s export. Only
         the email is required, and an empty cell changes nothing. You see the changes before they are made.
       </Note>
-      <Group gap="sm">
-        <FileButton key={file?.at} accept=".csv,.tsv,.txt,.xlsx,text/csv" onChange={(f) => void choose(f)}>
-          {(props) => (
-            <Button {...props} variant="default" leftSection={<IconFileUpload size={15} />}>
-              Choose a file
-            </Button>
-          )}
-        </FileButton>
-        <Text size="sm">{file?.name}</Text>
-      </Group>
-      {file && file.content === undefined && (
-        <Text size="sm" role="alert">
-          This file has more than {maxFileMiB} MiB. Delete the columns that are not needed, or save it as CSV.
-        </Text>
-      )}
+      {field}
       {preview.isLoading && <Waiting rows={3} />}
       <WrongRows error={preview.error ?? save.error} />
       {preview.data && <Changes of={preview.data} />}
@@ -190,7 +165,7 @@ function People({ all }: { all: Result["items"] }) {
               {m.name} <span className="dim">{m.email}</span>
             </Table.Td>
             <Table.Td>{m.from ? `${m.from} → ${m.team}` : m.team}</Table.Td>
-            <Table.Td>{[m.role?.replaceAll("_", " "), m.note].filter(Boolean).join("; ")}</Table.Td>
+            <Table.Td>{[m.role && nameOfRole([], m.role), m.note].filter(Boolean).join("; ")}</Table.Td>
           </Table.Tr>
         ))}
       </Table.Tbody>

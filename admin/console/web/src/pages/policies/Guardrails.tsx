@@ -2,10 +2,10 @@
 import { Badge, Button, Group, MultiSelect, TagsInput } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../../address";
-import { del, get } from "../../api/client";
+import { get } from "../../api/client";
 import { useMe } from "../../api/me";
 import { usePolicies } from "../../api/policies";
-import { useAccount, useAsk, useChange } from "../../api/queries";
+import { useAccount, useAsk } from "../../api/queries";
 import { useGuardrailHealth } from "../../api/services";
 import { Card } from "../../parts/Card";
 import { Confirm } from "../../parts/Confirm";
@@ -28,7 +28,6 @@ export function Guardrails() {
   const policies = usePolicies(useMe().can("policy:read")).data?.items;
   const [editing, setEditing] = useState<Guardrail>();
   const [deleting, setDeleting] = useState<Guardrail>();
-  const remove = useChange((_: void, a) => del("/v1/accounts/{account}/guardrails/{id}", { account: a, id: deleting!.id! }));
   const naming = (g: Guardrail) => policies?.filter((p) => p.guardrails?.includes(g.id!)) ?? [];
   const close = () => { setEditing(undefined); set({ new: undefined }, { replace: true }); };
   return (
@@ -59,7 +58,7 @@ export function Guardrails() {
               <td>{writes && (
                 <Group gap={2} justify="end" wrap="nowrap">
                   <Button size="compact-xs" variant="subtle" aria-label={`Edit ${g.id}`} onClick={() => setEditing(g)}>Edit</Button>
-                  <Button size="compact-xs" variant="subtle" color="red" aria-label={`Delete ${g.id}`} onClick={() => { remove.reset(); setDeleting(g); }}>Delete</Button>
+                  <Button size="compact-xs" variant="subtle" color="red" aria-label={`Delete ${g.id}`} onClick={() => setDeleting(g)}>Delete</Button>
                 </Group>
               )}</td>
             </tr>
@@ -68,7 +67,7 @@ export function Guardrails() {
       )}
       {writes && (editing || query.new === "guardrail") && <GuardrailForm of={editing} taken={data?.items.map((g) => g.id) ?? []} close={close} />}
       {deleting && (
-        <Confirm title={`Delete the guardrail “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} change={remove} same={{ cli: `guardrail delete ${quote(account)} ${quote(deleting.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/guardrails/${deleting.id}` } }}>
+        <Confirm title={`Delete the guardrail “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} same={{ cli: `guardrail delete ${quote(account)} ${quote(deleting.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/guardrails/${deleting.id}` } }}>
           {naming(deleting).length ? `First remove it from these policies: ${naming(deleting).map((p) => p.name || p.id).join(", ")}.` : "No policy names it. Its stored credential is deleted too."}
         </Confirm>
       )}

@@ -1,5 +1,5 @@
 // The fields that make a policy a plan.
-import { Select, SimpleGrid, Text } from "@mantine/core";
+import { Select, SimpleGrid } from "@mantine/core";
 import { useState } from "react";
 import { nameOf, parseAmount, typed } from "../../api/amount";
 import { priceError, priceOf, type PlanAllowance } from "../../api/plans";
@@ -7,6 +7,7 @@ import { useCapabilities } from "../../api/queries";
 import { periodOf, periodParts } from "../../api/time";
 import { PeriodField } from "../../parts/BudgetFields";
 import { Field } from "../../parts/controls";
+import { Note } from "../../parts/Say";
 
 const zoneOf = (a?: PlanAllowance) => (typeof a?.cadence === "object" ? a.cadence.timezone : undefined);
 
@@ -83,10 +84,10 @@ export function useAllowance(was?: PlanAllowance) {
           onChange={setOveragePrice}
         />
       </SimpleGrid>
-      <Text size="xs" c="dimmed">
+      <Note size="xs">
         Amounts are for one seat and period. A customer gets them when you set its plan, not by a binding. An edit takes
         effect at each customer’s next renewal.
-      </Text>
+      </Note>
     </>
   );
   return { fields, allowance: isPlan ? allowance : undefined, valid: !Object.values(errors).some(Boolean) };

@@ -89,6 +89,9 @@ export function useRates(initial: Rate[] = [], sharing?: Sharing) {
 type RowProps = { of: Draft; per: Per; change: (to: Partial<Draft>) => void; remove: () => void };
 
 function Row({ of: d, per, change, remove }: RowProps) {
+  const choice = (label: string, value: string, data: typeof metrics, to: (value: string) => Partial<Draft>) => (
+    <Select size="xs" w={135} aria-label={label} value={value} data={data} onChange={(v) => change(to(v!))} />
+  );
   return (
     <Group gap={8} mt={6}>
       <Field
@@ -100,32 +103,9 @@ function Row({ of: d, per, change, remove }: RowProps) {
         flex={1}
         miw={70}
       />
-      <Select
-        size="xs"
-        aria-label="Rate unit"
-        w={110}
-        value={d.capability}
-        onChange={(v) => change({ capability: v as Rate["capability"], burst: "" })}
-        data={metrics}
-      />
-      <Select
-        size="xs"
-        aria-label="Rate period"
-        w={120}
-        value={d.every}
-        onChange={(v) => change({ every: v as Rate["every"] })}
-        data={periods}
-      />
-      {per && (
-        <Select
-          size="xs"
-          aria-label="Sharing"
-          w={150}
-          value={per}
-          onChange={(v) => change({ per: v as Per })}
-          data={sharers}
-        />
-      )}
+      {choice("Rate unit", d.capability, metrics, (to) => ({ capability: to as Rate["capability"], burst: "" }))}
+      {choice("Rate period", d.every, periods, (to) => ({ every: to as Rate["every"] }))}
+      {per && choice("Sharing", per, sharers, (to) => ({ per: to as Per }))}
       <Field
         size="xs"
         aria-label="At once"

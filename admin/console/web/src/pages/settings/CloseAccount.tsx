@@ -1,7 +1,7 @@
 // Deleting a frozen account, and undoing that within the grace period.
 import { Button, Code, Text } from "@mantine/core";
 import { useState } from "react";
-import { del, get, post } from "../../api/client";
+import { get, post } from "../../api/client";
 import { useMe } from "../../api/me";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { date, hourMinute } from "../../api/time";
@@ -48,9 +48,8 @@ export function CloseAccount() {
 function ConfirmDeletion({ close }: { close: () => void }) {
   const { id, name } = useAccount();
   const [typed, setTyped] = useState("");
-  const remove = useChange((_: void, account) => del("/v1/accounts/{account}", { account }));
   return (
-    <Confirm title={`Delete ${name}?`} action="Delete" disabled={typed !== id} close={close} change={remove} same={{ cli: `account delete ${quote(id)}`, call: { method: "DELETE", path: `/v1/accounts/${id}` } }}>
+    <Confirm title={`Delete ${name}?`} action="Delete" disabled={typed !== id} close={close} same={{ cli: `account delete ${quote(id)}`, call: { method: "DELETE", path: `/v1/accounts/${id}` } }}>
       <ul className="says">
         <li>You can undelete it during the grace period, which is 30 days unless the nodes have another <Code>--purge-after</Code>.</li>
         <li>Then its ledger, statements, budgets, keys and members are purged. <b>That cannot be undone</b>, and its ID cannot be used again.</li>

@@ -1,5 +1,5 @@
 // How people come into the account: a password is enough, or a second factor, or the company's own sign-in.
-import { Badge, Button, Checkbox, Group, Modal, PasswordInput, Radio, Select, Stack, TagsInput, Text, TextInput } from "@mantine/core";
+import { Badge, Button, Checkbox, Group, PasswordInput, Radio, Select, Stack, TagsInput, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, node, take, type Schemas } from "../../api/client";
 import { useEdit } from "../../api/edit";
@@ -9,6 +9,7 @@ import { nameOfRole, useRoles } from "../../api/roles";
 import { Card } from "../../parts/Card";
 import { Confirm } from "../../parts/Confirm";
 import { EntityField } from "../../parts/EntityField";
+import { FormDialog, SaveButtons } from "../../parts/Form";
 import { Failure, Waiting } from "../../parts/Say";
 import { Copyable, flags, lastArgument, quote, Same } from "../../parts/Same";
 
@@ -55,7 +56,6 @@ function Providers() {
   const { data, error } = useAsk(["identity providers"], (a) => take(api.GET("/v1/accounts/{account}/identity-providers", { params: { path: { account: a } } })), { refetchInterval: false });
   const [editing, setEditing] = useState<Provider | "new">();
   const [deleting, setDeleting] = useState<Provider>();
-  const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/identity-providers/{id}", { params: { path: { account: a, id: deleting!.id! } } })));
   return (
     <Card title="SSO" note="OpenID Connect: Okta, Entra, Google, Keycloak…" tools={writes && <Button variant="light" size="compact-xs" onClick={() => setEditing("new")}>New identity provider</Button>}>
       <Failure error={error} />
@@ -68,12 +68,12 @@ function Providers() {
         </div>
       ))}</Stack>
       {editing && <ProviderForm of={editing === "new" ? undefined : editing} close={() => setEditing(undefined)} />}
-      {deleting && <Confirm title={`Delete the identity provider “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} change={remove} same={{ cli: `identity-provider delete ${quote(account)} ${lastArgument(deleting.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/identity-providers/${deleting.id}` } }}>It can no longer be used to sign in{deleting.roles?.length ? <>, and the roles that its <b>{deleting.roles.length} {deleting.roles.length === 1 ? "group" : "groups"}</b> granted are removed</> : ""}. Passwords and passkeys keep working.</Confirm>}
+      {deleting && <Confirm title={`Delete the identity provider “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} same={{ cli: `identity-provider delete ${quote(account)} ${lastArgument(deleting.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/identity-providers/${deleting.id}` } }}>It can no longer be used to sign in{deleting.roles?.length ? <>, and the roles that its <b>{deleting.roles.length} {deleting.roles.length === 1 ? "group" : "groups"}</b> granted are removed</> : ""}. Passwords and passkeys keep working.</Confirm>}
     </Card>
   );
 }
 
-const follows = "When a group takes somebody to another team, their own keys and their spend follow at their next sign-in. In several groups, the first one counts.";
+const follows = "When a group takes somebody to another team, their personal keys and their spend follow at their next sign-in. In several groups, the first one counts.";
 
 function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
   const { id: account } = useAccount();
@@ -94,39 +94,34 @@ function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
   const form = useEdit(!!p, body);
   const save = useChange((_: void, a) => form.save(["accounts", a, "identity-providers", id]), close);
   return (
-    <Modal opened onClose={close} title={p ? `Edit “${p.id}”` : "New identity provider"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
-      <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
-        <Stack gap="sm">
-          <Group grow align="start">
-            {!p && <TextInput label="Name" placeholder="e.g. okta" value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />}
-            <TextInput label="Issuer" placeholder="https://acme.okta.com" value={issuer} onChange={(e) => setIssuer(e.currentTarget.value)} required />
+    <FormDialog title={p ? `Edit “${p.id}”` : "New identity provider"} size="lg" close={close} submit={() => save.mutate()}>
+      <Group grow align="start">
+        {!p && <TextInput label="Name" placeholder="e.g. okta" value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />}
+        <TextInput label="Issuer" placeholder="https://acme.okta.com" value={issuer} onChange={(e) => setIssuer(e.currentTarget.value)} required />
+      </Group>
+      <Group grow align="start">
+        <TextInput label="Client ID" value={client} onChange={(e) => setClient(e.currentTarget.value)} required />
+        <PasswordInput label="Client secret" autoComplete="off" placeholder={p?.client_secret_set ? "Leave empty to keep the stored one" : ""} value={secret} onChange={(e) => setSecret(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show the client secret" }} />
+      </Group>
+      {p?.redirect_uri && <div><Text size="sm" fw={500}>Redirect URI</Text><Copyable text={p.redirect_uri} /></div>}
+      <TagsInput label="Allowed email domains" placeholder={domains.length ? "" : "acme.test"} value={domains} onChange={setDomains} />
+      <div>
+        <Group justify="space-between" mb={4}><Text size="sm" fw={500}>Roles by group</Text><Button variant="light" size="compact-xs" onClick={() => setGroups([...groups, { group: "", role: "member", entity: account, move_keys: moves || undefined }])}>Add</Button></Group>
+        {groups.map((g, i) => (
+          <Group key={i} gap={8} mb={6} wrap="nowrap">
+            <TextInput size="xs" aria-label="Group" placeholder="group" value={g.group} onChange={(e) => change(i, { group: e.currentTarget.value })} flex={1} />
+            <Select size="xs" aria-label="Role" w={150} value={g.role} onChange={(v) => v && change(i, { role: v })} data={roles.map((r) => ({ value: r.id!, label: nameOfRole(roles, r.id!) }))} />
+            <EntityField size="xs" aria-label="At" value={g.entity} onChange={(v) => change(i, { entity: v })} flex={1} />
+            <Button variant="subtle" color="gray" size="compact-xs" aria-label={`Remove the role of ${g.group || "this group"}`} onClick={() => setGroups(groups.filter((_, at) => at !== i))}>×</Button>
           </Group>
-          <Group grow align="start">
-            <TextInput label="Client ID" value={client} onChange={(e) => setClient(e.currentTarget.value)} required />
-            <PasswordInput label="Client secret" autoComplete="off" placeholder={p?.client_secret_set ? "Leave empty to keep the stored one" : ""} value={secret} onChange={(e) => setSecret(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show the client secret" }} />
-          </Group>
-          {p?.redirect_uri && <div><Text size="sm" fw={500}>Redirect URI</Text><Copyable text={p.redirect_uri} /></div>}
-          <TagsInput label="Allowed email domains" placeholder={domains.length ? "" : "acme.test"} value={domains} onChange={setDomains} />
-          <div>
-            <Group justify="space-between" mb={4}><Text size="sm" fw={500}>Roles by group</Text><Button variant="light" size="compact-xs" onClick={() => setGroups([...groups, { group: "", role: "member", entity: account, move_keys: moves || undefined }])}>Add</Button></Group>
-            {groups.map((g, i) => (
-              <Group key={i} gap={8} mb={6} wrap="nowrap">
-                <TextInput size="xs" aria-label="Group" placeholder="group" value={g.group} onChange={(e) => change(i, { group: e.currentTarget.value })} flex={1} />
-                <Select size="xs" aria-label="Role" w={150} value={g.role} allowDeselect={false} onChange={(v) => v && change(i, { role: v })} data={roles.map((r) => ({ value: r.id!, label: nameOfRole(roles, r.id!) }))} />
-                <EntityField size="xs" aria-label="At" value={g.entity} onChange={(v) => change(i, { entity: v })} flex={1} />
-                <Button variant="subtle" color="gray" size="compact-xs" aria-label={`Remove the role of ${g.group || "this group"}`} onClick={() => setGroups(groups.filter((_, at) => at !== i))}>×</Button>
-              </Group>
-            ))}
-            {groups.length > 0 && stored.length > 0 && <Checkbox my="xs" label="Spend follows the group" description={follows} checked={moves} onChange={(e) => setMoves(e.currentTarget.checked)} />}
-            {groups.length > 0 && stored.length === 0 && <Text size="xs" c="dimmed" my="xs">{follows}</Text>}
-            {groups.length > 0 && <TextInput size="xs" label="Groups claim" value={claim} onChange={(e) => setClaim(e.currentTarget.value)} w={220} />}
-          </div>
-          <Failure error={save.error} />
-          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || !issuer || !client}>{p ? "Save" : "Create"}</Button></Group>
-          <Same cli={`identity-provider set ${quote(account)} ${quote(id || "ID")}${flags({ issuer, "client-id": client, "secret-file": secret && "-", domain: domains, "groups-claim": claim, "move-keys": moves && groups.length > 0, group: groups.map((g) => `${g.group}=${g.role}=${g.entity}`) })}`}
-            call={{ method: "PUT", path: `/v1/accounts/${quote(account)}/identity-providers/${id || "ID"}`, from: form.from, body: { ...body, client_secret: secret ? "…" : undefined } }} />
-        </Stack>
-      </form>
-    </Modal>
+        ))}
+        {groups.length > 0 && stored.length > 0 && <Checkbox my="xs" label="Spend follows the group" description={follows} checked={moves} onChange={(e) => setMoves(e.currentTarget.checked)} />}
+        {groups.length > 0 && stored.length === 0 && <Text size="xs" c="dimmed" my="xs">{follows}</Text>}
+        {groups.length > 0 && <TextInput size="xs" label="Groups claim" value={claim} onChange={(e) => setClaim(e.currentTarget.value)} w={220} />}
+      </div>
+      <SaveButtons save={save} label={p ? "Save" : "Create"} disabled={!id || !issuer || !client} close={close} />
+      <Same cli={`identity-provider set ${quote(account)} ${quote(id || "ID")}${flags({ issuer, "client-id": client, "secret-file": secret && "-", domain: domains, "groups-claim": claim, "move-keys": moves && groups.length > 0, group: groups.map((g) => `${g.group}=${g.role}=${g.entity}`) })}`}
+        call={{ method: "PUT", path: `/v1/accounts/${quote(account)}/identity-providers/${id || "ID"}`, from: form.from, body: { ...body, client_secret: secret ? "…" : undefined } }} />
+    </FormDialog>
   );
 }

@@ -1,7 +1,7 @@
 // Who may reach the API: applications, scripts, and people without an account of their own.
 import { Badge, Button, Group, Modal, Select, Stack, Text } from "@mantine/core";
 import { useState } from "react";
-import { api, del, take, type Schemas } from "../../api/client";
+import { api, take, type Schemas } from "../../api/client";
 import { useMe } from "../../api/me";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { date } from "../../api/time";
@@ -52,9 +52,8 @@ export function Tokens() {
 const opens: Record<string, string> = { backup: "Backup jobs that use it", service: "Applications that use it", auditor: "Clients that read with it", admin: "Clients that administer with it", root: "Clients that administer the cluster with it" };
 
 function Revoke({ of: t, close }: { of: Token; close: () => void }) {
-  const revoke = useChange((_: void) => del("/v1/tokens/{id}", { id: t.id! }));
   return (
-    <Confirm title={`Revoke “${t.name}”?`} action="Revoke" close={close} change={revoke} same={{ cli: `token delete ${t.id}`, call: { method: "DELETE", path: `/v1/tokens/${t.id}` } }}>
+    <Confirm title={`Revoke “${t.name}”?`} action="Revoke" close={close} same={{ cli: `token delete ${t.id}`, call: { method: "DELETE", path: `/v1/tokens/${t.id}` } }}>
       {opens[t.role] ?? "Clients that use it"} will be refused on every node, {t.account ? `in ${t.account}` : "in every account"}, permanently. {t.role === "service" && "Calls in progress cannot be settled with it: have the application use another one first."}
     </Confirm>
   );

@@ -1,7 +1,7 @@
 // Issuers whose tokens the gateway accepts in place of API keys.
 import { Alert, Badge, Button, Group, JsonInput, SegmentedControl, Select, TagsInput } from "@mantine/core";
 import { useState } from "react";
-import { del, get, type Schemas } from "../../api/client";
+import { get, type Schemas } from "../../api/client";
 import { useEdit } from "../../api/edit";
 import { longPicker } from "../../api/lists";
 import { useMe } from "../../api/me";
@@ -28,7 +28,6 @@ export function Trusts() {
   const { data, error } = useAsk(["trusts"], (a) => get("/v1/accounts/{account}/trusts", { account: a }));
   const [editing, setEditing] = useState<Trust | "new">();
   const [deleting, setDeleting] = useState<Trust>();
-  const remove = useChange((_: void, a) => del("/v1/accounts/{account}/trusts/{id}", { account: a, id: deleting!.id! }));
   return (
     <Card title="Trusted tokens" tools={writes && <SmallButton onClick={() => setEditing("new")}>New trust</SmallButton>}>
       <Failure error={error} />
@@ -55,7 +54,7 @@ export function Trusts() {
       )}
       {editing && <TrustForm of={editing === "new" ? undefined : editing} taken={data?.items.map((t) => t.id) ?? []} close={() => setEditing(undefined)} />}
       {deleting && (
-        <Confirm title={`Delete the trust “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} change={remove} same={{ cli: `trust delete ${quote(account)} ${quote(deleting.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/trusts/${deleting.id}` } }}>
+        <Confirm title={`Delete the trust “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} same={{ cli: `trust delete ${quote(account)} ${quote(deleting.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/trusts/${deleting.id}` } }}>
           Its tokens are refused on every node at once, unless another trust matches them. Streams that have begun go on.
         </Confirm>
       )}

@@ -45,7 +45,7 @@ export function Owner({ link, leave }: { link?: string; leave?: () => void }) {
           <Field type="email" label="Email" autoComplete="username" required withAsterisk={false} value={email} error={wrong("email")} onChange={setEmail} />
         </SimpleGrid>
         <PasswordInput label="Password" description="At least 15 characters" autoComplete="new-password" required withAsterisk={false} value={password} error={wrong("password")}
-          onChange={(e) => setPassword(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }} />
+          onChange={(e) => setPassword(e.currentTarget.value)} />
         <SimpleGrid cols={{ base: 1, xs: 2 }} spacing="sm">
           <Field label="Company" description="The account’s name" autoComplete="organization" required withAsterisk={false} value={company} error={wrong("account_name")} onChange={setCompany} />
           <Field label="Account id" description="Used in the API; it cannot be changed" required withAsterisk={false} value={account} error={wrong("account")} onChange={setID} />

@@ -55,7 +55,7 @@ export function ProviderStep({ next }: { next: () => void }) {
       {custom && <Field type="url" label="Base URL" description="Ollama, vLLM, OpenRouter and others" placeholder="http://localhost:11434/v1" autoFocus required withAsterisk={false} value={url} onChange={setURL} />}
       {kind === "demo" ? <Text size="sm">The demo provider is built in. It makes up its responses, and needs no API key.</Text> : (
         <PasswordInput label="API key" description={`${custom ? "Leave it empty if the server needs none. " : ""}It is stored encrypted.`} autoComplete="off" autoFocus={!custom} required={!custom} withAsterisk={false}
-          value={key} onChange={(e) => setKey(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }} />
+          value={key} onChange={(e) => setKey(e.currentTarget.value)} />
       )}
       {custom && <Field label="Name" required withAsterisk={false} value={name} onChange={setName} />}
       {kind !== "demo" && (

@@ -1,33 +1,19 @@
 // A vendor's bill by person: what it would book, and then the booking.
-import {
-  Alert,
-  Autocomplete,
-  Button,
-  FileButton,
-  Group,
-  Modal,
-  Select,
-  SimpleGrid,
-  Stack,
-  TagsInput,
-  Text,
-} from "@mantine/core";
-import { IconFileUpload } from "@tabler/icons-react";
+import { Alert, Autocomplete, Modal, Select, SimpleGrid, TagsInput, Text } from "@mantine/core";
 import { useState } from "react";
 import { show } from "../../api/amount";
 import { post, type Schemas } from "../../api/client";
-import { base64, dateFormats } from "../../api/csv";
+import { dateFormats } from "../../api/csv";
 import { useAccount, useChange } from "../../api/queries";
 import { Check, Field } from "../../parts/controls";
+import { Form, SaveButtons } from "../../parts/Form";
 import { dayText, useBills } from "../../parts/KnownBills";
 import { flags, quote, Same } from "../../parts/Same";
 import { Failure, Note, Waiting, Warnings } from "../../parts/Say";
+import { useUpload } from "../../parts/useUpload";
 import { addDays, stopText, useDryRun } from "./booking";
 
 type Reading = Pick<Schemas["BillImport"], "map" | "where" | "date_format" | "decimal" | "exchange_rates">;
-
-/** Without content, the file is too large. */
-type Chosen = { name: string; at: number; content?: string };
 
 const maxFileMiB = 20;
 const vendors = ["chatgpt", "claude", "copilot", "cursor"];
@@ -41,7 +27,8 @@ export function BillImport({ close }: { close: () => void }) {
   const [last, setLast] = useState("");
   const [price, setPrice] = useState("");
   const [exempt, setExempt] = useState<boolean>();
-  const [file, setFile] = useState<Chosen>();
+  const advice = "Export fewer days, or use the command below.";
+  const { file, field, choose } = useUpload(maxFileMiB, ".csv,.tsv,.txt,.gz,.xlsx,text/csv", advice);
   const [clear, setClear] = useState(false);
   const [login, setLogin] = useState<string[]>([]);
   const [reading, setReading] = useState<Reading>({});
@@ -68,11 +55,6 @@ export function BillImport({ close }: { close: () => void }) {
   const [asksPrice, setAsksPrice] = useState(false);
   const lacksPrice = preview.error?.errors?.some((e) => e.field === "credit_price");
   if (lacksPrice && !asksPrice) setAsksPrice(true);
-  async function choose(f: File | null) {
-    if (!f) return;
-    const read = f.size > maxFileMiB << 20 ? undefined : base64(new Uint8Array(await f.arrayBuffer()));
-    setFile({ name: f.name, at: (file?.at ?? 0) + 1, content: read });
-  }
   const { map, where, decimal } = reading;
   const how = flags({
     login,
@@ -89,36 +71,20 @@ export function BillImport({ close }: { close: () => void }) {
   const command = clear ? `clear ${name}` : `import ${vendor && `${name} `}${quote(file?.name ?? "FILE")}${how}`;
   return (
     <Modal opened onClose={close} title="Book a vendor’s bill" size="xl" closeOnClickOutside={false}>
-      <Stack
-        gap="sm"
+      <Form
+        submit={() => preview.data && save.mutate()}
         onDragOver={(e) => e.preventDefault()}
         onDrop={(e) => {
           e.preventDefault();
-          void choose(e.dataTransfer.files[0] ?? null);
+          void choose(e.dataTransfer.files[0]);
         }}
       >
         <Note>
           Drop the export of ChatGPT, Claude, Copilot or Cursor here. It states its vendor and its days, and replaces
           what is booked for them.
         </Note>
-        <Group gap="sm">
-          <FileButton key={file?.at} accept=".csv,.tsv,.txt,.gz,.xlsx,text/csv" onChange={(f) => void choose(f)}>
-            {(props) => (
-              <Button {...props} disabled={clear} variant="default" leftSection={<IconFileUpload size={15} />}>
-                Choose a file
-              </Button>
-            )}
-          </FileButton>
-          <Text size="sm">{file?.name}</Text>
-          {bills.length > 0 && (
-            <Check ml="auto" label="Take these days back instead" checked={clear} onChange={setClear} />
-          )}
-        </Group>
-        {file && file.content === undefined && (
-          <Text size="sm" role="alert">
-            This file has more than {maxFileMiB} MiB. Export fewer days, or use the command below.
-          </Text>
-        )}
+        {!clear && field}
+        {bills.length > 0 && <Check label="Take these days back instead" checked={clear} onChange={setClear} />}
         <SimpleGrid cols={{ base: 2, sm: 4 }}>
           <Autocomplete
             label="Vendor"
@@ -162,16 +128,9 @@ export function BillImport({ close }: { close: () => void }) {
         />
         <ReadingFields of={reading} change={(more) => setReading({ ...reading, ...more })} />
         {preview.isLoading && <Waiting rows={3} />}
-        <Failure error={preview.error ?? save.error} />
+        <Failure error={preview.error} />
         {preview.data && <Preview of={preview.data} />}
-        <Group justify="end" gap="xs" className="form-buttons">
-          <Button variant="default" onClick={close}>
-            Cancel
-          </Button>
-          <Button disabled={!preview.data} loading={save.isPending} onClick={() => save.mutate()}>
-            Book
-          </Button>
-        </Group>
+        <SaveButtons save={save} label="Book" disabled={!preview.data} close={close} />
         <Same
           cli={`cost-report ${command}${flags({ account, from, to, report })}`}
           call={{
@@ -180,7 +139,7 @@ export function BillImport({ close }: { close: () => void }) {
             body: { ...fields, file: content && "…" },
           }}
         />
-      </Stack>
+      </Form>
     </Modal>
   );
 }

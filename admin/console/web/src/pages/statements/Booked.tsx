@@ -2,9 +2,9 @@
 import { Button, Group } from "@mantine/core";
 import { useState } from "react";
 import { show } from "../../api/amount";
-import { api, get, take, type Schemas } from "../../api/client";
+import { get, type Schemas } from "../../api/client";
 import { useMe } from "../../api/me";
-import { useAccount, useAsk, useChange } from "../../api/queries";
+import { useAccount, useAsk } from "../../api/queries";
 import { Card } from "../../parts/Card";
 import { Confirm } from "../../parts/Confirm";
 import { dayText } from "../../parts/KnownBills";
@@ -119,17 +119,12 @@ function Row({ of: x, reverse }: { of: Entry; reverse?: () => void }) {
 
 function Reverse({ of: x, close }: { of: Entry; close: () => void }) {
   const { id: account } = useAccount();
-  const params = { path: { account, id: x.id } };
-  const change = useChange<void, Entry>(() =>
-    take(api.POST("/v1/accounts/{account}/manual-entries/{id}/reverse", { params })),
-  );
   return (
     <Confirm
       calm
       title="Reverse this booking?"
       action="Reverse"
       close={close}
-      change={change}
       same={{
         cli: `ledger reverse ${quote(account)} ${x.id}`,
         call: { method: "POST", path: `/v1/accounts/${account}/manual-entries/${x.id}/reverse` },

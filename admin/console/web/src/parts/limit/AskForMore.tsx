@@ -9,6 +9,7 @@ import { budgetName, quantity } from "../../api/words";
 import { Field } from "../controls";
 import { FormDialog, SaveButtons } from "../Form";
 import { Same } from "../Same";
+import { Result } from "../Say";
 
 /** Of a shared budget, the limit may be unknown. */
 type Asked = Parameters<typeof budgetName>[0] & {
@@ -47,9 +48,9 @@ export function AskForMore({ budget: b, needs, close, children }: Props) {
     const approvers = ask.data.review?.approvers.map((p) => p.name || p.email).join(", ");
     return (
       <Modal opened onClose={close} title="Ask for more">
-        <Text size="sm" role="status">
+        <Result>
           You asked for {quantity(b.capability, ask.data.amount ?? 0)} more. {approvers || "An admin"} can approve it.
-        </Text>
+        </Result>
         <Group justify="end" mt="sm">
           <Button onClick={close} autoFocus>
             Done
@@ -84,9 +85,7 @@ export function AskForMore({ budget: b, needs, close, children }: Props) {
       </Group>
       <Field label="Reason" maxLength={1000} value={reason} onChange={setReason} />
       {!!amount && b.limit != null && (
-        <Text size="sm" role="status">
-          The limit would be {show(b.capability, BigInt(b.limit) + amount)}.
-        </Text>
+        <Result>The limit would be {show(b.capability, BigInt(b.limit) + amount)}.</Result>
       )}
       <SaveButtons save={ask} label="Send request" disabled={!amount} close={close} />
       <Same call={{ method: "POST", path: `/v1/accounts/${account}/requests`, body: body(opened) }} />

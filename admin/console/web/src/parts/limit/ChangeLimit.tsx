@@ -10,8 +10,8 @@ import { LimitForm } from "./LimitForm";
 
 type Props = {
   of: Holder;
-  /** The limit that a refused call would have needed. */
-  needs?: bigint;
+  /** The budget that has refused a call, and the limit that the call would have needed. */
+  refused?: { budget: string; needs?: bigint };
   /** A team's form for what each of its members gets. */
   eachMember?: (close: () => void) => ReactNode;
 };
@@ -21,11 +21,11 @@ const whoseLimit = [
   { value: "each", label: "Each member" },
 ];
 
-export function ChangeLimit({ of, needs, eachMember }: Props) {
+export function ChangeLimit({ of, refused, eachMember }: Props) {
   const me = useMe();
   const [isOpen, setOpen] = useState(false);
   const [whose, setWhose] = useState("shared");
-  const [chosen, choose] = useState<string | null>(null);
+  const [chosen, choose] = useState(refused?.budget ?? null);
   const limits = useLimits(of);
   const { name } = useNames(limits.own.flatMap((l) => [l.entity, ...(l.scope ?? [])]));
   const changeable = limits.own.filter(mayChange);
@@ -35,6 +35,7 @@ export function ChangeLimit({ of, needs, eachMember }: Props) {
   const offered = changeable.length ? changeable : askable;
   const limit = offered.find((l) => l.id === chosen) ?? offered[0];
   if (!limit) return null;
+  const needs = limit.id === refused?.budget ? refused.needs : undefined;
 
   function labelOf(l: Limit): string {
     if (!l.id) return `All ${noun(l.capability)} (no limit yet)`;

@@ -1,10 +1,10 @@
 // What calls will meet after a change of a limit. The node's preview has no raises, and does not know a member's team.
-import { Text } from "@mantine/core";
 import { isGeneral, remainingOf, type Limit } from "../../api/limits";
 import { useAccount } from "../../api/queries";
 import { date, fromNow } from "../../api/time";
 import { budgetName, limitText, quantity } from "../../api/words";
 import { WritePreview } from "../Preview";
+import { Result } from "../Say";
 import { Warning } from "../Warning";
 import { WhatIf } from "../WhatIf";
 import { countsPeriodSoFar } from "./steps";
@@ -35,6 +35,7 @@ export function Outcome({ limit, limits, change }: Props) {
   if (lasts) {
     says.push(`The limit becomes ${limitText({ ...limit, cadence, limit: amount })}.`);
     if (isNew && limit.total !== undefined) says.push(`It replaces ${limitText({ ...limit, limit: limit.total })}.`);
+    if (isNew && temporary) says.push("Its temporary changes and carry-over end.");
     if (limit.default) says.push("Later changes for everybody no longer affect it.");
     if (total !== amount) says.push(`For now it is ${quantity(capability, total)}, because of a temporary change.`);
   } else {
@@ -60,9 +61,7 @@ export function Outcome({ limit, limits, change }: Props) {
   const { entity, scope, models } = limit;
   return (
     <>
-      <Text size="sm" role="status">
-        {says.join(" ")}
-      </Text>
+      <Result>{says.join(" ")}</Result>
       {canReplay && <WhatIf of={{ entity, capability, cadence, scope, models, limit: amount, since }} />}
       {!soft && remaining === 0n && <Warning>That much is already used, so calls are refused.</Warning>}
       {tighter && (

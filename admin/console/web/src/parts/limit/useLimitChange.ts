@@ -17,7 +17,7 @@ export type Limits = ReturnType<typeof useLimits>;
 type Duration = "today" | "period" | "date" | "always";
 type Draft = { text?: string; period?: string; soft?: boolean; duration?: Duration; day: string; reason: string };
 
-/** For how long the caller may change a limit. The last is the usual choice. */
+/** For how long the caller may change a limit. */
 function durationsOf({ may, total, prepaid, policy, cadence, resetsAt }: Limit): Duration[] {
   const all: Duration[] = [];
   if (total !== undefined && !prepaid) {
@@ -78,8 +78,8 @@ export function useLimitChange(limit: Limit, { own, chain }: Limits, needs?: big
   const isFree = (p: string) => p === periodOf(limit.cadence) || counting(p).every((l) => l.total === undefined);
   const isTied = limit.prepaid || limit.isPool || stored.data?.mode === "allocated";
   const usual = isTied ? [] : Object.keys(periods).filter((p) => p !== "minute" && isFree(p));
-  const cadence =
-    isNew && period !== "never" ? { every: period as "day", timezone: zone } : isNew ? "never" : limit.cadence;
+  const inZone = (period === "never" ? period : { every: period, timezone: zone }) as Cadence;
+  const cadence = isNew ? inZone : limit.cadence;
 
   function hasDefault(l: Limit): boolean {
     const isAbove = (under = account) => chain.some((k) => k.id === under);
