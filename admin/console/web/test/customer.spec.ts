@@ -153,6 +153,7 @@ test("a customer's admin limits everybody, approves, is alerted and downloads us
       page.waitForResponse((r) => r.request().method() === "POST" && r.url().endsWith("/requests")),
       frame.locator("form [type=submit]").click(),
     ]);
+    await press("Done");
     await tab("Usage");
     await expect(frame.getByText("85 credits used")).toBeVisible();
     top = "globex";

@@ -132,7 +132,7 @@ test("a new team's admin makes a service's key, which stops at the team's budget
 });
 
 test("finance with the books enters a cost center, and voids no call", async ({ page }) => {
-  const { account, path, dialog, go, press, submit } = await office(page);
+  const { account, path, dialog, go, submit } = await office(page);
   await ingest({ id: "call", account, entities: ["web"], usage: { usd: dollars(50) } });
   await join(page, account, `${unique("fin")}@acme.test`, { role: "bookkeeper", entity: account });
   const faults = await watch(page);

@@ -24,7 +24,7 @@ export function UsageBelow({ capability, value }: { capability: string; value: V
 
 /** A budget's limit, below its usage where the limit has no column. */
 function LimitBelow({ of: b }: { of: Pick<Balance, "capability" | "limit"> }) {
-  return <small className="unit-below narrow-only">{b.limit != null && <>of <Amount short capability={b.capability} value={b.limit} /></>}<Unit of={b.capability} /></small>;
+  return <small className="unit-below narrow-only">{b.limit != null && <>of <Amount short={b.capability !== "usd"} capability={b.capability} value={b.limit} /></>}<Unit of={b.capability} /></small>;
 }
 
 /** The cells of a row that say how full a budget is. Credits have no usage of a period, so the list shows `usage`. */

@@ -2,7 +2,7 @@
 import { Button, Group, Modal, Select, Text } from "@mantine/core";
 import { useState, type ReactNode } from "react";
 import { decimalsOf, parseAmount, roundUp, show, typed, type Amount } from "../../api/amount";
-import { post } from "../../api/client";
+import { post, type Schemas } from "../../api/client";
 import { useAccount, useChange } from "../../api/queries";
 import { fromNow } from "../../api/time";
 import { budgetName, quantity } from "../../api/words";
@@ -43,7 +43,9 @@ export function AskForMore({ budget: b, needs, close, children }: Props) {
     until: hours ? new Date(from + Number(hours) * hourMS).toISOString() : undefined,
     reason,
   });
-  const ask = useChange((_: void) => post("/v1/accounts/{account}/requests", { account }, body(Date.now())));
+  const ask = useChange<void, Schemas["Request"]>(() =>
+    post("/v1/accounts/{account}/requests", { account }, body(Date.now())),
+  );
   if (ask.data) {
     const approvers = ask.data.review?.approvers.map((p) => p.name || p.email).join(", ");
     return (
