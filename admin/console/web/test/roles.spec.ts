@@ -178,7 +178,7 @@ for (const [role, { at, menu }] of Object.entries(roles).slice(3)) {
       expect(faults.filter((f) => !/status of (400|404|409)/.test(f)), `${what} at ${page.url()}`).toEqual([]);
     };
     const chooseAll = async (menu: Locator) => {
-      const tried = ["Archive"]; // it would end what the later pages show
+      const tried = ["Archive", "Delete", "Move"]; // the first two would end what later pages show, and a move needs a second place
       while ((await menu.count()) && (await chooseNext(menu, tried))) await follow(tried.at(-1)!);
     };
     const pressAll = async (within: Locator) => {

@@ -1,9 +1,10 @@
 // This month's spend against its budget, and where it is heading.
 import { To } from "../address";
 import { brief, show } from "../api/amount";
+import { get } from "../api/client";
 import { useForecast } from "../api/compare";
 import { useChain } from "../api/me";
-import { useAccount } from "../api/queries";
+import { useAccount, useAsk, type Kin } from "../api/queries";
 import { periodOf } from "../api/time";
 import { dollarLimit, percentOf } from "../api/words";
 import { Amount } from "./Amount";
@@ -39,11 +40,17 @@ export function MonthTiles({ entity }: { entity?: string }) {
   const { id: account } = useAccount();
   const spent = useForecast({ entity, capability: "usd" }).data?.so_far;
   const self = useChain(entity ?? account).data?.items.at(-1);
-  const caps = self?.budgets.filter(
+  const read = () => get("/v1/accounts/{account}/entities/{id}/children", { account, id: account }, { limit: 20 });
+  const below = useAsk(["tops"], read, { enabled: !entity && self?.budgets.length === 0 }).data?.items ?? [];
+  // A company may keep its budget one level down, on an organization that has all of its spend.
+  const hasAllSpend = (k: Kin) => !!k.this_month.usd && k.this_month.usd === self?.this_month.usd;
+  const holder = below.find((k) => k.type === "org" && hasAllSpend(k)) ?? self;
+  const caps = holder?.budgets.filter(
     (b) => b.capability === "usd" && b.limit != null && !b.models?.length && !b.scope.length,
   );
   const monthly = caps?.find((b) => periodOf(b.cadence) === "month");
   const cap = monthly ?? caps?.[0];
+  const whose = holder === self ? "" : ` at ${holder?.name || holder?.id}`;
   const none = self && (entity ? "No budget of its own" : "No budget for the whole company");
   return (
     <>
@@ -53,8 +60,8 @@ export function MonthTiles({ entity }: { entity?: string }) {
           <Amount short capability="usd" value={self ? (self.this_month.usd ?? 0) : spent} />
         </strong>
         <span className="note">
-          <To plain page="budgets" q={{ entity: self?.id }}>
-            {cap ? `${percentOf(fullness(cap))} of ${dollarLimit(cap.limit, cap.cadence)}` : none}
+          <To plain page="budgets" q={{ entity: holder?.id }}>
+            {cap ? `${percentOf(fullness(cap))} of ${dollarLimit(cap.limit, cap.cadence)}${whose}` : none}
           </To>
         </span>
         {cap && <Bar budget={cap} />}
