@@ -177,7 +177,8 @@ for (const [role, { at, menu }] of Object.entries(roles).slice(3)) {
       await expect(dialog).toHaveCount(0);
       expect(faults.filter((f) => !/status of (400|404|409)/.test(f)), `${what} at ${page.url()}`).toEqual([]);
     };
-    const chooseAll = async (menu: Locator) => {
+    const chooseAll = async (named: Locator) => {
+      const menu = page.locator(`[id="${await named.getAttribute("id")}"]`); // a rename changes its label
       const tried = ["Archive", "Delete", "Move"]; // the first two would end what later pages show, and a move needs a second place
       while ((await menu.count()) && (await chooseNext(menu, tried))) await follow(tried.at(-1)!);
     };

@@ -4,7 +4,7 @@ import { brief, show } from "../api/amount";
 import { get } from "../api/client";
 import { useForecast } from "../api/compare";
 import { useChain } from "../api/me";
-import { useAccount, useAsk, type Kin } from "../api/queries";
+import { useAccount, useAsk } from "../api/queries";
 import { periodOf } from "../api/time";
 import { dollarLimit, percentOf } from "../api/words";
 import { Amount } from "./Amount";
@@ -41,10 +41,10 @@ export function MonthTiles({ entity }: { entity?: string }) {
   const spent = useForecast({ entity, capability: "usd" }).data?.so_far;
   const self = useChain(entity ?? account).data?.items.at(-1);
   const read = () => get("/v1/accounts/{account}/entities/{id}/children", { account, id: account }, { limit: 20 });
-  const below = useAsk(["tops"], read, { enabled: !entity && self?.budgets.length === 0 }).data?.items ?? [];
-  // A company may keep its budget one level down, on an organization that has all of its spend.
-  const hasAllSpend = (k: Kin) => !!k.this_month.usd && k.this_month.usd === self?.this_month.usd;
-  const holder = below.find((k) => k.type === "org" && hasAllSpend(k)) ?? self;
+  const enabled = !entity && self?.budgets.length === 0;
+  const below = useAsk(["tops"], read, { enabled }).data?.items ?? [];
+  const organizations = below.filter((k) => enabled && k.type === "org"); // a company may keep its budget on its only one
+  const holder = organizations.length === 1 && organizations[0]!.budgets.length ? organizations[0] : self;
   const caps = holder?.budgets.filter(
     (b) => b.capability === "usd" && b.limit != null && !b.models?.length && !b.scope.length,
   );
