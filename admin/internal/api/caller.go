@@ -170,11 +170,21 @@ func (i Identity) operating(v *fsm.View) *people.Rights {
 // The guard does it where the path has the account.
 func ActingIn(ctx context.Context, account string) context.Context {
 	who := Caller(ctx)
-	if r := who.In(account); r != nil && who.token == nil {
-		who.actor.ID, who.actor.Basis = r.ID, r.Basis
-		return context.WithValue(ctx, identityKey{}, who)
+	if who.token != nil {
+		return ctx
 	}
-	return ctx
+	if r := who.In(account); r != nil {
+		who.actor.ID, who.actor.Basis = r.ID, r.Basis
+	}
+	who.hideNameFrom(account)
+	return context.WithValue(ctx, identityKey{}, who)
+}
+
+// hideNameFrom keeps an operator's name out of the audit trail of an account of which they are no member.
+func (i *Identity) hideNameFrom(account string) {
+	if account != "" && i.In(account) == nil {
+		i.actor.Name = "operator"
+	}
 }
 
 // AsPerson returns a context in which p proposes changes about himself.

@@ -61,9 +61,7 @@ func (rt *Route) admitOther(v *fsm.View, who *Identity, account string) error {
 	case OfAll:
 		if r := who.operating(v); r != nil {
 			who.actor.ID, who.actor.Basis = r.ID, r.Basis
-			if account != "" && who.In(account) == nil { // that account's trail would keep the name for good
-				who.actor.Name = "operator"
-			}
+			who.hideNameFrom(account)
 			who.MarkJudged()
 			return nil
 		}

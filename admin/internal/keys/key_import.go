@@ -54,7 +54,7 @@ func (h *Handlers) importKey(ctx context.Context, in *struct{ Body client.KeyImp
 	if x.ExpiresAt != nil {
 		c.Key.ExpiresAt = api.ExpiryOf(*x.ExpiresAt)
 	}
-	return h.writeKey(ctx, x.Account, c.Key.ID, c)
+	return h.writeKey(api.ActingIn(ctx, x.Account), x.Account, c.Key.ID, c)
 }
 
 func (h *Handlers) lookUpKeys(_ context.Context, in *struct{ Body client.KeyLookup }) (*api.Response[client.List[client.KeyMatch]], error) {

@@ -83,6 +83,10 @@ func TestOnlyTheOperatorsLearnWhichOperatorHasActed(t *testing.T) {
 			t.Errorf("with pseudonyms %s, the operators read: %s", pseudonyms, got)
 		}
 		tenant := f.Token(fsm.RoleAuditor, "acme")
+		zoe.Must(0, "POST", "/v1/keys/import", `{"account":"acme","entity":"acme","name":"old","sha256":"`+strings.Repeat("ab", 32)+`"}`)
+		if _, whole := latest(tenant, "action=key."); strings.Contains(strings.ToLower(whole), `"zoe`) {
+			t.Errorf("with pseudonyms %s, the tenant reads: %s", pseudonyms, whole)
+		}
 		f.Must("POST", "/v1/accounts/acme/freeze", "")
 		zoe.Must(0, "DELETE", "/v1/accounts/acme", "")
 		got, whole := latest(tenant, "action=account.delete")
