@@ -226,13 +226,13 @@ func (c *endingCall) bounds(t *testing.T, words string, crashed bool) (paid, usd
 	case strings.HasPrefix(words, "Nothing"), strings.HasPrefix(words, "That usage"):
 		bill := costOfLarge(c.billedInput.Load(), c.billedOutput.Load())
 		return costRange{bill, bill}, costRange{bill, bill}
-	case strings.HasPrefix(words, "What was seen"):
+	case strings.HasPrefix(words, "Observed usage"):
 		delivered := int64(strings.Count(c.response.Body.String(), strings.Repeat(" the", chunkTokens))) * chunkTokens
 		if crashed {
 			delivered -= chunkTokens * int64(time.Second/chunkTime)
 		}
 		paid = costRange{costOfLarge(leastInput, delivered), costOfLarge(mostInput, c.billedOutput.Load())}
-	case strings.HasPrefix(words, "The usual output"), strings.HasPrefix(words, "Its reservation"):
+	case strings.HasPrefix(words, "The median output"), strings.HasPrefix(words, "Its reservation"):
 		paid = costRange{costOfLarge(leastInput, usualTokens), costOfLarge(mostInput, usualTokens)}
 	default:
 		t.Fatalf("the reference says %q, which has no bounds here", words)

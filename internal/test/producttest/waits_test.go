@@ -98,7 +98,7 @@ func (r *run) waitOf(t *testing.T, checks []client.CheckRequest) string {
 	case median < 2*roundTrip:
 		return "a round trip"
 	case median < 4*roundTrip:
-		return "an entry"
+		return "a Raft write"
 	default:
 		return median.String()
 	}
