@@ -36,7 +36,7 @@ type TeamSpend struct {
 	ID       string      `json:"id"`
 	Name     string      `json:"name"`
 	Parent   string      `json:"parent"`
-	Archived bool        `json:"archived,omitempty" doc:"such a team is listed only while it has spend"`
+	Archived bool        `json:"archived,omitempty"`
 	Leads    []string    `json:"leads" doc:"by name, or else email; null: the caller may not read its members"`
 	People   int         `json:"people" doc:"members with a role at it or below it, invited ones too, and no suspended ones"`
 	Budget   *TeamBudget `json:"budget,omitempty" doc:"in dollars, for all its calls: the monthly one, or else the one that has the least left"`
