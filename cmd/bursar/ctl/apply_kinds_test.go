@@ -19,6 +19,7 @@ var withoutRow = map[string]string{
 	"put-period-total":    "a customer's payment",
 	"put-entity-plans":    "customers' subscriptions",
 	"put-subject-value":   "calls do the same",
+	"put-my-summary":      "a member's own choice",
 	"put-guarantee":       "a field of a budget",
 	"put-entity-policies": "bindings, from the other side",
 	"put-prices":          "a vendor's whole list",

@@ -140,7 +140,7 @@ func (d *apiDocument) example(s *schema, aims object) any {
 // harmless lists the writes that change no limit, and that some roles may make about any part of an account.
 var harmless = map[string]bool{
 	"/check": true, "/explain": true, "/names": true, "/simulations": true, "/requests": true, "/statements": true, "/reconciliations": true, "/invoice": true,
-	"/default-simulations": true, "/keys/search": true,
+	"/default-simulations": true, "/keys/search": true, "/me/weekly-summary": true,
 }
 
 // trespass aims every write that the API describes for an account at an entity outside the actor's reach. None may succeed.
