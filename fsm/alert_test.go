@@ -112,6 +112,22 @@ func TestASoftLimitIsToldWhenItIsPassed(t *testing.T) {
 	r.hears("budget.soft_limit_exceeded at 101 of 100")
 }
 
+func TestALimitIsToldAgainOnceItWarnsOrRefusesInstead(t *testing.T) {
+	r := newRig(t)
+	a := r.assign(100, per(EveryNever))
+	enforce := func(e Enforcement) {
+		a.Enforcement = e
+		r.must(PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: *a}}})
+		r.reopen()
+	}
+	r.use(r.period(a), "e1", 100)
+	enforce(Soft)
+	r.use(r.period(a), "e2", 1)
+	enforce(Soft)
+	enforce(Hard)
+	r.hears("budget.exhausted at 100 of 100", "budget.soft_limit_exceeded at 101 of 100", "budget.exhausted at 101 of 100")
+}
+
 func TestPaceIsToldOnceAndNotInTheFirstTenth(t *testing.T) {
 	r := newRig(t)
 	k := r.period(r.assign(1000, per(EveryDay)))

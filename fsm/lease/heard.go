@@ -48,3 +48,11 @@ func (b *Budget) Reopen() {
 func (b *Budget) ReportedExhausted() bool {
 	return b.Heard != nil && slices.Contains(b.Heard.Limits, b.Limit)
 }
+
+// ForgetReportedLimits lets the limit be reported again. Those who heard that calls are refused must hear that they go on,
+// and the other way round.
+func (b *Budget) ForgetReportedLimits() {
+	if b.Heard != nil {
+		b.Heard = &Heard{Peak: b.Heard.Peak, Pace: b.Heard.Pace}
+	}
+}
