@@ -95,7 +95,7 @@ var ruleBugs = []bug{
 		name:   "N4: reservations stay on a tight lease",
 		breaks: "the end of a budget is neither granted nor refused",
 		file:   "enforcer/reservation_replicated.go",
-		old:    "s.Kind() == room.Tight && s.Held() > 0",
+		old:    "s.Kind() == room.Tight && s.holdsOutsideRows()",
 		new:    "s.Kind() == room.Tight && false",
 		test:   "TestATightBudgetMovesItsReservationsIntoRows",
 	},
