@@ -41,7 +41,7 @@ var auditPhrases = map[string]string{
 	"default.delete":       "delete {the default budget}",
 	"default.put":          "put {the default budget}",
 	"guarantee.put":        "change what {budget} guarantees[: {changes}]",
-	"raise.create":         "adjust {budget} temporarily[ by {amount}]",
+	"raise.create":         "adjust {budget} temporarily[ by {amount}][ until {until}]",
 	"raise.end":            "end a raise of {budget}",
 	"raise.merge":          "merge two raises of {budget}",
 	"request.approve":      "approve a request for [{amount} ]more on {budget}",

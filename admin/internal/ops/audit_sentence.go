@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
@@ -27,6 +28,9 @@ const (
 
 // consequentSettings change because others do, so a sentence leaves them out. A budget leaves its default, for example.
 var consequentSettings = []string{"default", "bindings", "revision", "effective at"}
+
+// enforcementWords say what a budget does at its limit.
+var enforcementWords = map[string]string{string(fsm.Hard): "refusing calls", string(fsm.Soft): "only warning"}
 
 const erasedPerson = "an erased person"
 
@@ -131,6 +135,12 @@ func (s *auditSubject) part(v *fsm.View, part string) string {
 		return s.budgetWords(v)
 	case "amount", "limit":
 		return s.amount(v, part)
+	case "until":
+		until, err := time.Parse(time.RFC3339, change.Text(s.latest[part]))
+		if err != nil {
+			return ""
+		}
+		return until.In(s.scope(v).Zone).Format("2 Jan 2006 15:04")
 	case "changes":
 		return s.changes(v)
 	}
@@ -241,7 +251,11 @@ func (s *auditSubject) budgetWords(v *fsm.View) string {
 		}
 		budget.Subject = kind + ":" + value
 	}
-	return "the " + s.scope(v).BudgetWords(budget)
+	words := s.scope(v).BudgetWords(budget)
+	if rest, neverResets := strings.CutPrefix(words, "lifetime "); neverResets {
+		words = "total " + rest
+	}
+	return "the " + words
 }
 
 func (s *auditSubject) amount(v *fsm.View, field string) string {
@@ -252,7 +266,7 @@ func (s *auditSubject) amount(v *fsm.View, field string) string {
 	return s.scope(v).Amount(s.budget.Capability, n)
 }
 
-// changes returns "limit from $20.00 to $50.00; enforcement from hard to soft". Limits come first, so that no bound
+// changes returns "limit from $20.00 to $50.00; from refusing calls to only warning". Limits come first, so that no bound
 // drops them.
 func (s *auditSubject) changes(v *fsm.View) string {
 	var limits, others []string
@@ -275,6 +289,9 @@ func (s *auditSubject) changes(v *fsm.View) string {
 // changeWords returns a setting with both values, or alone if they are too long for a sentence.
 func (s *auditSubject) changeWords(v *fsm.View, c client.ChangeWords) string {
 	setting, from, to := s.withNames(v, c.Setting), s.withNames(v, c.From), s.withNames(v, c.To)
+	if c.Setting == "enforcement" && from != "" && to != "" {
+		return fmt.Sprintf("from %s to %s", enforcementWords[from], enforcementWords[to])
+	}
 	if len(from)+len(to) > maxSentenceValueBytes {
 		return setting
 	}

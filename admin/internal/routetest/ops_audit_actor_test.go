@@ -118,7 +118,7 @@ func TestTheAuditTableHasBothValuesAndNoFormulaOrErasedName(t *testing.T) {
 	text := table()
 	for _, want := range []string{
 		"Time (Asia/Tokyo),What happened\n", "exported the audit trail.", ",'=Eve() exported the ledger.",
-		"limit from $100.00 to $400.00; enforcement from hard to soft.", "blocked members from none to eve@acme.test.",
+		"limit from $100.00 to $400.00; from refusing calls to only warning.", "blocked members from none to eve@acme.test.",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is not in\n%s", want, text)

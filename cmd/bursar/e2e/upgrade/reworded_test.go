@@ -12,7 +12,7 @@ import (
 var (
 	rewordings = strings.NewReplacer(
 		"Project admin", "Team admin", "the entity type", "the type", "an entity", "a part of the account",
-		" requested ", " asked for ", "SCIM ", "The directory (SCIM) ",
+		" requested ", " asked for ", "SCIM ", "The directory (SCIM) ", " the lifetime ", " the total ",
 	)
 	policyApplies = regexp.MustCompile(`changed where (.*) applies`)
 )
