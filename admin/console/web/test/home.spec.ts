@@ -45,7 +45,7 @@ test("a member joins, makes a key, sees what is left, and gets the amount that t
   await expect(admin.getByRole("region", { name: "Who spent most" })).toContainText("Grace Hopper$21.00"); // no user has spent, so members are ranked
   await expect(admin.getByRole("region", { name: "Runs out first" })).toContainText("Grace HopperYearly spend$21.00 of $20.00");
   await admin.getByRole("region", { name: "Needs attention" }).getByRole("link", { name: "for more" }).click();
-  await expect(admin.getByRole("heading", { name: "Grace Hopper requests $8.00 more" })).toBeVisible();
+  await expect(admin.getByRole("heading", { name: "Grace Hopper asks for $8.00 more" })).toBeVisible();
   await expect(admin.getByRole("complementary")).toContainText("Yearly spend");
   await expect(admin.getByText("After approval: $7.00 remaining")).toBeVisible(); // the overage comes first
   await admin.getByRole("button", { name: "Approve", exact: true }).click();

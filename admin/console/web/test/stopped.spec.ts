@@ -148,6 +148,10 @@ test("an archived team without spend stays listed, and has nothing remaining", a
   await page.getByRole("row", { name: /Web archived/ }).click();
   await expect(page.getByRole("region", { name: "Remaining" })).toContainText("Stopped");
   await expect(page.getByRole("button", { name: /Add members|Change limit/ })).toHaveCount(0);
+  await goTo(page, `${url}/console/#/${c.account}/keys`);
+  await expect(page.getByRole("row", { name: /nightly/ })).toContainText("stopped");
+  await goTo(page, `${url}/console/#/${c.account}/members`);
+  await expect(page.getByRole("row", { name: /ada/ })).toContainText("Team archived");
 });
 
 test("a customer's view says that calls stop, and names nothing above the customer", async ({ page, browser }) => {

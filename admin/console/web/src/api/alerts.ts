@@ -96,11 +96,11 @@ export function says(a: Alert, zone: string): string {
   }
   const spike = spikeOf(a);
   const why = spike?.driver ? `: ${reasonOf(spike.driver).toLowerCase()}` : "";
-  if (spike) return `has spent ${show("usd", spike.spent)} today, against ${show("usd", spike.usual)} on a usual day${spike.model ? `, most of all on ${spike.model}` : ""}${why}`;
+  if (spike) return `has spent ${show("usd", spike.spent)} today, against ${show("usd", spike.usual)} ${spike.new ? "for an average member or key" : "on a usual day"}${spike.model ? `, most of all on ${spike.model}` : ""}${why}`;
   return `${others[a.event] ?? a.event}${a.target_name ? `: ${a.target_name}` : ""}`;
 }
 
-export const spikeOf = (a: Alert) => (a.event === "spend.spike" ? (a.details as { who: string; model?: string; driver?: string; spent: Amount; usual: Amount }) : undefined);
+export const spikeOf = (a: Alert) => (a.event === "spend.spike" ? (a.details as { who: string; model?: string; driver?: string; spent: Amount; usual: Amount; new?: boolean }) : undefined);
 
 const failures = ["budget.exhausted", "provider.failing", "backup.failed", "capacity.full", "node.lost"];
 

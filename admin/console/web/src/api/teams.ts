@@ -13,15 +13,18 @@ export const useTeamMembers = (id: string) => useAsk(["team members", id],
   (account) => get("/v1/accounts/{account}/entities/{id}/members", { account, id }, { limit: maxTeamMembers }), { enabled: useMe().can("member:read"), placeholderData: undefined, refetchInterval: 15_000 });
 
 /** The first teams or projects that the caller may read, by name, however many keys the account has besides. */
-export function usePlacesOfType(type: "team" | "project" | "org") {
+export function usePlacesOfType(type: "team" | "project" | "org", archived = false) {
   const reads = useMe().can("entity:read");
   return useAsk(["places", type], async (account) => {
     const { items } = await readPages((after) =>
       get("/v1/accounts/{account}/entities", { account }, { type, limit: 1000, after }),
     );
-    return items.filter((e) => !e.archived).sort((a, b) => (a.name || a.id).localeCompare(b.name || b.id));
-  }, { enabled: reads, refetchInterval: false });
+    return items.sort((a, b) => (a.name || a.id).localeCompare(b.name || b.id));
+  }, { enabled: reads, refetchInterval: false, select: (all) => all.filter((e) => !!e.archived === archived) });
 }
+
+/** For the rows of a list, which share one request. */
+export const useIsArchivedTeam = (id?: string | null) => !!usePlacesOfType("team", true).data?.some((t) => t.id === id);
 
 export const moveMember = (account: string, id: string, body: Schemas["MemberMove"]) => post("/v1/accounts/{account}/members/{id}/move", { account, id }, body);
 

@@ -52,7 +52,7 @@ export function Home() {
           </div>
           <div className="columns">
             <div className="stack">
-              <Card title="Your budgets">{budgets.length ? <Allowances all={budgets} /> : <Note>No budget limits your calls.</Note>}</Card>
+              <Card title="Your budgets">{budgets.length ? <Allowances all={budgets} /> : <Note>{data.places.length ? "No budget limits your calls." : "None to show."}</Note>}</Card>
               {me.sees("requests") && <Boundary name="Your requests" box="card"><OwnRequests /></Boundary>}
               {activity && <Boundary name="Spend by model" box="card"><SpendByModel of={activity} /></Boundary>}
               {me.can("key:own") && <Boundary name="Cache misses" box="card"><MemberCache email={data.member.email} own /></Boundary>}
@@ -60,7 +60,7 @@ export function Home() {
               {activity && <Boundary name="Recent calls" box="card"><RecentCalls of={activity} /></Boundary>}
             </div>
             <div className="stack">
-              <Card title="Your keys">{data.keys.length ? <OwnKeys label="Your keys" all={data.keys} /> : <Note>You have no key yet. Choose <b>New key</b>, then paste its setup into your client.</Note>}</Card>
+              <Card title="Your keys">{data.keys.length ? <OwnKeys label="Your keys" all={data.keys} /> : <Note>You have no key yet.{add && <> Choose <b>New key</b>, then paste its setup into your client.</>}</Note>}</Card>
               {me.gateway && <Card title="Log in from a terminal" note="no key to copy"><Copyable text={`bursar login ${quote(me.gateway)} --account ${quote(account)}\nbursar run -- claude`} label="Commands to log in" /></Card>}
               {activity && <Boundary name="Models" box="card"><UsableModels of={activity} own /></Boundary>}
               <Card title="Connect a client" note={me.gateway && "replace YOUR_KEY with the secret of a key"}><ClientSetup /></Card>

@@ -36,7 +36,7 @@ export function Keys() {
     <div className="page fill">
       <Head title="Keys" note={keys.data?.next && `The first ${mostRead.toLocaleString("en")}. Choose a team to see others.`}>
         <EntityFilter />
-        {makes && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: "key" })}>New key</Button>}
+        {makes && <Button variant={open ? "default" : undefined} leftSection={<IconPlus size={15} />} onClick={() => set({ new: "key" })}>New key</Button>}
       </Head>
       <div className={open ? "split open" : "split"}>
         <Table label="Keys" noun="key" rows={rows} remainders={remainders} error={keys.error} columns={columnsOf(zone)} phone={{ second: (k) => k.id && [k.owner ? k.owner.name || k.owner.email : "Shared", k.status !== "active" && k.status].filter(Boolean).join(" · ") }}

@@ -32,6 +32,7 @@ import { PlacePicker } from "../parts/PlacePicker";
 import { RangePicker, useSpan, useZoom } from "../parts/RangePicker";
 import { Ranking } from "../parts/Ranking";
 import { Empty, Failure, Waiting } from "../parts/Say";
+import { Archived } from "../parts/Stopped";
 import { useTypesInUse } from "../parts/useTypes";
 import { Tasks } from "../tasks";
 import { grouping, only } from "./explore/groups";
@@ -96,6 +97,7 @@ const Page = ({ children, range }: { children: ReactNode; range?: string }) => (
       <PlacePicker permission="ledger:read" />
       {range && <RangePicker standard={range} />}
     </Head>
+    <Archived entity={useScope("ledger:read")} />
     <KnownBills />
     <Tasks />
     {children}
@@ -207,7 +209,7 @@ function Decisions({ span }: { span: Span }) {
   const rejected = useAsk(["rejected"], (account) => get("/v1/accounts/{account}/rejected", { account }), whole);
   const pending = useUndecided();
   const { zone } = useAccount();
-  const spikes = useAsk(["spikes"], (account) => get("/v1/accounts/{account}/alerts", { account }, { event: "spend.spike", limit: 3 }), { ...slow, enabled: me.can("alert:read") })
+  const spikes = useAsk(["spikes"], (account) => get("/v1/accounts/{account}/alerts", { account }, { event: "spend.spike", limit: 100 }), { ...slow, enabled: me.can("alert:read") })
     .data?.items.filter((a) => isoDay(a.at, zone) === isoDay(new Date(), zone)) ?? [];
   const failing = useChannels(me.can("alert:read")).data?.items.filter((c) => c.failing) ?? [];
   const broken = [
@@ -225,7 +227,8 @@ function Decisions({ span }: { span: Span }) {
   const lost = Object.values(rejected.data?.codes ?? {}).reduce((n, c) => n + Number(c), 0);
   const all: { n: string; what: string; why: string; page: string; q: Query }[] = [];
   if (pending.length) all.push({ n: String(pending.length), what: `${pending.length === 1 ? "request" : "requests"} for more`, why: `${pending[0]!.by_name || pending[0]!.budget_name || pending[0]!.entity}: ${pending[0]!.reason || (pending[0]!.by_call ? "calls are waiting" : "no reason given")}`, page: "requests", q: { request: pending[0]!.id! } });
-  for (const a of spikes) all.push({ n: "↑", what: `Unusual spend: ${spikeOf(a)!.who}`, why: says(a, zone).replace("has spent ", ""), ...placeOfSpike(a) });
+  const largest = spikes.sort((a, b) => Number(spikeOf(b)!.spent) - Number(spikeOf(a)!.spent)).slice(0, 3);
+  for (const a of largest) all.push({ n: "↑", what: `Unusual spend: ${spikeOf(a)!.who}`, why: says(a, zone).replace("has spent ", ""), ...placeOfSpike(a) });
   for (const { h, kind, ...where } of broken) all.push({ n: "!", what: `The ${kind} ${h.id} is failing`, why: h.last_error ?? "", ...where });
   for (const provider of new Set(failed.map((r) => r.provider))) {
     const there = failed.filter((r) => r.provider === provider);

@@ -108,7 +108,7 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
   const tooMuch = most !== undefined && !!amount && amount > most;
   const after = BigInt(review?.remaining ?? 0) + (amount ?? 0n) - BigInt(review?.overage ?? 0);
   return (
-    <Beside title={<><Requester of={r} /> requests {quantity(capability, r.amount ?? 0)} more</>} sub={fromNow(r.created_at!)} close={close}>
+    <Beside title={<><Requester of={r} /> asks for {quantity(capability, r.amount ?? 0)} more</>} sub={fromNow(r.created_at!)} close={close}>
       <Group gap={8}><State of={r} />{r.decided_by && !place.root && <Text size="sm">by {r.decided_by_name || <Name id={r.decided_by} />}</Text>}</Group>
       {review && r.by_call && (
         <Text size="sm">{r.call ? <>A call{r.call.model && <> to <b>{r.call.model}</b></>} needs about <b>{quantity(capability, r.call.amount)}</b>, more than the budget has left. It waits for this decision.</> : "The budget has refused a call, which waits for this decision."}</Text>

@@ -100,7 +100,7 @@ function Stopped({ of, replay }: { of: Schemas["DefaultSimulation"]; replay: Sch
       )}
       <div className="note">
         {replay.exempt > 0 &&
-          `Another ${replay.exempt.toLocaleString("en")} passed it, but it would not apply to them. `}
+          `Another ${replay.exempt.toLocaleString("en")} spent more, but have limits of their own. `}
         Calls that were refused at the time are not counted.
       </div>
     </>

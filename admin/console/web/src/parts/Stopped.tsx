@@ -56,7 +56,7 @@ export function useArchived(entity: string | undefined): string | undefined {
   return chain?.slice(Math.max(0, top)).find((k) => k.archived)?.id;
 }
 
-export function Archived({ entity }: { entity: string }) {
+export function Archived({ entity }: { entity?: string }) {
   const archived = useArchived(entity);
   const may = useMay("entity:write", archived);
   const { name } = useNames(archived ? [archived, entity] : []);

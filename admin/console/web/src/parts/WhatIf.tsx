@@ -25,7 +25,7 @@ export function WhatIf({ of: { since, limit, ...budget } }: { of: Proposed }) {
   if (error) return error.errors?.some((e) => e.field === "from") ? <Text size="sm" c="dimmed" className="what-if">There are too many calls to simulate.</Text> : null; // the form says what else is wrong
   const when = from.getTime() > 0 ? `since ${shortDate(from, zone)}` : "so far"; // the period of a lifetime budget starts in 1970
   if (!data || isFetching || asked !== limit) return <Text size="sm" c="dimmed" className="what-if"><Loader size={12} mr={8} />Replaying the calls {when}…</Text>;
-  if (!Number(data.refused)) return <Text size="sm" className="what-if" role="status">It would have refused <b>none</b> of the {data.calls.toLocaleString("en")} calls {when}.</Text>;
+  if (!Number(data.refused)) return <Text size="sm" className="what-if" role="status">It would have refused <b>none</b> of the calls {when}.</Text>;
   const worth = data.items.reduce((sum, i) => sum + BigInt(i.usd), 0n);
   return (
     <Text size="sm" className="what-if warm" role="status">

@@ -32,7 +32,7 @@ export function Remaining({ of, place, suspended }: { of: Spendable[]; place?: s
     <section className="tile" aria-label="Remaining">
       <h2>Remaining</h2>
       <strong className={isStopped || least?.remaining === 0 ? "full" : undefined}>{isStopped ? "Stopped" : least ? <Amount short capability="usd" value={least.remaining} /> : "No limit"}</strong>
-      <span className="note">{isStopped ? "Calls are refused" : note}</span>
+      <span className="note">{isStopped ? "Calls are refused" : (note ?? "No budget refuses calls")}</span>
     </section>
   );
 }

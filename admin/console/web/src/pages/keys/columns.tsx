@@ -2,6 +2,7 @@
 import { useHome } from "../../api/home";
 import { useMe, useScope } from "../../api/me";
 import { useAccount, useAsk } from "../../api/queries";
+import { useIsArchivedTeam } from "../../api/teams";
 import { fromNow, moment, span } from "../../api/time";
 import { allGroups, less, top } from "../../api/top";
 import { Amount } from "../../parts/Amount";
@@ -11,6 +12,10 @@ import { OwnerLeft, Status, type Key } from "./KeyPanel";
 
 /** The remainder has no id. */
 export type Used = Partial<Key> & { usd?: number; calls?: number };
+
+const Effect = ({ of: k }: { of: Used }) => (
+  <Status of={useIsArchivedTeam(k.entity) && k.status === "active" ? "stopped" : k.status} />
+);
 
 /** A key is idle after so many days without a call. */
 const idleDays = 30;
@@ -149,7 +154,7 @@ export const columnsOf = (zone: string): TableColumn<Used>[] => [
     value: (k) => k.status,
     width: "6.2rem",
     mid: true,
-    cell: (k) => k.id && <Status of={k.status} />,
+    cell: (k) => k.id && <Effect of={k} />,
   },
   {
     name: "Last used",

@@ -12,7 +12,7 @@ import { Card, Head } from "../../parts/Card";
 import { ChangeLimit } from "../../parts/limit/ChangeLimit";
 import { Raises } from "../../parts/limit/Raises";
 import { Failure, Note, Waiting } from "../../parts/Say";
-import { Archived, Stopped } from "../../parts/Stopped";
+import { Archived, Stopped, useArchived } from "../../parts/Stopped";
 import { UsableModels } from "../../parts/UsableModels";
 import { Allowances, placesOf, Remaining } from "../home/Allowances";
 import { OwnKeys } from "../home/OwnKeys";
@@ -28,7 +28,8 @@ export function Person({ id }: { id: string }) {
   const mayHideLimits = member?.status === "invited" && !budgets.length; // from a lead, whose invitation proves nothing
   const raisable = data?.budgets.filter((b) => (b.may_give || b.may_lower) && b.assignment?.startsWith("asg_")) ?? []; // before its first call, a budget has no raises
   const places = placesOf(data?.keys ?? [], [member?.team]);
-  const none = mayHideLimits ? "Any limits show here once they have accepted." : "No budget limits their calls.";
+  const isArchived = !!useArchived(places[0]);
+  const none = isArchived ? "Their limits show here again once their team is restored." : mayHideLimits ? "Any limits show here once they have accepted." : "No budget limits their calls.";
   return (
     <div className="page home">
       <Head title={name} note={<>{member?.name && member.email} {member?.status === "invited" && <Badge size="sm" variant="light" color="orange">invited</Badge>}</>}>

@@ -2,6 +2,7 @@
 import { Badge } from "@mantine/core";
 import type { Schemas } from "../../api/client";
 import { nameOfRole, useRoles, type Role } from "../../api/roles";
+import { useIsArchivedTeam } from "../../api/teams";
 import { fromNow } from "../../api/time";
 import { dollarLimit } from "../../api/words";
 import { Amount } from "../../parts/Amount";
@@ -25,6 +26,7 @@ const spent = (amount: number | null) => (amount === null ? none : <span classNa
 
 function Limit({ of: r }: { of: Row }) {
   const keyless = useRoles().filter((role) => !role.permissions?.includes("key:own")).map((role) => role.id);
+  if (useIsArchivedTeam(r.member.team)) return <span className="full">Team archived</span>;
   if (r.today === null || !r.member.id) return none;
   if (r.limit === null && !r.last_call && r.member.roles?.every((held) => keyless.includes(held.role))) return <span className="dim">No personal keys</span>;
   if (r.limit === null && r.member.status === "invited") return none; // a lead is not told until they accept

@@ -10,13 +10,12 @@ import { Field } from "../../parts/controls";
 import { Form } from "../../parts/Form";
 import { Failure } from "../../parts/Say";
 import { quote } from "../../parts/Same";
-import { AlignBudgets } from "./AlignBudgets";
+import { AccountSwitches } from "./AccountSwitches";
 import { CloseAccount, usePurgeAt } from "./CloseAccount";
 import { DetectSubjects } from "./DetectSubjects";
 import { HelpForm } from "./HelpForm";
 import { Pseudonyms } from "./Pseudonyms";
 import { SameAccount } from "./SameAccount";
-import { UnknownEntities } from "./UnknownEntities";
 
 export function Account() {
   const { id, name, zone, frozen } = useAccount();
@@ -35,8 +34,7 @@ export function Account() {
         {me.can("account:write") && <Group><Button type="submit" loading={save.isPending} disabled={!text || text === name}>Save</Button></Group>}
       </Form>
       {me.can("account:read") && <HelpForm />}
-      {me.can("account:read") && <AlignBudgets />}
-      {me.can("account:read") && <UnknownEntities />}
+      {me.can("account:read") && <AccountSwitches />}
       {me.can("account:read") && <DetectSubjects />}
       {me.can("account:read") && <Pseudonyms />}
       {me.can("account:read") && <SameAccount />}

@@ -139,7 +139,7 @@ function Members({ team, all, cut, add }: { team: string; all?: TeamMember[]; cu
           <li key={m.member.id} aria-label={nameOfMember(m.member)}>
             <div className="cut">
               <To page="members" q={{ person: m.member.id }} size="sm" fw={600}>{nameOfMember(m.member)}</To> {m.member.status !== "active" && <Status of={m.member} />}
-              <small>{[isLead(m, team) && "Lead", m.member.name && m.member.email].filter(Boolean).join(" · ")}</small>
+              <small>{[isLead(m, team) && (m.member.roles!.some((r) => r.role === "project_admin") ? "Team admin" : "Team lead"), m.member.name && m.member.email].filter(Boolean).join(" · ")}</small>
             </div>
             {reads && <Amount capability="usd" value={spentBy(m.member)} />}
             <MoveButton member={m.member} from={team} />

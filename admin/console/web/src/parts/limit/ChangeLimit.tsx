@@ -1,5 +1,6 @@
 // The one way to a limit of a person, a key, a team or a customer. Whoever cannot change any may ask for more.
 import { Button, Modal, SegmentedControl, Select } from "@mantine/core";
+import { useQueryClient } from "@tanstack/react-query";
 import { useState, type ReactNode } from "react";
 import { mayChange, remainingOf, useLimits, type Holder, type Limit } from "../../api/limits";
 import { useMe } from "../../api/me";
@@ -23,6 +24,7 @@ const whoseLimit = [
 
 export function ChangeLimit({ of, refused, eachMember }: Props) {
   const me = useMe();
+  const queries = useQueryClient();
   const [isOpen, setOpen] = useState(false);
   const [whose, setWhose] = useState("shared");
   const [chosen, choose] = useState(refused?.budget ?? null);
@@ -45,6 +47,7 @@ export function ChangeLimit({ of, refused, eachMember }: Props) {
   }
   function open() {
     choose(limit!.id); // calls change the order of the budgets
+    void queries.invalidateQueries(); // the dialog states what is used
     setWhose("shared");
     setOpen(true);
   }

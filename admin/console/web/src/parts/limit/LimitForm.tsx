@@ -14,6 +14,9 @@ import { useLimitChange, type Limits } from "./useLimitChange";
 
 type Props = { limit: Limit; limits: Limits; needs?: bigint; close: () => void; children: ReactNode };
 
+const lastsAlways =
+  "Another period has no end. To stop calls on a day, give the member an end date, or the key an expiry.";
+
 export function LimitForm({ limit, limits, needs, close, children }: Props) {
   const change = useLimitChange(limit, limits, needs);
   const { set, steps, duration, period } = change;
@@ -50,7 +53,12 @@ export function LimitForm({ limit, limits, needs, close, children }: Props) {
           data={change.periods.map((value) => ({ value, label: perPeriod(value) }))}
         />
       </SimpleGrid>
-      <Radio.Group label="For how long" value={duration} onChange={(v) => set({ duration: v })}>
+      <Radio.Group
+        label="For how long"
+        description={change.isNew && limit.id && lastsAlways}
+        value={duration}
+        onChange={(v) => set({ duration: v })}
+      >
         <Group gap="xs" mt={4}>
           {change.durations.map((d) => (
             <Radio key={d} size="xs" value={d} label={durationNames[d]} />
@@ -63,9 +71,11 @@ export function LimitForm({ limit, limits, needs, close, children }: Props) {
       {!lasts && (
         <Field label="Reason" maxLength={1000} value={change.reason} onChange={(text) => set({ reason: text })} />
       )}
-      {lasts && !limit.prepaid && (
+      {limit.may.sets && !limit.prepaid && (
         <Radio.Group
           label="At the limit"
+          disabled={!lasts}
+          description={!lasts && "A temporary change keeps this as it is."}
           value={change.soft ? "soft" : "hard"}
           onChange={(v) => set({ soft: v === "soft" })}
         >
@@ -90,8 +100,10 @@ function Now({ limit: l }: { limit: Limit }) {
   const source = l.subject ? `, like everybody in ${name(l.team ?? l.entity)}` : ", from a default";
   return (
     <Text size="sm">
-      Now <b>{limitText({ ...l, limit: l.total })}</b>
-      {l.default && source}. {quantity(l.capability, l.used)} is used.
+      Now <b>{limitText({ ...l, limit: l.base })}</b>
+      {l.default && source}
+      {l.total !== l.base && `, and for a while ${quantity(l.capability, l.total)}`}. {quantity(l.capability, l.used)}{" "}
+      is used.
       {l.may.upTo !== undefined && ` You may add up to ${quantity(l.capability, l.may.upTo)} in this period.`}
     </Text>
   );

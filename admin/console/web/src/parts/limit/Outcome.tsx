@@ -44,7 +44,7 @@ export function Outcome({ limit, limits, change }: Props) {
     says.push(`The limit is ${quantity(capability, amount)} ${when}.`);
     says.push(
       temporary
-        ? "Earlier changes end when they were to."
+        ? "Earlier temporary changes keep their own ends."
         : `Then it is ${limitText({ ...limit, limit: limit.base })} again.`,
     );
   }

@@ -33,7 +33,7 @@ function durationsOf({ may, total, prepaid, policy, cadence, resetsAt }: Limit):
 function beyondLead({ may, capability, resetsAt }: Limit, by: bigint, duration: Duration): string | undefined {
   if (may.sets || by === 0n) return undefined;
   if (by < 0n) return may.lowers ? undefined : "You can only add to it";
-  if (!may.gives) return "You can only lower it. For more, they ask on their Home page";
+  if (!may.gives) return "You can only lower it. They can ask for more, or an owner can let leads approve";
   if (may.upTo !== undefined && by > may.upTo) return `You can add up to ${show(capability, may.upTo)}`;
   return duration === "date" && resetsAt ? "You can add to it only until it resets" : undefined;
 }

@@ -1,0 +1,34 @@
+// The account's settings that are on or off.
+import { Stack, Switch } from "@mantine/core";
+import { get } from "../../api/client";
+import { send } from "../../api/edit";
+import { useMe } from "../../api/me";
+import { useAsk, useChange } from "../../api/queries";
+import { Failure } from "../../parts/Say";
+
+export function AccountSwitches() {
+  const me = useMe();
+  const read = (account: string) => get("/v1/accounts/{account}", { account });
+  const { data, error } = useAsk(["account"], read, { refetchInterval: false });
+  const save = useChange((body: object, account) => send({ method: "PUT", path: `/v1/accounts/${account}`, body }));
+  const setting = (field: "align_budgets" | "refuse_unknown_entities") => ({
+    checked: !!data?.[field],
+    disabled: !data || save.isPending || !me.can("account:write"),
+    onChange: () => save.mutate({ [field]: !data?.[field] }),
+  });
+  return (
+    <Stack gap="lg" mt="lg">
+      <Switch
+        label="Align new budgets with the account"
+        description="Budgets from commands, files and the API reset in the account’s time zone and count usage so far, as those from the console do. Existing budgets do not change."
+        {...setting("align_budgets")}
+      />
+      <Switch
+        label="Refuse calls for unknown teams or customers"
+        description="A call without a key that names no existing team or customer is charged to none. It is allowed with a warning, unless this is on. Events are always recorded."
+        {...setting("refuse_unknown_entities")}
+      />
+      <Failure error={error ?? save.error} />
+    </Stack>
+  );
+}
