@@ -106,12 +106,12 @@ type Prefix struct {
 	Unproven bool
 }
 
-// inputOf estimates the input of a request that begins with p, and how much of it is cached. g corrects the
+// inputOf estimates the input of a request that begins with p, and how much of it is cached. correct is applied to the
 // estimate of what follows p.
-func (p Prefix) inputOf(r *provider.Request, g *Guess) (input, cached int64) {
+func (p Prefix) inputOf(r *provider.Request, correct func(tokens, files int64) int64) (input, cached int64) {
 	rest := max(0, r.Input+r.Past-p.Estimated)
 	files := max(0, attachment.Of(r).Files-p.Files)
-	return p.Tokens + g.input(rest, min(rest, files)), p.Cached
+	return p.Tokens + correct(rest, min(rest, files)), p.Cached
 }
 
 // Hit reports whether usage shows that the provider had the prefix, or nearly all of it.

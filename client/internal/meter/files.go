@@ -23,7 +23,9 @@ func (m *modelHistory) learnInput(s usageSample) {
 	const negligible = 0.02 // of the text, as a screenshot in an agent's conversation
 	text, files, billed := float64(s.estimatedInput-s.estimatedFiles), float64(s.estimatedFiles), float64(s.input)
 	if files <= negligible*text {
-		m.inputRatio += weightAfter(m.prompts) * (min((billed-files)/text, MaxInputRatio) - m.inputRatio)
+		ratio, weight := min((billed-files)/text, MaxInputRatio), weightAfter(m.prompts)
+		m.inputRatio += weight * (ratio - m.inputRatio)
+		m.text.add(text, ratio*text, weight)
 		m.prompts++
 		return
 	}
@@ -44,11 +46,11 @@ func (g *Guess) input(tokens, files int64) int64 {
 	return int64(float64(tokens-files)*g.inputRatio + g.fileInput(files))
 }
 
-// withoutMargin returns a guess of what the input is billed, and not of what it reserves.
-func (g *Guess) withoutMargin() *Guess {
-	exact := *g
-	exact.inputRatio, exact.fileMargin = g.inputRatio/inputReserve, 0
-	return &exact
+// billedInput is input for a charge. It has no margin, and is never more than is reserved.
+func (g *Guess) billedInput(tokens, files int64) int64 {
+	text := tokens - files
+	byRatio := float64(text) * (g.inputRatio / inputReserve)
+	return int64(min(byRatio, g.text.corrected(text)) + g.files.corrected(files))
 }
 
 // sound returns the input that the call reserves as audio, if so many of those tokens are cached.

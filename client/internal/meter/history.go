@@ -69,6 +69,7 @@ type modelHistory struct {
 
 	toolInputs [keptToolCalls]int64 // tokens that hosted tools have brought in, the latest first
 	files      fileHistory
+	text       textHistory
 }
 
 // outputHistory is the output of the calls with one setting of reasoning.
@@ -100,6 +101,7 @@ type Guess struct {
 	costlyReasoning bool    // see modelHistory
 	Measures                // of images and audio
 
+	text       textHistory
 	files      fileHistory
 	fileMargin float64 // the share that files reserve beyond their corrected estimate
 }
@@ -115,6 +117,7 @@ func (h *History) of(key historyKey) Guess {
 	g := Guess{inputRatio: max(m.inputRatio, 1) * inputReserve, half: o.median, output: o.p90, whole: o.most, reasoning: int64(o.reasoning), rate: m.rate}
 	g.textRatio, g.costlyReasoning, g.hidesOutput = m.textRatio, m.costlyReasoning, o.reasoned || o.hidOutput
 	g.files, g.fileMargin = m.files, inputMargin
+	g.text = m.text
 	g.toolInput = slices.Max(m.toolInputs[:])
 	g.pace, g.plain = cmp.Or(m.pace, firstPace), !g.hidesOutput && len(o.latest) >= plainCalls
 	if g.reasoned, g.inBatch = o.reasoned, m.inBatch; len(o.latest) < knownCalls {

@@ -134,7 +134,7 @@ func (c *Call) Offers() []Offer {
 // onCache returns m with the known prefix at the cached price. Only what follows that is an estimate.
 func (c *Call) onCache(m Amount) Amount {
 	r, known := c.Request, c.Known
-	m.input, m.cached = known.inputOf(r, &c.Guess)
+	m.input, m.cached = known.inputOf(r, c.Guess.input)
 	m.input += c.toolInput() + c.usualTools
 	if m.heard = known.Audio; m.heard > 0 {
 		m.sound = min(m.input-m.cached, c.sound(m.heard))

@@ -18,7 +18,7 @@ func (c *Call) seen(a *provider.Answer, text, hidden int64) provider.Usage {
 		return r.MediaUsage(c.Guess.InTokens(), a) // what was begun is billed
 	}
 	if u.Input == 0 {
-		u.Input, u.Cached = c.Known.inputOf(r, c.Guess.withoutMargin())
+		u.Input, u.Cached = c.Known.inputOf(r, c.Guess.billedInput)
 		if c.Known.Unproven {
 			u.Cached = 0
 		}
