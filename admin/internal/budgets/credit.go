@@ -329,7 +329,7 @@ func (h *Handlers) putValue(ctx context.Context, in *putValueInput) (*api.Respon
 		}
 	})
 	if !value.Known {
-		return nil, api.Conflict("default %q has %d values, and its max is %d; raise that, or forget a value", d.ID, value.Values, value.Max)
+		return nil, api.Conflict("default %q has reached its max of %d values; raise that, or forget a value", d.ID, value.Max)
 	}
 	index, balances, err := h.BalancesOf(ctx, budgets)
 	return &api.Response[client.SubjectValue]{Index: index, Body: client.SubjectValue{

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 func (h *Handlers) defaultRoutes() {
@@ -51,7 +52,10 @@ func (h *Handlers) listDefaults(ctx context.Context, in *listDefaultsInput) (*ap
 	if api.Caller(ctx).IsView() {
 		part = h.PartSeen(ctx, in.Account, "assignment:read")
 	}
-	var err error
+	arrivals, err := api.Arrivals(ctx)
+	if err != nil {
+		return nil, err
+	}
 	out.Index, err = h.View(func(v *fsm.View) error {
 		may := api.Sees(ctx, v, in.Account, "assignment:read")
 		for _, d := range v.DefaultsNear(in.Account, part) {
@@ -61,7 +65,7 @@ func (h *Handlers) listDefaults(ctx context.Context, in *listDefaultsInput) (*ap
 			case len(out.Body.Items) == in.Limit:
 				out.Body.Next = api.OrNull(out.Body.Items[in.Limit-1].ID)
 			default:
-				x := wireDefault(v, d)
+				x := wireDefault(v, d, arrivals)
 				if may != nil {
 					x.TeamLimits = teamLimitsSeen(ctx, v, in.Account, x.TeamLimits)
 				}
@@ -86,12 +90,16 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 	x := &in.Body
 	asksForCustomer := x.CustomerManaged || api.Caller(ctx).IsView()
 	listsTeams := len(x.TeamLimits) > 0
+	arrivals, err := api.Arrivals(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var old *fsm.Default
-	_, err := h.View(func(v *fsm.View) error {
+	_, err = h.View(func(v *fsm.View) error {
 		if old = v.Default(in.Account, in.ID); old == nil {
 			return nil
 		}
-		stored := wireDefault(v, old)
+		stored := wireDefault(v, old, arrivals)
 		// Customers choose ids too. A vendor's default that takes such an id elsewhere must not become theirs to change.
 		staysInPlace := cmp.Or(x.Under, in.Account) == old.Under
 		hasVendorsFields := listsTeams || len(x.ApprovalLimits) > 0
@@ -144,7 +152,7 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 		if stored == nil {
 			return api.GoneAgain("default", in.ID)
 		}
-		out.Body = wireDefault(v, stored)
+		out.Body = wireDefault(v, stored, arrivals)
 		if stored.CustomerManaged && !asksForCustomer {
 			out.Body.Warnings = []string{keptForCustomer}
 		}
@@ -225,8 +233,12 @@ func (h *Handlers) getDefault(ctx context.Context, in *defaultInput) (*api.Respo
 	if err != nil {
 		return nil, err
 	}
+	arrivals, err := api.Arrivals(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var out api.Response[client.Default]
-	h.Machine().View(func(v *fsm.View) { out.Index, out.Body = v.Index(), wireDefault(v, d) })
+	h.Machine().View(func(v *fsm.View) { out.Index, out.Body = v.Index(), wireDefault(v, d, arrivals) })
 	return &out, nil
 }
 
@@ -344,7 +356,8 @@ func (h *Handlers) forgetValue(ctx context.Context, in *forgetValueInput) (*api.
 	return &api.Done{Index: h.Applied()}, nil
 }
 
-func wireDefault(v *fsm.View, d *fsm.Default) client.Default {
+// wireDefault leaves out the count of values at an entity that has arrived, because it includes a former customer's.
+func wireDefault(v *fsm.View, d *fsm.Default, arrivals report.Arrivals) client.Default {
 	x := client.Default{
 		ID: d.ID, Under: d.Under, Type: d.Type, Subject: d.Subject, Max: d.Max, IdleDays: d.IdleDays,
 		CreatedAt: api.MomentOrNull(d.CreatedAt), UpdatedAt: api.MomentOrNull(d.UpdatedAt), TeamLimits: wireTeamLimits(d),
@@ -356,7 +369,7 @@ func wireDefault(v *fsm.View, d *fsm.Default) client.Default {
 	if len(d.ApprovalLimits) > 0 {
 		x.ApprovalLimits = api.AmountsOf(d.ApprovalLimits)
 	}
-	if d.Subject != "" {
+	if _, hasArrived := arrivals[d.Under]; d.Subject != "" && !hasArrived {
 		values := v.Value(d.Account, fsm.Spender{Entity: d.Under, Subject: d.Subject + ":"}).Values
 		x.Values = &values
 	}

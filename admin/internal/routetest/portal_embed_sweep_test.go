@@ -298,6 +298,11 @@ func TestNoRouteShowsAViewTheEndUsersThatAnEntityHadElsewhere(t *testing.T) {
 		if len(first.Items) != 1 || first.Items[0].Value != "bob" || first.Items[0].Balances[0].Used != 4 || hasMark(*first.Next) {
 			t.Errorf("the view's first end user is %+v, want bob with 4", first)
 		}
+		for _, path := range []string{"defaults", "defaults/users"} {
+			if body := string(get(path)); !strings.Contains(body, `"end_user"`) || strings.Contains(body, `"values"`) {
+				t.Errorf("the view's %s, which must not count the end users: %s", path, body)
+			}
+		}
 		var ranked []string
 		for _, r := range listed[client.TreeRow](t, get("tree?subjects=true&sort_by=used&order=desc&subtree=u0")) {
 			ranked = append(ranked, fmt.Sprint(r.Subject, " ", r.Used))
@@ -352,6 +357,24 @@ func TestOnlyAMoveThatTakesAUsedBudgetToAnotherCustomerHasAWarning(t *testing.T)
 		r := x.Must("POST", "/v1/accounts/acme/entities/"+c.entity+"/move", `{"parent":"`+c.parent+`"}`)
 		if got := admintest.Decoded[client.Entity](t, r.Body).Warnings; len(got) != c.warnings {
 			t.Errorf("moving %s to %s has the warnings %q, want %d", c.entity, c.parent, got, c.warnings)
+		}
+	}
+}
+
+func TestAViewsRefusalsNameNoBudgetOrPolicyAboveItsCustomer(t *testing.T) {
+	t.Parallel()
+	x := newTwoCustomers(t, "u0")
+	x.tick()
+	for holder, isNamed := range map[string]bool{"u9": true, "c1": true, "acme": false} {
+		budget := &enforcer.Denied{Assignment: x.Assignment("u9", "tokens"), Limit: markedAmount, ResetsAt: fsm.Forever}
+		budget.Assignment.Entity = holder
+		for _, r := range []enforcer.Refusal{{Code: enforcer.CodeBudgetExhausted, DeniedBy: budget}, {Code: "ip_not_allowed", Policy: "okapi", BoundTo: holder}} {
+			r.At, r.Entities = x.now, []string{"u9"}
+			x.Refusals = []enforcer.NodeRefusal{{Node: 1, Refusal: r}}
+			body := x.viewOf("c1")("refusals")
+			if len(listed[client.RefusedCheck](t, body)) != 1 || hasMark(string(body)) != isNamed {
+				t.Errorf("a refusal by %s: %s", holder, body)
+			}
 		}
 	}
 }
