@@ -58,6 +58,7 @@ type PositionGrant struct {
 	OfPlan    bool       `json:"of_plan,omitempty"`
 	Renews    bool       `json:"renews,omitempty" doc:"apart from a plan"`
 	Ended     bool       `json:"ended,omitempty"`
+	Void      bool       `json:"void,omitempty"`
 	Remaining int64      `json:"remaining" minimum:"0" maximum:"1000000000000000000"`
 	Until     *time.Time `json:"until,omitempty" doc:"when remaining expires; absent: never"`
 	Granted   int64      `json:"granted" minimum:"0"`

@@ -17,11 +17,10 @@ const (
 	maxActivity = 1_000 // grants, debits or periods of one customer that a comparison reads
 )
 
-// noteRefund keeps the refund that is the ledger's next line, so that a position can name it.
-func (t *txn) noteRefund(r *record, x credit.Refund) {
-	if t.s.version() >= Version11 {
-		prefix := creditPrefix(r.account(), t.s.assignmentID(r), creditRefunds)
-		t.put(binary.BigEndian.AppendUint64(prefix, t.nextLine(r)), &x)
+// noteRefund keeps a refund under the ledger line of its correction, so that a position can name it. Before Version11, line is 0.
+func (t *txn) noteRefund(a *Assignment, line uint64, x credit.Refund) {
+	if line != 0 {
+		t.put(binary.BigEndian.AppendUint64(creditPrefix(a.Account, a.ID, creditRefunds), line), &x)
 	}
 }
 
@@ -142,41 +141,59 @@ type activityReader struct {
 
 // calls reads the journals. Where none has a time for them, all usage beyond the position's counts as later.
 func (s activityReader) calls(isHeld bool, backupAt int64) error {
-	c := s.x.Checkpoint
-	if c == nil {
-		if isUntouched := isHeld && s.x.Made > 0; !isUntouched {
-			s.next.Calls, s.next.CallsAreGuessed = max(0, s.x.Used-s.was.Used), true
-		}
-		return nil
+	refunds, err := s.refunds(backupAt)
+	if err != nil {
+		return err
 	}
+	switch isUntouched := isHeld && s.x.Made > 0; {
+	case s.x.Checkpoint != nil:
+		refunds.Amount, err = s.journals(s.x.Checkpoint)
+	case !isUntouched:
+		s.next.Calls = max(0, s.x.Used-s.was.Used+refunds.Amount-refunds.Repeated)
+		s.next.CallsAreGuessed = true
+	}
+	belowPosition := s.was.Used - (s.x.Used - s.next.Calls) // a repeated refund only brings the usage down to the position's
+	s.next.Refunds = credit.LastPayments(refunds.New, min(refunds.Amount-refunds.Repeated, belowPosition))
+	s.next.PayersMayDiffer = refunds.PayersMayDiffer
+	s.next.HiddenRefunds = min(refunds.Amount, refunds.Lost) - refunds.Repeated
+	return err
+}
+
+// refunds reads those that were made after the position.
+func (s activityReader) refunds(backupAt int64) (credit.LaterRefunds, error) {
+	isLater := func(r *credit.Refund) bool { return r.At > s.was.At }
+	rows, err := newestRows(s.r, creditPrefix(s.a.Account, s.a.ID, creditRefunds), maxActivity, isLater)
+	return s.was.Classify(rows, backupAt), err
+}
+
+// journals counts the calls after the position, and returns what has been refunded of earlier ones.
+func (s activityReader) journals(c *credit.Checkpoint) (refunded int64, err error) {
 	if hadNoCredits := c.Journal == 1 && c.UndatedUntil != 0; hadNoCredits {
 		s.next.Calls = max(0, c.Used-s.was.Used)
-	}
-	var refunded, repeated, lostInAll int64 // of earlier calls
-	lost := s.was.RefundsAfter(backupAt)
-	for _, amount := range lost {
-		lostInAll += amount
 	}
 	count := func(step *creditStep) {
 		switch line := cmp.Or(step.Call, step.Correction); {
 		case line == nil:
 		case line.CalledAt > s.was.At:
 			s.next.Calls += line.Amount
+			s.noteTaken(line.CalledAt, line.Amount)
 		case line.Amount < 0:
-			part := min(-line.Amount, lost[line.CalledAt])
-			lost[line.CalledAt] -= part
-			refunded, repeated = refunded-line.Amount, repeated+part
+			refunded -= line.Amount
 		}
 	}
 	for n := range c.Journal {
 		if err := eachValue(s.r, journalPrefix(&credit.Checkpoint{Journal: n + 1}, s.a, rowsOfSteps), count); err != nil {
-			return err
+			return 0, err
 		}
 	}
-	belowPosition := s.was.Used - (s.x.Used - s.next.Calls) // a repeated refund only brings the usage down to the position's
-	s.next.Calls -= max(0, min(refunded, belowPosition))
-	s.next.HiddenRefunds = min(refunded, lostInAll) - repeated
-	return nil
+	return refunded, nil
+}
+
+// noteTaken keeps apart what cannot have lowered the roll-over of the position's period.
+func (s activityReader) noteTaken(at, amount int64) {
+	if s.was.Plan != nil && at >= s.was.Plan.End {
+		s.next.AfterRenewal += amount
+	}
 }
 
 // debits reads those that were made after the position. A repeated one has no earlier time.
@@ -188,6 +205,7 @@ func (s activityReader) debits() error {
 			s.next.Repeat = max(s.next.Repeat, d.CreatedAt)
 		} else {
 			s.next.Debited += d.Amount
+			s.noteTaken(d.CreatedAt, d.Amount)
 		}
 	}
 	return err
@@ -206,7 +224,7 @@ func (s activityReader) periods(after int64) error {
 	return err
 }
 
-// grants reads those from a time on, and the position's live ones.
+// grants reads those from a time on, the position's live ones, and those that new refunds have returned to.
 func (s activityReader) grants(from int64) error {
 	isRecent := func(g *CreditGrant) bool { return g.CreatedAt >= from }
 	grants, err := newestRows(s.r, creditPrefix(s.a.Account, s.a.ID, creditGrants), maxActivity, isRecent)
@@ -218,6 +236,20 @@ func (s activityReader) grants(from int64) error {
 			continue
 		}
 		g, found, err := readGrant(s.r, s.a.Account, s.a.ID, lot.ID)
+		if err != nil {
+			return err
+		}
+		if found {
+			grants = append(grants, g)
+		}
+	}
+	for _, refund := range s.next.Refunds {
+		isPayer := func(g CreditGrant) bool { return int64(g.Seq) == refund.By.Grant }
+		if refund.By.Grant <= 0 || slices.ContainsFunc(grants, isPayer) {
+			continue
+		}
+		var g CreditGrant
+		found, err := getFrom(s.r, creditGrantKey(s.a.Account, s.a.ID, uint64(refund.By.Grant)), &g)
 		if err != nil {
 			return err
 		}

@@ -201,6 +201,7 @@ func TestAfterARestoreEachCustomerIsWholeOrListed(t *testing.T) {
 
 			var sales, calls, others []func()
 			var story []string
+			isResent := map[string]bool{"first": true, "second": true}
 			for range 1 + l.IntN(6) {
 				lost.now += minute + l.Int64N(12*dayMS)
 				write := customerWrites[kinds[l.IntN(len(kinds))]](l)
@@ -221,7 +222,7 @@ func TestAfterARestoreEachCustomerIsWholeOrListed(t *testing.T) {
 				}
 				id, at, amount := fmt.Sprint("call", lost.now), lost.now, 1+l.Int64N(700)
 				lost.call(id, at, amount)
-				l.calls, calls = append(l.calls, id), append(calls, func() { restored.call(id, at, amount) })
+				l.calls, calls = append(l.calls, id), append(calls, func() { restored.call(id, at, amount); isResent[id] = true })
 				story = append(story, fmt.Sprint("a call of ", amount))
 			}
 			lost.now += minute + l.Int64N(12*dayMS)
@@ -238,19 +239,19 @@ func TestAfterARestoreEachCustomerIsWholeOrListed(t *testing.T) {
 			lost.must(Tick{})
 			restored.must(Restore{ClusterID: "second", Node: "m", InDoubt: DoubtFreed})
 			var live []func()
-			var mayLapse int64 // a new refund is given back also if it returns to credits that have ended
+			refunded := l.oneOf(l.calls)
 			for n := range l.IntN(3) {
 				id, amount, what := fmt.Sprint("live", n), 1+l.Int64N(400), l.oneOf([]string{"call", "call", "sale", "debit", "refund"})
-				if what == "refund" {
-					mayLapse = 50
-				}
 				live = append(live, func() {
+					if what == "refund" && !isResent[refunded] {
+						return // its call has not been resent yet
+					}
 					both(func(s subscriber) {
 						switch s.now += minute; what {
 						case "sale":
 							s.grant(CreditTerms{ID: id, Amount: amount, Priority: DefaultCreditPriority})
 						case "refund":
-							s.try(Correct{Account: "acme", Items: []Correction{{ID: "new", Event: "second", Kind: KindVoid}}})
+							s.try(Correct{Account: "acme", Items: []Correction{{ID: "new", Event: refunded, Kind: KindVoid}}})
 						case "debit":
 							s.debit(id, 700+amount, "") // unlike any earlier one
 						default:
@@ -258,7 +259,7 @@ func TestAfterARestoreEachCustomerIsWholeOrListed(t *testing.T) {
 						}
 					})
 				})
-				story = append(story, fmt.Sprintf("afterwards: a %s of %d", what, amount))
+				story = append(story, fmt.Sprintf("afterwards: a %s of %d (a refund is of %s)", what, amount, refunded))
 			}
 			for _, step := range interleave(l.Rand, slices.Concat(sales, calls, others), live) {
 				step()
@@ -282,7 +283,7 @@ func TestAfterARestoreEachCustomerIsWholeOrListed(t *testing.T) {
 				listed++
 			case got < want:
 				t.Errorf("the customer has %d for %d, and is not listed", got, want)
-			case got > want+mayLapse && found.Gained == 0 && !hasRenewed:
+			case got > want && found.Gained == 0 && !hasRenewed:
 				t.Errorf("the customer has %d for %d, and is not listed as having gained", got, want)
 			case restored.prepaid().Limit+restored.at(restored.now).Raised < lost.prepaid().Limit+lost.at(lost.now).Raised:
 				t.Error("its own limit is lower, and it is not listed")

@@ -24,7 +24,8 @@ type Lot struct {
 	ID       string
 	Priority int
 	OfPlan   bool
-	Renews   bool  // by itself
+	Renews   bool // by itself
+	IsVoid   bool
 	Until    int64 // when Remaining expires; 0: the grant has ended
 
 	Remaining, Granted, Expired int64
@@ -34,24 +35,6 @@ type Lot struct {
 type PositionDebit struct {
 	ID     string
 	Amount int64
-}
-
-// Refund is what a correction has given back of a call. The call's time identifies it through a restore.
-type Refund struct {
-	At       int64 `msgpack:"t"`
-	CalledAt int64 `msgpack:"c"`
-	Amount   int64 `msgpack:"a"`
-}
-
-// RefundsAfter adds up the refunds from a time on, by the time of their calls.
-func (s *Position) RefundsAfter(at int64) map[int64]int64 {
-	byCall := map[int64]int64{}
-	for _, r := range s.LatestRefunds {
-		if r.At >= at {
-			byCall[r.CalledAt] += r.Amount
-		}
-	}
-	return byCall
 }
 
 // HasHad reports whether a debit of the restored cluster, with its number, repeats one of the position's. People may give
@@ -88,7 +71,7 @@ func (x *Change) Position(at int64, latest []CreditGrant) Position {
 	}
 	for _, g := range latest { // so that a repeat of one is not taken for a new sale
 		if s.lot(g.ID) == nil && !IsPlanGrantID(g.ID) {
-			s.Lots = append(s.Lots, Lot{ID: g.ID, Priority: g.Priority, Granted: g.Granted, Expired: g.Expired})
+			s.Lots = append(s.Lots, Lot{ID: g.ID, Priority: g.Priority, IsVoid: g.Ended == CreditVoided, Granted: g.Granted, Expired: g.Expired})
 		}
 	}
 	if p := x.Plan; p != nil {

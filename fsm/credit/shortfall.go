@@ -26,13 +26,16 @@ const ReturnedPrefix = "restore-"
 type Activity struct {
 	Now     int64
 	Calls   int64          // the usage of calls that were made after it
+	Refunds []Payment      // new ones of earlier calls, by who has got them back
 	Debited int64          // by new debits
 	Repeat  int64          // when the latest of its debits was repeated
 	Grants  []CreditGrant  // its own, and those that were made after the backup
 	Periods []ClosedPeriod // that have ended after it
 	Earlier []ClosedPeriod // that have ended between the backup and it
 
+	AfterRenewal    int64 // the part of Calls and Debited that came after the end of its period
 	HiddenRefunds   int64 // lost ones that nobody has repeated, and for which new ones are taken
+	PayersMayDiffer bool  // see LaterRefunds
 	CallsAreGuessed bool  // no journal has them, so Calls may include a refund that nobody has repeated
 
 	Limit      int64 // as in the position, but now
@@ -74,6 +77,7 @@ const (
 
 // Shortfall returns what a change that has caught up with next.Now lacks of a position.
 func (x *Change) Shortfall(was *Position, next *Activity) Shortfall {
+	was = was.withRefunds(next)
 	var s Shortfall
 	var kept int64 // of what was returned
 	taken := next.Calls + next.Debited
@@ -101,7 +105,7 @@ func (x *Change) Shortfall(was *Position, next *Activity) Shortfall {
 		kept -= min(next.Calls, kept)
 	}
 	s.Gained = max(0, kept-s.Amount)
-	s.EndsEarlier = max(0, was.notRolledOver(next, taken))
+	s.EndsEarlier = max(0, was.notRolledOver(next, next.Calls+next.Debited-next.AfterRenewal))
 	if s.Amount > 0 { // a grant that gives it back does not roll over
 		s.EndsEarlier = max(0, was.notRolledOver(next, 0))
 	}
@@ -122,7 +126,8 @@ func (x *Change) problems(s *Shortfall, was *Position, next *Activity) (all []Pr
 	note(Archived, next.IsArchived && !was.IsArchived)
 	note(OtherPlan, x.planDiffers(was, next))
 	note(MoreOverage, s.NewOverage > 0)
-	note(LostRefund, next.HiddenRefunds > 0)
+	mayHaveMissedPayer := next.PayersMayDiffer && s.Amount != 0
+	note(LostRefund, next.HiddenRefunds > 0 || mayHaveMissedPayer)
 	note(NoRenewal, was.lacksRenewals(next))
 	note(LowerLimit, next.Limit < was.Limit)
 	note(EarlierExpiry, s.EndsEarlier > 0)

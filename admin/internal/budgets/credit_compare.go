@@ -138,7 +138,7 @@ func (h *Handlers) describe(problem credit.Problem, was *client.CreditPosition, 
 	case credit.MoreOverage:
 		return "Its restored periods have " + h.amountText(was, short.NewOverage) + " more overage than before: do not invoice that."
 	case credit.LostRefund:
-		return "A refund from before the restore is missing, and a new one hides that: repeat those of latest_refunds in the file."
+		return "It has a new refund beside a write that nobody has repeated: repeat its sales and the file's latest_refunds, or check that refund."
 	case credit.NoRenewal:
 		return "One of its grants no longer renews: repeat it."
 	case credit.LowerLimit:
