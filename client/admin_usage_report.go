@@ -29,6 +29,7 @@ type UsageSubjects struct {
 type TeamReport struct {
 	Items     []TeamSpend `json:"items" nullable:"false" doc:"by id; at most 2,000"`
 	Remainder *MonthSpend `json:"remainder,omitempty" doc:"what the teams leave of all that the caller may read; negative where they count calls twice, as a team in a team does"`
+	Truncated bool        `json:"truncated,omitempty" doc:"the caller may read further teams, whose spend is in remainder"`
 }
 
 // TeamSpend is one team of a TeamReport.

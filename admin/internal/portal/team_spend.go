@@ -60,12 +60,14 @@ type teamReport struct {
 	places  []string // whose ledger the reader may read; nil: the whole account's
 	may     func(v *fsm.View, needs people.Permission, entity string) bool
 
-	teams map[string]*client.TeamSpend // their amounts are nil where the reader may not read those
+	teams   map[string]*client.TeamSpend // their amounts are nil where the reader may not read those
+	hasMore bool
 }
 
 func (r *teamReport) read(ctx context.Context) (out client.TeamReport, err error) {
 	r.findTeams()
 	r.addPeople()
+	out.Truncated = r.hasMore
 	out.Items = []client.TeamSpend{}
 	if readsSome := r.places == nil || len(r.places) > 0; readsSome {
 		out.Remainder = &client.MonthSpend{}
@@ -87,7 +89,7 @@ func (r *teamReport) findTeams() {
 			if e.Archived == archived {
 				r.add(v, e.ID)
 			}
-			return len(r.teams) < maxTeams
+			return !r.hasMore
 		})
 	}
 }
@@ -95,7 +97,11 @@ func (r *teamReport) findTeams() {
 // add gives the report a team that it lacks, if the reader may see it.
 func (r *teamReport) add(v *fsm.View, id string) {
 	e := v.Entity(r.account, id)
-	if e != nil && r.teams[id] == nil && len(r.teams) < maxTeams && r.may(v, "entity:read", id) {
+	switch {
+	case e == nil || r.teams[id] != nil || !r.may(v, "entity:read", id):
+	case len(r.teams) == maxTeams:
+		r.hasMore = true
+	default:
 		r.teams[id] = r.newTeam(v, e)
 	}
 }

@@ -285,3 +285,23 @@ func TestAReportRefusesNamesThatWouldMatchNothing(t *testing.T) {
 	toNobody := `{"type":"email","to_concerned":true,"events":["summary.weekly"]}`
 	admintest.WantStatus(t, "a summary for nobody", c.Call(c.Root, "PUT", "/v1/accounts/acme/channels/none", toNobody), 400)
 }
+
+func TestTheReportOnTeamsSaysWhenItLeavesSomeOut(t *testing.T) {
+	t.Parallel()
+	p := admintest.NewPlane(t)
+	p.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"team"}]}`)
+	report := func() client.TeamReport {
+		return admintest.Decoded[client.TeamReport](t, p.Must("GET", "/v1/accounts/acme/team-spend", "").Body)
+	}
+	for made := len(report().Items); made <= 2000; {
+		var teams []fsm.Entity
+		for range max(1, min(500, 2000-made)) {
+			made++
+			teams = append(teams, fsm.Entity{ID: fmt.Sprint("team-", made), Type: people.TypeTeam, Parent: "acme"})
+		}
+		p.Apply(fsm.PutEntities{Account: "acme", Items: teams})
+		if got := report(); len(got.Items) != min(made, 2000) || got.Truncated != (made > 2000) {
+			t.Errorf("of %d teams, it has %d; truncated is %v", made, len(got.Items), got.Truncated)
+		}
+	}
+}

@@ -2221,6 +2221,7 @@ export type PositionGrant = {
   "remaining": Integer;
   "renews"?: boolean;
   "until"?: string;
+  "void"?: boolean;
 };
 
 export type PositionOverage = {
@@ -3035,6 +3036,7 @@ export type TeamMember = {
 export type TeamReport = {
   "items": Array<TeamSpend>;
   "remainder"?: MonthSpend;
+  "truncated"?: boolean;
 };
 
 export type TeamSpend = {

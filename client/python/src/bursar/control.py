@@ -529,6 +529,7 @@ PositionGrant = TypedDict("PositionGrant", {
     "remaining": int,
     "renews": NotRequired[bool],
     "until": NotRequired[str],
+    "void": NotRequired[bool],
 })
 
 PositionDebit = TypedDict("PositionDebit", {
@@ -3250,6 +3251,7 @@ TeamSpend = TypedDict("TeamSpend", {
 TeamReport = TypedDict("TeamReport", {
     "items": list[TeamSpend],
     "remainder": NotRequired[MonthSpend],
+    "truncated": NotRequired[bool],
 })
 
 TransferLeadership = TypedDict("TransferLeadership", {

@@ -14,7 +14,7 @@ import { Holder, placeOf } from "../parts/BudgetCells";
 import { Card, Head } from "../parts/Card";
 import { Check } from "../parts/controls";
 import { Deletions } from "../parts/Deletions";
-import { Failure, Note, Waiting } from "../parts/Say";
+import { Failure, Loading, Note } from "../parts/Say";
 import { Same } from "../parts/Same";
 
 type Member = Schemas["ClusterNode"];
@@ -37,8 +37,7 @@ export function Cluster() {
   return (
     <div className="page">
       <Head title="Cluster" note={data && <>{count("live")} of {counted(members.length, "node")} live, as {data.node} sees it · cluster version {data.cluster_version}</>} />
-      <Failure error={error} />
-      {!data && !error && <section className="card"><Waiting /></section>}
+      <Loading card of={data} error={error} />
       {data && (
         <>
           <div className="tiles five">

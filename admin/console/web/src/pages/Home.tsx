@@ -16,7 +16,7 @@ import { ClientSetup } from "../parts/ClientSetup";
 import { Help } from "../parts/Help";
 import { AskForMore } from "../parts/limit/AskForMore";
 import { Copyable, quote } from "../parts/Same";
-import { Failure, Note, Waiting } from "../parts/Say";
+import { Loading, Note } from "../parts/Say";
 import { Archived } from "../parts/Stopped";
 import { UsableModels } from "../parts/UsableModels";
 import { Allowances, placesOf, Remaining } from "./home/Allowances";
@@ -40,8 +40,7 @@ export function Home() {
       {places.map((id) => <Archived key={id} entity={id} />)}
       <KnownBills />
       <Help />
-      <Failure error={error} />
-      {!data && !error && <section className="card"><Waiting /></section>}
+      <Loading card of={data} error={error} />
       {data && (
         <>
           <Boundary name="Warnings"><Warnings budgets={budgets} shared={activity?.pending_requests[0]} /></Boundary>

@@ -31,7 +31,7 @@ import { MonthTiles } from "../parts/ForecastTile";
 import { PlacePicker } from "../parts/PlacePicker";
 import { RangePicker, useSpan, useZoom } from "../parts/RangePicker";
 import { Ranking } from "../parts/Ranking";
-import { Empty, Failure, Waiting } from "../parts/Say";
+import { Empty, Failure, Loading, Waiting } from "../parts/Say";
 import { Archived } from "../parts/Stopped";
 import { useTypesInUse } from "../parts/useTypes";
 import { Tasks } from "../tasks";
@@ -140,8 +140,7 @@ function Spenders({ span }: { span: Span }) {
   return (
     <Card title="Who spent most"
       tools={<Select size="xs" w={140} aria-label="Level" value={data?.who ?? null} onChange={(v) => set({ who: v ?? undefined }, { replace: true })} data={levels} />}>
-      <Failure error={error} />
-      {!data && !error && <Waiting />}
+      <Loading of={data} error={error} />
       {data && <Ranking of={data} none={`No ${level?.label.toLowerCase()}`} lines={(item) => ({ entity, ...only(data.who, item), range: span.name })} />}
     </Card>
   );
@@ -162,8 +161,7 @@ function RunsOut() {
       wide
       tools={<To page="budgets" q={{ view: "fullest" }} size="sm">All budgets</To>}
     >
-      <Failure error={error} />
-      {!rows && !error && <Waiting rows={6} />}
+      <Loading of={rows} error={error} rows={6} />
       {rows?.length === 0 && !!defaults?.length && (
         <Empty title="Default budgets apply">
           {defaults.slice(0, 5).map((d) => (

@@ -25,7 +25,7 @@ import { Name } from "../parts/Name";
 import { objectionTo } from "../parts/Preview";
 import { Replay } from "../parts/Replay";
 import { lastArgument, quote, Same } from "../parts/Same";
-import { Failure, Note, Waiting, Warnings } from "../parts/Say";
+import { Failure, Loading, Note, Warnings } from "../parts/Say";
 import { useWarnedEdit } from "../parts/useWarnedEdit";
 import { usePaged } from "../parts/usePaged";
 import { Guardrails } from "./policies/Guardrails";
@@ -130,8 +130,7 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
       <Warnings of={p.warnings} />
       <div className="section"><h3>Applies to</h3></div>
       {p.default && <Text size="sm">Every call in the account, after all other policies.</Text>}
-      <Failure error={bound.error ?? unbind.error ?? add.error} />
-      {!bound.data && !bound.error && <Waiting rows={2} />}
+      <Loading of={bound.data} error={bound.error ?? unbind.error ?? add.error} rows={2} />
       {unbind.question}
       {paged.pager}
       <dl className="parts">

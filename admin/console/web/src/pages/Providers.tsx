@@ -1,5 +1,5 @@
 // What the gateway reaches: the providers and their health, the routing of a model, MCP servers and log export.
-import { Badge, Button, Group, Text } from "@mantine/core";
+import { Badge, Button, Text } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
 import { useState } from "react";
 import { useAddress } from "../address";
@@ -11,13 +11,13 @@ import { AliasSpares } from "../parts/AliasSpares";
 import { Card, Head } from "../parts/Card";
 import { ClientSetup } from "../parts/ClientSetup";
 import { Confirm } from "../parts/Confirm";
-import { Field } from "../parts/controls";
+import { EditOrDelete, Field } from "../parts/controls";
 import { CostReports } from "../parts/CostReports";
 import { FirstStep } from "../parts/FirstStep";
 import { MCPServers } from "../parts/MCPServers";
 import { ProviderForm } from "../parts/ProviderForm";
 import { HealthCells, healthHeads } from "../parts/ProviderHealth";
-import { Empty, Failure, Note, Waiting } from "../parts/Say";
+import { Empty, Failure, Loading, Note } from "../parts/Say";
 import { quote } from "../parts/Same";
 import { Sinks } from "../parts/Sinks";
 
@@ -41,8 +41,7 @@ export function Providers() {
       <Head title="Providers">{add}</Head>
       <div className="stack">
         <Card title="Routing" note="tried from the top; health covers the last hour">
-          <Failure error={error} />
-          {!items && !error && <Waiting rows={4} />}
+          <Loading of={items} error={error} rows={4} />
           {items && rows === 0 && (
             <Empty title="No provider yet">
               <Note maw="36rem">Add a provider’s API key here. Applications then call the gateway with Bursar’s keys, and each request is checked against its budgets and recorded with its cost.{mayBeMore ? " The cluster’s operator may have set up providers for all accounts." : ""}</Note>
@@ -67,12 +66,7 @@ export function Providers() {
                     <td className="text"><Text size="xs" maw="16rem" style={{ whiteSpace: "pre-line" }}>{served(p).join("\n")}</Text></td>
                     <td>{Number(p.priority ?? 0)}</td>
                     <td>{p.weight ? Number(p.weight) : ""}</td>
-                    <td>{mayChange(p) && (
-                      <Group gap={2} justify="end" wrap="nowrap">
-                        <Button size="compact-xs" variant="subtle" aria-label={`Edit ${p.id}`} onClick={() => setEditing(p)}>Edit</Button>
-                        <Button size="compact-xs" variant="subtle" color="red" aria-label={`Delete ${p.id}`} onClick={() => setDeleting(p)}>Delete</Button>
-                      </Group>
-                    )}</td>
+                    <td>{mayChange(p) && <EditOrDelete name={p.id} edit={() => setEditing(p)} remove={() => setDeleting(p)} />}</td>
                   </tr>
                 ))}
                 {unlisted.map((h) => (

@@ -29,7 +29,7 @@ import { CreditForm } from "../parts/CreditForm";
 import { CreditBalance } from "../parts/Credits";
 import { PolicyLink } from "../parts/PolicyLink";
 import { quote, Same } from "../parts/Same";
-import { Failure, Waiting } from "../parts/Say";
+import { Failure, Loading } from "../parts/Say";
 
 export function Refusals() {
   const { query, set } = useAddress();
@@ -160,8 +160,7 @@ function Now({ refusal: r, children }: { refusal: Refused; children: ReactNode }
   return (
     <div>
       <div className="section"><h3>The same call now</h3><SmallButton loading={again.isFetching && !d} onClick={() => void again.refetch()}>Check again</SmallButton></div>
-      <Failure error={again.error} />
-      {!d && !again.error && <Waiting rows={3} />}
+      <Loading of={d} error={again.error} rows={3} />
       {d && (d.allowed
         ? <Alert role="status" my={8} p="xs" color="teal" variant="light" icon={<IconCheck size={16} />}>It would pass now.</Alert>
         : <Alert role="status" my={8} p="xs" color="red" variant="light">It would be refused again: {d.denied_by ? <>the budget of <Holder of={d.denied_by} /> is exceeded</> : d.detail || codes[d.code] || d.code}{d.code === "rate_limited" && d.retry_after_ms ? <>. Retry {fromNow(new Date(Date.now() + Number(d.retry_after_ms)))}</> : ""}.</Alert>)}

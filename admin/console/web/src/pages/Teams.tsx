@@ -7,6 +7,7 @@ import { count, dollarLimit, percentOf } from "../api/words";
 import { Amount } from "../parts/Amount";
 import { Head } from "../parts/Card";
 import { Name } from "../parts/Name";
+import { Note } from "../parts/Say";
 import { Table, type Filter, type TableColumn } from "../parts/Table";
 import { Tasks } from "../tasks";
 import { Team } from "./teams/Team";
@@ -28,7 +29,8 @@ function List() {
   });
   const rest = data?.remainder;
   const hasRest = !!rest && !!data.items.length && Object.values(rest).some((amount) => Number(amount) !== 0);
-  const restName = Number(rest?.month) < 0 ? "Counted in two teams" : "Outside teams";
+  const elsewhere = data?.truncated ? "Further teams, and outside teams" : "Outside teams";
+  const restName = Number(rest?.month) < 0 ? "Counted in two teams" : elsewhere;
   const seesLeads = useMe().can("member:read");
   return (
     <div className="page fill">
@@ -37,6 +39,7 @@ function List() {
       </Head>
       <KnownBills />
       <WeeklySummary />
+      {data?.truncated && <Note mb="xs">These are the first {count(data.items.length, "team")}. Budgets has all.</Note>}
       <div className="split">
         <Table<Row>
           label="Teams"

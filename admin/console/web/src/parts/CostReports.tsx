@@ -11,7 +11,7 @@ import { Card } from "./Card";
 import { Confirm } from "./Confirm";
 import { CostReportForm } from "./CostReportForm";
 import { quote } from "./Same";
-import { Failure, Note, Waiting } from "./Say";
+import { Loading, Note } from "./Say";
 
 const colors: Record<string, string> = { matches: "teal", differs: "red", failed: "red" };
 const Status = ({ of = "pending" }: { of?: string }) => <Badge size="sm" variant="light" color={colors[of] ?? "gray"}>{of}</Badge>;
@@ -32,8 +32,7 @@ export function CostReports({ besideBills }: { besideBills?: boolean }) {
   const add = !besideBills && me.can("provider:write") && <NewCostReport />;
   const card = (
     <Card title="Daily reconciliation" tools={add}>
-      <Failure error={error ?? run.error} />
-      {!items && !error && <Waiting rows={2} />}
+      <Loading of={items} error={error ?? run.error} rows={2} />
       {items?.length === 0 && <Note>None.</Note>}
       {!!items?.length && (
         <div className="table-scroll" tabIndex={0}><table aria-label="Cost reports">
@@ -92,8 +91,7 @@ function Results({ of: { own, id = "" }, close }: { of: CostReport; close: () =>
   const run = data?.items.find((r) => String(r.number) === number) ?? data?.items[0];
   return (
     <Modal opened onClose={close} title={`Results of “${id}”`} size="xl">
-      <Failure error={error} />
-      {!data && !error && <Waiting rows={7} />}
+      <Loading of={data} error={error} rows={7} />
       {data && run && (
         <Stack gap="sm">
           <NativeSelect label="Run" value={String(run.number)} onChange={(e) => setNumber(e.currentTarget.value)} data={data.items.map((r) => ({ value: String(r.number), label: `${moment(r.at, zone)}: ${r.status}` }))} />

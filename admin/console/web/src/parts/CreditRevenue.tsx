@@ -4,7 +4,7 @@ import { useState } from "react";
 import { download, get, type Problem, type Schemas } from "../api/client";
 import { useAccount, useAsk } from "../api/queries";
 import { Card } from "./Card";
-import { Failure, Waiting } from "./Say";
+import { Loading } from "./Say";
 
 type Report = Schemas["CreditRevenue"];
 type Row = Schemas["RevenueRow"];
@@ -63,8 +63,7 @@ export function CreditRevenue({ month }: { month: string }) {
   );
   return (
     <Card title="Revenue and margin" note="Lowest margin first" tools={tools} wide>
-      <Failure error={error ?? problem} />
-      {!data && !error && <Waiting rows={4} />}
+      <Loading of={data} error={error ?? problem} rows={4} />
       {data && <RevenueTable report={data} />}
       {data &&
         notesOf(data).map((note) => (

@@ -19,7 +19,7 @@ import { SmallButton } from "./controls";
 import { EntityMenu } from "./EntityMenu";
 import { InheritedList } from "./Inherited";
 import { ChangeLimit } from "./limit/ChangeLimit";
-import { Failure, Note, Waiting } from "./Say";
+import { Loading, Note } from "./Say";
 import { SpendableList } from "./Spendable";
 import { usageOf } from "../api/plans";
 import { PlanCard } from "./Plan";
@@ -47,8 +47,7 @@ export function EntityPanel({ id, close }: { id: string; close: () => void }) {
   return (
     <Beside title={self?.name || name} sub={self && <>{kindOf(self)} {self.type !== "key" && <code>{self.id}</code>}</>} tools={self && self.type !== "key" && <EntityMenu of={self} />} close={close}>
       {id !== place.root && <Archived entity={id} />}
-      <Failure error={error} />
-      {!data && !error && <Waiting />}
+      <Loading of={data} error={error} />
       {data && self && (
         <>
           {data.items.length > 1 && id !== place.root && (

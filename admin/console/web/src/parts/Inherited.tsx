@@ -33,7 +33,7 @@ export function InheritedCell({ chain, capability }: { chain: Kin[]; capability?
   const shared = chain.slice(0, -1).findLast((k) => k.budgets.some((b) => counts(b) && b.limit != null));
   const says = setHere.join(" · ") || (shared && "Shares a budget above it") || (defaults.length > 0 && "Default budgets apply");
   const details = [...defaults, ...(shared ? [`Shares the budget of ${shared.name || shared.id}`] : [])];
-  if (stop) return <span role="gridcell" className="inherited mid-only full" title={`Its calls are refused: ${whyNoMore(stop)}`}><b>Stopped</b>: nothing is left for it</span>;
+  if (stop) return <span role="gridcell" className="inherited mid-only full" title={`Its calls are refused: ${whyNoMore(stop)}`}><b>Stopped</b>: its calls are refused</span>;
   return (
     <span role="gridcell" className="inherited mid-only dim" title={details.join("\n")}>
       {says || (place.root ? "No limit of its own" : "No budget")}

@@ -1,5 +1,5 @@
 // The MCP servers that the gateway serves, with the prices of their tools.
-import { Button, Group, Text } from "@mantine/core";
+import { Group, Text } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../address";
 import { exact } from "../api/amount";
@@ -8,11 +8,11 @@ import { useAccount } from "../api/queries";
 import { useMCPHealth, useMCPServers, type MCPServer } from "../api/services";
 import { Card } from "./Card";
 import { Confirm } from "./Confirm";
-import { SmallButton } from "./controls";
+import { EditOrDelete, SmallButton } from "./controls";
 import { MCPServerForm } from "./MCPServerForm";
 import { HealthCell } from "./ProviderHealth";
 import { quote } from "./Same";
-import { Failure, Note, Waiting } from "./Say";
+import { Loading, Note } from "./Say";
 
 const maxPricesShown = 5;
 
@@ -40,8 +40,7 @@ export function MCPServers() {
   );
   return (
     <Card title="MCP servers" note={!!items?.length && "health covers the last hour"} tools={tools}>
-      <Failure error={error} />
-      {!items && !error && <Waiting rows={2} />}
+      <Loading of={items} error={error} rows={2} />
       {items?.length === 0 && <Note>None{me.operator ? "" : " of this account’s own"}. Agents call a server’s tools through the gateway with a Bursar key, under the same budgets as their model calls.</Note>}
       {!!items?.length && (
         <div className="table-scroll" tabIndex={0}><table aria-label="MCP servers">
@@ -56,12 +55,7 @@ export function MCPServers() {
               <HealthCell of={health.find((h) => h.id === s.id && h.own === s.own)} />
               <td className="text"><Text size="xs" miw="8rem" style={{ whiteSpace: "pre-line" }}>{priceLines(s).join("\n")}</Text></td>
               <td className="text">{me.gateway}/mcp/{s.id}</td>
-              <td>{(s.own ? me.can("provider:write") : me.operates) && (
-                <Group gap={2} justify="end" wrap="nowrap">
-                  <Button size="compact-xs" variant="subtle" aria-label={`Edit MCP server ${s.id}`} onClick={() => setEditing(s)}>Edit</Button>
-                  <Button size="compact-xs" variant="subtle" color="red" aria-label={`Delete MCP server ${s.id}`} onClick={() => setDeleting(s)}>Delete</Button>
-                </Group>
-              )}</td>
+              <td>{(s.own ? me.can("provider:write") : me.operates) && <EditOrDelete name={`MCP server ${s.id}`} edit={() => setEditing(s)} remove={() => setDeleting(s)} />}</td>
             </tr>
           ))}</tbody>
         </table></div>

@@ -1,12 +1,12 @@
 // What each role allows: the built-in ones, and those of the account.
-import { Badge, Button, Group, MultiSelect, Select } from "@mantine/core";
+import { Badge, Group, MultiSelect, Select } from "@mantine/core";
 import { useState } from "react";
 import { useEdit } from "../api/edit";
 import { useMe } from "../api/me";
 import { useAccount, useChange } from "../api/queries";
 import { nameOfRole, oneOf, permissions, permissionsAt, useRoles, type Role } from "../api/roles";
 import { Confirm } from "./Confirm";
-import { Field, SmallButton } from "./controls";
+import { EditOrDelete, Field, SmallButton } from "./controls";
 import { FormDialog, SaveButtons } from "./Form";
 import { quote, Same } from "./Same";
 import { Note } from "./Say";
@@ -33,7 +33,7 @@ export function Roles() {
             <th scope="row">{nameOfRole(roles, r.id!)} {r.builtin && <Badge size="xs" variant="light" color="gray">built in</Badge>}</th>
             <td className="text">{oneOf(types.find((t) => t.id === tierOf(r))?.name || tierOf(r))}</td>
             <td className="text dim">{says(r)}</td>
-            <td>{writes && !r.builtin && <Group gap={2} justify="end" wrap="nowrap"><Button size="compact-xs" variant="subtle" aria-label={`Edit ${r.name}`} onClick={() => setEditing(r)}>Edit</Button><Button size="compact-xs" variant="subtle" color="red" aria-label={`Delete ${r.name}`} onClick={() => setDeleting(r)}>Delete</Button></Group>}</td>
+            <td>{writes && !r.builtin && <EditOrDelete name={r.name} edit={() => setEditing(r)} remove={() => setDeleting(r)} />}</td>
           </tr>
         ))}</tbody>
       </table></div>

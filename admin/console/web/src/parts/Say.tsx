@@ -60,3 +60,9 @@ export function Waiting({ rows = 8 }: { rows?: number }) {
     </div>
   );
 }
+
+/** A request's error, or the place of its rows until they come. */
+export function Loading({ of, error, rows, card }: { of?: unknown; error?: Problem | null; rows?: number; card?: boolean }) {
+  if (error || of) return <Failure error={error} />;
+  return card ? <section className="card"><Waiting rows={rows} /></section> : <Waiting rows={rows} />;
+}

@@ -7,10 +7,10 @@ import { useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { Card } from "./Card";
 import { Confirm } from "./Confirm";
-import { Check, Field, SmallButton } from "./controls";
+import { Check, EditOrDelete, Field, SmallButton } from "./controls";
 import { EntityField } from "./EntityField";
 import { FormDialog } from "./Form";
-import { Failure, Note, Waiting } from "./Say";
+import { Failure, Loading, Note } from "./Say";
 import { quote, Same } from "./Same";
 
 type Sink = Schemas["Sink"];
@@ -24,8 +24,7 @@ export function Sinks() {
   const writes = me.can("content:write");
   return (
     <Card title="Log export" tools={writes && <SmallButton onClick={() => setEditing("new")}>New export</SmallButton>}>
-      <Failure error={error} />
-      {!data && !error && <Waiting rows={2} />}
+      <Loading of={data} error={error} rows={2} />
       {data?.items.length === 0 && <Note>None. An export (a sink, in the API) sends each request’s time, tokens, cost and latency to Langfuse, Grafana or anything that reads OpenTelemetry.</Note>}
       {!!data?.items.length && (
         <div className="table-scroll" tabIndex={0}><table aria-label="Log exports">
@@ -36,12 +35,7 @@ export function Sinks() {
               <td className="text dim">{s.url}</td>
               <td className="text">{s.sample == null || s.sample === 1 ? "All" : `${Math.round(s.sample * 1000) / 10} %`}{s.entity ? ` of ${s.entity}` : ""}</td>
               <td className="text">{s.privacy === false ? <Badge size="sm" variant="light" color="orange">prompts and responses</Badge> : "no content"}</td>
-              <td>{writes && (
-                <Group gap={2} justify="end" wrap="nowrap">
-                  <Button size="compact-xs" variant="subtle" aria-label={`Edit ${s.id}`} onClick={() => setEditing(s)}>Edit</Button>
-                  <Button size="compact-xs" variant="subtle" color="red" aria-label={`Delete ${s.id}`} onClick={() => setDeleting(s)}>Delete</Button>
-                </Group>
-              )}</td>
+              <td>{writes && <EditOrDelete name={s.id} edit={() => setEditing(s)} remove={() => setDeleting(s)} />}</td>
             </tr>
           ))}</tbody>
         </table></div>

@@ -1,5 +1,13 @@
 // Mantine's controls as this console uses them. Fields report their value, as a Select does.
-import { Button, Checkbox, TextInput, type ButtonProps, type CheckboxProps, type TextInputProps } from "@mantine/core";
+import {
+  Button,
+  Checkbox,
+  Group,
+  TextInput,
+  type ButtonProps,
+  type CheckboxProps,
+  type TextInputProps,
+} from "@mantine/core";
 
 type Reporting<Props, Value> = Omit<Props, "onChange"> & { onChange: (to: Value) => void };
 
@@ -20,3 +28,14 @@ export const SmallButton = (props: Pressed) => <Button variant="light" size="com
 
 /** For one row of a list. */
 export const RowButton = (props: Pressed) => <Button variant="subtle" color="gray" size="compact-xs" {...props} />;
+
+export const EditOrDelete = ({ name, edit, remove }: { name?: string; edit: () => void; remove: () => void }) => (
+  <Group gap={2} justify="end" wrap="nowrap">
+    <Button size="compact-xs" variant="subtle" aria-label={`Edit ${name}`} onClick={edit}>
+      Edit
+    </Button>
+    <Button size="compact-xs" variant="subtle" color="red" aria-label={`Delete ${name}`} onClick={remove}>
+      Delete
+    </Button>
+  </Group>
+);

@@ -75,7 +75,7 @@ function DefaultPanel({ of: d, close }: { of: Default; close: () => void }) {
             <dd>{limitText(l)}</dd>
           </div>
         ))}
-        {d.subject && <div><dt>Count</dt><dd>{(d.values ?? 0).toLocaleString("en")} of at most {(d.max ?? 100_000).toLocaleString("en")}</dd></div>}
+        {d.values != null && <div><dt>Count</dt><dd>{d.values.toLocaleString("en")} of at most {(d.max ?? 100_000).toLocaleString("en")}</dd></div>}
         {d.subject && <div><dt>Forgotten after</dt><dd>{count(d.idle_days ?? 35, "idle day")}</dd></div>}
       </dl>
       {teamLimits.pager}

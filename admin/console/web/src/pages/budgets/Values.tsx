@@ -20,7 +20,7 @@ import { Confirm } from "../../parts/Confirm";
 import { Field } from "../../parts/controls";
 import { ChangeLimit } from "../../parts/limit/ChangeLimit";
 import { lastArgument, quote } from "../../parts/Same";
-import { Failure, Note, Waiting } from "../../parts/Say";
+import { Loading, Note } from "../../parts/Say";
 
 const useValues = (d: Default, prefix: string, limit: number) =>
   useAsk(["values", d.id, prefix, limit], (account) => get("/v1/accounts/{account}/defaults/{id}/subjects", { account, id: d.id! }, { prefix, limit }));
@@ -35,8 +35,7 @@ export function Values({ of: d, may }: { of: Default; may: boolean }) {
   return (
     <>
       <Field size="xs" type="search" label={`Find ${/^[aeio]/.test(each(d)) ? "an" : "a"} ${each(d)}`} placeholder={d.subject === "member" ? "Email starts with…" : "Starts with…"} leftSection={<IconSearch size={14} />} maxLength={256} value={text} onChange={setText} />
-      <Failure error={error} />
-      {!data && !error && <Waiting rows={3} />}
+      <Loading of={data} error={error} rows={3} />
       <ul aria-label="Values">
         {data?.items.map(({ subject, balances }) => {
           const b = tightest(balances);
@@ -75,8 +74,7 @@ export function ValuePanel({ of: d, subject, close }: { of: Default; subject: st
   const [forgetting, setForgetting] = useState(false);
   return (
     <Beside title={<Holder of={{ entity: "", subject }} />} sub={<code>{subject}</code>} close={close}>
-      <Failure error={error} />
-      {!data && !error && <Waiting rows={4} />}
+      <Loading of={data} error={error} rows={4} />
       {data && !found && <Note>No recent calls.</Note>}
       {found && (
         <>

@@ -16,7 +16,7 @@ import { Head } from "../../parts/Card";
 import { EntityFilter } from "../../parts/EntityFilter";
 import { PlacePicker } from "../../parts/PlacePicker";
 import { RangePicker, useSpan } from "../../parts/RangePicker";
-import { Failure, Note, Waiting } from "../../parts/Say";
+import { Loading, Note } from "../../parts/Say";
 import { Table, type TableColumn } from "../../parts/Table";
 
 type Grouping = { value: string; name: string; only: (id: string) => CacheQuery };
@@ -132,7 +132,7 @@ export function CacheMisses() {
 function LatestMisses({ span, filter }: { span: Span; filter: CacheQuery }) {
   const { zone } = useAccount();
   const { data, error } = useCacheUsage(span, { ...filter, calls: listed });
-  if (!data) return error ? <Failure error={error} /> : <Waiting />;
+  if (!data) return <Loading error={error} />;
   const { entity, member, model, subject } = filter;
   const lineOf = (m: CacheMiss) => ({ entity, member, model, subject, range: span.name, line: String(m.seq) });
   return (

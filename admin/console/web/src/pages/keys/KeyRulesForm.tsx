@@ -9,7 +9,7 @@ import { useAccount, useAsk } from "../../api/queries";
 import { useCheckedSave } from "../../parts/CheckedSave";
 import { Form, SaveButtons } from "../../parts/Form";
 import { flags, quote } from "../../parts/Same";
-import { Failure, Waiting } from "../../parts/Say";
+import { Loading } from "../../parts/Say";
 import { pathOf, put, run } from "../../tasks/steps";
 import { SameSteps } from "../../tasks/TaskForm";
 import { rules, type Policy } from "../policies/rules";
@@ -42,8 +42,7 @@ export function KeyRulesForm({ of: k, close }: Props) {
   const { data, error } = useAsk(["own policy", k.id], (account) => findOwnPolicy(account, k.id!), readOnce);
   return (
     <Modal opened onClose={close} title={`Rules of “${k.name}”`} size="lg">
-      <Failure error={error} />
-      {!data && !error && <Waiting rows={4} />}
+      <Loading of={data} error={error} rows={4} />
       {data && <Fields key={data.id} of={k} close={close} {...data} />}
     </Modal>
   );

@@ -11,7 +11,7 @@ import { MemberCache } from "../../parts/CacheCost";
 import { Card, Head } from "../../parts/Card";
 import { ChangeLimit } from "../../parts/limit/ChangeLimit";
 import { Raises } from "../../parts/limit/Raises";
-import { Failure, Note, Waiting } from "../../parts/Say";
+import { Loading, Note } from "../../parts/Say";
 import { Archived, Stopped, useArchived } from "../../parts/Stopped";
 import { UsableModels } from "../../parts/UsableModels";
 import { Allowances, placesOf, Remaining } from "../home/Allowances";
@@ -43,8 +43,7 @@ export function Person({ id }: { id: string }) {
       )}
       {places.map((place) => <Archived key={place} entity={place} />)}
       <KnownBills />
-      <Failure error={unknown ?? (error?.status === 404 ? null : error)} />
-      {!member && !unknown && <section className="card"><Waiting /></section>}
+      <Loading card of={member} error={unknown ?? (error?.status === 404 ? null : error)} />
       {member && !data && <div className="columns"><Access of={member} /></div>}
       {data && (
         <>

@@ -9,9 +9,10 @@ import { useAccount, useAsk } from "../../api/queries";
 import { useGuardrailHealth } from "../../api/services";
 import { Card } from "../../parts/Card";
 import { Confirm } from "../../parts/Confirm";
+import { EditOrDelete } from "../../parts/controls";
 import { HealthCell } from "../../parts/ProviderHealth";
 import { quote } from "../../parts/Same";
-import { Empty, Failure, Note, Waiting } from "../../parts/Say";
+import { Empty, Loading, Note } from "../../parts/Say";
 import { GuardrailForm, modes, scans, type Guardrail } from "./GuardrailForm";
 
 export function useGuardrails() {
@@ -32,8 +33,7 @@ export function Guardrails() {
   const close = () => { setEditing(undefined); set({ new: undefined }, { replace: true }); };
   return (
     <Card title="Guardrails" note="each scans the gateway calls of the policies that name it; health covers the last hour">
-      <Failure error={error} />
-      {!data && !error && <Waiting rows={2} />}
+      <Loading of={data} error={error} rows={2} />
       {data?.items.length === 0 && (
         <Empty title="No guardrails yet">
           <Note maw="36rem">A guardrail sends prompts and responses to your scanning service or to Amazon Bedrock Guardrails, and blocks or masks what that finds, such as card numbers or secrets.</Note>
@@ -55,12 +55,7 @@ export function Guardrails() {
                 <Group gap={8}>{naming(g).map((p) => <To key={p.id} page="policies" q={{ policy: p.id }} size="sm">{p.name || p.id}</To>)}</Group>
                 {policies && !naming(g).length && <Badge size="xs" variant="light" color="orange" title="Add it to a policy, or it scans no call">in no policy</Badge>}
               </td>
-              <td>{writes && (
-                <Group gap={2} justify="end" wrap="nowrap">
-                  <Button size="compact-xs" variant="subtle" aria-label={`Edit ${g.id}`} onClick={() => setEditing(g)}>Edit</Button>
-                  <Button size="compact-xs" variant="subtle" color="red" aria-label={`Delete ${g.id}`} onClick={() => setDeleting(g)}>Delete</Button>
-                </Group>
-              )}</td>
+              <td>{writes && <EditOrDelete name={g.id} edit={() => setEditing(g)} remove={() => setDeleting(g)} />}</td>
             </tr>
           ))}</tbody>
         </table></div>

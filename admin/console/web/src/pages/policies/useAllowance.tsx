@@ -14,10 +14,13 @@ const zoneOf = (a?: PlanAllowance) => (typeof a?.cadence === "object" ? a.cadenc
 export function useAllowance(was?: PlanAllowance) {
   const capabilities = useCapabilities();
   const [chosen, setCapability] = useState(was?.capability);
-  const [amount, setAmount] = useState(was ? typed(was.capability, was.amount) : "");
-  const [rollOver, setRollOver] = useState(was?.roll_over ? typed(was.capability, was.roll_over) : "");
-  const [price, setPrice] = useState(String(was?.price ?? ""));
-  const [overagePrice, setOveragePrice] = useState(String(was?.overage_price ?? ""));
+  const [texts, setTexts] = useState({
+    amount: was ? typed(was.capability, was.amount) : "",
+    rollOver: was?.roll_over ? typed(was.capability, was.roll_over) : "",
+    price: String(was?.price ?? ""),
+    overagePrice: String(was?.overage_price ?? ""),
+  });
+  const { amount, rollOver, price, overagePrice } = texts;
   const [every, setEvery] = useState(periodOf(was?.cadence ?? "month"));
   const capability = chosen ?? capabilities.find((c) => !c.builtin)?.id ?? "usd";
   const parsed = (text: string) => parseAmount(capability, text) as number | undefined;
@@ -38,17 +41,16 @@ export function useAllowance(was?: PlanAllowance) {
     price: priceOf(price),
     overage_price: priceOf(overagePrice),
   };
+  const decimal = (name: keyof typeof texts) => ({
+    inputMode: "decimal" as const,
+    value: texts[name],
+    error: errors[name],
+    onChange: (text: string) => setTexts({ ...texts, [name]: text }),
+  });
   const fields = (
     <>
       <SimpleGrid cols={{ base: 1, sm: 3 }} verticalSpacing="sm">
-        <Field
-          label="Allowance"
-          placeholder="None"
-          inputMode="decimal"
-          value={amount}
-          error={errors.amount}
-          onChange={setAmount}
-        />
+        <Field label="Allowance" placeholder="None" {...decimal("amount")} />
         <Select
           label="Paid in"
           value={capability}
@@ -60,28 +62,14 @@ export function useAllowance(was?: PlanAllowance) {
           label="Roll-over"
           description="The most that stays at a renewal"
           placeholder="None"
-          inputMode="decimal"
-          value={rollOver}
-          error={errors.rollOver}
-          onChange={setRollOver}
+          {...decimal("rollOver")}
         />
-        <Field
-          label="Price"
-          description="In your invoice currency"
-          placeholder="Unknown"
-          inputMode="decimal"
-          value={price}
-          error={errors.price}
-          onChange={setPrice}
-        />
+        <Field label="Price" description="In your invoice currency" placeholder="Unknown" {...decimal("price")} />
         <Field
           label="Overage rate"
           description="What one further credit costs"
           placeholder="Unknown"
-          inputMode="decimal"
-          value={overagePrice}
-          error={errors.overagePrice}
-          onChange={setOveragePrice}
+          {...decimal("overagePrice")}
         />
       </SimpleGrid>
       <Note size="xs">

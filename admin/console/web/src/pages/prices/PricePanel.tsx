@@ -23,7 +23,7 @@ import { date, hourMinute } from "../../api/time";
 import { Beside } from "../../parts/Beside";
 import { Confirm } from "../../parts/Confirm";
 import { quote, Same } from "../../parts/Same";
-import { Failure, Note, Waiting } from "../../parts/Say";
+import { Loading, Note } from "../../parts/Say";
 
 const colours: Record<string, string> = { override: "grape", imported: "blue", builtin: "gray" };
 export const SourceBadge = ({ source }: { source: string }) => <Badge size="sm" variant="light" color={colours[source]}>{sources[source]}</Badge>;
@@ -37,8 +37,7 @@ export function PricePanel({ model, close }: { model: string; close: () => void 
   const source = (own ?? used)?.source;
   return (
     <Beside title={model} sub={source && <><SourceBadge source={source} /> {used?.prices.litellm_provider}</>} close={close}>
-      <Failure error={error} />
-      {!data && !error && <Waiting rows={4} />}
+      <Loading of={data} error={error} rows={4} />
       {data && me.operates && (
         <Group gap={8}>
           <Button variant="light" onClick={() => set({ edit: model })}>{own?.source === "override" ? "Edit override" : used ? "Override" : "Set a price"}</Button>

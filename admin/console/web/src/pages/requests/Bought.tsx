@@ -3,7 +3,7 @@ import { get, type Schemas } from "../../api/client";
 import { useAsk } from "../../api/queries";
 import { count } from "../../api/words";
 import { Amount } from "../../parts/Amount";
-import { Failure, Note, Waiting } from "../../parts/Say";
+import { Loading, Note } from "../../parts/Say";
 import { isEmpty } from "../../api/top";
 
 export function Bought({ request: r }: { request: Schemas["Request"] }) {
@@ -11,7 +11,7 @@ export function Bought({ request: r }: { request: Schemas["Request"] }) {
   // It is asked once: the right to it ends with the decision, which anybody may make meanwhile.
   const { data, error } = useAsk(["request spend", r.id], (account) => get("/v1/accounts/{account}/requests/{id}/spend", { account, id: r.id! }),
     { refetchInterval: false, staleTime: "static", gcTime: 0, placeholderData: undefined });
-  if (!data) return error ? <Failure error={error} /> : <Waiting rows={2} />;
+  if (!data) return <Loading error={error} rows={2} />;
   const today = Number(data.today.total.events) > 0, top = today ? data.today : data.month;
   const title = today ? "Spent today" : "Spent this month";
   if (isEmpty(top.total)) return <Note>No calls this month.</Note>;

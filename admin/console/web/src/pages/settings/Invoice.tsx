@@ -11,7 +11,7 @@ import { Box } from "../../parts/Card";
 import { Check, Field } from "../../parts/controls";
 import { Form } from "../../parts/Form";
 import { quote, Same } from "../../parts/Same";
-import { Failure, Waiting } from "../../parts/Say";
+import { Failure, Loading } from "../../parts/Say";
 import { GroupPicker } from "../../parts/StatementGroups";
 import { Markups } from "./Markups";
 
@@ -29,7 +29,7 @@ export function Invoice() {
   const form = useEdit(!!data, body, !Object.keys(changes).length);
   const save = useChange((_: void, a) => form.save(["accounts", a, "invoice"]));
   const change = (to: Settings) => { save.reset(); setChanges({ ...changes, ...to }); };
-  if (!data) return <Box>{error ? <Failure error={error} /> : <Waiting rows={6} />}</Box>;
+  if (!data) return <Box><Loading error={error} rows={6} /></Box>;
   return (
     <Box>
       <Form submit={() => save.mutate()}>

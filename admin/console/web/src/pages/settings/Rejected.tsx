@@ -4,7 +4,7 @@ import { get } from "../../api/client";
 import { useAccount, useAsk } from "../../api/queries";
 import { fromNow, moment } from "../../api/time";
 import { Box } from "../../parts/Card";
-import { Failure, Note, Waiting } from "../../parts/Say";
+import { Loading, Note } from "../../parts/Say";
 import { quote, Same } from "../../parts/Same";
 
 export function Rejected() {
@@ -13,8 +13,7 @@ export function Rejected() {
   return (
     <Box>
       <Note mb="sm">Events that a node rejected as invalid. They are not in the ledger: fix the client, and resend them.</Note>
-      <Failure error={error} />
-      {!data && !error && <Waiting rows={4} />}
+      <Loading of={data} error={error} rows={4} />
       {data?.items.length === 0 && <Text size="sm">None since the nodes started.</Text>}
       {!!data?.items.length && (
         <div className="table-scroll" tabIndex={0}><table>

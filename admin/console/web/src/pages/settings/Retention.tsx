@@ -9,14 +9,14 @@ import { moment } from "../../api/time";
 import { Box } from "../../parts/Card";
 import { Check } from "../../parts/controls";
 import { Form } from "../../parts/Form";
-import { Failure, Waiting } from "../../parts/Say";
+import { Failure, Loading } from "../../parts/Say";
 import { quote, Same } from "../../parts/Same";
 
 const size = (bytes: number) => (bytes < 1e6 ? `${Math.round(bytes / 1e3)} kB` : bytes < 1e9 ? `${(bytes / 1e6).toFixed(1)} MB` : `${(bytes / 1e9).toFixed(1)} GB`);
 
 export function Retention() {
   const { data, error } = useAsk(["retention"], (account) => get("/v1/accounts/{account}/retention", { account }), { refetchInterval: false });
-  if (!data) return <Box>{error ? <Failure error={error} /> : <Waiting rows={4} />}</Box>;
+  if (!data) return <Box><Loading error={error} rows={4} /></Box>;
   return <Keep of={data} />;
 }
 

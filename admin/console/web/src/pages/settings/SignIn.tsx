@@ -10,7 +10,7 @@ import { Card } from "../../parts/Card";
 import { Confirm } from "../../parts/Confirm";
 import { EntityField } from "../../parts/EntityField";
 import { FormDialog, SaveButtons } from "../../parts/Form";
-import { Failure, Waiting } from "../../parts/Say";
+import { Failure, Loading } from "../../parts/Say";
 import { Copyable, flags, lastArgument, quote, Same } from "../../parts/Same";
 
 type Provider = Schemas["IdentityProvider"];
@@ -36,8 +36,7 @@ function Rule() {
   const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}", { params: { path: { account: a } }, body: { sign_in: { require: want } } })), () => setChosen(undefined));
   return (
     <Card title="Sign-in requirement">
-      <Failure error={error ?? save.error} />
-      {!data && !error && <Waiting rows={3} />}
+      <Loading of={data} error={error ?? save.error} rows={3} />
       {data && (
         <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
           <Radio.Group aria-label="Sign-in requirement" value={want} onChange={setChosen}><Stack gap="xs">{ways.map((w) => <Radio key={w.value} {...w} disabled={!me.can("account:write")} />)}</Stack></Radio.Group>

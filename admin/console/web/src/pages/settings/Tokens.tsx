@@ -9,7 +9,7 @@ import { Box } from "../../parts/Card";
 import { Confirm } from "../../parts/Confirm";
 import { Check, Field } from "../../parts/controls";
 import { Form, SaveButtons } from "../../parts/Form";
-import { Failure, Note, Waiting } from "../../parts/Say";
+import { Loading, Note } from "../../parts/Say";
 import { Copyable, quote, Same } from "../../parts/Same";
 import { usePaged } from "../../parts/usePaged";
 
@@ -28,8 +28,7 @@ export function Tokens() {
   return (
     <Box>
       <Group justify="space-between" mb="sm"><Note>Access tokens authenticate to the API: applications use them to check and record calls, people and scripts to administer.</Note>{me.can("token:write") && <Button onClick={() => setMaking(true)}>New token</Button>}</Group>
-      <Failure error={error} />
-      {!rows && !error && <Waiting rows={4} />}
+      <Loading of={rows} error={error} rows={4} />
       {paged.pager}
       {rows && (
         <div className="table-scroll" tabIndex={0}><table>

@@ -9,12 +9,12 @@ import { useAccount, useAsk, useChange } from "../../api/queries";
 import { trustPresets } from "../../api/trusts";
 import { Card } from "../../parts/Card";
 import { Confirm } from "../../parts/Confirm";
-import { Field, SmallButton } from "../../parts/controls";
+import { EditOrDelete, Field, SmallButton } from "../../parts/controls";
 import { EntityField } from "../../parts/EntityField";
 import { FormDialog } from "../../parts/Form";
 import { Name } from "../../parts/Name";
 import { flags, quote, Same } from "../../parts/Same";
-import { Failure, Note, Waiting } from "../../parts/Say";
+import { Failure, Loading, Note } from "../../parts/Say";
 
 type Trust = Schemas["Trust"];
 
@@ -30,8 +30,7 @@ export function Trusts() {
   const [deleting, setDeleting] = useState<Trust>();
   return (
     <Card title="Trusted tokens" tools={writes && <SmallButton onClick={() => setEditing("new")}>New trust</SmallButton>}>
-      <Failure error={error} />
-      {!data && !error && <Waiting rows={2} />}
+      <Loading of={data} error={error} rows={2} />
       {data?.items.length === 0 && <Note>None. With a trust, a CI job, a pod or your own app calls the gateway with the JWT that it already has, so there is no key to store.</Note>}
       {!!data?.items.length && (
         <div className="table-scroll" tabIndex={0}><table aria-label="Trusts">
@@ -42,12 +41,7 @@ export function Trusts() {
               <td className="text dim">{t.issuer}</td>
               <td className="text">{[`aud=${t.audience}`, ...texts(t.claims)].join(", ")}</td>
               <td className="text">{t.key ? <Name id={t.key} /> : `The member in ${t.member_claim}`}</td>
-              <td>{writes && (
-                <Group gap={2} justify="end" wrap="nowrap">
-                  <Button size="compact-xs" variant="subtle" aria-label={`Edit ${t.id}`} onClick={() => setEditing(t)}>Edit</Button>
-                  <Button size="compact-xs" variant="subtle" color="red" aria-label={`Delete ${t.id}`} onClick={() => setDeleting(t)}>Delete</Button>
-                </Group>
-              )}</td>
+              <td>{writes && <EditOrDelete name={t.id} edit={() => setEditing(t)} remove={() => setDeleting(t)} />}</td>
             </tr>
           ))}</tbody>
         </table></div>

@@ -3,7 +3,7 @@ import { Button } from "@mantine/core";
 import { To, useAddress } from "../../address";
 import { useMe } from "../../api/me";
 import { Card } from "../../parts/Card";
-import { Empty, Failure, Note, Waiting } from "../../parts/Say";
+import { Empty, Loading, Note } from "../../parts/Say";
 import { Tick } from "./Frame";
 import { useProgress } from "./progress";
 import { steps } from "./steps";
@@ -17,7 +17,7 @@ const NoCalls = () => <Empty title="No calls this month"><Note>Calls appear here
 function Progress() {
   const { go } = useAddress();
   const { done, error } = useProgress();
-  if (!done) return error ? <Failure error={error} /> : <Waiting rows={5} />;
+  if (!done) return <Loading error={error} rows={5} />;
   if (done.call) return <NoCalls />;
   return (
     <div className="wizard">

@@ -7,7 +7,7 @@ import type { Schemas } from "../../api/client";
 import { useMe } from "../../api/me";
 import { Head } from "../../parts/Card";
 import { ClientSetup } from "../../parts/ClientSetup";
-import { Empty, Failure, Waiting } from "../../parts/Say";
+import { Empty, Loading } from "../../parts/Say";
 import { BudgetStep } from "./BudgetStep";
 import { CallStep } from "./CallStep";
 import { StepForm, Steps } from "./Frame";
@@ -33,7 +33,7 @@ function Wizard() {
   const { done, next, error } = useProgress();
   const [secret, setSecret] = useState<string>(); // never in the address
   const [call, setCall] = useState<Schemas["GatewayTest"]>();
-  if (!done) return error ? <Failure error={error} /> : <Waiting rows={5} />;
+  if (!done) return <Loading error={error} rows={5} />;
   const wanted = steps.slice(1).find((s) => s.id === query.step)?.id ?? next;
   const at = call ? undefined : wanted === "call" && !secret ? "key" : wanted;
   const to = (step: Step) => () => set({ step });

@@ -13,7 +13,7 @@ import { EntityMenu } from "../../parts/EntityMenu";
 import { ChangeLimit } from "../../parts/limit/ChangeLimit";
 import { Name } from "../../parts/Name";
 import { PlanCard } from "../../parts/Plan";
-import { Failure, Note, Waiting } from "../../parts/Say";
+import { Failure, Loading, Note } from "../../parts/Say";
 import { Archived } from "../../parts/Stopped";
 import { Calls } from "./Calls";
 import { WhoUsed } from "./WhoUsed";
@@ -50,8 +50,7 @@ export function Customer({ id }: { id: string }) {
       <Text size="sm" c="dimmed" mb="sm" style={{ overflowWrap: "anywhere" }}>
         {[id, ...metadata].join(" · ")}
       </Text>
-      <Failure error={error} />
-      {!customer && !error && <Waiting />}
+      <Loading of={customer} error={error} />
       {customer && (
         <div className="customer">
           <Stack gap="sm">

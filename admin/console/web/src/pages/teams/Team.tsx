@@ -17,7 +17,7 @@ import { SmallButton } from "../../parts/controls";
 import { EntityMenu } from "../../parts/EntityMenu";
 import { ChangeLimit } from "../../parts/limit/ChangeLimit";
 import { Ranking } from "../../parts/Ranking";
-import { Failure, Note, Waiting } from "../../parts/Say";
+import { Failure, Loading, Note, Waiting } from "../../parts/Say";
 import { Archived } from "../../parts/Stopped";
 import { usePaged } from "../../parts/usePaged";
 import { AddMembers } from "../../tasks/AddMembers";
@@ -50,8 +50,7 @@ export function Team({ id }: { id: string }) {
       </Head>
       <Archived entity={id} />
       <KnownBills />
-      <Failure error={chain.error ?? members.error} />
-      {!team && !chain.error && <section className="card"><Waiting /></section>}
+      <Loading card of={team} error={chain.error ?? members.error} />
       {team && chain.data && (
         <>
           <Outside team={id} />
