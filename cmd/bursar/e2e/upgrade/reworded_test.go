@@ -1,23 +1,17 @@
 package upgrade
 
 import (
-	"regexp"
-	"slices"
+	_ "embed"
 	"strings"
 )
 
-// An audit entry's sentence is made when it is read, and no hash covers it. Since the releases, sentences have gained
-// values, and the words below have changed. Everything else that a recorded sentence says must stay, in its order.
+// An audit entry's sentence is made when it is read, and no hash covers it. Each line has a sentence of a release, a tab,
+// and the present one. Any other difference fails.
+//
+//go:embed testdata/reworded.tsv
+var reworded string
 
-var (
-	rewordings = strings.NewReplacer(
-		"Project admin", "Team admin", "the entity type", "the type", "an entity", "a part of the account",
-		" requested ", " asked for ", "SCIM ", "The directory (SCIM) ", " the lifetime ", " the total ",
-	)
-	policyApplies = regexp.MustCompile(`changed where (.*) applies`)
-)
-
-// withPresentSentences gives each recorded entry its present sentence, if that says all that the recorded one did.
+// withPresentSentences gives each recorded entry its present sentence, if that change is listed.
 func withPresentSentences(recorded, present any) any {
 	sentences := map[any]string{}
 	for _, entry := range entriesOf(present) {
@@ -25,7 +19,8 @@ func withPresentSentences(recorded, present any) any {
 	}
 	for _, entry := range entriesOf(recorded) {
 		was, _ := entry["sentence"].(string)
-		if now := sentences[entry["hash"]]; saysAll(now, was) {
+		now := sentences[entry["hash"]]
+		if strings.Contains("\n"+reworded, "\n"+was+"\t"+now+"\n") {
 			entry["sentence"] = now
 		}
 	}
@@ -42,24 +37,4 @@ func entriesOf(response any) (entries []map[string]any) {
 		}
 	}
 	return entries
-}
-
-// saysAll reports whether a sentence begins as a recorded one, and has all its further words in their order.
-func saysAll(now, was string) bool {
-	was = policyApplies.ReplaceAllString(rewordings.Replace(was), "changed where to apply $1")
-	start, settings, _ := strings.Cut(strings.TrimSuffix(was, "."), ": ")
-	rest, beginsAlike := strings.CutPrefix(strings.TrimSuffix(now, "."), start)
-	if !beginsAlike {
-		return false
-	}
-	isGap := func(r rune) bool { return strings.ContainsRune(" ,;:", r) }
-	words := strings.FieldsFunc(rest, isGap)
-	for _, word := range strings.FieldsFunc(settings, isGap) {
-		at := slices.Index(words, word)
-		if at < 0 {
-			return false
-		}
-		words = words[at+1:]
-	}
-	return true
 }
