@@ -10,7 +10,7 @@ var alertEvents = map[string]string{
 	"spend.spike":                "A member, a shared key or the account [spends far more than usual](../alerts.md#spikes).",
 	"certificate.expiring":       "A node's [certificate](../runbook.md#bursarcertificateexpiring) expires within 30 days, or has expired. Once a week, in the operators' account.",
 	"node.lost":                  "A node was removed or replaced without having stopped in order. The ledger [may lack its calls](../runbook.md#bursarnodelost) between `from` and `to`. Once, in the operators' account.",
-	"capacity.low":               "One of Bursar's own limits is 80% reached, such as the subjects of a default. Once a week, in its account, or else in the operators'.",
+	"capacity.low":               "One of Bursar's own limits is 80% reached, such as the values of a default's tag. Once a week, in its account, or else in the operators'.",
 	"capacity.full":              "One of Bursar's own limits is reached, so what would exceed it is refused. Once a week.",
 	"token.expiring":             "An access token that was made for longer expires within 30 days. Once a week, in its account, or else in the operators'.",
 	"cache.failing":              "The [prompt cache](../spend-less.md#hear-when-a-cache-breaks) of a member or a shared key keeps missing. Once a day for each.",

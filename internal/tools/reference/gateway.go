@@ -13,7 +13,7 @@ var requestHeaders = map[string]string{
 	"Bursar-Entities": "Also charges these entities, as in `agent-7,task-12`, if the key [may name them](keys.md#entities-that-a-call-names). " +
 		"They are checked, but not charged, for a [member's own key](../keys-and-policies.md#a-members-own-key).",
 	"Bursar-Member":   "Names the member, as in `ada@acme.test`. It is ignored for a member's own key.",
-	"Bursar-Subjects": "Names the [subjects](../budgets.md#subjects), as in `end_user=u-17,task=42`, with percent-encoded values.",
+	"Bursar-Subjects": "Names the [tags](../budgets.md#tags), as in `end_user=u-17,task=42`, with percent-encoded values.",
 	"Bursar-Metadata": "Is kept on the ledger line, as in `trace=42,run=7`, except `bursar.overrun` and `bursar.transport`, which the gateway sets.",
 	"Bursar-Model":    "Sends a new [stored object](stored-objects.md) to a provider of this model.",
 }
