@@ -186,7 +186,8 @@ func (r *budgetRun) call(ctx context.Context, c budgetCall) (status, answers int
 	default:
 		r.row.Failed++
 	}
-	if r.problem = fmt.Sprintf("%d %.300q", status, body); err != nil {
+	r.problem = fmt.Sprintf("%d %.300q", status, body)
+	if err != nil {
 		r.problem = err.Error()
 	}
 	return status, r.row.Answered

@@ -25,7 +25,8 @@ const (
 func piece(req *raft.AppendEntriesRequest, from int) *raft.AppendEntriesRequest {
 	end, bytes := from, 0
 	for ; end < len(req.Entries); end++ {
-		if bytes += len(req.Entries[end].Data) + entryOverheadBytes; bytes > maxAppendBytes && end > from {
+		bytes += len(req.Entries[end].Data) + entryOverheadBytes
+		if bytes > maxAppendBytes && end > from {
 			break
 		}
 	}
@@ -63,7 +64,8 @@ func (t *noticeTransport) AppendEntries(id raft.ServerID, at raft.ServerAddress,
 func (p *noticePipeline) sendPieces(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	for sent := 0; ; {
 		next := piece(req, sent)
-		if sent += len(next.Entries); sent == len(req.Entries) {
+		sent += len(next.Entries)
+		if sent == len(req.Entries) {
 			return p.send(next, resp)
 		}
 		if p.over.Load() {

@@ -31,7 +31,9 @@ func newDirectory() *directory { return &directory{entries: make(map[string]*dir
 func (d *directory) set(name, addr string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if e := d.entries[name]; name != "" && addr != "" && (e == nil || e.addr != addr) {
+	e := d.entries[name]
+	isNew := e == nil || e.addr != addr
+	if name != "" && addr != "" && isNew {
 		d.entries[name] = &directoryEntry{addr: addr}
 	}
 }

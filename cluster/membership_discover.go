@@ -335,7 +335,8 @@ func (n *Node) findLeader(found []*introduction) peer.Target {
 	}
 	for _, i := range found {
 		isOfCopies := !i.Fresh && n.dir.addr(i.Name) != i.Addr // they may have elected one of their own
-		if i.Leader == "" || i.LeaderAddr == "" || isOfCopies || i.Leader == n.cfg.Name && n.fresh() {
+		namesLostDisk := i.Leader == n.cfg.Name && n.fresh()
+		if i.Leader == "" || i.LeaderAddr == "" || isOfCopies || namesLostDisk {
 			continue
 		}
 		return peer.Target{Name: i.Leader, Addr: i.LeaderAddr} // under this node's own name, it refuses a copy

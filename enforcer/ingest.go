@@ -228,7 +228,8 @@ func (e *Enforcer) needsOrigin(id hold.ID, ev *fsm.Event) bool {
 	if slices.Contains(r.Live, id.Node) && !strings.HasSuffix(ev.Reservation, partSuffix) {
 		return true
 	}
-	return r.complete && (slices.Contains(r.Live, id.Node) || slices.Contains(r.Dead, id.Node)) && e.onlyOriginKnows(id)
+	isMember := slices.Contains(r.Live, id.Node) || slices.Contains(r.Dead, id.Node)
+	return r.complete && isMember && e.onlyOriginKnows(id)
 }
 
 // forward hands events to the node that made their reservations. Items that the node could not
@@ -332,7 +333,8 @@ func (e *Enforcer) record(ctx context.Context, items []*IngestItem, admitted *ad
 		}
 	}
 	e.returnPermits(limited)
-	if quorum || len(stopping) > 0 && (e.heardLately() || !e.begun.Load()) { // only the log frees a permit of a node that has stopped
+	freesByLog := len(stopping) > 0 && e.mayReachLog() // only the log frees a permit of a node that has stopped
+	if quorum || freesByLog {
 		e.awaitQuorum(ctx, recs)
 	}
 	e.awaitStopped(ctx, stopping...)

@@ -412,7 +412,8 @@ func (e *Enforcer) readNodes() {
 			if n.Num == e.c.Node {
 				r.self = *n
 			}
-			isAway := n.Drained || n.Leaving && n.Num != e.c.Node
+			isLeavingPeer := n.Leaving && n.Num != e.c.Node
+			isAway := n.Drained || isLeavingPeer
 			if isAway && n.RemovedAt == 0 && v.Version() >= fsm.Version11 {
 				r.stopping = append(r.stopping, n.Num)
 			}

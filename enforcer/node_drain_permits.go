@@ -67,15 +67,24 @@ func (e *Enforcer) stoppingOrigins(items []*IngestItem) (nodes []fsm.NodeNum) {
 // mayHoldPermits reports whether a reservation is a row with permits, or may become that.
 func (e *Enforcer) mayHoldPermits(id hold.ID) bool {
 	row := e.row(id)
-	return row != nil && (row.Permits != "" || slices.Contains(e.roster.Load().Live, id.Node))
+	if row == nil {
+		return false
+	}
+	return row.Permits != "" || slices.Contains(e.roster.Load().Live, id.Node)
 }
 
 // onlyOriginKnows reports whether another node's reservation is no row, or has permits that its node has taken back. That node
 // is still declared dead for a moment after its boot.
 func (e *Enforcer) onlyOriginKnows(id hold.ID) bool {
 	row := e.row(id)
-	return row == nil || row.Permits != "" && !slices.Contains(e.roster.Load().stopping, id.Node)
+	if row == nil {
+		return true
+	}
+	return row.Permits != "" && !slices.Contains(e.roster.Load().stopping, id.Node)
 }
+
+// mayReachLog reports whether a wait for the log is likely to end: a leader is heard, or this node is only starting.
+func (e *Enforcer) mayReachLog() bool { return e.heardLately() || !e.begun.Load() }
 
 // awaitStopped waits for the last entry of nodes that are stopping and no longer answer, so that the caller's next call finds its
 // permit free (rule R11).

@@ -33,7 +33,11 @@ func (v *View) UpcomingBudgets(account string, sp Spender) []*Assignment {
 // UpcomingBudget is Budget for one of UpcomingBudgets, whose terms may differ from the stored ones.
 func (v *View) UpcomingBudget(a *Assignment, start int64) Budget {
 	b := v.Budget(a, start)
-	if r := v.s.records.get(a.Num); r != nil && (r.limit != a.Limit || r.terms.Unlimited != a.Unlimited) {
+	r := v.s.records.get(a.Num)
+	if r == nil {
+		return b
+	}
+	if r.limit != a.Limit || r.terms.Unlimited != a.Unlimited {
 		b.Unlimited, b.Limit = a.Unlimited, b.OwnLimit(a.Limit, false)
 	}
 	return b

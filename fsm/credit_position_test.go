@@ -367,6 +367,40 @@ func TestOnlyWhatTheRestoreHasLostIsGivenBack(t *testing.T) {
 	}
 }
 
+func TestANewRefundAfterARestoreSharesTheEndOfItsCredits(t *testing.T) {
+	for _, ending := range []string{"none", "expiry", "void", "a void that nobody repeats"} {
+		t.Run(ending, func(t *testing.T) {
+			lost, restored := newSubscriber(t), newSubscriber(t)
+			for _, s := range []subscriber{lost, restored} {
+				trial := CreditTerms{ID: "trial", Amount: 1000}
+				if ending == "expiry" {
+					trial.ExpiresAt = s.now + dayMS
+				}
+				s.grant(trial)
+				s.call("first", s.now, 300)
+				s.now += 2 * dayMS
+			}
+			if strings.Contains(ending, "void") {
+				lost.void("trial")
+			}
+			lost.grant(CreditTerms{ID: "pack", Amount: 500})
+			was, _, _ := lost.m.CreditPosition(lost.prepaid(), lost.now)
+			lost.now += minute
+			restored.now = lost.now
+			restored.must(Restore{ClusterID: "second", Node: "m", InDoubt: DoubtFreed})
+			if ending == "void" {
+				restored.void("trial")
+			}
+			lost.refund("first")
+			restored.refund("first")
+			found, _ := restored.makeWhole(&was)
+			if got, want := restored.netBalance(was.At), lost.netBalance(was.At); got != want+found.Gained || got < want {
+				t.Errorf("the customer has %d for %d: %+v", got, want, found)
+			}
+		})
+	}
+}
+
 func TestAPeriodsIDFollowsFromItsCustomerAndStart(t *testing.T) {
 	var ids [][]string
 	for _, budgetsBefore := range []int{0, 3} {

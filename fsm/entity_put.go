@@ -184,7 +184,10 @@ func (p *entityPut) customerAt(id string) (customer string) {
 		id = e.Parent
 	}
 	stored := (&View{s: p.t.s}).CustomerOf(p.tn.ID, id)
-	if stored != nil && (customer == "" || stored.Type == TypeCustomer) {
+	if stored == nil {
+		return customer
+	}
+	if customer == "" || stored.Type == TypeCustomer {
 		return stored.ID
 	}
 	return customer

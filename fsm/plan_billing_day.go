@@ -204,7 +204,9 @@ func (tn *tenant) spendersAt(entity string) []Spender {
 func (t *txn) changeDayOfGiven(tn *tenant, sp Spender, at int64) {
 	hasDefault := false
 	for _, r := range slices.Collect(tn.records(sp)) {
-		hasDefault = hasDefault || r.terms.Default != "" && r.terms.Cadence.Every != EveryNever
+		if r.terms.Default != "" && r.terms.Cadence.Every != EveryNever {
+			hasDefault = true
+		}
 		if r.terms.Policy != "" {
 			t.alignGiven(tn, r, at)
 		}

@@ -56,7 +56,8 @@ func (r *Pricer) differenceTo(e *Event) (want, found string) {
 		return "a cost", err.Error()
 	}
 	for i, p := range e.Parts() {
-		if want, found = priceDifference(again.Parts()[i], p); want != "" {
+		want, found = priceDifference(again.Parts()[i], p)
+		if want != "" {
 			return want, found
 		}
 	}

@@ -145,7 +145,8 @@ func (s *Store) isContinuedBy(entries []*raft.Log) bool {
 }
 
 func (s *Store) hasRoom(bytes int) bool {
-	return bytes <= s.place.size/largeShare && (s.file == nil || s.file.end+bytes+pageBytes <= s.place.size)
+	fits := s.file == nil || s.file.end+bytes+pageBytes <= s.place.size
+	return bytes <= s.place.size/largeShare && fits
 }
 
 // append adds a record to the file.

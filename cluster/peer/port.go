@@ -170,7 +170,8 @@ func (t *Port) greet(conn *trackedConn) (h Hello, p Purpose, secure net.Conn, er
 	if err != nil {
 		return h, p, nil, err
 	}
-	if p = Purpose(first); p == ForRaft {
+	p = Purpose(first)
+	if p == ForRaft {
 		conn.raftCaller.Store(new(h.Caller())) // first, so that DropOthers sees it if Admit changes its mind
 	}
 	refused := t.judge(p, &h, &state)
@@ -287,7 +288,9 @@ func (t *Port) DropOthers(name, run string) {
 	t.mu.Unlock()
 	for _, c := range open {
 		dialed, caller := c.raftPeer.Load(), c.raftCaller.Load()
-		if dialed != nil && dialed.Name == name && dialed.Run != run || caller != nil && caller.Name == name && caller.Run != run {
+		leadsToOther := dialed != nil && dialed.Name == name && dialed.Run != run
+		comesFromOther := caller != nil && caller.Name == name && caller.Run != run
+		if leadsToOther || comesFromOther {
 			c.Close()
 		}
 	}

@@ -122,7 +122,8 @@ func (t *typedRequest) readCheck(r *client.CheckRequest) {
 	}
 	c.Standing = t.optional(r.Standing, fsm.MaxIDBytes)
 	t.require(r.Standing == "" || c.ReserveTTL != 0)
-	if c.OutputLimit = r.OutputLimit; c.OutputLimit != 0 {
+	c.OutputLimit = r.OutputLimit
+	if c.OutputLimit != 0 {
 		t.require(c.OutputLimit > 0 && c.OutputLimit <= enforcer.MaxOutputLimit)
 		t.require(c.ReserveTTL != 0 && c.EstimatesOutput())
 	}

@@ -124,7 +124,8 @@ func (w *spread) keepUsage() {
 			exists := func(a *fsm.Assignment) bool { return a.Policy == b.Policy && a.Alike(b) }
 			movesToBillingDay := !old.Cadence.Anchored && old.Cadence.Every == fsm.EveryMonth && b.Cadence.Anchored &&
 				old.DiffersAtMostInDay(b) && w.v.FollowsPlan(old.Account, old.Entity)
-			return b.Policy != "" && (old.Alike(b) || movesToBillingDay) && !slices.ContainsFunc(present, exists)
+			replacesOld := old.Alike(b) || movesToBillingDay
+			return b.Policy != "" && replacesOld && !slices.ContainsFunc(present, exists)
 		})
 		if i < 0 {
 			return false

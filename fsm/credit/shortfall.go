@@ -304,7 +304,8 @@ func (x *Change) lasting(was *Position, until int64) (sum int64) {
 		} else if lot != nil && lot.Until != 0 {
 			end = min(end, lot.Until)
 		}
-		if isOld := g.OfPlan || !was.precedes(g); isOld && end >= until {
+		isOld := g.OfPlan || !was.precedes(g)
+		if isOld && end >= until {
 			sum += x.ownedOf(g)
 		}
 	}

@@ -44,7 +44,10 @@ func (m *Model) billedAs(u Usage, input int64, d *Detail) Usage {
 // costsAsText reports whether fresh input of a medium has no price of its own, or that of text.
 func (m *Model) costsAsText(medium base) bool {
 	own, text := m.first(medium), m.first(baseInput)
-	return text != nil && (own == nil || own.value == text.value)
+	if text == nil {
+		return false
+	}
+	return own == nil || own.value == text.value
 }
 
 // listsAudioReadsAsWrites reports whether writing audio to the cache is listed below fresh audio, which no vendor bills.
@@ -55,7 +58,10 @@ func (m *Model) listsAudioReadsAsWrites() bool {
 }
 
 func (p *fixedPrice) isBelow(other *fixedPrice) bool {
-	return p.hi < other.hi || p.hi == other.hi && p.lo < other.lo
+	if p.hi != other.hi {
+		return p.hi < other.hi
+	}
+	return p.lo < other.lo
 }
 
 // billedTier returns the tier whose prices count for a call of a tier. Groq's flex has the standard price:

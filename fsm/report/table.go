@@ -123,7 +123,9 @@ func (t *table) add(e *fsm.Event, events int64) error {
 		values := t.valuesOf(e, p.dimension)
 		for j, value := range values {
 			counted := func(o *plan) bool { return o.dimension == p.dimension && t.counts(o, e, value) }
-			if value == "" && !groupsTheRest(p.dimension) || !t.counts(p, e, value) || slices.Index(values, value) < j || slices.ContainsFunc(t.plans[:i], counted) {
+			hasNoRow := value == "" && !groupsTheRest(p.dimension)
+			isRepeated := slices.Index(values, value) < j
+			if hasNoRow || isRepeated || !t.counts(p, e, value) || slices.ContainsFunc(t.plans[:i], counted) {
 				continue
 			}
 			rows, k := t.rows[p.dimension], fsm.SumKey{Start: t.start, Value: value, Model: e.Model}

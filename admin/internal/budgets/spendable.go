@@ -154,7 +154,8 @@ func (r *limitReader) spending(spender int, capability string) (s client.Spendin
 // false if a check of the first does not use the second.
 func (r *limitReader) mostOf(named, counted string, left int64) (most int64, applies bool) {
 	isPartOfTokens := named == fsm.CapInputTokens || named == fsm.CapOutputTokens
-	if named == counted || isPartOfTokens && counted == fsm.CapTokens {
+	addsToTokens := isPartOfTokens && counted == fsm.CapTokens
+	if named == counted || addsToTokens {
 		return left, true
 	}
 	i := slices.IndexFunc(r.derived, func(c *fsm.Capability) bool { return c.ID == counted })

@@ -102,7 +102,8 @@ type entityRanking struct {
 func (h *Handlers) rankEntities(ctx context.Context, in *getTreeInput, page *treePage) error {
 	q := page.query
 	k := &entityRanking{treePage: page, account: in.Account, shared: map[string][]string{}, unranked: map[string][]entityRow{}}
-	if k.chosen = slices.Sorted(maps.Keys(q.capabilities)); len(k.chosen) == 0 {
+	k.chosen = slices.Sorted(maps.Keys(q.capabilities))
+	if len(k.chosen) == 0 {
 		k.chosen = q.screen.Named()
 	}
 	walk := fsm.EntityQuery{Account: in.Account, Part: fsm.PartAt(in.Subtree), Text: q.search, Sketcher: &k.sketcher}

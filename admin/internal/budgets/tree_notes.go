@@ -122,13 +122,16 @@ func (h *Handlers) noteLateStarts(ctx context.Context, account string, balances 
 // mayStartLate reports whether a budget counts all of its entity's calls, but perhaps not those from its period's start.
 func (h *Handlers) mayStartLate(account string, b *client.Balance) bool {
 	isOfSomeCalls := len(b.Models) > 0 || len(b.Scope) > 0 || b.Subject != ""
-	isFromLedger := b.Limit == nil && b.Assignment == "" || b.CreditRemaining != nil
+	hasNoBudget := b.Limit == nil && b.Assignment == ""
+	isFromLedger := hasNoBudget || b.CreditRemaining != nil
 	if isOfSomeCalls || isFromLedger {
 		return false
 	}
 	stored, err := h.Machine().Assignment(account, b.Assignment)
-	isStillToBeMade := err != nil
-	return isStillToBeMade || !stored.Backfill && stored.CreatedAt > b.PeriodStart.UnixMilli()
+	if isStillToBeMade := err != nil; isStillToBeMade {
+		return true
+	}
+	return !stored.Backfill && stored.CreatedAt > b.PeriodStart.UnixMilli()
 }
 
 func (h *Handlers) noteLateStart(account string, b *client.Balance, period *fsm.Sum, now int64) {

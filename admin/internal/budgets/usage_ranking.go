@@ -98,7 +98,8 @@ func (k *usageRanking[P]) favorites(bounds []report.Bounds) (rows []int) {
 	first := topn.New(favoritesPerRow*(k.size+1), func(a, b *span[P]) int { return k.compare(&a.earliest, &b.earliest) })
 	var s span[P]
 	for i := range bounds {
-		if k.place(&s, i, bounds[i]); s.mayBeListed {
+		k.place(&s, i, bounds[i])
+		if s.mayBeListed {
 			first.Offer(s)
 		}
 	}
@@ -115,7 +116,8 @@ func (k *usageRanking[P]) contenders(rows []int, bounds []report.Bounds) (kept [
 	surely := topn.New(k.size+1, k.compare)
 	var s span[P]
 	for _, i := range rows {
-		if k.place(&s, i, bounds[i]); s.isListed {
+		k.place(&s, i, bounds[i])
+		if s.isListed {
 			surely.Offer(s.latest)
 		}
 	}

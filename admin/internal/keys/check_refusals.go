@@ -73,7 +73,8 @@ func (h *Handlers) refusalsSeen(ctx context.Context, q enforcer.RefusalsRequest)
 				return true
 			}
 			key := access.Of(v).Key(q.Account, x.Key)
-			if see == nil || key != nil && who.Is(key.Member) {
+			isOwnKey := key != nil && who.Is(key.Member)
+			if see == nil || isOwnKey {
 				return false
 			}
 			isSeen := func(entity string) bool {

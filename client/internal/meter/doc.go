@@ -17,6 +17,7 @@
 //	amount.go     what is reserved
 //	plan.go       the first reservation
 //	files.go      how the estimates of text and of files are corrected
+//	preamble.go   what a provider adds to each prompt
 //	tools.go      the fees and the input of hosted tools, and what has no worst case
 //	limit.go      output limits that must be reserved, and those that a provider may pass
 //	strict.go     the output limit that a strict call can pay for

@@ -91,13 +91,15 @@ func (c *Call) cannotReason() bool { return c.ReasonsOnlyIfAsked && !c.expectsHi
 func (c *Call) DoubtsReasoning() bool {
 	r := c.Request
 	isExpected := r.Reasoning == provider.ReasoningOn || c.Guess.hidesOutput
-	isRuledOut := !c.Full() && (c.Guess.plain || !r.MayReasonSilently())
+	seemsPlain := c.Guess.plain || !r.MayReasonSilently()
+	isRuledOut := !c.Full() && seemsPlain
 	return r.Stream && len(r.Others) == 0 && !isExpected && !isRuledOut
 }
 
 // mayResumeReasoning reports whether a pause in the text may be reasoning.
 func (c *Call) mayResumeReasoning(a *provider.Answer) bool {
-	mayReason := c.expectsHiddenOutput() || c.Full() && !c.cannotReason()
+	assumesReasoning := c.Full() && !c.cannotReason()
+	mayReason := c.expectsHiddenOutput() || assumesReasoning
 	return mayReason && c.Request.ReasonsUnannounced() && !a.Finished
 }
 

@@ -38,7 +38,8 @@ func checkBillingDays(ctx context.Context, c Check, admin *client.Admin, account
 		if p.Period == nil || resetsWith(b, p) {
 			continue
 		}
-		if named++; named > maxOffDayNamed {
+		named++
+		if named > maxOffDayNamed {
 			c.Warn("more monthly limits do not reset on their customer's billing day", "align those above, and run `bursar doctor` again")
 			return
 		}
@@ -67,7 +68,8 @@ func planFinder(ctx context.Context, admin *client.Admin, account string, lifeti
 	return func(entity string) (p client.EntityPlan, err error) {
 		for id := entity; id != "" && p.Cadence == nil && err == nil; id = parents[id] {
 			var isKnown bool
-			if p, isKnown = plans[id]; !isKnown && isPrepaid[id] {
+			p, isKnown = plans[id]
+			if !isKnown && isPrepaid[id] {
 				p, err = admin.EntityPlan(ctx, account, id)
 				plans[id] = p
 			}

@@ -88,10 +88,12 @@ func entriesMissing(state client.Cluster, m client.ClusterNode, answers bool) ui
 			now = *o.LastHeard
 		}
 	}
-	runs := answers || m.LastHeard != nil && now.Sub(*m.LastHeard) < heardLately
+	wasHeard := m.LastHeard != nil && now.Sub(*m.LastHeard) < heardLately
+	runs := answers || wasHeard
 	missing := state.Commit - min(state.Commit, m.Applied)
 	isOut := m.Status == "dead" || m.Status == "drained"
-	if !runs || m.Status == "removed" || !isOut && missing < lagOfLive {
+	keepsUp := !isOut && missing < lagOfLive
+	if !runs || m.Status == "removed" || keepsUp {
 		return 0
 	}
 	return missing

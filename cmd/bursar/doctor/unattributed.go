@@ -42,7 +42,8 @@ func findUnknownCalls(ctx context.Context, admin *client.Admin, account string) 
 	recent := client.LedgerFilter{Unattributed: true, From: time.Now().AddDate(0, 0, -unattributedDays)}
 	read := 0
 	for line, err := range admin.Ledger(ctx, account, recent) {
-		if read++; err != nil || read > maxUnattributedCalls {
+		read++
+		if err != nil || read > maxUnattributedCalls {
 			return found, err
 		}
 		if line.Kind != "usage" || len(line.Entities) == 0 {

@@ -106,7 +106,8 @@ func (w *World) callAsGwen(d *dice) {
 func (w *World) takeSlot(d *dice, p *process) string {
 	var got decision
 	w.within(servesWait, "a call of gwen is decided", func() bool {
-		if got = w.checkGuest(p, "gwen"); got.Code == "" {
+		got = w.checkGuest(p, "gwen")
+		if got.Code == "" {
 			time.Sleep(2 * w.c.RoundTrip) // for so long, a call whose wait has run out counts against the limit
 		}
 		p = w.anyone(d)

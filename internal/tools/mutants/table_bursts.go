@@ -21,6 +21,14 @@ var burstBugs = []bug{
 		in:     "internal/test/producttest",
 	},
 	{
+		name:   "burst: a preamble is charged as a share of every prompt",
+		breaks: "a cut stream is charged above its bill",
+		file:   "client/internal/meter/files.go",
+		old:    `min(byRatio, g.text.corrected(text))`,
+		new:    `byRatio`,
+		test:   "TestACutCallIsChargedItsOwnInputWhateverTheEarlierPromptsWere",
+	},
+	{
 		name:   "burst: a limit that is too high is refused",
 		breaks: "a short response is falsely denied",
 		file:   "client/transport_admission.go",

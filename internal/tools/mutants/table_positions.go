@@ -32,10 +32,19 @@ var positionBugs = []bug{
 	{
 		name:   "position: a new refund hides a lost one",
 		breaks: "a customer is worse off after a restore",
-		file:   "fsm/credit_position.go",
-		old:    "min(refunded, lostInAll) - repeated",
-		new:    "min(refunded, lostInAll, repeated) - repeated",
+		file:   "fsm/credit_position_activity.go",
+		old:    "min(refunds.Amount, refunds.Lost) - refunds.Repeated",
+		new:    "0",
 		test:   "TestOnlyWhatTheRestoreHasLostIsGivenBack",
+	},
+	{
+		name:   "position: a new refund to expired credits is given back",
+		breaks: "a customer gains credits by a restore, and is not listed",
+		file:   "fsm/credit/position_refund.go",
+		old:    "if i >= 0 && s.hadLost(",
+		new:    "if false && s.hadLost(",
+		test:   "TestANewRefundAfterARestoreSharesTheEndOfItsCredits",
+		in:     "fsm",
 	},
 	{
 		name:   "position: a period is named after its budget",

@@ -115,7 +115,8 @@ func (j *judge) mayBeCovered(b Budget, d lateDraw) bool {
 		for _, h := range c.Holds {
 			most = max(most, c.amount(b.Metric, h.Total))
 		}
-		if held += most; c.Orphan != nil {
+		held += most
+		if c.Orphan != nil {
 			held += c.amount(b.Metric, c.Orphan.Total)
 		}
 	}

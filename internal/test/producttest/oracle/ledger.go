@@ -73,7 +73,8 @@ func (j *judge) checkLedger() {
 func (j *judge) checkAmounts(c *Call, bill Bill, l Line) {
 	// An estimate has to be priced right, too.
 	stated := Usage{Requests: l.Amounts["requests"], Input: l.Amounts["input_tokens"], Output: l.Amounts["output_tokens"], Reasoning: l.Amounts["reasoning_tokens"]}
-	if stated.Images = l.Amounts["images"]; stated.Images < bill.Least.Images || stated.Images > bill.Most.Images {
+	stated.Images = l.Amounts["images"]
+	if stated.Images < bill.Least.Images || stated.Images > bill.Most.Images {
 		j.report(WrongLedger, "%s was billed %s images, and its line has %d", l.Bill, between(bill.Least.Images, bill.Most.Images), stated.Images)
 	}
 	byTokens := bill.Most.USD == 0 && bill.Most.Credits == 0
