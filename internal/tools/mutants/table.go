@@ -117,7 +117,7 @@ var coreBugs = []bug{
 		breaks: "R4: the node may be alive behind a partition and spend what others are given",
 		file:   "fsm/node.go",
 		old:    "n.Dead = true\n",
-		new:    "n.Dead = true\n\tfor _, b := range t.recentBudgets(func(b *cachedBudget) bool { return b.LeaseOf(n.Num) > 0 }) {\n\t\tb.addLease(n.Num, -b.LeaseOf(n.Num))\n\t\tt.touch(&b.Budget)\n\t}\n",
+		new:    "n.Dead = true\n\tfor _, b := range t.recentBudgets(func(b *cachedBudget) bool { return b.LeaseOf(n.Num) > 0 }) {\n\t\tb.AddLease(n.Num, -b.LeaseOf(n.Num))\n\t\tt.touch(&b.Budget)\n\t}\n",
 		test:   "TestDeadHolderPassesItsBudgetsOnAndKeepsItsLease",
 	},
 	{
