@@ -1,6 +1,6 @@
 // The one way to a limit of a person, a key, a team or a customer. Whoever cannot change any may ask for more.
-import { Button, Modal, SegmentedControl, Select } from "@mantine/core";
-import { useQueryClient } from "@tanstack/react-query";
+import { Button, Loader, Modal, SegmentedControl, Select } from "@mantine/core";
+import { useMutation, useQueryClient } from "@tanstack/react-query";
 import { useState, type ReactNode } from "react";
 import { mayChange, remainingOf, useLimits, type Holder, type Limit } from "../../api/limits";
 import { useMe } from "../../api/me";
@@ -28,6 +28,8 @@ export function ChangeLimit({ of, refused, eachMember }: Props) {
   const [isOpen, setOpen] = useState(false);
   const [whose, setWhose] = useState("shared");
   const [chosen, choose] = useState(refused?.budget ?? null);
+  // The dialog states what is used, and a change that was just saved may have replaced the budget.
+  const refresh = useMutation({ mutationFn: () => queries.invalidateQueries(), onSettled: () => setOpen(true) });
   const limits = useLimits(of);
   const { name } = useNames(limits.own.flatMap((l) => [l.entity, ...(l.scope ?? [])]));
   const changeable = limits.own.filter(mayChange);
@@ -37,6 +39,7 @@ export function ChangeLimit({ of, refused, eachMember }: Props) {
   const offered = changeable.length ? changeable : askable;
   const limit = offered.find((l) => l.id === chosen) ?? offered[0];
   if (!limit) return null;
+  if (isOpen && chosen !== limit.id) choose(limit.id); // calls change the order of the budgets
   const needs = limit.id === refused?.budget ? refused.needs : undefined;
 
   function labelOf(l: Limit): string {
@@ -46,31 +49,26 @@ export function ChangeLimit({ of, refused, eachMember }: Props) {
     return [label, ...places.map(name)].join(" in ") + (l.policy ? ", from a policy" : "");
   }
   function open() {
-    choose(limit!.id); // calls change the order of the budgets
-    void queries.invalidateQueries(); // the dialog states what is used
+    choose(refused?.budget ?? null);
     setWhose("shared");
-    setOpen(true);
+    refresh.mutate();
   }
   const close = () => setOpen(false);
   const budgets = offered.map((l) => ({ value: l.id, label: labelOf(l) }));
   const choice = offered.length > 1 && <Select label="Budget" value={limit.id} onChange={choose} data={budgets} />;
-  if (!changeable.length) {
-    const asked = { ...limit, assignment: limit.id, limit: limit.total, resets_at: limit.resetsAt };
-    return (
-      <>
-        <Button onClick={open}>Ask for more</Button>
-        {isOpen && (
-          <AskForMore key={limit.id} budget={{ ...asked, remaining: remainingOf(limit) }} needs={needs} close={close}>
-            {choice}
-          </AskForMore>
-        )}
-      </>
-    );
-  }
+  const asked = { ...limit, assignment: limit.id, limit: limit.total, resets_at: limit.resetsAt };
+  const sets = changeable.length > 0;
   return (
     <>
-      <Button onClick={open}>Change limit</Button>
-      {isOpen && (
+      <Button rightSection={refresh.isPending && <Loader size={12} color="currentColor" />} onClick={open}>
+        {sets ? "Change limit" : "Ask for more"}
+      </Button>
+      {isOpen && !sets && (
+        <AskForMore key={limit.id} budget={{ ...asked, remaining: remainingOf(limit) }} needs={needs} close={close}>
+          {choice}
+        </AskForMore>
+      )}
+      {isOpen && sets && (
         <Modal opened onClose={close} title={`Change the limit of ${of.name}`} size={520}>
           {eachMember && (
             <SegmentedControl
