@@ -29,6 +29,9 @@ const (
 // consequentSettings change because others do, so a sentence leaves them out. A budget leaves its default, for example.
 var consequentSettings = []string{"default", "bindings", "revision", "effective at"}
 
+// entitySettings have the ids of entities as their values.
+var entitySettings = []string{"bound", "entity", "parent", "under"}
+
 // enforcementWords say what a budget does at its limit.
 var enforcementWords = map[string]string{string(fsm.Hard): "refusing calls", string(fsm.Soft): "only warning"}
 
@@ -39,6 +42,7 @@ var (
 	phrasePart   = regexp.MustCompile(`(?:\[([^{]*))?\{([^}]+)\}(?:([^\[\]{]*)\])?`)
 	generatedID  = regexp.MustCompile(`\b[a-z]+_[0-9A-Z]{26}\b`)
 	pseudonym    = regexp.MustCompile(`^~\d+$`)
+	listedID     = regexp.MustCompile(`[^, ]+`)
 	anyPseudonym = regexp.MustCompile(`~\d+`)
 )
 
@@ -288,6 +292,11 @@ func (s *auditSubject) changes(v *fsm.View) string {
 
 // changeWords returns a setting with both values, or alone if they are too long for a sentence.
 func (s *auditSubject) changeWords(v *fsm.View, c client.ChangeWords) string {
+	if slices.Contains(entitySettings, c.Setting) {
+		name := func(id string) string { return api.EntityName(v, s.account, id) }
+		c.From = listedID.ReplaceAllStringFunc(c.From, name)
+		c.To = listedID.ReplaceAllStringFunc(c.To, name)
+	}
 	setting, from, to := s.withNames(v, c.Setting), s.withNames(v, c.From), s.withNames(v, c.To)
 	if c.Setting == "enforcement" && from != "" && to != "" {
 		return fmt.Sprintf("from %s to %s", enforcementWords[from], enforcementWords[to])

@@ -8,7 +8,7 @@ import (
 // An audit entry's sentence is made when it is read, and no hash covers it. Each line has a sentence of a release, a tab,
 // and the present one. Any other difference fails.
 //
-//go:embed testdata/reworded.tsv
+//go:embed reworded.tsv
 var reworded string
 
 // withPresentSentences gives each recorded entry its present sentence, if that change is listed.
