@@ -226,16 +226,10 @@ func TestAnAbandonedPreviewStopsAndFreesItsPlace(t *testing.T) {
 		return w.Code, ctx.asked.Load(), after.Mallocs - before.Mallocs
 	}
 	status, asked, whole := preview(1 << 60)
-	least := whole // other goroutines can only add to a count
-	for range 3 {  // more than there are places
-		got, _, part := preview(asked / 3)
-		if got == http.StatusOK {
-			t.Error("a preview that is left early has status 200")
+	for range 3 { // more than there are places
+		if got, _, part := preview(asked / 3); got == http.StatusOK || part > whole/2 {
+			t.Errorf("a preview that is left early has status %d, after %d of %d allocations", got, part, whole)
 		}
-		least = min(least, part)
-	}
-	if least > whole/2 {
-		t.Errorf("a preview that is left early makes %d of %d allocations", least, whole)
 	}
 	if again, _, _ := preview(1 << 60); status != http.StatusOK || again != http.StatusOK {
 		t.Errorf("whole previews have status %d, and then %d", status, again)
