@@ -110,8 +110,14 @@ func TestALocalNameReachesNoVendor(t *testing.T) {
 	}
 }
 
+// Which seller has a line's latest model changes with each catalog, so the test adds one that Azure has and one that it lacks.
 func TestWhereANameGoes(t *testing.T) {
-	_, d := builtin()
+	_, whole := builtin()
+	d := seller.NewDirectory(seller.Listing{Models: append(slices.Clone(whole.Models),
+		seller.Model{Seller: "anthropic", Name: "claude-opus-8"},
+		seller.Model{Seller: "azure", Name: "claude-opus-8"},
+		seller.Model{Seller: "openai", Name: "gpt-8-astra"},
+	)})
 	for line := range strings.Lines(strings.TrimSpace(`
 		gpt-4o                                  | groq openai                     | openai
 		gpt-4o                                  | old-groq old-openai             | openai
