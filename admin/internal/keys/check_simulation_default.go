@@ -45,7 +45,7 @@ func (h *Handlers) simulateDefault(ctx context.Context, in *simulateDefaultInput
 	bucket, exact := history.Bucket(zone)
 	err = h.readHistory(ctx, d, bucket, history)
 	if errors.Is(err, whatif.ErrTooManySums) {
-		return nil, api.InvalidField("from", "and to have more than %d sums between them; choose a shorter time", whatif.MaxSums)
+		return nil, api.InvalidField("from", "and to have more than %d combinations of spender and period between them; choose a shorter time", whatif.MaxSums)
 	}
 	if err != nil {
 		return nil, err
