@@ -43,7 +43,7 @@ func (r *Report) Certificate(subject, use string, end time.Time) {
 
 // Disk judges the free space of a data directory.
 func (r *Report) Disk(subject string, freeBytes uint64) {
-	const fix = "enlarge the volume of --data-dir, or drop old ledger lines with `bursar retention set`"
+	const fix = "enlarge the volume of --data-dir, or drop the old ledger lines of finalized statements with `bursar retention set`"
 	c := r.Check("disk", subject)
 	switch message := fmt.Sprintf("%d MiB free; a node stops serving below %d MiB", freeBytes>>20, node.DiskFreeMin>>20); {
 	case freeBytes < node.DiskFreeBack:
