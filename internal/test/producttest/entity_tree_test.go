@@ -390,6 +390,27 @@ func TestChecksAndTheLedgerAgreeWithTheTreesRows(t *testing.T) {
 	})
 }
 
+// A plan's period begins within an hour, so the stored sums only bound a row's usage, and a moved user's lines are elsewhere.
+func TestRowsAreExactAroundThePeriodsFirstHour(t *testing.T) {
+	eachSeed(t, suite.Size(1, 4), func(t *testing.T, dice *rand.Rand) {
+		o := newOrchard(t, dice)
+		for i := range 40 {
+			at := time.Now().Add(anyOf(dice, -time.Minute, 0))
+			usage := object{"input_tokens": dice.IntN(1000)}
+			o.ingest(object{"account": orchardAccount, "id": fmt.Sprint(i), "at": at, "entities": []string{o.anyEntity("user")}, "usage": usage})
+		}
+		for range 5 {
+			o.try("POST", "/entities/"+o.anyEntity("user")+"/move", object{"parent": anyOf(dice, "c0", "c1")})
+		}
+		time.Sleep(3 * time.Second)
+		o.judge()
+		all := o.rows("", "capabilities="+strings.Join(orchardMetrics, ","))
+		for range 40 {
+			o.judgeQuery(all)
+		}
+	})
+}
+
 // wantSpendable compares an entity's row of credits with an amount, which is -1 if nothing limits the entity.
 func (o *orchard) wantSpendable(token, entity string, amount int64, by string) {
 	o.t.Helper()

@@ -80,7 +80,7 @@ var treeBugs = []bug{
 		file:   "admin/internal/budgets/usage_ranking.go",
 		old:    "k.compare(&s.earliest, &worstPage[k.size]) > 0",
 		new:    "k.compare(&s.latest, &worstPage[k.size]) > 0",
-		test:   "TestChecksAndTheLedgerAgreeWithTheTreesRows",
+		test:   "TestRowsAreExactAroundThePeriodsFirstHour",
 		in:     "internal/test/producttest",
 	},
 	{
@@ -89,7 +89,7 @@ var treeBugs = []bug{
 		file:   "fsm/report/ranges.go",
 		old:    "r.Within != r.Entity && edges[i]",
 		new:    "false && r.Within != r.Entity && edges[i]",
-		test:   "TestChecksAndTheLedgerAgreeWithTheTreesRows",
+		test:   "TestRowsAreExactAroundThePeriodsFirstHour",
 		in:     "internal/test/producttest",
 	},
 	{
