@@ -15,8 +15,8 @@ import (
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
-// testTimeout bounds one test.
-const testTimeout = 3 * time.Minute
+// testTimeout bounds one test. TestEveryRouteAtItsExtremes takes over three minutes on two busy processors.
+const testTimeout = 10 * time.Minute
 
 // planter compiles and runs the tests of some bugs.
 type planter struct {
