@@ -42,8 +42,8 @@ func (c *benchGatewayCmd) budgetCases() (cases, keys []string, err error) {
 		return nil, nil, errors.New("--budget kill: another gateway cannot be killed from here; leave that case out")
 	case c.Strict:
 		return nil, nil, errors.New("--strict is a policy of Bursar; leave it out with --other")
-	case len(keys) != len(cases):
-		return nil, nil, fmt.Errorf("--other-key has %d keys for %d cases: give each case a new key with a budget of $1, with commas between them", len(keys), len(cases))
+	case len(keys) != len(cases) || slices.Contains(keys, ""):
+		return nil, nil, fmt.Errorf("--other-key needs one key for each case, %d in all: give each a new key with a budget of $1, with commas between them", len(cases))
 	}
 	return cases, keys, nil
 }

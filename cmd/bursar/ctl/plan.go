@@ -199,7 +199,7 @@ func (c *entityPlanCmd) complete(ctx context.Context, s *Conn, want, stored *cli
 			return err
 		}
 	case stored.Period == nil || want.Anchor != nil:
-		return UsageError{errors.New("with a first plan or --anchor, give --at a time, such as the anchor")}
+		return UsageError{errors.New("with a first plan or --anchor, give --at a time, such as the end of the first period")}
 	default:
 		changesAt = &stored.Period.End
 	}

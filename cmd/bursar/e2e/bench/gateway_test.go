@@ -80,6 +80,7 @@ func TestADollarBuysWhatItPaysFor(t *testing.T) {
 	other := []string{"gateway", "--mock-addr", mock, "--other", "http://" + mock + "/v1"}
 	runBench(t, nil, e2e.ExitUsage, append(other, "--budget", "kill")...)
 	runBench(t, nil, e2e.ExitUsage, append(other, "--budget", "all", "--other-key", "one")...)
+	runBench(t, nil, e2e.ExitUsage, append(other, "--budget", "burst")...)
 	if !suite.Full() { // a response takes seconds
 		return
 	}
@@ -93,7 +94,7 @@ func TestADollarBuysWhatItPaysFor(t *testing.T) {
 	}
 	// The mock itself is a gateway without a budget: 20 short calls, and 200 of 420 and 200 tokens.
 	const bill = 20*(20*2_500+100*10_000) + 200*(420*2_500+200*10_000)
-	if r := run(append(other, "--budget", "generous")...); r.Answered != 200 || r.BilledUSD != bill || r.LedgerUSD != nil {
+	if r := run(append(other, "--budget", "generous", "--other-key", "any")...); r.Answered != 200 || r.BilledUSD != bill || r.LedgerUSD != nil {
 		t.Errorf("without a budget: %+v, want 200 answers for %d", r, bill)
 	}
 	r := run("gateway", "--budget", "burst")
