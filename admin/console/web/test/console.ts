@@ -75,8 +75,11 @@ export async function chooseExport(page: Page, name: string) {
 /** Chooses an item of the menu of a page, or of the panel that is open. */
 export async function chooseAction(page: Page, name: string) {
   await expect(async () => { // the menu has an item once the node has said that it is allowed
-    const menu = page.locator('.head [aria-label^="More for"], .beside-tools [aria-label^="More for"]').last();
-    if ((await menu.getAttribute("aria-expanded")) !== "true") await menu.click({ timeout: 5_000 });
+    const menus = page.locator('.head [aria-label^="More for"], .beside-tools [aria-label^="More for"]');
+    // Before a panel has loaded, the last menu is the page's. Left open, it would cover the panel's.
+    const open = menus.and(page.locator('[aria-expanded="true"]'));
+    if (await open.count()) await open.click({ timeout: 5_000 });
+    await menus.last().click({ timeout: 5_000 });
     await page.getByRole("menuitem", { name, exact: true }).click({ timeout: 5_000 });
   }).toPass({ timeout: 45_000 });
 }
