@@ -123,7 +123,7 @@ type Balance struct {
 
 	CreditBalance
 	LowBalance int64 `json:"low_balance,omitempty" doc:"credit_remaining at which the alert credit.low is raised"`
-	CreditKept int64 `json:"credit_kept,omitempty" doc:"the part of limit and of reserved that expired or voided credits will pay, for calls that were admitted before"`
+	CreditKept int64 `json:"credit_kept,omitempty" doc:"the part of limit and of reserved that expired or voided credits will pay, for calls that were allowed before"`
 }
 
 // Overspend says by how much a budget's calls have exceeded their reservations in its current period, and by how much

@@ -83,7 +83,7 @@ type CreditStatement struct {
 	Opening    int64  `json:"opening" doc:"the closing balance of the month before"`
 	Granted    int64  `json:"granted"`
 	Used       int64  `json:"used" doc:"usage that was settled in the month, less corrections"`
-	Expired    int64  `json:"expired" doc:"less what calls that were admitted before an expiry have drawn after it, so it may be negative"`
+	Expired    int64  `json:"expired" doc:"less what calls that were allowed before an expiry have drawn after it, so it may be negative"`
 	Voided     int64  `json:"voided" doc:"likewise"`
 	Debited    int64  `json:"debited" required:"false"`
 	Closing    int64  `json:"closing" doc:"opening + granted - used - expired - voided - debited; negative: an overdraft"`

@@ -40,7 +40,7 @@ type Cluster struct {
 type LostNode struct {
 	Node      string    `json:"node"`
 	From      time.Time `json:"from" doc:"the ledger may lack calls that began at the node from this time on"`
-	To        time.Time `json:"to" doc:"it admitted no call after this time, unless its gateway failed open"`
+	To        time.Time `json:"to" doc:"it allowed no call after this time, unless its gateway failed open"`
 	RemovedAt time.Time `json:"removed_at"`
 }
 

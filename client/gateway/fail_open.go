@@ -85,7 +85,7 @@ func openStandby(g *Gateway) (*standby, error) {
 	s := &standby{
 		FailOpen: g.opts.FailOpen, g: g, log: g.log, away: time.Now(), running: map[string]standIn{},
 		prices: priceMemory{client: g.opts.Client},
-		calls:  prometheus.NewCounter(prometheus.CounterOpts{Name: "bursar_gateway_fail_open_calls_total", Help: "Calls admitted without a decision of the cluster."}),
+		calls:  prometheus.NewCounter(prometheus.CounterOpts{Name: "bursar_gateway_fail_open_calls_total", Help: "Calls allowed without a decision of the cluster."}),
 	}
 	return s, s.allowance.read(g.opts.Dir)
 }

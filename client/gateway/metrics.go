@@ -47,7 +47,7 @@ func newMetrics() *metrics {
 		overruns:   counter("overruns_total", "Calls that cost more than they had reserved, by cause: input, output, tools or price.", "cause"),
 		overrunUSD: counter("overrun_dollars_total", "Dollars by which calls exceeded their reservations, by cause.", "cause"),
 		hangups:    counter("hangups_total", "Responses whose client disconnected before the end.", "provider"),
-		toolCalls:  counter("tool_calls_total", "Admitted calls of MCP tools, by result: completed, tool_error, input_required, rejected, not_sent, discarded or unknown.", "server", "result"),
+		toolCalls:  counter("tool_calls_total", "Allowed calls of MCP tools, by result: completed, tool_error, input_required, rejected, not_sent, discarded or unknown.", "server", "result"),
 		scans:      counter("guardrail_scans_total", "Scans by guardrails, by direction (request, response) and result: passed, masked, blocked, observed, failed or failed_open.", "direction", "result"),
 		scanTime: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "bursar_gateway_guardrail_seconds", Help: "Time that one guardrail takes for a request, a response or a part of a stream.",

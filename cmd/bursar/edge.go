@@ -32,7 +32,7 @@ type edgeFlags struct {
 
 	DrainTimeout time.Duration `help:"At shutdown, how long the gateway's running responses may take to finish. Streams that take longer get an error event." default:"10m"`
 
-	FailOpenFor time.Duration `help:"While no node can decide, let the gateway admit requests of recently allowed keys for this long. Needs --fail-open-usd. Default: refuse them." placeholder:"DURATION"`
+	FailOpenFor time.Duration `help:"While no node can decide, let the gateway go on allowing requests of recently allowed keys for this long. Needs --fail-open-usd. Default: refuse them." placeholder:"DURATION"`
 	FailOpenUSD string        `name:"fail-open-usd" help:"Maximum cost of those requests in one outage, at this gateway." placeholder:"DOLLARS"`
 }
 
