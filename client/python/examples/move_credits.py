@@ -55,8 +55,6 @@ class Budget:
 
     def find_in(self, admin: bursar.Admin) -> "Budget":
         entity, subject = self.balance["entity"], self.balance.get("subject")
-        if subject and "default" in self.balance:  # an end user has no budget before their first call
-            admin.put_subject_value(self.account, self.balance["default"], value=subject.partition(":")[2])
         names = ("capability", "subject", "scope", "models", "resets_at")
         for balance in admin.iter_balances(self.account, entity=entity, subject=subject):
             if pick(balance, *names) == pick(self.balance, *names):
@@ -142,6 +140,8 @@ def move(account: str, old_cluster: bursar.Admin, new_cluster: bursar.Admin) -> 
             continue
         old, customer = Budget(old_cluster, account, balance), balance.get("subject") or balance["entity"]
         try:
+            if "subject" in balance and "default" in balance:  # an end user has no budget before their first call
+                new_cluster.put_subject_value(account, balance["default"], value=balance["subject"].partition(":")[2])
             new = old.find_in(new_cluster)
             copy(old, new)
         except (LookupError, bursar.ProblemError) as error:
