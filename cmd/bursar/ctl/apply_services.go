@@ -3,6 +3,8 @@ package ctl
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -89,9 +91,16 @@ func (s *Conn) signInRule(ctx context.Context, account string) (client.SignInRul
 	return *a.SignIn, err
 }
 
-func (w *fileWriter) signInRule(ctx context.Context, r *client.SignInRule) (err error) {
-	if !w.s.dryRun { // which would take the request for the whole account
-		_, err = w.s.RequireSignIn(ctx, w.account, r.Require)
+func (w *fileWriter) signInRule(ctx context.Context, r *client.SignInRule) error {
+	d := w.s.comparison
+	if d == nil {
+		_, err := w.s.RequireSignIn(ctx, w.account, r.Require)
+		return err
 	}
-	return err
+	// A dry run would take the request for one of the whole account, so it only asks whom the rule stops.
+	if d.previews != nil {
+		body := change.Encode(change.Object{"sign_in": r})
+		_, _ = d.sender.warnOf(ctx, client.Write{Method: http.MethodPut, Path: "/v1/accounts/" + url.PathEscape(w.account), Body: body})
+	}
+	return nil
 }
