@@ -14,5 +14,5 @@
 // failure, or must not go on once it is told.
 //
 // Two checks find damage that Pebble does not report. CheckManifest (manifest.go) finds logs that do not continue the
-// manifest, and CheckLog (log.go) a newest log that is damaged or missing.
+// manifest, and CheckStore (log.go) also a newest log that is damaged or missing.
 package walfs

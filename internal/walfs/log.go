@@ -36,14 +36,18 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// CheckLog refuses a closed store that lacks the log of its last opening, or whose newest log is damaged where it was synced.
+// CheckStore is CheckManifest for a store whose log matters. It also refuses a closed store that lacks the log of its
+// last opening, or whose newest log is damaged where it was synced.
 // The first log of a new store does not say what was synced, so reopen a new store before you use it.
-func CheckLog(fs vfs.FS, dir string) error {
+func CheckStore(fs vfs.FS, dir string) error {
+	latest, err := checkedManifest(fs, dir)
+	if err != nil {
+		return err
+	}
 	logs, err := wal.Scan(wal.Dir{FS: fs, Dirname: dir})
 	if err != nil {
 		return nil // left to pebble.Open
 	}
-	latest, _, _ := readManifest(fs, dir)
 	oldestNeeded := latest[tagOldestLog]
 	if len(logs) == 0 || uint64(logs[len(logs)-1].Num) < oldestNeeded {
 		if optionsNumber(fs, dir) > oldestNeeded {

@@ -17,7 +17,7 @@ func TestNoCrashLooksLikeADamagedLog(t *testing.T) {
 	for seed := range uint64(8) {
 		dice, fs := rand.New(rand.NewPCG(seed, 2)), vfs.NewCrashableMem()
 		crash := func() {
-			if err := CheckLog(fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 50, RNG: dice}), "db"); err != nil {
+			if err := CheckStore(fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 50, RNG: dice}), "db"); err != nil {
 				t.Errorf("seed %d: %v", seed, err)
 			}
 		}
@@ -66,7 +66,7 @@ func TestADamagedLogIsRefusedOrLosesOnlyItsLastWrites(t *testing.T) {
 			_, err = f.Write(content)
 			noError(t, err, f.Close())
 		}
-		if CheckLog(fs, "db") != nil {
+		if CheckStore(fs, "db") != nil {
 			continue
 		}
 		db, err = openIn(fs)

@@ -33,9 +33,15 @@ const (
 
 // CheckManifest refuses a closed store whose manifest has lost records. Other trouble is left to pebble.Open.
 func CheckManifest(fs vfs.FS, dir string) error {
+	_, err := checkedManifest(fs, dir)
+	return err
+}
+
+// checkedManifest returns the fields that readManifest finds, or the refusal of CheckManifest.
+func checkedManifest(fs vfs.FS, dir string) (map[uint64]uint64, error) {
 	latest, path, err := readManifest(fs, dir)
 	if latest == nil {
-		return err
+		return nil, err
 	}
 	logs, _ := wal.Scan(wal.Dir{FS: fs, Dirname: dir})
 	for _, log := range logs {
@@ -44,11 +50,11 @@ func CheckManifest(fs vfs.FS, dir string) error {
 			continue
 		}
 		if last := latest[tagLastSequence]; first > last+1 {
-			return fmt.Errorf("%s ends at write %d, and the log after it begins at write %d", path, last, first)
+			return nil, fmt.Errorf("%s ends at write %d, and the log after it begins at write %d", path, last, first)
 		}
 		break
 	}
-	return nil
+	return latest, nil
 }
 
 // readManifest returns the latest value of each field by its tag, or nil if there is no manifest to read.
