@@ -130,7 +130,8 @@ func (id *identity) write(v identityFields) error {
 	if err := durable.WriteFile(id.fs, id.fs.PathJoin(id.dir, identityFile), b); err != nil {
 		return fmt.Errorf("write %s: %w", identityFile, err)
 	}
-	id.v, id.isSealed = v, true
+	id.v = v
+	id.isSealed = true
 	return nil
 }
 

@@ -141,8 +141,11 @@ func (d *Disk) entry(index uint64) *raft.Log {
 func entryBefore(disks []*Disk, next *raft.Log, index uint64) *raft.Log {
 	for _, d := range disks {
 		l, later := d.entry(index), d.entry(min(next.Index, d.end.Index))
+		if l == nil {
+			continue
+		}
 		agrees := later != nil && later.Term == next.Term
-		if l != nil && (agrees || l.Term == next.Term) {
+		if agrees || l.Term == next.Term {
 			return l
 		}
 	}

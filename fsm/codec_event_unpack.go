@@ -285,7 +285,8 @@ func (x *eventUnpacker) metadata() map[string]string {
 		}
 	}
 	if x.tabled { // only in a block do the same bytes mean the same names
-		x.metadataBefore, x.packedBefore = m, x.b[from:x.pos]
+		x.metadataBefore = m
+		x.packedBefore = x.b[from:x.pos]
 	}
 	return m
 }

@@ -238,7 +238,8 @@ func (c *sumBuffers) foldDue(t *tail, names int) {
 			i++
 			continue
 		}
-		if names = c.fold(b, names); names <= 0 {
+		names = c.fold(b, names)
+		if names <= 0 {
 			c.writeHead(t.batch, b)
 			second = 0 // the next commit goes on
 			break

@@ -82,7 +82,8 @@ func (s *Store) load() (err error) {
 		return err
 	}
 	tail, isNamed, err := s.place.read(s.named)
-	if !isNamed && (err == nil || errors.Is(err, ErrDamaged)) {
+	isReadable := err == nil || errors.Is(err, ErrDamaged) // at least in part
+	if isReadable && !isNamed {
 		tail = slices.DeleteFunc(tail, func(e *raft.Log) bool { return e.Index <= s.last })
 		if len(s.named) == 0 && len(tail) == 0 {
 			return nil
@@ -113,7 +114,8 @@ func (s *Store) forgetFile() error {
 
 // name gives the stores the salt of the file in use, or nil.
 func (s *Store) name(salt []byte) error {
-	s.named, s.isExposed = salt, true
+	s.named = salt
+	s.isExposed = true
 	if err := s.Stores.Set([]byte(SaltKey), salt); err != nil {
 		return err
 	}

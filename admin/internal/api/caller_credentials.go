@@ -191,7 +191,8 @@ func (a *API) signedIn(r *http.Request) (who Identity, ok bool, err error) {
 			return
 		}
 		who = personAs(v, person, session.Shown(), "")
-		who.session, ok = session, who.isMember()
+		who.session = session
+		ok = who.isMember()
 	})
 	return who, ok, nil
 }

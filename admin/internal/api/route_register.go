@@ -264,7 +264,8 @@ func (out *outputs) write(w http.ResponseWriter, r *http.Request, made reflect.V
 	for _, h := range out.headers {
 		w.Header().Set(h.name, strconv.FormatUint(made.FieldByIndex(h.at).Uint(), 10))
 	}
-	if out.body == nil || out.isOptional && made.FieldByIndex(out.body).IsNil() {
+	isLeftOut := out.isOptional && made.FieldByIndex(out.body).IsNil()
+	if out.body == nil || isLeftOut {
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}

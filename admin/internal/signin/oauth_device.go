@@ -137,7 +137,8 @@ func (h *Handlers) loginOf(ctx context.Context, r *oauthRequest, token string) (
 		return nil, actor, false, err
 	}
 	h.Machine().View(func(v *fsm.View) {
-		if l = access.Of(v).LoginByRefresh(api.TokenDigest(token), api.Now()); l == nil {
+		l = access.Of(v).LoginByRefresh(api.TokenDigest(token), api.Now())
+		if l == nil {
 			l = access.Of(v).LoginByFamily(api.TokenDigest(familyOf(token)), api.Now())
 			isReplaced = true
 		}

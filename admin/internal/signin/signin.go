@@ -190,7 +190,8 @@ func (h *Handlers) endBrowsersSession(ctx context.Context) error {
 	}
 	end, actor := people.EndSessions{Owner: x.Token, ID: x.ID}, fsm.Actor{Type: "token", ID: x.Token, IP: b.IP()}
 	if p != nil {
-		end.Owner, actor.Type, actor.ID, actor.Name = p.ID, "member", p.ID, api.PersonName(p)
+		end.Owner = p.ID
+		actor = fsm.Actor{Type: "member", ID: p.ID, Name: api.PersonName(p), IP: b.IP()}
 	}
 	err := h.Propose(api.AsActor(ctx, actor), people.Body(end))
 	if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == fsm.CodeNotFound {
@@ -294,7 +295,9 @@ func (h *Handlers) inspectInvitation(_ context.Context, in *inspectInvitationInp
 		out.Body = client.InvitationDetails{
 			Email: p.Email, Name: s.NameOf(m), Account: api.EntityName(v, m.Account, m.Account), Roles: []client.InvitedRole{}, SignsIn: p.SignsIn(), ExpiresAt: api.Moment(m.Invitation.ExpiresAt),
 		}
-		out.Body.AccountID, out.Body.Require, out.Body.Providers = m.Account, string(s.Requires(m.Account)), s.ProvidersFor(m)
+		out.Body.AccountID = m.Account
+		out.Body.Require = string(s.Requires(m.Account))
+		out.Body.Providers = s.ProvidersFor(m)
 		if by := s.Member(m.Account, m.Invitation.By); by != nil {
 			out.Body.InvitedBy = cmp.Or(s.Person(by.Person).Name, s.Person(by.Person).Email)
 		}
