@@ -14,8 +14,8 @@ var damageBugs = []bug{
 		name:   "damage: the salt is the store's newest transaction",
 		breaks: "T6: one bit in bbolt's header costs the whole tail",
 		file:   "cluster/logtail/store.go",
-		old:    `s.named, s.isExposed = salt, true`,
-		new:    `s.named, s.isExposed = salt, false`,
+		old:    "s.named = salt\n\ts.isExposed = true",
+		new:    "s.named = salt\n\ts.isExposed = false",
 		test:   fallsBack,
 	},
 	{
