@@ -272,7 +272,11 @@ func (g *Governed) holdRun(o provider.OtherModel) error {
 		}
 	}
 	_, err := g.grower(nil, parts)()
-	for yields := 0; yields < maxYields && (g.takeFromLimit(err) || g.dropOwnHold(err)); yields++ {
+	for range maxYields {
+		madeRoom := g.takeFromLimit(err) || g.dropOwnHold(err)
+		if !madeRoom {
+			break
+		}
 		_, err = g.grower(nil, parts)()
 	}
 	if err != nil {

@@ -114,6 +114,27 @@ func isLimited(row *fsm.Reservation) bool {
 	return c.limited
 }
 
+// explainHolds tells a refused plain check what running calls hold. It cannot wait for them as a gateway's call does, so it is
+// asked to retry if only they are in its way.
+func (e *Enforcer) explainHolds(c *Call, d *Decision) {
+	by := &d.Denied
+	isPlainCheck := len(c.OnExpiry) == 0 && !c.stands && c.growth == nil
+	onlyReserved := d.Requested <= saturate.Sub(by.Limit, by.Used)
+	if !isPlainCheck || !onlyReserved {
+		return
+	}
+	d.OutputLimits = min(by.Reserved, e.heldOn(fsm.BudgetKey{Assignment: by.Assignment.Num, Start: by.Start}, isLimited))
+	if d.onlyRunningCalls() {
+		d.RetryAfter = concurrentRetry
+	}
+}
+
+// onlyRunningCalls reports whether the refused call would fit without the holds of running calls. Most of those come back.
+func (d *Decision) onlyRunningCalls() bool {
+	lasting := d.Denied.Reserved - d.OutputLimits
+	return d.OutputLimits > 0 && d.Requested <= d.Denied.Limit-d.Denied.Used-lasting
+}
+
 // padTo raises the call's output to a limit.
 func (c *Call) padTo(limit int64) {
 	output, _ := givenOf(c.Usage, fsm.CapOutputTokens)

@@ -139,3 +139,19 @@ func TestAHoldExceedsNoSoftLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestAPlainCheckThatHoldsKeepOutIsToldToRetry(t *testing.T) {
+	t.Parallel()
+	n := pricedNode(t, fsm.LatestVersion)
+	n.assign("acme", fsm.CapUSD, 2500, fsm.EveryMonth, fsm.Hard)
+	if a := n.checkOf(fmt.Sprintf(limitedCall, 100, 1000, "e")); a.json["output_limit_reserved"] != true {
+		t.Fatal(a.text)
+	}
+	const plain = `{"account":"acme","entities":["acme"],"usage":{"usd":%d}}`
+	if a := n.post("/v1/check", fmt.Sprintf(plain, 1000)); a.json["allowed"] != false || a.json["retry_after_ms"] != 1000.0 {
+		t.Errorf("a check that fits after the running call: %s", a.text)
+	}
+	if a := n.post("/v1/check", fmt.Sprintf(plain, 2501)); a.json["allowed"] != false || a.json["retry_after_ms"] != nil {
+		t.Errorf("a check that never fits: %s", a.text)
+	}
+}

@@ -230,9 +230,10 @@ func (e *Enforcer) refuse(c *Call, d *Decision, sc *scratch) {
 	x := e.refusal(c, sc, d.Code)
 	x.Policy, x.BoundTo, x.Detail = d.Policy, d.BoundTo, d.Detail
 	if d.Denied.Assignment != nil {
+		e.explainHolds(c, d)
 		x.DeniedBy = d.Denied.denied(d.Requested)
 		x.DeniedBy.Standing, x.DeniedBy.Own, x.DeniedBy.HasDerived = d.Standing, d.Own, len(d.Derived) > 0
-		e.firstRefusals.note(c, d, e.heldOn)
+		e.firstRefusals.note(c, d)
 	}
 	e.refusals.add(string(c.Account), x)
 	e.alertIfUnpriced(string(c.Account), &x)
@@ -369,7 +370,7 @@ type firstRefusals struct {
 }
 
 // note takes in a refused check.
-func (f *firstRefusals) note(c *Call, d *Decision, heldOn func(fsm.BudgetKey, func(*fsm.Reservation) bool) int64) {
+func (f *firstRefusals) note(c *Call, d *Decision) {
 	by := &d.Denied
 	if by.Assignment == nil || by.Assignment.Num == 0 {
 		return
@@ -378,6 +379,9 @@ func (f *firstRefusals) note(c *Call, d *Decision, heldOn func(fsm.BudgetKey, fu
 		return
 	}
 	if len(c.name()) > 0 && c.padding > 0 && c.growth == nil { // it asks again with a lower output limit
+		return
+	}
+	if d.onlyRunningCalls() {
 		return
 	}
 	left := by.Limit - by.Used
@@ -391,9 +395,6 @@ func (f *firstRefusals) note(c *Call, d *Decision, heldOn func(fsm.BudgetKey, fu
 	defer f.mu.Unlock()
 	if f.seen[x] {
 		return
-	}
-	if onlyReserved := d.Requested <= left; onlyReserved && d.Requested <= left-by.Reserved+heldOn(x.Budget, isLimited) {
-		return // only the holds of running calls are in the way, and most of them come back
 	}
 	first := firstRefusal{NoteRefusal: x, account: by.Assignment.Account}
 	if len(c.name()) > 0 {
@@ -438,7 +439,11 @@ func (e *Enforcer) reportFirstRefusals(ctx context.Context) {
 				note.Early = note.Early && v.Version() >= fsm.Version12
 				news = v.RefusalIsNews(note)
 			})
-			if news && (!x.due.IsZero() && !e.refusals.stillRefused(&x) || e.Propose(ctx, note) != nil) {
+			if !news {
+				continue
+			}
+			hasPassedSince := !x.due.IsZero() && !e.refusals.stillRefused(&x)
+			if hasPassedSince || e.Propose(ctx, note) != nil {
 				f.mu.Lock()
 				delete(f.seen, x.NoteRefusal)
 				f.mu.Unlock()

@@ -196,7 +196,9 @@ func (b caller) read(c *Call) (at int64) {
 	if tier&callerChain != 0 {
 		c.chain = r.long()
 	}
-	c.Estimate, c.padding, c.limited = nil, 0, false
+	c.Estimate = nil
+	c.padding = 0
+	c.limited = false
 	if tier&callerExtended != 0 {
 		form := r.Int64()
 		c.Conditions, c.Alternatives, c.Parts = r.conditions(), r.parts(), r.parts()

@@ -579,7 +579,7 @@ components:
         has_bookings: {type: boolean, description: "`used` includes vendors' bills or manual entries."}
         own: {type: integer, format: int64, description: 'If a reservation could not grow: the part of `reserved` that it holds itself.'}
         decimals: {type: integer, description: "Of the capability's amounts. Default: 0."}
-        output_limits: {type: integer, format: int64, description: 'If a call with `on_expiry` is refused only because of reservations: the part of `reserved` that running calls hold at their `output_limit`. Most of it is usually free when they end.'}
+        output_limits: {type: integer, format: int64, description: 'If a call is refused only because of reservations: the part of `reserved` that running calls hold at their `output_limit`. Most of it is usually free when they end. If a check without `on_expiry` would fit without that part, its `retry_after_ms` is a second.'}
         standing: {type: integer, format: int64, description: 'If a `standing` check is refused only because of reservations: the part of `reserved` that is known to be standing. Ask again if the call would fit beside that.'}
         credit_remaining: {type: integer, format: int64, description: 'Of a budget with credit grants: what is left of them, `reserved` included.'}
         overdraft: {type: integer, format: int64, description: 'Of a budget with credit grants: usage beyond them, which the next grant pays, unless it is overage of a plan.'}

@@ -44,16 +44,21 @@ func (s *slowStart) add(output int64, now time.Time) {
 	s.round++
 }
 
-// hold returns the tokens for one choice of a call that is among the unproven ones.
-func (s *slowStart) hold(now time.Time) int64 {
-	calls, tokens := s.unproven, s.unproven*longResponse
+// endedSince returns how many of the recent calls have ended from a time on, and their output.
+func (s *slowStart) endedSince(since time.Time) (calls, tokens int64) {
 	for _, c := range s.recent {
-		if now.Sub(c.at) <= recentFor {
+		if !c.at.Before(since) {
 			calls++
 			tokens += c.output
 		}
 	}
-	return holdTurns * tokens / calls
+	return calls, tokens
+}
+
+// hold returns the tokens for one choice of a call that is among the unproven ones.
+func (s *slowStart) hold(now time.Time) int64 {
+	calls, tokens := s.endedSince(now.Add(-recentFor))
+	return holdTurns * (tokens + s.unproven*longResponse) / (calls + s.unproven)
 }
 
 // holdRequest is what a call has last asked its budgets to hold.
@@ -143,7 +148,7 @@ func (c *Call) CanHalveHold() bool { return c.hold.tokens > max(c.Reserved.outpu
 // HalveHold has the call ask for half of its last hold at most.
 func (c *Call) HalveHold() { c.hold.most = c.hold.tokens / 2 }
 
-// TrustCallsSince has a slow start ask for twice the mean of the calls that have ended since a time, without the unproven ones.
+// TrustCallsSince has a slow start ask for twice the mean of the calls that have ended after a time, without the unproven ones.
 // It reports whether it does.
 func (c *Call) TrustCallsSince(since time.Time) bool {
 	key := c.key(c.Model)
@@ -154,13 +159,7 @@ func (c *Call) TrustCallsSince(since time.Time) bool {
 	if !known || !hasSlowStart {
 		return false
 	}
-	var calls, tokens int64
-	for _, ended := range m.outputs[key.reasoning].start.recent {
-		if ended.at.After(since) {
-			calls++
-			tokens += ended.output
-		}
-	}
+	calls, tokens := m.outputs[key.reasoning].start.endedSince(since.Add(time.Nanosecond))
 	if calls > 0 {
 		c.hold.most = max(1, holdTurns*tokens/calls*c.Request.Choices+c.predicted())
 	}
