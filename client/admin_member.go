@@ -72,7 +72,7 @@ type Member struct {
 	CreatedAt  *time.Time  `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt  *time.Time  `json:"updated_at,omitempty" readOnly:"true"`
 
-	OutlastsRemoval bool `json:"outlasts_removal,omitempty" readOnly:"true" doc:"they have a role that the caller may not take, so a removal by the caller takes only the caller's part"`
+	OutlastsRemoval bool `json:"outlasts_removal,omitempty" readOnly:"true" doc:"they have a role or other access that the caller may not take, so a removal by the caller takes only the caller's part"`
 
 	LedgerEmail string `json:"ledger_email,omitempty" readOnly:"true" doc:"after a change of address: the first one, which the ledger and budgets go on using"`
 

@@ -421,6 +421,18 @@ type OwnKeyStopper interface {
 	JudgeOwnKeys(t *Txn, account, member string)
 	// JudgeKey is JudgeOwnKeys for one key, which may be a shared one.
 	JudgeKey(t *Txn, account, id string)
+	// PlacesWithoutRole returns the entities at which a member's own keys work although no role allows them.
+	PlacesWithoutRole(v ModuleView, account, member string) []string
+}
+
+// PlacesWithoutRole asks each OwnKeyStopper.
+func PlacesWithoutRole(v ModuleView, account, member string) (places []string) {
+	for id := range maxModules {
+		if stopper, ok := v.Module(id).(OwnKeyStopper); ok {
+			places = append(places, stopper.PlacesWithoutRole(v, account, member)...)
+		}
+	}
+	return places
 }
 
 // JudgeOwnKeys calls each OwnKeyStopper.

@@ -86,18 +86,32 @@ func (s *State) exemptKeysWithoutRole(t *fsm.Txn, v fsm.ModuleView) {
 	}
 }
 
-// WorkingWithoutRole returns the ids of an account's keys that work although their owners have no role there, ascending. It
-// leaves out those that a trust has placed.
+// worksWithoutRole reports whether a key works although its owner has no role there. One that a trust has placed needs none.
+func worksWithoutRole(v fsm.ModuleView, k *Key, now int64) bool {
+	return k.Status(now) == Active && !k.ByTrust && LacksRole(v, k)
+}
+
+// WorkingWithoutRole returns the ids of an account's keys that work although their owners have no role there, ascending.
 func (s *State) WorkingWithoutRole(v fsm.ModuleView, account string, now int64) (ids []string) {
 	for _, member := range people.Of(v).MemberIDs(account) {
 		for k := range s.Owned(account, member) {
-			if k.Status(now) == Active && !k.ByTrust && LacksRole(v, k) {
+			if worksWithoutRole(v, k, now) {
 				ids = append(ids, k.ID)
 			}
 		}
 	}
 	slices.Sort(ids)
 	return ids
+}
+
+// PlacesWithoutRole implements fsm.OwnKeyStopper.
+func (s *State) PlacesWithoutRole(v fsm.ModuleView, account, member string) (places []string) {
+	for k := range s.Owned(account, member) {
+		if k.OwnerRole == RoleExempt && worksWithoutRole(v, k, v.Now()) {
+			places = append(places, k.Entity)
+		}
+	}
+	return places
 }
 
 // HasOwnKeys reports whether a member has ever made a key with a secret for themselves.

@@ -175,9 +175,16 @@ func (c RemoveMember) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Err
 	return s.change(v, old, &next, "member.remove")
 }
 
-// OutlastsRemoval reports whether a member has a role that somebody may not take, and so stays a member if they remove them.
+// OutlastsRemoval reports whether a member has access that somebody may not take, and so stays a member if they remove them.
+// That is a role, or a key that has worked without one since before cluster version 12.
 func (s *State) OutlastsRemoval(v fsm.ModuleView, by *Rights, m *Member) bool {
-	return v.Version() >= fsm.Version12 && slices.ContainsFunc(m.keyGrants(), func(g Grant) bool { return s.mayTake(v, by, g) != nil })
+	if v.Version() < fsm.Version12 {
+		return false
+	}
+	isOthersRole := func(g Grant) bool { return s.mayTake(v, by, g) != nil }
+	isOthersPlace := func(place string) bool { return !s.Manages(v, by, place) }
+	return slices.ContainsFunc(m.keyGrants(), isOthersRole) ||
+		slices.ContainsFunc(fsm.PlacesWithoutRole(v, m.Account, m.ID), isOthersPlace)
 }
 
 // takeOwnPart plans a removal by somebody who may take only some of a member's roles. A role from a group would return at the

@@ -101,10 +101,10 @@ func (s *State) endRoles(v fsm.ModuleView, old *Member) fsm.Plan {
 			next.Grants = append(next.Grants, g)
 		}
 	}
-	isLost := func(entity string) bool { return s.MaySpendAt(v, old, entity) && !s.MaySpendAt(v, &next, entity) }
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		s.storeMember(t, &next, "member.roles")
 		if v.Version() < fsm.Version12 {
+			isLost := func(entity string) bool { return s.MaySpendAt(v, old, entity) && !s.MaySpendAt(v, &next, entity) }
 			t.DisableOwnKeys(old.Account, old.ID, isLost)
 		}
 	}}

@@ -92,7 +92,7 @@ func owns(v *fsm.View, rights *people.Rights, rt *Route, id string) bool {
 		return false
 	}
 	j := people.Of(v).Judge(v, rights, rt.Own, id)
-	return j.Allowed() || rt.Owner && OwnsKeys(v, rights)
+	return j.Allowed() || rt.servesOwnerOfKeys(v, rights)
 }
 
 // asksForOwnCalls reports whether a member reads only their own calls, and may. The query is written anew, as in judgeFilter.

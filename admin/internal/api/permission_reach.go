@@ -74,7 +74,7 @@ func (rt *Route) admitOther(v *fsm.View, who *Identity, account string) error {
 		return who.NoAccess(account)
 	}
 	who.actor.ID, who.actor.Basis = rights.ID, rights.Basis
-	holdsOthers := rt.orAll(func(p people.Permission) bool { return HoldsSomewhere(v, rights, p) }) || rt.Owner && OwnsKeys(v, rights)
+	holdsOthers := rt.orAll(func(p people.Permission) bool { return HoldsSomewhere(v, rights, p) }) || rt.servesOwnerOfKeys(v, rights)
 	if rt.Needs != AnyMember && !HoldsSomewhere(v, rights, rt.Needs) && !holdsOthers && (rt.Own == "" || !HoldsSomewhere(v, rights, rt.Own)) {
 		roles := *rights
 		roles.Only = nil
@@ -89,6 +89,11 @@ func (rt *Route) admitOther(v *fsm.View, who *Identity, account string) error {
 // orAll reports whether the route has other permissions that are enough together, and each is held.
 func (rt *Route) orAll(held func(people.Permission) bool) bool {
 	return len(rt.Or) > 0 && !slices.ContainsFunc(rt.Or, func(p people.Permission) bool { return !held(p) })
+}
+
+// servesOwnerOfKeys reports whether the caller may use the route for their own keys without any role.
+func (rt *Route) servesOwnerOfKeys(v *fsm.View, r *people.Rights) bool {
+	return rt.Owner && OwnsKeys(v, r)
 }
 
 // OwnsKeys reports whether a member has keys of their own, and asks as themselves: not as an embedded view, nor with a personal

@@ -105,8 +105,10 @@ func myAccount(v *fsm.View, r *people.Rights) client.MyAccount {
 	ownsKeys := api.OwnsKeys(v, r) // which they must find also when their role has ended
 	atAccount := func(p people.Permission) bool { return slices.Contains(out.Permissions[r.Account], string(p)) }
 	for _, m := range menus {
-		showsOwnKeys := ownsKeys && (m.page == "home" || m.page == "keys")
-		if showsOwnKeys || slices.ContainsFunc(m.needs, func(p people.Permission) bool { return held[p] }) || slices.ContainsFunc(m.whole, atAccount) {
+		listsOwnKeys := m.page == "home" || m.page == "keys"
+		showsOwnKeys := ownsKeys && listsOwnKeys
+		holdsAny := slices.ContainsFunc(m.needs, func(p people.Permission) bool { return held[p] })
+		if showsOwnKeys || holdsAny || slices.ContainsFunc(m.whole, atAccount) {
 			out.Menus = append(out.Menus, m.page)
 		}
 	}

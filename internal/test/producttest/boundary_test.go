@@ -392,6 +392,25 @@ func TestAKeyWithoutARoleAtTheUpgradeKeepsWorking(t *testing.T) {
 	})
 }
 
+func TestALeadsRemovalSparesAKeyThatWorksElsewhereWithoutARole(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := &office{install: newInstall(t, time.Date(2027, 3, 2, 1, 0, 0, 0, time.UTC), fsm.Version11)}
+		o.do("PUT "+officePath, object{"name": "Office"})
+		o.do("PUT /v1/entity-types", object{"entity_types": []object{{"id": "team"}}})
+		o.put("/entities", object{"entities": []object{{"id": "web", "type": "team"}, {"id": "data", "type": "team"}}})
+		ada, lead := o.hire("member", "web"), o.hire("project_admin", "data")
+		o.put("/members/"+ada.id+"/roles", object{"roles": []object{{"role": "member", "entity": "data"}}})
+		o.version = fsm.LatestVersion
+		o.restartAt(time.Now(), true)
+		if r := o.as(lead, "DELETE /members/"+ada.id, nil); !strings.Contains(string(r.body), "Other access remains") {
+			t.Errorf("the removal gets %d %s", r.status, r.body)
+		}
+		o.wantCode("after the lead's removal", ada.keys[0], "")
+		o.do("DELETE "+officePath+"/members/"+ada.id, nil)
+		o.wantCode("after an owner's removal", ada.keys[0], client.CodeKeyDisabled)
+	})
+}
+
 func TestThePreviewNamesTheKeysThatLoseTheirRole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newBoundaryGame(t, 0)
