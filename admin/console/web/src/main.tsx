@@ -16,7 +16,11 @@ import { theme, variables } from "./theme";
 
 const queries: QueryClient = new QueryClient({
   // A new sign-in rule closes the account under an open page.
-  queryCache: new QueryCache({ onError: (error) => { if (closesAccount(error as unknown as Problem)) void queries.invalidateQueries({ queryKey: ["me"] }); } }),
+  queryCache: new QueryCache({
+    onError: (error) => {
+      if (closesAccount(error as unknown as Problem)) void queries.invalidateQueries({ queryKey: ["me"] });
+    },
+  }),
   mutationCache: new MutationCache(),
   defaultOptions: { queries: { staleTime: 4_000, retry: (n, e) => n < 2 && ((e as unknown as Problem).status ?? 0) % 500 < 400 && (e as unknown as Problem).status !== 404, refetchOnWindowFocus: true } },
 });

@@ -49,7 +49,10 @@ export function KeyPanel({ of: k, limit, close }: { of: Key; limit?: KeyLimit; c
   const span = useSpan();
   const own = !!k.member && k.member === me.member;
   const writes = useMay("key:write", k.id), reads = useMay("ledger:read", k.id);
-  const total = useAsk(["top", "of key", k.id, span.from], (a) => top(a, span, { by: "model", entity: k.id, limit: 1 }), { enabled: (reads || (own && me.can("key:own") && !k.owner_without_role)) && !k.parent }).data?.total;
+  const hasOwnersRole = me.can("key:own") && !k.owner_without_role;
+  const readsOwn = own && hasOwnersRole;
+  const readsSpend = reads || readsOwn;
+  const total = useAsk(["top", "of key", k.id, span.from], (a) => top(a, span, { by: "model", entity: k.id, limit: 1 }), { enabled: readsSpend && !k.parent }).data?.total;
   const [doing, setDoing] = useState<"rotate" | "revoke" | "hand-over" | "move" | "edit">();
   const balances = useChain(k.id).data?.items.at(-1)?.budgets;
   const allowances = useHome(own && !balances).data?.keys.find((x) => x.key.id === k.id)?.budgets;
@@ -64,7 +67,7 @@ export function KeyPanel({ of: k, limit, close }: { of: Key; limit?: KeyLimit; c
   const ended = k.status === "revoked", calls = { key: k.id, entity: k.parent ? undefined : k.id, range: "month" };
   const hasSecret = !k.parent && !k.sign_in;
   const edits = writes && hasSecret;
-  const rotates = writes || (ownsSecret && me.can("key:own") && !k.owner_without_role) || (leads && k.leads_may_rotate);
+  const rotates = writes || (ownsSecret && hasOwnersRole) || (leads && k.leads_may_rotate);
   const pauses = (writes || leads) && !k.parent && k.status === "active";
   const disable = useChange((_: void, account) => post("/v1/accounts/{account}/keys/{id}/disable", { account, id: k.id! }));
   const actions = [

@@ -37,15 +37,27 @@ function Rule() {
   const [chosen, setChosen] = useState<string>();
   const want = (chosen ?? now) as typeof now;
   const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}", { params: { path: { account: a } }, body: { sign_in: { require: want } } })), () => setChosen(undefined));
-  const preview = useAsk(["sign-in rule", now, want], (a) => previewOf(put(["accounts", a], { sign_in: { require: want } })), { enabled: want !== now, refetchInterval: false, retry: false, gcTime: 0, placeholderData: undefined });
-  const stops = (want !== now && preview.data?.warnings) || [];
+  const isChanged = want !== now;
+  const preview = useAsk(
+    ["sign-in rule", now, want],
+    (a) => previewOf(put(["accounts", a], { sign_in: { require: want } })),
+    { enabled: isChanged, refetchInterval: false, retry: false, gcTime: 0, placeholderData: undefined },
+  );
+  const stops = isChanged ? (preview.data?.warnings ?? []) : [];
+  const refusal = isChanged ? preview.error : undefined; // such as that the rule would lock its author out
   return (
     <Card title="Sign-in requirement">
-      <Loading of={data} error={error ?? save.error} rows={3} />
+      <Loading of={data} error={error ?? save.error ?? refusal} rows={3} />
       {data && (
         <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
           <Radio.Group aria-label="Sign-in requirement" value={want} onChange={setChosen}><Stack gap="xs">{ways.map((w) => <Radio key={w.value} {...w} disabled={!me.can("account:write")} />)}</Stack></Radio.Group>
-          {stops.length > 0 && <Stack mt="md"><Warning role="note"><Stack gap={4}>{stops.map((w) => <Text size="sm" key={w.detail}>{w.detail}</Text>)}</Stack></Warning></Stack>}
+          {stops.length > 0 && (
+            <Stack mt="md">
+              <Warning role="note">
+                <Stack gap={4}>{stops.map((w) => <Text size="sm" key={w.detail}>{w.detail}</Text>)}</Stack>
+              </Warning>
+            </Stack>
+          )}
           {me.can("account:write") && <Group mt="md"><Button type="submit" loading={save.isPending} disabled={want === now || preview.isLoading}>Save</Button></Group>}
           <Same previewed call={{ method: "PUT", path: `/v1/accounts/${account}`, body: { sign_in: { require: want } } }} />
         </form>
