@@ -87,6 +87,16 @@ func (sc *scratch) amountWithoutPadding(t *target) int64 {
 	return t.amount
 }
 
+// estimateFor is amountWithoutPadding for the budget of a refusal.
+func (sc *scratch) estimateFor(refused *Row) int64 {
+	for i := range sc.targets {
+		if t := &sc.targets[i]; t.slot.key.Assignment == refused.Assignment.Num {
+			return sc.amountWithoutPadding(t)
+		}
+	}
+	return 0
+}
+
 // isFar reports whether the hard budgets would be ample if this call and all running ones took so many times their reservations.
 func (sc *scratch) isFar(times, now int64) bool {
 	for i := range sc.targets {

@@ -233,7 +233,7 @@ func (e *Enforcer) refuse(c *Call, d *Decision, sc *scratch) {
 		e.explainHolds(c, d)
 		x.DeniedBy = d.Denied.denied(d.Requested)
 		x.DeniedBy.Standing, x.DeniedBy.Own, x.DeniedBy.HasDerived = d.Standing, d.Own, len(d.Derived) > 0
-		e.firstRefusals.note(c, d)
+		e.firstRefusals.note(c, d, sc)
 	}
 	e.refusals.add(string(c.Account), x)
 	e.alertIfUnpriced(string(c.Account), &x)
@@ -370,7 +370,7 @@ type firstRefusals struct {
 }
 
 // note takes in a refused check.
-func (f *firstRefusals) note(c *Call, d *Decision) {
+func (f *firstRefusals) note(c *Call, d *Decision, sc *scratch) {
 	by := &d.Denied
 	if by.Assignment == nil || by.Assignment.Num == 0 {
 		return
@@ -378,13 +378,14 @@ func (f *firstRefusals) note(c *Call, d *Decision) {
 	if len(c.name()) > 0 && d.Requested <= by.Limit-by.Used-d.Standing { // a gateway waits for the other calls, and asks again
 		return
 	}
-	if len(c.name()) > 0 && c.padding > 0 && c.growth == nil { // it asks again with a lower output limit
+	left := by.Limit - by.Used
+	mayHoldLess := len(c.name()) > 0 && c.padding > 0 && c.growth == nil
+	if mayHoldLess && sc.estimateFor(by) <= left { // it asks again with a lower output limit
 		return
 	}
 	if d.onlyRunningCalls() {
 		return
 	}
-	left := by.Limit - by.Used
 	wouldNeverFit := left > 0 && d.Requested > by.Limit
 	if left > by.Limit/2 || wouldNeverFit {
 		return // the one alert of this limit must be left for when it runs out

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -437,6 +438,19 @@ func TestSlowStreamsThatFitAreNotRefused(t *testing.T) {
 			if !c.isAnswered() || len(c.prompts) > 1 {
 				t.Errorf("call %d took %d tries, and ends with %d", i, len(c.prompts), c.response.Code)
 			}
+		}
+	})
+}
+
+func TestABurstThatUsesUpItsBudgetRaisesTheAlert(t *testing.T) {
+	// The calls estimate less than they write, so those that wait are refused with a hold above their estimate.
+	b := burst{calls: 30, stream: true, shortest: 1500, longest: 1500, pace: 300, gateways: 1, usd: 20*costOf(1500) + costOf(100)}
+	within(t, fmt.Sprintf("key k1 kim\nbudget k1 usd %d", b.usd), func(a *tenant) {
+		(&burstRun{tenant: a, burst: b}).play(rand.New(rand.NewPCG(0, 0)))
+		time.Sleep(5 * time.Second)
+		isOther := func(x client.Alert) bool { return x.Event != "budget.exhausted" }
+		if alerts := slices.DeleteFunc(list[client.Alert](a, "/alerts"), isOther); len(alerts) != 1 {
+			t.Errorf("the alerts are %+v", alerts)
 		}
 	})
 }

@@ -197,4 +197,13 @@ var burstBugs = []bug{
 		new:    `0 < wait`,
 		test:   "TestARefusalIsRetriedExactlyIfAShortWaitCuresIt",
 	},
+	{
+		name:   "burst: a refusal with a hold raises no alert",
+		breaks: "nobody hears that a budget has run out",
+		file:   "enforcer/check_refusals.go",
+		old:    `mayHoldLess && sc.estimateFor(by) <= left {`,
+		new:    `mayHoldLess {`,
+		test:   "TestABurstThatUsesUpItsBudgetRaisesTheAlert",
+		in:     "internal/test/producttest",
+	},
 }
