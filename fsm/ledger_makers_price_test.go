@@ -92,3 +92,32 @@ func TestAnEventWithOnlyACloudsNameIsCorrectedToo(t *testing.T) {
 	r.replaceStandIns("real")
 	r.wantDollars("azure:[10 4] id:[11 2] prefixed:[11 2]")
 }
+
+func TestARelativesPriceGivesWayToTheMakersAndThenToTheClouds(t *testing.T) {
+	r := newRig(t)
+	r.must(PutPriceCatalog{Serial: 1, Text: "@anthropic in=7000000\n\tclaude-opus-8\n"})
+	r.must(r.importOf("other", 1))
+	const model = "us.anthropic.claude-opus-9"
+	for _, id := range []string{"a", "adjusted"} {
+		r.callModel(id, model, "~>claude-opus-8", "bedrock/"+model, model, "~")
+	}
+	r.must(PutPrices{Merge: true, Entries: r.prices(`{"claude-opus-9":{"litellm_provider":"anthropic","input_cost_per_token":10}}`)})
+	r.now += 60_000
+	stale := r.standInPlans("stale")
+	r.replaceStandIns("maker")
+	r.must(stale[0])
+	if again := r.standInPlans("again"); len(again) > 0 {
+		t.Errorf("without the cloud's price: %+v", again)
+	}
+	r.must(Correct{Account: "acme", Items: []Correction{{ID: "c", Event: "adjusted", Kind: KindAdjust, Usage: []Quantity{{CapUSD, 12e9}}}}})
+	r.must(r.importOf(model, 13))
+	r.now += 60_000
+	r.replaceStandIns("cloud")
+	r.wantDollars("a:[7 4 2] adjusted:[7 4 1]")
+	if _, waits, _ := r.m.NextStandInGroup(StandInGroup{}); waits {
+		t.Error("a line still waits")
+	}
+	if got, err := r.m.Reprice("acme", "a", 0); err != nil || got.Changes {
+		t.Errorf("repricing would change the line again: %+v, %v", got, err)
+	}
+}

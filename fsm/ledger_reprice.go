@@ -20,6 +20,9 @@ type Repricing struct {
 	StandsIn bool           // a part keeps a stand-in's price or its maker's, because its model still has none
 	// Why says why the event cannot be repriced. Empty: it can, even if nothing changes.
 	Why string
+
+	atMakersPrice bool         // a stand-in's part gets its maker's price, because the cloud still has none
+	group         StandInGroup // in which such a line has begun to wait
 }
 
 // Reprice computes an event's cost from what the event counts as and from a version of the price
@@ -65,6 +68,9 @@ func (x *Repricer) Line(account, event string, seq, version uint64) (*Repricing,
 		own, err := x.ownPrices(pricer, p, q, version == 0)
 		unread = cmp.Or(unread, err)
 		if own != nil {
+			if p.namesStandIn() && own.listCost(p, q).MakersPrice {
+				r.group, r.atMakersPrice = groupOf(&was.line, price.MarkStandIn, (*CallPart).namesStandIn)
+			}
 			return own
 		}
 		if pricer.listCost(p, q).MakersPrice {

@@ -41,7 +41,7 @@ func (r *Pricer) hasOwnPrice(p *CallPart, q price.Quantities, hadMakersPrice boo
 	case cost.Complete || !waits:
 		return cost.Complete || cost.Nano > 0
 	}
-	// The one correction of a stand-in must not leave its input or its output free. Rarer usage may never get a price,
+	// The correction of a stand-in must not leave its input or its output free. Rarer usage may never get a price,
 	// and must not hold up the other lines of its group.
 	var plain price.Quantities
 	plain.Set(price.InputTokens, amountOf(p.Usage, CapInputTokens), 0)
@@ -68,7 +68,13 @@ func (x *Repricer) ownPrices(then *Pricer, p *CallPart, q price.Quantities, look
 	first, known := x.first[key]
 	if !known {
 		var err error
-		if first, err = x.firstAfter(then.at, p, q, hadMakersPrice); err != nil {
+		if p.namesStandIn() && !hadMakersPrice { // the cloud's price wins over the maker's, even if it came later
+			first, err = x.firstAfter(then.at, p, q, true)
+		}
+		if first == nil && err == nil {
+			first, err = x.firstAfter(then.at, p, q, hadMakersPrice)
+		}
+		if err != nil {
 			return nil, err
 		}
 		x.first[key] = first

@@ -16,7 +16,8 @@ import (
 //
 // Invariant: such a line has a record in tableStandIn from the entry that writes it until the first entry that
 // corrects it, or that confirms its cost. ReplaceStandIns touches only lines that have a record. So a line gets at most
-// one such correction, however many leaders propose one, and none after a person's.
+// one such correction, however many leaders propose one, and none after a person's. The exception is a line that goes from
+// a stand-in's price to the maker's: its record moves to a second group, where it waits for the cloud's price.
 //
 // Records are grouped by the names that price their lines, so the first of a group tells whether all can be corrected.
 
@@ -35,6 +36,9 @@ func (g StandInGroup) prefix() []byte {
 
 func (g StandInGroup) key(seq uint64) []byte { return binary.BigEndian.AppendUint64(g.prefix(), seq) }
 
+// atMakersPrice returns the group in which this one's lines wait once they have the maker's price.
+func (g StandInGroup) atMakersPrice() StandInGroup { return StandInGroup{g.Account, ^g.Names} }
+
 func (p *CallPart) namesStandIn() bool {
 	return slices.ContainsFunc(p.Conditions.PriceAs, modelname.IsStandIn)
 }
@@ -43,29 +47,33 @@ func (p *CallPart) hasMakersEntry() bool {
 	return p.Pricing != nil && price.IsMakersEntry(p.Pricing.Model, &price.Call[string]{Model: p.Model, PriceAs: p.Conditions.PriceAs})
 }
 
-// standInKey returns the key of a line's record, and the mark for which the line waits. key is nil for a line that
-// has never waited.
-func standInKey(r reader, l *Line) (key []byte, mark string, err error) {
-	if key = groupKey(l, price.MarkStandIn, (*CallPart).namesStandIn); key != nil {
-		return key, price.MarkStandIn, nil
+// standInGroup returns the group in which a line begins to wait, and the mark for which it waits. The mark is empty for a
+// line that has never waited.
+func standInGroup(r reader, l *Line) (g StandInGroup, mark string, err error) {
+	if g, waits := groupOf(l, price.MarkStandIn, (*CallPart).namesStandIn); waits {
+		return g, price.MarkStandIn, nil
 	}
-	if key = groupKey(l, price.MarkApproximate, (*CallPart).hasMakersEntry); key == nil || l.Event.Pricing == nil {
-		return nil, "", nil
+	g, waits := groupOf(l, price.MarkApproximate, (*CallPart).hasMakersEntry)
+	if !waits || l.Event.Pricing == nil {
+		return g, "", nil
 	}
 	var revision PriceRevision
-	if _, err = r.get(priceRevisionKey(l.Event.Pricing.Revision), &revision); !revision.VendorRules {
-		return nil, "", err
+	_, err = r.get(priceRevisionKey(l.Event.Pricing.Revision), &revision)
+	if !revision.VendorRules {
+		return g, "", err
 	}
-	return key, price.MarkApproximate, nil
+	return g, price.MarkApproximate, nil
 }
 
-// groupKey returns a line's key among those with a mark whose waiting parts have the same names, or nil.
-func groupKey(l *Line, mark string, waits func(*CallPart) bool) []byte {
+// groupOf returns the group of the lines with a mark whose waiting parts have the same names as those of l.
+func groupOf(l *Line, mark string, waits func(*CallPart) bool) (_ StandInGroup, ok bool) {
 	e := &l.Event
 	hasMark := e.Billing != nil && slices.Contains(e.Billing.Uncertain, mark)
-	mayHaveMark := mark == price.MarkApproximate && e.Pricing != nil && e.Pricing.Unpriced && !e.Extended() // see Pricer.Price
-	if l.Kind != KindUsage || !hasMark && !mayHaveMark {
-		return nil
+	cannotCarryMark := e.Pricing != nil && e.Pricing.Unpriced && !e.Extended() // see Pricer.Price
+	mayHaveMark := mark == price.MarkApproximate && cannotCarryMark
+	isMarked := hasMark || mayHaveMark
+	if l.Kind != KindUsage || !isMarked {
+		return StandInGroup{}, false
 	}
 	var names []byte
 	for _, p := range append([]CallPart{e.whole()}, e.Parts()...) {
@@ -74,27 +82,34 @@ func groupKey(l *Line, mark string, waits func(*CallPart) bool) []byte {
 		}
 	}
 	if names == nil { // any sender can add the mark
-		return nil
+		return StandInGroup{}, false
 	}
 	sum := sha256.Sum256(names)
-	return StandInGroup{e.Account, binary.BigEndian.Uint64(sum[:])}.key(l.Seq)
+	return StandInGroup{e.Account, binary.BigEndian.Uint64(sum[:])}, true
 }
 
 // awaitRealPrice gives a new line its record, if it needs one.
 func (t *txn) awaitRealPrice(l *Line) {
-	key, _, err := standInKey(t, l)
+	g, mark, err := standInGroup(t, l)
 	t.fail(err)
-	if key != nil && t.s.version() >= Version8 {
-		t.put(key, l.Event.ID)
+	if mark != "" && t.s.version() >= Version8 {
+		t.put(g.key(l.Seq), l.Event.ID)
 	}
 }
 
 // stopAwaitingPrice deletes the record of a line that is corrected.
 func (t *txn) stopAwaitingPrice(l *Line) {
-	key, _, err := standInKey(t, l)
+	g, mark, err := standInGroup(t, l)
 	t.fail(err)
-	if key != nil && t.s.version() >= Version8 {
-		t.del(key)
+	if mark == "" || t.s.version() < Version8 {
+		return
+	}
+	t.del(g.key(l.Seq))
+	second := g.atMakersPrice().key(l.Seq)
+	waitsAgain, err := t.get(second, new(string))
+	t.fail(err)
+	if waitsAgain {
+		t.del(second)
 	}
 }
 
@@ -105,15 +120,23 @@ type ReplaceStandIns struct {
 	Lines   []uint64     `msgpack:"l"`
 	Items   []Correction `msgpack:"i,omitempty"` // for those whose cost changes
 	History *History     `msgpack:"h,omitempty"`
+
+	// AtMakersPrice lists those of Lines that get the maker's price, and go on to wait for the cloud's.
+	AtMakersPrice []uint64 `msgpack:"m,omitempty"`
 }
 
 func (ReplaceStandIns) kind() kind { return kindReplaceStandIns }
 
 // Needs implements Versioned.
-func (ReplaceStandIns) Needs() Version { return Version8 }
+func (c ReplaceStandIns) Needs() Version {
+	if len(c.AtMakersPrice) > 0 {
+		return Version12
+	}
+	return Version8
+}
 
 func (t *txn) applyReplaceStandIns(c ReplaceStandIns) *Error {
-	if max(len(c.Lines), len(c.Items)) > MaxBulk {
+	if max(len(c.Lines), len(c.Items), len(c.AtMakersPrice)) > MaxBulk {
 		return invalid("lines", "has more than %d items", MaxBulk)
 	}
 	tn, refusal := t.account(c.Account)
@@ -125,6 +148,12 @@ func (t *txn) applyReplaceStandIns(c ReplaceStandIns) *Error {
 		return rejection(err)
 	}
 	group := StandInGroup{c.Account, c.Group}
+	events := make([]string, len(c.AtMakersPrice)) // empty for a line that a person has corrected meanwhile
+	for i, seq := range c.AtMakersPrice {
+		if _, err := t.get(group.key(seq), &events[i]); err != nil {
+			return nil // the whole Apply call fails
+		}
+	}
 	waiting := Correct{Account: c.Account, History: c.History}
 	for _, x := range c.Items {
 		waits, err := t.get(group.key(x.Seq), new(string))
@@ -145,6 +174,11 @@ func (t *txn) applyReplaceStandIns(c ReplaceStandIns) *Error {
 	}
 	for _, seq := range c.Lines {
 		t.del(group.key(seq))
+	}
+	for i, seq := range c.AtMakersPrice {
+		if events[i] != "" {
+			t.put(group.atMakersPrice().key(seq), events[i])
+		}
 	}
 	for i := range lines {
 		t.countOpenDoubts(tn, &lines[i], 1)
@@ -207,13 +241,16 @@ func (m *Machine) PlanStandIns(g StandInGroup, job string) (plan ReplaceStandIns
 		case errors.Is(err, ErrNotFound), errors.Is(err, ErrConflict): // dropped, written off, or too costly for a line
 		case err != nil:
 			return plan, false, err
-		case r.StandsIn:
+		case r.StandsIn, r.atMakersPrice && r.group != g: // the latter has had the maker's price already
 			return plan, true, nil
 		case r.Changes:
 			id := fmt.Sprintf("rpr_%s_%d", job, seq)
 			plan.Items = append(plan.Items, r.Correction(id, "the model's real price replaces a stand-in"))
 		}
 		plan.Lines = append(plan.Lines, seq)
+		if err == nil && r.atMakersPrice {
+			plan.AtMakersPrice = append(plan.AtMakersPrice, seq)
+		}
 	}
 	return plan, false, nil
 }

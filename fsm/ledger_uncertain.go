@@ -72,10 +72,10 @@ func openDoubtsOf(r reader, l *Line) ([]rollupName, error) {
 	if err != nil || corrected {
 		return nil, err
 	}
-	key, mark, err := standInKey(r, l)
+	group, mark, err := standInGroup(r, l)
 	waits := true
-	if key != nil {
-		waits, err = r.get(key, new(string))
+	if mark != "" {
+		waits, err = r.get(group.key(l.Seq), new(string))
 	}
 	if waits {
 		mark = ""

@@ -47,14 +47,16 @@ func saleOf[T Text](c *Call[T]) (at sale) {
 		case hasPrefix(id, "anthropic.claude-"):
 			cloud = bedrock
 			if at.id < 0 {
-				at.id, at.from = i, len(name)-len(id)+len("anthropic.")
+				at.id = i
+				at.from = len(name) - len(id) + len("anthropic.")
 				at.to = at.from + len(withoutRevision(name[at.from:]))
 				at.regional = !equal(profile, "global")
 			}
 		case equal(prefix, vertex):
 			cloud = vertex
 			if at.id < 0 && hasPrefix(name[start:], "claude-") {
-				at.id, at.from = i, start
+				at.id = i
+				at.from = start
 				at.to = start + len(withoutRevision(name[start:]))
 				at.regional = isRegion(c.Region)
 			}
@@ -65,7 +67,8 @@ func saleOf[T Text](c *Call[T]) (at sale) {
 		}
 		at.govCloud = at.govCloud || hasPrefix(name, "bedrock/us-gov") || equal(profile, "us-gov")
 		if at.cloud == "" {
-			at.cloud, at.first = cloud, i
+			at.cloud = cloud
+			at.first = i
 		}
 	}
 	return at
@@ -126,7 +129,11 @@ func lookupAtCloud[T Text](b *Book, c *Call[T], at *sale) (m *Model, name int) {
 		return m, name
 	}
 	// A name before the cloud's is the operator's price_as, and so their choice.
-	isFallback := m != nil && (approximate(m, c, name) || at.id >= 0 && name > at.first)
+	followsCloudsName := at.id >= 0 && name > at.first
+	isFallback := m != nil && followsCloudsName
+	if m != nil && approximate(m, c, name) {
+		isFallback = true
+	}
 	if m == nil && at.cloud == bedrock && at.id >= 0 {
 		m, name = lookupProfile(b, c.name(at.id)), at.id
 	}

@@ -186,9 +186,9 @@ func windowDiscount[T Text](b *Book, m *Model, c *Call[T], at *sale) *fixedPrice
 // regionalPremium returns the multiplier that a rule gives a call outside the global endpoint, or nil. listed is the
 // multiplier in the model's entry, or nil.
 func regionalPremium[T Text](b *Book, m *Model, c *Call[T], at *sale, listed *fixedPrice) *fixedPrice {
-	isOwn := m.isForEverySeller() || listed != nil && !m.isListPrice()
+	hasOwnMultiplier := listed != nil && !m.isListPrice()
 	switch {
-	case isOwn:
+	case m.isForEverySeller(), hasOwnMultiplier:
 		return nil
 	case isSellers(m.entry.Provider, vertex):
 		return b.multiplier(findRule(vertex, m, regionalEndpoint), c.At)
