@@ -37,7 +37,9 @@ func (t *txn) tellOverage(r *record, b *cachedBudget) {
 // describeCredits gives an alert about a budget with credits its details. With a plan, its figures become those of the period.
 func (t *txn) describeCredits(a *Alert, b *cachedBudget, details creditDetails) {
 	if s, isOpen := t.planStanding(b); isOpen {
-		a.Budget.Cadence, a.Budget.Start, a.Budget.End = s.Cadence, s.Start, s.End
+		a.Budget.Cadence = s.Cadence
+		a.Budget.Start = s.Start
+		a.Budget.End = s.End
 		a.Budget.Limit = s.Limit()
 		a.Budget.Used = s.Used
 		details.Overage = s.Overage

@@ -86,6 +86,12 @@ func (a *Assignment) CountsCallsOf(b *Assignment) bool {
 	return hasModels && hasScope
 }
 
+// StopsAllByDefault reports whether a is a default's budget that allows nothing and never resets, as one for the customers
+// without a plan is. limit is what it allows now.
+func (a *Assignment) StopsAllByDefault(limit int64) bool {
+	return a.Default != "" && limit == 0 && a.Cadence.Every == EveryNever
+}
+
 // limitsAs reports whether a has the terms of b that a default can give.
 func (a *Assignment) limitsAs(b *Assignment) bool {
 	return a.Limit == b.Limit && a.Unlimited == b.Unlimited && a.Enforcement == b.Enforcement && slices.Equal(a.Thresholds, b.Thresholds) &&

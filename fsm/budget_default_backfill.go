@@ -61,7 +61,8 @@ func (s *state) mayLackUsage(tn *tenant, x step) bool {
 	old := s.assignment(x.r)
 	sum := s.backfillFor(tn, old.Entity, old)
 	isOfOtherDefault := old.Default != "" && old.Default != x.to.from.ID
-	hasCounted := old.CreatedAt <= sum.Start || old.Backfill && old.BackfillWithin == sum.Within
+	wasBackfilledHere := old.Backfill && old.BackfillWithin == sum.Within
+	hasCounted := old.CreatedAt <= sum.Start || wasBackfilledHere
 	return isOfOtherDefault && !hasCounted && len(old.Raises) == 0
 }
 
@@ -196,7 +197,10 @@ func (l *Ledger) sumPeriod(period stretch, sums map[string][]*BackfillSum, place
 	firstHour, _ := BucketHour.Period(l.zone, period.start)
 	lastHour, _ := BucketHour.Period(l.zone, period.end)
 	edges := map[LedgerFilter]bool{}
-	hours := SumRange{Bucket: BucketHour, From: firstHour, To: period.end, Dimension: SumByEntity, Values: slices.Sorted(maps.Keys(sums)), PerBucket: true}
+	hours := SumRange{
+		Bucket: BucketHour, From: firstHour, To: period.end, PerBucket: true,
+		Dimension: SumByEntity, Values: slices.Sorted(maps.Keys(sums)),
+	}
 	err := l.AddSums(hours, func(k SumKey) (SumTarget, error) {
 		_, wholeFrom := BucketHour.Period(l.zone, max(period.start, placedAt[k.Value])-1)
 		edge := LedgerFilter{Entity: k.Value, From: period.start, To: period.end, SkipWrittenOff: true}

@@ -120,7 +120,8 @@ const (
 func (m *Machine) UnknownNames(ctx context.Context, account string, from, to int64) (all []UnattributedSum, err error) {
 	names, rows := map[string]*Sum{}, 0
 	into := func(k SumKey) (SumTarget, error) {
-		if rows++; rows > maxUnknownNamesRows || len(names) == maxUnattributedEntities {
+		rows++
+		if rows > maxUnknownNamesRows || len(names) == maxUnattributedEntities {
 			return nil, errEnough
 		}
 		isKnown := strings.HasPrefix(k.Value, keyIDPrefix) // a key may be gone, but was not misspelled

@@ -31,7 +31,9 @@ func overruledWarnings(ctx context.Context, v *fsm.View, a *fsm.Assignment, limi
 				continue
 			}
 			lower, cadence, origin := periodLimit(v, o)
-			if plan.SameLength(cadence, a.Cadence) && (a.Unlimited || lower < limit) {
+			isLower := a.Unlimited || lower < limit
+			isComparable := o.StopsAllByDefault(lower) || plan.SameLength(cadence, a.Cadence)
+			if isLower && isComparable {
 				const format = "limit: the lower limit of %q%s, %s, still applies; to allow more, change or raise that one"
 				return []string{fmt.Sprintf(format, e.ID, origin, v.AmountText(a.Capability, lower))}
 			}
@@ -59,7 +61,9 @@ func periodLimit(v *fsm.View, a *fsm.Assignment) (limit int64, cadence fsm.Caden
 // overruledDefaultWarnings is overruledWarnings for each budget of a default.
 func overruledDefaultWarnings(ctx context.Context, v *fsm.View, d *fsm.Default) (all []string) {
 	for _, b := range d.Budgets {
-		b.Account, b.Entity, b.Default = d.Account, d.Under, d.ID
+		b.Account = d.Account
+		b.Entity = d.Under
+		b.Default = d.ID
 		if d.Subject != "" { // a value that has no exception meets the other defaults for the subject
 			b.Subject = d.Subject + ":"
 		}

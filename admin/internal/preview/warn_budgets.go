@@ -168,7 +168,9 @@ func (p *run) lowerLimit(b, twin *fsm.BudgetState, all budgets) (lower *fsm.Budg
 		if o == b || o == twin || !o.Leased() || !o.CountsCallsOf(&b.Assignment) {
 			continue
 		}
-		if exhausted(o) && o.Current.Used > 0 {
+		isUsedUp := exhausted(o) && o.Current.Used > 0
+		stopsAll := o.Capability == b.Capability && o.StopsAllByDefault(o.Current.Limit)
+		if isUsedUp || stopsAll {
 			return o
 		}
 		samePeriods := o.Cadence.Every == b.Cadence.Every && o.Cadence.Count == b.Cadence.Count

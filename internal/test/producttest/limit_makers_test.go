@@ -384,6 +384,15 @@ func TestResponsesAndAlertsSayWhatPeopleWouldMiss(t *testing.T) {
 			t.Errorf("a default of 50 below 20: the warnings are %q", got)
 		}
 		s.put("/entities", object{"entities": []object{{"id": "loose", "type": "team"}}})
+		s.put("/defaults/none", object{"under": "loose", "type": "team", "budgets": []object{{"capability": "requests", "limit": 0, "cadence": "never"}}})
+		s.put("/entities", object{"entities": []object{{"id": "new", "type": "team", "parent": "loose"}}})
+		write := object{"method": "PUT", "path": sellerPath + "/assignments", "body": monthly("new", 50)}
+		if got := s.do("POST /v1/preview", write); !strings.Contains(string(got.body), "other_limit_applies") {
+			t.Errorf("50 a month beside a default of nothing: the preview is %s", got.body)
+		}
+		if got := decoded[client.Assignments](s.put("/assignments", monthly("new", 50))).Assignments[0].Warnings; len(got) != 1 {
+			t.Errorf("50 a month beside a default of nothing: the warnings are %q", got)
+		}
 		for entity, want := range map[string]int{"loose": 1, "c": 0, "c-ada": 0} {
 			if got := decoded[client.Embed](s.do("POST "+sellerPath+"/embeds", object{"entity": entity, "permissions": []string{"entity:read"}})).Warnings; len(got) != want {
 				t.Errorf("a token for %s: the warnings are %q", entity, got)

@@ -56,6 +56,7 @@ var bugs = slices.Concat(
 	billingDayBugs,
 	positionBugs,
 	backlogBugs,
+	limitMakerBugs,
 )
 
 var coreBugs = []bug{

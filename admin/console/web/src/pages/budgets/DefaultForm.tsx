@@ -34,7 +34,7 @@ function kindOf({ type, subject = "" }: Default): string {
 
 /** close gets the id of the default that was saved. */
 export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: string) => void }) {
-  const { id: account } = useAccount();
+  const { id: account, alignsBudgets } = useAccount();
   const me = useMe();
   const whole = me.holds("assignment:write");
   // Under their own project, its admin may only write a default for a type.
@@ -67,7 +67,14 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
   const [countsSoFar, setCountsSoFar] = useState(true);
   const mayBackfill = !was && kind.startsWith("type:");
   const backfill = mayBackfill ? countsSoFar : undefined;
-  const body: Default = { under: under || undefined, ...who, budgets, backfill, approval_limits: limits.length ? Object.fromEntries(limits) : undefined };
+  const body: Default = {
+    under: under || undefined,
+    ...who,
+    budgets,
+    // Where it is the default, leave it out: a cluster that is being upgraded refuses the field.
+    backfill: backfill && alignsBudgets ? undefined : backfill,
+    approval_limits: limits.length ? Object.fromEntries(limits) : undefined,
+  };
   const form = useEdit(!!was, body);
   const save = useCheckedSave({
     of: [id, body], then: () => close(id), check: was && ((a) => stoppedByDefault(a, was, body)),
