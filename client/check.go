@@ -125,6 +125,7 @@ type CheckResponse struct {
 	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty"` // a policy refuses requests that offer a hosted tool without a price
 
 	ListsProviders     bool `json:"lists_providers,omitempty"`     // a policy allows or blocks providers, so the call must go to the one that the check has named
+	LimitsProviders    bool `json:"limits_providers,omitempty"`    // providers have budgets, so name the call's in SubjectProvider
 	Strict             bool `json:"strict,omitempty"`              // a strict policy applies: reserve the whole output limit, and lower it to what the budgets can pay
 	ConcurrencyLimited bool `json:"concurrency_limited,omitempty"` // the rate limit that has refused is a concurrency limit
 	EstimateLimited    bool `json:"estimate_limited,omitempty"`    // it counts estimates, so a settlement may make room
@@ -250,3 +251,6 @@ const (
 	SubjectEndUser = "end_user"
 	SubjectSession = "session"
 )
+
+// SubjectProvider has the id of the provider that serves a call. A gateway sets it if the account has budgets for it.
+const SubjectProvider = "bursar_provider"

@@ -166,6 +166,9 @@ func (d *Denial) spender() string {
 	if d.Subject != "" {
 		kind, name, _ = strings.Cut(d.Subject, ":")
 	}
+	if kind == SubjectProvider {
+		kind = "provider"
+	}
 	return strings.TrimSpace(strings.ReplaceAll(kind, "_", " ") + " " + name)
 }
 

@@ -160,6 +160,7 @@ package client
 //
 //	transport_route.go, transport_price*.go   its provider, the names that price it, and its quote
 //	transport_admission.go                    its check and first reservation, or else transport_refusal.go
+//	transport_provider_budget.go              the subject by which a provider has a budget
 //	transport_send*.go, transport_stream*.go  its request and response
 //	transport_reserve*.go                     its reservation, which grows and is renewed while it runs
 //	transport_settle.go                       its event

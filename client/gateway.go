@@ -170,6 +170,9 @@ type GatewaySettings struct {
 	LimitsEndUsers bool `json:"limits_end_users,omitempty"`
 	LimitsSessions bool `json:"limits_sessions,omitempty"`
 
+	// LimitsProviders says that the account has budgets for SubjectProvider.
+	LimitsProviders bool `json:"limits_providers,omitempty"`
+
 	EndUserHeader string `json:"end_user_header,omitempty"` // see Account.EndUserHeader
 	MemberHeader  string `json:"member_header,omitempty"`
 

@@ -122,7 +122,7 @@ func (d *BatchDraft) Reserve(ctx context.Context, store func([]BatchHold) error)
 		return holds, err
 	}
 	for i, r := range opened {
-		if err := d.needs[i].fill(ctx, r); err != nil {
+		if err := d.needs[i].fill(ctx, r, &d.Route); err != nil {
 			return holds, err
 		}
 		if r.ID() != "" && r.ExpiresAt().Sub(holds[i].At) < BatchTTL/2 { // it would be charged while the batch runs
@@ -158,7 +158,7 @@ func (d *BatchDraft) open(ctx context.Context, n *batchNeed) (*Reservation, Batc
 }
 
 // fill grows a hold to all that is needed.
-func (n *batchNeed) fill(ctx context.Context, r *Reservation) error {
+func (n *batchNeed) fill(ctx context.Context, r *Reservation, to *Route) error {
 	rest := meter.Beyond(n.total, r.request.Usage)
 	// A capability that is derived from cost is rounded up for each event, and only once for a hold.
 	rounding := Usage{}
@@ -170,7 +170,7 @@ func (n *batchNeed) fill(ctx context.Context, r *Reservation) error {
 		return r.Extend(ctx, BatchTTL)
 	}
 	growth := ExtendRequest{TTLMS: BatchTTL.Milliseconds(), Add: rest, Estimate: estimate.Format(n.usual)}
-	if err := growPatiently(ctx, r, growth); err != nil || len(rounding) == 0 {
+	if err := growPatiently(ctx, r, growth, to); err != nil || len(rounding) == 0 {
 		return err
 	}
 	growth.Add = rounding
@@ -178,12 +178,13 @@ func (n *batchNeed) fill(ctx context.Context, r *Reservation) error {
 }
 
 // growPatiently waits a while for room that running calls hold and will not use.
-func growPatiently(ctx context.Context, r *Reservation, growth ExtendRequest) error {
+func growPatiently(ctx context.Context, r *Reservation, growth ExtendRequest, to *Route) error {
 	until := time.Now().Add(holdWait)
 	for try := 0; ; try++ {
 		err := r.grow(ctx, growth)
 		denied, ok := errors.AsType[*DeniedError](err)
-		if !ok || !onlyHeld(denied.Decision) || time.Now().After(until) || !sleep(ctx, backoff(holdPoll, time.Second, try)) {
+		mayWait := ok && onlyHeld(denied.Decision) && !to.yields(err)
+		if !mayWait || time.Now().After(until) || !sleep(ctx, backoff(holdPoll, time.Second, try)) {
 			return err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client/internal/bodies"
+	"github.com/bursar-dev/bursar/client/internal/failover"
 	"github.com/bursar-dev/bursar/client/internal/meter"
 	"github.com/bursar-dev/bursar/client/internal/promptcache"
 	"github.com/bursar-dev/bursar/client/provider"
@@ -54,6 +55,11 @@ type Governed struct {
 	counted     bool // rate limits have counted it for a reservation that it has given back
 	waited      bool // for what other calls have reserved
 
+	// choice is the gateway's, if it has given one; see transport_provider_budget.go.
+	choice *failover.Choice
+	// reservedFor is the provider that the present reservation names in its subjects. Empty: it names none, or is given back.
+	reservedFor string
+
 	turn  chan struct{} // a lock that may be held while the cluster is asked
 	meter meter.Call
 	parts []Part           // that are reserved for further models
@@ -90,6 +96,7 @@ type Governed struct {
 func (t *Transport) newGoverned(r *provider.Request, who CheckRequest, to Route) *Governed {
 	g := &Governed{t: t, request: r, said: r.Model, asked: who, began: time.Now(), turn: make(chan struct{}, 1)}
 	g.at = g.began
+	g.choice = to.Choice
 	g.take(to)
 	return g
 }
@@ -100,6 +107,7 @@ func (g *Governed) take(to Route) {
 	if to.ProviderID != "" {
 		g.asked.Provider = to.ProviderID
 	}
+	g.tagProvider()
 	g.main = g.mainPart()
 	g.meterAtRoute()
 	g.meter.RestoreHold()

@@ -5,12 +5,13 @@ import (
 	"errors"
 	"time"
 
+	"github.com/bursar-dev/bursar/client/internal/failover"
 	"github.com/bursar-dev/bursar/client/internal/meter"
 )
 
 const (
-	holdWait    = 10 * time.Second      // how long a call waits for room that other calls hold, while none of them is settled
-	longestWait = 2 * aiHoldTTL         // in all. It outlasts the reservations of a gateway that has died
+	holdWait    = failover.HoldWait
+	longestWait = failover.LongestWait
 	holdPoll    = 50 * time.Millisecond // until the next try after the first refusal; later ones take longer
 	holdWaits   = 2_000                 // calls of a Transport that may wait at once, shared fairly among accounts
 )

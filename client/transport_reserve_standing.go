@@ -16,7 +16,9 @@ import (
 const begunWait = 200 * time.Millisecond
 
 // waitsAfter reports whether the call waits for other calls after a refusal.
-func (g *Governed) waitsAfter(d *CheckResponse) bool { return onlyHeld(d) && !g.request.Tentative }
+func (g *Governed) waitsAfter(d *CheckResponse) bool {
+	return onlyHeld(d) && !g.request.Tentative && !g.route.yieldsTo(d)
+}
 
 // cacheInDoubtError is the refusal of a tentative call that could not be tried at the cached price, because a call by HTTP counts
 // on a cache at the same budget.

@@ -93,6 +93,9 @@ func (g *Governed) holdStrictly(ctx context.Context, as *Part) error {
 		return g.reserveAgain(ctx)
 	}
 	err := g.cover(ctx, g.meter.Wanted(), as)
+	if g.route.yields(err) {
+		return err
+	}
 	if !lacksMoney(err) && !lacksLease(err) {
 		return err
 	}
@@ -119,7 +122,7 @@ func (g *Governed) raiseLimit(ctx context.Context) error {
 		}
 		g.meter.SetLimit(from)
 		switch {
-		case lacksMoney(err):
+		case lacksMoney(err) && !g.route.yields(err):
 			to = meter.FairPart(from, to, refusalOf(err))
 		case errors.Is(err, ErrUnavailable): // the call can go out with what it has
 			return nil
@@ -137,13 +140,13 @@ func (g *Governed) grantStrictly(ctx context.Context, event string) (*Reservatio
 	}
 	ctx = g.reserving(ctx, func() Event { return g.held(event) })
 	descent := meter.Descent{Least: g.meter.LeastLimit()}
-	limit, until := g.meter.FairLimit(descent.Least), time.Now().Add(longestWait)
+	limit, until := g.meter.FairLimit(descent.Least), g.waitsSince(time.Now()).Add(longestWait)
 	for try := 0; ; try++ {
 		g.meter.SetLimit(limit)
 		wanted := g.wanted()
 		g.meter.Reserved, g.parts = wanted.Amount, wanted.parts
 		reservation, err := g.t.reserve(ctx, patience{least: until}, g.tenant(), g.checkToReserve(event), g.waitsAfter)
-		if !lacksMoney(err) {
+		if !lacksMoney(err) || g.route.yields(err) {
 			return reservation, err
 		}
 		denied, _ := errors.AsType[*DeniedError](err)

@@ -7,6 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/bursar-dev/bursar/client/internal/failover"
 	"github.com/bursar-dev/bursar/client/internal/pricename"
 	"github.com/bursar-dev/bursar/client/provider"
 )
@@ -29,6 +30,8 @@ type Route struct {
 	LimitField string `json:"-"`
 	// SendsOnce: a proxy carries the request, and cannot send it again.
 	SendsOnce bool `json:"-"`
+	// Choice is for the gateway alone. A call keeps that of its first route.
+	Choice *failover.Choice `json:"-"`
 
 	PriceAs     map[string]string // the price book's entry for a model
 	PricePrefix string            // PREFIX/MODEL is looked up before MODEL

@@ -202,6 +202,9 @@ type Decision struct {
 	RefuseUnpricedTools bool `msgpack:",omitempty"`
 	ListsProviders      bool `msgpack:",omitempty"` // an enforced policy allows or blocks providers
 
+	// LimitsProviders says that providers have budgets on the call's chain.
+	LimitsProviders bool `msgpack:"-"`
+
 	Derived []Derived `msgpack:",omitempty"` // that have a budget for the call
 
 	// The ids of the guardrails that the call's policies name, and of those that only observing policies name.

@@ -224,6 +224,7 @@ func (t *target) assignment(e *Enforcer) (a *fsm.Assignment) {
 // refusal of the account's help text, unless the caller is a stranger.
 func (e *Enforcer) advise(c *Call, d *Decision, sc *scratch) {
 	e.noteDerived(c, d, sc)
+	d.LimitsProviders = sc.limitsSubject(fsm.SubjectProvider)
 	if !d.Allowed && d.Code != CodeKeyUnknown {
 		e.m.View(func(v *fsm.View) {
 			d.Help = gateway.Of(v).Help(c.Account)

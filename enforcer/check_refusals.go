@@ -234,6 +234,10 @@ func (e *Enforcer) refuse(c *Call, d *Decision, sc *scratch) {
 		x.DeniedBy = d.Denied.denied(d.Requested)
 		x.DeniedBy.Standing, x.DeniedBy.Own, x.DeniedBy.HasDerived = d.Standing, d.Own, len(d.Derived) > 0
 		e.firstRefusals.note(c, d, sc)
+		isProviders := d.Denied.Assignment.Spender().SubjectName() == fsm.SubjectProvider
+		if isProviders && len(c.Provider) > 0 && c.growth == nil {
+			return // as above
+		}
 	}
 	e.refusals.add(string(c.Account), x)
 	e.alertIfUnpriced(string(c.Account), &x)

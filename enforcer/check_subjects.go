@@ -97,6 +97,18 @@ func (sc *scratch) addSpenders(e *Enforcer, ap *accountPlans, subjects fsm.Subje
 	}
 }
 
+// limitsSubject reports whether values of a subject have budgets on the call's chain.
+func (sc *scratch) limitsSubject(name string) bool {
+	for _, at := range sc.path {
+		for _, p := range at.pools {
+			if p.name == name {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 func (sc *scratch) addValue(e *Enforcer, ap *accountPlans, under *compiled, p *pool, subject []byte, now int64) {
 	var at *compiled
 	if l := p.values.Load().get(subject); l != nil {

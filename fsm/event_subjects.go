@@ -210,3 +210,6 @@ func CheckSubjectFilter(pair string) error {
 // subjectsIn returns the subjects that a text has, in its memory. They have no spare capacity, so With
 // copies them.
 func subjectsIn(text string) Subjects { return unsafe.Slice(unsafe.StringData(text), len(text)) }
+
+// SubjectProvider is the subject under which gateways name the provider of a call, if providers have budgets.
+const SubjectProvider = "bursar_provider"

@@ -63,7 +63,9 @@ func (a *providerAttempt) failedEarly() bool { return a.Succeeded() && a.reading
 // attempt sends the call to one provider, and waits until the response begins. spare: another provider may follow.
 func (g *Gateway) attempt(c *call, to route, spare bool) *providerAttempt {
 	if !c.recorded { // only now, so that no sink gets what a guardrail masks or blocks
-		c.record, c.recorded = g.beginRecord(c.r, c.exported(), c.governed.Event()), true
+		event := c.governed.Event()
+		event.Subjects = c.who.Subjects // without the provider, which a record names when the call has ended
+		c.record, c.recorded = g.beginRecord(c.r, c.exported(), event), true
 	}
 	a := &providerAttempt{
 		Outcome:  attempt.Outcome{Account: c.governed.Event().Account, Target: to.target(), Request: c.retryKey},

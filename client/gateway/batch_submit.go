@@ -16,6 +16,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/internal/bodies"
+	"github.com/bursar-dev/bursar/client/internal/failover"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -93,8 +94,8 @@ func inBatch(r provider.BatchRequest, err error) error {
 	return provider.InBatch(r.Place, err)
 }
 
-// placeBatch returns the first of the providers that has every model and object that the requests name.
-func (g *Gateway) placeBatch(c *objectCall, all []provider.BatchRequest, to []route) (route, error) {
+// placeBatch returns the providers that have every model and object that the requests name.
+func (g *Gateway) placeBatch(c *objectCall, all []provider.BatchRequest, to []route) ([]route, error) {
 	ctx, configured := c.r.Context(), g.providers(c.who.Account)
 	models, named := map[string]bool{}, map[provider.Reference]bool{}
 	for _, r := range all {
@@ -104,7 +105,7 @@ func (g *Gateway) placeBatch(c *objectCall, all []provider.BatchRequest, to []ro
 			if to = slices.DeleteFunc(to, func(t route) bool {
 				return !slices.ContainsFunc(serving, func(s route) bool { return s.is(t.ID, t.scope()) })
 			}); len(to) == 0 {
-				return route{}, inBatch(r, &noProviderError{"model", "No provider has both the model " + r.Model + " and the rest of the batch."})
+				return nil, inBatch(r, &noProviderError{"model", "No provider has both the model " + r.Model + " and the rest of the batch."})
 			}
 		}
 		refs, err := r.References()
@@ -118,15 +119,19 @@ func (g *Gateway) placeBatch(c *objectCall, all []provider.BatchRequest, to []ro
 			to, err = g.locate(ctx, ownerOf(c.who), refs, to)
 		}
 		if err != nil {
-			return route{}, inBatch(r, err)
+			return nil, inBatch(r, err)
 		}
 	}
-	return to[0], nil
+	return to, nil
 }
 
 // draftBatch has every request judged.
-func (g *Gateway) draftBatch(c *objectCall, all []provider.BatchRequest, at route) (*client.BatchDraft, error) {
-	draft, only := g.transport.NewBatch(c.who), []Provider{*at.Provider}
+func (g *Gateway) draftBatch(
+	c *objectCall, all []provider.BatchRequest, at route, choice *failover.Choice,
+) (*client.BatchDraft, error) {
+	who := c.who
+	who.Repeated = choice.Counted
+	draft, only := g.transport.NewBatch(who), []Provider{*at.Provider}
 	for _, r := range all {
 		found := routes(only, r.Endpoint, r.Model)
 		if len(found) == 0 { // the providers have just been changed
@@ -139,7 +144,15 @@ func (g *Gateway) draftBatch(c *objectCall, all []provider.BatchRequest, at rout
 		if err != nil {
 			return nil, err
 		}
-		if err := draft.Add(c.r.Context(), r, found[0].billing(), subjects); err != nil {
+		if choice.Tags {
+			subjects = withProvider(subjects, at.ID)
+		}
+		if len(subjects) > client.MaxSubjects {
+			return nil, errNoPlaceForProvider
+		}
+		billing := found[0].billing()
+		billing.Choice = choice
+		if err := draft.Add(c.r.Context(), r, billing, subjects); err != nil {
 			return nil, inBatch(r, err)
 		}
 	}
@@ -155,14 +168,41 @@ func (g *Gateway) submit(c *objectCall, all []provider.BatchRequest, to []route,
 	if err := c.memory.Grow(int64(len(all)) * batchRequestBytes); err != nil {
 		return err
 	}
-	at, err := g.placeBatch(c, all, to)
-	if err != nil {
+	if to, err = g.placeBatch(c, all, to); err != nil {
 		return err
 	}
+	var rounds budgetRounds
+	if rounds.Tags, err = g.askProviderBudgets(c.r.Context(), c.who.Account); err != nil {
+		return err
+	}
+	said := make([]string, len(all))
+	for i, r := range all {
+		said[i] = r.Model
+	}
+	for len(to) > 0 {
+		rounds.HasOthers = len(to) > 1 && to[0].refusals.count == 0 // a batch is costly to draft, so its second round is the last
+		err := g.submitTo(c, all, to[0], &rounds.Choice, maps.Clone(noted), body)
+		if !isProvidersBudget(err) {
+			return err
+		}
+		to = rounds.passOver(to, err)[1:]
+		for i, r := range all {
+			r.Model = said[i]
+		}
+	}
+	refusal := noProviderLeft(rounds.refusal)
+	g.reportUnseen(&c.who, said[0], refusal)
+	return refusal
+}
+
+// submitTo is submit at one provider. noted is the metadata of the batch's lines.
+func (g *Gateway) submitTo(
+	c *objectCall, all []provider.BatchRequest, at route, choice *failover.Choice, noted map[string]string, body func(string) []byte,
+) error {
 	if err := at.missingSecrets(); err != nil { // before the reservation, which a failed submission keeps
 		return err
 	}
-	draft, err := g.draftBatch(c, all, at)
+	draft, err := g.draftBatch(c, all, at, choice)
 	if err != nil {
 		return err
 	}
@@ -188,6 +228,7 @@ func (g *Gateway) submit(c *objectCall, all []provider.BatchRequest, to []route,
 		b.Holds = holds
 		return unstored(cmp.Or(g.batches.dir.writePlan(&draft.Batch), g.batches.dir.save(&b.batchRecord)))
 	})
+	choice.Counted = choice.Counted || len(b.Holds) > 0
 	if err = cmp.Or(err, c.r.Context().Err()); err == nil {
 		b.Sent, b.extended = time.Now(), time.Now()
 		err = unstored(g.batches.dir.save(&b.batchRecord))

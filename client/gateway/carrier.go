@@ -27,10 +27,11 @@ type carrier interface {
 // gaps are controls that a carrier cannot honor. A call to which one applies is refused, so that none is ignored. The zero
 // value has none.
 type gaps struct {
-	strict        error  // the refusal under a strict policy
-	providerLists error  // and under one that allows or blocks providers
-	guardrails    string // why nothing can be scanned
-	fallbacks     bool   // the model is fixed, so the budget's refusal stands
+	strict          error  // the refusal under a strict policy
+	providerLists   error  // and under one that allows or blocks providers
+	providerBudgets error  // and if providers have budgets
+	guardrails      string // why nothing can be scanned
+	fallbacks       bool   // the model is fixed, so the budget's refusal stands
 }
 
 // unhonoredError refuses a request with 403, because its carrier cannot honor one of its policies.
@@ -56,6 +57,8 @@ func (g *Gateway) refuseUnhonored(c *call, to route) error {
 		return lacks.strict
 	case d.ListsProviders && lacks.providerLists != nil:
 		return lacks.providerLists
+	case d.LimitsProviders && lacks.providerBudgets != nil && !c.request.Endpoint.Free:
+		return lacks.providerBudgets
 	case lacks.guardrails == "":
 		return nil
 	}

@@ -84,6 +84,7 @@
 //
 //	gateway.go             Gateway, its options and its routes
 //	file.go, catalog.go    the providers file, and the models that providers list
+//	provider_budget.go     the next provider takes over at a provider's budget
 //	replace.go             files that outlive a crash of the machine
 //	keep_alive.go          pings in a silent stream
 //	count.go               token counts of streams that broke off

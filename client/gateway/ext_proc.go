@@ -211,11 +211,16 @@ func (e *envoyCall) transport() string { return transportExtProc }
 var errUnnamedProvider = &unhonoredError{client.CodeProviderBlocked,
 	"A policy allows or blocks providers, and Bursar cannot tell where Envoy sends this call. Envoy's operator must name the provider in the metadata bursar-provider."}
 
+var errUnnamedBudget = &unhonoredError{client.CodeProviderBlocked,
+	"Providers have budgets in this account, and Bursar cannot tell where Envoy sends this call. " +
+		"Envoy's operator must name the provider in the metadata bursar-provider."}
+
 // gaps: Envoy routes a call by the model in its path, and only its operator knows where to.
 func (e *envoyCall) gaps() gaps {
 	lacks := gaps{fallbacks: e.model != ""}
 	if e.providerID == "" {
 		lacks.providerLists = errUnnamedProvider
+		lacks.providerBudgets = errUnnamedBudget
 	}
 	return lacks
 }

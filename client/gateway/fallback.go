@@ -83,6 +83,8 @@ func (g *Gateway) reportUnseen(who *client.CheckRequest, model string, err error
 		g.report(*who, model, d.Code, d.Detail)
 	} else if d.Code == client.CodeProviderBlocked {
 		g.report(*who, model, d.Code, fmt.Sprintf("no provider of the model is left; policy %q says: %s", d.Policy, d.Detail))
+	} else if isProvidersBudget(err) {
+		g.report(*who, model, d.Code, client.RefusalMessage(d))
 	}
 }
 

@@ -184,6 +184,8 @@ type route struct {
 
 	billScope string // of the ledger line, if that is not the provider's
 
+	refusals budgetRefusals // of the call, by the provider's budget
+
 	request *provider.Request // that the provider gets; nil: it has not been translated yet
 	dropped []string          // the fields that a native request has lost
 	// Of a translated call:

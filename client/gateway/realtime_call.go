@@ -227,6 +227,9 @@ func (s *session) unreserved(want realtime.Want) (_ *reserved, err error) {
 	if want.Model != "" {
 		c.to = route{Provider: s.to.Provider, model: want.Model}
 	}
+	if s.g.settings.limitsProviders(c.who.Account) {
+		c.who.Subjects = withProvider(c.who.Subjects, c.to.ID)
+	}
 	c.governed = s.g.transport.Unreserved(c.request, c.who, c.to.billing())
 	c.governed.Note(noted)
 	return &reserved{c, want}, nil

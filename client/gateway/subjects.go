@@ -123,7 +123,14 @@ func withLimitedSubjects(stated client.Subjects, r *http.Request, request *provi
 // room, so that a session without a budget never fails a call.
 func (g *Gateway) withSession(subjects client.Subjects, r *http.Request, account string) client.Subjects {
 	lacksSession := len(subjects) > 0 && subjects[client.SubjectSession] == ""
-	if !lacksSession || len(subjects) >= client.MaxSubjects {
+	if !lacksSession {
+		return subjects
+	}
+	places := client.MaxSubjects
+	if g.settings.limitsProviders(account) {
+		places--
+	}
+	if len(subjects) >= places {
 		return subjects
 	}
 	if session := agentSession(r.Header); session != "" && g.settings.detects(account) {
@@ -244,6 +251,9 @@ type settings struct{ accounts sync.Map } // of *accountSettings
 type accountSettings struct {
 	asking sync.Mutex
 	known  atomic.Pointer[knownSettings]
+
+	// limitsProviders is what the latest decision on one of the account's calls has said.
+	limitsProviders atomic.Bool
 }
 
 type knownSettings struct {

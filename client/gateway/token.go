@@ -123,6 +123,12 @@ func (g *Gateway) identifiedAnew(c *call, refused error) bool {
 // subjectsWith returns the subjects of a request together with those that identify has taken from its token,
 // which no header overrides.
 func (g *Gateway) subjectsWith(r *http.Request, request *provider.Request, who *client.CheckRequest) (client.Subjects, error) {
+	subjects, err := g.callersSubjects(r, request, who)
+	return g.withoutCallersProvider(r.Context(), who.Account, subjects), err
+}
+
+// callersSubjects is subjectsWith, with any provider that the caller has named.
+func (g *Gateway) callersSubjects(r *http.Request, request *provider.Request, who *client.CheckRequest) (client.Subjects, error) {
 	subjects, err := g.subjectsOf(r, request, who.Account)
 	if user := subjects[client.SubjectEndUser]; user != "" {
 		subjects[client.SubjectEndUser] = g.spellEndUser(r.Context(), who.Account, user)

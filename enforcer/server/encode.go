@@ -221,6 +221,9 @@ func (w *encoder) granted(d *enforcer.Decision) {
 	if d.ListsProviders {
 		w.boolField("lists_providers", true)
 	}
+	if d.LimitsProviders {
+		w.boolField("limits_providers", true)
+	}
 	if d.RefuseUnpricedTools {
 		w.boolField("refuse_unpriced_tools", true)
 	}

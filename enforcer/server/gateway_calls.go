@@ -25,14 +25,17 @@ func (s *server) settings(r *request) *problem {
 			LimitsEndUsers: v.LimitsSubject(q.Account, client.SubjectEndUser), LimitsSessions: v.LimitsSubject(q.Account, client.SubjectSession),
 			Help:       stored.Help(),
 			NewEndUser: len(q.IDs) == 1 && !v.HasValue(q.Account, fsm.SubjectEndUser, q.IDs[0]),
+
+			LimitsProviders: v.LimitsSubject(q.Account, fsm.SubjectProvider),
 		}
 	})
 }
 
-// gatewayCodes are the refusals that no node makes.
+// gatewayCodes are the refusals that no node makes or lists.
 var gatewayCodes = []client.Code{
 	client.CodeModelUnpriced, client.CodeNoProvider, client.CodeGuardrailBlocked, client.CodeGuardrailUnavailable, client.CodeGuardrailUnsupported,
 	client.CodeProviderBlocked, client.CodeProviderFailed,
+	client.CodeBudgetExhausted, client.CodeExceedsLimit, // by the budgets of all providers
 }
 
 func (s *server) refused(r *request) *problem {

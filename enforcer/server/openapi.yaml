@@ -515,6 +515,7 @@ components:
         priced: {type: boolean, description: 'If allowed, the price book has a price for all of the call''s usage.'}
         allow_unpriced: {type: boolean, description: A policy allows calls without a price under a hard dollar limit.}
         lists_providers: {type: boolean, description: "A policy allows or blocks providers, so send the call only to the one that the check has named."}
+        limits_providers: {type: boolean, description: "Providers have budgets, so name the call's provider in the subject bursar_provider."}
         refuse_unpriced_tools: {type: boolean, description: A policy asks you to refuse requests that offer a hosted tool without a price.}
         guardrails: {type: array, items: {type: string}, description: The guardrails that the call's policies name. A gateway asks them.}
         observed_guardrails: {type: array, items: {type: string}, description: The guardrails that only observing policies name.}

@@ -100,7 +100,8 @@ func actsAs(c *enforcer.Call, key []byte, id *client.TokenIdentity) bool {
 		return true // it only asks whether the key is good
 	}
 	for name, value := range id.Subjects {
-		if string(c.Subjects.Get(name)) != value {
+		isGateways := name == client.SubjectProvider
+		if !isGateways && string(c.Subjects.Get(name)) != value {
 			return false
 		}
 	}

@@ -6,6 +6,7 @@
 // # Files
 //
 //	search.go   the order and the number of the attempts
+//	choice.go   the state of a call that looks for a provider with room in its budget
 //	early.go    an error that comes with success, before the client has seen anything
 //	silence.go  how long a provider has sent no output
 package failover

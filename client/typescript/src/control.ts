@@ -506,6 +506,7 @@ export type CheckResponse = {
   "holds"?: string;
   "index"?: Integer;
   "key"?: string;
+  "limits_providers"?: boolean;
   "lists_providers"?: boolean;
   "message"?: string;
   "observed_guardrails"?: Array<string> | null;

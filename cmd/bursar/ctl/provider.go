@@ -1,7 +1,9 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -76,6 +78,7 @@ type providerSetCmd struct {
 	StandInPrices      *bool             `negatable:"" help:"Charge a model without a price as its nearest relative, and correct that when its price arrives. Default: on with a hosted preset."`
 	Header             map[string]string `names:"headers" xor:"headers" mapsep:"none" help:"Header to send with each request; repeatable. A VALUE of $NAME is read from the environment. Omit it to keep the stored ones." placeholder:"NAME=VALUE"`
 	NoHeaders          bool              `names:"headers" xor:"headers" help:"Remove the stored headers."`
+	providerBudgetFlags
 	AdminFlags
 	keepFlag
 }
@@ -110,16 +113,28 @@ func (c *providerSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	if err := fillFromPreset(&x); err != nil {
 		return UsageError{fmt.Errorf("--preset: %w", err)}
 	}
-	return c.With(k, func(s *Conn) error { return table(s, providerColumns).one(s.PutProvider(ctx, c.Account, x)) })
+	if c.Budget == "" && c.BudgetAccount != "" {
+		return UsageError{errors.New("--budget-account needs --budget")}
+	}
+	return c.With(k, func(s *Conn) error {
+		if c.Budget != "" {
+			return c.putWithBudget(ctx, k, s, x)
+		}
+		return table(s, providerColumns).one(s.PutProvider(ctx, c.Account, x))
+	})
 }
 
 type providerListCmd struct {
-	Account string `help:"List this account's own providers. Default: the cluster's." placeholder:"ID"`
+	Account       string `help:"List this account's own providers. Default: the cluster's." placeholder:"ID"`
+	BudgetAccount string `help:"Show what is left of this account's budgets. Default: --account, or the only account." placeholder:"ID"`
 	AdminFlags
 }
 
 func (c *providerListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, providerColumns).all(s.Providers(ctx, c.Account)) })
+	return c.With(k, func(s *Conn) error {
+		account, _ := s.budgetAccount(ctx, cmp.Or(c.BudgetAccount, c.Account)) // without one, the list has no budgets
+		return table(s, s.providerColumnsIn(ctx, account)).all(s.Providers(ctx, c.Account))
+	})
 }
 
 type providerRouteCmd struct {

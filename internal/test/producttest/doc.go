@@ -32,6 +32,7 @@
 // which counts the rows that it reads for one customer among many. bookings_test.go takes vendors' bills through a year.
 // On such a node, leads_test.go generates what leads and members do, and key_life_test.go lets keys and roles age.
 // burst_test.go counts the answers that a budget buys for a burst of calls.
+// provider_budgets_test.go spreads bursts over providers that have budgets.
 // entity_tree_test.go generates trees of customers, whose rows checks and the ledger judge.
 // feature_rates_test.go generates features' prices, changes them under running calls, and corrects and refunds those.
 // waits_test.go measures the manual's table of what a check waits for, on three nodes.

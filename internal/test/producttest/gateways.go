@@ -94,7 +94,7 @@ func (r *run) startGateway(name string, after *gatewayProcess) {
 		return pausingConn{conn, g}, nil
 	}}
 	aliases := map[string]string{"fast": "small"}
-	g.Gateway = must(gateway.New(gateway.Options{Client: c, Dir: g.dir, Transport: out, Logger: r.logger().With("gateway", name), Providers: services{gateway.Fixed{
+	providers := gateway.Fixed{
 		{
 			ID: "openai", Kind: gateway.KindOpenAI, BaseURL: "http://provider/v1", Credential: providerKey, Translate: true, APIs: []string{gateway.APIChat},
 			Models: []string{"small", "large", "prod-chat", thinker, plainModel}, Aliases: aliases, WebSockets: []string{gateway.APIResponses},
@@ -104,7 +104,14 @@ func (r *run) startGateway(name string, after *gatewayProcess) {
 			Models: []string{finisher}, OnHangup: gateway.OnHangupFinish,
 		},
 		{ID: "anthropic", Kind: gateway.KindAnthropic, BaseURL: "http://provider", Credential: providerKey, Aliases: aliases},
-	}}}))
+	}
+	if r.otherProviders != nil {
+		providers = r.otherProviders
+	}
+	logger := r.logger().With("gateway", name)
+	g.Gateway = must(gateway.New(gateway.Options{
+		Client: c, Dir: g.dir, Transport: out, Logger: logger, Providers: services{providers},
+	}))
 	r.gateways[name] = g
 	r.closers = append(r.closers, func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)

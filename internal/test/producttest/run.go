@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/bursar-dev/bursar/client/gateway"
 	"github.com/bursar-dev/bursar/internal/test/memnet"
 	"github.com/bursar-dev/bursar/internal/test/producttest/oracle"
 )
@@ -34,6 +35,9 @@ type Totals struct{ Calls, Refusals, Lines, Faults int }
 
 // run is a cluster with three gateways, a provider and two tenants.
 type run struct {
+	// otherProviders replace the usual ones at gateways that start from now on.
+	otherProviders gateway.Fixed
+
 	midnight time.Time
 	network  *memnet.Network
 	nodes    map[string]*atomic.Pointer[node]

@@ -38,6 +38,7 @@ var bugs = slices.Concat(
 	modelBugs,
 	chargeBugs,
 	burstBugs,
+	providerBudgetBugs,
 	creditBugs,
 	allowanceBugs,
 	applicationBugs,

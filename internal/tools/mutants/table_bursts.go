@@ -50,7 +50,7 @@ var burstBugs = []bug{
 		name:   "burst: a stream is refused after its wait, whatever has ended meanwhile",
 		breaks: "slow streams are refused on a budget that is nearly unspent",
 		file:   "client/transport_admission.go",
-		old:    `if hasWaitedInVain && g.meter.TrustCallsSince(g.began) {`,
+		old:    `if hasWaitedInVain && g.meter.TrustCallsSince(began) {`,
 		new:    `if hasWaitedInVain && false {`,
 		test:   "TestSlowStreamsThatFitAreNotRefused",
 		in:     "internal/test/producttest",

@@ -864,6 +864,7 @@ CheckResponse = TypedDict("CheckResponse", {
     "holds": NotRequired[str],
     "index": NotRequired[int],
     "key": NotRequired[str],
+    "limits_providers": NotRequired[bool],
     "lists_providers": NotRequired[bool],
     "message": NotRequired[str],
     "observed_guardrails": NotRequired[list[str] | None],

@@ -1,0 +1,149 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+// A provider's budget is an account's own budget for one value of client.SubjectProvider.
+type providerBudgetFlags struct {
+	Budget string `names:"-" env:"-" help:"What one account may spend there, such as usd=500/month, or none. At the limit, the next provider takes over. Omit it to keep the stored one." placeholder:"CAPABILITY=LIMIT/PERIOD"`
+
+	BudgetAccount string `names:"-" env:"-" help:"Account that gets the budget. Default: --account, or the only account." placeholder:"ID"`
+}
+
+// budgetsAt selects an account's budgets at a provider.
+func budgetsAt(account, id string) client.AssignmentFilter {
+	return client.AssignmentFilter{Entity: account, Subject: client.SubjectProvider + ":" + id}
+}
+
+// budgetAccount returns the named account, or else the only one.
+func (s *Conn) budgetAccount(ctx context.Context, named string) (string, error) {
+	if named != "" {
+		return named, nil
+	}
+	var only string
+	for account, err := range s.Accounts(ctx) {
+		if err != nil {
+			return "", err
+		}
+		if only != "" {
+			return "", errWhoseBudget
+		}
+		only = account.ID
+	}
+	if only == "" {
+		return "", errWhoseBudget
+	}
+	return only, nil
+}
+
+var errWhoseBudget = UsageError{errors.New("a budget counts the calls of one account; name it with --budget-account")}
+
+// putWithBudget writes the provider and then its budget. With --keep and no other flag it writes only the budget, which an
+// account's admin may do for a provider of the cluster.
+func (c *providerSetCmd) putWithBudget(ctx context.Context, k *kong.Context, s *Conn, x client.Provider) error {
+	account, err := s.budgetAccount(ctx, cmp.Or(c.BudgetAccount, c.Account))
+	if err != nil {
+		return err
+	}
+	if c.Account != "" && account != c.Account {
+		return UsageError{errors.New("only its own account calls a provider with --account; leave out --budget-account")}
+	}
+	var budgets []client.Budget
+	if c.Budget != "none" {
+		if budgets, err = s.parseBudgets(ctx, []string{c.Budget}); err != nil {
+			return err
+		}
+	}
+	changesProvider := !s.changes.keeps() || len(namedFields(k)) > 0
+	if changesProvider {
+		if x, err = s.PutProvider(ctx, c.Account, x); err != nil {
+			return err
+		}
+	}
+	s.changes.keep = false // that is about the provider's fields
+	s.changes.mayAsk = false
+	if err := s.replaceProviderBudget(ctx, account, c.ID, budgets); err != nil {
+		return fmt.Errorf("the budget of %s: %w", c.ID, err)
+	}
+	if changesProvider {
+		return table(s, s.providerColumnsIn(ctx, account)).one(x, nil)
+	}
+	s.warnOfUnknownProvider(ctx, account, c.ID)
+	return assignmentTable(ctx, s).all(s.Assignments(ctx, account, budgetsAt(account, c.ID)))
+}
+
+// replaceProviderBudget gives a provider one budget or none. A budget that only gets another limit keeps its count and options.
+func (s *Conn) replaceProviderBudget(ctx context.Context, account, id string, budgets []client.Budget) error {
+	at := budgetsAt(account, id)
+	old, err := client.Collect(s.Assignments(ctx, account, at))
+	if err != nil {
+		return err
+	}
+	for _, b := range budgets {
+		put := client.Assignment{Entity: account, Subject: at.Subject, Capability: b.Capability, Cadence: b.Cadence, Models: b.Models}
+		same := slices.IndexFunc(old, func(a client.Assignment) bool { return kindOfBudget(&a) == kindOfBudget(&put) })
+		if same >= 0 {
+			put = old[same]
+			old = slices.Delete(old, same, same+1)
+		}
+		put.Limit = b.Limit
+		if _, err := s.putBudgets(ctx, account, []client.Assignment{put}); err != nil {
+			return err
+		}
+		if same < 0 {
+			fmt.Fprintf(s.warnings, "note: The budget starts at zero now, and counts the calls of the account %s alone.\n", account)
+		}
+	}
+	for _, a := range old {
+		if a.Default != "" {
+			continue
+		}
+		if err := s.DeleteAssignment(ctx, account, a.ID); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// warnOfUnknownProvider warns of an id that may be mistyped. It may also be that of a provider which the caller cannot list.
+func (s *Conn) warnOfUnknownProvider(ctx context.Context, account, id string) {
+	own, _ := client.Collect(s.Providers(ctx, account))
+	shared, _ := client.Collect(s.Providers(ctx, ""))
+	if !slices.ContainsFunc(append(own, shared...), func(p client.Provider) bool { return p.ID == id }) {
+		fmt.Fprintf(s.warnings, "warning: You can list no provider %s. The budget counts only if a gateway has one of that id.\n", id)
+	}
+}
+
+// providerColumnsIn adds to providerColumns what is left of an account's budgets, if the caller can read them.
+func (s *Conn) providerColumnsIn(ctx context.Context, account string) []column[client.Provider] {
+	if account == "" {
+		return providerColumns
+	}
+	left := func(p client.Provider) string {
+		var texts []string
+		for b, err := range s.Balances(ctx, account, budgetsAt(account, p.ID)) {
+			if err != nil {
+				return "?"
+			}
+			if b.Limit == nil || b.Available == nil {
+				continue
+			}
+			amount := func(n int64) string {
+				return client.FormatAmount(b.Capability, n, s.decimals(ctx, b.Capability).Decimals)
+			}
+			texts = append(texts, amount(*b.Available)+" of "+amount(*b.Limit)+"/"+b.Cadence.Period())
+		}
+		return strings.Join(texts, ", ")
+	}
+	return append(slices.Clone(providerColumns), column[client.Provider]{title: "BUDGET LEFT", cell: left})
+}

@@ -1,0 +1,252 @@
+package producttest
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/internal/test/suite"
+)
+
+var trioIDs = []string{"first", "second", "third"}
+
+// trio is three providers of one model, in the order of trioIDs, each with its own bill.
+type trio struct {
+	*burstRun
+	mu     sync.Mutex
+	served map[string][]string // prompts, by provider
+	fails  func(id string) bool
+}
+
+func newTrio(a *tenant, b burst) *trio {
+	r := &trio{burstRun: &burstRun{tenant: a, burst: b}, served: map[string][]string{}, fails: func(string) bool { return false }}
+	server := &http.Server{Handler: r}
+	go server.Serve(must(a.network.Host("trio").Listen("trio:80")))
+	a.closers = append(a.closers, func() { server.Close() })
+	for i, id := range trioIDs {
+		a.otherProviders = append(a.otherProviders, gateway.Provider{
+			ID: id, Kind: gateway.KindOpenAI, BaseURL: "http://trio/" + id + "/v1", Credential: providerKey, Priority: i,
+		})
+	}
+	for _, name := range gatewayNames {
+		a.crash(newStep("crash", name))
+	}
+	r.prepare()
+	return r
+}
+
+func (r *trio) ServeHTTP(w http.ResponseWriter, request *http.Request) {
+	id, path, _ := strings.Cut(request.URL.Path[1:], "/")
+	body, _ := io.ReadAll(request.Body)
+	var q providerRequest
+	if json.Unmarshal(body, &q) != nil {
+		w.WriteHeader(http.StatusBadRequest)
+		return
+	}
+	r.mu.Lock()
+	fails := r.fails(id)
+	if !fails {
+		r.served[id] = append(r.served[id], q.Messages[0].Content)
+	}
+	r.mu.Unlock()
+	if fails {
+		w.WriteHeader(http.StatusServiceUnavailable)
+		return
+	}
+	request.URL.Path = "/" + path
+	request.Body = io.NopCloser(bytes.NewReader(body))
+	r.provider.ServeHTTP(w, request)
+}
+
+// limit gives the providers their budgets, in order.
+func (r *trio) limit(usd ...int64) {
+	for i, limit := range usd {
+		budget := object{
+			"entity": r.name, "subject": "bursar_provider:" + trioIDs[i], "capability": "usd", "limit": limit, "cadence": object{"every": "never"},
+		}
+		r.insist(http.MethodPut, r.path("/assignments"), object{"assignments": []object{budget}}, nil)
+	}
+	time.Sleep(time.Second)
+}
+
+func (r *trio) billAt(id string) (usd int64, calls int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.billOf(&burstCall{prompts: r.served[id]}), len(r.served[id])
+}
+
+// ledgerAt sums the lines that have a provider's tag.
+func (r *trio) ledgerAt(id string) (usd int64, calls int) {
+	for _, line := range list[ledgerLine](r.tenant, "/ledger") {
+		if line.Subjects[client.SubjectProvider] == id && line.Usage["usd"] > 0 {
+			usd += line.Usage["usd"]
+			calls++
+		}
+	}
+	return usd, calls
+}
+
+// once makes one call of 600 tokens without a retry, in which the caller names the last provider.
+func (r *trio) once(takes time.Duration) *httptest.ResponseRecorder {
+	prompt := r.provider.expect(&order{takes: takes, pace: 600, length: 600})
+	body := object{"model": plainModel, "messages": messages(prompt), "max_tokens": 600}
+	request := newRequest(http.MethodPost, "/v1/chat/completions", r.keys["k1"].Secret, body)
+	request.Header.Set("Bursar-Subjects", "bursar_provider=third")
+	w := httptest.NewRecorder()
+	r.running[0].Load().ServeHTTP(w, request)
+	return w
+}
+
+func (r *trio) wantCalls(t *testing.T, want ...int) {
+	t.Helper()
+	time.Sleep(3 * time.Second)
+	for i, id := range trioIDs {
+		bill, served := r.billAt(id)
+		if ledger, _ := r.ledgerAt(id); served != want[i] || ledger != bill {
+			t.Errorf("%s has served %d calls, want %d; its bill is %d, and the ledger has %d", id, served, want[i], bill, ledger)
+		}
+	}
+}
+
+func TestBurstsStayWithinEachProvidersBudget(t *testing.T) {
+	t.Parallel()
+	for seed := *firstSeed; seed < *firstSeed+uint64(cmp.Or(*seeds, suite.Size(4, 40))); seed++ {
+		random := rand.New(rand.NewPCG(seed, 2))
+		b := burst{
+			calls: oneOf(random, 20, 40), stream: random.IntN(2) == 0, longest: oneOf[int64](random, 300, 600), pace: 300, gateways: 2,
+			first: oneOf[time.Duration](random, 100, 4000, 12_000) * time.Millisecond,
+		}
+		b.shortest = b.longest / oneOf[int64](random, 1, 4)
+		b.limit = b.longest
+		if seed%4 == 3 {
+			b.crash = b.first + 300*time.Millisecond
+		}
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			within(t, "key k1 kim", func(a *tenant) { burstAtTrio(t, newTrio(a, b), random) })
+		})
+	}
+}
+
+func burstAtTrio(t *testing.T, r *trio, random *rand.Rand) {
+	most := mostCostOf(r.burst.limit)
+	var budgets []int64
+	for range trioIDs {
+		budgets = append(budgets, most+random.Int64N(most*int64(r.burst.calls)/2))
+	}
+	r.limit(budgets...)
+	failing, failures := oneOf(random, "first", "second"), rand.New(rand.NewPCG(random.Uint64(), 0))
+	r.fails = func(id string) bool { return id == failing && failures.IntN(3) == 0 }
+	calls := r.play(random)
+	if r.burst.crash > 0 {
+		time.Sleep(90 * time.Second) // until the reservations of the gateway that has crashed are charged
+	}
+	var lost, refused int
+	for _, c := range calls {
+		if c.response.Code == http.StatusTooManyRequests {
+			refused++
+		} else if c.response.Code == http.StatusOK && !c.isAnswered() {
+			lost++
+		}
+	}
+	for i, id := range trioIDs {
+		bill, served := r.billAt(id)
+		ledger, lines := r.ledgerAt(id)
+		t.Logf("%s: budget %d, bill %d for %d calls, ledger %d in %d lines; %d refused, %d cut", id, budgets[i], bill, served, ledger, lines, refused, lost)
+		if lines != served {
+			t.Errorf("%s has served %d calls, and has %d lines", id, served, lines)
+		}
+		if refused > 0 && budgets[i]-ledger >= most {
+			t.Errorf("%d calls are refused, while %s has %d left", refused, id, budgets[i]-ledger)
+		}
+		// Only a call that takes the last of a budget is cut, and charged by an estimate. So is one whose gateway crashes.
+		if slack := int64(lost) * costOf(100); r.burst.crash == 0 && bill > budgets[i]+slack {
+			t.Errorf("%s bills %d, and its budget is %d", id, bill, budgets[i])
+		}
+		isExact := r.burst.crash == 0 && lost+refused == 0
+		if off := max(ledger-bill, bill-ledger); isExact && off > 0 || r.burst.crash == 0 && off > most {
+			t.Errorf("%s bills %d, and the ledger has %d", id, bill, ledger)
+		}
+	}
+}
+
+func TestACallDoesNotWaitForAProviderWhileAnotherHasRoom(t *testing.T) {
+	within(t, "key k1 kim", func(a *tenant) {
+		r := newTrio(a, burst{})
+		r.limit(mostCostOf(600), mostCostOf(600))
+		began := time.Now()
+		for range 4 {
+			a.calls.Go(func() { r.once(8 * time.Second) })
+		}
+		a.calls.Wait()
+		if took := time.Since(began); took > 10*time.Second {
+			t.Errorf("calls of 9 s have taken %v", took)
+		}
+		r.wantCalls(t, 1, 1, 2)
+	})
+}
+
+func TestACallWaitsForWhicheverProviderHasRoomFirst(t *testing.T) {
+	within(t, "key k1 kim", func(a *tenant) {
+		r := newTrio(a, burst{})
+		r.limit(mostCostOf(900), mostCostOf(900), 0)
+		a.calls.Go(func() { r.call("k1", 0, order{takes: time.Minute, pace: 600, length: 50}, object{"max_tokens": 600}) })
+		time.Sleep(time.Second)
+		a.calls.Go(func() {
+			r.call("k1", 0, order{takes: 15 * time.Second, pace: 600, length: 50}, object{"max_tokens": 600})
+		})
+		time.Sleep(time.Second)
+		began := time.Now()
+		if w := r.once(0); w.Code != http.StatusOK || time.Since(began) > 20*time.Second {
+			t.Errorf("after %v: %d %s", time.Since(began), w.Code, w.Body)
+		}
+		a.calls.Wait()
+		r.wantCalls(t, 1, 2, 0)
+	})
+}
+
+func TestARateLimitCountsACallOnceAtAllProviders(t *testing.T) {
+	within(t, "key k1 kim", func(a *tenant) {
+		r := newTrio(a, burst{})
+		limits := []object{{"capability": "requests", "limit": 2, "every": "day"}}
+		a.insist(http.MethodPut, a.path("/policies/slow"), object{"default": true, "rate_limits": limits}, nil)
+		r.limit(0)
+		r.fails = func(id string) bool { return id == "second" }
+		for i, want := range []int{http.StatusOK, http.StatusOK, http.StatusTooManyRequests} {
+			if w := r.once(0); w.Code != want {
+				t.Errorf("call %d: %d %s", i, w.Code, w.Body)
+			}
+		}
+		r.wantCalls(t, 0, 0, 2)
+	})
+}
+
+func TestARefusalNamesTheCallersBudgetOrElseAllProviders(t *testing.T) {
+	within(t, "key k1 kim", func(a *tenant) {
+		r := newTrio(a, burst{})
+		r.limit(0, 0, 0)
+		if w := r.once(0); !strings.Contains(w.Body.String(), "No other provider") || w.Code != http.StatusTooManyRequests {
+			t.Errorf("all providers are full: %d %s", w.Code, w.Body)
+		}
+		r.limit(0, 1e12)
+		a.play("budget kim usd 0")
+		time.Sleep(time.Second)
+		if w := r.once(0); strings.Contains(w.Body.String(), "provider") || w.Code != http.StatusTooManyRequests {
+			t.Errorf("the caller's budget is used up: %d %s", w.Code, w.Body)
+		}
+		r.wantCalls(t, 0, 0, 0)
+		if listed := list[object](a, "/refusals"); len(listed) != 2 {
+			t.Errorf("two calls are refused, and the list has %v", listed)
+		}
+	})
+}
