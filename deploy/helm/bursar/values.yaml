@@ -9,6 +9,11 @@ image:
   # Names of Secrets.
   pullSecrets: []
 
+# The user and the group that pods run as. The group owns the volumes. On OpenShift, which assigns both, set both to null.
+user:
+  id: 65532
+  group: 65532
+
 # Where people open the console, as https://bursar.example.com. Mail, passkeys and SSO need it.
 publicURL: ""
 # Where AI clients reach the gateway, without /v1. Default: its Service.

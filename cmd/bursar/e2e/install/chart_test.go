@@ -67,6 +67,21 @@ func TestTheChartPassesLintAndHasTheAlertRules(t *testing.T) {
 	}
 }
 
+func TestTheChartsUserCanBeChangedOrLeftToThePlatform(t *testing.T) {
+	t.Parallel()
+	for values, want := range map[string]string{
+		"image.tag=1":                     "runAsUser: 65532 runAsGroup: 65532 fsGroup: 65532",
+		"user.id=1000680000,user.group=0": "runAsUser: 1000680000 runAsGroup: 0 fsGroup: 0",
+		"user.id=null,user.group=null":    "",
+	} {
+		words := strings.Join(strings.Fields(mustHelm(t, "template", "bursar", chart, "--set", everything, "--set", values)), " ")
+		context := strings.TrimSpace("runAsNonRoot: true "+want) + " fsGroupChangePolicy"
+		if pods := strings.Count(words, "runAsNonRoot"); pods == 0 || strings.Count(words, context) != pods {
+			t.Errorf("with %s, not all of %d pods have %q", values, pods, context)
+		}
+	}
+}
+
 func TestTheChartNamesAWrongValue(t *testing.T) {
 	t.Parallel()
 	for values, want := range map[string]string{

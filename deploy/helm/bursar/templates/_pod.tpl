@@ -6,9 +6,13 @@ automountServiceAccountToken: false
 enableServiceLinks: false
 securityContext:
   runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  fsGroup: 65532
+  {{- with .Values.user.id }}
+  runAsUser: {{ int64 . }}
+  {{- end }}
+  {{- if not (kindIs "invalid" .Values.user.group) }}
+  runAsGroup: {{ int64 .Values.user.group }}
+  fsGroup: {{ int64 .Values.user.group }}
+  {{- end }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
 {{- with .Values.image.pullSecrets }}
