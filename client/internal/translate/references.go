@@ -43,6 +43,8 @@ func (r *Reply) itemID(p *part) string {
 	switch {
 	case p.custom:
 		prefix = "ctc_"
+	case p.search:
+		prefix = "tsc_"
 	case r.isCarried(p) && !r.Streams():
 		return r.carryingID(prefix, p)
 	}

@@ -156,3 +156,25 @@ func TestEmbeddingsHaveOpenAIsForm(t *testing.T) {
 		t.Errorf("one embedding for two texts: %d %s", status, out)
 	}
 }
+
+func TestCodexFindsItsToolsByItsOwnSearch(t *testing.T) {
+	const tools = `"tools":[{"type":"tool_search","execution":"client","description":"Finds tools.","parameters":{"type":"object"}}]`
+	const found = `{"type":"tool_search_output","execution":"client","call_id":"c","tools":` +
+		`[{"type":"namespace","name":"crm","tools":[{"type":"function","name":"find","defer_loading":true}]}]}`
+	for _, api := range []API{Chat, Messages, Gemini, Converse} {
+		c := newConversation(Responses)
+		c.more["tools"] = decode(t, "{"+tools+"}").(object)["tools"]
+		answer := mock.Answer{Calls: []mock.Call{{ID: "c", Name: "tool_search", Arguments: "{\n\"query\": \"crm\"}"}}}
+		_, events := answer.Respond(string(api), mock.Halves)
+		request, whole := c.ask(t, target(api), answer)
+		wantParts(t, request, `"name":"tool_search"`, "Finds tools.")
+		for _, response := range []any{whole, fold(t, Responses, c.stream(t, target(api), events, 100))} {
+			wantParts(t, encode(response), `"arguments":{"query":"crm"}`, `"execution":"client"`, `"type":"tool_search_call"`)
+		}
+
+		const call = `{"type":"tool_search_call","execution":"client","call_id":"c","arguments":{"query":"crm"}}`
+		next := `{"model":"m",` + tools + `,"input":[{"role":"user","content":"hi"},` + call + "," + found + `]}`
+		_, request = mustRequest(t, Responses, next, target(api))
+		wantParts(t, request, `"name":"crm__find"`, "query", `you can now call: 1.\nfind`)
+	}
+}

@@ -3,6 +3,8 @@ package translate
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
+	"fmt"
 	"slices"
 )
 
@@ -95,6 +97,9 @@ func (c responsesClient) readTools(r *request, namespace string, tools value) {
 			if about := t.get("description").text(); len(about) > 0 && len(r.tools) > first { // once, because it may be long
 				r.tools[first].about = slices.Concat(r.tools[first].about, text(`\n\nAbout all tools of `), t.get("name").text(), text(": "), about)
 			}
+		case kind == "tool_search" && t.get("execution").str() == "client":
+			schema := r.object("tools", t.get("parameters"))
+			r.tools = append(r.tools, tool{toolName: toolSearch, about: t.get("description").text(), schema: schema})
 		default:
 			r.addTool(namespace, t)
 		}
@@ -107,17 +112,18 @@ func (c responsesClient) readItem(r *request, item value) {
 		markLast(blocks, r.marked(item))
 		return blocks
 	}
+	if c.readToolSearch(r, item) {
+		return
+	}
 	switch kind := item.get("type").word(); string(kind) {
 	case "", "message":
 		r.add(r.roleOf(item), content(item.get("content"))...)
 	case "agent_message": // Codex's, between an agent and its subagents: https://github.com/ollama/ollama/issues/18286
 		r.add(user, content(item.get("content"))...)
 	case "function_call", "custom_tool_call":
-		name := toolName{item.get("namespace").str(), item.get("name").str(), string(kind) == "custom_tool_call"}
-		arguments := item.get("arguments").or(item.get("input"))
-		id, token := splitCallID(item.get("call_id").text())
-		c.addCarried(r, r.carried(token, nil))
-		r.add(assistant, block{kind: callBlock, call: &toolCall{toolName: name, id: string(id.decoded()), quoted: arguments.text(), object: arguments}})
+		name := toolName{namespace: item.get("namespace").str(), own: item.get("name").str()}
+		name.custom = string(kind) == "custom_tool_call"
+		c.readCall(r, name, item)
 	case "function_call_output", "custom_tool_call_output":
 		id, _ := splitCallID(item.get("call_id").text())
 		r.add(user, block{kind: resultBlock, result: &toolResult{callID: string(id.decoded()), blocks: content(item.get("output"))}})
@@ -133,6 +139,38 @@ func (c responsesClient) readItem(r *request, item value) {
 	default:
 		r.unknownType("input", item)
 	}
+}
+
+func (c responsesClient) readCall(r *request, name toolName, item value) {
+	arguments := item.get("arguments").or(item.get("input"))
+	id, token := splitCallID(item.get("call_id").text())
+	c.addCarried(r, r.carried(token, nil))
+	call := &toolCall{toolName: name, id: string(id.decoded()), quoted: arguments.text(), object: arguments}
+	r.add(assistant, block{kind: callBlock, call: call})
+}
+
+// readToolSearch reads an item if it is a search that the client has run, or its result. The tools that it has found join
+// the request's.
+func (c responsesClient) readToolSearch(r *request, item value) bool {
+	if string(item.get("execution").word()) != "client" {
+		return false
+	}
+	switch item.get("type").str() {
+	case "tool_search_call":
+		c.readCall(r, toolSearch, item)
+	case "tool_search_output":
+		first := len(r.tools)
+		c.readTools(r, "", item.get("tools"))
+		found := text(fmt.Sprintf("Tools found, which you can now call: %d.", len(r.tools)-first))
+		for _, t := range r.tools[first:] {
+			found = append(append(found, `\n`...), escaped(t.own)...)
+		}
+		id, _ := splitCallID(item.get("call_id").text())
+		r.add(user, block{kind: resultBlock, result: &toolResult{callID: string(id.decoded()), blocks: []block{{text: found}}}})
+	default:
+		return false
+	}
+	return true
 }
 
 // addCarried puts the thoughts that a call has carried before the text that precedes the call, as withCarried does.
@@ -212,6 +250,13 @@ func (responsesClient) writeItem(w *writer, r *Reply, p *part) {
 		if w.put(`]`); p.closed {
 			w.put(`"encrypted_content":%`, r.token(false, p.thought))
 		}
+	case p.search:
+		var arguments bytes.Buffer // on one line, as an event needs them
+		if !p.closed || json.Compact(&arguments, p.content.decoded()) != nil {
+			arguments.WriteString("{}")
+		}
+		w.put(`"type":"tool_search_call","execution":"client","status":%,"call_id":%`, status, r.callID(p))
+		w.put(`"arguments":%`, raw(arguments.Bytes()))
 	default:
 		kind, field, content := "function_call", "arguments", p.content
 		if p.custom {
@@ -356,6 +401,7 @@ func (s *responsesStream) close(w *writer, p *part) {
 	case p.kind == textBlock:
 		s.partEvent(w, "response.output_text.done", p, `"content_index":0,"text":%,"logprobs":[]`, p.content)
 		s.partEvent(w, "response.content_part.done", p, `"content_index":0,"part":`+outputText, p.content)
+	case p.search: // its arguments have no events
 	case p.custom:
 		s.partEvent(w, "response.custom_tool_call_input.delta", p, `"delta":%`, p.customInput())
 		s.partEvent(w, "response.custom_tool_call_input.done", p, `"input":%`, p.customInput())

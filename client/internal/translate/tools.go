@@ -12,7 +12,12 @@ import (
 type toolName struct {
 	namespace, own string
 	custom         bool // it takes free text. The provider gets a function with one string parameter
+	search         bool // it is toolSearch
 }
+
+// toolSearch is the tool by which a client finds further tools of its own, as Codex does those of MCP servers. The provider
+// gets a function: https://developers.openai.com/api/docs/guides/tools-tool-search
+var toolSearch = toolName{own: "tool_search", search: true}
 
 type tool struct {
 	toolName
@@ -119,7 +124,8 @@ func (r *request) readOpenAIChoice(v, named value) {
 	case "required", "any":
 		r.choice.mode = chooseAny
 	case "function", "custom", "tool":
-		r.choice = toolChoice{mode: chooseNamed, toolName: toolName{named.get("namespace").str(), named.get("name").str(), mode == "custom"}}
+		r.choice = toolChoice{mode: chooseNamed, toolName: toolName{namespace: named.get("namespace").str(), own: named.get("name").str()}}
+		r.choice.custom = mode == "custom"
 	default:
 		r.refuse("tool_choice", "can be translated only as auto, none, required or one function")
 	}
