@@ -16,7 +16,7 @@ const maxSources = 10_000
 
 // sources keeps the source of each structured credential, and with it its token.
 type sources struct {
-	machine http.RoundTripper // reaches metadata services, which no provider may be; only workload identity gets it
+	machine http.RoundTripper // reaches metadata services, which no provider may be; only the cluster's credentials get it
 	getenv  func(string) string
 
 	mu    sync.Mutex
@@ -56,9 +56,9 @@ func (s *sources) of(p *Provider, over http.RoundTripper) (credential.Source, er
 		return source, nil
 	}
 	o := p.credentialOptions()
-	if o.Outbound = over; !p.Own {
-		o.Machine, o.Getenv = s.machine, s.getenv
-	}
+	o.Outbound = over
+	o.Machine = s.machine // Parse keeps these two from an account's credential
+	o.Getenv = s.getenv
 	source, err := credential.Parse(p.Credential, o)
 	if err != nil {
 		return nil, &credential.Error{Reason: "its credential is not valid", Detail: err}

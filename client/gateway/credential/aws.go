@@ -1,15 +1,12 @@
 package credential
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
-	"encoding/xml"
 	"errors"
 	"io"
 	"net/http"
-	"net/url"
 	"strings"
 	"time"
 
@@ -27,9 +24,13 @@ var errNoRegion = &Error{Reason: "AWS signatures need the provider's region"}
 
 // signer signs with Signature Version 4. The signature covers path and body, so nothing may change them afterwards.
 type signer struct {
-	region string
-	keys   func(context.Context) (credentials.Credentials, error)
+	service string
+	region  string
+	keys    keySource
 }
+
+// keySource returns the keys that are valid now.
+type keySource func(context.Context) (credentials.Credentials, error)
 
 // awsHeaders chooses the headers to sign. The library's default leaves out x-amzn-*, which Bedrock wants signed.
 type awsHeaders struct{}
@@ -56,49 +57,84 @@ func (s signer) Authorize(ctx context.Context, r *http.Request) error {
 			return &Error{"the request cannot be signed", err}
 		}
 	}
-	err = sigv4.New(func(o *v4.SignerOptions) { o.HeaderRules = awsHeaders{} }).SignRequest(&sigv4.SignRequestInput{Request: r, PayloadHash: hash.Sum(nil), Credentials: keys, Service: "bedrock", Region: s.region})
+	input := &sigv4.SignRequestInput{Request: r, PayloadHash: hash.Sum(nil), Credentials: keys, Service: s.service, Region: s.region}
+	err = sigv4.New(func(o *v4.SignerOptions) { o.HeaderRules = awsHeaders{} }).SignRequest(input)
 	if err != nil {
 		return &Error{"the request cannot be signed", err}
 	}
 	return nil
 }
 
+// newSigner returns the source that signs for o's endpoint with some keys, or with those of the role that they assume.
+func newSigner(keys keySource, r role, o Options) (Source, error) {
+	if o.Region == "" {
+		return nil, errNoRegion
+	}
+	if r != (role{}) {
+		if err := r.check(o.Region); err != nil {
+			return nil, err
+		}
+		keys = renewedKeys(o, r.assumedWith(keys))
+	}
+	service := strings.ReplaceAll(o.Cloud, "_", "-") // bedrock or bedrock-mantle
+	return signer{service, o.Region, keys}, nil
+}
+
 func newAWSKeys(text []byte, o Options) (Source, error) {
 	var k struct {
 		typed
+		role
 		ID      string `json:"access_key_id"`
 		Secret  string `json:"secret_access_key"`
 		Session string `json:"session_token"`
 	}
-	switch err := strictly(text, &k, "access_key_id", "secret_access_key", "session_token"); {
+	switch err := strictly(text, &k, "access_key_id", "secret_access_key", "session_token", "role_arn", "external_id"); {
 	case err != nil:
 		return nil, err
 	case !isToken(k.ID) || !isToken(k.Secret) || k.Session != "" && !isToken(k.Session):
 		return nil, errors.New("give access_key_id and secret_access_key, without spaces")
-	case o.Region == "":
-		return nil, errNoRegion
 	}
 	keys := credentials.Credentials{AccessKeyID: k.ID, SecretAccessKey: k.Secret, SessionToken: k.Session}
-	return signer{o.Region, func(context.Context) (credentials.Credentials, error) { return keys, nil }}, nil
+	return newSigner(func(context.Context) (credentials.Credentials, error) { return keys, nil }, k.role, o)
 }
 
-// newAWSWorkload uses a role for the pod's service account (IRSA), else the keys of EKS Pod Identity or of an ECS task.
-func newAWSWorkload(_ []byte, o Options) (Source, error) {
-	if o.Region == "" {
-		return nil, errNoRegion
-	}
-	keys := &renewed[credentials.Credentials]{over: o.Machine, fetch: func(x *exchange) (credentials.Credentials, time.Time, error) {
-		fetch := containerKeys
-		if o.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "" {
-			fetch = assumeRole
+// keyFetch asks a service for keys.
+type keyFetch func(x *exchange, o Options) (temporaryKeys, error)
+
+// newAWSIdentity returns what reads a credential whose keys the machine fetches.
+func newAWSIdentity(fetch keyFetch) func(text []byte, o Options) (Source, error) {
+	return func(text []byte, o Options) (Source, error) {
+		var given struct {
+			typed
+			role
 		}
+		if strictly(text, &given) != nil {
+			return nil, errors.New("the server's environment configures its identity; give the type alone, or with role_arn and external_id")
+		}
+		return newSigner(renewedKeys(o, fetch), given.role, o)
+	}
+}
+
+// renewedKeys keeps the keys that fetch returns, and renews them before they expire.
+func renewedKeys(o Options, fetch keyFetch) keySource {
+	keys := &renewed[credentials.Credentials]{over: o.Machine}
+	keys.fetch = func(x *exchange) (credentials.Credentials, time.Time, error) {
 		k, err := fetch(x, o)
-		if err == nil && (!isToken(k.ID) || !isToken(k.Secret) || !isToken(k.Session)) {
+		isWhole := isToken(k.ID) && isToken(k.Secret) && isToken(k.Session)
+		if err == nil && !isWhole {
 			err = errNoToken
 		}
 		return credentials.Credentials{AccessKeyID: k.ID, SecretAccessKey: k.Secret, SessionToken: k.Session}, k.Expiration, err
-	}}
-	return signer{o.Region, keys.get}, nil
+	}
+	return keys.get
+}
+
+// workloadKeys uses a role for the pod's service account (IRSA), else the keys of EKS Pod Identity or of an ECS task.
+func workloadKeys(x *exchange, o Options) (temporaryKeys, error) {
+	if o.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "" {
+		return webIdentityKeys(x, o)
+	}
+	return containerKeys(x, o)
 }
 
 // temporaryKeys are as STS gives them in XML, and a container's agent in JSON.
@@ -109,40 +145,13 @@ type temporaryKeys struct {
 	Expiration time.Time `xml:"Expiration" json:"Expiration"`
 }
 
-func assumeRole(x *exchange, o Options) (k temporaryKeys, err error) {
-	role := o.Getenv("AWS_ROLE_ARN")
-	if role == "" {
-		return k, unconfigured("AWS_ROLE_ARN is not set")
-	}
-	token, err := readFile(o, "AWS_WEB_IDENTITY_TOKEN_FILE")
-	if err != nil {
-		return k, err
-	}
-	form := url.Values{
-		"Action": {"AssumeRoleWithWebIdentity"}, "Version": {"2011-06-15"}, "RoleArn": {role},
-		"RoleSessionName": {cmp.Or(o.Getenv("AWS_ROLE_SESSION_NAME"), "bursar")}, "WebIdentityToken": {token},
-	}
-	sts := cmp.Or(o.Getenv("AWS_ENDPOINT_URL_STS"), "https://sts."+o.Region+".amazonaws.com")
-	body, err := x.do(http.MethodPost, sts, form.Encode(), "Content-Type", "application/x-www-form-urlencoded")
-	if err != nil {
-		return k, err
-	}
-	var answer struct {
-		Keys temporaryKeys `xml:"AssumeRoleWithWebIdentityResult>Credentials"`
-	}
-	if xml.Unmarshal(body, &answer) != nil {
-		return k, errNoToken
-	}
-	return answer.Keys, nil
-}
-
 func containerKeys(x *exchange, o Options) (k temporaryKeys, err error) {
 	address := o.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI")
 	if path := o.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"); path != "" {
 		address = containerHost + path
 	}
 	if address == "" {
-		return k, unconfigured("set AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN, or AWS_CONTAINER_CREDENTIALS_FULL_URI")
+		return k, unset("AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN, or AWS_CONTAINER_CREDENTIALS_FULL_URI" + orInstance)
 	}
 	token := o.Getenv("AWS_CONTAINER_AUTHORIZATION_TOKEN")
 	if variable := "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"; o.Getenv(variable) != "" {

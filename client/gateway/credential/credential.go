@@ -21,25 +21,52 @@ type Source interface {
 
 // Options says whom a credential is for.
 type Options struct {
-	Cloud  string // azure, bedrock or vertex
+	Cloud  string // azure, bedrock, bedrock_mantle or vertex
 	Region string // Bedrock's
 	Own    bool   // it is an account's, not the cluster's
 
 	// Outbound reaches the token service that a credential names.
 	Outbound http.RoundTripper
-	// Machine reaches the services that the environment names, and Getenv reads it. Only the machine's own
-	// identity uses them.
+	// Machine reaches the services that the environment names, and Getenv reads it. An account's credential
+	// gets neither, apart from the address of STS.
 	Machine http.RoundTripper
 	Getenv  func(string) string
 }
 
-const workloadIdentity = "workload_identity"
+// The types that stand for the machine's own identity. An instance's is a type of its own, so that a pod whose identity is
+// not set up fails, and does not sign in as the node that it runs on.
+const (
+	workloadIdentity = "workload_identity"
+	instanceIdentity = "instance_identity"
+)
 
-// sources has what reads each type of credential, by cloud.
-var sources = map[string]map[string]func(text []byte, o Options) (Source, error){
-	"azure":   {"entra": newEntra, workloadIdentity: newAzureWorkload},
-	"bedrock": {"aws_keys": newAWSKeys, workloadIdentity: newAWSWorkload},
-	"vertex":  {"service_account": newServiceAccount, workloadIdentity: newGoogleWorkload},
+// sourceType is one type of credential.
+type sourceType struct {
+	// read checks a credential, and makes no request.
+	read func(text []byte, o Options) (Source, error)
+	// hasOwnSecret says that the credential proves its identity by itself. An account may use no other.
+	hasOwnSecret bool
+}
+
+var awsTypes = map[string]sourceType{
+	"aws_keys":       {read: newAWSKeys, hasOwnSecret: true},
+	workloadIdentity: {read: newAWSIdentity(workloadKeys)},
+	instanceIdentity: {read: newAWSIdentity(instanceKeys)},
+}
+
+// sources has the types of credentials, by cloud.
+var sources = map[string]map[string]sourceType{
+	"azure": {
+		"entra":          {read: newEntra, hasOwnSecret: true},
+		workloadIdentity: {read: newAzureIdentity(azureWorkloadToken)},
+		instanceIdentity: {read: newAzureIdentity(azureInstanceToken)},
+	},
+	"bedrock":        awsTypes,
+	"bedrock_mantle": awsTypes,
+	"vertex": {
+		"service_account": {read: newServiceAccount, hasOwnSecret: true},
+		workloadIdentity:  {read: newGoogleWorkload},
+	},
 }
 
 const maxBytes = 8 << 10
@@ -61,20 +88,31 @@ func Parse(text string, o Options) (Source, error) {
 	if json.Unmarshal([]byte(text), &head) != nil {
 		return nil, errors.New(`is not valid JSON; give a key, or an object with "type"`)
 	}
-	switch read := types[head.Type]; {
-	case read == nil:
+	t, known := types[head.Type]
+	if !known {
 		return nil, fmt.Errorf(`its "type" must be %s`, strings.Join(slices.Sorted(maps.Keys(types)), " or "))
-	case head.Type != workloadIdentity:
-		return read([]byte(text), o)
-	case o.Own:
-		return nil, errors.New("workload identity is the server's own, so only the cluster's providers can use it; give the account's own credential")
-	case o.Cloud == "azure": // it may have a scope
-		return read([]byte(text), o)
-	case strictly([]byte(text), &head) != nil:
-		return nil, errors.New(`workload identity is configured in the server's environment; give {"type":"workload_identity"} alone`)
-	default:
-		return read(nil, o)
 	}
+	if !o.Own {
+		return t.read([]byte(text), o)
+	}
+	if !t.hasOwnSecret {
+		const fix = "so only the cluster's providers can use it; give the account's own credential"
+		return nil, fmt.Errorf("%s is the server's own, %s", strings.ReplaceAll(head.Type, "_", " "), fix)
+	}
+	return t.read([]byte(text), o.withoutMachine())
+}
+
+// withoutMachine returns options with which a source reaches only what an account may, and learns only where STS is.
+func (o Options) withoutMachine() Options {
+	getenv := o.Getenv
+	o.Machine = o.Outbound
+	o.Getenv = func(name string) string {
+		if name != variableSTS || getenv == nil {
+			return ""
+		}
+		return getenv(name)
+	}
+	return o
 }
 
 type typed struct {
@@ -118,6 +156,11 @@ func (e *Error) Error() string {
 // unconfigured is the error of a machine whose environment lacks its identity.
 func unconfigured(format string, a ...any) error {
 	return &Error{Reason: "the server's workload identity is not set up", Detail: fmt.Errorf(format, a...)}
+}
+
+// unset is unconfigured for variables that are not set. Their names are fit for any caller.
+func unset(variables string) error {
+	return &Error{Reason: "the server's workload identity is not set up: set " + variables}
 }
 
 // isToken reports whether s can stand in a header.

@@ -110,7 +110,7 @@ func TestEachSourceAsksItsServiceAndSignsIn(t *testing.T) {
 				{"POST https://iam.test/robot", "Bearer granted", `{"accessToken":"robot","expireTime":"` + expires + `"}`},
 			}, "Bearer robot"},
 		"IRSA": {"bedrock", workload, "/", map[string]string{"AWS_ROLE_ARN": "role", "AWS_WEB_IDENTITY_TOKEN_FILE": pod, "AWS_ENDPOINT_URL_STS": "https://sts.test"},
-			[]step{{"POST https://sts.test", "RoleArn=role&RoleSessionName=bursar&Version=2011-06-15&WebIdentityToken=pod-token",
+			[]step{{"POST https://sts.test/", "RoleArn=role&RoleSessionName=bursar&Version=2011-06-15&WebIdentityToken=pod-token",
 				`<AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>ASIA1</AccessKeyId>` +
 					`<SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken><Expiration>` + expires + `</Expiration></Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`}},
 			"AWS4-HMAC-SHA256 Credential=ASIA1/"},
@@ -245,7 +245,7 @@ func TestTokenIsRenewedAheadAndOutlastsAnOutage(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	for _, text := range []string{entraSecret, workload, keyFile(""), `{"type":"aws_keys","access_key_id":"a","secret_access_key":"s"}`, `{"type":"entra","TYPE":"workload_identity"}`} {
+	for _, text := range []string{entraSecret, workload, keyFile(""), `{"type":"aws_keys","access_key_id":"a","secret_access_key":"s"}`, `{"type":"entra","TYPE":"workload_identity"}`, instance, withRole(ownKeys, "acme")} {
 		f.Add(text, granted)
 	}
 	f.Fuzz(func(t *testing.T, text, answer string) {

@@ -11,5 +11,6 @@
 // # Files
 //
 // credential.go (the table of types) · token.go (when a token is fetched) · exchange.go (requests to token
-// services) · aws.go · entra.go · google.go. A further source is one function and one row of the table.
+// services) · aws.go · aws_role.go (STS) · entra.go · google.go · instance.go (the metadata services of VMs).
+// A further source is one function and one row of the table.
 package credential

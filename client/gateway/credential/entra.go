@@ -3,10 +3,12 @@ package credential
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
@@ -43,7 +45,7 @@ type entraApp struct {
 func (a entraApp) token(x *exchange, scope string) (*oauth2.Token, error) {
 	authority := strings.TrimRight(cmp.Or(a.Authority, authorities[0]), "/")
 	c := clientcredentials.Config{
-		ClientID: a.Client, ClientSecret: a.Secret, Scopes: []string{cmp.Or(a.Scope, sovereignScopes[authority], scope)}, AuthStyle: oauth2.AuthStyleInParams,
+		ClientID: a.Client, ClientSecret: a.Secret, Scopes: []string{scope}, AuthStyle: oauth2.AuthStyleInParams,
 		TokenURL: authority + "/" + url.PathEscape(a.Tenant) + "/oauth2/v2.0/token",
 	}
 	if a.assertion != "" {
@@ -55,15 +57,14 @@ func (a entraApp) token(x *exchange, scope string) (*oauth2.Token, error) {
 // entra has a token for each of Azure's two APIs.
 type entra struct{ openAI, foundry *bearer }
 
-func entraOver(over http.RoundTripper, app func() (entraApp, error)) entra {
+// scopeAt returns the scope to ask an authority for: the credential's, else that of a sovereign cloud, else the usual one.
+func scopeAt(authority, given, usual string) string {
+	return cmp.Or(given, sovereignScopes[strings.TrimRight(authority, "/")], usual)
+}
+
+func entraOver(over http.RoundTripper, token func(x *exchange, usualScope string) (*oauth2.Token, error)) entra {
 	of := func(scope string) *bearer {
-		return newBearer(over, func(x *exchange) (*oauth2.Token, error) {
-			a, err := app()
-			if err != nil {
-				return nil, err
-			}
-			return a.token(x, scope)
-		})
+		return newBearer(over, func(x *exchange) (*oauth2.Token, error) { return token(x, scope) })
 	}
 	return entra{of(scopeOpenAI), of(scopeFoundry)}
 }
@@ -87,25 +88,72 @@ func newEntra(text []byte, o Options) (Source, error) {
 	if err := checkService("authority", strings.TrimRight(cmp.Or(a.Authority, authorities[0]), "/"), o, authorities...); err != nil {
 		return nil, err
 	}
-	return entraOver(o.Outbound, func() (entraApp, error) { return a, nil }), nil
+	return entraOver(o.Outbound, func(x *exchange, usual string) (*oauth2.Token, error) {
+		return a.token(x, scopeAt(a.Authority, a.Scope, usual))
+	}), nil
 }
 
-// newAzureWorkload uses what AKS's workload identity puts into a pod's environment.
-func newAzureWorkload(text []byte, o Options) (Source, error) {
-	var given struct {
-		typed
-		Scope string `json:"scope"`
+// tokenFetch asks a service for a token of one scope.
+type tokenFetch func(x *exchange, o Options, scope string) (*oauth2.Token, error)
+
+// newAzureIdentity returns what reads a credential whose tokens the machine fetches.
+func newAzureIdentity(fetch tokenFetch) func(text []byte, o Options) (Source, error) {
+	return func(text []byte, o Options) (Source, error) {
+		var given struct {
+			typed
+			Scope string `json:"scope"`
+		}
+		if err := strictly(text, &given, "scope"); err != nil {
+			return nil, err
+		}
+		return entraOver(o.Machine, func(x *exchange, usual string) (*oauth2.Token, error) {
+			return fetch(x, o, scopeAt(o.Getenv("AZURE_AUTHORITY_HOST"), given.Scope, usual))
+		}), nil
 	}
-	if err := strictly(text, &given, "scope"); err != nil {
+}
+
+// azureWorkloadToken uses what AKS puts into a pod's environment, else what Container Apps and App Service do:
+// https://learn.microsoft.com/azure/container-apps/managed-identity#rest-endpoint-reference
+func azureWorkloadToken(x *exchange, o Options, scope string) (token *oauth2.Token, err error) {
+	const tokenFile = "AZURE_FEDERATED_TOKEN_FILE"
+	endpoint := o.Getenv("IDENTITY_ENDPOINT")
+	proof := o.Getenv("IDENTITY_HEADER")
+	if o.Getenv(tokenFile) == "" && endpoint != "" && proof != "" {
+		return managedToken(x, o, scope, endpoint+"?api-version=2019-08-01", "X-Identity-Header", proof)
+	}
+	a := entraApp{Tenant: o.Getenv("AZURE_TENANT_ID"), Client: o.Getenv("AZURE_CLIENT_ID"), Authority: o.Getenv("AZURE_AUTHORITY_HOST")}
+	if a.Tenant == "" || a.Client == "" {
+		return nil, unset("AZURE_TENANT_ID, AZURE_CLIENT_ID and " + tokenFile + ", or IDENTITY_ENDPOINT and IDENTITY_HEADER" + orInstance)
+	}
+	a.assertion, err = readFile(o, tokenFile)
+	if err != nil {
 		return nil, err
 	}
-	return entraOver(o.Machine, func() (a entraApp, err error) {
-		a = entraApp{Tenant: o.Getenv("AZURE_TENANT_ID"), Client: o.Getenv("AZURE_CLIENT_ID"), Authority: o.Getenv("AZURE_AUTHORITY_HOST")}
-		if a.Tenant == "" || a.Client == "" {
-			return a, unconfigured("set AZURE_TENANT_ID, AZURE_CLIENT_ID and AZURE_FEDERATED_TOKEN_FILE")
-		}
-		a.Scope = given.Scope
-		a.assertion, err = readFile(o, "AZURE_FEDERATED_TOKEN_FILE")
-		return a, err
-	}), nil
+	return a.token(x, scope)
+}
+
+// managedToken asks for a managed identity's token at an address that has a query. AZURE_CLIENT_ID chooses a user-assigned one.
+func managedToken(x *exchange, o Options, scope, address string, header ...string) (*oauth2.Token, error) {
+	query := url.Values{"resource": {strings.TrimSuffix(scope, "/.default")}}
+	if id := o.Getenv("AZURE_CLIENT_ID"); id != "" {
+		query.Set("client_id", id)
+	}
+	x.service = "Azure's identity service"
+	x.advice = "check that the server has a managed identity, and that AZURE_CLIENT_ID names a user-assigned one"
+	body, err := x.do(http.MethodGet, address+"&"+query.Encode(), "", header...)
+	if err != nil {
+		return nil, err
+	}
+	var response struct {
+		Token     string      `json:"access_token"`
+		ExpiresOn json.Number `json:"expires_on"` // Unix seconds, usually in a string
+	}
+	if json.Unmarshal(body, &response) != nil {
+		return nil, errNoToken
+	}
+	token := &oauth2.Token{AccessToken: response.Token}
+	if seconds, err := response.ExpiresOn.Int64(); err == nil {
+		token.Expiry = time.Unix(seconds, 0)
+	}
+	return token, nil
 }

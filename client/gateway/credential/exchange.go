@@ -32,6 +32,11 @@ type exchange struct {
 	over     http.RoundTripper
 	deadline context.Context // some libraries make their requests without one
 	failure  *Error          // of the last request
+
+	// service names what is asked, in a failure. Empty: the token service.
+	service string
+	// advice ends a failure, if it is set.
+	advice string
 }
 
 // errorCode finds OAuth's code in JSON, or AWS's in XML.
@@ -46,11 +51,12 @@ func (x *exchange) RoundTrip(r *http.Request) (*http.Response, error) {
 		defer resp.Body.Close()
 		body, err = io.ReadAll(io.LimitReader(resp.Body, maxResponse))
 	}
+	service := cmp.Or(x.service, "the token service")
 	switch {
 	case err != nil:
-		x.failure = &Error{"the token service cannot be reached", err}
+		x.failure = &Error{service + " cannot be reached", err}
 	case resp.StatusCode/100 != 2:
-		x.failure = &Error{Reason: fmt.Sprintf("the token service responded with %d", resp.StatusCode)}
+		x.failure = &Error{Reason: fmt.Sprintf("%s responded with %d", service, resp.StatusCode)}
 		if code := errorCode.FindSubmatch(body); code != nil {
 			x.failure.Reason += " (" + cmp.Or(string(code[1]), string(code[2])) + ")"
 		}
@@ -77,6 +83,11 @@ func (x *exchange) do(method, url, body string, header ...string) ([]byte, error
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
+	return x.send(r)
+}
+
+// send returns the body of the response to r.
+func (x *exchange) send(r *http.Request) ([]byte, error) {
 	resp, err := x.RoundTrip(r)
 	if err != nil {
 		return nil, err
@@ -89,6 +100,9 @@ func (x *exchange) do(method, url, body string, header ...string) ([]byte, error
 func (x *exchange) explain(err error) error {
 	if err == nil {
 		return nil
+	}
+	if x.failure != nil && x.advice != "" {
+		return &Error{x.failure.Reason + "; " + x.advice, x.failure.Detail}
 	}
 	if x.failure != nil {
 		return x.failure
@@ -107,7 +121,7 @@ func (x *exchange) explain(err error) error {
 func readFile(o Options, variable string) (string, error) {
 	name := o.Getenv(variable)
 	if name == "" {
-		return "", unconfigured("%s is not set", variable)
+		return "", unset(variable)
 	}
 	f, err := os.Open(name)
 	if err != nil {

@@ -62,8 +62,11 @@ func isRSAKey(text string) bool {
 
 // newGoogleWorkload uses the file that GOOGLE_APPLICATION_CREDENTIALS names, else the metadata server of
 // GKE, Compute Engine or Cloud Run.
-func newGoogleWorkload(_ []byte, o Options) (Source, error) {
+func newGoogleWorkload(text []byte, o Options) (Source, error) {
 	const variable = "GOOGLE_APPLICATION_CREDENTIALS"
+	if strictly(text, &typed{}) != nil {
+		return nil, errors.New(`workload identity is configured in the server's environment; give {"type":"workload_identity"} alone`)
+	}
 	return newBearer(o.Machine, func(x *exchange) (*oauth2.Token, error) {
 		if o.Getenv(variable) == "" {
 			return fromMetadata(x, cmp.Or(o.Getenv("GCE_METADATA_HOST"), metadataHost))
