@@ -15,16 +15,16 @@ type Provider struct {
 	ID                 string            `json:"id,omitempty" readOnly:"true"`
 	Kind               string            `json:"kind" doc:"openai is also every OpenAI-compatible server"`
 	BaseURL            string            `json:"base_url,omitempty" doc:"with /v1 for OpenAI, without for Anthropic. Optional for cloud providers"`
-	Credential         string            `json:"credential,omitempty" shownBy:"credential_set" writeOnly:"true" doc:"an API key, or for a cloud a JSON object as text, whose type is aws_keys, entra, service_account or workload_identity. Encrypted at rest and never returned. Omit it to keep the stored one"`
+	Credential         string            `json:"credential,omitempty" shownBy:"credential_set" writeOnly:"true" doc:"an API key, or for a cloud a JSON object as text, whose type is aws_keys, entra, service_account, workload_identity or instance_identity. Encrypted at rest and never returned. Omit it to keep the stored one"`
 	CredentialSet      bool              `json:"credential_set" label:"credential" required:"false" readOnly:"true"`
 	Models             []string          `json:"models" required:"false" nullable:"false" doc:"names and patterns such as gpt-*; empty: those of its preset, or else all"`
 	Aliases            map[string]string `json:"aliases" label:"alias" required:"false" nullable:"false" doc:"model aliases: the name that clients send, and the provider's name for it"`
 	AliasesOnly        bool              `json:"aliases_only,omitempty" doc:"it serves only its aliases, and those names reach only the providers that match them most closely: exact names first, then the longest pattern. An alias may end with a star, as in {\"groq/*\":\"*\"}; an empty model refuses the name"`
 	Priority           int               `json:"priority" required:"false" doc:"the lowest is tried first"`
-	OnHangup           string            `json:"on_hangup,omitempty" unset:"kind: bedrock=drain vertex=drain gemini=drain cancel" label:"handling of disconnects" enum:"cancel,drain,finish" doc:"when a client disconnects, cancel ends the stream and estimates it; drain reads on while the budgets allow; finish reads to the end, and reserves the whole output limit. Default: drain for bedrock, vertex and gemini, else cancel"`
+	OnHangup           string            `json:"on_hangup,omitempty" unset:"kind: bedrock=drain bedrock_mantle=drain vertex=drain gemini=drain cancel" label:"handling of disconnects" enum:"cancel,drain,finish" doc:"when a client disconnects, cancel ends the stream and estimates it; drain reads on while the budgets allow; finish reads to the end, and reserves the whole output limit. Default: drain for bedrock, bedrock_mantle, vertex and gemini, else cancel"`
 	FirstByteTimeoutMS int64             `json:"first_byte_timeout_ms,omitempty" unit:"ms" doc:"after this long without a response the attempt has failed, and the next provider is tried; at most 7,200,000. Default: 15 minutes"`
 	Translate          bool              `json:"translate,omitempty" doc:"it also serves clients of Chat Completions, Responses and Messages whose API it does not speak"`
-	APIs               []string          `json:"apis,omitempty" label:"APIs" doc:"openai and azure: which of chat and responses the server speaks. Default: both"`
+	APIs               []string          `json:"apis,omitempty" label:"APIs" doc:"openai, azure and bedrock_mantle: which of chat and responses the server speaks. Default: both"`
 	Quirks             map[string]string `json:"quirks,omitempty" label:"quirk" doc:"what the server needs of a translated call, such as {\"family\":\"kimi-k2\"} or {\"supports_user_after_tool\":\"false\"}. They win over what Bursar knows of a model. All but output_limit_field need translate"`
 	WebSockets         []string          `json:"websockets,omitempty" label:"WebSocket APIs" doc:"openai and azure: which of responses and realtime it also serves over a WebSocket. Default: none"`
 	PricePrefix        string            `json:"price_prefix,omitempty" doc:"PREFIX/MODEL is looked up in the price book before MODEL. Default: the provider's id, then its kind"`
@@ -33,13 +33,14 @@ type Provider struct {
 	Headers            map[string]string `json:"headers,omitzero" shownBy:"header_names" required:"false" writeOnly:"true" doc:"sent with each request; encrypted at rest and never returned. Omit it to keep the stored ones; {}: none"`
 	HeaderNames        []string          `json:"header_names,omitempty" label:"headers" readOnly:"true"`
 	Weight             int               `json:"weight,omitempty" minimum:"0" maximum:"1000" doc:"its share of the requests among providers of equal priority. If none of them has a weight they are tried in order; otherwise the default is 1"`
-	Region             string            `json:"region,omitempty" doc:"bedrock: the AWS region. vertex: the location. azure: the data zone whose prices apply (global, us, eu, us-gov)"`
+	Region             string            `json:"region,omitempty" doc:"bedrock and bedrock_mantle: the AWS region. vertex: the location. azure: the data zone whose prices apply (global, us, eu, us-gov)"`
 	Project            string            `json:"project,omitempty" doc:"vertex: the Google Cloud project. azure: the resource's name, in place of base_url"`
 	CreatedAt          *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt          *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
 
 	Preset        string   `json:"preset,omitempty" since:"8" doc:"the well-known provider that it is, such as groq. It fills in what is left out. Without models, it serves what the price book lists for that seller, and new models of the same families"`
 	StandInPrices *bool    `json:"stand_in_prices,omitempty" since:"8" label:"stand-in prices" doc:"a model without a price is charged as its nearest relative, and corrected when its price arrives. Default: true with a hosted preset"`
+	GPTAPI        string   `json:"gpt_api,omitempty" since:"12" omitted:"stays" label:"API for GPT" enum:"openai,converse" doc:"bedrock with translate: openai forwards GPT's calls to Bedrock's OpenAI API, and converse translates them. Omit it to keep the stored one; a new provider gets openai"`
 	Warnings      []string `json:"warnings,omitempty" readOnly:"true" doc:"what is unclear about the models that it serves"`
 
 	AliasesWithoutSpare []AliasWithoutSpare `json:"aliases_without_spare,omitempty" readOnly:"true" doc:"up to 20 of its aliases that cannot fail over, although another provider serves their model"`

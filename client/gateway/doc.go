@@ -43,7 +43,7 @@
 // # Kinds of providers
 //
 // kind.go has what differs between them: which paths one serves, its address, where its key goes, and its names in
-// the price book. Each cloud has a file (kind_azure.go, kind_bedrock.go, kind_google.go, with interactions.go and models_google.go).
+// the price book. Each cloud has a file (kind_azure.go, kind_bedrock.go, kind_mantle.go, kind_google.go, with interactions.go and models_google.go).
 // A credential that is more than
 // a key becomes a token or a signature just before a request leaves (signin.go, package credential).
 // discreet.go keeps credentials out of the errors that callers get.

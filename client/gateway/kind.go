@@ -18,6 +18,8 @@ const (
 	KindBedrock = provider.CloudBedrock
 	KindVertex  = provider.CloudVertex
 	KindGemini  = provider.CloudGemini
+
+	KindBedrockMantle = "bedrock_mantle" // Bedrock's second endpoint
 )
 
 // kind is all that differs between the kinds of providers. A further one is a file and a row of kinds.
@@ -53,6 +55,7 @@ type namer interface {
 var kinds = map[string]kind{
 	KindOpenAI: openAIKind{}, KindAnthropic: anthropicKind{}, KindDemo: demoKind{},
 	KindAzure: azureKind{}, KindBedrock: bedrockKind{}, KindVertex: vertexKind{}, KindGemini: geminiKind{},
+	KindBedrockMantle: mantleKind{},
 }
 
 // Kinds returns the names of the kinds of providers, in ascending order.
@@ -138,13 +141,22 @@ func (p *Provider) serves(e *provider.Endpoint, model string) bool {
 	return (e.Cloud == "" || e.Cloud == p.Kind) && p.kind().serves(p, e, model)
 }
 
-// speaks reports whether p takes conversations on OpenAI's or Anthropic's own path.
+// speaks reports whether p takes conversations on OpenAI's or Anthropic's own path, for some model that it names.
 func (p *Provider) speaks(d provider.Dialect) bool {
+	named := slices.AppendSeq(append([]string{"any"}, p.Models...), maps.Values(p.Aliases))
+	return slices.ContainsFunc(named, func(model string) bool { return route{Provider: p, model: model}.speaks(d) })
+}
+
+// speaks reports whether r takes conversations on OpenAI's or Anthropic's own path. At AWS, that depends on the model.
+func (r route) speaks(d provider.Dialect) bool {
 	path := "/v1/chat/completions"
 	if d == provider.Anthropic {
 		path = "/v1/messages"
 	}
-	return p.serves(provider.Find(path), "any")
+	if r.isAtAWS() {
+		return r.serves(provider.Find(path), r.model)
+	}
+	return r.serves(provider.Find(path), "any")
 }
 
 // isCloud reports whether p is of one of the clouds' kinds.

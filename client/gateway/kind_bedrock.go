@@ -12,15 +12,61 @@ import (
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
-// bedrockKind is Bedrock's runtime in one region. Anthropic's /v1/messages becomes InvokeModel there.
+// bedrockKind is Bedrock's runtime in one region. Anthropic's /v1/messages becomes InvokeModel there, and OpenAI's
+// two APIs are forwarded for GPT: https://docs.aws.amazon.com/bedrock/latest/userguide/inference-responses-api.html
 type bedrockKind struct{ bearerKey }
 
 // govCloud begins the names of the regions, and the ids of the profiles, that have AWS's prices for governments.
 const govCloud = "us-gov"
 
+// The values of Provider.GPTAPI.
+const (
+	GPTAPIOpenAI   = "openai"
+	GPTAPIConverse = "converse"
+)
+
+func (p *Provider) isAtAWS() bool { return p.Kind == KindBedrock || p.Kind == KindBedrockMantle }
+
+// isGPT reports whether one of Bedrock's ids is that of a closed model of OpenAI's.
+func isGPT(id string) bool {
+	name, ok := strings.CutPrefix(provider.BedrockBaseModel(id), "openai.gpt-")
+	return ok && !strings.HasPrefix(name, "oss")
+}
+
+// forwardsGPT reports whether r's model is GPT at AWS, and is called in OpenAI's APIs.
+func (r route) forwardsGPT() bool {
+	keepsConverse := r.Kind == KindBedrock && r.Translate && r.GPTAPI != GPTAPIOpenAI
+	return r.isAtAWS() && isGPT(r.model) && !keepsConverse
+}
+
+// isOpenAIConversation reports whether e is Chat Completions or Responses. AWS has no other call of OpenAI's.
+func isOpenAIConversation(e *provider.Endpoint) bool {
+	return e.Path == "/v1/chat/completions" || e.Path == "/v1/responses"
+}
+
+// toOpenAI reports whether a request is a call in one of OpenAI's APIs, or is about a response that such a call has stored.
+func (h hop) toOpenAI() bool {
+	if h.request != nil {
+		return h.request.Endpoint.Dialect == provider.OpenAI
+	}
+	return strings.HasPrefix(h.path(), "/v1/responses/")
+}
+
+func (p *Provider) validateGPTAPI(bad func(field, format string, a ...any)) {
+	if p.Kind != KindBedrock {
+		p.unused("gpt_api", p.GPTAPI, bad)
+	} else if !slices.Contains([]string{"", GPTAPIOpenAI, GPTAPIConverse}, p.GPTAPI) {
+		bad("gpt_api", "%.40q must be openai or converse", p.GPTAPI)
+	}
+}
+
 func (bedrockKind) validate(p *Provider, bad func(field, format string, a ...any)) {
+	p.validateAtAWS("https://bedrock-runtime.us-east-1.amazonaws.com", bad)
+}
+
+func (p *Provider) validateAtAWS(exampleURL string, bad func(field, format string, a ...any)) {
 	if p.BaseURL != "" {
-		p.validateURL("https://bedrock-runtime.us-east-1.amazonaws.com", bad)
+		p.validateURL(exampleURL, bad)
 	}
 	if (p.Region != "" || p.BaseURL == "") && !provider.IsRegion(p.Region) {
 		bad("region", "give an AWS region like us-east-1")
@@ -28,7 +74,10 @@ func (bedrockKind) validate(p *Provider, bad func(field, format string, a ...any
 	p.unused("project", p.Project, bad)
 }
 
-func (bedrockKind) serves(_ *Provider, e *provider.Endpoint, model string) bool {
+func (bedrockKind) serves(p *Provider, e *provider.Endpoint, model string) bool {
+	if isOpenAIConversation(e) {
+		return route{Provider: p, model: model}.forwardsGPT()
+	}
 	return (e.Dialect == provider.Bedrock || e.Dialect == provider.Anthropic) && provider.FitsPath(model, ":/") &&
 		(e.Dialect == provider.Bedrock || provider.BedrockCounts(model))
 }
@@ -51,6 +100,9 @@ func (bedrockKind) billsUnread() {}
 
 func (bedrockKind) address(h hop) (string, string) {
 	root := h.to.root("https://bedrock-runtime." + h.to.Region + ".amazonaws.com")
+	if h.toOpenAI() {
+		return root + "/openai" + h.path(), query(h.in)
+	}
 	if h.request == nil {
 		return root + h.path(), ""
 	}
@@ -84,6 +136,9 @@ func takesLaterVersions(family string) bool {
 }
 
 func (bedrockKind) adapt(h hop, out http.Header) {
+	if h.toOpenAI() {
+		return
+	}
 	if !h.native() {
 		h.filterBetas(out)
 		if !takesLaterVersions(h.to.family()) {
@@ -100,7 +155,7 @@ func (bedrockKind) adapt(h hop, out http.Header) {
 
 func (bedrockKind) restore(h hop, resp *http.Response) {
 	switch {
-	case h.native():
+	case h.native(), h.toOpenAI():
 	case resp.StatusCode/100 != 2:
 		asAnthropicError(resp)
 	case h.request.Endpoint.Free:
@@ -110,12 +165,19 @@ func (bedrockKind) restore(h hop, resp *http.Response) {
 
 // price looks for the id as it is. Its prefix, such as us. or global., changes the price.
 func (bedrockKind) price(r route, to *client.Route) {
-	to.PricedAsAsked, to.CloudPrefixes = true, []string{"bedrock"}
-	to.Cloud, to.Tier = KindBedrock, r.header(provider.BedrockTierHeader)
+	priceAtAWS(r, to)
+	to.Tier = r.header(provider.BedrockTierHeader)
+}
+
+// priceAtAWS looks for the id under the kind's name, and first under its region there.
+func priceAtAWS(r route, to *client.Route) {
+	to.PricedAsAsked = true
+	to.Cloud = KindBedrock
+	to.CloudPrefixes = []string{r.Kind}
 	if strings.HasPrefix(r.Region, govCloud+"-") {
 		to.Zone = govCloud
 	}
 	if r.Region != "" {
-		to.CloudPrefixes = []string{"bedrock/" + r.Region, "bedrock"}
+		to.CloudPrefixes = []string{r.Kind + "/" + r.Region, r.Kind}
 	}
 }

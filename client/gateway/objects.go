@@ -216,7 +216,7 @@ func (g *Gateway) providerOf(object *client.StoredResponse) (route, bool) {
 	if object != nil {
 		for _, p := range g.opts.Providers.Providers(object.Account) {
 			if p.is(object.Provider, object.Scope) {
-				return route{Provider: &p}, true
+				return route{Provider: &p, model: modelOf(object)}, true // at Mantle, the model decides the path
 			}
 		}
 	}

@@ -63,6 +63,8 @@ type Provider struct {
 	Translate bool `json:"translate" yaml:"translate"`
 	// APIs has those of APIChat and APIResponses that an OpenAI-compatible server speaks; empty: both.
 	APIs []string `json:"apis" yaml:"apis"`
+	// GPTAPI is the API in which a provider of the kind bedrock that translates calls GPT. Empty: GPTAPIConverse.
+	GPTAPI string `json:"gpt_api,omitempty" yaml:"gpt_api"`
 	// Quirks says what the server needs of a translated call, such as "call_ids": "nine_characters". They win over what
 	// the gateway knows of a model. docs/reference/quirks.md lists them.
 	Quirks map[string]string `json:"quirks" yaml:"quirks"`
@@ -166,6 +168,7 @@ func (p *Provider) Validate() error {
 	p.validatePreset(bad)
 	p.validateAliases(bad)
 	p.validateAPIs(bad)
+	p.validateGPTAPI(bad)
 	p.validateQuirks(bad)
 	p.validateWebSockets(bad)
 	p.validatePrices(bad)

@@ -37,7 +37,7 @@ func clientAPI(e *provider.Endpoint) translate.API {
 }
 
 func (p *Provider) validateAPIs(bad func(field, format string, a ...any)) {
-	if len(p.APIs) > 0 && p.Kind != KindOpenAI && p.Kind != KindAzure {
+	if len(p.APIs) > 0 && p.Kind != KindOpenAI && p.Kind != KindAzure && p.Kind != KindBedrockMantle {
 		p.unused("apis", "set", bad)
 	}
 	for i, api := range p.APIs {
@@ -75,16 +75,17 @@ func (p *Provider) host() string {
 	return u.Hostname()
 }
 
-// isOpenAI reports whether p is OpenAI or Azure, and not only compatible with them.
-func (p *Provider) isOpenAI() bool {
-	return p.Kind == KindAzure || p.Kind == KindOpenAI && strings.HasSuffix("."+p.host(), ".api.openai.com")
+// isOpenAI reports whether r is at OpenAI, at Azure or at GPT on AWS, and not only compatible with them.
+func (r route) isOpenAI() bool {
+	isAtOpenAI := r.Kind == KindOpenAI && strings.HasSuffix("."+r.host(), ".api.openai.com")
+	return isAtOpenAI || r.Kind == KindAzure || r.forwardsGPT()
 }
 
 // translationTarget returns what translation needs to know of a route, apart from the price book's facts.
 func (r route) translationTarget() translate.Target {
 	return translate.Target{
 		API: r.api, Model: r.model, Family: r.family() + " " + strings.ToLower(r.Quirks[translate.QuirkFamily]), Provider: r.scope() + "/" + r.ID,
-		OpenAI: r.isOpenAI(), Vertex: r.Kind == KindVertex, Bedrock: r.Kind == KindBedrock, Host: r.host(), Quirks: r.Quirks,
+		OpenAI: r.isOpenAI(), Vertex: r.Kind == KindVertex, Bedrock: r.isAtAWS(), Host: r.host(), Quirks: r.Quirks,
 		Seller: cmp.Or(r.Preset, r.PricePrefix),
 	}
 }
@@ -110,10 +111,12 @@ func (r route) providerAPI(from translate.API) translate.API {
 		return translate.Gemini
 	case r.Kind == KindBedrock && from == translate.Messages && strings.HasPrefix(r.model, "arn:") && r.PriceAs[r.model] == "":
 		return from // it may well be Claude
-	case r.Kind == KindBedrock:
+	case r.Kind == KindBedrock && !r.forwardsGPT():
 		return translate.Converse
 	case len(r.APIs) == 1:
 		return translate.API(r.APIs[0])
+	case r.Kind == KindBedrockMantle && len(r.APIs) == 0 && !hasResponsesAtMantle(r.model):
+		return translate.Chat
 	case from != translate.Messages:
 		return from
 	case r.isOpenAI() || len(r.APIs) > 0: // some of OpenAI's models take tools and reasoning together only there

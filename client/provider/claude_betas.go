@@ -28,6 +28,15 @@ var ownBetas = map[string][]string{
 	},
 }
 
+// mantleBetas are all that Bedrock's second endpoint accepts.
+var mantleBetas = []string{
+	"claude-code-20250219", "compact-2026-01-12", "computer-use-2025-01-24", "computer-use-2025-11-24", "context-1m-2025-08-07",
+	"context-management-2025-06-27", "dangerous-tool-use-2026-09-03", "effort-2025-11-24", "fine-grained-tool-streaming-2025-05-14",
+	"interleaved-thinking-2025-05-14", "output-128k-2025-02-19", "per-turn-control-2026-07-01", "server-side-fallback-2026-06-01",
+	"structured-outputs-2025-11-13", "thinking-binding-controls-2026-08-01", "thinking-display-updates-2026-08-18",
+	"token-efficient-tools-2025-02-19", "tool-examples-2025-10-29", "web-search-2025-03-05", betaToolSearch,
+}
+
 const (
 	betaAdvancedTools = "advanced-tool-use-2025-11-20"
 	betaToolSearch    = "tool-search-tool-2025-10-19" // Bedrock's and Vertex's name for betaAdvancedTools
@@ -36,12 +45,21 @@ const (
 
 // BetasFor returns those of a client's betas that a cloud accepts, under the cloud's names.
 func BetasFor(cloud string, betas []string) (accepted []string) {
+	common := commonBetas
 	own, listed := ownBetas[cloud]
+	if cloud == "bedrock_mantle" {
+		common = mantleBetas
+		listed = true
+	}
 	for _, beta := range betas {
 		if listed && beta == betaAdvancedTools {
 			beta = betaToolSearch
 		}
-		if listed && (slices.Contains(commonBetas, beta) || slices.Contains(own, beta)) || !listed && beta != betaAdvisor {
+		isAccepted := beta != betaAdvisor
+		if listed {
+			isAccepted = slices.Contains(common, beta) || slices.Contains(own, beta)
+		}
+		if isAccepted {
 			accepted = addOnce(accepted, beta, len(betas))
 		}
 	}

@@ -13,7 +13,7 @@ func Provider(p *stored.Provider) client.Provider {
 		ID: p.ID, Kind: p.Kind, Preset: p.Preset, BaseURL: p.BaseURL, Region: p.Region, Project: p.Project,
 		Models: p.Models, Aliases: p.Aliases, AliasesOnly: p.AliasesOnly, Priority: int(p.Priority), Weight: int(p.Weight),
 		OnHangup: p.OnHangup, FirstByteTimeoutMS: p.FirstByteTimeoutMS,
-		Translate: p.Translate, APIs: p.APIs, Quirks: p.Quirks, WebSockets: p.WebSockets,
+		Translate: p.Translate, APIs: p.APIs, GPTAPI: p.GPTAPI, Quirks: p.Quirks, WebSockets: p.WebSockets,
 		PricePrefix: p.PricePrefix, PriceAs: p.PriceAs, PriceFactor: p.PriceFactor, StandInPrices: new(p.StandInPrices),
 	}
 }
@@ -25,7 +25,7 @@ func StoredProvider(account string, x *client.Provider) *stored.Provider {
 		ID:      x.ID, Kind: x.Kind, Preset: x.Preset, BaseURL: strings.TrimRight(x.BaseURL, "/"), Region: x.Region, Project: x.Project,
 		Models: x.Models, Aliases: x.Aliases, AliasesOnly: x.AliasesOnly, Priority: int64(x.Priority), Weight: int64(x.Weight),
 		OnHangup: x.OnHangup, FirstByteTimeoutMS: x.FirstByteTimeoutMS,
-		Translate: x.Translate, APIs: x.APIs, Quirks: x.Quirks, WebSockets: x.WebSockets,
+		Translate: x.Translate, APIs: x.APIs, GPTAPI: x.GPTAPI, Quirks: x.Quirks, WebSockets: x.WebSockets,
 		PricePrefix: x.PricePrefix, PriceAs: x.PriceAs, PriceFactor: x.PriceFactor,
 		StandInPrices: x.StandInPrices != nil && *x.StandInPrices,
 	}

@@ -36,6 +36,11 @@ var firstKinds = []string{"", "openai", "anthropic", "demo"}
 
 // Needs implements fsm.Versioned.
 func (c Command) Needs() fsm.Version {
+	if p := c.PutProvider; p != nil {
+		if p.GPTAPI != "" || p.Kind == "bedrock_mantle" {
+			return fsm.Version12
+		}
+	}
 	if x := c.PutSettings; x != nil && x.Help() != "" {
 		return fsm.Version9
 	}
@@ -246,6 +251,7 @@ func (p *Provider) document() any {
 	set("region", p.Region, len(p.Region))
 	set("project", p.Project, len(p.Project))
 	set("apis", p.APIs, len(p.APIs))
+	set("gpt_api", p.GPTAPI, len(p.GPTAPI))
 	set("quirks", p.Quirks, len(p.Quirks))
 	set("websockets", p.WebSockets, len(p.WebSockets))
 	set("preset", p.Preset, len(p.Preset))

@@ -51,6 +51,9 @@ type Provider struct {
 	// From cluster version 8 on.
 	Preset        string `msgpack:"ps,omitempty"` // whose seller's models it serves, unless it has Models
 	StandInPrices bool   `msgpack:"si,omitempty"` // a model without a price is charged as its nearest relative
+
+	// From cluster version 12 on.
+	GPTAPI string `msgpack:"ga,omitempty"` // in which Bedrock's GPT is called despite Translate; empty: Converse
 }
 
 // Sink is a place that gets copies of an account's calls.

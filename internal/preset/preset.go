@@ -76,6 +76,12 @@ var all = []Preset{
 		Source: "https://docs.aws.amazon.com/bedrock/latest/userguide/models-supported.html",
 	},
 	{
+		ID: "bedrock_mantle", Label: "Amazon Bedrock Mantle", Group: clouds, Kind: "bedrock_mantle",
+		OnHangup: "drain",
+		Sells:    OthersModels, InBook: "bedrock_mantle",
+		Source: "https://docs.aws.amazon.com/bedrock/latest/userguide/endpoints.html",
+	},
+	{
 		ID: "vertex", Label: "Google Vertex AI", Group: clouds, Kind: "vertex",
 		OnHangup: "drain",
 		Sells:    ClosedModels, InBook: "vertex_ai",

@@ -44,7 +44,7 @@ func ModelOf(provider, entry string) (m Model, ok bool) {
 	switch {
 	case p.ID == "azure": // a region or a tier may come first
 		m.Name = path.Base(entry)
-	case p.ID == "bedrock":
+	case p.ID == "bedrock", p.ID == "bedrock_mantle":
 		m.Name = path.Base(entry)
 		return m, parse(m.Name).form == dotted
 	case p.Sells == preset.ClosedModels: // the others are for compatible servers, or for paths that no gateway serves
@@ -55,8 +55,8 @@ func ModelOf(provider, entry string) (m Model, ok bool) {
 
 // presetInBook returns the preset of a litellm_provider, which may name one of the seller's APIs; or nil.
 func presetInBook(provider string) *preset.Preset {
-	if provider == "bedrock_mantle" { // another endpoint, with its own names
-		return nil
+	if p := findPreset(func(p *preset.Preset) bool { return p.ID == provider }); p != nil && p.InBook == provider {
+		return p // bedrock_mantle is no API of bedrock
 	}
 	provider = strings.TrimPrefix(provider, "text-completion-")
 	return findPreset(func(p *preset.Preset) bool {

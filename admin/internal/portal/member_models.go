@@ -157,7 +157,9 @@ func makerOf(p *gateway.Provider) string {
 		host = u.Hostname()
 	}
 	switch {
-	case p.AliasesOnly, p.Kind == gateway.KindAzure, p.Kind == gateway.KindBedrock, p.Kind == gateway.KindVertex:
+	case p.AliasesOnly, p.Kind == gateway.KindAzure, p.Kind == gateway.KindVertex:
+		return ""
+	case p.Kind == gateway.KindBedrock, p.Kind == gateway.KindBedrockMantle:
 		return ""
 	case p.Kind == gateway.KindGemini, strings.HasSuffix(host, "."+p.Kind+".com"):
 		return p.Kind

@@ -1,6 +1,7 @@
 package providers
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"reflect"
@@ -140,6 +141,7 @@ func (h *Handlers) putProvider(ctx context.Context, account, id string, x *clien
 	}
 	p := wire.StoredProvider(account, x)
 	p.OnHangup = check.Hangup()
+	p.GPTAPI = storedGPTAPI(p, old, h.Machine().Version())
 	if h.Machine().Version() < fsm.Version8 {
 		storeAsFormerly(p)
 	}
@@ -159,6 +161,27 @@ func (h *Handlers) putProvider(ctx context.Context, account, id string, x *clien
 		return nil, err
 	}
 	return h.getProvider(ctx, account, id)
+}
+
+// translatesAtBedrock reports whether gpt_api applies to a provider, which may be nil.
+func translatesAtBedrock(p *stored.Provider) bool {
+	return p != nil && p.Kind == gateway.KindBedrock && p.Translate
+}
+
+// storedGPTAPI returns what is stored of p's gpt_api. Converse is stored as nothing, as it was before version 12. A write
+// that leaves the setting out keeps it, so that a file or a script of that time changes no call.
+func storedGPTAPI(p, old *stored.Provider, version fsm.Version) string {
+	switch {
+	case !translatesAtBedrock(p), p.GPTAPI == gateway.GPTAPIConverse:
+		return ""
+	case p.GPTAPI != "":
+		return p.GPTAPI
+	case translatesAtBedrock(old):
+		return old.GPTAPI
+	case version < fsm.Version12:
+		return ""
+	}
+	return gateway.GPTAPIOpenAI
 }
 
 func (h *Handlers) deleteProvider(ctx context.Context, account, id string) (*api.Done, error) {
@@ -187,6 +210,9 @@ func wireProvider(p *stored.Provider) client.Provider {
 	x.CreatedAt, x.UpdatedAt = api.MomentOrNull(p.CreatedAt), api.MomentOrNull(p.UpdatedAt)
 	if !p.StandInPrices && p.Preset == "" {
 		x.StandInPrices = nil
+	}
+	if translatesAtBedrock(p) {
+		x.GPTAPI = cmp.Or(p.GPTAPI, gateway.GPTAPIConverse)
 	}
 	if x.Aliases == nil {
 		x.Aliases = map[string]string{}

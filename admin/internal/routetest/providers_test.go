@@ -1,6 +1,7 @@
 package routetest
 
 import (
+	"encoding/json"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -73,6 +74,46 @@ func TestAConnectionTestSendsStoredSecretsOnlyToTheirServer(t *testing.T) {
 		got, err := a.TestProvider(t.Context(), "acme", "p", c.unsaved)
 		if c.refuse != "" && (err == nil || !strings.Contains(err.Error(), c.refuse)) || c.refuse == "" && (err != nil || got.Cause != c.cause || got.OK != (c.cause == "")) {
 			t.Errorf("%+v: %+v, %v; want cause %q, refusal %q", c.unsaved, got, err, c.cause, c.refuse)
+		}
+	}
+}
+
+func TestGPTKeepsItsAPIUntilAWriteNamesAnother(t *testing.T) {
+	t.Parallel()
+	f := admintest.NewFront(t)
+	const translates = `"translate":true`
+	for i, step := range []struct{ settings, want string }{
+		{translates, "openai"},
+		{translates, "openai"},
+		{translates + `,"gpt_api":"converse"`, "converse"}, // stored as a provider of version 11 is
+		{translates + `,"priority":1`, "converse"},
+		{translates + `,"gpt_api":"openai"`, "openai"},
+		{`"gpt_api":"converse"`, ""},
+		{translates, "openai"},
+	} {
+		var got client.Provider
+		r := f.Must("PUT", "/v1/providers/p", `{"kind":"bedrock","region":"us-east-1",`+step.settings+`}`)
+		if err := json.Unmarshal(r.Body, &got); err != nil || got.GPTAPI != step.want {
+			t.Errorf("step %d: %s, want %q", i, r.Body, step.want)
+		}
+	}
+}
+
+func TestNothingOfAnAccountCanUseTheMachinesIdentity(t *testing.T) {
+	t.Parallel()
+	f := admintest.NewFront(t)
+	for _, identity := range []string{"workload_identity", "instance_identity"} {
+		credential := `"region":"us-east-1","credential":"{\"type\":\"` + identity + `\"}"`
+		provider := `{"kind":"bedrock_mantle",` + credential + `}`
+		f.Must("PUT", "/v1/providers/p", provider)
+		for _, c := range [][3]string{
+			{"PUT", "providers/p", provider},
+			{"POST", "providers/p/test", `{"provider":` + provider + `}`},
+			{"PUT", "guardrails/g", `{"type":"bedrock","guardrail_id":"g","guardrail_version":"1",` + credential + `}`},
+		} {
+			if r := f.Call(f.Root, c[0], "/v1/accounts/acme/"+c[1], c[2]); !strings.Contains(string(r.Body), "only the cluster's providers") {
+				t.Errorf("%v: %s", c, r.Body)
+			}
 		}
 	}
 }

@@ -2395,10 +2395,11 @@ export type Provider = {
   "credential"?: string;
   "credential_set"?: boolean;
   "first_byte_timeout_ms"?: Integer;
+  "gpt_api"?: "openai" | "converse";
   "header_names"?: Array<string> | null;
   "headers"?: Record<string, string>;
   "id"?: string;
-  "kind": "anthropic" | "azure" | "bedrock" | "demo" | "gemini" | "openai" | "vertex";
+  "kind": "anthropic" | "azure" | "bedrock" | "bedrock_mantle" | "demo" | "gemini" | "openai" | "vertex";
   "models"?: Array<string>;
   "on_hangup"?: "cancel" | "drain" | "finish";
   "preset"?: string;

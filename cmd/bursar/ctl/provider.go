@@ -58,19 +58,20 @@ type providerSetCmd struct {
 	Kind               string            `required:"" enum:"${provider_kinds}" help:"Its API: ${provider_kinds}. Not needed with --preset." placeholder:"KIND"`
 	Preset             presetFlag        `names:"preset kind base_url models apis on_hangup price_prefix stand_in_prices" env:"-" help:"Fill in the kind, address, models and prices of a well-known provider: ${provider_presets}. Other flags win." placeholder:"NAME"`
 	BaseURL            string            `name:"base-url" help:"Base URL: with /v1 for OpenAI, without for Anthropic. Optional for cloud providers." placeholder:"URL"`
-	Region             string            `help:"bedrock: the AWS region. vertex: the location. azure: the data zone whose prices apply (global, us, eu, us-gov)." placeholder:"NAME"`
+	Region             string            `help:"bedrock and bedrock_mantle: the AWS region. vertex: the location. azure: the data zone whose prices apply (global, us, eu, us-gov)." placeholder:"NAME"`
 	Project            string            `help:"vertex: the Google Cloud project. azure: the resource's name, in place of --base-url." placeholder:"NAME"`
 	CredentialFile     string            `names:"credential" help:"File with the API key, or a cloud's credential as JSON; - reads standard input. Omit it to keep the stored one, if kind and base URL are unchanged." placeholder:"FILE"`
 	Models             []string          `help:"Models that it serves, such as gpt-*. Default: those of its preset, or else all." placeholder:"PATTERN"`
 	Alias              map[string]string `sets:"aliases" help:"Model alias, such as fast=gpt-4o-mini; repeatable." placeholder:"NAME=MODEL"`
 	AliasesOnly        bool              `help:"Serve only the aliases, which may end with a star, as in groq/*=*. Those names then reach only the providers that match them most closely."`
 	Translate          bool              `help:"Also serve clients of Chat Completions, Responses and Messages whose API it does not speak."`
-	APIs               []string          `name:"apis" help:"openai and azure: which of chat and responses the server speaks. Default: both." placeholder:"API"`
+	APIs               []string          `name:"apis" help:"openai, azure and bedrock_mantle: which of chat and responses the server speaks. Default: both." placeholder:"API"`
+	GPTAPI             string            `name:"gpt-api" enum:",openai,converse" default:"" help:"bedrock with --translate: openai forwards GPT's calls to Bedrock's OpenAI API, and converse translates them. Omit it to keep the stored one; a new provider gets openai." placeholder:"API"`
 	WebSockets         []string          `name:"websockets" help:"openai and azure: which of responses and realtime it also serves over a WebSocket. Default: none." placeholder:"API"`
 	Quirk              map[string]string `sets:"quirks" mapsep:"none" help:"What the server needs of a translated call, such as family=kimi-k2 or supports_user_after_tool=false; repeatable." placeholder:"NAME=VALUE"`
 	Priority           int               `help:"The lowest priority is tried first."`
 	Weight             int               `help:"Its share of the requests among providers of equal priority, 1 to 1000. Default: 1, or tried in order if none has a weight." placeholder:"N"`
-	OnHangup           string            `enum:",cancel,drain,finish" default:"" help:"When a client disconnects: cancel the stream, drain it while the budgets allow, or finish it. Default: drain for bedrock, vertex and gemini, else cancel." placeholder:"MODE"`
+	OnHangup           string            `enum:",cancel,drain,finish" default:"" help:"When a client disconnects: cancel the stream, drain it while the budgets allow, or finish it. Default: drain for bedrock, bedrock_mantle, vertex and gemini, else cancel." placeholder:"MODE"`
 	FirstByteTimeoutMS int64             `name:"first-byte-timeout-ms" help:"Milliseconds without a response after which an attempt has failed, and the next provider is tried. Default: 900000 (15 minutes)." placeholder:"MS"`
 	PricePrefix        string            `help:"Look for PREFIX/MODEL in the price book before MODEL. Default: the provider's id, then its kind." placeholder:"PREFIX"`
 	PriceAs            map[string]string `help:"The price book's entry for a model, such as prod-chat=azure/eu/gpt-4o; repeatable." placeholder:"MODEL=ENTRY"`

@@ -12,7 +12,7 @@ func Provider(account string, x client.Provider) gateway.Provider {
 		ID: x.ID, Kind: x.Kind, Preset: x.Preset, BaseURL: x.BaseURL, Region: x.Region, Project: x.Project,
 		Models: x.Models, Aliases: x.Aliases, AliasesOnly: x.AliasesOnly, Priority: x.Priority, Weight: x.Weight,
 		OnHangup: x.OnHangup, FirstByteTimeoutMS: x.FirstByteTimeoutMS,
-		Translate: x.Translate, APIs: x.APIs, Quirks: x.Quirks, WebSockets: x.WebSockets,
+		Translate: x.Translate, APIs: x.APIs, GPTAPI: x.GPTAPI, Quirks: x.Quirks, WebSockets: x.WebSockets,
 		PricePrefix: x.PricePrefix, PriceAs: x.PriceAs, PriceFactor: x.PriceFactor, StandInPrices: x.StandInPrices,
 	}
 }

@@ -12,6 +12,14 @@ var modelBugs = []bug{
 		in:     "enforcer/policy",
 	},
 	{
+		name:   "models: Mantle has the runtime's prices",
+		breaks: "the ledger has less than AWS's bill",
+		file:   "client/gateway/kind_bedrock.go",
+		old:    `[]string{r.Kind + "/" + r.Region, r.Kind}`,
+		new:    `[]string{"bedrock/" + r.Region, "bedrock"}`,
+		test:   "TestAWSGetsEachModelInItsOwnAPI",
+	},
+	{
 		name:   "models: a discount is not applied",
 		breaks: "the ledger has more than the bill",
 		file:   "fsm/price/call.go",

@@ -19,6 +19,7 @@ type Place = { label: string; placeholder: string; required?: boolean };
 const places: Partial<Record<Kind, { project?: Place; region?: Place }>> = {
   azure: { project: { label: "Resource name", placeholder: "my-resource", required: true }, region: { label: "Data zone, for prices", placeholder: "global, us, eu or us-gov" } },
   bedrock: { region: { label: "Region", placeholder: "us-east-1", required: true } },
+  bedrock_mantle: { region: { label: "Region", placeholder: "us-east-1", required: true } },
   vertex: { project: { label: "Project ID", placeholder: "my-project", required: true }, region: { label: "Location", placeholder: "global, eu or us-east5" } },
 };
 
@@ -56,6 +57,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
   const [aliasesOnly, setAliasesOnly] = useState(!!p?.aliases_only);
   const [translate, setTranslate] = useState(!!p?.translate);
   const [apis, setAPIs] = useState(p?.apis?.join(",") ?? (start.chatOnly ? "chat" : ""));
+  const [gptAPI, setGPTAPI] = useState(p?.gpt_api);
   const [quirks, setQuirks] = useState(Object.entries(p?.quirks ?? {}).map(([name, value]) => `${name} = ${value}`));
   const [sockets, setSockets] = useState<string[]>(p?.websockets ?? []);
   const [priority, setPriority] = useState<number | string>(Number(p?.priority ?? 0));
@@ -80,6 +82,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
     priority: Number(priority) || 0, weight: Number(weight) || undefined, on_hangup: finish, first_byte_timeout_ms: Number(timeout) || undefined,
     translate: translate || undefined, apis: spoken ? spoken.split(",") : undefined, quirks: quirkPairs.length ? Object.fromEntries(quirkPairs) : undefined,
     websockets: sockets.length ? sockets : undefined, ...options.body,
+    gpt_api: translate ? gptAPI : undefined,
     preset: presetID,
     stand_in_prices: standIns || presetID ? standIns : undefined,
   };
@@ -93,6 +96,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
   });
   const cli = `provider set ${quote(id || "ID")}${flags({
     kind, account: own && account, "base-url": body.base_url, project: body.project, region: body.region, "credential-file": credential.value && "-", models: body.models?.join(","), "aliases-only": aliasesOnly, translate, apis: spoken,
+    "gpt-api": body.gpt_api,
     preset: presetID,
     "stand-in-prices": standIns && !seller,
     "no-stand-in-prices": !standIns && !!seller && isHosted,
@@ -158,6 +162,17 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
           {kind !== "demo" && (
             <Check label="Translate for clients of other APIs" checked={translate} onChange={setTranslate}
               description="OpenAI’s and Anthropic’s SDKs, Codex and Claude Code can then all call its models" />
+          )}
+          {translate && kind === "bedrock" && (
+            <Select
+              label="API for GPT"
+              value={gptAPI ?? "openai"}
+              onChange={(v) => setGPTAPI(v === "converse" ? v : "openai")}
+              data={[
+                { value: "openai", label: "OpenAI’s, unchanged" },
+                { value: "converse", label: "Converse, without reasoning effort and prompt cache" },
+              ]}
+            />
           )}
           {translate && (
             <TagsInput label="Quirks" description="What this server needs of a translated call, if Bursar does not know its models" splitChars={[]}
