@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,6 +29,8 @@ type importLiteLLMCmd struct {
 	Files       []string `arg:"" help:"LiteLLM's config.yaml or a ConfigMap with it, and the responses of its list endpoints, in any order; - reads standard input."`
 	DryRun      bool     `help:"Only show what would be imported, and what has no counterpart."`
 	NoProviders bool     `help:"Leave out the providers, guardrails and MCP servers, as when LiteLLM goes on calling them."`
+
+	SharedProviders bool `help:"Import deployments that sign in as the machine although the cluster has other accounts, which can then call them."`
 	AdminFlags
 }
 
@@ -61,11 +64,20 @@ func (c *importLiteLLMCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		export.Read(name, text)
 	}
-	plan := export.Plan(litellm.Options{Account: c.Account, Now: time.Now(), Getenv: os.Getenv, NoProviders: c.NoProviders})
+	options := litellm.Options{Account: c.Account, Now: time.Now(), Getenv: os.Getenv, NoProviders: c.NoProviders}
+	plan := export.Plan(options)
 	if len(plan.Problems) > 0 {
 		return refuseImport(plan.Problems)
 	}
 	return c.With(k, func(s *Conn) error {
+		if !c.SharedProviders && slices.ContainsFunc(plan.Providers, litellm.IsShared) {
+			var err error
+			options.NoSharedProviders, err = hasOtherAccount(ctx, s, c.Account)
+			if err != nil {
+				return err
+			}
+			plan = export.Plan(options)
+		}
 		m := &migration{Conn: s, account: c.Account, plan: plan, live: NewProgress(k.Stderr)}
 		if err := m.compare(ctx); err != nil {
 			return err
@@ -81,6 +93,15 @@ func (c *importLiteLLMCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		return m.report(c.DryRun)
 	})
+}
+
+func hasOtherAccount(ctx context.Context, s *Conn, account string) (bool, error) {
+	for a, err := range s.Accounts(ctx) {
+		if err != nil || a.ID != account {
+			return true, err
+		}
+	}
+	return false, nil
 }
 
 func refuseImport(problems []litellm.Remark) error {

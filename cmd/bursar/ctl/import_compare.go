@@ -42,7 +42,7 @@ type migration struct {
 	entities   []client.Entity
 	policies   []client.Policy
 	budgets    []litellm.Budget
-	endUsers   *client.Default
+	defaults   []client.Default
 	newKeys    []*litellm.Key
 	keys       map[string]client.Key // by digest
 }
@@ -225,16 +225,19 @@ func (m *migration) compareBudgets(ctx context.Context) error {
 			count.New++
 		}
 	}
-	if d := m.plan.EndUsers; d != nil {
-		if _, err = m.Default(ctx, m.account, d.ID); errors.Is(err, client.ErrNotFound) {
-			m.endUsers, err = d, nil
+	for _, d := range m.plan.Defaults {
+		switch _, err := m.Default(ctx, m.account, d.ID); {
+		case errors.Is(err, client.ErrNotFound):
+			m.defaults = append(m.defaults, d)
 			count.New += len(d.Budgets)
-		} else {
+		case err != nil:
+			return err
+		default:
 			count.Existing += len(d.Budgets)
 		}
 	}
 	m.counts = append(m.counts, count)
-	return err
+	return nil
 }
 
 // inUse reports whether Bursar counts a budget's spend itself. LiteLLM's figure may include the same calls then.
@@ -263,9 +266,25 @@ func (m *migration) comparePolicies(ctx context.Context) error {
 }
 
 func (m *migration) compareProviders(ctx context.Context) error {
-	lacks, have, err := missing(m, "providers", m.plan.Providers, m.Providers(ctx, m.account), func(p client.Provider) string { return p.ID })
-	if m.providers = lacks; len(have)+len(lacks) > gateway.MaxProviders {
-		m.problem("account "+m.account, "would have %d providers, and can have %d", len(have)+len(lacks), gateway.MaxProviders)
+	id := func(p client.Provider) string { return p.ID }
+	have, err := stored(m, m.Providers(ctx, m.account), id)
+	if err != nil || len(m.plan.Providers) == 0 {
+		m.counts = append(m.counts, importCount{What: "providers"})
+		return err
+	}
+	shared, err := client.Collect(m.Providers(ctx, ""))
+	var others []string
+	for _, p := range shared {
+		if slices.ContainsFunc(m.plan.Providers, func(x client.Provider) bool { return x.ID == p.ID && litellm.IsShared(x) }) {
+			have[p.ID] = p
+		} else {
+			others = append(others, p.ID)
+		}
+	}
+	m.providers = slices.DeleteFunc(slices.Clone(m.plan.Providers), func(p client.Provider) bool { return have[p.ID].ID != "" })
+	m.counts = append(m.counts, importCount{"providers", len(m.providers), len(m.plan.Providers) - len(m.providers)})
+	if n := len(have) + len(m.providers); n > gateway.MaxProviders {
+		m.problem("account "+m.account, "would have %d providers, and can have %d", n, gateway.MaxProviders)
 	}
 	for _, p := range m.plan.Providers {
 		where := "provider " + p.ID
@@ -279,13 +298,9 @@ func (m *migration) compareProviders(ctx context.Context) error {
 				"A name that it lacks may match another provider's pattern. Delete it and import again to replace it")
 		}
 	}
-	if err != nil || len(m.plan.Providers) == 0 {
-		return err
-	}
-	shared, err := client.Collect(m.Providers(ctx, ""))
-	if len(shared) > 0 {
+	if len(others) > 0 {
 		m.note(litellm.Unlimited, "the cluster", "has providers for all accounts (%s). They serve the names that match nothing in config.yaml, which LiteLLM refuses",
-			strings.Join(mapped(shared, func(p client.Provider) string { return p.ID }), ", "))
+			strings.Join(others, ", "))
 	}
 	return err
 }

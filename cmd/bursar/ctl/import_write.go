@@ -80,7 +80,11 @@ func (m *migration) writePrices(ctx context.Context) error {
 
 func (m *migration) writeProviders(ctx context.Context) error {
 	for _, p := range m.providers {
-		if _, err := m.PutProvider(ctx, m.account, p); err != nil {
+		account := m.account
+		if litellm.IsShared(p) {
+			account = ""
+		}
+		if _, err := m.PutProvider(ctx, account, p); err != nil {
 			return about("provider "+p.ID, err)
 		}
 	}
@@ -116,9 +120,9 @@ func (m *migration) writeTree(ctx context.Context) error {
 			return about("entities", err)
 		}
 	}
-	if m.endUsers != nil {
-		if _, err := m.PutDefault(ctx, m.account, *m.endUsers); err != nil {
-			return about("the default budget of end users", err)
+	for _, d := range m.defaults {
+		if _, err := m.PutDefault(ctx, m.account, d); err != nil {
+			return about("the default budget "+d.ID, err)
 		}
 	}
 	for batch := range slices.Chunk(m.budgets, maxBulk) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -38,6 +39,8 @@ var counterparts = map[string]counterpart{
 	"lm_studio":     {"openai", "", "LM_STUDIO_API_KEY", "LM_STUDIO_API_BASE"},
 	"ollama":        {"openai", "", "OLLAMA_API_KEY", "OLLAMA_API_BASE"},
 	"ollama_chat":   {"openai", "", "OLLAMA_API_KEY", "OLLAMA_API_BASE"},
+
+	"bedrock_mantle": {"bedrock_mantle", "", "BEDROCK_MANTLE_API_KEY AWS_BEARER_TOKEN_BEDROCK", "BEDROCK_MANTLE_API_BASE"},
 
 	"azure_ai":          {"openai", "", "AZURE_AI_API_KEY", "AZURE_AI_API_BASE"},
 	"codestral":         {"openai", "https://codestral.mistral.ai/v1", "CODESTRAL_API_KEY", "CODESTRAL_API_BASE"},
@@ -94,9 +97,10 @@ func (p *planner) adapt(x *client.Provider, d *deployment) {
 	case "bedrock":
 		x.BaseURL = strings.TrimRight(cmp.Or(p.text(d.param("aws_bedrock_runtime_endpoint")), x.BaseURL), "/")
 		x.Region = cmp.Or(p.text(d.param("aws_region_name")), d.region, p.textOr(nil, "AWS_REGION_NAME AWS_REGION"))
-		if x.Credential == "" {
-			x.Credential = p.awsKeys(d.param)
-		}
+		p.signInAtAWS(x, d)
+	case "bedrock_mantle":
+		p.adaptMantle(x, d)
+		p.signInAtAWS(x, d)
 	case "vertex_ai":
 		x.Project = p.textOr(d.param("vertex_project"), "VERTEXAI_PROJECT")
 		x.Region = cmp.Or(p.textOr(d.param("vertex_location"), "VERTEXAI_LOCATION VERTEX_LOCATION"), "us-central1")
@@ -121,9 +125,11 @@ func (p *planner) awsKeys(param func(name string) *setting) string {
 	if id == "" {
 		return ""
 	}
+	role, externalID := p.awsRole(param)
 	return structured(map[string]string{
 		"type": "aws_keys", "access_key_id": id,
 		"secret_access_key": p.textOr(param("aws_secret_access_key"), "AWS_SECRET_ACCESS_KEY"), "session_token": p.textOr(param("aws_session_token"), "AWS_SESSION_TOKEN"),
+		"role_arn": role, "external_id": externalID,
 	})
 }
 
@@ -152,6 +158,23 @@ func (p *planner) useEntra(x *client.Provider, d *deployment) {
 		})
 	} else if hasOwnPrincipal {
 		p.problem(d.where, "needs tenant_id, client_id and client_secret together")
+	} else {
+		p.useAzureIdentity(x, d)
+	}
+}
+
+// mantleHost matches Mantle's own address, which has the region.
+var mantleHost = regexp.MustCompile(`^https://bedrock-mantle\.([a-z0-9-]+)\.api\.aws(/|$)`)
+
+// mantlePath matches what LiteLLM takes off the end of an address of Mantle.
+var mantlePath = regexp.MustCompile(`(/openai|/anthropic)?/v1(/responses|/chat/completions|/messages)?$`)
+
+func (p *planner) adaptMantle(x *client.Provider, d *deployment) {
+	x.BaseURL = mantlePath.ReplaceAllString(x.BaseURL, "")
+	usual := cmp.Or(p.textOr(nil, "BEDROCK_MANTLE_REGION AWS_REGION_NAME AWS_REGION"), "us-east-1")
+	x.Region = cmp.Or(p.text(d.param("aws_region_name")), d.region, usual)
+	if host := mantleHost.FindStringSubmatch(x.BaseURL); host != nil { // a signature must name the host's region
+		x.Region = host[1]
 	}
 }
 

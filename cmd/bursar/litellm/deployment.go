@@ -112,6 +112,10 @@ func (p *planner) split(d *deployment) {
 	} else {
 		d.provider, d.model = makerOf(d.written), d.written
 	}
+	if model, ok := strings.CutPrefix(d.model, "mantle/"); ok && d.provider == "bedrock" {
+		d.provider = "bedrock_mantle"
+		d.model = model
+	}
 	for before := ""; before != d.model; {
 		before = d.model
 		for _, prefix := range routePrefixes[d.provider] {
@@ -119,7 +123,7 @@ func (p *planner) split(d *deployment) {
 				d.model, d.prefixes = rest, append(d.prefixes, prefix)
 			}
 		}
-		if region, model, ok := strings.Cut(d.model, "/"); ok && d.provider == "bedrock" && awsRegion.MatchString(region) {
+		if region, model, ok := strings.Cut(d.model, "/"); ok && strings.HasPrefix(d.provider, "bedrock") && awsRegion.MatchString(region) {
 			d.region, d.model = region, model
 		}
 	}

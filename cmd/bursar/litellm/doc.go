@@ -21,5 +21,7 @@
 //	mcp.go          MCP servers, and which keys may call their tools
 //	providers.go    the providers that serve those names
 //	counterparts.go each provider's address and credential
+//	identity.go     deployments that sign in without a secret
+//	provider_budget.go the providers' budgets
 //	translation.go  the APIs in which they are called
 package litellm

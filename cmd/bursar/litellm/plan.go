@@ -18,6 +18,9 @@ type Options struct {
 	Now         time.Time
 	Getenv      func(string) string // for os.environ/NAME in config.yaml
 	NoProviders bool                // model_list only translates the names of models
+
+	// NoSharedProviders leaves out the deployments that would become providers of the cluster; see IsShared.
+	NoSharedProviders bool
 }
 
 // Plan is everything that an import writes. It may be written only if it has no Problems.
@@ -29,7 +32,7 @@ type Plan struct {
 	Policies   []client.Policy
 	Bound      map[string]string // the policy of an entity
 	Budgets    []Budget          // of entities and end users
-	EndUsers   *client.Default   // nil: end users have no default budget
+	Defaults   []client.Default  // of end users and of providers
 	Keys       []Key
 
 	Prices        []price.Entry // overrides for the deployments that have their own prices
@@ -94,6 +97,8 @@ type planner struct {
 	grants      map[string]grant // by a row's list of models
 	referred    map[string]bool  // the ids of the shared budgets that are imported
 
+	providerIDs map[string][]string // by LiteLLM's name for a provider
+
 	namedGuardrails  []namedGuardrail
 	guardrailIDs     map[string][]string        // by LiteLLM's name
 	guardedProviders map[string]map[string]bool // by that name, the ids of the providers whose deployments list it
@@ -109,7 +114,7 @@ func (e *Export) Plan(o Options) *Plan {
 		Plan:    &Plan{Bound: map[string]string{}, report: report{slices.Clone(e.Notes), slices.Clone(e.Problems)}},
 		Options: o, export: e, made: map[string]*node{}, bindings: map[string]int{},
 		alike: map[string][]int{}, grants: map[string]grant{}, referred: map[string]bool{}, guardrailIDs: map[string][]string{},
-		guardedProviders: map[string]map[string]bool{},
+		guardedProviders: map[string]map[string]bool{}, providerIDs: map[string][]string{},
 	}
 	if len(p.Problems) > 0 { // a row that could not be read would be reported again by all that refer to it
 		return p.Plan
@@ -132,6 +137,7 @@ func (e *Export) Plan(o Options) *Plan {
 		}
 	} else {
 		p.providers()
+		p.providerBudgets()
 	}
 	p.bindGuardrails()
 	p.readMCPServers()

@@ -99,6 +99,7 @@ func (p *planner) serve(x client.Provider, d *deployment, name, model string) {
 		x.ID, x.Aliases, x.PriceAs = p.providerID(x.ID), map[string]string{}, map[string]string{}
 		i, like, p.Providers = len(like), append(like, len(p.Providers)), append(p.Providers, x)
 		p.alike[string(likeness)] = like
+		p.providerIDs[d.provider] = append(p.providerIDs[d.provider], x.ID)
 	}
 	if p.Providers[like[i]].Aliases[name] = model; base != "" {
 		p.Providers[like[i]].PriceAs[model] = base
@@ -172,10 +173,14 @@ func (p *planner) server(d *deployment) (x client.Provider, ok bool) {
 		p.problem(d.where, "has no region; set aws_region_name, or the environment variable AWS_REGION_NAME")
 		return x, false
 	}
+	if IsShared(x) && !p.share(&x, d) {
+		return x, false
+	}
 	if x.Kind == gateway.KindOpenAI && d.provider != "openai" {
 		x.PricePrefix = d.provider
 	}
-	check := gateway.Provider{ID: x.ID, Kind: x.Kind, BaseURL: x.BaseURL, Credential: x.Credential, Headers: x.Headers, Region: x.Region, Project: x.Project, Own: true}
+	check := gateway.Provider{ID: x.ID, Kind: x.Kind, BaseURL: x.BaseURL, Credential: x.Credential, Headers: x.Headers, Region: x.Region, Project: x.Project}
+	check.Own = !IsShared(x)
 	if d.baseModel != "" {
 		check.PriceAs = map[string]string{d.model: d.baseModel}
 	}
