@@ -277,7 +277,8 @@ func (r *Reply) send(p *part) {
 	if r.begin(value{}); !p.opened && r.streamWriter != nil {
 		r.streamWriter.open(&r.out, p)
 	}
-	if p.opened = true; r.streamWriter == nil || p.custom || p.search || p.sent == p.ready {
+	p.opened = true
+	if r.streamWriter == nil || p.custom || p.search || p.sent == p.ready {
 		return
 	}
 	r.streamWriter.delta(&r.out, p, p.content[p.sent:p.ready])

@@ -42,7 +42,7 @@ type migration struct {
 	entities   []client.Entity
 	policies   []client.Policy
 	budgets    []litellm.Budget
-	defaults   []client.Default
+	endUsers   *client.Default
 	newKeys    []*litellm.Key
 	keys       map[string]client.Key // by digest
 }
@@ -225,19 +225,16 @@ func (m *migration) compareBudgets(ctx context.Context) error {
 			count.New++
 		}
 	}
-	for _, d := range m.plan.Defaults {
-		switch _, err := m.Default(ctx, m.account, d.ID); {
-		case errors.Is(err, client.ErrNotFound):
-			m.defaults = append(m.defaults, d)
+	if d := m.plan.EndUsers; d != nil {
+		if _, err = m.Default(ctx, m.account, d.ID); errors.Is(err, client.ErrNotFound) {
+			m.endUsers, err = d, nil
 			count.New += len(d.Budgets)
-		case err != nil:
-			return err
-		default:
+		} else {
 			count.Existing += len(d.Budgets)
 		}
 	}
 	m.counts = append(m.counts, count)
-	return nil
+	return err
 }
 
 // inUse reports whether Bursar counts a budget's spend itself. LiteLLM's figure may include the same calls then.

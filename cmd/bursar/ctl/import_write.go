@@ -120,9 +120,9 @@ func (m *migration) writeTree(ctx context.Context) error {
 			return about("entities", err)
 		}
 	}
-	for _, d := range m.defaults {
-		if _, err := m.PutDefault(ctx, m.account, d); err != nil {
-			return about("the default budget "+d.ID, err)
+	if m.endUsers != nil {
+		if _, err := m.PutDefault(ctx, m.account, *m.endUsers); err != nil {
+			return about("the default budget of end users", err)
 		}
 	}
 	for batch := range slices.Chunk(m.budgets, maxBulk) {

@@ -18,7 +18,8 @@ func IsShared(x client.Provider) bool {
 
 // awsRole returns the role that a deployment's or a guardrail's keys assume, or nothing.
 func (p *planner) awsRole(param func(name string) *setting) (arn, externalID string) {
-	if arn = p.textOr(param("aws_role_name"), "AWS_ROLE_NAME"); arn == "" {
+	arn = p.textOr(param("aws_role_name"), "AWS_ROLE_NAME")
+	if arn == "" {
 		return "", ""
 	}
 	return arn, p.textOr(param("aws_external_id"), "AWS_EXTERNAL_ID")

@@ -66,7 +66,4 @@ router_settings:
 	if diff := cmp.Diff(want, got); diff != "" || len(p.Problems) > 0 {
 		t.Error(diff, p.Problems)
 	}
-	if d := p.Defaults; len(d) != 1 || len(d[0].Budgets) != 2 || d[0].Budgets[0].Limit != nil {
-		t.Errorf("the defaults are %+v", d)
-	}
 }

@@ -32,7 +32,7 @@ type Plan struct {
 	Policies   []client.Policy
 	Bound      map[string]string // the policy of an entity
 	Budgets    []Budget          // of entities and end users
-	Defaults   []client.Default  // of end users and of providers
+	EndUsers   *client.Default   // nil: end users have no default budget
 	Keys       []Key
 
 	Prices        []price.Entry // overrides for the deployments that have their own prices

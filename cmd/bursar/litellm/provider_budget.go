@@ -1,17 +1,10 @@
 package litellm
 
-import (
-	"slices"
-
-	"github.com/bursar-dev/bursar/client"
-)
-
-const subjectProvider = "bursar_provider"
+import "github.com/bursar-dev/bursar/client"
 
 // providerBudgets plans provider_budget_config. LiteLLM has one budget for all its deployments at a provider such as azure.
 // If they become several providers, each gets an equal part, so that their sum stays within the limit.
 func (p *planner) providerBudgets() {
-	all := client.Default{ID: "litellm-providers", Subject: subjectProvider}
 	for _, s := range p.members(p.config.top.get("router_settings", "provider_budget_config")) {
 		ids := p.providerIDs[s.name]
 		limit, _ := p.number(firstOf(s.get("budget_limit"), s.get("max_budget")), 0)
@@ -32,15 +25,8 @@ func (p *planner) providerBudgets() {
 		b.Entity = p.Account
 		b.Limit = new(*b.Limit / int64(len(ids)))
 		for _, id := range ids {
-			b.Subject = subjectProvider + ":" + id
+			b.Subject = client.SubjectProvider + ":" + id
 			p.Budgets = append(p.Budgets, b)
 		}
-		b.Limit = nil // the default only makes the account count each provider
-		if !slices.ContainsFunc(all.Budgets, func(other client.Budget) bool { return other.Cadence.Period() == b.Cadence.Period() }) {
-			all.Budgets = append(all.Budgets, b.terms())
-		}
-	}
-	if len(all.Budgets) > 0 {
-		p.Defaults = append(p.Defaults, all)
 	}
 }

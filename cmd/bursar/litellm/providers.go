@@ -179,8 +179,10 @@ func (p *planner) server(d *deployment) (x client.Provider, ok bool) {
 	if x.Kind == gateway.KindOpenAI && d.provider != "openai" {
 		x.PricePrefix = d.provider
 	}
-	check := gateway.Provider{ID: x.ID, Kind: x.Kind, BaseURL: x.BaseURL, Credential: x.Credential, Headers: x.Headers, Region: x.Region, Project: x.Project}
-	check.Own = !IsShared(x)
+	check := gateway.Provider{
+		ID: x.ID, Kind: x.Kind, BaseURL: x.BaseURL, Region: x.Region, Project: x.Project,
+		Credential: x.Credential, Headers: x.Headers, Own: !IsShared(x),
+	}
 	if d.baseModel != "" {
 		check.PriceAs = map[string]string{d.model: d.baseModel}
 	}

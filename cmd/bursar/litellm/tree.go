@@ -299,11 +299,10 @@ func (p *planner) endUsers() {
 	}
 	defaults := p.budgets(usual)
 	if len(defaults) > 0 {
-		d := client.Default{ID: "litellm-end-users", Subject: "end_user"}
+		p.EndUsers = &client.Default{ID: "litellm-end-users", Subject: "end_user"}
 		for _, b := range defaults {
-			d.Budgets = append(d.Budgets, b.terms())
+			p.EndUsers.Budgets = append(p.EndUsers.Budgets, b.terms())
 		}
-		p.Defaults = append(p.Defaults, d)
 	}
 	for _, id := range p.export.sorted(kindEndUser) {
 		r := p.withTable(p.export.rows[kindEndUser][id])

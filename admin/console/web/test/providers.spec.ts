@@ -57,7 +57,7 @@ test("a cloud's preset asks for its own fields, and a provider that fails shows 
   const page = await open(`/${account}/providers?new=provider`);
   const dialog = page.getByRole("dialog");
   await dialog.getByRole("combobox", { name: "Provider" }).click();
-  await page.getByRole("option", { name: "Amazon Bedrock" }).click();
+  await page.getByRole("option", { name: "Amazon Bedrock", exact: true }).click();
   await dialog.getByText("More options").click();
   await dialog.getByText("Only for this account").click();
   await expect(dialog.getByRole("button", { name: "Test and save" })).toBeDisabled();

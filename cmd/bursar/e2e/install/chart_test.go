@@ -70,7 +70,7 @@ func TestTheChartPassesLintAndHasTheAlertRules(t *testing.T) {
 func TestTheChartsUserCanBeChangedOrLeftToThePlatform(t *testing.T) {
 	t.Parallel()
 	for values, want := range map[string]string{
-		"image.tag=1":                     "runAsUser: 65532 runAsGroup: 65532 fsGroup: 65532",
+		"image.tag=one":                   "runAsUser: 65532 runAsGroup: 65532 fsGroup: 65532",
 		"user.id=1000680000,user.group=0": "runAsUser: 1000680000 runAsGroup: 0 fsGroup: 0",
 		"user.id=null,user.group=null":    "",
 	} {

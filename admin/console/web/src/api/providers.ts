@@ -70,12 +70,13 @@ export function takes({ provider: p, as }: Answering, client: ClientAPI): "nativ
   const openAI = client !== "messages" && (!p.apis?.length || p.apis.includes(client));
   const messages = client === "messages";
   const gpt = /^([a-z-]+\.)?openai\.gpt-(?!oss)/.test(as);
+  const forwardsGPT = gpt && p.gpt_api !== "converse";
   const onlyChatAtMantle = !gpt && !p.apis?.length && !/^(xai\.|google\.gemma-4|openai\.gpt-oss-\d)/.test(as);
-  const mayBeClaude = claude || (as.startsWith("arn:") && !priced);
+  const isUnknownARN = as.startsWith("arn:") && !priced;
   const native: Record<string, boolean> = {
     demo: true, openai: openAI, anthropic: messages, gemini: client === "chat" && !p.translate, vertex: messages && claude,
     azure: p.translate ? (claude ? messages : openAI) : messages ? claude : openAI,
-    bedrock: messages ? mayBeClaude : gpt && p.gpt_api !== "converse",
+    bedrock: messages ? claude || isUnknownARN : forwardsGPT,
     bedrock_mantle: claude ? messages : openAI && !(client === "responses" && onlyChatAtMantle),
   };
   return native[p.kind] ? "native" : p.translate ? "translated" : undefined;
