@@ -49,7 +49,7 @@ func (h hop) toOpenAI() bool {
 	if h.request != nil {
 		return h.request.Endpoint.Dialect == provider.OpenAI
 	}
-	return strings.HasPrefix(h.path(), "/v1/responses/")
+	return strings.HasPrefix(h.path(), "/v1/responses")
 }
 
 func (p *Provider) validateGPTAPI(bad func(field, format string, a ...any)) {

@@ -3,6 +3,7 @@ package gateway
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -103,4 +104,20 @@ func TestMantleGetsOnlyItsBetas(t *testing.T) {
 			t.Errorf("the provider got %+v", got)
 		}
 	})
+}
+
+func TestAStoredResponseIsAskedForWhereItWasMade(t *testing.T) {
+	for _, c := range []struct{ kind, model, want string }{
+		{KindBedrock, "us.openai.gpt-9", "https://bedrock-runtime.eu-west-1.amazonaws.com/openai"},
+		{KindBedrockMantle, "openai.gpt-9", "https://bedrock-mantle.eu-west-1.api.aws/openai"},
+		{KindBedrockMantle, "openai.gpt-oss-120b", "https://bedrock-mantle.eu-west-1.api.aws"},
+	} {
+		for _, path := range []string{"/v1/responses", "/v1/responses/resp_1"} { // a restarted gateway adds the id later
+			to := route{Provider: &Provider{Kind: c.kind, Region: "eu-west-1"}, model: c.model}
+			out, err := outgoing(t.Context(), httptest.NewRequest(http.MethodGet, path, nil), to)
+			if err != nil || out.URL.String() != c.want+path {
+				t.Errorf("%+v: %v, %v", c, out, err)
+			}
+		}
+	}
 }
