@@ -113,6 +113,7 @@ func (g *Gateway) models(w http.ResponseWriter, r *http.Request) {
 func (g *Gateway) allowed(r *http.Request, who client.CheckRequest, names []name) (allowed []string, err error) {
 	const most = 100 // checks at once
 	who.Usage = client.Usage{"requests": 0}
+	who.Explain = true // it only asks, so no refusal is listed
 	for len(names) > 0 {
 		some := names[:min(len(names), most)]
 		names = names[len(some):]

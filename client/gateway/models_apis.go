@@ -38,7 +38,6 @@ func (g *Gateway) serveModelAPIs(w http.ResponseWriter, r *http.Request, who cli
 	models = slices.Compact(models)
 	models = models[:min(len(models), maxListedModels)]
 
-	who.Explain = true // it only asks, so no refusal is listed
 	apis := map[string][]string{}
 	for _, api := range conversationAPIs {
 		allowed, err := g.allowed(r, who, routedNames(providers, provider.Match(api.path), models))
