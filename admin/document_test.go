@@ -130,6 +130,8 @@ var contract = []string{
 	"GET /v1/mcp-server-health",
 	"GET /v1/accounts/{account}/mcp-server-health",
 	"GET /v1/accounts/{account}/guardrail-health",
+	"GET /v1/sink-health",
+	"GET /v1/accounts/{account}/sink-health",
 	"GET /v1/accounts/{account}/sinks",
 	"GET /v1/accounts/{account}/sinks/{id}",
 	"PUT /v1/accounts/{account}/sinks/{id}",

@@ -192,6 +192,8 @@ var roleMatrix = []roleCase{
 	{"POST", "/v1/accounts/acme/guardrails/{sink}/test", `{"guardrail":{"type":"http"}}`, 403, 403, 400, 400, 403, 403, 400, 404},
 	{"GET", "/v1/mcp-server-health", "", 403, 200, 200, 200, 403, 403, 403, 403},
 	{"GET", "/v1/accounts/acme/mcp-server-health", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"GET", "/v1/sink-health", "", 403, 200, 200, 200, 403, 403, 403, 403},
+	{"GET", "/v1/accounts/acme/sink-health", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/guardrail-health", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/guardrails", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/guardrails/{sink}", "", 403, 200, 200, 200, 403, 200, 200, 404},

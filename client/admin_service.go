@@ -127,6 +127,7 @@ func (a *Admin) DeleteGuardrail(ctx context.Context, account, id string) error {
 const (
 	ServiceMCPServer = "mcp_server"
 	ServiceGuardrail = "guardrail"
+	ServiceSink      = "sink"
 )
 
 // MCPServerTrial is the request of an MCP server's connection test.
@@ -157,7 +158,7 @@ type MCPTool struct {
 	USD         *int64 `json:"usd,omitempty" doc:"nano-dollars for each call, at the tested prices; absent: it has no price"`
 }
 
-// ServiceHealth is how requests to an MCP server or a guardrail's service have gone in the last hour, at all gateways.
+// ServiceHealth is how requests to an MCP server, a guardrail's service or a sink have gone in the last hour, at all gateways.
 type ServiceHealth struct {
 	ID           string     `json:"id"`
 	Own          bool       `json:"own" doc:"the service is the account's own, not the cluster's"`
@@ -168,6 +169,8 @@ type ServiceHealth struct {
 	LatencyP95MS int64      `json:"latency_p95_ms"`
 	LastError    string     `json:"last_error,omitempty" doc:"its cause"`
 	LastErrorAt  *time.Time `json:"last_error_at,omitempty"`
+
+	Dropped int64 `json:"dropped,omitempty" doc:"of a sink: the records that it will never get"`
 }
 
 // TestMCPServer has a node list the tools of an account's MCP server; account "": of the whole cluster's. With
@@ -191,4 +194,13 @@ func (a *Admin) MCPServerHealth(ctx context.Context, account string) iter.Seq2[S
 // GuardrailHealth lists the guardrails whose services were asked about an account's calls in the last hour.
 func (a *Admin) GuardrailHealth(ctx context.Context, account string) iter.Seq2[ServiceHealth, error] {
 	return pages[ServiceHealth](ctx, a, accountPath(account)+"/guardrail-health", url.Values{})
+}
+
+// SinkHealth lists an account's sinks to which records were sent in the last hour; account "": those that providers
+// files have for all accounts.
+func (a *Admin) SinkHealth(ctx context.Context, account string) iter.Seq2[ServiceHealth, error] {
+	if account == "" {
+		return pages[ServiceHealth](ctx, a, "/v1/sink-health", url.Values{})
+	}
+	return pages[ServiceHealth](ctx, a, accountPath(account)+"/sink-health", url.Values{})
 }

@@ -256,8 +256,10 @@ type ProviderReport struct {
 	Failing     bool      `json:"failing,omitempty"`      // the last request was an error
 	PausedUntil time.Time `json:"paused_until,omitzero"`
 
-	// Service is ServiceMCPServer or ServiceGuardrail if Provider is the id of one. Nodes of 0.4.0 refuse such a report.
+	// Service is ServiceMCPServer, ServiceGuardrail or ServiceSink if Provider is the id of one. A node refuses a
+	// service that it does not know.
 	Service string `json:"service,omitempty"`
+	Dropped int64  `json:"dropped,omitempty"` // of a sink: records that it will never get
 }
 
 // ReportProviders gives the answering node 1 to 100 reports. It needs a token for all accounts.

@@ -60,6 +60,7 @@ type ProviderStats struct {
 	CauseAt     int64     `msgpack:"a"`
 
 	Service string `msgpack:"s,omitempty"` // as in client.ProviderReport; empty: it is a provider of models
+	Dropped int64  `msgpack:"d,omitempty"` // likewise
 
 	// Requests and Errors as of At, where each counts half as much after every recentHalfLife.
 	RecentRequests float64 `msgpack:"q,omitempty"`
@@ -87,6 +88,7 @@ func (s *ProviderStats) addRecent(more *ProviderStats) {
 func (s *ProviderStats) add(more *ProviderStats) {
 	s.addRecent(more)
 	s.Service = more.Service
+	s.Dropped += more.Dropped
 	s.Provider, s.Own, s.Requests, s.Errors = more.Provider, more.Own, s.Requests+more.Requests, s.Errors+more.Errors
 	for i, n := range more.Latencies {
 		s.Latencies[i] += n

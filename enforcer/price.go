@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -104,6 +105,22 @@ func (e *Enforcer) priceEvent(ev *fsm.Event, sc *scratch) error {
 		sc.set(unitUSD, ev.Usage[i].Amount)
 	}
 	return nil
+}
+
+// Cost returns the usd that an event gets if it is recorded now, or nil if it has no price. Errors: ErrUnavailable.
+func (e *Enforcer) Cost(ev fsm.Event) (*int64, error) {
+	ev.At = cmp.Or(ev.At, e.now())
+	p, err := e.pricesAt(ev.At)
+	if err != nil {
+		return nil, err
+	}
+	pricer := e.pricer(p)
+	isPriced := pricer.Price(&ev) == nil
+	at := slices.IndexFunc(ev.Usage, func(q fsm.Quantity) bool { return q.Capability == fsm.CapUSD })
+	if !isPriced || at < 0 {
+		return nil, nil
+	}
+	return &ev.Usage[at].Amount, nil
 }
 
 func (e *Enforcer) pricer(p *pricing) fsm.Pricer {

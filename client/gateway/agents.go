@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/internal/attempt"
 )
 
 // Some coding agents ignore X-Should-Retry, or hide the message of an ordinary refusal. Each gets the form
@@ -65,7 +66,7 @@ func forCodex(resp *http.Response) {
 		return
 	}
 	resets, _ := time.Parse(time.RFC3339, resp.Header.Get(client.HeaderResetsAt))
-	if wait, isStated := retryAfter(resp.Header); isStated {
+	if wait, isStated := attempt.RetryAfter(resp.Header); isStated {
 		resets = time.Now().Add(wait)
 	}
 	rewriteError(resp, func(e map[string]any) {

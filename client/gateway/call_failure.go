@@ -3,7 +3,6 @@ package gateway
 import (
 	"cmp"
 	"net/http"
-	"strconv"
 	"time"
 
 	"github.com/bursar-dev/bursar/client/internal/attempt"
@@ -159,19 +158,7 @@ func (a *providerAttempt) readBody() bool {
 func (a *providerAttempt) readRateLimit(resp *http.Response) {
 	if vendorerror.LacksCredit(peekUpTo(resp, maxErrorHead)) {
 		a.reading.Cause = vendorerror.OutOfCredit
-	} else if wait, isNamed := retryAfter(resp.Header); isNamed {
+	} else if wait, isNamed := attempt.RetryAfter(resp.Header); isNamed {
 		a.RetryAfter = max(wait, time.Millisecond)
 	}
-}
-
-// retryAfter reads the headers that the vendors' SDKs do.
-func retryAfter(h http.Header) (wait time.Duration, isNamed bool) {
-	if ms, err := strconv.ParseUint(h.Get("Retry-After-Ms"), 10, 32); err == nil {
-		return time.Duration(ms) * time.Millisecond, true
-	}
-	if wait, err := time.ParseDuration(h.Get("Retry-After") + "s"); err == nil {
-		return wait, wait >= 0
-	}
-	at, err := http.ParseTime(h.Get("Retry-After"))
-	return time.Until(at), err == nil
 }

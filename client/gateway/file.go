@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -113,10 +114,16 @@ type content struct {
 	sinks []Sink
 }
 
-// fileSink is a sink as a file writes it.
+// fileSink is a sink as a file writes it. Its settings mean what those of client.Sink do.
 type fileSink struct {
-	Sink    `yaml:",inline"`
-	Privacy *bool `yaml:"privacy"` // false: prompts and answers go along; nil: true
+	ID      string            `yaml:"id"`
+	Account string            `yaml:"account"`
+	Type    string            `yaml:"type"`
+	URL     string            `yaml:"url"`
+	Headers map[string]string `yaml:"headers"`
+	Entity  string            `yaml:"entity"`
+	Sample  *float64          `yaml:"sample"`  // 0: no call; nil: all
+	Privacy *bool             `yaml:"privacy"` // false: prompts and answers go along; nil: true
 }
 
 // fromEnvironment replaces $NAME by what the environment has.
@@ -162,11 +169,14 @@ func parseFile(text []byte) (*content, error) {
 		}
 		seen[p.ID] = true
 	}
-	for i := range c.Sinks {
-		s := &c.Sinks[i].Sink
-		s.Content = c.Sinks[i].Privacy != nil && !*c.Sinks[i].Privacy
+	for _, x := range c.Sinks {
+		s := Sink{ID: x.ID, Account: x.Account, Type: x.Type, URL: x.URL, Headers: x.Headers, Entity: x.Entity}
+		s.Content = x.Privacy != nil && !*x.Privacy
+		s.Sample = *cmp.Or(x.Sample, new(1.0))
 		errs = append(errs, s.Validate(), headersFromEnvironment("sink "+s.ID, s.Headers))
-		c.sinks = append(c.sinks, *s)
+		if s.Sample > 0 { // a Sink takes 0 for all
+			c.sinks = append(c.sinks, s)
+		}
 	}
 	return c, errors.Join(errs...)
 }

@@ -1,15 +1,17 @@
 package gateway
 
 import (
+	"errors"
 	"net/http"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/internal/export"
 	"github.com/bursar-dev/bursar/client/internal/guardrail"
 	"github.com/bursar-dev/bursar/client/internal/routing"
 )
 
-// MCP servers and guardrails have their health reported as providers do. A request counts only if it shows something
+// MCP servers, guardrails and sinks have their health reported as providers do. A request counts only if it shows something
 // about the service, and it is an error only if the service is to blame.
 
 // reportScan reports a scan that has asked the guardrail's service. A finding is no error.
@@ -19,6 +21,20 @@ func (g *Gateway) reportScan(account string, o guardrail.Outcome) {
 			Account: account, Service: client.ServiceGuardrail, ID: o.Guardrail, Own: true, Latency: o.Took, Cause: oneLine(o.Cause, maxCause),
 		})
 	}
+}
+
+// reportDelivery reports a request to a sink.
+func (g *Gateway) reportDelivery(d export.Delivery) {
+	o := routing.ServiceOutcome{
+		Account: d.Sink.Account, Service: client.ServiceSink, ID: d.Sink.ID, Own: d.Sink.Account != "",
+		Latency: d.Took, Dropped: d.Dropped,
+	}
+	if refusal, responded := errors.AsType[*export.Refusal](d.Err); responded {
+		o.Cause = refusal.Error()
+	} else if d.Err != nil {
+		o.Cause = causeOf(d.Err)
+	}
+	g.health.RecordService(o)
 }
 
 // mcpHealth is what one exchange has shown about its server.

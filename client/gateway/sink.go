@@ -3,6 +3,7 @@ package gateway
 import (
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"net/url"
 	"strings"
@@ -53,14 +54,14 @@ func (s *Sink) Validate() error {
 	if u, err := url.Parse(s.URL); err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" {
 		errs = append(errs, fmt.Errorf("sink %s: url: give a URL like https://example.com/calls", s.ID))
 	}
-	if s.Sample < 0 || s.Sample > 1 {
+	if s.Sample < 0 || s.Sample > 1 || math.IsNaN(s.Sample) {
 		errs = append(errs, fmt.Errorf("sink %s: sample: give a sample rate from 0 to 1", s.ID))
 	}
 	return errors.Join(errs...)
 }
 
-// Told is one call as a sink hears of it: the JSON that docs/gateway.md describes under "Log export". Prompt and
-// Answer are there only with Sink.Content.
+// Told is one call as a sink hears of it: the JSON that docs/gateway.md describes under "Log export". Its texts
+// are there only with Sink.Content.
 type Told export.Record
 
 // exportSinks returns sinks as package export has them.
@@ -70,6 +71,14 @@ func exportSinks(sinks []Sink) []export.Sink {
 		all[i] = export.Sink(s)
 	}
 	return all
+}
+
+func (g *Gateway) newExporter() *export.Exporter {
+	x := export.New(g.outbound, g.log, func(why string, calls int) { g.metrics.untold.WithLabelValues(why).Add(float64(calls)) })
+	x.Costs = g.opts.Client.Costs
+	x.Sinks = func(account string) []export.Sink { return exportSinks(g.opts.Sinks.Sinks(account)) }
+	x.Delivered = g.reportDelivery
+	return x
 }
 
 // beginRecord opens the record of an admitted call, or returns nil if no sink wants one.

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/internal/attempt"
@@ -19,6 +20,7 @@ import (
 type Watcher struct {
 	sinks    []export.Sink
 	exporter *export.Exporter
+	cluster  atomic.Pointer[client.Client] // of the latest call; it prices the records
 }
 
 // NewWatcher returns a value for client.Transport.Watcher. The error says what is wrong with a sink.
@@ -28,11 +30,16 @@ func NewWatcher(log *slog.Logger, sinks ...Sink) (*Watcher, error) {
 			return nil, err
 		}
 	}
-	return &Watcher{exportSinks(sinks), export.New(http.DefaultTransport, log, func(string, int) {})}, nil
+	w := &Watcher{sinks: exportSinks(sinks), exporter: export.New(http.DefaultTransport, log, func(string, int) {})}
+	w.exporter.Costs = func(ctx context.Context, events []client.Event) ([]*int64, error) {
+		return w.cluster.Load().Costs(ctx, events)
+	}
+	return w, nil
 }
 
 // Began implements client.Watcher.
 func (w *Watcher) Began(r *provider.Request, call *client.Governed) func(*http.Response) {
+	w.cluster.Store(call.Client())
 	e, by := call.Event(), r.Endpoint.Dialect.String()
 	if hasSecret([]byte(e.Key)) || mayBeImported(e.Key) { // a program names its key by the secret
 		e.Key = ""

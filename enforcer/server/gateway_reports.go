@@ -136,13 +136,14 @@ func (s *server) providerHealth(r *request) *problem {
 			maxReports, fsm.MaxIDBytes, maxReportCause, maxReportSamples)}})
 	}
 	if slices.ContainsFunc(in.Items, func(x client.ProviderReport) bool {
-		return !slices.Contains([]string{"", client.ServiceMCPServer, client.ServiceGuardrail}, x.Service)
+		return !slices.Contains([]string{"", client.ServiceMCPServer, client.ServiceGuardrail, client.ServiceSink}, x.Service)
 	}) {
-		return invalidFields([]fsm.FieldError{{Field: "items", Message: "service must be mcp_server or guardrail, or be left out"}})
+		return invalidFields([]fsm.FieldError{{Field: "items", Message: "service must be mcp_server, guardrail or sink, or be left out"}})
 	}
 	now := s.e.Wall(time.Now())
 	for _, x := range in.Items {
 		stats := enforcer.ProviderStats{Service: x.Service, Provider: x.Provider, Own: x.Own, Requests: x.Requests, Errors: x.Errors, At: now, Failing: x.Failing}
+		stats.Dropped = min(max(x.Dropped, 0), maxReportRequests)
 		if x.Errors > 0 {
 			stats.Cause, stats.CauseAt = x.Cause, now
 		}

@@ -2,14 +2,19 @@ package server
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 )
 
 // pathQuotes is for gateways, which quote every call that ends and send those of a moment together.
 const pathQuotes = "/v1/gateway/quotes"
+
+// pathCosts is for gateways, whose log exports have each call's cost.
+const pathCosts = "/v1/gateway/costs"
 
 // quote answers POST /v1/quote: what usage of a model costs at the present prices. It decides
 // nothing and charges nothing.
@@ -52,6 +57,25 @@ func (s *server) quotes(r *request) (failed *problem) {
 		r.send(fasthttp.StatusOK)
 	}
 	return failed
+}
+
+// costs reads events as ingest does, and answers with the usd of each. It records nothing.
+func (s *server) costs(r *request) *problem {
+	items, err := r.parser.events(r.ctx.Request.Body(), r.msgpack, s.e.Wall(time.Now()))
+	if p := r.wrong(err); p != nil {
+		return p
+	}
+	out := client.List[*int64]{Items: make([]*int64, len(items))}
+	for i := range items {
+		if items[i].Code != "" {
+			continue
+		}
+		out.Items[i], err = s.e.Cost(*items[i].Event)
+		if err != nil {
+			return s.problem(err, "")
+		}
+	}
+	return r.sendJSON(out)
 }
 
 // writeQuote prices the call that the parser has read last.

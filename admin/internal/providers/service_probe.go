@@ -56,6 +56,7 @@ func wireServiceHealth(s *enforcer.ProviderStats) client.ServiceHealth {
 	return client.ServiceHealth{
 		ID: h.Provider, Own: h.Own, Status: h.Status, Requests: h.Requests, Errors: h.Errors,
 		LatencyP50MS: h.LatencyP50MS, LatencyP95MS: h.LatencyP95MS, LastError: h.LastError, LastErrorAt: h.LastErrorAt,
+		Dropped: s.Dropped,
 	}
 }
 

@@ -29,6 +29,19 @@ func (h *Handlers) sinkRoutes() {
 		Summary: "Create or change a log export (sink): metadata, and content only with privacy false", Reach: api.OfAccount, Needs: "content:write"}, h.putSink)
 	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-sink", Tag: "providers",
 		Summary: "Delete a log export (sink)", Reach: api.OfAccount, Needs: "content:write"}, h.deleteSink)
+
+	type health = api.Response[client.List[client.ServiceHealth]]
+	const summary = "Errors, latency and dropped records in the last hour, which nodes keep in memory, of "
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/sink-health", ID: "list-account-sink-health",
+		Tag: "providers", Summary: summary + "an account's log exports", Reach: api.OfAccount, Needs: "content:read"},
+		func(ctx context.Context, in *api.AccountInput) (*health, error) {
+			return listHealth(ctx, h, in.Account, client.ServiceSink, wireServiceHealth)
+		})
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/sink-health", ID: "list-sink-health",
+		Tag: "providers", Summary: summary + "the log exports that providers files have for all accounts", Reach: api.OfAll},
+		func(ctx context.Context, _ *struct{}) (*health, error) {
+			return listHealth(ctx, h, "", client.ServiceSink, wireServiceHealth)
+		})
 }
 
 type putSinkInput struct {

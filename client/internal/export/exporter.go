@@ -2,12 +2,14 @@ package export
 
 import (
 	"context"
+	"encoding/json"
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/internal/attempt"
@@ -17,19 +19,31 @@ import (
 const (
 	maxContent = 64 << 10 // bytes, of a prompt and of a response
 	maxOpen    = 26_000   // calls under way that have a record, shared fairly among accounts
+
+	pathSpeech = "/v1/audio/speech" // its response is sound
 )
 
 // Exporter sends records to sinks. It is safe for concurrent use.
 type Exporter struct {
+	// Set these before the first call. Each may be nil.
+	Costs     func(context.Context, []client.Event) ([]*int64, error) // as Client.Costs
+	Sinks     func(account string) []Sink                             // as they are now
+	Delivered func(Delivery)
+
 	http http.RoundTripper
 	log  *slog.Logger
 	lost func(why string, calls int)
 
-	places  fair.Quota // in calls
-	mu      sync.Mutex
-	calls   map[string]*Call // by event
-	queues  map[string]*queue
-	closing chan struct{}
+	places      fair.Quota // in calls
+	mu          sync.Mutex
+	calls       map[string]*Call // by event
+	queues      map[destination]*queue
+	queuedBytes int
+
+	sendingBytes atomic.Int64 // of the batches that are being sent
+
+	open    context.Context // ends when Close begins
+	close   context.CancelFunc
 	ctx     context.Context // of all requests; ends when Close runs out of time
 	abandon context.CancelFunc
 	ended   sync.WaitGroup
@@ -37,7 +51,8 @@ type Exporter struct {
 
 // New returns an Exporter. lost hears of records that are dropped, because a queue is "full" or a delivery has "failed".
 func New(over http.RoundTripper, log *slog.Logger, lost func(why string, calls int)) *Exporter {
-	x := &Exporter{http: over, log: log, lost: lost, calls: map[string]*Call{}, queues: map[string]*queue{}, closing: make(chan struct{})}
+	x := &Exporter{http: over, log: log, lost: lost, calls: map[string]*Call{}, queues: map[destination]*queue{}}
+	x.open, x.close = context.WithCancel(context.Background())
 	x.ctx, x.abandon = context.WithCancel(context.Background())
 	return x
 }
@@ -49,6 +64,8 @@ type Call struct {
 	record   Record
 	sinks    []Sink
 	content  bool // some sink wants the prompt and the response
+	answer   answerText
+	unpriced *client.Event // what the call's cost follows from; nil: it has cost nothing
 
 	ended, settled bool // under the exporter's lock
 }
@@ -74,6 +91,9 @@ func (x *Exporter) Begin(sinks []Sink, e client.Event, chain []string, endpoint 
 	if c.content {
 		body := prompt()
 		c.record.Prompt, c.record.Truncated = string(body[:min(len(body), maxContent)]), len(body) > maxContent
+		question := questionOf(body)
+		c.record.Question = question.String()
+		c.record.TextTruncated = question.isCut
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -97,6 +117,9 @@ func (c *Call) Keep(piece []byte) {
 	left := maxContent - len(r.Answer)
 	r.Truncated = r.Truncated || len(piece) > left
 	r.Answer += string(piece[:min(len(piece), left)])
+	if r.Endpoint != pathSpeech {
+		c.answer.write(piece)
+	}
 }
 
 // End adds the outcome of the call's last attempt. A call without success has cost nothing, unless it was settled before.
@@ -104,8 +127,11 @@ func (c *Call) End(o *attempt.Outcome) {
 	if c == nil {
 		return
 	}
+	c.answer.end()
 	c.exporter.complete(c.record.Event, func(c *Call) {
 		r := &c.record
+		r.AnswerText = c.answer.text.String()
+		r.TextTruncated = r.TextTruncated || c.answer.text.isCut
 		r.Provider, r.Kind, r.Status, r.Error, r.TookMS = o.Provider, o.Kind, o.Status, o.Failure, o.Took.Milliseconds()
 		if c.ended = true; o.Succeeded() {
 			r.FirstMS = o.FirstByte.Milliseconds()
@@ -125,7 +151,9 @@ func (x *Exporter) Settled(e client.Event) {
 		r.Usage, r.Metadata, r.Model, r.ServedModel, r.Basis = e.Usage, e.Metadata, e.Model, e.ServedModel, e.Basis
 		r.ServiceTier, r.Speed, r.Region, r.Size, r.Quality = e.ServiceTier, e.Speed, e.Region, e.Size, e.Quality
 		r.Parts, r.CostStated, r.Uncertain = e.Parts, e.CostStated, e.Uncertain
-		if c.settled = true; len(e.Uncertain) > 0 {
+		c.unpriced = new(e)
+		c.settled = true
+		if len(e.Uncertain) > 0 {
 			r.ProviderUsage = e.ProviderUsage
 		}
 	})
@@ -148,11 +176,14 @@ func (x *Exporter) complete(event string, change func(*Call)) {
 	delete(x.calls, event)
 	x.places.Give(c.record.Account, 1)
 	for _, s := range c.sinks {
-		r := c.record
-		if !s.Content {
-			r.Prompt, r.Answer, r.Truncated = "", "", false
+		r := &queued{Record: c.record, unpriced: c.unpriced}
+		if c.unpriced == nil {
+			r.CostUSD = json.Number(client.Dollars(0))
 		}
-		x.enqueue(s, &r)
+		if !s.Content {
+			r.removeContent()
+		}
+		x.enqueue(s, r)
 	}
 }
 
@@ -160,6 +191,6 @@ func (x *Exporter) complete(event string, change func(*Call)) {
 func (x *Exporter) Close(ctx context.Context) {
 	defer x.abandon()
 	defer context.AfterFunc(ctx, x.abandon)()
-	close(x.closing)
+	x.close()
 	x.ended.Wait()
 }

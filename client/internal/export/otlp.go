@@ -2,7 +2,7 @@ package export
 
 import (
 	"cmp"
-	"crypto/rand"
+	"crypto/sha256"
 	"encoding/hex"
 	"maps"
 	"slices"
@@ -107,7 +107,7 @@ func spans(calls []*Record) *otlpTraces {
 			operation = "chat"
 		}
 		s := otlpSpan{
-			SpanID: randomID(8), Name: operation + " " + c.Model, Kind: otlpClient,
+			Name: operation + " " + c.Model, Kind: otlpClient,
 			Start: nano(c.At), End: nano(c.At.Add(time.Duration(c.TookMS) * time.Millisecond)),
 		}
 		s.place(c)
@@ -132,6 +132,8 @@ func spans(calls []*Record) *otlpTraces {
 		}
 		s.text("gen_ai.input.messages", c.Prompt)
 		s.text("gen_ai.output.messages", c.Answer)
+		s.text("bursar.question", c.Question)
+		s.text("bursar.answer_text", c.AnswerText)
 		scope.Spans = append(scope.Spans, s)
 	}
 	r.ScopeSpans = []otlpScope{scope}
@@ -140,7 +142,9 @@ func spans(calls []*Record) *otlpTraces {
 
 // place puts the span below its caller's. A trace that the metadata names takes precedence.
 func (s *otlpSpan) place(c *Record) {
-	s.TraceID = cmp.Or(c.TraceID, randomID(16))
+	ids := sha256.Sum256([]byte(c.Event)) // so that a span which is sent again is the same
+	s.SpanID = hex.EncodeToString(ids[:8])
+	s.TraceID = cmp.Or(c.TraceID, hex.EncodeToString(ids[8:24]))
 	if trace := c.Metadata["trace"]; isTraceID(trace) {
 		s.TraceID = trace
 	}
@@ -167,11 +171,14 @@ func (s *otlpSpan) outcome(c *Record) {
 // bill adds what a call was billed for. The token counts are of all its parts together.
 func (a *otlpAttributes) bill(c *Record) {
 	total := TotalUsage(c.Usage, c.Parts)
-	a.text("gen_ai.response.model", c.ServedModel)
+	if c.ServedModel != "" || c.Status/100 == 2 {
+		a.text("gen_ai.response.model", cmp.Or(c.ServedModel, c.Model))
+	}
 	a.number("gen_ai.usage.input_tokens", total["input_tokens"])
 	a.number("gen_ai.usage.output_tokens", total["output_tokens"])
 	a.number("gen_ai.usage.cache_read.input_tokens", total["cached_tokens"])
-	a.number("gen_ai.usage.cache_creation.input_tokens", total["cache_creation_tokens"])
+	a.number("gen_ai.usage.cache_write.input_tokens", total["cache_creation_tokens"])
+	a.number("gen_ai.usage.cache_creation.input_tokens", total["cache_creation_tokens"]) // its former name
 	a.number("gen_ai.usage.reasoning.output_tokens", total["reasoning_tokens"])
 	a.text("bursar.service_tier", c.ServiceTier)
 	a.text("bursar.speed", c.Speed)
@@ -180,6 +187,10 @@ func (a *otlpAttributes) bill(c *Record) {
 	a.text("bursar.quality", c.Quality)
 	a.text("bursar.basis", c.Basis)
 	a.text("bursar.uncertain", strings.Join(c.Uncertain, ","))
+	a.text("bursar.cost_usd", c.CostUSD.String())
+	if usd, err := c.CostUSD.Float64(); err == nil { // the conventions have no name for it yet; Langfuse reads this one
+		a.Attributes = append(a.Attributes, otlpAttribute{"gen_ai.usage.cost", map[string]any{"doubleValue": usd}})
+	}
 	if c.CostStated {
 		a.text("bursar.stated_cost_usd", client.Dollars(c.Usage["usd"]))
 	}
@@ -208,9 +219,3 @@ func TotalUsage(own client.Usage, parts []client.Part) client.Usage {
 }
 
 func nano(t time.Time) string { return strconv.FormatInt(t.UnixNano(), 10) }
-
-func randomID(bytes int) string {
-	b := make([]byte, bytes)
-	rand.Read(b) // does not fail
-	return hex.EncodeToString(b)
-}

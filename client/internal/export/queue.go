@@ -1,20 +1,29 @@
 package export
 
 import (
-	"bytes"
-	"context"
-	"encoding/json"
-	"fmt"
-	"net/http"
+	"slices"
 	"time"
+
+	"github.com/bursar-dev/bursar/client"
 )
+
+// The hazard: a sink that is away keeps its records in memory, where they could grow without end or crowd out another sink's.
+//
+// Invariant: all queues together hold at most MaxQueuedBytes, apart from the batches that are being sent. Beyond that, the
+// largest queue drops its oldest records. So a sink that keeps up loses nothing to one that does not.
 
 // Bounds of the queues.
 const (
-	QueueLength = 256 // records that wait for a sink
-	BatchLength = 64  // records in one request
-	SendEvery   = time.Second
-	sendTimeout = 10 * time.Second
+	MaxQueuedBytes = 64 << 20
+	BatchLength    = 64 // records in one request
+	SendEvery      = time.Second
+
+	// A batch has up to maxBatchBytes. While sinks that hang have maxSendingBytes in all, it has up to smallBatchBytes.
+	maxBatchBytes   = 3 << 20
+	maxSendingBytes = 16 << 20
+	smallBatchBytes = 256 << 10
+
+	recordBytes = 1536 // of a record without its texts
 	maxQueues   = 1_000
 	queueIdle   = time.Minute
 
@@ -22,104 +31,159 @@ const (
 	lostFull   = "full"
 )
 
-// queue has the records that wait for one sink.
+// destination has the settings of a sink that decide what it may get, and where. A sink whose destination changes
+// gets none of the records that waited for the old one.
+type destination struct {
+	account, id, kind, url, entity string
+	content                        bool
+}
+
+func (s *Sink) destination() destination {
+	return destination{s.Account, s.ID, s.Type, s.URL, s.Entity, s.Content}
+}
+
+// queue has the records that wait for one sink. Exporter.mu guards it.
 type queue struct {
 	sink    Sink
-	records chan *Record
+	waiting []*queued // the oldest first
+	bytes   int
+	dropped int           // since the last Delivery
+	wake    chan struct{} // a record has come
+}
+
+// queued is a record in a queue.
+type queued struct {
+	Record
+	unpriced *client.Event // whose cost the record still lacks; nil: none
+	bytes    int
+}
+
+func (r *Record) size() int {
+	n := recordBytes + len(r.Prompt) + len(r.Answer) + len(r.Question) + len(r.AnswerText)
+	for name, value := range r.Metadata {
+		n += len(name) + len(value)
+	}
+	return n
 }
 
 // enqueue never waits. The caller holds mu.
-func (x *Exporter) enqueue(s Sink, r *Record) {
-	key := fmt.Sprint(s) // a sink that is changed has another queue
-	q := x.queues[key]
-	if q == nil && len(x.queues) < maxQueues {
-		q = &queue{s, make(chan *Record, QueueLength)}
-		x.queues[key] = q
-		x.ended.Go(func() { x.deliver(key, q) })
-	}
-	if q == nil || len(q.records) == QueueLength {
+func (x *Exporter) enqueue(s Sink, r *queued) {
+	q := x.queues[s.destination()]
+	if q == nil && len(x.queues) == maxQueues {
 		x.lost(lostFull, 1)
 		return
 	}
-	q.records <- r
-}
-
-// deliver sends what a queue has, until it has been empty for long.
-func (x *Exporter) deliver(key string, q *queue) {
-	for {
-		batch := x.collect(q)
-		if len(batch) == 0 && x.removeIfEmpty(key, q) {
-			return
-		}
-		if len(batch) == 0 {
-			continue
-		}
-		if err := x.send(&q.sink, batch); err != nil {
-			x.lost(lostFailed, len(batch))
-			x.log.Warn("a log export (sink) is not accepting calls", "sink", q.sink.ID, "calls", len(batch), "error", err)
-		}
+	if q == nil {
+		q = &queue{wake: make(chan struct{}, 1)}
+		x.queues[s.destination()] = q
+		x.ended.Go(func() { x.deliver(q) })
+	}
+	q.sink = s
+	r.bytes = r.size()
+	q.waiting = append(q.waiting, r)
+	x.addBytes(q, r.bytes)
+	select {
+	case q.wake <- struct{}{}:
+	default:
 	}
 }
 
-func (x *Exporter) removeIfEmpty(key string, q *queue) bool {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if len(q.records) > 0 {
-		return false
+// addBytes counts records that have entered a queue, and keeps the invariant. The caller holds mu.
+func (x *Exporter) addBytes(q *queue, bytes int) {
+	q.bytes += bytes
+	x.queuedBytes += bytes
+	for x.queuedBytes > MaxQueuedBytes {
+		largest := q
+		for _, other := range x.queues {
+			if other.bytes > largest.bytes {
+				largest = other
+			}
+		}
+		x.takeOldest(largest)
+		largest.dropped++
+		x.lost(lostFull, 1)
 	}
-	delete(x.queues, key)
-	return true
 }
 
-// collect waits for records and returns some; none: there were none for long, or the exporter closes.
-func (x *Exporter) collect(q *queue) (batch []*Record) {
-	wait := time.NewTimer(queueIdle)
-	defer wait.Stop()
-	for len(batch) < BatchLength {
-		closing := x.closing
-		if len(q.records) > 0 { // what waits is sent first
-			closing = nil
+// takeOldest removes the first record of a queue that has one. The caller holds mu.
+func (x *Exporter) takeOldest(q *queue) *queued {
+	r := q.waiting[0]
+	q.waiting[0] = nil
+	q.waiting = q.waiting[1:]
+	q.bytes -= r.bytes
+	x.queuedBytes -= r.bytes
+	return r
+}
+
+// nextBatch waits until a batch is full or has waited for SendEvery. It returns no records, and removes the queue, once
+// that has been empty for long or the exporter closes.
+func (x *Exporter) nextBatch(q *queue) (Sink, []*queued) {
+	due := time.NewTimer(queueIdle)
+	defer due.Stop()
+	for hasRecords, isDue := false, false; ; {
+		x.mu.Lock()
+		waiting := len(q.waiting)
+		if isDue || waiting >= BatchLength || q.bytes >= maxBatchBytes {
+			defer x.mu.Unlock()
+			return q.sink, x.takeBatch(q)
+		}
+		x.mu.Unlock()
+		if waiting > 0 && !hasRecords {
+			hasRecords = true
+			due.Reset(SendEvery)
 		}
 		select {
-		case r := <-q.records:
-			if batch = append(batch, r); len(batch) == 1 {
-				wait.Reset(SendEvery)
-			}
-		case <-wait.C:
-			return batch
-		case <-closing:
-			return batch
+		case <-q.wake:
+		case <-due.C:
+			isDue = true
+		case <-x.open.Done():
+			isDue = true
 		}
 	}
+}
+
+// takeBatch is the end of nextBatch. The caller holds mu.
+func (x *Exporter) takeBatch(q *queue) (batch []*queued) {
+	if len(q.waiting) == 0 {
+		delete(x.queues, q.sink.destination())
+	}
+	limit := maxBatchBytes
+	if x.sendingBytes.Load() >= maxSendingBytes {
+		limit = smallBatchBytes
+	}
+	for bytes := 0; len(q.waiting) > 0 && len(batch) < BatchLength; {
+		bytes += q.waiting[0].bytes
+		if bytes > limit && len(batch) > 0 {
+			break
+		}
+		batch = append(batch, x.takeOldest(q))
+	}
+	x.sendingBytes.Add(int64(bytesOf(batch)))
 	return batch
 }
 
-func (x *Exporter) send(s *Sink, batch []*Record) error {
-	var v any = batch
-	if s.Type == TypeOTLP {
-		v = spans(batch)
+func bytesOf(batch []*queued) (bytes int) {
+	for _, r := range batch {
+		bytes += r.bytes
 	}
-	body, err := json.Marshal(v)
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(x.ctx, sendTimeout)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.URL, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	req.Header.Set("Content-Type", "application/json")
-	for name, value := range s.Headers {
-		req.Header.Set(name, value)
-	}
-	resp, err := x.http.RoundTrip(req)
-	if err != nil {
-		return err
-	}
-	resp.Body.Close()
-	if resp.StatusCode/100 != 2 {
-		return fmt.Errorf("it responds with %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
-	}
-	return nil
+	return bytes
+}
+
+// putBack has a batch wait again, before the records that came after it.
+func (x *Exporter) putBack(q *queue, batch []*queued) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	q.waiting = slices.Concat(batch, q.waiting)
+	x.addBytes(q, bytesOf(batch))
+}
+
+// dropAll empties a queue, and returns how many records it had.
+func (x *Exporter) dropAll(q *queue) (records int) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	records = len(q.waiting)
+	x.queuedBytes -= q.bytes
+	q.bytes = 0
+	q.waiting = nil
+	return records
 }

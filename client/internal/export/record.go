@@ -1,6 +1,7 @@
 package export
 
 import (
+	"encoding/json"
 	"slices"
 	"time"
 
@@ -31,7 +32,7 @@ func (s *Sink) wants(account string, chain []string, draw float64) bool {
 	return s.Sample == 0 || draw < s.Sample
 }
 
-// Record is one call as a sink hears of it. Prompt and Answer are there only with Sink.Content.
+// Record is one call as a sink hears of it. Its texts are there only with Sink.Content.
 type Record struct {
 	Event     string            `json:"event_id"`
 	At        time.Time         `json:"at"`
@@ -75,4 +76,22 @@ type Record struct {
 	CostStated    bool                 `json:"cost_stated,omitempty"`
 	Uncertain     []string             `json:"uncertain,omitempty"`
 	ProviderUsage client.ProviderUsage `json:"provider_usage,omitempty"` // only of an uncertain call
+
+	// CostUSD is the dollars of the call's ledger line, as it was first priced. It is empty if the call has no price.
+	CostUSD json.Number `json:"cost_usd,omitempty"`
+
+	// Question is the text of the newest user message, and AnswerText that of the response, without their API's framing.
+	Question      string `json:"question,omitempty"`
+	AnswerText    string `json:"answer_text,omitempty"`
+	TextTruncated bool   `json:"text_truncated,omitempty"` // one of the two lacks its end
+}
+
+// removeContent leaves what a sink in privacy mode may get.
+func (r *Record) removeContent() {
+	r.Prompt = ""
+	r.Answer = ""
+	r.Truncated = false
+	r.Question = ""
+	r.AnswerText = ""
+	r.TextTruncated = false
 }

@@ -23,12 +23,13 @@ type reportKey struct {
 	service           string
 }
 
-// ServiceOutcome is how a request to an MCP server or a guardrail's service has gone.
+// ServiceOutcome is how a request to an MCP server, a guardrail's service or a sink has gone.
 type ServiceOutcome struct {
 	Account, Service, ID string // Service is as in client.ProviderReport
 	Own                  bool
 	Latency              time.Duration
 	Cause                string // why the request has failed; empty: it has not
+	Dropped              int    // records of a sink
 }
 
 // RecordService adds an outcome to the next report. A service has no alternative, so it is never paused.
@@ -37,6 +38,9 @@ func (h *Health) RecordService(o ServiceOutcome) {
 	defer h.mu.Unlock()
 	as := attempt.Outcome{Account: o.Account, Target: attempt.Target{Provider: o.ID, Own: o.Own}, Cause: o.Cause, Latency: o.Latency}
 	h.report(o.Service, &as, o.Cause != "", time.Time{})
+	if r := h.unsent[reportKey{o.Account, o.ID, o.Own, o.Service}]; r != nil {
+		r.Dropped += int64(o.Dropped)
+	}
 }
 
 // report adds an outcome to the next report. The caller holds mu.
@@ -69,11 +73,14 @@ func (h *Health) sendReports(ctx context.Context) {
 			return
 		case <-tick:
 		}
-		// A node of 0.4.0 refuses a whole request that has a report on a service, so those go by themselves.
-		all := h.takeReports()
-		isService := func(r client.ProviderReport) bool { return r.Service != "" }
-		h.send(ctx, slices.DeleteFunc(slices.Clone(all), isService))
-		h.send(ctx, slices.DeleteFunc(all, func(r client.ProviderReport) bool { return !isService(r) }))
+		// An older node refuses a whole request for a service that it does not know, so each kind goes by itself.
+		byService := map[string][]client.ProviderReport{}
+		for _, r := range h.takeReports() {
+			byService[r.Service] = append(byService[r.Service], r)
+		}
+		for _, reports := range byService {
+			h.send(ctx, reports)
+		}
 	}
 }
 

@@ -2757,6 +2757,7 @@ export type SegmentCopies = {
 };
 
 export type ServiceHealth = {
+  "dropped"?: Integer;
   "errors": Integer;
   "id": string;
   "last_error"?: string;

@@ -750,6 +750,11 @@ export class Operations extends ControlPlane {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/providers", ids: { "account": account }, query });
   }
 
+  /** Iterates over the items of all pages. Errors, latency and dropped records in the last hour, which nodes keep in memory, of an account's log exports. */
+  iterAccountSinkHealth(account: string, query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.ServiceHealth, void> {
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/sink-health", ids: { "account": account }, query });
+  }
+
   /** Iterates over the items of all pages. List the caller's accounts with spend, balance and utilization, searched and sorted. */
   iterAccountSummaries(query?: { "consistency"?: "linearizable" | "stale"; "search"?: string; "capability"?: string; "sort_by"?: "id" | "name" | "spend" | "balance" | "utilization"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Summary, void> {
     return this._iterate({ method: "GET", path: "/v1/account-summaries", query });
@@ -1020,6 +1025,11 @@ export class Operations extends ControlPlane {
     return this._iterate({ method: "GET", path: "/v1/session/oidc/{account}", ids: { "account": account }, query });
   }
 
+  /** Iterates over the items of all pages. Errors, latency and dropped records in the last hour, which nodes keep in memory, of the log exports that providers files have for all accounts. */
+  iterSinkHealth(query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.ServiceHealth, void> {
+    return this._iterate({ method: "GET", path: "/v1/sink-health", query });
+  }
+
   /** Iterates over the items of all pages. List an account's log exports (sinks). */
   iterSinks(account: string, query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.Sink, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/sinks", ids: { "account": account }, query });
@@ -1103,6 +1113,11 @@ export class Operations extends ControlPlane {
   /** List an account's own providers, which are tried before the cluster's. */
   listAccountProviders(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListProvider> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/providers", ids: { "account": account }, query });
+  }
+
+  /** Errors, latency and dropped records in the last hour, which nodes keep in memory, of an account's log exports. */
+  listAccountSinkHealth(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListServiceHealth> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/sink-health", ids: { "account": account }, query });
   }
 
   /** List the caller's accounts with spend, balance and utilization, searched and sorted. */
@@ -1373,6 +1388,11 @@ export class Operations extends ControlPlane {
   /** List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account. */
   listSignInProviders(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListString> {
     return this._json({ method: "GET", path: "/v1/session/oidc/{account}", ids: { "account": account }, query });
+  }
+
+  /** Errors, latency and dropped records in the last hour, which nodes keep in memory, of the log exports that providers files have for all accounts. */
+  listSinkHealth(query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListServiceHealth> {
+    return this._json({ method: "GET", path: "/v1/sink-health", query });
   }
 
   /** List an account's log exports (sinks). */

@@ -1,7 +1,10 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -12,6 +15,7 @@ import (
 type sinkCmd struct {
 	Set    sinkSetCmd    `cmd:"" help:"Export logs of an account's AI calls: metadata, and content only with --content."`
 	List   sinkListCmd   `cmd:"" help:"List log exports."`
+	Health sinkHealthCmd `cmd:"" help:"Show the errors and the dropped records of log exports in the last hour."`
 	Delete sinkDeleteCmd `cmd:"" help:"Delete a log export."`
 }
 
@@ -22,6 +26,7 @@ var sinkColumns = []column[client.Sink]{
 	{title: "HEADERS", cell: func(s client.Sink) string { return strings.Join(s.HeaderNames, ",") }},
 	{title: "ENTITY", cell: func(s client.Sink) string { return text(s.Entity) }},
 	{title: "CONTENT", cell: func(s client.Sink) string { return yes(s.Privacy != nil && !*s.Privacy) }},
+	{title: "SAMPLE", number: true, cell: func(s client.Sink) string { return fmt.Sprint(*cmp.Or(s.Sample, new(1.0))) }},
 }
 
 type sinkSetCmd struct {
@@ -31,7 +36,7 @@ type sinkSetCmd struct {
 	URL     string            `name:"url" required:"" help:"Destination URL; for OTLP it ends with /v1/traces." placeholder:"URL"`
 	Header  map[string]string `names:"headers" help:"Header to send, such as X-Key=VALUE; repeatable. Omit it to keep the stored ones." placeholder:"NAME=VALUE"`
 	Entity  string            `help:"Only calls of this entity and its descendants." placeholder:"ID"`
-	Sample  float64           `help:"Sample rate, from 0 to 1." default:"1"`
+	Sample  float64           `help:"Sample rate, from 0 (no calls) to 1 (all)." default:"1"`
 	Content bool              `names:"privacy" help:"Include prompts and responses."`
 	AdminFlags
 	keepFlag
@@ -53,6 +58,19 @@ type sinkListCmd struct {
 
 func (c *sinkListCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error { return table(s, sinkColumns).all(s.Sinks(ctx, c.Account)) })
+}
+
+type sinkHealthCmd struct {
+	Account string `arg:"" optional:"" help:"ID of the account. Default: the sinks that providers files have for all accounts."`
+	AdminFlags
+}
+
+func (c *sinkHealthCmd) Run(ctx context.Context, k *kong.Context) error {
+	columns := serviceHealthColumns("SINK")
+	dropped := column[client.ServiceHealth]{title: "DROPPED", number: true}
+	dropped.cell = func(h client.ServiceHealth) string { return fmt.Sprint(h.Dropped) }
+	columns = slices.Insert(columns, len(columns)-1, dropped)
+	return c.With(k, func(s *Conn) error { return table(s, columns).all(s.SinkHealth(ctx, c.Account)) })
 }
 
 type sinkDeleteCmd struct {

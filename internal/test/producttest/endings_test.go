@@ -95,6 +95,7 @@ type endingRun struct {
 	cancel  context.CancelFunc
 
 	gateway *gateway.Gateway
+	sinks   gateway.Sinks // may be nil
 	dir     string
 	isDead  *atomic.Bool
 	closers []func()
@@ -145,7 +146,7 @@ func (r *endingRun) start(journal, stalls string) {
 		}
 		return r.account.network.Host("gateway").Dial(ctx, addr)
 	}}
-	g := must(gateway.New(gateway.Options{Client: nodes, Dir: r.dir, Transport: out, Providers: providers, Logger: r.account.logger()}))
+	g := must(gateway.New(gateway.Options{Client: nodes, Dir: r.dir, Transport: out, Providers: providers, Sinks: r.sinks, Logger: r.account.logger()}))
 	r.gateway = g
 	r.closers = append(r.closers, func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)

@@ -58,6 +58,7 @@ var bugs = slices.Concat(
 	positionBugs,
 	backlogBugs,
 	limitMakerBugs,
+	logExportBugs,
 )
 
 var coreBugs = []bug{

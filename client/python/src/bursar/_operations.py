@@ -609,6 +609,10 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List an account's own providers, which are tried before the cluster's."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/providers", ids={"account": account}, query={"consistency": consistency}))
 
+    def iter_account_sink_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.ServiceHealth]:
+        """Iterates over the items of all pages. Errors, latency and dropped records in the last hour, which nodes keep in memory, of an account's log exports."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/sink-health", ids={"account": account}, query={"consistency": consistency}))
+
     def iter_account_summaries(self, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Summary]:
         """Iterates over the items of all pages. List the caller's accounts with spend, balance and utilization, searched and sorted."""
         return self._iterate(Operation("GET", "/v1/account-summaries", query={"consistency": consistency, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
@@ -825,6 +829,10 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account."""
         return self._iterate(Operation("GET", "/v1/session/oidc/{account}", ids={"account": account}, query={"consistency": consistency}))
 
+    def iter_sink_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.ServiceHealth]:
+        """Iterates over the items of all pages. Errors, latency and dropped records in the last hour, which nodes keep in memory, of the log exports that providers files have for all accounts."""
+        return self._iterate(Operation("GET", "/v1/sink-health", query={"consistency": consistency}))
+
     def iter_sinks(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.Sink]:
         """Iterates over the items of all pages. List an account's log exports (sinks)."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/sinks", ids={"account": account}, query={"consistency": consistency}))
@@ -892,6 +900,10 @@ class Operations(ControlPlane):
     def list_account_providers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListProvider:
         """List an account's own providers, which are tried before the cluster's."""
         return self._json(Operation("GET", "/v1/accounts/{account}/providers", ids={"account": account}, query={"consistency": consistency}))
+
+    def list_account_sink_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListServiceHealth:
+        """Errors, latency and dropped records in the last hour, which nodes keep in memory, of an account's log exports."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/sink-health", ids={"account": account}, query={"consistency": consistency}))
 
     def list_account_summaries(self, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListSummary:
         """List the caller's accounts with spend, balance and utilization, searched and sorted."""
@@ -1108,6 +1120,10 @@ class Operations(ControlPlane):
     def list_sign_in_providers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListString:
         """List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account."""
         return self._json(Operation("GET", "/v1/session/oidc/{account}", ids={"account": account}, query={"consistency": consistency}))
+
+    def list_sink_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListServiceHealth:
+        """Errors, latency and dropped records in the last hour, which nodes keep in memory, of the log exports that providers files have for all accounts."""
+        return self._json(Operation("GET", "/v1/sink-health", query={"consistency": consistency}))
 
     def list_sinks(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListSink:
         """List an account's log exports (sinks)."""
@@ -2143,6 +2159,10 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List an account's own providers, which are tried before the cluster's."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/providers", ids={"account": account}, query={"consistency": consistency}))
 
+    def iter_account_sink_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.ServiceHealth]:
+        """Iterates over the items of all pages. Errors, latency and dropped records in the last hour, which nodes keep in memory, of an account's log exports."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/sink-health", ids={"account": account}, query={"consistency": consistency}))
+
     def iter_account_summaries(self, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Summary]:
         """Iterates over the items of all pages. List the caller's accounts with spend, balance and utilization, searched and sorted."""
         return self._iterate(Operation("GET", "/v1/account-summaries", query={"consistency": consistency, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
@@ -2359,6 +2379,10 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account."""
         return self._iterate(Operation("GET", "/v1/session/oidc/{account}", ids={"account": account}, query={"consistency": consistency}))
 
+    def iter_sink_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.ServiceHealth]:
+        """Iterates over the items of all pages. Errors, latency and dropped records in the last hour, which nodes keep in memory, of the log exports that providers files have for all accounts."""
+        return self._iterate(Operation("GET", "/v1/sink-health", query={"consistency": consistency}))
+
     def iter_sinks(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.Sink]:
         """Iterates over the items of all pages. List an account's log exports (sinks)."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/sinks", ids={"account": account}, query={"consistency": consistency}))
@@ -2426,6 +2450,10 @@ class AsyncOperations(AsyncControlPlane):
     async def list_account_providers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListProvider:
         """List an account's own providers, which are tried before the cluster's."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/providers", ids={"account": account}, query={"consistency": consistency}))
+
+    async def list_account_sink_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListServiceHealth:
+        """Errors, latency and dropped records in the last hour, which nodes keep in memory, of an account's log exports."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/sink-health", ids={"account": account}, query={"consistency": consistency}))
 
     async def list_account_summaries(self, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListSummary:
         """List the caller's accounts with spend, balance and utilization, searched and sorted."""
@@ -2642,6 +2670,10 @@ class AsyncOperations(AsyncControlPlane):
     async def list_sign_in_providers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListString:
         """List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account."""
         return await self._json(Operation("GET", "/v1/session/oidc/{account}", ids={"account": account}, query={"consistency": consistency}))
+
+    async def list_sink_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListServiceHealth:
+        """Errors, latency and dropped records in the last hour, which nodes keep in memory, of the log exports that providers files have for all accounts."""
+        return await self._json(Operation("GET", "/v1/sink-health", query={"consistency": consistency}))
 
     async def list_sinks(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListSink:
         """List an account's log exports (sinks)."""

@@ -2432,6 +2432,7 @@ ListRole = TypedDict("ListRole", {
 })
 
 ServiceHealth = TypedDict("ServiceHealth", {
+    "dropped": NotRequired[int],
     "errors": int,
     "id": str,
     "last_error": NotRequired[str],

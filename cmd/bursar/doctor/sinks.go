@@ -1,0 +1,34 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+// checkSinks names the log exports that fail, or that have lost records in the last hour.
+func checkSinks(ctx context.Context, r *Report, admin *client.Admin, accounts []string) {
+	for _, account := range append([]string{""}, accounts...) {
+		all, err := within(ctx, func(ctx context.Context) ([]client.ServiceHealth, error) {
+			return client.Collect(admin.SinkHealth(ctx, account))
+		})
+		// A node of an earlier release lacks the route, and an account's token may not read the cluster's sinks.
+		isOthers := account == "" && statusOf(err) == http.StatusForbidden
+		if err != nil && statusOf(err) != http.StatusNotFound && !isOthers {
+			r.Check("log exports", account).unread(err)
+		}
+		for _, h := range all {
+			c := r.Check("log exports", strings.TrimPrefix(account+"/"+h.ID, "/"))
+			dropped := fmt.Sprintf("%d records were dropped in the last hour", h.Dropped)
+			switch {
+			case h.Status != "ok":
+				c.Warn("it is failing: "+h.LastError+"; "+dropped, "check the receiver, and the sink's URL and headers")
+			case h.Dropped > 0:
+				c.Warn(dropped, "if the receiver was away, the ledger has those calls; if it is slow, lower the sample rate")
+			}
+		}
+	}
+}
