@@ -163,6 +163,11 @@ export const session = {
 
 /** Saves an answer as a file, in a format that the node streams. */
 export async function download(path: string, accept: string, name: string) {
+  saveFile(name, await (await openFile(path, accept)).blob());
+}
+
+/** The response of a route that answers with a file. */
+export async function openFile(path: string, accept: string) {
   const request = () => fetch(node + path, { headers: { ...headers(), Accept: accept }, credentials: renew && "omit" });
   let answer = await request();
   if (answer.status === 401 && renew) {
@@ -170,7 +175,7 @@ export async function download(path: string, accept: string, name: string) {
     answer = await request();
   }
   if (!answer.ok) throw (await answer.json()) as Problem;
-  saveFile(name, await answer.blob());
+  return answer;
 }
 
 export function saveFile(name: string, content: Blob) {

@@ -46,3 +46,26 @@ export function useLines(filter: LineFilter, isLive: boolean) {
   useEffect(() => { if (hasNextPage && !isFetching && (older.data?.length ?? 0) < page / 2) void fetchNextPage(); }, [hasNextPage, isFetching, older.data, fetchNextPage]);
   return { lines: all, error: older.error, looking: isFetching && hasNextPage, more: () => { if (hasNextPage && !isFetching) void fetchNextPage(); } };
 }
+
+/** What a line counts under one model, as the sums by model do. What belongs to no other model's part is the line's own model's. */
+export function amountOf(l: Line, capability: string, model?: string) {
+  const whole = l.usage[capability];
+  if (!model || !l.parts || whole === undefined) return whole;
+  const sum = (own: boolean) => l.parts!.filter((p) => (p.model === model) === own).reduce((n, p) => n + BigInt(p.usage[capability] ?? 0), 0n);
+  return l.model === model ? BigInt(whole) - sum(false) : sum(true);
+}
+
+/** What is unusual about a line. */
+export function flagsOf(l: Line): { text: string; color: string }[] {
+  const hasCost = !l.unpriced || l.usage.usd !== undefined;
+  const uncertain = !!l.uncertain && hasCost; // without any cost, "no price" says more
+  const all = [
+    { is: l.kind !== "usage", text: l.kind, color: "grape" },
+    { is: l.unpriced && !uncertain, text: "no price", color: "orange" },
+    { is: uncertain, text: "uncertain", color: "orange" },
+    { is: l.unattributed, text: "unattributed", color: "orange" },
+    { is: l.overage, text: "over a limit", color: "red" },
+    { is: l.late, text: "late", color: "gray" },
+  ];
+  return all.filter((flag) => flag.is);
+}

@@ -8,7 +8,7 @@ export type Named = Schemas["Name"];
 const maxBatch = 500; // as the node takes
 const batches = new Map<string, { ids: string[]; names: Promise<Named[]> }>(); // not yet sent, by account
 
-async function load(account: string, id: string): Promise<Named | null> {
+export async function loadName(account: string, id: string): Promise<Named | null> {
   let batch = batches.get(account);
   if (!batch || batch.ids.length === maxBatch) {
     const ids: string[] = [];
@@ -32,7 +32,7 @@ export const ownedName = ({ name, owner }: { name: string; owner?: string }) => 
 export function useNames(wanted: (string | null | undefined)[]) {
   const { account } = useAddress();
   const ids = [...new Set(wanted)].filter((id): id is string => !!id);
-  const found = useQueries({ queries: ids.map((id) => ({ queryKey: [account, "name", id], queryFn: () => load(account, id), staleTime: 300_000, enabled: account !== "" })) });
+  const found = useQueries({ queries: ids.map((id) => ({ queryKey: [account, "name", id], queryFn: () => loadName(account, id), staleTime: 300_000, enabled: account !== "" })) });
   const details = (id?: string | null) => found[ids.indexOf(id ?? "")]?.data ?? undefined;
   const name = (id?: string | null) => {
     if (!id) return "";

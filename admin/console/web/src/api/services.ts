@@ -35,3 +35,13 @@ export function useGuardrailHealth() {
   const enabled = useMe().holds("content:read");
   return useAsk(["guardrail health"], (account) => get("/v1/accounts/{account}/guardrail-health", { account }), { enabled }).data?.items ?? [];
 }
+
+/** An operator also sees the sinks that providers files have for all accounts. */
+export function useSinkHealth() {
+  const me = useMe();
+  const own = useAsk(["sink health"], (account) => get("/v1/accounts/{account}/sink-health", { account }), {
+    enabled: me.holds("content:read"),
+  });
+  const shared = useAsk(["sink health", "all"], () => get("/v1/sink-health"), { enabled: me.operator });
+  return [...(own.data?.items ?? []), ...(shared.data?.items ?? [])];
+}

@@ -4,8 +4,9 @@ import { IconDownload } from "@tabler/icons-react";
 import { useMemo, useState } from "react";
 import { To, useAddress } from "../address";
 import { finePlaces } from "../api/amount";
+import { saveCalls } from "../api/callsSheet";
 import { download, type Problem } from "../api/client";
-import { useLines, type LineFilter } from "../api/lines";
+import { amountOf, useLines, type LineFilter } from "../api/lines";
 import { useMe, useOwnCalls, useScope } from "../api/me";
 import { ledger, useAccount, useAsk, whoOf, type Line } from "../api/queries";
 import { moment } from "../api/time";
@@ -64,7 +65,7 @@ export function Ledger() {
             <RangePicker standard="30d" />
           </>
         )}
-        <Export account={account} filter={filter} />
+        <Export account={account} zone={zone} filter={filter} />
       </Head>
       {(["key", "member", "subject", "capability"] as const).map((name) => query[name] && query[name] !== own && <div key={name} className="chips"><SmallButton onClick={() => set({ [name]: undefined })}><span>Only {name} <Name id={query[name]} /> ×</span></SmallButton></div>)}
       <WrittenOffBetween from={span.from} to={span.to} enabled={me.holds("ledger:read")} />
@@ -77,14 +78,6 @@ export function Ledger() {
       </div>
     </div>
   );
-}
-
-/** What a line counts under one model, as the sums by model do. What belongs to no other model's part is the line's own model's. */
-function amountOf(l: Line, capability: string, model?: string) {
-  const whole = l.usage[capability];
-  if (!model || !l.parts || whole === undefined) return whole;
-  const sum = (own: boolean) => l.parts!.filter((p) => (p.model === model) === own).reduce((n, p) => n + BigInt(p.usage[capability] ?? 0), 0n);
-  return l.model === model ? BigInt(whole) - sum(false) : sum(true);
 }
 
 function Models({ line: l }: { line: Line }) {
@@ -119,23 +112,26 @@ function NoCalls({ filtered }: { filtered: boolean }) {
 }
 
 /** The lines that the page shows, all of them, as a file. */
-function Export({ account, filter }: { account: string; filter: LineFilter }) {
+function Export({ account, zone, filter }: { account: string; zone: string; filter: LineFilter }) {
   const [error, setError] = useState<Problem>();
   const [busy, setBusy] = useState(false);
-  const save = async (type: string, ending: string) => {
-    const q = new URLSearchParams(Object.entries(filter).filter(([, v]) => v !== undefined).map(([k, v]) => [k, String(v)]));
-    if (type === "text/csv") q.set("spreadsheet", "true");
+  const q = new URLSearchParams(Object.entries(filter).filter(([, v]) => v !== undefined).map(([k, v]) => [k, String(v)]));
+  const path = `/v1/accounts/${encodeURIComponent(account)}/ledger?${q}`;
+  const save = (saving: Promise<void>) => {
     setBusy(true);
-    await download(`/v1/accounts/${encodeURIComponent(account)}/ledger?${q}`, type, `${account}-ledger.${ending}`).then(() => setError(undefined), setError);
-    setBusy(false);
+    void saving.then(() => setError(undefined), setError).then(() => setBusy(false));
   };
+  const asShown = () => save(saveCalls(account, path, zone, filter.model));
+  const allFields = () => save(download(`${path}&spreadsheet=true`, "text/csv", `${account}-ledger.csv`));
+  const asJSON = () => save(download(path, "application/x-ndjson", `${account}-ledger.ndjson`));
   return (
     <>
       <Menu position="bottom-end" shadow="md" width={290}>
         <Menu.Target><Button variant="default" leftSection={<IconDownload size={15} />} loading={busy}>Export</Button></Menu.Target>
         <Menu.Dropdown>
-          <Menu.Item onClick={() => void save("text/csv", "csv")}>CSV</Menu.Item>
-          <Menu.Item onClick={() => void save("application/x-ndjson", "ndjson")}>NDJSON</Menu.Item>
+          <Menu.Item onClick={asShown}>CSV as shown, in dollars</Menu.Item>
+          <Menu.Item onClick={allFields}>CSV for programs, in nano-dollars</Menu.Item>
+          <Menu.Item onClick={asJSON}>NDJSON</Menu.Item>
           <Menu.Label>Millions of lines, or Parquet: bursar ledger export {account} FILE</Menu.Label>
         </Menu.Dropdown>
       </Menu>

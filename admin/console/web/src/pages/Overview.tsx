@@ -14,7 +14,7 @@ import { useHealth as useProviderHealth } from "../api/providers";
 import { useAccount, useAsk } from "../api/queries";
 import { between, isoDay, periodParts, periodOf, type Span } from "../api/time";
 import { timesOf, useReason, useRefusals, whoWas } from "../api/refusals";
-import { useGuardrailHealth, useMCPHealth } from "../api/services";
+import { useGuardrailHealth, useMCPHealth, useSinkHealth } from "../api/services";
 import { isEmpty, byModel, toChart, top, totalOf } from "../api/top";
 import { explain, useUncertain } from "../api/uncertain";
 import { budgetName } from "../api/words";
@@ -210,10 +210,13 @@ function Decisions({ span }: { span: Span }) {
   const spikes = useAsk(["spikes"], (account) => get("/v1/accounts/{account}/alerts", { account }, { event: "spend.spike", limit: 100 }), { ...slow, enabled: me.can("alert:read") })
     .data?.items.filter((a) => isoDay(a.at, zone) === isoDay(new Date(), zone)) ?? [];
   const failing = useChannels(me.can("alert:read")).data?.items.filter((c) => c.failing) ?? [];
+  const sinks = useSinkHealth();
+  const toSinks = { page: "settings", q: { show: "sinks" } };
   const broken = [
     ...useProviderHealth(me.holds("provider:read")).map((h) => ({ h: { ...h, id: h.provider }, kind: "provider", page: "providers", q: {} })),
     ...useGuardrailHealth().map((h) => ({ h, kind: "guardrail", page: "policies", q: { view: "guardrails" } })),
     ...useMCPHealth().map((h) => ({ h, kind: "MCP server", page: "providers", q: {} })),
+    ...sinks.map((h) => ({ h, kind: "log export", ...toSinks })),
   ].filter(({ h }) => h.status !== "ok");
   const enforced = useRefusals().refused?.filter((r) => !r.observed) ?? [];
   const failed = enforced.filter((r) => r.code === "provider_failed");
@@ -228,6 +231,10 @@ function Decisions({ span }: { span: Span }) {
   const largest = spikes.sort((a, b) => Number(spikeOf(b)!.spent) - Number(spikeOf(a)!.spent)).slice(0, 3);
   for (const a of largest) all.push({ n: "↑", what: `Unusual spend: ${spikeOf(a)!.who}`, why: says(a, zone).replace("has spent ", ""), ...placeOfSpike(a) });
   for (const { h, kind, ...where } of broken) all.push({ n: "!", what: `The ${kind} ${h.id} is failing`, why: h.last_error ?? "", ...where });
+  for (const h of sinks.filter((h) => h.dropped)) {
+    const what = `${Number(h.dropped) === 1 ? "record" : "records"} not exported to ${h.id}`;
+    all.push({ n: String(h.dropped), what, why: "dropped in the last hour", ...toSinks });
+  }
   for (const provider of new Set(failed.map((r) => r.provider))) {
     const there = failed.filter((r) => r.provider === provider);
     const n = there.flatMap((r) => r.times).length;

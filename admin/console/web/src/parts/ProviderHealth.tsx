@@ -1,4 +1,4 @@
-// How requests to a provider, an MCP server or a guardrail have gone in the last hour, as cells of its row.
+// How requests to a provider, an MCP server, a guardrail or a log export have gone in the last hour, as cells of its row.
 import { Badge, Text } from "@mantine/core";
 import type { Health } from "../api/providers";
 import { fromNow } from "../api/time";
@@ -16,13 +16,14 @@ export const healthHeads = (
   </>
 );
 
-type Shown = Omit<Health, "provider">;
+type Shown = Omit<Health, "provider"> & { dropped?: number };
 
 /** The same in one cell, for a table with little room. */
 export function HealthCell({ of: h }: { of?: Shown }) {
   if (!h) return <td className="text dim">No requests</td>;
   const errors = Number(h.errors);
   const numbers = [counted(Number(h.requests), "request"), errors > 0 && counted(errors, "error"), h.latency_p50_ms > 0 && duration(Number(h.latency_p50_ms))];
+  if (h.dropped) numbers.push(`${counted(Number(h.dropped), "record")} dropped`);
   return <td className="text"><Status of={h} /><Text size="xs" c="dimmed" mt={2}>{numbers.filter(Boolean).join(" · ")}</Text></td>;
 }
 

@@ -5,11 +5,13 @@ import { get, type Schemas } from "../api/client";
 import { useEdit } from "../api/edit";
 import { useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
+import { useSinkHealth } from "../api/services";
 import { Card } from "./Card";
 import { Confirm } from "./Confirm";
 import { Check, EditOrDelete, Field, SmallButton } from "./controls";
 import { EntityField } from "./EntityField";
 import { FormDialog } from "./Form";
+import { HealthCell } from "./ProviderHealth";
 import { Failure, Loading, Note } from "./Say";
 import { quote, Same } from "./Same";
 
@@ -21,6 +23,7 @@ export function Sinks() {
   const { data, error } = useAsk(["sinks"], (a) => get("/v1/accounts/{account}/sinks", { account: a }));
   const [editing, setEditing] = useState<Sink | "new">();
   const [deleting, setDeleting] = useState<Sink>();
+  const health = useSinkHealth();
   const writes = me.can("content:write");
   return (
     <Card title="Log export" tools={writes && <SmallButton onClick={() => setEditing("new")}>New export</SmallButton>}>
@@ -28,13 +31,15 @@ export function Sinks() {
       {data?.items.length === 0 && <Note>None. An export (a sink, in the API) sends each request’s time, tokens, cost and latency to Langfuse, Grafana or anything that reads OpenTelemetry.</Note>}
       {!!data?.items.length && (
         <div className="table-scroll" tabIndex={0}><table aria-label="Log exports">
-          <thead><tr><th scope="col">Name</th><th scope="col" className="text">URL</th><th scope="col" className="text">Requests</th><th scope="col" className="text">Content</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
+          <thead><tr><th scope="col">Name</th><th scope="col" className="text">URL</th><th scope="col" className="text">Requests</th><th scope="col" className="text">Content</th>
+            <th scope="col" className="text">Last hour</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
           <tbody>{data.items.map((s) => (
             <tr key={s.id}>
               <th scope="row">{s.id} <Badge size="xs" variant="light" color="gray">{s.type}</Badge></th>
               <td className="text dim">{s.url}</td>
               <td className="text">{s.sample == null || s.sample === 1 ? "All" : `${Math.round(s.sample * 1000) / 10} %`}{s.entity ? ` of ${s.entity}` : ""}</td>
-              <td className="text">{s.privacy === false ? <Badge size="sm" variant="light" color="orange">prompts and responses</Badge> : "no content"}</td>
+              <td className="text">{s.privacy === false ? <Badge size="sm" variant="light" color="orange" miw="max-content">prompts and responses</Badge> : "no content"}</td>
+              <HealthCell of={health.find((h) => h.own && h.id === s.id)} />
               <td>{writes && <EditOrDelete name={s.id} edit={() => setEditing(s)} remove={() => setDeleting(s)} />}</td>
             </tr>
           ))}</tbody>
@@ -75,7 +80,7 @@ function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
       <TagsInput label="Headers" placeholder={headers.length ? "" : s?.header_names?.length ? `Leave empty to keep: ${s.header_names.join(", ")}` : "Authorization: Basic …"} value={headers} onChange={setHeaders} splitChars={[]}
         description="Encrypted at rest, and never shown again." error={headers.some((h) => !headerOf(h)[0] || !headerOf(h)[1]) ? "Write a name, a colon and the value" : undefined} />
       <EntityField label="Only requests of" placeholder="Everyone" value={entity} onChange={setEntity} />
-      <div><Text size="sm" fw={500} id="part">Sample rate: {percent} %</Text><Slider mt={6} mb={4} aria-labelledby="part" thumbLabel="Sample rate" min={1} max={100} value={percent} onChange={setPercent} label={(v) => `${v} %`} /></div>
+      <div><Text size="sm" fw={500} id="part">Sample rate: {percent} %</Text><Slider mt={6} mb={4} aria-labelledby="part" thumbLabel="Sample rate" min={0} max={100} value={percent} onChange={setPercent} label={(v) => `${v} %`} /></div>
       <Check label="Include prompts and responses" description={content ? `Every prompt and response goes to ${url || "that URL"}. The audit trail records that you chose this.` : "Otherwise only time, tokens, cost, model, key and latency."} checked={content} onChange={setContent} color="orange" />
       <Failure error={save.error} />
       <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" color={content ? "orange" : undefined} loading={save.isPending} disabled={!id || !url}>{s ? "Save" : "Create"}</Button></Group>
