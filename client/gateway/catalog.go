@@ -2,6 +2,9 @@ package gateway
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -9,14 +12,14 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/internal/jsonbound"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
 const (
 	catalogFresh   = 5 * time.Minute  // how long a provider's list of models counts
+	catalogRetry   = 15 * time.Second // after a failure
 	catalogTimeout = 10 * time.Second // to get one
-	maxCatalog     = 4 << 20          // bytes
+	firstListWait  = 2 * time.Second  // Claude Code waits three seconds for the gateway's list
 	maxCatalogs    = 100_000          // lists that are kept
 
 	maxListValues   = 200_000  // in the JSON of a provider's list of models, files or batches
@@ -31,9 +34,16 @@ type catalog struct {
 	bytes int                     // of the names that have been put into lists
 }
 
+// catalogList is one provider's list. catalog.mu guards it.
 type catalogList struct {
+	// models is the last list that the provider has sent.
 	models []string
-	until  time.Time
+	// until is when the provider is asked again.
+	until time.Time
+	// isAsked says that a request to the provider is under way.
+	isAsked bool
+	// first is closed when the first request has ended, or has taken firstListWait.
+	first chan struct{}
 }
 
 // name is a model as clients may call it, at one of its providers.
@@ -71,8 +81,8 @@ func (g *Gateway) namesAt(r *http.Request, p *Provider, account string) (said []
 		return g.listed(r, p, account)
 	})
 	for alias, target := range p.Aliases {
-		prefix, isPattern := strings.CutSuffix(alias, "*")
-		if !isPattern || !p.AliasesOnly {
+		prefix, endsInStar := strings.CutSuffix(alias, "*")
+		if !endsInStar || !p.AliasesOnly {
 			said = append(said, alias)
 		} else if before, after, fills := strings.Cut(target, "*"); fills {
 			for _, m := range listed() {
@@ -85,7 +95,6 @@ func (g *Gateway) namesAt(r *http.Request, p *Provider, account string) (said []
 	if p.AliasesOnly {
 		return said
 	}
-	isPattern := func(m string) bool { return strings.ContainsAny(m, "*?[") }
 	said = append(said, slices.DeleteFunc(slices.Clone(p.Models), isPattern)...)
 	if len(p.Models) == 0 || slices.ContainsFunc(p.Models, isPattern) {
 		said = append(said, slices.DeleteFunc(listed(), func(m string) bool { return !p.has(m) })...)
@@ -93,66 +102,113 @@ func (g *Gateway) namesAt(r *http.Request, p *Provider, account string) (said []
 	return said
 }
 
-// listed returns the models that a provider lists; what it said last, if it cannot be asked.
+// listed returns the models that a provider has last listed. It waits only for a first list.
 func (g *Gateway) listed(r *http.Request, p *Provider, account string) []string {
-	key := p.ID + "\x00" + p.BaseURL + "\x00" + p.Credential
-	g.catalog.mu.Lock()
-	known := g.catalog.lists[key]
-	g.catalog.mu.Unlock()
-	if known != nil && time.Now().Before(known.until) {
-		return slices.Clone(known.models)
-	}
-	models, err := g.fetchModels(r, p, account)
-	if err != nil {
-		g.log.Warn("a provider does not list its models", "provider", p.ID, "error", err)
-		if known == nil {
-			return nil
+	list := g.refreshList(p, account)
+	select {
+	case <-list.first:
+	default:
+		for _, other := range g.providers(account) { // so that the waits for all of them overlap
+			if other.needsList() {
+				g.refreshList(&other, account)
+			}
 		}
-		models = known.models
+		select {
+		case <-list.first:
+		case <-r.Context().Done():
+		}
 	}
 	g.catalog.mu.Lock()
 	defer g.catalog.mu.Unlock()
-	if g.catalog.lists == nil || len(g.catalog.lists) > maxCatalogs || g.catalog.bytes > maxCatalogBytes {
-		g.catalog.lists, g.catalog.bytes = map[string]*catalogList{}, 0
-	}
-	const stringBytes = 16
-	for _, m := range models {
-		g.catalog.bytes += stringBytes + len(m)
-	}
-	g.catalog.lists[key] = &catalogList{models, time.Now().Add(catalogFresh)}
-	return slices.Clone(models)
+	return slices.Clone(list.models)
 }
 
-func (g *Gateway) fetchModels(r *http.Request, p *Provider, account string) ([]string, error) {
-	ctx, cancel := context.WithTimeout(r.Context(), catalogTimeout)
+// needsList reports whether only the provider can say which models it serves.
+func (p *Provider) needsList() bool {
+	switch {
+	case p.isCloud():
+		return p.Kind == KindGemini
+	case p.AliasesOnly:
+		return slices.ContainsFunc(slices.Collect(maps.Values(p.Aliases)), isPattern)
+	}
+	return len(p.Models) == 0 || slices.ContainsFunc(p.Models, isPattern)
+}
+
+func isPattern(model string) bool { return strings.ContainsAny(model, "*?[") }
+
+// refreshList returns a provider's list, and has it asked for in the background if it is due.
+func (g *Gateway) refreshList(p *Provider, account string) *catalogList {
+	key := fmt.Sprintf("%q", []any{p.scope(), p.ID, p.Kind, p.BaseURL, p.Credential, p.Headers})
+	c := &g.catalog
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	list := c.lists[key]
+	answered := func() {}
+	if list == nil {
+		if c.lists == nil || len(c.lists) > maxCatalogs || c.bytes > maxCatalogBytes {
+			c.lists = map[string]*catalogList{}
+			c.bytes = 0
+		}
+		list = &catalogList{first: make(chan struct{})}
+		c.lists[key] = list
+		answered = sync.OnceFunc(func() { close(list.first) })
+	}
+	if list.isAsked || time.Now().Before(list.until) {
+		return list
+	}
+	list.isAsked = true
+	go func(p Provider) {
+		defer g.survive()
+		defer answered()
+		defer time.AfterFunc(firstListWait, answered).Stop()
+		models, err := g.fetchModels(&p, account)
+		if err != nil {
+			g.log.Warn("a provider does not list its models", "provider", p.ID, "error", err)
+		}
+		c.keep(list, models, err)
+	}(*p)
+	return list
+}
+
+// keep takes in the result of a request for a list. After a failure, the last list stays.
+func (c *catalog) keep(list *catalogList, models []string, failure error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	list.isAsked = false
+	if failure != nil {
+		list.until = time.Now().Add(catalogRetry)
+		return
+	}
+	c.bytes += bytesOfNames(models) - bytesOfNames(list.models)
+	list.models = models
+	list.until = time.Now().Add(catalogFresh)
+}
+
+func bytesOfNames(models []string) (bytes int) {
+	const stringBytes = 16
+	for _, m := range models {
+		bytes += stringBytes + len(m)
+	}
+	return bytes
+}
+
+var errNoList = errors.New("its response is no list of models")
+
+func (g *Gateway) fetchModels(p *Provider, account string) ([]string, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), catalogTimeout)
 	defer cancel()
-	out, err := outgoing(ctx, r, route{Provider: p})
-	if err != nil {
-		return nil, err
-	}
-	if p.Kind == KindAnthropic && out.Header.Get("Anthropic-Version") == "" { // the client speaks OpenAI's API
-		out.Header.Set("Anthropic-Version", anthropicVersion)
-	}
-	resp, err := g.base(route{Provider: p}).RoundTrip(out)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	var page struct {
-		Data []struct{ ID string }
-	}
 	memory := g.bodies.Lease(account, responsePatience)
 	defer memory.Release()
-	body, err := memory.ReadAll(resp.Body, resp.ContentLength, maxCatalog)
-	if err == nil {
-		err = jsonbound.UnmarshalWithin(memory, body, &page, maxListValues)
-	}
+	status, body, err := listModels(ctx, g.base(route{Provider: p}), p, memory)
 	if err != nil {
 		return nil, err
 	}
-	models := make([]string, min(len(page.Data), maxListedModels))
-	for i := range models {
-		models[i] = page.Data[i].ID
+	if status != http.StatusOK {
+		return nil, statusError(status)
+	}
+	models, ok := modelIDs(body, memory)
+	if !ok {
+		return nil, errNoList
 	}
 	return models, nil
 }

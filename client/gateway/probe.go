@@ -1,24 +1,23 @@
 package gateway
 
 import (
+	"bytes"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway/credential"
 	"github.com/bursar-dev/bursar/client/gateway/demo"
+	"github.com/bursar-dev/bursar/client/internal/bodies"
 	"github.com/bursar-dev/bursar/client/internal/jsonbound"
+	"github.com/bursar-dev/bursar/client/internal/proxied"
 	"github.com/bursar-dev/bursar/client/internal/vendorerror"
 	"github.com/bursar-dev/bursar/client/outbound"
 )
@@ -55,13 +54,13 @@ func (t Probe) Test(ctx context.Context, p *Provider) client.ProviderTest {
 
 	began := time.Now()
 	result := client.ProviderTest{Models: []string{}}
-	status, body, err := listModels(ctx, newSources().signing(p, transport), p)
+	status, body, err := listModels(ctx, newSources().signing(p, transport), p, nil)
 	if failed, ok := errors.AsType[*credential.Error](err); ok {
 		result.Cause, result.Message = client.CauseUnauthorized, "Bursar cannot sign in to the provider: "+failed.Reason+"."
 	} else if err != nil {
 		result.Cause, result.Message = t.causeOfError(p, err)
-	} else if models, ok := modelIDs(body); status == http.StatusOK && ok {
-		result.OK, result.Models = true, models
+	} else if models, ok := modelIDs(body, nil); status == http.StatusOK && ok {
+		result.OK, result.Models = true, models[:min(len(models), maxProbeModels)]
 		result.Message = fmt.Sprintf("Connected. Models listed: %d.", len(models))
 	} else if status == http.StatusNotFound && (p.Kind == KindBedrock || p.Kind == KindVertex) {
 		result.OK, result.Message = true, "Connected. This cloud lists no models here, so the first request will show whether it accepts the credential."
@@ -80,11 +79,12 @@ func (t Probe) transport(own bool) *http.Transport {
 	return outbound.Transport(t.Allow.And(t.AllowShared))
 }
 
-// listModels sends the request that the gateway would send for GET /v1/models. It follows no redirect.
-func listModels(ctx context.Context, transport http.RoundTripper, p *Provider) (status int, body []byte, err error) {
+// listModels asks a provider for its models, for a test and for the gateway's list. It follows no redirect. memory may be nil.
+func listModels(ctx context.Context, transport http.RoundTripper, p *Provider, memory *bodies.Lease) (status int, body []byte, err error) {
 	in := &http.Request{Method: http.MethodGet, URL: &url.URL{Path: "/v1/models"}, Header: http.Header{"Accept": {"application/json"}}}
 	if p.Kind == KindAnthropic {
-		in.Header.Set("Anthropic-Version", "2023-06-01")
+		in.Header.Set("Anthropic-Version", anthropicVersion)
+		in.URL.RawQuery = "limit=1000" // the most; a page has 20 by default: https://docs.anthropic.com/en/api/models-list
 	}
 	out, err := outgoing(ctx, in, route{Provider: p})
 	if err != nil {
@@ -95,24 +95,28 @@ func listModels(ctx context.Context, transport http.RoundTripper, p *Provider) (
 		return 0, nil, err
 	}
 	defer resp.Body.Close()
-	body, err = io.ReadAll(io.LimitReader(resp.Body, maxProbeBody))
+	body, err = memory.ReadAll(io.LimitReader(resp.Body, maxProbeBody), min(resp.ContentLength, maxProbeBody), maxProbeBody)
 	return resp.StatusCode, body, err
 }
 
 // modelIDs reads a list of models: an object with them in "data", or, as some compatible servers send it,
 // a bare array.
-func modelIDs(body []byte) (ids []string, ok bool) {
+func modelIDs(body []byte, memory *bodies.Lease) (ids []string, ok bool) {
 	type models []struct{ ID string }
 	var list struct {
 		Object string
 		Data   models
 	}
-	if jsonbound.Unmarshal(body, &list, maxListValues) != nil && jsonbound.Unmarshal(body, &list.Data, maxListValues) != nil {
+	var into any = &list
+	if bytes.HasPrefix(bytes.TrimSpace(body), []byte("[")) {
+		into = &list.Data
+	}
+	if jsonbound.UnmarshalWithin(memory, body, into, maxListValues) != nil {
 		return nil, false
 	}
 	ids = []string{}
 	for _, m := range list.Data {
-		if m.ID != "" && len(m.ID) <= maxProbeModelID && len(ids) < maxProbeModels {
+		if m.ID != "" && len(m.ID) <= maxProbeModelID && len(ids) < maxListedModels {
 			ids = append(ids, m.ID)
 		}
 	}
@@ -132,49 +136,24 @@ func (t Probe) causeOfError(p *Provider, err error) (cause, message string) {
 // causeAt explains a request to u that got no whole response. own: what is tested is an account's.
 func (t Probe) causeAt(u *url.URL, noun string, own bool, err error) (cause, message string) {
 	_, notLiteral := netip.ParseAddr(u.Hostname())
-	_, unresolved := errors.AsType[*net.DNSError](err)
-	private := outbound.IsProhibited(err)
-	network, isNetwork := errors.AsType[net.Error](err)
-	operation, isOperation := errors.AsType[*net.OpError](err)
+	host, fault := u.Hostname(), faultOf(err)
+	hidesName := t.Discreet && notLiteral != nil && host != "localhost"
 	switch {
-	case t.Discreet && notLiteral != nil && u.Hostname() != "localhost" && (unresolved || private):
-		return client.CauseDNS, u.Hostname() + " does not resolve to a public address. Check the spelling. For a private address, the operator has to allow its network with --outbound-allow."
-	case unresolved:
-		return client.CauseDNS, "DNS has no address for " + u.Hostname() + ". Check the spelling, and that the nodes can resolve it."
-	case private && own:
-		return client.CausePrivateAddress, u.Hostname() + " is a private or loopback address. An account's own " + noun + " can use one only if the nodes run with --outbound-allow for its network."
-	case private:
-		return client.CausePrivateAddress, u.Hostname() + " is a private or loopback address. Start the nodes with --provider-allow for its network, such as --provider-allow 10.0.0.0/8."
-	case errors.Is(err, syscall.ECONNREFUSED):
-		return client.CauseRefused, u.Host + " refused the connection. Check the port, and that the server is running."
-	case errors.Is(err, context.DeadlineExceeded) || isNetwork && network.Timeout():
-		return client.CauseTimeout, u.Host + " did not respond in time. Check the address, and that no firewall drops the traffic."
-	case tlsFault(err) != "":
-		return client.CauseTLS, "TLS to " + u.Host + " failed: " + tlsFault(err)
-	case isOperation && operation.Op == "dial":
-		return client.CauseUnreachable, "There is no route to " + u.Host + ". Check the address and the nodes' network."
+	case fault.isAboutAddress() && hidesName:
+		return client.CauseDNS, host + " does not resolve to a public address. Check the spelling. " +
+			"For a private address, the operator has to allow its network with --outbound-allow" + fault.orUnresolved() + "."
+	case fault.cause == client.CauseDNS:
+		return fault.cause, "DNS has no address for " + host + ". Check the spelling, and that the nodes can resolve it" + fault.orUnresolved() + "."
+	case fault.cause == client.CausePrivateAddress && own:
+		return fault.cause, host + " is a private or loopback address. An account's own " + noun +
+			" can use one only if the nodes run with --outbound-allow for its network."
+	case fault.cause == client.CausePrivateAddress:
+		return fault.cause, host + " is a private or loopback address. " +
+			"Start the nodes with --provider-allow for its network, such as --provider-allow 10.0.0.0/8."
+	case fault.cause == "":
+		return client.CauseNotAnAPI, u.Host + " accepted the connection but sent no HTTP response. Check the port, and whether it needs https."
 	}
-	return client.CauseNotAnAPI, u.Host + " accepted the connection but sent no HTTP response. Check the port, and whether it needs https."
-}
-
-// tlsFault says what is wrong with a TLS handshake; "": err is about something else.
-func tlsFault(err error) string {
-	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
-		return "the server does not use TLS on this port. Try http://."
-	}
-	if _, ok := errors.AsType[x509.HostnameError](err); ok {
-		return "the certificate is for another host name."
-	}
-	if e, ok := errors.AsType[x509.CertificateInvalidError](err); ok && e.Reason == x509.Expired {
-		return "the certificate has expired or is not valid yet."
-	}
-	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return "the certificate is not signed by an authority that the nodes trust. Add the authority to their trust store, or name it in SSL_CERT_FILE."
-	}
-	if e, ok := errors.AsType[*net.OpError](err); ok && e.Op == "remote error" {
-		return "the server refused the handshake. It may require a client certificate or another host name."
-	}
-	return ""
+	return fault.cause, u.Host + " cannot be reached: " + fault.words + "."
 }
 
 // causeOfResponse explains a response that is no list of models.
@@ -186,6 +165,8 @@ func causeOfResponse(p *Provider, status int, body []byte) (cause, message strin
 	reading := vendorerror.Read(vendorerror.Response{Status: status, Body: func() []byte { return body }})
 	denied := reading.Cause == vendorerror.KeyRejected || reading.Cause == vendorerror.Forbidden
 	switch {
+	case status == http.StatusProxyAuthRequired:
+		return causeOfProxyStatus()
 	case denied && p.Credential == "":
 		return client.CauseUnauthorized, fmt.Sprintf("The provider needs an API key (HTTP %d).", status)
 	case denied:
@@ -200,4 +181,10 @@ func causeOfResponse(p *Provider, status int, body []byte) (cause, message strin
 		return client.CauseNotAnAPI, "The server responded, but not with a list of models. It may be a website and not the API. " + advice
 	}
 	return client.CauseProviderError, fmt.Sprintf("The provider responded with HTTP %d. Check its status and your quota there, then retry.", status)
+}
+
+// causeOfProxyStatus explains a 407, which a proxy sends in place of the response to a request without TLS.
+func causeOfProxyStatus() (cause, message string) {
+	fault := faultOf(proxied.Refusal(http.StatusProxyAuthRequired))
+	return fault.cause, "The server cannot be reached: " + fault.words + "."
 }

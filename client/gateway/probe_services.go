@@ -122,6 +122,8 @@ func (t Probe) testService(ctx context.Context, s probedService) client.ServiceT
 func (s probedService) causeOfStatus(status int) (cause, message string) {
 	denied := status == http.StatusUnauthorized || status == http.StatusForbidden
 	switch {
+	case status == http.StatusProxyAuthRequired:
+		return causeOfProxyStatus()
 	case denied && !s.hasSecrets:
 		return client.CauseUnauthorized, fmt.Sprintf("The service needs a credential (HTTP %d).", status)
 	case denied:

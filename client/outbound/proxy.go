@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/net/http/httpproxy"
+
+	"github.com/bursar-dev/bursar/client/internal/proxied"
 )
 
 // The hazard: a proxy resolves names and dials by itself, so the guard of the dialer sees only the proxy.
@@ -95,6 +97,12 @@ func dialed(u *url.URL) string {
 func (p *proxies) use(t *http.Transport) {
 	guarded, free := t.DialContext, (&net.Dialer{Timeout: dialTimeout, KeepAlive: keepAlive}).DialContext
 	t.Proxy = p.of
+	t.OnProxyConnectResponse = func(_ context.Context, _ *url.URL, _ *http.Request, resp *http.Response) error {
+		if resp.StatusCode != http.StatusOK {
+			return proxied.Refusal(resp.StatusCode)
+		}
+		return nil
+	}
 	t.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		if slices.Contains(p.addresses, address) {
 			return free(ctx, network, address)
@@ -112,6 +120,10 @@ func (p *proxies) of(r *http.Request) (*url.URL, error) {
 	proxy, err := p.choose(r.URL)
 	if err == nil && (proxy != nil || slices.Contains(p.addresses, dialed(r.URL))) {
 		err = p.judge(r.Context(), host, proxy != nil)
+	}
+	proxyMayResolve := proxy != nil && !p.unresolved && looksPublic(host)
+	if err != nil && proxyMayResolve { // also of a private address, so that advice does not show which names exist
+		err = proxied.NameError{Err: err}
 	}
 	return proxy, err
 }
