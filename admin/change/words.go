@@ -249,6 +249,9 @@ func (c Scope) BudgetWords(b Budget) string {
 // Spender names whose budget it is: web, ada@example.com in web, or end user u-17.
 func (c Scope) Spender(entity, subject string) string {
 	name, value, _ := strings.Cut(subject, ":")
+	if name == fsm.SubjectProvider {
+		name = "provider"
+	}
 	if name != fsm.SubjectMember {
 		value = Noun(name) + " " + value
 	}

@@ -91,6 +91,9 @@ func (p *run) compareBudgets(ctx context.Context, was, is *rulesInEffect) {
 // refusal says that a budget is used up.
 func (p *run) refusal(b *fsm.BudgetState) finding {
 	reason := "nothing remains of the " + p.shortName(b) + ", whose limit is " + p.limit(b)
+	if b.Spender().SubjectName() == fsm.SubjectProvider {
+		return found("stops_callers", "Calls go past "+whoMark+" at once, and are refused if no other provider takes them: "+reason+".")
+	}
 	return found("stops_callers", "Calls of "+whoMark+" are refused at once: "+reason+".")
 }
 

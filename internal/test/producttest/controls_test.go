@@ -151,6 +151,7 @@ var controls = []control{
 		c.refuses(naming("Bursar-Subjects", "end_user=u2"), client.CodeExceedsLimit)
 		c.passes(modelCall{})
 	}},
+	{name: "a provider's budget", holds: (*cell).passesOverAFullProvider},
 	{name: "a fallback", fields: "fallbacks", policy: object{"fallbacks": []object{{"from": "large", "to": "small"}}}, holds: func(c *cell) {
 		c.insist(http.MethodPut, c.path("/assignments"), object{"assignments": []object{{"entity": "web", "capability": "usd", "limit": 1, "cadence": "never", "models": []string{"large"}}}}, nil)
 		o := c.passes(modelCall{})

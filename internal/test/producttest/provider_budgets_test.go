@@ -29,14 +29,16 @@ type trio struct {
 	fails  func(id string) bool
 }
 
-func newTrio(a *tenant, b burst) *trio {
+func newTrio(a *tenant, b burst) *trio { return newTrioOf(a, b, gateway.KindOpenAI, "/v1") }
+
+func newTrioOf(a *tenant, b burst, kind, path string) *trio {
 	r := &trio{burstRun: &burstRun{tenant: a, burst: b}, served: map[string][]string{}, fails: func(string) bool { return false }}
 	server := &http.Server{Handler: r}
 	go server.Serve(must(a.network.Host("trio").Listen("trio:80")))
 	a.closers = append(a.closers, func() { server.Close() })
 	for i, id := range trioIDs {
 		a.otherProviders = append(a.otherProviders, gateway.Provider{
-			ID: id, Kind: gateway.KindOpenAI, BaseURL: "http://trio/" + id + "/v1", Credential: providerKey, Priority: i,
+			ID: id, Kind: kind, BaseURL: "http://trio/" + id + path, Credential: providerKey, Priority: i,
 		})
 	}
 	for _, name := range gatewayNames {
@@ -48,6 +50,11 @@ func newTrio(a *tenant, b burst) *trio {
 
 func (r *trio) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	id, path, _ := strings.Cut(request.URL.Path[1:], "/")
+	request.URL.Path = "/" + path
+	if path != "v1/chat/completions" {
+		r.provider.ServeHTTP(w, request)
+		return
+	}
 	body, _ := io.ReadAll(request.Body)
 	var q providerRequest
 	if json.Unmarshal(body, &q) != nil {
@@ -64,7 +71,6 @@ func (r *trio) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 		return
 	}
-	request.URL.Path = "/" + path
 	request.Body = io.NopCloser(bytes.NewReader(body))
 	r.provider.ServeHTTP(w, request)
 }
@@ -174,7 +180,10 @@ func burstAtTrio(t *testing.T, r *trio, random *rand.Rand) {
 			t.Errorf("%s bills %d, and its budget is %d", id, bill, budgets[i])
 		}
 		isExact := r.burst.crash == 0 && lost+refused == 0
-		if off := max(ledger-bill, bill-ledger); isExact && off > 0 || r.burst.crash == 0 && off > most {
+		off := max(ledger-bill, bill-ledger)
+		isTooFar := r.burst.crash == 0 && off > most
+		isInexact := isExact && off > 0
+		if isTooFar || isInexact {
 			t.Errorf("%s bills %d, and the ledger has %d", id, bill, ledger)
 		}
 	}
@@ -249,4 +258,60 @@ func TestARefusalNamesTheCallersBudgetOrElseAllProviders(t *testing.T) {
 			t.Errorf("two calls are refused, and the list has %v", listed)
 		}
 	})
+}
+
+func TestABatchGoesToAProviderWithRoom(t *testing.T) {
+	within(t, "key k1 kim", func(a *tenant) {
+		r := newTrioOf(a, burst{}, gateway.KindAnthropic, "")
+		r.limit(1, 1e12)
+		b := &batch{t: a, step: newStep("batch"), prompt: a.provider.expect(&order{})}
+		params := object{"model": "large", "max_tokens": answerTokens, "messages": messages(b.prompt)}
+		submit := func() *httptest.ResponseRecorder {
+			body := object{"requests": []object{{"custom_id": "one", "params": params}}}
+			request := newRequest(http.MethodPost, "/v1/messages/batches", a.keys["k1"].Secret, body)
+			request.Header.Set("Anthropic-Version", "2023-06-01")
+			request.Header.Set("Bursar-Subjects", "bursar_provider=third")
+			w := httptest.NewRecorder()
+			r.running[0].Load().ServeHTTP(w, request)
+			return w
+		}
+		if w := submit(); w.Code != http.StatusOK {
+			t.Errorf("%d %s", w.Code, w.Body)
+		}
+		a.provider.books(b.prompt, func(o *order) { o.ended = true })
+		time.Sleep(3 * time.Minute)
+		lines := list[ledgerLine](a, "/ledger")
+		if _, charged := r.ledgerAt("second"); charged != 1 || lines[0].Metadata["provider"] != "second" {
+			t.Errorf("the ledger has %+v", lines)
+		}
+		r.limit(1, 1, 1)
+		if w := submit(); !strings.Contains(w.Body.String(), "No other provider") {
+			t.Errorf("all providers are full: %d %s", w.Code, w.Body)
+		}
+	})
+}
+
+// passesOverAFullProvider puts a provider without room before the cell's, and has the caller name that one.
+func (c *cell) passesOverAFullProvider() {
+	usual := c.providers.Providers(c.name)[0]
+	full := usual
+	full.ID = "full"
+	c.providers.Store(c.name, []gateway.Provider{full, usual})
+	limit := func(id string, usd int64) {
+		budget := object{"entity": c.name, "subject": "bursar_provider:" + id, "capability": "usd", "limit": usd, "cadence": "never"}
+		c.insist(http.MethodPut, c.path("/assignments"), object{"assignments": []object{budget}}, nil)
+		time.Sleep(time.Second)
+	}
+	limit("full", 0)
+	c.passes(naming("Bursar-Subjects", "bursar_provider=full"))
+	for _, line := range list[ledgerLine](c.tenant, "/ledger") {
+		c.expect(line.Subjects[client.SubjectProvider] == usual.ID, "a line has the subjects %v", line.Subjects)
+	}
+	if c.by.name == throughEnvoy {
+		c.envoysProvider = ""
+		c.refuses(modelCall{}, client.CodeProviderBlocked)
+		c.envoysProvider = usual.ID
+	}
+	limit(usual.ID, 0)
+	c.refuses(modelCall{}, client.CodeExceedsLimit)
 }

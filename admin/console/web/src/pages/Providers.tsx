@@ -15,6 +15,7 @@ import { EditOrDelete, Field } from "../parts/controls";
 import { CostReports } from "../parts/CostReports";
 import { FirstStep } from "../parts/FirstStep";
 import { MCPServers } from "../parts/MCPServers";
+import { BudgetLeft } from "../parts/ProviderBudget";
 import { ProviderForm } from "../parts/ProviderForm";
 import { HealthCells, healthHeads } from "../parts/ProviderHealth";
 import { Empty, Failure, Loading, Note } from "../parts/Say";
@@ -61,7 +62,7 @@ export function Providers() {
               <tbody>
                 {items?.map((p) => (
                   <tr key={`${p.own} ${p.id}`}>
-                    <th scope="row">{p.id} <Badge size="xs" variant="light" color="gray">{p.kind}</Badge><Details of={p} /></th>
+                    <th scope="row">{p.id} <Badge size="xs" variant="light" color="gray">{p.kind}</Badge><Details of={p} /><BudgetLeft provider={p.id!} /></th>
                     <HealthCells of={health.find((h) => isOf(p, h))} />
                     <td className="text"><Text size="xs" maw="16rem" style={{ whiteSpace: "pre-line" }}>{served(p).join("\n")}</Text></td>
                     <td>{Number(p.priority ?? 0)}</td>
@@ -71,7 +72,7 @@ export function Providers() {
                 ))}
                 {unlisted.map((h) => (
                   <tr key={h.provider}>
-                    <th scope="row">{h.provider}<Text size="xs" c="dimmed" fw={400}>{mayBeMore ? "Set up by the operator" : "Set in a gateway’s flags or file, or deleted since"}</Text></th>
+                    <th scope="row">{h.provider}<Text size="xs" c="dimmed" fw={400}>{mayBeMore ? "Set up by the operator" : "Set in a gateway’s flags or file, or deleted since"}</Text><BudgetLeft provider={h.provider} /></th>
                     <HealthCells of={h} /><td /><td /><td /><td />
                   </tr>
                 ))}

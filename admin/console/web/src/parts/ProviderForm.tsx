@@ -10,6 +10,7 @@ import { useCheckedSave } from "./CheckedSave";
 import { ConnectionTest, objectionOf, testConnection } from "./ConnectionTest";
 import { Check, Field } from "./controls";
 import { Form, SaveButtons } from "./Form";
+import { useProviderBudget } from "./ProviderBudget";
 import { useCredential } from "./ProviderCredential";
 import { incomplete, pair, useProviderOptions } from "./ProviderOptions";
 import { flags, quote, Same } from "./Same";
@@ -70,6 +71,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
   const isHosted = kind !== "demo" && !seller?.selfHosted;
   const [standIns, setStandIns] = useState(p ? !!p.stand_in_prices : !!seller && isHosted);
   const credential = useCredential(kind, own, !!p?.credential_set);
+  const budget = useProviderBudget(p?.id, own);
   const options = useProviderOptions(p, prefixFor(preset, id));
 
   const spoken = apis || (seller?.chatOnly ? "chat,responses" : ""); // a preset fills in what is left out
@@ -92,7 +94,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
   const form = useEdit(!!p, body);
   const save = useCheckedSave({
     of: [id, own, body], then: close, check: tested ? async (a) => objectionOf(await testConnection({ account: own ? a : undefined, id, provider: body })) : undefined,
-    save: (a) => form.save([...(own ? ["accounts", a] : []), "providers", id]),
+    save: (a) => form.save([...(own ? ["accounts", a] : []), "providers", id]).then(() => budget.save(id)),
   });
   const cli = `provider set ${quote(id || "ID")}${flags({
     kind, account: own && account, "base-url": body.base_url, project: body.project, region: body.region, "credential-file": credential.value && "-", models: body.models?.join(","), "aliases-only": aliasesOnly, translate, apis: spoken,
@@ -102,12 +104,12 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
     "no-stand-in-prices": !standIns && !!seller && isHosted,
     quirk: quirkPairs.map((q) => q.join("=")), websockets: sockets.join(","),
     alias: Object.entries(body.aliases ?? {}).map((a) => a.join("=")), weight: Number(weight), "first-byte-timeout-ms": Number(timeout), "on-hangup": (finish !== "cancel" || isCloud(kind)) && finish,
-  })}${body.priority ? ` --priority=${Number(body.priority)}` : ""}${options.cli}`;
+  })}${body.priority ? ` --priority=${Number(body.priority)}` : ""}${options.cli}${budget.cli}`;
 
   const asked = (["project", "region"] as const).flatMap((name) => { const field = places[kind]?.[name]; return field ? [{ name, ...field }] : []; });
   const located = kind === "demo" || !!body.base_url || (isCloud(kind) && asked.every((f) => !f.required || body[f.name]));
   const badAlias = !pairs.every(isAlias);
-  const ready = !!id && located && credential.valid && options.valid && !badAlias && !incomplete(quirkPairs) && (!aliasesOnly || pairs.length > 0);
+  const ready = !!id && located && credential.valid && options.valid && budget.valid && !badAlias && !incomplete(quirkPairs) && (!aliasesOnly || pairs.length > 0);
   // A preset knows its name and its URL. A name that is taken must be seen, because saving replaces that provider.
   const taken = useProviders().items?.some((x) => x.id === preset);
   const asksAddress = !!p || !!taken || preset === "other" || (!start.url && !isCloud(kind) && kind !== "demo") || !!start.url?.startsWith("http:");
@@ -146,6 +148,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
         <Stack gap="sm" mt={6}>
           {!asksAddress && address}
           {!p && me.operates && <SegmentedControl aria-label="Scope" value={own ? "own" : "all"} onChange={(v) => setOwn(v === "own")} data={[{ value: "all", label: "For all accounts" }, { value: "own", label: "Only for this account, tried first" }]} />}
+          {budget.field}
           {!asksModels && modelList}
           <TagsInput label="Model aliases" placeholder={aliases.length ? "" : aliasExamples[kind] ?? "fast = gpt-4o-mini"} value={aliases} onChange={setAliases}
             error={badAlias && "Write the name that clients send, =, and the provider’s name for it"} />

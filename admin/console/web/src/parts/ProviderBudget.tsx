@@ -1,0 +1,97 @@
+// A provider's budget is the account's own budget for one value of the tag that gateways set.
+import { Group, Select, Text } from "@mantine/core";
+import { useState } from "react";
+import { parseAmount, show, typed } from "../api/amount";
+import { del, get } from "../api/client";
+import { editBudget, put, send } from "../api/edit";
+import { useMe } from "../api/me";
+import { useAccount, useAsk } from "../api/queries";
+import { periodOf, periodParts } from "../api/time";
+import { Field } from "./controls";
+import { flags } from "./Same";
+
+const subjectOf = (provider: string) => `bursar_provider:${provider}`;
+
+/** The account's budgets at a provider that have a limit. */
+function useBudgets(provider: string | undefined) {
+  const enabled = useMe().can("assignment:read") && !!provider;
+  const ask = (account: string) =>
+    get("/v1/accounts/{account}/balances", { account }, { entity: account, subject: subjectOf(provider!) });
+  const { data } = useAsk(["provider budget", provider], ask, { enabled, placeholderData: undefined });
+  return data?.items.filter((b) => b.limit !== null);
+}
+
+/** What is left at a provider, below its name. */
+export function BudgetLeft({ provider }: { provider: string }) {
+  return useBudgets(provider)?.map((b) => (
+    <Text key={b.assignment} size="xs" fw={400}>
+      Budget: {show(b.capability, b.available ?? 0)} left of {show(b.capability, b.limit!)}
+      {periodOf(b.cadence) !== "never" && ` per ${periodOf(b.cadence)}`}
+    </Text>
+  ));
+}
+
+const periods = ["day", "week", "month", "quarter", "year", "never"];
+
+/** The field of a provider's form. `stored` is the id of the provider if it exists. */
+export function useProviderBudget(stored: string | undefined, own: boolean) {
+  const { id: account, zone } = useAccount();
+  const mayWrite = useMe().can("assignment:write");
+  const budgets = useBudgets(stored);
+  const was = budgets?.find((b) => b.capability === "usd" && !b.models && !b.default);
+  const wasText = was ? typed("usd", BigInt(was.limit!) - BigInt(was.raised ?? 0) - BigInt(was.carried ?? 0)) : "";
+  const wasPeriod = was ? periodOf(was.cadence) : "month";
+  const [entered, setEntered] = useState<string>();
+  const [chosen, setChosen] = useState<string>();
+  const text = (entered ?? wasText).trim();
+  const period = chosen ?? wasPeriod;
+  const limit = parseAmount("usd", text);
+  const valid = text === "" || limit !== undefined;
+  const changed = text !== wasText || period !== wasPeriod;
+  const keepsCount = !!was && period === wasPeriod;
+
+  async function save(provider: string) {
+    if (!changed) return;
+    if (limit !== undefined && keepsCount) {
+      await editBudget(account, was.assignment, { limit: limit as never });
+      return;
+    }
+    if (limit !== undefined) {
+      const cadence = { ...periodParts(period), timezone: period === "never" ? undefined : zone };
+      const budget = { entity: account, subject: subjectOf(provider), capability: "usd", limit, cadence };
+      await send(put(["accounts", account, "assignments"], { assignments: [budget] }));
+    }
+    if (was) await del("/v1/accounts/{account}/assignments/{id}", { account, id: was.assignment });
+  }
+
+  const whose = own ? "" : " Counts only this account’s calls.";
+  const start = keepsCount ? "" : " Starts at zero.";
+  const isKnown = !stored || !!budgets;
+  const field = mayWrite && isKnown && (
+    <Group align="end" wrap="nowrap">
+      <Field
+        flex={1}
+        label="Budget"
+        description={`At the limit, the next provider takes over.${whose}${start}`}
+        placeholder="None"
+        unit="usd"
+        value={entered ?? wasText}
+        onChange={setEntered}
+        error={!valid && "Write an amount such as 500"}
+      />
+      <Select
+        w={150}
+        aria-label="Budget period"
+        value={period}
+        onChange={(value) => setChosen(value ?? period)}
+        data={[...new Set([...periods, wasPeriod])].map((value) => ({
+          value,
+          label: value === "never" ? "in total" : `per ${value}`,
+        }))}
+      />
+    </Group>
+  );
+  const flag = text ? `usd=${text}/${period}` : "none";
+  const cli = changed ? flags({ budget: flag, "budget-account": !own && account }) : "";
+  return { field, valid, save, cli };
+}
