@@ -170,6 +170,8 @@ type GatewaySettings struct {
 	LimitsEndUsers bool `json:"limits_end_users,omitempty"`
 	LimitsSessions bool `json:"limits_sessions,omitempty"`
 
+	// GatewayURL is where the operator says that clients reach the gateway. Empty: it is not configured.
+	GatewayURL string `json:"gateway_url,omitempty"`
 	// LimitsProviders says that the account has budgets for SubjectProvider.
 	LimitsProviders bool `json:"limits_providers,omitempty"`
 

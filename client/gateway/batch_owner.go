@@ -2,14 +2,13 @@ package gateway
 
 import (
 	"context"
-	"net"
 	"net/http"
-	"net/netip"
 	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/origin"
 )
 
 // Only the gateway that submitted a batch charges it. Any gateway shows it to its account, by the cluster's record:
@@ -101,7 +100,8 @@ func (g *Gateway) shownBatch(c *objectCall, batch *client.StoredResponse, object
 		g.batches.wake(batch.Account, batch.ID)
 	}
 	g.keepBatchFiles(c.r.Context(), batch, state)
-	return provider.WithResultsURL(object, originOf(c.r)+anthropicBatches+"/"+batch.ID+"/results")
+	settings, _ := g.settings.of(c.r.Context(), g.opts.Client, batch.Account) // without them, the request shows the address
+	return provider.WithResultsURL(object, originOf(settings.GatewayURL, c.r)+anthropicBatches+"/"+batch.ID+"/results")
 }
 
 func (g *Gateway) keepBatchFiles(ctx context.Context, batch *client.StoredResponse, state provider.BatchState) {
@@ -121,21 +121,14 @@ func (g *Gateway) keepBatchFiles(ctx context.Context, batch *client.StoredRespon
 	}
 }
 
-// originOf returns the scheme and host at which the client has reached the gateway. Behind a proxy that does not
-// tell the scheme it returns nothing, and SDKs add their base URL: a guess could have them send a key unencrypted.
-func originOf(r *http.Request) string {
-	host, _, err := net.SplitHostPort(r.Host)
-	if err != nil {
-		host = r.Host
+// originOf returns how links to the gateway begin. Behind a proxy that does not tell the scheme it returns nothing, and
+// SDKs add their base URL: a guess could have them send a key unencrypted.
+func originOf(configured string, r *http.Request) string {
+	base, isGuess := origin.Of(configured, r)
+	if isGuess {
+		return ""
 	}
-	addr, _ := netip.ParseAddr(host) // the zero value is not loopback
-	switch scheme := r.Header.Get("X-Forwarded-Proto"); {
-	case r.TLS != nil || scheme == "https":
-		return "https://" + r.Host
-	case scheme == "http" || host == "localhost" || addr.IsLoopback():
-		return "http://" + r.Host
-	}
-	return ""
+	return base
 }
 
 // removeResults deletes a batch or a file. If that has results which are not charged yet, it waits a while for that.

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/bursar-dev/bursar/internal/origin"
 )
 
 // isOAuth reports whether a path is one at which programs log in or exchange a token. A node serves them.
@@ -14,11 +16,8 @@ func isOAuth(path string) bool {
 
 // oauthTarget returns the address of such a request as its sender has it, from which the node makes its links.
 func oauthTarget(r *http.Request) string {
-	scheme := "http://"
-	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
-		scheme = "https://"
-	}
-	return scheme + r.Host + r.URL.EscapedPath()
+	base, _ := origin.Of("", r) // the node knows the configured URL
+	return base + r.URL.EscapedPath()
 }
 
 // isAgentTelemetry reports whether a request is one that Claude Code sends to the gateway that it has logged in to.

@@ -27,6 +27,7 @@ func (s *server) settings(r *request) *problem {
 			NewEndUser: len(q.IDs) == 1 && !v.HasValue(q.Account, fsm.SubjectEndUser, q.IDs[0]),
 
 			LimitsProviders: v.LimitsSubject(q.Account, fsm.SubjectProvider),
+			GatewayURL:      s.gatewayURL,
 		}
 	})
 }
@@ -129,3 +130,6 @@ func deniedOf(v *fsm.View, account string, d *client.Denial) *enforcer.Denied {
 	}
 	return by
 }
+
+// WithGatewayURL tells gateways where their clients reach them, for the links that they give out.
+func WithGatewayURL(url string) Option { return func(s *server) { s.gatewayURL = url } }

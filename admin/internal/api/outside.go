@@ -25,6 +25,9 @@ type Outside struct {
 	AdminURL            string            // this node's control plane, likewise; logins are approved there if there is no PublicURL
 	Gateway             http.RoundTripper // the node's own gateway, for test calls; nil: they go to GatewayURL
 
+	// GatewayIsListener says that GatewayURL is only the address of a port, which callers may reach by another.
+	GatewayIsListener bool
+
 	ProviderAllow outbound.Addresses // besides Allow, for the cluster's providers and never an account's own
 
 	Notice func() string // a line for every page of the console, or ""; may be nil
@@ -49,4 +52,12 @@ func (o Outside) ConsoleURL() string {
 		return ""
 	}
 	return o.PublicURL + ConsolePath
+}
+
+// ConfiguredGatewayURL returns GatewayURL if the operator has given it, or else "".
+func (o Outside) ConfiguredGatewayURL() string {
+	if o.GatewayIsListener {
+		return ""
+	}
+	return o.GatewayURL
 }

@@ -1,7 +1,6 @@
 package signin
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/origin"
 )
 
 // Programs get tokens by OAuth 2.0, at the control plane and at every gateway, which hands these requests to a
@@ -47,7 +47,7 @@ func badGrant(status int, why string) error { return &oauthError{status, "invali
 // RegisterOAuth adds the routes of OAuth alone, as gateways reach them. Register adds them, too.
 func (h *Handlers) RegisterOAuth() {
 	mux := h.Mux()
-	mux.HandleFunc("GET "+api.OAuthMetadataPath, h.oauth(oauthMetadata))
+	mux.HandleFunc("GET "+api.OAuthMetadataPath, h.oauth(h.oauthMetadata))
 	mux.HandleFunc("POST "+api.OAuthDevicePath, h.oauth(h.requestLogin))
 	mux.HandleFunc("POST "+api.OAuthTokenPath, h.oauth(h.grant))
 	mux.HandleFunc("POST "+api.OAuthRevokePath, h.oauth(h.revokeLogin))
@@ -105,13 +105,14 @@ func readOAuthParams(w http.ResponseWriter, r *http.Request) (params url.Values,
 	return params, nil
 }
 
-// origin returns the address at which the caller has reached us. It is shown to that caller alone.
-func (r *oauthRequest) origin() string {
-	scheme := cmp.Or(r.URL.Scheme, "http") // a gateway names its own
-	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
-		scheme = "https"
+// origin returns how links begin to the port that the caller has reached. It is shown to that caller alone.
+func (h *Handlers) origin(r *oauthRequest) string {
+	configured := h.Outside().PublicURL
+	if r.fromGateway() {
+		configured = h.Outside().ConfiguredGatewayURL()
 	}
-	return scheme + "://" + r.Host
+	base, _ := origin.Of(configured, r.Request)
+	return base
 }
 
 func (r *oauthRequest) fromGateway() bool {
@@ -120,8 +121,8 @@ func (r *oauthRequest) fromGateway() bool {
 }
 
 // oauthMetadata describes the server (RFC 8414).
-func oauthMetadata(_ context.Context, r *oauthRequest) (any, error) {
-	origin := r.origin()
+func (h *Handlers) oauthMetadata(_ context.Context, r *oauthRequest) (any, error) {
+	origin := h.origin(r)
 	return map[string]any{
 		"issuer": origin, "device_authorization_endpoint": origin + api.OAuthDevicePath, "token_endpoint": origin + api.OAuthTokenPath, "revocation_endpoint": origin + api.OAuthRevokePath,
 		"grant_types_supported": []string{grantDevice, grantRefresh, grantJWT}, "scopes_supported": []string{scopeControl}, "response_types_supported": []string{},

@@ -68,7 +68,7 @@ func (h *Handlers) controlURL(r *oauthRequest) string {
 	case r.fromGateway():
 		return api.ReachedAt(h.Outside().AdminURL, r.Request)
 	}
-	return r.origin()
+	return h.origin(r)
 }
 
 func (h *Handlers) requestLogin(ctx context.Context, r *oauthRequest) (any, error) {
@@ -220,7 +220,7 @@ func (h *Handlers) issueTokens(ctx context.Context, r *oauthRequest, actor fsm.A
 		return nil
 	})
 	if out.GatewayURL = api.ReachedAt(h.Outside().GatewayURL, r.Request); r.fromGateway() {
-		out.GatewayURL = r.origin()
+		out.GatewayURL = h.origin(r)
 	}
 	return out, err
 }

@@ -14,6 +14,7 @@ func (n *Node) outside() admin.Outside {
 	o.AdminURL = n.C.Edge.Scheme() + "://" + n.AdminAddr()
 	if o.GatewayURL == "" && n.gatewayPort != nil {
 		o.GatewayURL = n.C.Edge.Scheme() + "://" + n.gatewayPort.Addr().String()
+		o.GatewayIsListener = true
 	}
 	if n.gatewayPort != nil {
 		o.Gateway = ownGateway{n}

@@ -1,0 +1,2 @@
+// Package origin says how the links begin that a server gives to its own caller.
+package origin
