@@ -60,7 +60,8 @@ func (t Probe) Test(ctx context.Context, p *Provider) client.ProviderTest {
 	} else if err != nil {
 		result.Cause, result.Message = t.causeOfError(p, err)
 	} else if models, ok := modelIDs(body, nil); status == http.StatusOK && ok {
-		result.OK, result.Models = true, models[:min(len(models), maxProbeModels)]
+		result.OK = true
+		result.Models = models[:min(len(models), maxProbeModels)]
 		result.Message = fmt.Sprintf("Connected. Models listed: %d.", len(models))
 	} else if status == http.StatusNotFound && (p.Kind == KindBedrock || p.Kind == KindVertex) {
 		result.OK, result.Message = true, "Connected. This cloud lists no models here, so the first request will show whether it accepts the credential."
@@ -80,7 +81,9 @@ func (t Probe) transport(own bool) *http.Transport {
 }
 
 // listModels asks a provider for its models, for a test and for the gateway's list. It follows no redirect. memory may be nil.
-func listModels(ctx context.Context, transport http.RoundTripper, p *Provider, memory *bodies.Lease) (status int, body []byte, err error) {
+func listModels(
+	ctx context.Context, transport http.RoundTripper, p *Provider, memory *bodies.Lease,
+) (status int, body []byte, err error) {
 	in := &http.Request{Method: http.MethodGet, URL: &url.URL{Path: "/v1/models"}, Header: http.Header{"Accept": {"application/json"}}}
 	if p.Kind == KindAnthropic {
 		in.Header.Set("Anthropic-Version", anthropicVersion)

@@ -185,8 +185,8 @@ func (n *Node) buildPlanes(ctx context.Context) error {
 		return fmt.Errorf("--master-key-file: %w", err)
 	}
 	holders := admin.Holders(admin.Config{Cluster: n.cluster, Machine: n.Machine, Reserved: e.ClusterReserved, Outside: n.outside(), Tokens: tokens, Ready: n.Ready, NodeName: n.C.Name, Logger: n.log})
-	n.data = server.New(e, n.log, n.registry, server.WithHolders(holders), server.WithTokens(tokens), server.OnExposed(admin.MailExposed(n.Machine, n.C.Outside, n.log)),
-		server.WithGatewayURL(n.C.Outside.ConfiguredGatewayURL()))
+	n.data = server.New(e, n.log, n.registry, server.WithHolders(holders), server.WithTokens(tokens),
+		server.OnExposed(admin.MailExposed(n.Machine, n.C.Outside, n.log)), server.WithGatewayURL(n.C.Outside.ConfiguredGatewayURL()))
 	n.data.Handler = n.gate.guard(n.data.Handler)
 	return nil
 }
