@@ -264,7 +264,7 @@ type ProviderReport struct {
 	Dropped int64  `json:"dropped,omitempty"` // of a sink: records that it will never get
 }
 
-// ReportProviders gives the answering node 1 to 100 reports. It needs a token for all accounts.
+// ReportProviders gives the answering node 1 to 100 reports. Only those of sinks need no token for all accounts.
 // It is for the gateway alone.
 func (c *Client) ReportProviders(ctx context.Context, all []ProviderReport) error {
 	return c.forGateway(ctx, "provider-health", List[ProviderReport]{Items: all}, &struct{}{})

@@ -16,6 +16,7 @@ const (
 	providerSlot     = 10 * time.Minute
 	providerSlots    = 6      // which make the last hour
 	maxProviderStats = 10_000 // pairs of an account and a provider
+	maxSinkStats     = 100    // of one account, whose own gateway may report any ids
 
 	latencyBuckets   = 80
 	bucketsPerOctave = 4
@@ -144,11 +145,22 @@ func (p *providerStats) note(account string, s *ProviderStats) {
 	slots := p.slots[use]
 	switch n := len(slots); {
 	case n == 0 && len(p.slots) >= maxProviderStats:
+	case n == 0 && s.Service == serviceSink && p.countSinks(account) >= maxSinkStats:
 	case n > 0 && slotOf(slots[n-1].At) >= slotOf(s.At):
 		slots[n-1].add(s)
 	default:
 		p.slots[use] = append(slices.Delete(slots, 0, max(0, n+1-providerSlots)), *s)
 	}
+}
+
+// countSinks needs mu.
+func (p *providerStats) countSinks(account string) (n int) {
+	for use := range p.slots {
+		if use.account == account && use.service == serviceSink {
+			n++
+		}
+	}
+	return n
 }
 
 func (p *providerStats) find(account string, now int64) []ProviderStats {
@@ -235,3 +247,6 @@ func (e *Enforcer) ClusterProviders(ctx context.Context, account string) []Provi
 	asks.Wait()
 	return sums.sorted()
 }
+
+// serviceSink is the Service of a log export, as client.ServiceSink names it.
+const serviceSink = "sink"

@@ -45,3 +45,16 @@ func TestAProviderRefusesMostOnlyWhileItDoes(t *testing.T) {
 		}
 	}
 }
+
+func TestOneAccountsSinksLeaveRoomForOthers(t *testing.T) {
+	var stats providerStats
+	for i := range maxProviderStats {
+		stats.note("a", &ProviderStats{Service: "sink", Provider: fmt.Sprint(i), Own: true, Dropped: 1})
+	}
+	for range 2 {
+		stats.note("b", &ProviderStats{Service: "sink", Provider: "s", Own: true, Dropped: 2})
+	}
+	if a, b := stats.find("a", 0), stats.find("b", 0); len(a) != maxSinkStats || len(b) != 1 || b[0].Dropped != 4 {
+		t.Errorf("one account has %d sinks, and the other %+v", len(a), b)
+	}
+}

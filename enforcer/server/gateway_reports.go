@@ -120,12 +120,17 @@ func exposure(v *fsm.View, digest [sha256.Size]byte, now int64) *gateway.Exposur
 }
 
 func (s *server) providerHealth(r *request) *problem {
-	if r.account != "" { // the operator's page sums up all accounts
-		return newProblem(codeForbidden, "providers are reported only with a token for all accounts")
-	}
 	var in client.List[client.ProviderReport]
 	if p := r.readJSON(&in); p != nil {
 		return p
+	}
+	for i := 0; r.account != "" && i < len(in.Items); i++ {
+		x := &in.Items[i]
+		if x.Service != client.ServiceSink { // the operator's page sums up all accounts
+			return newProblem(codeForbidden, "providers are reported only with a token for all accounts")
+		}
+		x.Account = r.account // the sinks of an account's gateway are that account's
+		x.Own = true
 	}
 	if len(in.Items) > maxReports || slices.ContainsFunc(in.Items, func(x client.ProviderReport) bool {
 		return max(len(x.Account), len(x.Provider)) > fsm.MaxIDBytes || len(x.Cause) > maxReportCause || len(x.LatenciesMS) > maxReportSamples ||

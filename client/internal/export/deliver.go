@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -82,8 +83,7 @@ func (x *Exporter) deliver(q *queue) {
 			continue
 		}
 		backoff = min(2*backoff, longestBackoff)
-		x.pause(wait)
-		x.refresh(q, batch[0].Account)
+		x.awaitRetry(q, &sink, batch[0].Account, wait)
 	}
 }
 
@@ -114,21 +114,35 @@ func (x *Exporter) report(q *queue, d Delivery, rejected int) {
 	}
 }
 
-// refresh gives a queue its sink's present headers before a retry. A sink that is gone gets nothing more.
-func (x *Exporter) refresh(q *queue, account string) {
+// awaitRetry waits before a batch is sent again. A change of the sink's settings ends the wait, because it may be the fix.
+func (x *Exporter) awaitRetry(q *queue, tried *Sink, account string, wait time.Duration) {
+	due := time.Now().Add(wait)
+	for time.Now().Before(due) {
+		isOpen := x.pause(min(time.Until(due), SendEvery))
+		if x.followSettings(q, tried, account) || !isOpen {
+			return
+		}
+	}
+}
+
+// followSettings gives a queue its sink's present headers, and reports whether the sink differs from the one that was tried.
+// A sink that is gone gets nothing more.
+func (x *Exporter) followSettings(q *queue, tried *Sink, account string) (hasChanged bool) {
 	if x.Sinks == nil {
-		return
+		return false
 	}
 	sinks := x.Sinks(account)
 	x.mu.Lock()
-	at := slices.IndexFunc(sinks, func(s Sink) bool { return s.destination() == q.sink.destination() })
+	at := slices.IndexFunc(sinks, func(s Sink) bool { return s.destination() == tried.destination() })
 	if at >= 0 {
+		hasChanged = !maps.Equal(tried.Headers, sinks[at].Headers) || tried.Sample != sinks[at].Sample
 		q.sink = sinks[at]
 	}
 	x.mu.Unlock()
 	if at < 0 {
 		x.lost(lostFailed, x.dropAll(q))
 	}
+	return hasChanged || at < 0
 }
 
 // addCosts has the cluster price the records that lack a cost. A node of release 0.10.0 cannot.

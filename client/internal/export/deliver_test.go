@@ -150,6 +150,26 @@ func TestADeadSinkStaysWithinTheBoundAndCostsAnotherNothing(t *testing.T) {
 	})
 }
 
+func TestANewHeaderEndsTheWaitThatASinkHasAskedFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		status := http.StatusTooManyRequests
+		r := newReceivers(func(string) (int, string, string) { return status, "86400", "" }, "a")
+		defer r.stop()
+		r.call(1)
+		time.Sleep(time.Minute)
+		r.locked(func() {
+			status = http.StatusOK
+			r.sinks = []Sink{{ID: "a", URL: "http://a", Content: true, Headers: map[string]string{"X-Key": "paid"}}}
+		})
+		time.Sleep(3 * SendEvery)
+		r.locked(func() {
+			if len(r.got["a"]) != 1 || r.requests["a"] != 2 {
+				t.Errorf("%d records have come, in %d requests", len(r.got["a"]), r.requests["a"])
+			}
+		})
+	})
+}
+
 func TestADeadSinkDoesNotHoldUpTheEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newReceivers(func(string) (int, string, string) { return http.StatusServiceUnavailable, "200", "" }, "a")

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -109,35 +110,51 @@ func (t *boundedText) add(s string) {
 	t.WriteString(s)
 }
 
-// questionOf returns the text of the newest user message that has any. A tool's result is no question.
+// textOf returns the texts of a message, or of a list of texts, each on a line.
+func textOf(value []byte) *boundedText {
+	text := new(boundedText)
+	eachText(value, 0, func(part string) {
+		if text.Len() > 0 {
+			text.add("\n")
+		}
+		text.add(part)
+	})
+	return text
+}
+
+// questionOf returns the text of a request's newest user message, or its only text.
 func questionOf(request []byte) *boundedText {
 	question := new(boundedText)
-	replaceBy := func(message []byte) {
-		text := new(boundedText)
-		eachText(message, 0, func(part string) {
-			if text.Len() > 0 {
-				text.add("\n")
-			}
-			text.add(part)
-		})
-		if text.Len() > 0 {
-			question = text
-		}
-	}
 	_ = jsonscan.Members(request, func(name, value []byte) bool { // a form has no question
-		switch {
-		case !slices.Contains(questionMembers, string(name)):
-		case bytes.HasPrefix(value, []byte("[")):
-			_ = jsonscan.Elements(value, func(message []byte) bool {
-				role := unquote(member(message, "role"))
-				isUsers := role == "user" || role == ""
-				if isUsers && unquote(member(message, "type")) != "model_output" {
-					replaceBy(message)
-				}
-				return true
-			})
-		default:
-			replaceBy(value)
+		if !slices.Contains(questionMembers, string(name)) {
+			return true
+		}
+		elements, isList := bytes.CutPrefix(value, []byte("["))
+		if isList && bytes.HasPrefix(bytes.TrimSpace(elements), []byte("{")) {
+			question = newestQuestion(value)
+		} else {
+			question = textOf(value)
+		}
+		return question.Len() == 0
+	})
+	return question
+}
+
+// toolResult matches what a tool has returned, which several APIs send in the user's name.
+var toolResult = regexp.MustCompile(`"(tool_result|toolResult|functionResponse|function_response)"`)
+
+func newestQuestion(messages []byte) *boundedText {
+	question := new(boundedText)
+	_ = jsonscan.Elements(messages, func(message []byte) bool {
+		role := unquote(member(message, "role"))
+		isUsers := role == "user" || role == ""
+		if !isUsers || unquote(member(message, "type")) == "model_output" {
+			return true
+		}
+		text := textOf(message)
+		isWordless := text.Len() == 0 && role == "user" && !toolResult.Match(message) // such as an image alone
+		if text.Len() > 0 || isWordless {
+			question = text
 		}
 		return true
 	})

@@ -91,12 +91,16 @@ func TestTheQuestionIsTheNewestTextOfTheUser(t *testing.T) {
 		`{"input":[` + old + `{"type":"message","role":"user","content":[{"type":"input_text","text":"a\nb"}]},{"type":"function_call_output","output":"NO"}]}`,
 		`{"input":"a\nb","instructions":"NO"}`,
 		`{"prompt":"a\nb"}`,
+		`{"input":[ "a","b"]}`,
 		`{"contents":[{"parts":[{"text":"a\nb"}]},{"role":"model","parts":[{"text":"NO"}]},{"role":"user","parts":[{"functionResponse":{}}]}]}`,
 		`{"messages":[{"role":"user","content":[{"text":"a\nb"}]},{"role":"user","content":[{"toolResult":{"content":[{"text":"NO"}]}}]}]}`,
 	} {
 		if got := questionOf([]byte(request)); got.String() != "a\nb" || got.isCut {
 			t.Errorf("%.80q of …%s", got, request[max(0, len(request)-150):])
 		}
+	}
+	if got := questionOf([]byte(`{"messages":[` + old + `{"role":"user","content":[{"type":"image_url"}]}]}`)); got.Len() > 0 {
+		t.Errorf("an image alone has the question %.80q", got)
 	}
 }
 

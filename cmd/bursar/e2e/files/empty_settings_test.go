@@ -25,7 +25,8 @@ import (
 // Each setting of a provider and a sink is given as its type's zero, as null, and not at all, in each way of writing one.
 // The console's forms send the API's bodies; providers.spec.ts gives a sink its zeros there.
 //
-// Two differences stay, and neither is silent: a flag cannot be null, and the API refuses "" for on_hangup, which is an enum.
+// Two differences stay, and neither is silent: a flag cannot be null, and the API refuses "" for an enum.
+// Besides, a file has no earlier form of a provider, so it takes a missing gpt_api for converse; the API takes it for openai.
 
 var ways = []string{"api", "apply", "cli", "file"}
 
@@ -240,7 +241,8 @@ func TestAnEmptySettingOfAProviderMeansTheSameInEachWay(t *testing.T) {
 				r.must("DELETE /providers/p")
 			}
 		}
-		if s.field == "on_hangup" && s.form == "zero" && byWay["api"] == "refused" {
+		isEnum := s.field == "on_hangup" || s.field == "gpt_api"
+		if isEnum && s.form == "zero" && byWay["api"] == "refused" {
 			delete(byWay, "api")
 		}
 		wantTheSame(t, s, byWay)

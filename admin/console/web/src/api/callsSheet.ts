@@ -73,5 +73,5 @@ export async function saveCalls(account: string, path: string, zone: string, mod
       ]);
     }
   }
-  saveCSV(`${account}-calls.csv`, rows);
+  saveCSV(`${account}-calls.csv`, rows, { withMark: true });
 }

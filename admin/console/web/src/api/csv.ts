@@ -10,9 +10,10 @@ function written(cell: Cell): string {
   return `"${cell.replace(/^(\s*[=+\-@＝＋－＠]|[\t\r])/, "'$&").replaceAll('"', '""')}"`;
 }
 
-export function saveCSV(name: string, rows: Cell[][]) {
+/** With a byte order mark, Excel reads the file as UTF-8. */
+export function saveCSV(name: string, rows: Cell[][], { withMark = false } = {}) {
   const lines = rows.map((row) => `${row.map(written).join()}\n`);
-  saveFile(name, new Blob(lines, { type: "text/csv" }));
+  saveFile(name, new Blob(withMark ? ["\ufeff", ...lines] : lines, { type: "text/csv" }));
 }
 
 /** A file as a request carries it. */
