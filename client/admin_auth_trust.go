@@ -21,7 +21,7 @@ type Trust struct {
 	Subjects    map[string]string `json:"subjects,omitempty" label:"subject" doc:"the claim that sets each subject; headers cannot override it"`
 	JWKS        *KeySet           `json:"jwks,omitempty" merge:"whole" label:"public keys" doc:"the issuer's public keys. Default: those that its discovery document names"`
 	SigningKeys []string          `json:"signing_keys" required:"false" nullable:"false" readOnly:"true" doc:"ids of the keys that verify tokens now; empty: none could be fetched yet"`
-	Unsafe      string            `json:"unsafe,omitempty" readOnly:"true" doc:"only on a trust from before cluster version 6 that accepts tokens which strangers can get: why, and the fix"`
+	Unsafe      string            `json:"unsafe,omitempty" readOnly:"true" doc:"only on an old trust that accepts tokens which strangers can get: why, and the fix"`
 	CreatedAt   *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt   *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
 }

@@ -10,7 +10,7 @@ import (
 // CreditPosition is what one budget had of its credits at one time. After a restore, it shows what is missing.
 type CreditPosition struct {
 	Cluster    string     `json:"cluster" minLength:"1" maxLength:"128"`
-	IDsSince   *time.Time `json:"ids_since,omitempty" doc:"when the cluster reached version 11, whose ids a period has if it opened later"`
+	IDsSince   *time.Time `json:"ids_since,omitempty" doc:"periods that opened after this time keep their ids in a restore"`
 	Account    string     `json:"account" minLength:"1" maxLength:"128"`
 	At         time.Time  `json:"at"`
 	Entity     string     `json:"entity" minLength:"1" maxLength:"128"`

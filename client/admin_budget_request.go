@@ -35,7 +35,7 @@ type Request struct {
 	DecidedByName string  `json:"decided_by_name,omitempty" readOnly:"true"`
 	Review        *Review `json:"review,omitempty" readOnly:"true" doc:"of a pending request"`
 
-	Call *RefusedCall `json:"call,omitempty" readOnly:"true" doc:"the waiting call that has filed it; from cluster version 6 on"`
+	Call *RefusedCall `json:"call,omitempty" readOnly:"true" doc:"the waiting call that has filed it"`
 
 	ByCall bool `json:"by_call,omitempty" readOnly:"true" doc:"a gateway call filed it, to wait for the decision"`
 }

@@ -37,7 +37,7 @@ type Key struct {
 
 	OwnerWithoutRole bool `json:"owner_without_role,omitempty" readOnly:"true" doc:"it is disabled because its owner no longer has a role at its entity; it works again when that role returns, or when it moves with its owner or is handed over"`
 
-	OwnerStatus string `json:"owner_status,omitempty" enum:"suspended,removed" readOnly:"true" doc:"how its owner has left, which disables the key; if status is active, they left before cluster version 5"`
+	OwnerStatus string `json:"owner_status,omitempty" enum:"suspended,removed" readOnly:"true" doc:"how its owner has left, which disables the key; an old key may still have the status active"`
 
 	DisabledByLead bool `json:"disabled_by_lead,omitempty" readOnly:"true" doc:"a lead has disabled it, so a lead may enable it"`
 

@@ -82,7 +82,7 @@ type Member struct {
 
 	ActiveKeys int `json:"active_keys,omitempty" readOnly:"true" doc:"how many of the member's own API keys work, without child keys; they stop when the member is suspended or removed"`
 
-	LastSignInAt *time.Time `json:"last_sign_in_at,omitempty" readOnly:"true" doc:"absent: none since cluster version 9, or the caller may not read the members of their team"`
+	LastSignInAt *time.Time `json:"last_sign_in_at,omitempty" readOnly:"true" doc:"absent if no sign-in is recorded, or the caller may not read the members of their team"`
 	SecondFactor string     `json:"second_factor,omitempty" enum:"none,totp,passkey,sso" readOnly:"true" doc:"what they need besides a password; a passkey counts only if the account requires 2FA or SSO. With sso, the identity provider decides"`
 
 	EndsAt *time.Time `json:"ends_at,omitempty" label:"end date" doc:"when the member is suspended; absent: never. An invitation without it leaves it as it is. In an invitation that gives a member a further role, it ends only that role"`

@@ -87,7 +87,7 @@ type PlanPeriod struct {
 // ClosedPeriod is a PlanPeriod in the list of a whole account.
 type ClosedPeriod struct {
 	Entity   string    `json:"entity" doc:"the customer"`
-	ClosedAt time.Time `json:"closed_at" doc:"when the row was written; its end, if that was before cluster version 10"`
+	ClosedAt time.Time `json:"closed_at" doc:"when the period was closed; an old period has its end here"`
 	PlanPeriod
 }
 

@@ -71,7 +71,7 @@ type PriceLayers struct {
 	RefreshURL string           `json:"refresh_url,omitempty" secret:"url" doc:"of the price map that is merged daily; only for operators"`
 
 	OwnImports     int `json:"own_imports,omitempty" doc:"imported models that the refresh leaves alone; only for operators"`
-	UnknownImports int `json:"unknown_imports,omitempty" doc:"those of them from before cluster version 8, which an earlier refresh may have written"`
+	UnknownImports int `json:"unknown_imports,omitempty" doc:"how many imported prices have no recorded origin, so that a refresh may have written them"`
 
 	LateChanges *[]LatePriceChange `json:"late_changes,omitempty" doc:"the latest 32; only for operators"` // nil: there are none
 }

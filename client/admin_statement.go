@@ -117,12 +117,12 @@ type Invoice struct {
 	Capability string     `json:"capability" doc:"the capability that is invoiced as money"`
 	Decimals   int        `json:"decimals" doc:"of capability"`
 	Total      int64      `json:"total" doc:"usage and adjustments of capability, in its smallest unit"`
-	Payable    *Payable   `json:"payable,omitempty" doc:"left out of statements that were finalized before cluster version 3"`
+	Payable    *Payable   `json:"payable,omitempty" doc:"an old statement may lack it"`
 
-	Style   string   `json:"style,omitempty" enum:"customer,customer_with_cost" doc:"of the HTML and the PDF; left out of statements that were finalized before cluster version 5, which print exact sums"`
+	Style   string   `json:"style,omitempty" enum:"customer,customer_with_cost" doc:"of the HTML and the PDF; an old statement without it prints exact sums"`
 	Derived []string `json:"derived,omitempty" doc:"capabilities that follow from the cost, which the HTML and the PDF leave out"`
 
-	UnitPrices bool `json:"unit_prices,omitempty" doc:"the HTML and the PDF show each row's average price; left out of statements that were finalized before cluster version 6"`
+	UnitPrices bool `json:"unit_prices,omitempty" doc:"the HTML and the PDF show each row's average price"`
 
 	ExchangeRate string `json:"exchange_rate,omitempty" doc:"how much of currency one unit of capability is billed at. Costs and markups stay in capability; what is billed is in currency. If omitted: nothing is converted"`
 }

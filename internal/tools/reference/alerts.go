@@ -18,7 +18,7 @@ var alertEvents = map[string]string{
 	"key.created":                "An API key is created.",
 	"key.revoked":                "An API key is revoked.",
 	"key.exposed":                "The gateway [masks a key](../coding-agents.md#a-key-in-the-transcript) in a request.",
-	"key.owner_left":             "An upgrade finds [working keys of members who had left](upgrade-notes.md#data-from-before-cluster-version-5).",
+	"key.owner_left":             "An upgrade finds [working keys of members who had left](older-releases.md#data-from-before-cluster-version-5).",
 	"key.expiring":               "An API key [expires](../keys-and-policies.md#let-keys-expire) in 14 days, in 3 days, or in 12 hours.",
 	"credit.low":                 "A [prepaid balance](credits.md#the-balance) falls to its `low_balance`.",
 	"credit.period_closed":       "A customer's [billing period](credits.md#closed-periods) has ended.",
