@@ -96,6 +96,8 @@ func (n *Names) nameHolder(v *fsm.View, a *fsm.Alert, subject string) {
 		if m := people.Of(v).MemberByAnyAddress(a.Account, value); m != nil {
 			n.Entity, n.Member = memberName(v, m), m.ID
 		}
+	case name == fsm.SubjectProvider:
+		n.Entity = fmt.Sprintf("Provider %s in %s", value, n.Entity)
 	case name != "":
 		noun := strings.ToUpper(name[:1]) + strings.ReplaceAll(name[1:], "_", " ")
 		n.Entity, n.Person = fmt.Sprintf("%s %s in %s", noun, value, n.Entity), name == fsm.SubjectEndUser

@@ -82,7 +82,8 @@ func (c *providerSetCmd) putWithBudget(ctx context.Context, k *kong.Context, s *
 	return assignmentTable(ctx, s).all(s.Assignments(ctx, account, budgetsAt(account, c.ID)))
 }
 
-// replaceProviderBudget gives a provider one budget or none. A budget that only gets another limit keeps its count and options.
+// replaceProviderBudget gives a provider a budget in place of those of the same metric and models, or removes all of its
+// budgets. A budget that only gets another limit keeps its count and options.
 func (s *Conn) replaceProviderBudget(ctx context.Context, account, id string, budgets []client.Budget) error {
 	at := budgetsAt(account, id)
 	old, err := client.Collect(s.Assignments(ctx, account, at))
@@ -91,6 +92,7 @@ func (s *Conn) replaceProviderBudget(ctx context.Context, account, id string, bu
 	}
 	for _, b := range budgets {
 		put := client.Assignment{Entity: account, Subject: at.Subject, Capability: b.Capability, Cadence: b.Cadence, Models: b.Models}
+		old = slices.DeleteFunc(old, func(a client.Assignment) bool { return !countsTheSame(a, put) })
 		same := slices.IndexFunc(old, func(a client.Assignment) bool { return kindOfBudget(&a) == kindOfBudget(&put) })
 		if same >= 0 {
 			put = old[same]
@@ -113,6 +115,12 @@ func (s *Conn) replaceProviderBudget(ctx context.Context, account, id string, bu
 		}
 	}
 	return nil
+}
+
+// countsTheSame reports whether two budgets of one spender differ at most in their periods and limits.
+func countsTheSame(a, b client.Assignment) bool {
+	a.Cadence = b.Cadence
+	return kindOfBudget(&a) == kindOfBudget(&b)
 }
 
 // warnOfUnknownProvider warns of an id that may be mistyped. It may also be that of a provider which the caller cannot list.
