@@ -14,8 +14,10 @@ type Enforcement string
 
 // The enforcements.
 const (
-	Hard Enforcement = "hard" // blocks at the limit
-	Soft Enforcement = "soft" // grants past it and marks the overage
+	// Hard refuses calls at the limit.
+	Hard Enforcement = "hard"
+	// Soft allows calls beyond the limit, and marks their ledger lines as overage.
+	Soft Enforcement = "soft"
 )
 
 // Mode says where an assignment's limit comes from.
@@ -23,82 +25,115 @@ type Mode string
 
 // The modes.
 const (
-	Cap       Mode = "cap"       // an independent gate
-	Allocated Mode = "allocated" // carved out of the nearest ancestor's assignment of the same capability, scope and cadence
+	// Cap is a limit of its own, whatever the ancestors' limits are.
+	Cap Mode = "cap"
+	// Allocated is a share of the nearest ancestor's assignment with the same capability, scope and cadence.
+	Allocated Mode = "allocated"
 )
 
 // Assignment gives an entity a budget for each period. Its identity is (account, entity, subject,
 // capability, scope, models, cadence, policy). A PUT with the same identity keeps ID and Num.
 type Assignment struct {
-	ID          string      `msgpack:"id"`  // "asg_" and a ULID
-	Num         uint64      `msgpack:"num"` // given by the state machine and never reused; identifies budgets
-	Account     string      `msgpack:"account"`
-	Entity      string      `msgpack:"entity"`
-	Capability  string      `msgpack:"capability"`
-	Scope       []string    `msgpack:"scope,omitempty"` // sorted, without repeats
-	Cadence     Cadence     `msgpack:"cadence"`
-	Limit       int64       `msgpack:"limit"` // as written, without Raises; meaningless when Unlimited
-	Unlimited   bool        `msgpack:"unlimited,omitempty"`
+	// ID is the public identifier: "asg_" and a ULID.
+	ID string `msgpack:"id"`
+	// Num identifies the assignment in budget keys. The state machine gives it out, and never reuses a number.
+	Num uint64 `msgpack:"num"`
+	// Account is the tenant that owns the assignment.
+	Account string `msgpack:"account"`
+	// Entity is the entity whose calls count, including the calls of its descendants.
+	Entity string `msgpack:"entity"`
+	// Capability is the metric that is counted, such as usd.
+	Capability string `msgpack:"capability"`
+	// Scope restricts the assignment to calls that are also charged to all of these entities. It is sorted, and has no
+	// repeats.
+	Scope []string `msgpack:"scope,omitempty"`
+	// Cadence says when a new period begins.
+	Cadence Cadence `msgpack:"cadence"`
+	// Limit is the limit as it was written, without Raises. It means nothing if Unlimited is true.
+	Limit int64 `msgpack:"limit"`
+	// Unlimited is true if the assignment only counts usage.
+	Unlimited bool `msgpack:"unlimited,omitempty"`
+	// Enforcement says what happens at the limit.
 	Enforcement Enforcement `msgpack:"enforcement"`
-	Mode        Mode        `msgpack:"mode"`
-	Thresholds  []int       `msgpack:"thresholds,omitempty"` // alert thresholds in percent, ascending
-	Backfill    bool        `msgpack:"backfill,omitempty"`   // when it was made, it counted what its first period had used before
-	CarryMax    int64       `msgpack:"carry_max,omitempty"`  // what a period carries over to the next at most; see budget_carry_over.go
-	CarryDebt   bool        `msgpack:"carry_debt,omitempty"` // what was used beyond the limit is taken off the next period
-	Raises      []Raise     `msgpack:"raises,omitempty"`     // oldest first; those that have ended are gone
-	Policy      string      `msgpack:"policy,omitempty"`     // the policy that it belongs to, part of its identity; empty: none
-	Models      Models      `msgpack:"models,omitempty"`
-	Subject     string      `msgpack:"subject,omitempty"`     // it is for this value of a subject in calls of the entity; see Spender
-	Default     string      `msgpack:"default,omitempty"`     // the default that it follows; empty: it is the spender's own
-	Guarantee   bool        `msgpack:"guarantee,omitempty"`   // what is allocated from it is kept for those allocations
-	RestOf      uint64      `msgpack:"rest_of,omitempty"`     // it is the unallocated rest of the assignment with this number; see budget_allocation_guarantee.go
-	LowBalance  int64       `msgpack:"low_balance,omitempty"` // credits at which credit.low is raised; 0: it is not
-	OfView      bool        `msgpack:"of_view,omitempty"`     // an embedded view has written it last; from Version9 on
-	// BirthFrom is a time. Nodes are born with slices of each period that starts after it, without
-	// a log entry. It is the time of creation. It moves forward when a change gives the assignment
-	// leases that it did not have before (soft to hard, unlimited to limited).
+	// Mode says whether the limit is a share of an ancestor's limit.
+	Mode Mode `msgpack:"mode"`
+	// Thresholds lists the percentages of the limit at which alerts are sent, ascending.
+	Thresholds []int `msgpack:"thresholds,omitempty"`
+	// Backfill is true if the first period has also counted the usage from before the assignment was made.
+	Backfill bool `msgpack:"backfill,omitempty"`
+	// CarryMax is the most that a period carries over to the next; see budget_carry_over.go.
+	CarryMax int64 `msgpack:"carry_max,omitempty"`
+	// CarryDebt is true if usage beyond the limit is taken off the next period.
+	CarryDebt bool `msgpack:"carry_debt,omitempty"`
+	// Raises lists the temporary changes of the limit that have not ended, oldest first.
+	Raises []Raise `msgpack:"raises,omitempty"`
+	// Policy is the policy that the assignment belongs to, or empty.
+	Policy string `msgpack:"policy,omitempty"`
+	// Models restricts the assignment to calls of some models. If it is empty, all models count.
+	Models Models `msgpack:"models,omitempty"`
+	// Subject restricts the assignment to the entity's calls with one value of a subject, such as one end user; see
+	// Spender.
+	Subject string `msgpack:"subject,omitempty"`
+	// Default is the default that the assignment follows. It is empty if the assignment was set for this spender alone.
+	Default string `msgpack:"default,omitempty"`
+	// Guarantee is true if the amounts that are allocated from the assignment are kept for those allocations.
+	Guarantee bool `msgpack:"guarantee,omitempty"`
+	// RestOf is set in the hidden assignment for the unallocated rest of a pool. It is the pool's Num; see
+	// budget_allocation_guarantee.go.
+	RestOf uint64 `msgpack:"rest_of,omitempty"`
+	// LowBalance is the balance of credits at which the alert credit.low is sent. 0 turns that alert off.
+	LowBalance int64 `msgpack:"low_balance,omitempty"`
+	// OfView is true if an embedded view wrote the assignment last. It is kept from Version9 on.
+	OfView bool `msgpack:"of_view,omitempty"`
+	// BirthFrom is the time after which each new period begins with a slice for every node, without a log entry. At
+	// first it is the time of creation. It moves forward when a change makes the assignment leased: from soft to hard,
+	// or from unlimited to limited.
 	BirthFrom int64 `msgpack:"birth_from"`
+	// CreatedAt and UpdatedAt are times in Unix milliseconds.
 	CreatedAt int64 `msgpack:"created_at"`
 	UpdatedAt int64 `msgpack:"updated_at"`
 
-	// BackfillWithin is the customer to whose lines a default has kept the backfill; empty: all lines. From Version12 on.
+	// BackfillWithin is the customer to whose ledger lines a default has restricted the backfill. If it is empty, all
+	// lines have counted. It is kept from Version12 on.
 	BackfillWithin string `msgpack:"backfill_within,omitempty"`
 }
 
 // Carries reports whether a period carries anything over to the next.
 func (a *Assignment) Carries() bool { return a.CarryMax > 0 || a.CarryDebt }
 
-func (a *Assignment) carriesAs(b *Assignment) bool {
-	return a.CarryMax == b.CarryMax && a.CarryDebt == b.CarryDebt
+// carriesAs reports whether both assignments have the same rules for carry-over.
+func (a *Assignment) carriesAs(other *Assignment) bool {
+	return a.CarryMax == other.CarryMax && a.CarryDebt == other.CarryDebt
 }
 
-// Leased reports whether the assignment's budgets are handed out as leases. Only hard limits are.
-// The others never refuse a call, so they need no proof of room.
+// Leased reports whether the assignment's budgets are handed out as leases, which only hard limits are. Soft and
+// unlimited budgets never refuse a call, so a node needs no lease to allow one.
 func (a *Assignment) Leased() bool { return a.Enforcement == Hard && !a.Unlimited }
 
-// Spender returns whose assignment it is.
+// Spender returns the entity, or the subject's value, that the assignment limits.
 func (a *Assignment) Spender() Spender { return Spender{a.Entity, a.Subject} }
 
-// CountsCallsOf reports whether a's models and scope leave out no call that b counts.
-func (a *Assignment) CountsCallsOf(b *Assignment) bool {
-	hasModels := len(a.Models) == 0 || slices.Equal(a.Models, b.Models)
-	hasScope := len(a.Scope) == 0 || slices.Equal(a.Scope, b.Scope)
+// CountsCallsOf reports whether the assignment's models and scope include every call that other counts.
+func (a *Assignment) CountsCallsOf(other *Assignment) bool {
+	hasModels := len(a.Models) == 0 || slices.Equal(a.Models, other.Models)
+	hasScope := len(a.Scope) == 0 || slices.Equal(a.Scope, other.Scope)
 	return hasModels && hasScope
 }
 
-// StopsAllByDefault reports whether a is a default's budget that allows nothing and never resets, as one for the customers
-// without a plan is. limit is what it allows now.
+// StopsAllByDefault reports whether the assignment comes from a default, allows nothing and never resets. Such an
+// assignment blocks the customers who have no plan. limit is the present limit, with any credits.
 func (a *Assignment) StopsAllByDefault(limit int64) bool {
 	return a.Default != "" && limit == 0 && a.Cadence.Every == EveryNever
 }
 
-// limitsAs reports whether a has the terms of b that a default can give.
-func (a *Assignment) limitsAs(b *Assignment) bool {
-	return a.Limit == b.Limit && a.Unlimited == b.Unlimited && a.Enforcement == b.Enforcement && slices.Equal(a.Thresholds, b.Thresholds) &&
-		a.LowBalance == b.LowBalance && a.carriesAs(b)
+// limitsAs reports whether both assignments agree in all the terms that a default can set.
+func (a *Assignment) limitsAs(other *Assignment) bool {
+	sameLimit := a.Limit == other.Limit && a.Unlimited == other.Unlimited && a.Enforcement == other.Enforcement
+	sameAlerts := slices.Equal(a.Thresholds, other.Thresholds) && a.LowBalance == other.LowBalance
+	return sameLimit && sameAlerts && a.carriesAs(other)
 }
 
-// Cadence says when a budget starts anew.
+// Cadence says when a budget resets.
 type Cadence = period.Cadence
 
 // Every is the length of a cadence's periods.
@@ -125,7 +160,7 @@ const (
 // Forever is the end of a period that never ends.
 const Forever = period.Forever
 
-// ValidateCadence returns an *Error if a cadence cannot be computed. It names the fields below
+// ValidateCadence returns an *Error if a cadence's periods cannot be computed. The error's field names begin with
 // prefix.
 func ValidateCadence(prefix string, c Cadence) error {
 	var f faults

@@ -143,7 +143,7 @@ func (t *txn) moveRows(from BudgetKey, to *cachedBudget) {
 		row := new(*t.s.reservations[id])
 		amount := row.Of(from)
 		row.Holds = slices.DeleteFunc(slices.Clone(row.Holds), func(h Keep) bool { return h.Budget == from })
-		t.take(row.Node, row, taking{b: to, more: amount, own: amount})
+		t.take(row.Node, row, holdIncrease{budget: to, more: amount, own: amount})
 		t.putRow(row, true)
 	}
 }

@@ -166,24 +166,24 @@ const maxReturnRounds = 32
 // MakeWhole has a budget granted what it is short of, and returns its last comparison. Call ReplaysOf first.
 func (m *Machine) MakeWhole(a *Assignment, was *credit.Position, now func() int64, propose func(Body) error) (s credit.Shortfall, err error) {
 	for round := 0; ; round++ {
-		if s, err = m.Shortfall(a, was, now()); err != nil || len(s.Lots) == 0 || round == maxReturnRounds {
+		if s, err = m.Shortfall(a, was, now()); err != nil || len(s.Balances) == 0 || round == maxReturnRounds {
 			return s, err
 		}
-		for len(s.Lots) > 0 {
-			if err := propose(returnOf(a, s.Lots[0], was.At, s.Returned)); err != nil {
+		for len(s.Balances) > 0 {
+			if err := propose(returnOf(a, s.Balances[0], was.At, s.Returned)); err != nil {
 				return s, err
 			}
-			s.Returned, s.Lots = s.Returned+s.Lots[0].Remaining, s.Lots[1:]
+			s.Returned, s.Balances = s.Returned+s.Balances[0].Remaining, s.Balances[1:]
 		}
 	}
 }
 
-// returnOf returns the grant that gives a budget back one lot of a shortfall, as of a position's time. returned is what it
+// returnOf returns the grant that gives a budget back one balance of a shortfall, as of a position's time. returned is what it
 // has got so far. That is in the id, so of two comparisons at once, only one grants.
-func returnOf(a *Assignment, lot credit.Lot, at, returned int64) GrantCredits {
-	terms := CreditTerms{Amount: lot.Remaining, Priority: lot.Priority, Reason: "Restored credits"}
-	if lot.Until != Forever {
-		terms.ExpiresAt = lot.Until
+func returnOf(a *Assignment, balance credit.GrantBalance, at, returned int64) GrantCredits {
+	terms := CreditTerms{Amount: balance.Remaining, Priority: balance.Priority, Reason: "Restored credits"}
+	if balance.Until != Forever {
+		terms.ExpiresAt = balance.Until
 	}
 	terms.ID = fmt.Sprintf("%s%d-%d", credit.ReturnedPrefix, at, returned)
 	return GrantCredits{Account: a.Account, Assignment: a.ID, Terms: terms, AsOf: at}

@@ -109,11 +109,11 @@ func (s activityReader) grants(from int64) error {
 	if err != nil {
 		return err
 	}
-	for _, lot := range s.was.Lots {
-		if lot.Until == 0 || slices.ContainsFunc(grants, func(g CreditGrant) bool { return g.ID == lot.ID }) {
+	for _, balance := range s.was.Balances {
+		if balance.Until == 0 || slices.ContainsFunc(grants, func(g CreditGrant) bool { return g.ID == balance.ID }) {
 			continue
 		}
-		g, found, err := readGrant(s.r, s.a.Account, s.a.ID, lot.ID)
+		g, found, err := readGrant(s.r, s.a.Account, s.a.ID, balance.ID)
 		if err != nil {
 			return err
 		}

@@ -149,7 +149,7 @@ func (s subscriber) makeWhole(was *credit.Position) (short credit.Shortfall, giv
 			return nil
 		})
 	}
-	if err != nil || len(short.Lots) > 0 {
+	if err != nil || len(short.Balances) > 0 {
 		s.t.Fatalf("%+v is left: %v", short, err)
 	}
 	return short, given
@@ -270,13 +270,13 @@ func TestAfterARestoreEachCustomerIsWholeOrListed(t *testing.T) {
 			}
 			restored.must(ResumePeriods{})
 			both(func(s subscriber) { s.serve(2 * credit.CloseWait) })
-			if after, err := restored.m.Shortfall(restored.prepaid(), &was, restored.now); err != nil || len(after.Lots) > 0 {
-				t.Errorf("after the hold, a comparison would give %+v (%v)", after.Lots, err)
+			if after, err := restored.m.Shortfall(restored.prepaid(), &was, restored.now); err != nil || len(after.Balances) > 0 {
+				t.Errorf("after the hold, a comparison would give %+v (%v)", after.Balances, err)
 			}
 			sound(t, restored.m)
 
 			all, short = all+1, short+int(min(given, 1))
-			hasRenewed := slices.ContainsFunc(was.Lots, func(l credit.Lot) bool { return l.Until != 0 && l.Until <= lost.now })
+			hasRenewed := slices.ContainsFunc(was.Balances, func(l credit.GrantBalance) bool { return l.Until != 0 && l.Until <= lost.now })
 			want, got := lost.netBalance(was.At), restored.netBalance(was.At)
 			switch {
 			case len(found.Problems) > 0:

@@ -231,7 +231,7 @@ func TestSoftBudgetCountsWithoutLeases(t *testing.T) {
 	r := newRig(t)
 	k := r.period(r.assign(10, func(a *Assignment) { a.Enforcement = Soft }))
 	r.must(settle(1, r.event("e1", k, 25, 25, 1)))
-	want := Budget{Key: k, Limit: 10, Used: 25, Heard: &lease.Heard{Limits: []int64{10}}}
+	want := Budget{Key: k, Limit: 10, Used: 25, Alerts: &lease.AlertState{Limits: []int64{10}}}
 	if diff := cmp.Diff(want, r.budget(k), cmpopts.EquateEmpty()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}

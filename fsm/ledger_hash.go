@@ -60,31 +60,49 @@ const chainForm = 1
 
 // ledgerMark is what is stored about an account's ledger as a whole.
 type ledgerMark struct {
-	Dropped     uint64   `msgpack:"d,omitempty"` // lines up to this one were dropped by retention
-	DroppedHash [32]byte `msgpack:"h"`           // the hash of that line
-	DroppedLast int64    `msgpack:"l,omitempty"` // the latest time of a dropped event, Unix milliseconds
+	// Dropped is the last line that retention has dropped, or 0.
+	Dropped uint64 `msgpack:"d,omitempty"`
+	// DroppedHash is the hash of that line, from which the chain continues.
+	DroppedHash [32]byte `msgpack:"h"`
+	// DroppedLast is the latest time of a dropped event, in Unix milliseconds.
+	DroppedLast int64 `msgpack:"l,omitempty"`
 
+	// Retention says how long the account keeps its lines.
 	Retention Retention `msgpack:"r"`
-	Exported  uint64    `msgpack:"e,omitempty"` // lines up to this one were acknowledged as exported
+	// Exported is the last line whose export was acknowledged.
+	Exported uint64 `msgpack:"e,omitempty"`
 
-	Sealed  uint64 `msgpack:"s,omitempty"` // lines up to this one are in segments; see ledger_seal.go
-	Evicted uint64 `msgpack:"v,omitempty"` // lines up to this one have left the store
+	// Sealed is the last line that is in a segment; see ledger_seal.go.
+	Sealed uint64 `msgpack:"s,omitempty"`
+	// Evicted is the last line that has left the store, and so is only in a segment.
+	Evicted uint64 `msgpack:"v,omitempty"`
 
-	Filtered uint64 `msgpack:"f,omitempty"` // the first line whose block has a filter; 0: none. See ledger_index.go
+	// Filtered is the first line whose block has a filter, or 0; see ledger_index.go.
+	Filtered uint64 `msgpack:"f,omitempty"`
 
-	BrokenDown uint64 `msgpack:"b,omitempty"` // the first line that the breakdowns have; 0: none. See ledger_rollup_breakdown.go
-	Gap        int64  `msgpack:"n,omitempty"` // the latest time of an event that was gone before it could be broken down
+	// BrokenDown is the first line that the breakdowns include, or 0; see ledger_rollup_breakdown.go.
+	BrokenDown uint64 `msgpack:"b,omitempty"`
+	// Gap is the latest time of an event that was gone before the breakdowns could include it.
+	Gap int64 `msgpack:"n,omitempty"`
 
-	Forgotten   uint64 `msgpack:"g,omitempty"` // the IDs of events up to this line may have left the store; see event_ids.go
-	ForgottenAt int64  `msgpack:"t,omitempty"` // the latest time of such an event, Unix milliseconds
+	// Forgotten is the last line whose event ID may have left the store; see event_ids.go.
+	Forgotten uint64 `msgpack:"g,omitempty"`
+	// ForgottenAt is the latest time of such an event, in Unix milliseconds.
+	ForgottenAt int64 `msgpack:"t,omitempty"`
 
-	PrunedBefore int64 `msgpack:"p,omitempty"` // budgets of periods before this time may be gone; see store_prune.go
+	// PrunedBefore is the time before which the budgets of old periods may be gone; see store_prune.go.
+	PrunedBefore int64 `msgpack:"p,omitempty"`
 
-	WriteOffs []WriteOff `msgpack:"w,omitempty"` // ascending, and no two adjacent; see ledger_write_off.go
-	Closed    []timeSpan `msgpack:"x,omitempty"` // the times of written-off events whose IDs had left the store; "c" is legacyMark's
+	// WriteOffs lists the ranges of lines that were written off, ascending, with no two adjacent; see
+	// ledger_write_off.go.
+	WriteOffs []WriteOff `msgpack:"w,omitempty"`
+	// Closed lists the times of written-off events whose IDs had left the store. Its tag is "x" because legacyMark uses
+	// "c".
+	Closed []timeSpan `msgpack:"x,omitempty"`
 }
 
-// lostUntil returns the latest time of an event that was dropped or written off, or the earliest time there is.
+// lostUntil returns the latest time of an event that was dropped or written off. If there is none, it returns
+// period.MinTime.
 func (k *ledgerMark) lostUntil() int64 {
 	until := int64(period.MinTime)
 	if k.Dropped > 0 {
@@ -98,7 +116,8 @@ func (k *ledgerMark) lostUntil() int64 {
 
 // ledgerChain is the present end of the chain of one account's lines.
 type ledgerChain struct {
-	head [32]byte // hash of the last line
+	// head is the hash of the last line.
+	head [32]byte
 }
 
 // chainScratch is working memory for the hashes of lines.
@@ -108,105 +127,111 @@ type chainScratch struct {
 }
 
 // chainLine sets the hash of a line that has just been given its number.
-func (t *txn) chainLine(tn *tenant, l *Line) {
-	c := t.chainOf(tn)
-	if t.legacy && l.Seq == 1 {
-		t.putMark(tn)
+func (t *txn) chainLine(account *tenant, line *Line) {
+	chain := t.chainOf(account)
+	if t.legacy && line.Seq == 1 {
+		t.putMark(account)
 	}
-	l.Hash = t.s.chain.hash(&c.head, l, t.legacy)
-	c.head = l.Hash
+	line.Hash = t.s.chain.hash(&chain.head, line, t.legacy)
+	chain.head = line.Hash
 }
 
 // chainOf returns the end of the chain of an account's lines. The first time, it reads the last
 // line from the store. If the store fails, so does the whole Apply call.
-func (t *txn) chainOf(tn *tenant) *ledgerChain {
-	if tn.chain != nil {
-		return tn.chain
+func (t *txn) chainOf(account *tenant) *ledgerChain {
+	if account.chain != nil {
+		return account.chain
 	}
-	c := &ledgerChain{}
-	if before := tn.ledgerSeq - 1; before > 0 { // the line being applied has the next number
+	chain := &ledgerChain{}
+	// ledgerSeq already counts the line that is being appended.
+	if before := account.ledgerSeq - 1; before > 0 {
 		var last Line
-		if before == tn.mark.Dropped {
-			c.head, tn.chain = tn.mark.DroppedHash, c
-			return c
+		if before == account.mark.Dropped {
+			chain.head = account.mark.DroppedHash
+			account.chain = chain
+			return chain
 		}
-		ok, err := t.get(ledgerKey(tn.ID, before), &last)
+		ok, err := t.get(ledgerKey(account.ID, before), &last)
 		if err == nil && !ok {
-			t.fail(fmt.Errorf("line %d of account %q is missing", before, tn.ID))
+			t.fail(fmt.Errorf("line %d of account %q is missing", before, account.ID))
 		}
 		if err != nil || !ok {
-			return c
+			return chain
 		}
-		c.head = last.Hash
+		chain.head = last.Hash
 	}
-	tn.chain = c
-	return c
+	account.chain = chain
+	return chain
 }
 
 // ChainHash returns the hash that a line has after a line with the hash prev. prev is zero for the
 // first line of a chain. Every field but Hash counts.
-func (l *Line) ChainHash(prev [32]byte) [32]byte {
+func (line *Line) ChainHash(prev [32]byte) [32]byte {
 	var s chainScratch
-	return s.hash(&prev, l, false)
+	return s.hash(&prev, line, false)
 }
 
-// hash is ChainHash without allocation. legacy gives the hash of the first release.
-func (s *chainScratch) hash(prev *[32]byte, l *Line, legacy bool) [32]byte {
-	s.content = s.appendContent(append(s.content[:0], prev[:]...), l, legacy)
+// hash is ChainHash without allocation. If legacy is true, it computes the hash as the first release did.
+func (s *chainScratch) hash(prev *[32]byte, line *Line, legacy bool) [32]byte {
+	s.content = s.appendContent(append(s.content[:0], prev[:]...), line, legacy)
 	return sha256.Sum256(s.content)
 }
 
 // appendContent appends what the hash of a line covers.
-func (s *chainScratch) appendContent(b []byte, l *Line, legacy bool) []byte {
-	e := &l.Event
+func (s *chainScratch) appendContent(b []byte, line *Line, legacy bool) []byte {
+	event := &line.Event
 	b = appendNumber(b, chainForm)
-	b = appendText(b, e.Account)
-	b = appendNumber(b, l.Seq)
-	b = appendText(b, l.Kind)
-	b = appendText(b, e.ID)
-	b = append(b, e.Hash[:]...)
-	b = appendTexts(b, e.Entities)
-	b = appendTexts(b, e.Chain)
-	b = appendText(b, e.Key)
-	b = appendText(b, e.Member)
-	b = appendText(b, e.Model)
-	b = appendText(b, e.Tier.String())
-	if !legacy || e.Basis != Told {
-		b = appendText(b, e.Basis.String())
+	b = appendText(b, event.Account)
+	b = appendNumber(b, line.Seq)
+	b = appendText(b, line.Kind)
+	b = appendText(b, event.ID)
+	b = append(b, event.Hash[:]...)
+	b = appendTexts(b, event.Entities)
+	b = appendTexts(b, event.Chain)
+	b = appendText(b, event.Key)
+	b = appendText(b, event.Member)
+	b = appendText(b, event.Model)
+	b = appendText(b, event.Tier.String())
+	if !legacy || event.Basis != Told {
+		b = appendText(b, event.Basis.String())
 	}
-	b = appendPricing(b, e.Pricing)
-	b = appendUsage(b, e.Usage)
-	b = appendNumber(b, uint64(e.At))
-	b = appendNumber(b, uint64(e.ReceivedAt))
-	b = appendNumber(b, uint64(l.Settled))
-	b = appendNumber(b, uint64(e.Node))
-	b = appendNumber(b, l.Index)
-	b = appendText(b, e.Reservation)
-	b = appendFlag(b, l.Overage)
-	b = appendFlag(b, l.Late)
-	b = appendFlag(b, e.Unattributed)
-	b = s.appendMetadata(b, e.Metadata)
-	b = appendNumber(b, uint64(len(e.Charges)))
-	for i := range e.Charges {
-		c := &e.Charges[i]
-		b = appendNumber(b, c.Budget.Assignment)
-		b = appendNumber(b, uint64(c.Budget.Start))
-		b = appendNumber(b, uint64(c.Amount))
-		b = appendNumber(b, uint64(c.Drawn))
-		b = appendNumber(b, uint64(c.On))
+	b = appendPricing(b, event.Pricing)
+	b = appendUsage(b, event.Usage)
+	b = appendNumber(b, uint64(event.At))
+	b = appendNumber(b, uint64(event.ReceivedAt))
+	b = appendNumber(b, uint64(line.Settled))
+	b = appendNumber(b, uint64(event.Node))
+	b = appendNumber(b, line.Index)
+	b = appendText(b, event.Reservation)
+	b = appendFlag(b, line.Overage)
+	b = appendFlag(b, line.Late)
+	b = appendFlag(b, event.Unattributed)
+	b = s.appendMetadata(b, event.Metadata)
+	b = appendNumber(b, uint64(len(event.Charges)))
+	for i := range event.Charges {
+		charge := &event.Charges[i]
+		b = appendNumber(b, charge.Budget.Assignment)
+		b = appendNumber(b, uint64(charge.Budget.Start))
+		b = appendNumber(b, uint64(charge.Amount))
+		b = appendNumber(b, uint64(charge.Drawn))
+		b = appendNumber(b, uint64(charge.On))
 	}
-	b = appendNumber(b, l.Corrects)
-	b = appendText(b, l.Correction)
-	return appendSubjects(appendBilling(appendText(b, l.Reason), e.Billing), e.Subjects)
+	b = appendNumber(b, line.Corrects)
+	b = appendText(b, line.Correction)
+	b = appendText(b, line.Reason)
+	b = appendBilling(b, event.Billing)
+	return appendSubjects(b, event.Subjects)
 }
 
 func appendSubjects(b []byte, s Subjects) []byte {
 	if len(s) == 0 {
 		return b
 	}
-	b = appendNumber(appendNumber(b, math.MaxUint64), uint64(bytes.Count(s, []byte("\n"))))
+	b = appendNumber(b, math.MaxUint64)
+	b = appendNumber(b, uint64(bytes.Count(s, []byte("\n"))))
 	for name, value := range s.All() {
-		b = appendText(appendText(b, name), value)
+		b = appendText(b, name)
+		b = appendText(b, value)
 	}
 	return b
 }
@@ -214,12 +239,16 @@ func appendSubjects(b []byte, s Subjects) []byte {
 // appendPricing appends price_version, price_model, price_terms and unpriced.
 func appendPricing(b []byte, p *Pricing) []byte {
 	if p == nil {
-		return appendFlag(appendNumber(appendText(appendNumber(b, 0), ""), 0), false)
+		b = appendNumber(b, 0)
+		b = appendText(b, "")
+		b = appendNumber(b, 0)
+		return appendFlag(b, false)
 	}
 	b = appendNumber(b, p.Version)
 	b = appendText(b, p.Model)
 	b = appendNumber(b, uint64(len(p.Terms)))
-	var scratch [64]byte // longer than any field's name and any price
+	// The buffer is longer than any field's name and any price.
+	var scratch [64]byte
 	for i := range p.Terms {
 		t := &p.Terms[i]
 		b = appendText(b, t.Usage.String())
@@ -239,9 +268,11 @@ func (s *chainScratch) appendMetadata(b []byte, metadata map[string]string) []by
 	}
 	slices.Sort(s.names)
 	for _, name := range s.names {
-		b = appendText(appendText(b, name), metadata[name])
+		b = appendText(b, name)
+		b = appendText(b, metadata[name])
 	}
-	clear(s.names) // do not keep the texts in memory
+	// Clearing the names lets the garbage collector free them.
+	clear(s.names)
 	return b
 }
 
@@ -279,23 +310,27 @@ func appendFlag(b []byte, f bool) []byte {
 //
 // price_as, price_source and price_revision only say where the terms were found, and are left out.
 
-func appendBilling(b []byte, x *Billing) []byte {
-	if x.plain() {
+func appendBilling(b []byte, billing *Billing) []byte {
+	if billing.plain() {
 		return b
 	}
-	b = appendText(b, x.Requested)
-	b = appendConditions(b, &x.Conditions)
-	b = appendFlag(b, x.Stated)
-	b = appendTexts(b, x.Uncertain)
-	b = appendNumber(b, uint64(len(x.Reported)))
-	for _, n := range x.Reported {
-		b = appendText(appendText(b, n.Name), n.Value)
+	b = appendText(b, billing.Requested)
+	b = appendConditions(b, &billing.Conditions)
+	b = appendFlag(b, billing.Stated)
+	b = appendTexts(b, billing.Uncertain)
+	b = appendNumber(b, uint64(len(billing.Reported)))
+	for _, n := range billing.Reported {
+		b = appendText(b, n.Name)
+		b = appendText(b, n.Value)
 	}
-	b = appendNumber(b, uint64(len(x.Parts)))
-	for i := range x.Parts {
-		p := &x.Parts[i]
-		b = appendText(appendText(b, p.Model), p.Tier.String())
-		b = appendPricing(appendUsage(appendConditions(b, &p.Conditions), p.Usage), p.Pricing)
+	b = appendNumber(b, uint64(len(billing.Parts)))
+	for i := range billing.Parts {
+		p := &billing.Parts[i]
+		b = appendText(b, p.Model)
+		b = appendText(b, p.Tier.String())
+		b = appendConditions(b, &p.Conditions)
+		b = appendUsage(b, p.Usage)
+		b = appendPricing(b, p.Pricing)
 	}
 	return b
 }
@@ -318,7 +353,8 @@ func (c *Conditions) FactorText() string {
 func appendUsage(b []byte, usage []Quantity) []byte {
 	b = appendNumber(b, uint64(len(usage)))
 	for i := range usage {
-		b = appendNumber(appendText(b, usage[i].Capability), uint64(usage[i].Amount))
+		b = appendText(b, usage[i].Capability)
+		b = appendNumber(b, uint64(usage[i].Amount))
 	}
 	return b
 }

@@ -10,11 +10,9 @@ type Entry struct {
 	Data  []byte
 }
 
-const (
-	// maxCommandTime is the latest time that a command may carry, in Unix milliseconds: the end of
-	// the year 9999, as in RFC 3339. It keeps sums of times far from overflow.
-	maxCommandTime = int64(253402300799999)
-)
+// maxCommandTime is the latest time that a command may carry, in Unix milliseconds: the end of
+// the year 9999, as in RFC 3339. It keeps sums of times far from overflow.
+const maxCommandTime = int64(253402300799999)
 
 // Apply applies entries in order and returns one outcome for each. It skips entries at or below the
 // applied index, which are a replay after a crash, and returns a zero Outcome for them. An error
@@ -31,21 +29,24 @@ func (m *Machine) Apply(entries []Entry) ([]Outcome, error) {
 	outcomes := make([]Outcome, len(entries))
 	changes, err := m.applyAll(entries, outcomes)
 	if err == nil {
-		err = m.fail.err() // Pebble's background work may have failed meanwhile
+		// Pebble's background work may have failed in the meantime.
+		err = m.fail.err()
 	}
 	if err != nil {
 		return nil, m.latched("apply", err)
 	}
 	if changes != nil {
-		m.inHand.set(entries[len(entries)-1]) // the observer acts on it
+		// If the observer fails, the failure is reported for the last entry.
+		m.inHand.set(entries[len(entries)-1])
 		defer m.endEntry(false)
-		m.tell(changes)
+		m.notify(changes)
 	}
 	return outcomes, nil
 }
 
-// tell tells the observer, and then wakes the callers that wait for the index.
-func (m *Machine) tell(c *Changes) {
+// notify passes the changes to the observer, and then wakes the callers that wait for their index. In this order, a
+// caller that wakes up finds the observer up to date.
+func (m *Machine) notify(c *Changes) {
 	if m.observer != nil {
 		c.Witness = witness(c.Index)
 		m.observer.Applied(c)
@@ -54,125 +55,148 @@ func (m *Machine) tell(c *Changes) {
 	m.waiters.wake(c.Index)
 }
 
-// applyAll applies entries to the state and adds their writes to the tail. It returns nil changes
-// if there was nothing new.
+// applyAll applies entries to the state, and adds their writes to the tail, which buffers them for the store. It
+// returns nil changes if all the entries had been applied before.
 func (m *Machine) applyAll(entries []Entry, outcomes []Outcome) (*Changes, error) {
 	m.writer.Lock()
 	defer m.writer.Unlock()
-	p := &pending{}
+	batch := &pending{}
 	m.s.calls++
 	for len(entries) > 0 {
-		n, err := m.applyRun(entries, outcomes, p)
-		entries, outcomes = entries[n:], outcomes[n:]
-		// An indexed tail is rare, and should survive a crash of the process.
+		n, err := m.applyRun(entries, outcomes, batch)
+		entries = entries[n:]
+		outcomes = outcomes[n:]
+		// A tail with more than events ("indexed") is rare, and is committed at once to survive a crash of the process.
 		due := m.tail.indexed
 		if len(entries) > 0 {
-			due = !m.tail.fits(!eventsOnly(entries[0].Data))
+			// Between two runs, the tail is committed only if the next entry does not fit into it.
+			needsIndex := !eventsOnly(entries[0].Data)
+			due = !m.tail.fits(needsIndex)
 		}
 		if err == nil && due {
-			p.reloaded = true // a changed budget stays in memory only while its tail lasts
+			// A changed budget is sure to stay in memory only until its tail is committed.
+			batch.reloaded = true
 			err = m.commitTail()
 		}
 		if err != nil {
-			return nil, m.latched("apply", err) // before a reader can commit what has failed
+			// The failure is recorded under the lock, before a reader can commit the failed writes.
+			return nil, m.latched("apply", err)
 		}
 	}
-	if p.entries == 0 {
+	if batch.entries == 0 {
 		return nil, nil
 	}
-	return p.finish(m.s.index), nil
+	return batch.finish(m.s.index), nil
 }
 
-// maxRunBytes of entries end a run, so that a check waits for about one entry even while the node catches up.
+// maxRunBytes bounds the entries that are applied under one hold of the lock. So a check waits for about one entry,
+// even while the node is catching up.
 const maxRunBytes = 32 << 10
 
-// applyRun applies the first n entries under one hold of the lock. It stops before an entry that does
-// not fit into the tail. m.writer is held.
-func (m *Machine) applyRun(entries []Entry, outcomes []Outcome, p *pending) (n int, err error) {
+// applyRun applies entries under one hold of the lock, and returns how many it has consumed. It stops after
+// maxRunBytes, or before an entry that does not fit into the tail. The caller must hold m.writer.
+func (m *Machine) applyRun(entries []Entry, outcomes []Outcome, batch *pending) (n int, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	defer m.endEntry(true)
 	defer func() {
-		if err != nil { // still under the lock, so that no reader pins a store beside an entry that was applied by half
+		// The failure is recorded under the lock, so that no reader sees the state of a half-applied entry.
+		if err != nil {
 			m.fail.set(fmt.Errorf("apply entry %d: %w", m.Applying().Index, err))
 		}
 	}()
 	defer guard(&err)
 	m.s.runs++
 	for bytes := 0; n < len(entries) && bytes < maxRunBytes; n++ {
-		e := entries[n]
-		if e.Index <= m.s.index {
+		entry := entries[n]
+		if entry.Index <= m.s.index {
 			continue
 		}
-		indexed := !eventsOnly(e.Data)
+		indexed := !eventsOnly(entry.Data)
 		if !m.tail.fits(indexed) {
 			break
 		}
-		p.reloaded = p.reloaded || indexed
-		m.inHand.set(e)
+		batch.reloaded = batch.reloaded || indexed
+		m.inHand.set(entry)
 		m.tail.begin(indexed)
-		if outcomes[n], err = m.s.apply(e, m.tail, p); err != nil {
+		outcomes[n], err = m.s.apply(entry, m.tail, batch)
+		if err != nil {
 			return n, err
 		}
 		m.sums.add(m.s.index, m.s.sum)
-		p.entries++
-		bytes += len(e.Data)
+		batch.entries++
+		bytes += len(entry.Data)
 	}
 	m.publish()
 	m.renewFilter()
 	return n, nil
 }
 
-// eventsOnly reports whether an entry has only events. Nearly all entries do, and they read nothing
+// eventsOnly reports whether an entry is empty or a Reconcile, as nearly all entries are. Such an entry reads nothing
 // that the tail does not have in memory; see tail.
 func eventsOnly(data []byte) bool {
-	return len(data) == 0 || len(data) > 2 && kind(data[2]) == kindReconcile
+	isReconcile := len(data) > 2 && kind(data[2]) == kindReconcile
+	return isReconcile || len(data) == 0
 }
 
-// apply applies one entry.
-func (s *state) apply(e Entry, tail *tail, p *pending) (Outcome, error) {
-	o := Outcome{Index: e.Index}
-	if len(e.Data) == 0 {
-		s.index, s.term = e.Index, e.Term
-		return o, nil
+// apply applies one entry. A command that is refused is an Outcome with an error. An error result stops the node.
+func (s *state) apply(entry Entry, tail *tail, batch *pending) (Outcome, error) {
+	outcome := Outcome{Index: entry.Index}
+	if len(entry.Data) == 0 {
+		s.index = entry.Index
+		s.term = entry.Term
+		return outcome, nil
 	}
 	s.scratch.command.reset()
-	cmd, err := decodeCommand(e.Data, &s.scratch.command)
+	cmd, err := decodeCommand(entry.Data, &s.scratch.command)
 	if err != nil {
-		if err := unreadable(e); err != nil {
-			return o, err
+		if err := unreadable(entry); err != nil {
+			return outcome, err
 		}
 	}
-	s.index, s.term = e.Index, e.Term
+	s.index = entry.Index
+	s.term = entry.Term
 	if err == nil {
 		err = cmd.check()
 	}
 	if err != nil {
-		o.Err = err.(*Error) // Decode and check return no other type
-		return o, nil
+		// decodeCommand and check return no other type of error.
+		outcome.Err = err.(*Error)
+		return outcome, nil
 	}
 	before := s.now
 	s.now = max(s.now, cmd.At)
-	t := &txn{s: s, cmd: cmd, index: e.Index, clockBefore: before, tail: tail, changes: p, roster: s.proposerRoster(cmd.Leader)}
-	t.sum.begin(s.sum, s.now)
-	if IsLegacy(e.Data) {
-		t.beginLegacy(e.Data[1])
+	t := &txn{
+		s:           s,
+		cmd:         cmd,
+		index:       entry.Index,
+		clockBefore: before,
+		tail:        tail,
+		changes:     batch,
+		roster:      s.proposerRoster(cmd.Leader),
 	}
-	if _, restores := cmd.Body.(Restore); !restores { // it ends the births of the former nodes first
+	t.sum.begin(s.sum, s.now)
+	if IsLegacy(entry.Data) {
+		t.beginLegacy(entry.Data[1])
+	}
+	// Raises and credits that are due end before the command, except in a Restore. A Restore must first stop the former
+	// nodes from getting slices.
+	if _, restores := cmd.Body.(Restore); !restores {
 		t.endRaises()
 		t.endCredits()
 	}
+	// A command whose ID is remembered was proposed twice. It gets its first outcome again, and has no second effect.
 	if r := s.memory.byID[cmd.ID]; r != nil {
-		o = r.outcome()
+		outcome = r.outcome()
 	} else {
-		o.Grants, o.Err = t.dispatch()
+		outcome.Grants, outcome.Err = t.dispatch()
 		t.welcomeAll()
 	}
 	t.leaseRenewed()
 	t.recountRests()
-	t.finish(o)
+	t.finish(outcome)
 	s.sum = t.sum.h.Sum64()
-	return o, t.err
+	return outcome, t.err
 }
 
 // check refuses a command that no leader of this program would propose.
@@ -186,20 +210,20 @@ func (c *Command) check() error {
 	return nil
 }
 
-// proposerRoster returns the roster for an entry that leader proposed. A budget is never
-// consolidated on a node that is not live, whatever the entry says.
+// proposerRoster returns the roster for an entry that the given leader has proposed. If that leader is not live, the
+// first live node takes its place, so that no budget gets a dead node as its holder.
 func (s *state) proposerRoster(leader NodeNum) Roster {
-	r := s.roster(leader)
-	for _, n := range r.Live {
-		if n == leader {
-			return r
+	roster := s.roster(leader)
+	for _, node := range roster.Live {
+		if node == leader {
+			return roster
 		}
 	}
-	r.Leader = 0
-	if len(r.Live) > 0 {
-		r.Leader = r.Live[0]
+	roster.Leader = 0
+	if len(roster.Live) > 0 {
+		roster.Leader = roster.Live[0]
 	}
-	return r
+	return roster
 }
 
 // dispatch applies the entry's command.
@@ -210,7 +234,8 @@ func (t *txn) dispatch() ([][]Grant, *Error) {
 	if err := t.s.version().Admits(t.cmd.Body); err != nil {
 		return nil, err
 	}
-	if err := t.s.version().Require(t.cmd.Version); err != nil { // a module's command says it only by its format
+	// A module's command states the version that it needs only in the entry's format.
+	if err := t.s.version().Require(t.cmd.Version); err != nil {
 		return nil, err
 	}
 	if err := t.checkBasis(); err != nil {
@@ -225,7 +250,7 @@ func (t *txn) dispatch() ([][]Grant, *Error) {
 	return nil, commands[t.cmd.Body.kind()].apply(t, t.cmd.Body)
 }
 
-// checkBasis refuses a command if the actor's rights have changed since they were judged.
+// checkBasis refuses a command if the actor's rights have changed since the API checked them.
 func (t *txn) checkBasis() *Error {
 	a := &t.cmd.Actor
 	if a.Basis == 0 {
@@ -234,8 +259,12 @@ func (t *txn) checkBasis() *Error {
 	if a.Type == ActorToken && t.s.tokenIDs[a.ID] == nil {
 		return &Error{Code: CodeForbid, Message: "the token was revoked while the request was under way"}
 	}
+	if a.Type != ActorMember && a.Type != ActorEmbed {
+		return nil
+	}
 	for _, m := range t.s.modules {
-		if judge, ok := m.(interface{ ActorBasis(id string) int64 }); ok && (a.Type == ActorMember || a.Type == ActorEmbed) && judge.ActorBasis(a.ID) != a.Basis {
+		judge, ok := m.(interface{ ActorBasis(id string) int64 })
+		if ok && judge.ActorBasis(a.ID) != a.Basis {
 			return conflict("your rights were changed while the request was under way; send it again")
 		}
 	}

@@ -381,7 +381,7 @@ func (d *driver) check(*rapid.T) {
 			want.Limit = max(0, d.model.assignments[k.Assignment].limit+want.Raised+want.Carried)
 		}
 		want.Forfeited = d.forfeited[k]
-		if diff := cmp.Diff(want, got, cmpopts.EquateEmpty(), cmpopts.IgnoreFields(Budget{}, "Heard")); diff != "" {
+		if diff := cmp.Diff(want, got, cmpopts.EquateEmpty(), cmpopts.IgnoreFields(Budget{}, "Alerts")); diff != "" {
 			d.t.Fatalf("budget %+v (-model +machine):\n%s", k, diff)
 		}
 		d.checkBirths(k, got)

@@ -389,7 +389,7 @@ func (m *Machine) swap(st *store, s *state) {
 	m.writer.Unlock()
 	m.retiring.Go(func() { m.retire(old) })
 	m.log.Info("snapshot installed", "index", s.index, "term", s.term)
-	m.tell(&Changes{Index: s.index, Full: true})
+	m.notify(&Changes{Index: s.index, Full: true})
 }
 
 // retire closes and deletes a store that is no longer in use.

@@ -8,216 +8,255 @@ import (
 	"github.com/bursar-dev/bursar/fsm/plan"
 )
 
-// Change is a copy of Credits that is being changed, with what has to be stored beside it.
+// Change is a working copy of a budget's Credits. It also collects the records that must be stored with the result.
 type Change struct {
 	Credits
-	Zones  period.Rules
-	Used   int64         // the budget's Used
-	held   int64         // the budget's Held
-	Tracks bool          // the cluster is at Version7, so leftovers and payments are kept
-	Ended  []CreditGrant // that are not in Grants: the retired ones, and those that the change has ended or read
-	Closed []CreditMonth // that are no longer the latest
-	Repaid []Repayment   // of the overdraft
 
-	SolePayer *PayerPeriod // of the line that the change pays; nil: the next in order is stored as the payer
+	// Rules selects the rules of the cluster's version, or those of a reader; see older_versions.go.
+	Rules Rules
+	// Zones has the time zone rules by which periods begin and end.
+	Zones period.Rules
+	// Used is the budget's Used. Usage "is drawn" once Draw has assigned all of Used to grants.
+	Used int64
+	// held is the budget's Held: the sum of its reservation rows.
+	held int64
+	// Served is how long the cluster has been in service, in milliseconds; see plan_close.go.
+	Served int64
+	// IsRestoring is true while a restore keeps periods from closing and leftovers from being dropped.
+	IsRestoring bool
+	// IsFinal is true if no replay after a restore may undo the change.
+	IsFinal bool
 
-	KeepsRevenue   bool                                // the cluster is at Version9, or a statement is read
-	ArmsThresholds bool                                // the cluster is at Version9
-	TermsOf        func(policy string) *plan.Allowance // nil for a reader, which goes by the plan's copy
-	PlanGrantsMade []uint64                            // the Seq of each grant that the plan has made
-	Series         func() string                       // of the periods that open; nil: that of the last one
-	SeriesSince    int64                               // from when
-	Periods        []ClosedPeriod                      // of the plan, whose rows are to be written
+	// TermsOf looks up a plan's present terms. It is nil for a reader, which uses the customer's copy of the terms.
+	TermsOf func(policy string) *plan.Allowance
+	// Series returns the text that makes a new period's id, together with the period's start. If Series is nil, the
+	// period keeps the previous period's text.
+	Series func() string
+	// SeriesSince is the time from which Series applies.
+	SeriesSince int64
 
-	SettlesPeriods bool  // the cluster is at Version10, or a statement is read
-	HasOnePrice    bool  // the cluster is at Version11, or a statement is read; see sellInPeriod
-	IsRestoring    bool  // a restore holds periods and leftovers
-	IsFinal        bool  // no replay may undo the change
-	Served         int64 // how long the cluster has served, in milliseconds; see plan_close.go
-
-	UncountedOpening int64 // what BeginOpening has returned in a replay
+	// Ended lists the grants that are not live: the Retired grants, and those that this change has ended or loaded.
+	Ended []CreditGrant
+	// Closed lists the months that this change has completed.
+	Closed []CreditMonth
+	// Repaid lists what grants have paid of the overdraft in this change.
+	Repaid []Repayment
+	// Periods lists the plan's periods that this change has closed.
+	Periods []ClosedPeriod
+	// PlanGrantsMade lists the Seq of each grant that the plan has made in this change.
+	PlanGrantsMade []uint64
+	// SolePayer is the payer of the whole ledger line that this change pays. If SolePayer is nil, the next payer in
+	// order is stored instead.
+	SolePayer *PayerPeriod
+	// UncountedOpening is the opening usage that a replay has found missing from the budget; see BeginOpening.
+	UncountedOpening int64
 }
 
-// Change returns a copy. A reader's copy tracks if an entry has named a payer.
-func (c *Credits) Change(zones period.Rules, used, held int64) *Change {
-	x := &Change{}
-	x.Begin(c, zones, used, held)
-	return x
+// Change returns a working copy of the credits, with BalanceRules. used and held are the budget's Used and Held.
+func (credits *Credits) Change(zones period.Rules, used, held int64) *Change {
+	change := &Change{}
+	change.Begin(credits, zones, used, held)
+	return change
 }
 
-// Begin is Credits.Change into memory that may have been used.
-func (x *Change) Begin(c *Credits, zones period.Rules, used, held int64) {
-	grants := append(x.Grants[:0], c.Grants...)
-	*x = Change{Credits: *c, Zones: zones, Used: used, held: held, Tracks: c.Payer != PaidByOverdraft}
-	x.Grants, x.Leftovers, x.Ended = grants, slices.Clone(c.Leftovers), slices.Clone(c.Retired)
-	x.Closing = slices.Clone(c.Closing)
+// Begin is Credits.Change for a Change that already exists. It reuses the memory of the Change's grants.
+func (change *Change) Begin(credits *Credits, zones period.Rules, used, held int64) {
+	grants := append(change.Grants[:0], credits.Grants...)
+	*change = Change{Credits: *credits, Zones: zones, Used: used, held: held}
+	change.Grants = grants
+	change.Leftovers = slices.Clone(credits.Leftovers)
+	change.Ended = slices.Clone(credits.Retired)
+	change.Closing = slices.Clone(credits.Closing)
 }
 
-// Draw spreads the usage that no grant has paid yet over the live grants, in order. Then they pay what debits owe.
+// Draw makes the live grants pay, in order, for the usage that no grant has paid yet. Then the grants pay what debits
+// owe. A grant that is left empty ends, unless it will get more credits.
 //
 //	Used 130, Drawn 0, remaining 100 and 50    remaining 0 and 20, Drawn 130
 //	Used 170, Drawn 0, remaining 100 and 50    remaining 0 and 0, Drawn 150, overdraft 20
-func (x *Change) Draw() {
+func (change *Change) Draw() {
 	var repaid []Payment
-	for i := range x.Grants {
-		g := &x.Grants[i]
-		paid := max(0, min(g.Remaining, x.Used-x.Drawn))
-		g.Remaining, g.Used, x.Drawn = g.Remaining-paid, g.Used+paid, x.Drawn+paid
-		if paid > 0 && x.Tracks && x.Payer == PaidByOverdraft {
-			repaid = append(repaid, Payment{By: g.PayerPeriod(), Amount: paid})
+	for i := range change.Grants {
+		grant := &change.Grants[i]
+		paid := max(0, min(grant.Remaining, change.Used-change.Drawn))
+		grant.Remaining -= paid
+		grant.Used += paid
+		change.Drawn += paid
+		repaysOverdraft := paid > 0 && change.Payer == PaidByOverdraft
+		if repaysOverdraft && change.TracksPayers() {
+			repaid = append(repaid, Payment{By: grant.PayerPeriod(), Amount: paid})
 		}
 	}
 	if repaid != nil {
-		x.Repaid = append(x.Repaid, Repayment{Payments: repaid, Clears: x.Used <= x.Drawn})
+		change.Repaid = append(change.Repaid, Repayment{Payments: repaid, Clears: change.Used <= change.Drawn})
 	}
-	x.payDebits()
-	for i := range x.Grants {
-		if g := &x.Grants[i]; g.Remaining == 0 && !g.WillRenew() && !g.OfPlan {
-			g.Ended = cmp.Or(g.Ended, CreditDepleted)
+	change.payDebits()
+	for i := range change.Grants {
+		grant := &change.Grants[i]
+		isSpentForGood := grant.Remaining == 0 && !grant.WillRenew() && !grant.OfPlan
+		if isSpentForGood {
+			grant.Ended = cmp.Or(grant.Ended, CreditDepleted)
 		}
 	}
-	x.Arrange()
+	change.Arrange()
 }
 
-// Arrange follows a change of the grants: it takes out those that have ended, and orders the others.
-func (x *Change) Arrange() {
-	x.Due, x.Expires = period.Forever, period.Forever
-	x.Grants = slices.DeleteFunc(x.Grants, func(g CreditGrant) bool {
-		if g.Ended != "" {
-			x.Ended = append(x.Ended, g)
+// Arrange must be called after the grants have changed. It moves the ended grants to Ended, sorts the live grants into
+// the order in which they pay, and recomputes Due and Expires.
+func (change *Change) Arrange() {
+	change.Due = period.Forever
+	change.Expires = period.Forever
+	change.Grants = slices.DeleteFunc(change.Grants, func(grant CreditGrant) bool {
+		if grant.Ended != "" {
+			change.Ended = append(change.Ended, grant)
 			return true
 		}
-		x.Due, x.Expires = min(x.Due, g.Until), min(x.Expires, g.EndsAt())
+		change.Due = min(change.Due, grant.Until)
+		change.Expires = min(change.Expires, grant.EndsAt())
 		return false
 	})
-	slices.SortFunc(x.Grants, drawOrder)
-	if x.Plan != nil {
-		x.Due, x.Expires = min(x.Due, x.Plan.Due()), min(x.Expires, x.planExpires())
+	slices.SortFunc(change.Grants, drawOrder)
+	if change.Plan != nil {
+		change.Due = min(change.Due, change.Plan.Due())
+		change.Expires = min(change.Expires, change.planExpires())
 	}
 }
 
-// Book adds the usage so far to the latest month, and then turns to the month of a time.
-func (x *Change) Book(at int64) {
-	x.Month.Used, x.Booked = x.Month.Used+x.Used-x.Booked, x.Used
-	if at < x.Month.End {
+// Book adds the usage that no month has yet to the latest month. If that month is over at the given time, Book opens
+// the next.
+func (change *Change) Book(at int64) {
+	change.Month.Used += change.Used - change.Booked
+	change.Booked = change.Used
+	if at < change.Month.End {
 		return
 	}
-	if x.KeepsRevenue {
-		x.Draw()
-		x.BookRevenue()
+	if change.keepsRevenue() {
+		change.Draw()
+		change.BookRevenue()
 	}
-	x.OpenMonth(at)
+	change.OpenMonth(at)
 }
 
-// OpenMonth makes the month of a time the latest.
-func (x *Change) OpenMonth(at int64) {
-	if x.Month.CreditMovements != (CreditMovements{}) || len(x.Month.Grants) > 0 {
-		x.closeMonth()
+// OpenMonth starts the month that contains the given time. The previous month is stored only if it has movements.
+func (change *Change) OpenMonth(at int64) {
+	if change.Month.CreditMovements != (CreditMovements{}) || len(change.Month.Grants) > 0 {
+		change.closeMonth()
 	}
-	x.Month.Month, _, x.Month.End = period.MonthAt(x.Zones.Zone(x.Timezone), at)
+	change.Month.Month, _, change.Month.End = period.MonthAt(change.Zones.Zone(change.Timezone), at)
 }
 
-// closeMonth has the latest month stored, and goes on with an empty part of the same month.
-func (x *Change) closeMonth() {
-	x.Closed = append(x.Closed, x.Month)
-	x.Month = CreditMonth{Seq: x.Month.Seq + 1, Month: x.Month.Month, End: x.Month.End}
+// closeMonth queues the latest month for the store, and continues with an empty part of the same month.
+func (change *Change) closeMonth() {
+	change.Closed = append(change.Closed, change.Month)
+	change.Month = CreditMonth{Seq: change.Month.Seq + 1, Month: change.Month.Month, End: change.Month.End}
 }
 
-// MaxCaughtUp bounds the renewals and expiries that one budget makes one by one, after a time in which the
-// cluster was down or its clock was ahead. Later periods that are over already are passed over: nobody could spend
-// in them.
+// MaxCaughtUp bounds the renewals and expiries that a budget makes one by one after the cluster was down, or after its
+// clock was ahead. Further periods that are already over are skipped, because nobody could have spent in them.
 const MaxCaughtUp = 1_000
 
-// CatchUp makes the renewals and expiries that are due by a time, each as of its own time.
-func (x *Change) CatchUp(to int64) {
-	for steps := 0; x.Due <= min(to, period.MaxTime-1); steps++ {
-		at, from := x.Due, x.Due
+// CatchUp makes the renewals and expiries that are due by the given time, each dated to the time when it was due.
+func (change *Change) CatchUp(to int64) {
+	for steps := 0; change.Due <= min(to, period.MaxTime-1); steps++ {
+		at := change.Due
+		// from is the time whose period a renewal opens.
+		from := at
 		if steps >= MaxCaughtUp {
 			from = to
 		}
-		x.Book(at)
-		x.Draw() // first, so that only what nobody has used expires
-		if x.Plan != nil && x.Plan.Due() <= at {
-			x.advancePlan(from)
+		change.Book(at)
+		// Usage is paid first, so that only unused credits expire.
+		change.Draw()
+		if change.Plan != nil && change.Plan.Due() <= at {
+			change.advancePlan(from)
 		}
-		for i := range x.Grants {
-			if g := &x.Grants[i]; g.Until <= at {
-				x.expire(g, from)
+		for i := range change.Grants {
+			grant := &change.Grants[i]
+			if grant.Until <= at {
+				change.expire(grant, from)
 			}
 		}
-		x.Arrange()
-		x.Draw() // a renewal pays an overdraft
-		period.Advance(at, x.Due)
+		change.Arrange()
+		// The renewed credits pay any overdraft.
+		change.Draw()
+		period.Advance(at, change.Due)
 	}
-	x.Book(to)
-	x.ForgetLeftovers(to)
+	change.Book(to)
+	change.ForgetLeftovers(to)
 }
 
-// expire ends what remains of a grant. One that renews is granted again, for the period of a time.
-func (x *Change) expire(g *CreditGrant, at int64) {
-	x.endPeriod(g)
-	if g.WillRenew() {
-		x.fill(g, at)
-		x.rearmThresholds()
+// expire ends what remains of a grant. A renewing grant then gets its amount again, for the period that contains at.
+func (change *Change) expire(grant *CreditGrant, at int64) {
+	change.endPeriod(grant)
+	if grant.WillRenew() {
+		change.fill(grant, at)
+		change.rearmThresholds()
 	} else {
-		g.Ended = CreditExpired
-		x.rescaleThresholds()
+		grant.Ended = CreditExpired
+		change.rescaleThresholds()
 	}
 }
 
-// fill grants the amount of a grant that has nothing left, for the period of a time.
-func (x *Change) fill(g *CreditGrant, at int64) {
-	x.sell(g, g.Amount, g.Price.Millionths, GrantAccount{Grant: g.ID, Pricing: pricingOf(g.Price)})
-	if g.Until = g.UntilFrom(x.Zones, at); x.Tracks {
-		g.Since, g.Older = at, x.held
+// fill gives an empty grant its amount, for the period that contains at.
+func (change *Change) fill(grant *CreditGrant, at int64) {
+	change.sell(grant, grant.Amount, grant.Price.Millionths, GrantAccount{Grant: grant.ID, Pricing: pricingOf(grant.Price)})
+	grant.Until = grant.UntilFrom(change.Zones, at)
+	if change.TracksPayers() {
+		grant.Since = at
+		grant.Older = change.held
 	}
-	x.LowBelow = x.Net - x.Used
+	change.LowBelow = change.Net - change.Used
 }
 
-// Add makes a grant, and returns it as it is once it has paid an overdraft.
-func (x *Change) Add(terms CreditTerms, at int64) CreditGrant {
-	x.Draw()
-	x.Made++
-	g := CreditGrant{CreditTerms: terms, Seq: x.Made, CreatedAt: at}
-	x.fill(&g, at)
-	x.Grants = append(x.Grants, g)
-	x.rearmThresholds()
-	x.Arrange()
-	x.Draw()
-	return *x.Find(terms.ID)
+// Add makes a new grant. The grant first pays any overdraft, and Add returns its state after that.
+func (change *Change) Add(terms CreditTerms, at int64) CreditGrant {
+	change.Draw()
+	change.Made++
+	grant := CreditGrant{CreditTerms: terms, Seq: change.Made, CreatedAt: at}
+	change.fill(&grant, at)
+	change.Grants = append(change.Grants, grant)
+	change.rearmThresholds()
+	change.Arrange()
+	change.Draw()
+	return *change.Find(terms.ID)
 }
 
 // Void ends a grant at a time, and takes away what remains of it. Usage must have been drawn.
-func (x *Change) Void(g *CreditGrant, at int64) {
-	if g.Ended = CreditVoided; x.Tracks {
-		g.VoidedAt = at
+func (change *Change) Void(grant *CreditGrant, at int64) {
+	grant.Ended = CreditVoided
+	if change.TracksPayers() {
+		grant.VoidedAt = at
 	}
-	x.lowerPacksLeft(g.PayerPeriod(), 0, g.Remaining)
-	x.endPeriod(g)
-	x.rescaleThresholds()
+	change.lowerPacksLeft(grant.PayerPeriod(), 0, grant.Remaining)
+	change.endPeriod(grant)
+	change.rescaleThresholds()
 }
 
-// VoidAll takes away all that remains, a refund included. An overdraft stays in the books.
-func (x *Change) VoidAll(at int64) {
-	x.Plan = nil
-	x.Draw()
-	for i := range x.Grants {
-		x.Void(&x.Grants[i], at)
+// VoidAll voids every grant, and any refund that has found no grant. An overdraft stays in the books.
+func (change *Change) VoidAll(at int64) {
+	change.Plan = nil
+	change.Draw()
+	for i := range change.Grants {
+		change.Void(&change.Grants[i], at)
 	}
-	x.Arrange()
-	x.Leftovers, x.Retired, x.Covered = nil, nil, 0
-	x.Unrefunded = max(0, x.Drawn-x.Used)
-	x.Drawn, x.Net, x.Month.Voided = x.Drawn-x.Unrefunded, x.Net-x.Unrefunded, x.Month.Voided+x.Unrefunded
-	x.BookRevenue()
+	change.Arrange()
+	change.Leftovers = nil
+	change.Retired = nil
+	change.Covered = 0
+	change.Unrefunded = max(0, change.Drawn-change.Used)
+	change.Drawn -= change.Unrefunded
+	change.Net -= change.Unrefunded
+	change.Month.Voided += change.Unrefunded
+	change.BookRevenue()
 }
 
-// Find returns a grant that the change has, live or ended; or nil.
-func (x *Change) Find(id string) *CreditGrant {
-	return x.findFunc(func(g CreditGrant) bool { return g.ID == id })
+// Find returns the live or ended grant with the given id. It returns nil if the change does not have the grant.
+func (change *Change) Find(id string) *CreditGrant {
+	return change.findFunc(func(grant CreditGrant) bool { return grant.ID == id })
 }
 
-func (x *Change) findFunc(is func(CreditGrant) bool) *CreditGrant {
-	for _, grants := range [][]CreditGrant{x.Grants, x.Ended} {
+func (change *Change) findFunc(is func(CreditGrant) bool) *CreditGrant {
+	for _, grants := range [][]CreditGrant{change.Grants, change.Ended} {
 		if i := slices.IndexFunc(grants, is); i >= 0 {
 			return &grants[i]
 		}
@@ -225,18 +264,20 @@ func (x *Change) findFunc(is func(CreditGrant) bool) *CreditGrant {
 	return nil
 }
 
-// Present returns a grant's row with its present amounts.
-func (x *Change) Present(stored CreditGrant) CreditGrant {
-	if g := x.Find(stored.ID); g != nil {
-		return *g
+// Present returns the up-to-date state of a grant that was read from the store. The store's copy of a live grant may be
+// stale.
+func (change *Change) Present(stored CreditGrant) CreditGrant {
+	if grant := change.Find(stored.ID); grant != nil {
+		return *grant
 	}
 	return stored
 }
 
-// EditGrant returns the change's own copy of a stored grant.
-func (x *Change) EditGrant(stored CreditGrant) *CreditGrant {
-	if x.Find(stored.ID) == nil {
-		x.Ended = append(x.Ended, stored)
+// EditGrant adds a grant that was read from the store to the change, unless the change has it, and returns the change's
+// copy.
+func (change *Change) EditGrant(stored CreditGrant) *CreditGrant {
+	if change.Find(stored.ID) == nil {
+		change.Ended = append(change.Ended, stored)
 	}
-	return x.Find(stored.ID)
+	return change.Find(stored.ID)
 }

@@ -13,10 +13,10 @@ import (
 //	Net     = granted − expired − voided − debited = Drawn + Σ Remaining of the live grants − Owed
 //	balance = Net − Used                   negative: an overdraft, which the next grant pays
 //
-// Most events change Used alone. Which grant has paid for them is worked out at the next change of the grants,
-// and on a copy for a reader. Between two such changes the order of the grants is fixed, so the result is the
-// same as if each event had drawn by itself. From Version7 on, an event that has another payer than the one before
-// is such a change (payment.go), as is that of a call which has outlived its grants (leftover.go).
+// Most events change only Used. Which grants have paid for those events is worked out later: at the next change of the
+// grants, or on a copy for a reader. The order of the grants is fixed between two changes, so the result is the same as
+// if each event had drawn at once. Two kinds of event do change the grants: an event with another payer than the
+// previous event (payment.go), and an event whose call has outlived its grants (leftover.go).
 //
 //	INV10  Before an entry changes a budget's Used, it makes the renewals and expiries that are due by the
 //	       log's time. So which grant pays does not depend on how long other budgets keep the log busy.
@@ -25,10 +25,15 @@ import (
 
 // CreditMovements are the changes of a balance.
 type CreditMovements struct {
+	// Granted is what new grants and renewals have added.
 	Granted int64 `msgpack:"g,omitempty"`
-	Used    int64 `msgpack:"d,omitempty"` // negative if corrections have given back more than calls have used
-	Expired int64 `msgpack:"e,omitempty"` // negative, like Voided, if calls have drawn on an earlier month's leftovers
-	Voided  int64 `msgpack:"v,omitempty"`
+	// Used is what calls have used. It is negative if corrections have given back more than that.
+	Used int64 `msgpack:"d,omitempty"`
+	// Expired is what has expired unused. It is negative if calls have drawn on the leftovers of an earlier month.
+	Expired int64 `msgpack:"e,omitempty"`
+	// Voided is what voids have taken away. It can be negative for the same reason as Expired.
+	Voided int64 `msgpack:"v,omitempty"`
+	// Debited is what debits have taken back.
 	Debited int64 `msgpack:"b,omitempty"`
 }
 
@@ -37,7 +42,10 @@ func (m CreditMovements) Sum() int64 { return m.Granted - m.Used - m.Expired - m
 
 // Add adds other movements.
 func (m *CreditMovements) Add(o CreditMovements) {
-	m.Granted, m.Used, m.Expired, m.Voided = m.Granted+o.Granted, m.Used+o.Used, m.Expired+o.Expired, m.Voided+o.Voided
+	m.Granted += o.Granted
+	m.Used += o.Used
+	m.Expired += o.Expired
+	m.Voided += o.Voided
 	m.Debited += o.Debited
 }
 
@@ -45,124 +53,158 @@ func (m *CreditMovements) Add(o CreditMovements) {
 // CreditMonth. After a reset of the log's time a month may have several, which add up.
 type CreditMonth struct {
 	CreditMovements
-	Seq   uint64 `msgpack:"n"` // counts the assignment's CreditMonths
-	Month string `msgpack:"m"` // such as 2026-12
-	End   int64  `msgpack:"u"`
+	// Seq numbers the assignment's CreditMonths.
+	Seq uint64 `msgpack:"n"`
+	// Month names the month, such as 2026-12.
+	Month string `msgpack:"m"`
+	// End is the time at which the month ends.
+	End int64 `msgpack:"u"`
 
-	Grants []GrantMonth `msgpack:"gr,omitempty"` // from Version9 on
+	// Grants breaks the movements down by grant, with their money. It is kept from Version9 on.
+	Grants []GrantMonth `msgpack:"gr,omitempty"`
 }
 
 // Credits is the state of a budget that has had a grant. It is never changed in place.
 type Credits struct {
-	Grants []CreditGrant `msgpack:"g,omitempty"` // the live ones, in drawOrder
-	Made   uint64        `msgpack:"n"`           // the Seq of the latest grant
-	Net    int64         `msgpack:"t"`
-	// Drawn is what grants have paid. If a correction takes Used below it, the difference is a refund that has
-	// found no grant: it is spent before any grant, and does not expire.
+	// Grants lists the live grants in drawOrder.
+	Grants []CreditGrant `msgpack:"g,omitempty"`
+	// Made counts the grants ever made, so it is the Seq of the latest grant.
+	Made uint64 `msgpack:"n"`
+	// Net is all that was granted, less what has expired or was voided or debited.
+	Net int64 `msgpack:"t"`
+	// Drawn is the part of the budget's Used that grants have paid. If a correction takes Used below Drawn, the
+	// difference is a refund that has found no grant. Such a refund is spent before any grant, and does not expire.
 	Drawn int64 `msgpack:"d,omitempty"`
-	// Unrefunded is the refund that was voided with a deleted budget. It has left Drawn.
+	// Unrefunded is a refund without a grant that was voided when the budget was deleted. It was subtracted from Drawn.
 	Unrefunded int64 `msgpack:"f,omitempty"`
 
-	Due     int64 `msgpack:"u"` // the next renewal or expiry; Forever: none
-	Expires int64 `msgpack:"x"` // the next of them that may lower the limit. No renewal does, but for a plan's
+	// Due is the time of the next renewal or expiry, or Forever.
+	Due int64 `msgpack:"u"`
+	// Expires is the next time at which the limit may fall: a grant ends, or a plan renews with fewer credits. The
+	// renewal of an ordinary grant never lowers the limit.
+	Expires int64 `msgpack:"x"`
 
-	Timezone string      `msgpack:"z"`
-	Month    CreditMonth `msgpack:"m"` // the latest; the store has the others
-	Booked   int64       `msgpack:"b"` // the part of Used that the months have
+	// Timezone is the account's time zone, in which months begin.
+	Timezone string `msgpack:"z"`
+	// Month is the latest month. Earlier months are in the store.
+	Month CreditMonth `msgpack:"m"`
+	// Booked is the part of the budget's Used that has been added to a month.
+	Booked int64 `msgpack:"b"`
 
 	// LowBelow is the balance after the latest grant or renewal. Only a lower balance is reported as low.
 	LowBelow int64 `msgpack:"l"`
 
-	// From Version7 on.
-	Leftovers []Leftover    `msgpack:"lo,omitempty"` // in leftoverOrder
-	Retired   []CreditGrant `msgpack:"re,omitempty"` // that have ended and have a leftover, because an event cannot read their rows
-	Covered   int64         `msgpack:"co,omitempty"` // the part of Held that leftovers will pay
+	// Leftovers lists the expired and voided credits that may still pay for earlier calls, in leftoverOrder. Leftovers,
+	// payers and debits are kept from Version7 on.
+	Leftovers []Leftover `msgpack:"lo,omitempty"`
+	// Retired lists the ended grants that a leftover or a waiting period refers to. They are kept here because an event
+	// may not read the store.
+	Retired []CreditGrant `msgpack:"re,omitempty"`
+	// Covered is the part of the budget's Held that leftovers will pay.
+	Covered int64 `msgpack:"co,omitempty"`
 
-	Payer      int64  `msgpack:"pa,omitempty"` // with PayerSince, the PayerPeriod of the latest row of a payer
-	PayerSince int64  `msgpack:"ps,omitempty"`
-	Repayments uint64 `msgpack:"rp,omitempty"` // counts their rows
+	// Payer and PayerSince identify the PayerPeriod that the store names as the payer of new ledger lines.
+	Payer      int64 `msgpack:"pa,omitempty"`
+	PayerSince int64 `msgpack:"ps,omitempty"`
+	// Repayments counts the stored Repayment records.
+	Repayments uint64 `msgpack:"rp,omitempty"`
 
-	Debits        uint64 `msgpack:"de,omitempty"` // the Seq of the latest debit
-	Owed          int64  `msgpack:"ow,omitempty"` // what no grant has paid of the debits yet
-	RefundDebited int64  `msgpack:"rd,omitempty"` // what a refund without a grant has paid of them. It has left Drawn
+	// Debits counts the debits ever made, so it is the Seq of the latest debit.
+	Debits uint64 `msgpack:"de,omitempty"`
+	// Owed is the part of the debits that no grant has paid yet.
+	Owed int64 `msgpack:"ow,omitempty"`
+	// RefundDebited is the part of the debits that refunds without a grant have paid. It was subtracted from Drawn.
+	RefundDebited int64 `msgpack:"rd,omitempty"`
 
-	// From Version9 on.
-	Plan       *CustomerPlan    `msgpack:"pl,omitempty"`
+	// Plan is the customer's plan, or nil. Plans, thresholds and revenue are kept from Version9 on.
+	Plan *CustomerPlan `msgpack:"pl,omitempty"`
+	// Thresholds is the state of the alerts about the balance.
 	Thresholds creditThresholds `msgpack:"th,omitempty"`
-	Unearned   int64            `msgpack:"un,omitempty"` // the part of Owed that is usage whose payment was taken back
+	// Unearned is the part of Owed that stands for credits which were used before a debit took their payment back.
+	Unearned int64 `msgpack:"un,omitempty"`
 
-	// From Version10 on.
-	Closing     []ClosingPeriod `msgpack:"cl,omitempty"` // oldest first
-	OpenOverage *GrantMonth     `msgpack:"oo,omitempty"` // what the months have of the open period's overage
-	TakenBack   int64           `msgpack:"tb,omitempty"` // the money that debits have taken of the open period's list price
-	Checkpoint  *Checkpoint     `msgpack:"ck,omitempty"`
+	// Closing lists the periods that have ended and still wait for usage, oldest first. It and the next three fields
+	// are kept from Version10 on.
+	Closing []ClosingPeriod `msgpack:"cl,omitempty"`
+	// OpenOverage is what has been booked so far of the open period's overage.
+	OpenOverage *GrantMonth `msgpack:"oo,omitempty"`
+	// TakenBack is the money that debits have taken of the open period's list price.
+	TakenBack int64 `msgpack:"tb,omitempty"`
+	// Checkpoint is the state from which a replay after a restore begins, or nil.
+	Checkpoint *Checkpoint `msgpack:"ck,omitempty"`
 
-	// From Version12 on: the Seq of the plan's latest period whose overage, or whose pace, was reported.
+	// OverageReported is the Seq of the latest period whose overage an alert has reported. It is kept from Version12
+	// on.
 	OverageReported uint64 `msgpack:"or,omitempty"`
-	PaceReported    uint64 `msgpack:"pr,omitempty"`
+	// PaceReported is the Seq of the latest period whose pace an alert has reported. It is kept from Version12 on.
+	PaceReported uint64 `msgpack:"pr,omitempty"`
 }
 
 // LowReported is the LowBelow of a balance that was reported as low, and has had no grant since.
 const LowReported = math.MinInt64
 
-// Added returns what grants add to a limit. c may be nil.
-func (c *Credits) Added() int64 {
-	if c == nil {
+// Added returns what the credits add to the budget's limit. It returns 0 for nil.
+func (credits *Credits) Added() int64 {
+	if credits == nil {
 		return 0
 	}
-	return c.Net + c.Covered + c.Plan.overage()
+	return credits.Net + credits.Covered + credits.Plan.overage()
 }
 
-// NetAmount returns what grants add to a balance. c may be nil.
-func (c *Credits) NetAmount() int64 {
-	if c == nil {
+// NetAmount returns Net, or 0 for nil.
+func (credits *Credits) NetAmount() int64 {
+	if credits == nil {
 		return 0
 	}
-	return c.Net
+	return credits.Net
 }
 
-// DrawnAmount returns the part of a limit that grants have paid out already. c may be nil.
-func (c *Credits) DrawnAmount() int64 {
-	if c == nil {
+// DrawnAmount returns Drawn, or 0 for nil.
+func (credits *Credits) DrawnAmount() int64 {
+	if credits == nil {
 		return 0
 	}
-	return c.Drawn
+	return credits.Drawn
 }
 
-// DueBy reports whether a grant should have renewed or expired by a time. c may be nil.
-func (c *Credits) DueBy(at int64) bool { return c != nil && c.Due <= at }
+// DueBy reports whether a renewal or an expiry is due by the given time. It returns false for nil.
+func (credits *Credits) DueBy(at int64) bool { return credits != nil && credits.Due <= at }
 
 // NextExpiry returns when credits expire next, and how many do unless they are spent first. at is Forever if
 // none do. Usage must have been drawn: see lease.Budget.WithCreditsAt.
-func (c *Credits) NextExpiry() (at, amount int64) {
+func (credits *Credits) NextExpiry() (at, amount int64) {
 	at = period.Forever
-	if c.Plan != nil && c.expiringOfPlan() > 0 {
-		at, amount = c.Plan.Period.End, c.expiringOfPlan()
+	if credits.Plan != nil && credits.expiringOfPlan() > 0 {
+		at = credits.Plan.Period.End
+		amount = credits.expiringOfPlan()
 	}
-	return c.next(at, amount, func(g *CreditGrant) int64 { return g.Remaining })
+	return credits.next(at, amount, func(grant *CreditGrant) int64 { return grant.Remaining })
 }
 
 // NextRenewal returns when credits are granted next, and how many. at is Forever if none are.
-func (c *Credits) NextRenewal() (at, amount int64) {
+func (credits *Credits) NextRenewal() (at, amount int64) {
 	at = period.Forever
-	if c.Plan != nil && c.Plan.Next.Grant > 0 {
-		at, amount = c.Plan.Next.GrantAt, c.Plan.Next.Grant
+	if credits.Plan != nil && credits.Plan.Next.Grant > 0 {
+		at = credits.Plan.Next.GrantAt
+		amount = credits.Plan.Next.Grant
 	}
-	return c.next(at, amount, func(g *CreditGrant) int64 {
-		if g.WillRenew() {
-			return g.Amount
+	return credits.next(at, amount, func(grant *CreditGrant) int64 {
+		if grant.WillRenew() {
+			return grant.Amount
 		}
 		return 0
 	})
 }
 
-// ZoneAt returns the time zone in which people know a renewal or an expiry: that of the grant that renews then, or else the
-// account's. It is empty for UTC.
-func (c *Credits) ZoneAt(at int64) string {
-	zone := c.Timezone
-	for i := range c.Grants {
-		if g := &c.Grants[i]; g.Until == at && g.Renews != nil && !g.OfPlan { // a plan follows UTC only to match payment providers
-			zone = g.Renews.Timezone
+// ZoneAt returns the time zone in which to show a renewal or an expiry. That is the zone of the grant that renews at
+// that time, or else the account's zone. The result is empty for UTC.
+func (credits *Credits) ZoneAt(at int64) string {
+	zone := credits.Timezone
+	for i := range credits.Grants {
+		// A plan's zone is not shown, because a plan follows UTC only to match payment providers.
+		grant := &credits.Grants[i]
+		if grant.Until == at && grant.Renews != nil && !grant.OfPlan {
+			zone = grant.Renews.Timezone
 		}
 	}
 	if zone == "UTC" {
@@ -171,16 +213,17 @@ func (c *Credits) ZoneAt(at int64) string {
 	return zone
 }
 
-// next returns the first Until of the grants that have an amount, and the sum of the amounts at that time.
-// It begins with the time and the amount of the plan.
-func (c *Credits) next(at, amount int64, amountOf func(*CreditGrant) int64) (int64, int64) {
-	for i := range c.Grants {
-		switch g := &c.Grants[i]; {
-		case g.OfPlan || amountOf(g) == 0 || g.Until == period.Forever:
-		case g.Until < at:
-			at, amount = g.Until, amountOf(g)
-		case g.Until == at:
-			amount += amountOf(g)
+// next returns the earliest Until among the grants for which amountOf is not 0, and the sum of amountOf at that time.
+// The caller passes in the plan's time and amount, which compete with those of the grants.
+func (credits *Credits) next(at, amount int64, amountOf func(*CreditGrant) int64) (int64, int64) {
+	for i := range credits.Grants {
+		switch grant := &credits.Grants[i]; {
+		case grant.OfPlan || amountOf(grant) == 0 || grant.Until == period.Forever:
+		case grant.Until < at:
+			at = grant.Until
+			amount = amountOf(grant)
+		case grant.Until == at:
+			amount += amountOf(grant)
 		}
 	}
 	return at, amount

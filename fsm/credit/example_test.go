@@ -16,7 +16,7 @@ func Example() {
 	first := func(month time.Month) int64 { return time.Date(2027, month, 1, 0, 0, 0, 0, time.UTC).UnixMilli() }
 
 	x := (&credit.Credits{Timezone: "UTC"}).Change(period.Newest(), 0, 0)
-	x.KeepsRevenue = true
+	x.Rules = credit.CurrentRules
 	show := func() {
 		x.BookRevenue()
 		var money credit.Revenue

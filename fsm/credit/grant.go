@@ -7,32 +7,39 @@ import (
 	"github.com/bursar-dev/bursar/fsm/plan"
 )
 
-// Bounds of credit grants.
+// Bounds of credit grants. MaxCreditGrants counts the live grants of one budget.
 const (
-	MaxCreditGrants       = 64 // live ones of one budget
+	MaxCreditGrants       = 64
 	MaxCreditPriority     = 100
 	DefaultCreditPriority = 50
 )
 
-// CreditTerms are what the caller says of a grant. They never change, but for those of a plan's grant.
+// CreditTerms are what the caller says of a grant. They never change, except in a plan's grant.
 type CreditTerms struct {
-	ID        string          `msgpack:"i"` // the caller's; unique within the assignment, for good
-	Amount    int64           `msgpack:"a"`
-	Priority  int             `msgpack:"p"`           // the lowest is drawn first
-	ExpiresAt int64           `msgpack:"x,omitempty"` // 0: never
-	Renews    *period.Cadence `msgpack:"c,omitempty"` // at each boundary the rest expires, and Amount is granted again
-	Reason    string          `msgpack:"r,omitempty"`
+	// ID is chosen by the caller. No two grants of an assignment ever have the same ID.
+	ID string `msgpack:"i"`
+	// Amount is the number of credits that are granted, at first and at each renewal.
+	Amount int64 `msgpack:"a"`
+	// Priority orders the grants: the lowest number pays first.
+	Priority int `msgpack:"p"`
+	// ExpiresAt is when the grant ends for good. 0 means never.
+	ExpiresAt int64 `msgpack:"x,omitempty"`
+	// Renews is the cadence of a renewing grant. At each boundary the rest expires, and Amount is granted again.
+	Renews *period.Cadence `msgpack:"c,omitempty"`
+	// Reason is the caller's note.
+	Reason string `msgpack:"r,omitempty"`
 
-	Price plan.Price `msgpack:"m,omitempty"` // of Amount; from Version9 on
+	// Price is what the customer pays for Amount. It is kept from Version9 on.
+	Price plan.Price `msgpack:"m,omitempty"`
 }
 
 // CreditStatus says whether a grant can still be spent, or why not.
 type CreditStatus string
 
-// The statuses of a grant.
+// The statuses of a grant. A depleted grant that renews is active again at its next boundary.
 const (
 	CreditActive   CreditStatus = "active"
-	CreditDepleted CreditStatus = "depleted" // a grant that renews is active again at its next boundary
+	CreditDepleted CreditStatus = "depleted"
 	CreditExpired  CreditStatus = "expired"
 	CreditVoided   CreditStatus = "voided"
 )
@@ -42,66 +49,83 @@ const (
 //	Granted = Used + Expired + Voided + Debited + Remaining
 type CreditGrant struct {
 	CreditTerms
-	Seq       uint64       `msgpack:"n"` // counts the assignment's grants
-	CreatedAt int64        `msgpack:"t"`
-	Until     int64        `msgpack:"u"` // when Remaining expires; Forever: never
-	Ended     CreditStatus `msgpack:"s,omitempty"`
+	// Seq numbers the assignment's grants.
+	Seq uint64 `msgpack:"n"`
+	// CreatedAt is when the grant was made.
+	CreatedAt int64 `msgpack:"t"`
+	// Until is when Remaining expires, or Forever.
+	Until int64 `msgpack:"u"`
+	// Ended says why the grant has ended. It is empty while the grant is live.
+	Ended CreditStatus `msgpack:"s,omitempty"`
 
-	Granted   int64 `msgpack:"g"`
-	Used      int64 `msgpack:"d,omitempty"`
-	Expired   int64 `msgpack:"e,omitempty"`
-	Voided    int64 `msgpack:"v,omitempty"`
+	// Granted is all that the grant has ever received.
+	Granted int64 `msgpack:"g"`
+	// Used is what the grant has paid for calls.
+	Used int64 `msgpack:"d,omitempty"`
+	// Expired is what has expired unused.
+	Expired int64 `msgpack:"e,omitempty"`
+	// Voided is what a void has taken away, or a pause withholds.
+	Voided int64 `msgpack:"v,omitempty"`
+	// Remaining is what can still be spent.
 	Remaining int64 `msgpack:"l,omitempty"`
 
-	// From Version7 on.
-	Debited  int64 `msgpack:"b,omitempty"`
-	Since    int64 `msgpack:"f,omitempty"` // when Remaining was granted
-	Older    int64 `msgpack:"h,omitempty"` // what the rows hold that were admitted before Since, or more
+	// Debited is what debits have taken. It and the next four fields are kept from Version7 on.
+	Debited int64 `msgpack:"b,omitempty"`
+	// Since is when Remaining was granted.
+	Since int64 `msgpack:"f,omitempty"`
+	// Older is what the rows of calls that were admitted before Since hold. It may be too high, but is never too low.
+	Older int64 `msgpack:"h,omitempty"`
+	// VoidedAt is when the grant was voided, or 0.
 	VoidedAt int64 `msgpack:"w,omitempty"`
-	Stopped  bool  `msgpack:"z,omitempty"` // it was told to end at Until
+	// Stopped is true if the grant ends at Until instead of renewing.
+	Stopped bool `msgpack:"z,omitempty"`
 
-	// From Version9 on; see plan.go.
-	OfPlan   bool  `msgpack:"op,omitempty"` // the plan renews or ends it. Amount is what it has had in the present period
-	Rolled   int64 `msgpack:"ro,omitempty"` // what calls of earlier periods may draw, because it has rolled over from those
+	// OfPlan is true if the customer's plan renews or ends the grant. Amount is then what the grant has had in the
+	// present period. Plans exist from Version9 on; see plan.go.
+	OfPlan bool `msgpack:"op,omitempty"`
+	// Rolled is how much has rolled over from earlier periods, and so may still pay for calls of those periods.
+	Rolled int64 `msgpack:"ro,omitempty"`
+	// PausedAt is when a pause of the plan withheld the grant's credits, or 0.
 	PausedAt int64 `msgpack:"pa,omitempty"`
 
-	Books *grantBooks `msgpack:"bo,omitempty"` // nil: it was made before Version9; see revenue.go
+	// Books is the grant's money; see revenue.go. It is nil if the grant was made before Version9.
+	Books *grantBooks `msgpack:"bo,omitempty"`
 }
 
 // Status returns the grant's status.
-func (g *CreditGrant) Status() CreditStatus {
+func (grant *CreditGrant) Status() CreditStatus {
 	switch {
-	case g.Ended != "":
-		return g.Ended
-	case g.Remaining == 0:
+	case grant.Ended != "":
+		return grant.Ended
+	case grant.Remaining == 0:
 		return CreditDepleted
 	}
 	return CreditActive
 }
 
 // WillRenew reports whether the grant is granted again at Until.
-func (g *CreditGrant) WillRenew() bool {
-	return g.Ended == "" && g.Renews != nil && g.Until < g.EndsAt()
+func (grant *CreditGrant) WillRenew() bool {
+	return grant.Ended == "" && grant.Renews != nil && grant.Until < grant.EndsAt()
 }
 
 // EndsAt returns when the grant ends for good.
-func (g *CreditGrant) EndsAt() int64 {
-	if g.Stopped {
-		return g.Until
+func (grant *CreditGrant) EndsAt() int64 {
+	if grant.Stopped {
+		return grant.Until
 	}
-	return g.lastUntil()
+	return grant.lastUntil()
 }
 
 // lastUntil returns when the grant ends by its terms.
-func (g *CreditTerms) lastUntil() int64 { return cmp.Or(g.ExpiresAt, period.Forever) }
+func (terms *CreditTerms) lastUntil() int64 { return cmp.Or(terms.ExpiresAt, period.Forever) }
 
 // UntilFrom returns when an amount that is granted at a time expires.
-func (g *CreditTerms) UntilFrom(zones period.Rules, at int64) int64 {
-	if g.Renews == nil {
-		return g.lastUntil()
+func (terms *CreditTerms) UntilFrom(zones period.Rules, at int64) int64 {
+	if terms.Renews == nil {
+		return terms.lastUntil()
 	}
-	_, boundary := zones.Period(*g.Renews, at)
-	return min(boundary, g.lastUntil())
+	_, boundary := zones.Period(*terms.Renews, at)
+	return min(boundary, terms.lastUntil())
 }
 
 // drawOrder is the order in which grants pay: by priority, then by expiry, then by age.

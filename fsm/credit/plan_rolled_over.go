@@ -2,61 +2,67 @@ package credit
 
 import "github.com/bursar-dev/bursar/internal/saturate"
 
-// From Version11 on, credits that have rolled over keep their price, and go before the period's own. So of what a plan's
-// grant holds, all up to Rate.Credits is the period's own, and the rest has rolled over:
+// Credits that have rolled over keep their price, and are spent before the period's own credits. Think of the grant as
+// a stack that is spent from the top: the lowest Rate.Credits are the period's own, and those above have rolled over.
 //
 //	400 roll over at $0.01, and the period has 1,000 for $50
 //	500 are used: earned $4 + $5, deferred $45
 
-// worth returns the money of n credits that the grant holds, or has held, on top of some others.
-func (b *grantBooks) worth(others, n int64) int64 {
-	if b.Rolled == nil {
-		return b.Rate.of(n)
+// worth returns the money of n credits that lie, or have lain, on top of others credits in the stack.
+func (books *grantBooks) worth(others, n int64) int64 {
+	if books.Rolled == nil {
+		return books.Rate.of(n)
 	}
-	own := b.ownAmong(others, n)
-	return b.Rate.of(own) + b.Rolled.of(n-own)
+	own := books.ownAmong(others, n)
+	return books.Rate.of(own) + books.Rolled.of(n-own)
 }
 
-// ownAmong returns how many of n credits on top of some others are the period's own. n may be negative.
-func (b *grantBooks) ownAmong(others, n int64) int64 {
-	if b.Rolled == nil {
+// ownAmong returns how many of n credits on top of others credits are the period's own. n may be negative.
+func (books *grantBooks) ownAmong(others, n int64) int64 {
+	if books.Rolled == nil {
 		return n
 	}
-	return min(others+n, b.Rate.Credits) - min(others, b.Rate.Credits)
+	return min(others+n, books.Rate.Credits) - min(others, books.Rate.Credits)
 }
 
-// keepRolledPrice follows a period's first sale, before which the grant had held credits and deferred money.
-func (g *CreditGrant) keepRolledPrice(before *grantBooks, amount, price int64) {
-	books, rolled := new(*g.Books), g.Remaining-amount
+// keepRolledPrice runs after a period's first sale. It gives the rolled-over credits the money that was deferred before
+// the sale, and the new credits the sale's price.
+func (grant *CreditGrant) keepRolledPrice(before *grantBooks, amount, price int64) {
+	books := new(*grant.Books)
+	rolled := grant.Remaining - amount
 	books.Rolled = &creditRate{Money: before.Deferred, Credits: rolled}
-	books.Rate.Money, books.Rate.Credits = price, amount
-	g.Books = books
+	books.Rate.Money = price
+	books.Rate.Credits = amount
+	grant.Books = books
 }
 
-// endRolledPrice leaves the grant one rate at the end of a period. Credits that roll over a second time share it.
-func (x *Change) endRolledPrice(g *CreditGrant) {
-	if g.Books == nil || g.Books.Rolled == nil {
+// endRolledPrice merges the grant's two rates into one at the end of a period. Credits that roll over a second time get
+// that rate.
+func (change *Change) endRolledPrice(grant *CreditGrant) {
+	if grant.Books == nil || grant.Books.Rolled == nil {
 		return
 	}
-	x.bookGrant(g)
-	books := new(*g.Books)
+	change.bookGrant(grant)
+	books := new(*grant.Books)
 	books.Rolled = nil
-	if g.Remaining > books.Rate.Credits {
-		books.Rate.Money, books.Rate.Credits = books.Deferred, g.Remaining
+	if grant.Remaining > books.Rate.Credits {
+		books.Rate.Money = books.Deferred
+		books.Rate.Credits = grant.Remaining
 	}
-	g.Books = books
+	grant.Books = books
 }
 
 // revalueRolled adds money to the credits that have rolled into the open period.
-func (x *Change) revalueRolled(difference int64) {
-	g := x.PlanGrant()
-	if g.Books.Rolled == nil { // they share the period's rate, or are all that it has
-		x.revalue(difference)
+func (change *Change) revalueRolled(difference int64) {
+	grant := change.PlanGrant()
+	// Without a rate of their own, the rolled-over credits have the period's rate.
+	if grant.Books.Rolled == nil {
+		change.revalue(difference)
 		return
 	}
-	x.bookGrant(g)
-	g.Books = new(*g.Books)
-	g.Books.Rolled = new(*g.Books.Rolled)
-	g.Books.Rolled.Money = max(0, saturate.Add(g.Books.Rolled.Money, difference))
-	x.reprice(g, g.Books.Rate, difference)
+	change.bookGrant(grant)
+	grant.Books = new(*grant.Books)
+	grant.Books.Rolled = new(*grant.Books.Rolled)
+	grant.Books.Rolled.Money = max(0, saturate.Add(grant.Books.Rolled.Money, difference))
+	change.reprice(grant, grant.Books.Rate, difference)
 }

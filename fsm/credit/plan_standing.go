@@ -10,10 +10,13 @@ import (
 
 // PlanStanding has the figures of a plan's running period.
 type PlanStanding struct {
-	Cadence    period.Cadence
+	// Cadence is the plan's cadence.
+	Cadence period.Cadence
+	// Start and End bound the running period.
 	Start, End int64
 
-	// Used is what the period has paid for. That includes events of an earlier period that came after its close.
+	// Used is what the period has paid for. It includes events of an earlier period that arrived after that period
+	// closed.
 	Used int64
 	// Balance is what remains of the allowance, the roll-over and packs. It is negative after overage or a debit.
 	Balance int64
@@ -24,20 +27,28 @@ type PlanStanding struct {
 }
 
 // Limit returns what the period can use without overage.
-func (s *PlanStanding) Limit() int64 { return max(0, saturate.Add(s.Used, s.Balance)) }
+func (standing *PlanStanding) Limit() int64 {
+	return max(0, saturate.Add(standing.Used, standing.Balance))
+}
 
-// PlanStanding returns the running period at a budget's Used, which need not have been drawn. isOpen is false if no period
-// runs. c may be nil.
-func (c *Credits) PlanStanding(used int64) (s PlanStanding, isOpen bool) {
-	p := c.PlanOrNil()
-	if p == nil || !p.Period.Open {
-		return s, false
+// PlanStanding returns the figures of the running period, given the budget's Used. Usage need not have been drawn.
+// isOpen is false if no period is running, or if the receiver is nil.
+func (credits *Credits) PlanStanding(used int64) (standing PlanStanding, isOpen bool) {
+	customerPlan := credits.PlanOrNil()
+	if customerPlan == nil || !customerPlan.Period.Open {
+		return standing, false
 	}
-	s = PlanStanding{Cadence: p.Cadence, Start: p.Period.Start, End: p.Period.End, OverageLimit: p.Overage()}
-	s.Used = c.PeriodSoFar(p.Period, used).Used
-	s.Balance = saturate.Sub(c.Net, used)
-	if p.Period.HadOverage {
-		s.Overage = max(0, saturate.Sub(used, c.Net+c.Owed)) // what debits owe is no part of it
+	standing = PlanStanding{
+		Cadence:      customerPlan.Cadence,
+		Start:        customerPlan.Period.Start,
+		End:          customerPlan.Period.End,
+		OverageLimit: customerPlan.Overage(),
 	}
-	return s, true
+	standing.Used = credits.PeriodSoFar(customerPlan.Period, used).Used
+	standing.Balance = saturate.Sub(credits.Net, used)
+	if customerPlan.Period.HadOverage {
+		// Owed is added back, because what debits owe is not overage.
+		standing.Overage = max(0, saturate.Sub(used, credits.Net+credits.Owed))
+	}
+	return standing, true
 }

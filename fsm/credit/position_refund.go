@@ -2,48 +2,58 @@ package credit
 
 import "slices"
 
-// A new refund of a call from before a position counts as if it had come just before that position. So it adds nothing to what
-// the customer is owed if its credits had ended by then, and otherwise it expires with them.
+// After a restore, a call from before a position may get a new refund. That refund counts as if it had come just before
+// the position. If the credits that paid for the call had ended by then, the customer is owed nothing more. Otherwise
+// the refund expires when those credits do.
 
-// Refund is what a correction has given back of a call. The call's time identifies it through a restore.
+// Refund is what a correction has given back of a call.
 type Refund struct {
-	At       int64     `msgpack:"t"`
-	CalledAt int64     `msgpack:"c"`
-	Amount   int64     `msgpack:"a"`
-	Undone   []Payment `msgpack:"p,omitempty"`
+	// At is when the correction was made.
+	At int64 `msgpack:"t"`
+	// CalledAt is the time of the call, which identifies the call across a restore.
+	CalledAt int64 `msgpack:"c"`
+	// Amount is what was given back.
+	Amount int64 `msgpack:"a"`
+	// Undone lists the payments that the refund has reversed.
+	Undone []Payment `msgpack:"p,omitempty"`
 }
 
-// LaterRefunds has the restored cluster's refunds of calls from before a position.
+// LaterRefunds sums up the refunds that the restored cluster has made of calls from before a position.
 type LaterRefunds struct {
-	Amount   int64
-	Repeated int64     // of Amount, and of Lost
-	New      []Payment // what the rest of Amount has undone
-	Lost     int64     // by the restore
+	// Amount is the sum of these refunds.
+	Amount int64
+	// Repeated is the part of Amount that repeats lost refunds.
+	Repeated int64
+	// New lists the payments that the rest of Amount has reversed.
+	New []Payment
+	// Lost is the sum of the position's refunds that the backup did not have.
+	Lost int64
 
-	// PayersMayDiffer: the backup does not say which grants have paid for a call with a new refund.
+	// PayersMayDiffer is true if the backup does not say which grants have paid for a call with a new refund.
 	PayersMayDiffer bool
 }
 
-// Classify tells the repeats of the position's refunds from new ones.
-func (s *Position) Classify(later []Refund, backupAt int64) (all LaterRefunds) {
-	lost := map[int64]int64{} // by the time of the call
-	for _, r := range s.LatestRefunds {
-		if r.At >= backupAt {
-			lost[r.CalledAt] += r.Amount
-			all.Lost += r.Amount
+// Classify divides the restored cluster's refunds into repeats of refunds that the restore has lost, and new refunds.
+func (position *Position) Classify(later []Refund, backupAt int64) (all LaterRefunds) {
+	// lost has the amounts of the lost refunds, by the time of their calls.
+	lost := map[int64]int64{}
+	for _, refund := range position.LatestRefunds {
+		if refund.At >= backupAt {
+			lost[refund.CalledAt] += refund.Amount
+			all.Lost += refund.Amount
 		}
 	}
-	for _, r := range later {
-		if r.CalledAt > s.At {
+	for _, refund := range later {
+		if refund.CalledAt > position.At {
 			continue
 		}
-		repeated := min(r.Amount, lost[r.CalledAt])
-		lost[r.CalledAt] -= repeated
-		all.Amount += r.Amount
+		repeated := min(refund.Amount, lost[refund.CalledAt])
+		lost[refund.CalledAt] -= repeated
+		all.Amount += refund.Amount
 		all.Repeated += repeated
-		for _, p := range LastPayments(r.Undone, r.Amount-repeated) {
-			all.New = append(all.New, p)
-			if r.CalledAt > backupAt || p.By.Grant == PaidByOverdraft {
+		for _, payment := range LastPayments(refund.Undone, refund.Amount-repeated) {
+			all.New = append(all.New, payment)
+			if refund.CalledAt > backupAt || payment.By.Grant == PaidByOverdraft {
 				all.PayersMayDiffer = true
 			}
 		}
@@ -51,13 +61,14 @@ func (s *Position) Classify(later []Refund, backupAt int64) (all LaterRefunds) {
 	return all
 }
 
-// LastPayments returns the payments that a refund of an amount undoes. What no payment covers has no grant.
+// LastPayments returns the payments that a refund of an amount reverses, the latest first. Any amount beyond the
+// payments is returned as a payment by the overdraft.
 func LastPayments(paid []Payment, amount int64) (undone []Payment) {
-	for _, p := range slices.Backward(paid) {
-		p.Amount = min(p.Amount, amount)
-		if p.Amount > 0 {
-			undone = append(undone, p)
-			amount -= p.Amount
+	for _, payment := range slices.Backward(paid) {
+		payment.Amount = min(payment.Amount, amount)
+		if payment.Amount > 0 {
+			undone = append(undone, payment)
+			amount -= payment.Amount
 		}
 	}
 	if amount > 0 {
@@ -66,33 +77,34 @@ func LastPayments(paid []Payment, amount int64) (undone []Payment) {
 	return undone
 }
 
-// withRefunds returns a copy of the position that has had the new refunds.
-func (s *Position) withRefunds(next *Activity) *Position {
-	refunded := *s
-	refunded.Lots = slices.Clone(s.Lots)
-	for _, refund := range next.Refunds {
-		i := slices.IndexFunc(next.Grants, func(g CreditGrant) bool { return int64(g.Seq) == refund.By.Grant })
-		if i >= 0 && s.hadLost(&next.Grants[i], refund.By) {
+// withRefunds returns a copy of the position to which the new refunds have been added.
+func (position *Position) withRefunds(since *Activity) *Position {
+	refunded := *position
+	refunded.Balances = slices.Clone(position.Balances)
+	for _, refund := range since.Refunds {
+		i := slices.IndexFunc(since.Grants, func(grant CreditGrant) bool { return int64(grant.Seq) == refund.By.Grant })
+		if i >= 0 && position.hadLost(&since.Grants[i], refund.By) {
 			continue
 		}
 		refunded.Balance += refund.Amount
 		if i < 0 {
 			continue
 		}
-		if lot := refunded.lot(next.Grants[i].ID); lot != nil && lot.Until != 0 {
-			lot.Remaining += refund.Amount
+		if balance := refunded.balanceOf(since.Grants[i].ID); balance != nil && balance.Until != 0 {
+			balance.Remaining += refund.Amount
 		}
 	}
 	return &refunded
 }
 
-// hadLost reports whether a period of a grant had expired or was void at the position's time. g is the grant now.
-func (s *Position) hadLost(g *CreditGrant, p PayerPeriod) bool {
-	if lot := s.lot(g.ID); lot != nil && lot.IsVoid {
+// hadLost reports whether a period of a grant had expired or was void at the position's time. grant is the present
+// state.
+func (position *Position) hadLost(grant *CreditGrant, payer PayerPeriod) bool {
+	if balance := position.balanceOf(grant.ID); balance != nil && balance.IsVoid {
 		return true
 	}
-	hadRenewed := p.Since < g.Since && g.Since <= s.At
-	hadExpired := min(p.Until, g.Until) <= s.At
-	wasVoid := g.Ended == CreditVoided && g.VoidedAt <= s.At
+	hadRenewed := payer.Since < grant.Since && grant.Since <= position.At
+	hadExpired := min(payer.Until, grant.Until) <= position.At
+	wasVoid := grant.Ended == CreditVoided && grant.VoidedAt <= position.At
 	return hadRenewed || hadExpired || wasVoid
 }

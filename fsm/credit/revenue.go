@@ -12,10 +12,11 @@ import (
 //
 //	INV13  Over all months, a grant's Sold − Earned − Lapsed − TakenBack is the worth of the credits that it still holds.
 //
-// Money follows from the grant's counters, so nothing that moves credits knows of it. It is booked before a sale changes
-// what a credit is worth, before the month turns, and before the credits are stored or read.
+// Money is derived from a grant's counters, so the code that moves credits need not know about money. The money is
+// booked before a sale changes what a credit is worth, before the month ends, and before the credits are stored or read.
 
-// MaxGrantsOfMonth keeps the latest month small, since every change of the credits writes it. A month may have several parts.
+// MaxGrantsOfMonth keeps the latest month small, because every change of the credits writes it. A month with more
+// grants is stored in several parts.
 const MaxGrantsOfMonth = 16
 
 // GrantPricing says what is known of a grant's price.
@@ -40,10 +41,14 @@ func pricingOf(p plan.Price) GrantPricing {
 
 // Revenue has the movements of deferred money.
 type Revenue struct {
-	Sold      int64 `msgpack:"s,omitempty"`
-	Earned    int64 `msgpack:"e,omitempty"` // by usage
-	Lapsed    int64 `msgpack:"l,omitempty"` // by expiry
-	TakenBack int64 `msgpack:"t,omitempty"` // by voids and debits
+	// Sold is the price of the credits that were granted.
+	Sold int64 `msgpack:"s,omitempty"`
+	// Earned is the worth of the credits that were used.
+	Earned int64 `msgpack:"e,omitempty"`
+	// Lapsed is the worth of the credits that have expired.
+	Lapsed int64 `msgpack:"l,omitempty"`
+	// TakenBack is the worth of the credits that were voided or debited.
+	TakenBack int64 `msgpack:"t,omitempty"`
 }
 
 // Sum returns by how much the movements change what is deferred.
@@ -51,11 +56,14 @@ func (r Revenue) Sum() int64 { return r.Sold - r.Earned - r.Lapsed - r.TakenBack
 
 // Add adds other movements.
 func (r *Revenue) Add(o Revenue) {
-	r.Sold, r.Earned = saturate.Add(r.Sold, o.Sold), saturate.Add(r.Earned, o.Earned)
-	r.Lapsed, r.TakenBack = saturate.Add(r.Lapsed, o.Lapsed), saturate.Add(r.TakenBack, o.TakenBack)
+	r.Sold = saturate.Add(r.Sold, o.Sold)
+	r.Earned = saturate.Add(r.Earned, o.Earned)
+	r.Lapsed = saturate.Add(r.Lapsed, o.Lapsed)
+	r.TakenBack = saturate.Add(r.TakenBack, o.TakenBack)
 }
 
-// GrantAccount is what movements are booked under. A plan's grant has another after each change of plans.
+// GrantAccount is the key under which movements are booked. A plan's grant gets a new key whenever the customer changes
+// plans.
 type GrantAccount struct {
 	Grant   string       `msgpack:"g"`
 	Plan    string       `msgpack:"p,omitempty"`
@@ -68,95 +76,125 @@ type GrantMonth struct {
 	Credits CreditMovements `msgpack:"c"`
 	Money   Revenue         `msgpack:"m"`
 
-	OpenOverage int64 `msgpack:"o,omitempty"` // the change in the worth of overage that is not sold yet; from Version10 on
+	// OpenOverage is the change in the worth of overage that is not sold yet. It is kept from Version10 on.
+	OpenOverage int64 `msgpack:"o,omitempty"`
 }
 
-// creditRate is what credits are worth, and where that is booked.
+// creditRate says that Credits credits are worth Money, and under which account they are booked.
 type creditRate struct {
 	GrantAccount
 	Money   int64 `msgpack:"m,omitempty"`
 	Credits int64 `msgpack:"c,omitempty"`
 }
 
-func (r creditRate) of(credits int64) int64 { return saturate.Share(r.Money, credits, r.Credits) }
+// of returns the worth of a number of credits.
+func (rate creditRate) of(credits int64) int64 {
+	return saturate.Share(rate.Money, credits, rate.Credits)
+}
 
-// grantBooks is what the months have of a grant. It is never changed in place.
+// grantBooks records how much of a grant has been booked in the months. It is never changed in place.
 type grantBooks struct {
-	Booked   CreditMovements `msgpack:"b"`
-	Withheld int64           `msgpack:"w,omitempty"` // the part of Booked.Voided that a pause keeps, and so is still deferred
-	Unearned int64           `msgpack:"u,omitempty"` // the used credits whose payment debits have taken back
-	Deferred int64           `msgpack:"d,omitempty"`
-	Rate     creditRate      `msgpack:"r"`           // of its latest sale; see sell and sellInPeriod
-	Earlier  *creditRate     `msgpack:"e,omitempty"` // of a plan's period before
-	Rolled   *creditRate     `msgpack:"o,omitempty"` // of the credits that have rolled over; see plan_rolled_over.go
+	// Booked is the grant's counters at the last booking.
+	Booked CreditMovements `msgpack:"b"`
+	// Withheld is the part of Booked.Voided that a pause keeps back. Its money is still deferred.
+	Withheld int64 `msgpack:"w,omitempty"`
+	// Unearned counts the used credits whose payment debits have taken back.
+	Unearned int64 `msgpack:"u,omitempty"`
+	// Deferred is the worth of the credits that the grant still holds.
+	Deferred int64 `msgpack:"d,omitempty"`
+	// Rate is the rate of the grant's latest sale; see sell and sellInPeriod.
+	Rate creditRate `msgpack:"r"`
+	// Earlier is the rate of the plan's previous period, which applies to late usage.
+	Earlier *creditRate `msgpack:"e,omitempty"`
+	// Rolled is the rate of the credits that have rolled over; see plan_rolled_over.go.
+	Rolled *creditRate `msgpack:"o,omitempty"`
 }
 
 // Movements returns the sums of the grant's whole life.
-func (g *CreditGrant) Movements() CreditMovements {
-	return CreditMovements{Granted: g.Granted, Used: g.Used, Expired: g.Expired, Voided: g.Voided, Debited: g.Debited}
+func (grant *CreditGrant) Movements() CreditMovements {
+	return CreditMovements{
+		Granted: grant.Granted,
+		Used:    grant.Used,
+		Expired: grant.Expired,
+		Voided:  grant.Voided,
+		Debited: grant.Debited,
+	}
 }
 
 // Minus returns the movements less others.
 func (m CreditMovements) Minus(o CreditMovements) CreditMovements {
-	return CreditMovements{m.Granted - o.Granted, m.Used - o.Used, m.Expired - o.Expired, m.Voided - o.Voided, m.Debited - o.Debited}
+	return CreditMovements{
+		Granted: m.Granted - o.Granted,
+		Used:    m.Used - o.Used,
+		Expired: m.Expired - o.Expired,
+		Voided:  m.Voided - o.Voided,
+		Debited: m.Debited - o.Debited,
+	}
 }
 
 // post adds movements to the latest month.
-func (x *Change) post(account GrantAccount, credits CreditMovements, money Revenue) {
+func (change *Change) post(account GrantAccount, credits CreditMovements, money Revenue) {
 	if credits == (CreditMovements{}) && money == (Revenue{}) {
 		return
 	}
-	m := x.editMonth(account)
-	m.Credits.Add(credits)
-	m.Money.Add(x.netOfTotal(account, money))
+	month := change.editMonth(account)
+	month.Credits.Add(credits)
+	month.Money.Add(change.netOfTotal(account, money))
 }
 
-// editMonth makes an account's movements in the latest month the change's own, and returns them.
-func (x *Change) editMonth(account GrantAccount) *GrantMonth {
-	i := slices.IndexFunc(x.Month.Grants, func(m GrantMonth) bool { return m.GrantAccount == account })
-	if i < 0 && len(x.Month.Grants) == MaxGrantsOfMonth {
-		x.closeMonth()
+// editMonth returns an account's movements in the latest month, as a copy that the change may modify.
+func (change *Change) editMonth(account GrantAccount) *GrantMonth {
+	i := slices.IndexFunc(change.Month.Grants, func(month GrantMonth) bool { return month.GrantAccount == account })
+	if i < 0 && len(change.Month.Grants) == MaxGrantsOfMonth {
+		change.closeMonth()
 	}
-	x.Month.Grants = slices.Clone(x.Month.Grants)
+	change.Month.Grants = slices.Clone(change.Month.Grants)
 	if i < 0 {
-		i, x.Month.Grants = len(x.Month.Grants), append(x.Month.Grants, GrantMonth{GrantAccount: account})
+		i = len(change.Month.Grants)
+		change.Month.Grants = append(change.Month.Grants, GrantMonth{GrantAccount: account})
 	}
-	return &x.Month.Grants[i]
+	return &change.Month.Grants[i]
 }
 
-// BookRevenue books what has become of all grants of the change. Usage must have been drawn.
-func (x *Change) BookRevenue() {
-	for _, grants := range [...][]CreditGrant{x.Grants, x.Ended} {
+// BookRevenue books the movements of every grant in the change, and the open overage. Usage must have been drawn.
+func (change *Change) BookRevenue() {
+	for _, grants := range [...][]CreditGrant{change.Grants, change.Ended} {
 		for i := range grants {
-			x.bookGrant(&grants[i])
+			change.bookGrant(&grants[i])
 		}
 	}
-	x.bookOpenOverage()
+	change.bookOpenOverage()
 }
 
-func (x *Change) bookGrant(g *CreditGrant) {
-	if !x.KeepsRevenue || g.Books == nil || g.Books.Booked == g.Movements() {
+// bookGrant books a grant's movements since its last booking, in credits and in money.
+func (change *Change) bookGrant(grant *CreditGrant) {
+	if !change.keepsRevenue() || grant.Books == nil || grant.Books.Booked == grant.Movements() {
 		return
 	}
-	was, books := g.Books, new(*g.Books)
-	books.Booked, books.Withheld = g.Movements(), 0
-	for _, l := range x.Leftovers {
-		if l.Withheld && l.Period.Grant == int64(g.Seq) {
-			books.Withheld += l.Amount
+	was := grant.Books
+	books := new(*grant.Books)
+	books.Booked = grant.Movements()
+	books.Withheld = 0
+	for _, leftover := range change.Leftovers {
+		if leftover.Withheld && leftover.Period.Grant == int64(grant.Seq) {
+			books.Withheld += leftover.Amount
 		}
 	}
-	held := g.Remaining + books.Withheld
+	held := grant.Remaining + books.Withheld
 	books.Deferred = books.worth(0, held)
-	g.Books = books
+	grant.Books = books
 
 	credits := books.Booked.Minus(was.Booked)
 	takenBack := credits.Debited + credits.Voided - (books.Withheld - was.Withheld)
-	money := Revenue{ // usage has come first, and then expiry
+	// The credits have left the top of the stack in this order: used, expired, taken back. See plan_rolled_over.go.
+	money := Revenue{
 		Earned:    books.worth(held+takenBack+credits.Expired, credits.Used),
 		Lapsed:    books.worth(held+takenBack, credits.Expired),
 		TakenBack: books.worth(held, takenBack),
 	}
-	switch rounding := was.Deferred + money.Sum() - books.Deferred; {
+	// What rounding leaves over goes to one of the movements, so that INV13 holds exactly.
+	rounding := was.Deferred + money.Sum() - books.Deferred
+	switch {
 	case credits.Used != 0:
 		money.Earned += rounding
 	case credits.Expired != 0:
@@ -164,74 +202,87 @@ func (x *Change) bookGrant(g *CreditGrant) {
 	default:
 		money.TakenBack += rounding
 	}
-	x.post(books.Rate.GrantAccount, credits, money)
+	change.post(books.Rate.GrantAccount, credits, money)
 	debited := books.ownAmong(held, credits.Debited)
 	keepsRate := debited < books.Rate.Credits || books.Rolled != nil
-	if x.HasOnePrice && g.OfPlan && debited > 0 && keepsRate { // they share in no later price
+	// Debited credits leave the rate, so that they get no share of a later price.
+	if change.hasOnePrice() && grant.OfPlan && debited > 0 && keepsRate {
 		books.Rate.Money -= books.Rate.of(debited)
 		books.Rate.Credits -= debited
 	}
 }
 
-// bookLate follows usage of a plan's closed period, or its refund, which is worth what that period's credits were.
-// The grant's counters have the amount already.
-func (x *Change) bookLate(g *CreditGrant, l *Leftover, used int64) {
-	if !x.KeepsRevenue || g.Books == nil || g.Books.Earlier == nil || l.Voided {
+// bookLate books late usage of a plan's ended period at that period's rate. used is negative for a refund. The grant's
+// counters must include the amount already.
+func (change *Change) bookLate(grant *CreditGrant, leftover *Leftover, used int64) {
+	if !change.keepsRevenue() || grant.Books == nil || grant.Books.Earlier == nil || leftover.Voided {
 		return
 	}
-	credits, worth := CreditMovements{Used: used, Expired: -used}, g.Books.Earlier.of(used)
-	g.Books = new(*g.Books)
-	g.Books.Booked.Add(credits)
-	x.post(g.Books.Earlier.GrantAccount, credits, Revenue{Earned: worth, Lapsed: -worth})
+	credits := CreditMovements{Used: used, Expired: -used}
+	worth := grant.Books.Earlier.of(used)
+	grant.Books = new(*grant.Books)
+	grant.Books.Booked.Add(credits)
+	change.post(grant.Books.Earlier.GrantAccount, credits, Revenue{Earned: worth, Lapsed: -worth})
 }
 
-// unearn follows a debit that names a grant, and takes back credits that are spent. Their money was earned, and is gone.
-func (x *Change) unearn(g *CreditGrant, spent int64) {
-	if !x.KeepsRevenue || g.Books == nil || spent == 0 {
+// unearn handles a debit that takes back credits which the named grant has already spent. Their money moves from earned
+// to taken back.
+func (change *Change) unearn(grant *CreditGrant, spent int64) {
+	if !change.keepsRevenue() || grant.Books == nil || spent == 0 {
 		return
 	}
-	if g.Books.Rolled != nil { // what the debit has taken of the rest decides which credits are the spent ones
-		x.bookGrant(g)
+	// Book first: what the debit has taken of the remaining credits decides the rate of the spent credits.
+	if grant.Books.Rolled != nil {
+		change.bookGrant(grant)
 	}
-	spent = max(0, min(spent, g.Used-g.Books.Unearned))
-	g.Books = new(*g.Books)
-	g.Books.Unearned, x.Unearned = g.Books.Unearned+spent, x.Unearned+spent
-	worth := g.Books.worth(0, spent)
-	x.post(g.Books.Rate.GrantAccount, CreditMovements{}, Revenue{Earned: -worth, TakenBack: worth})
+	spent = max(0, min(spent, grant.Used-grant.Books.Unearned))
+	grant.Books = new(*grant.Books)
+	grant.Books.Unearned += spent
+	change.Unearned += spent
+	worth := grant.Books.worth(0, spent)
+	change.post(grant.Books.Rate.GrantAccount, CreditMovements{}, Revenue{Earned: -worth, TakenBack: worth})
 }
 
-// earnAgain follows a grant's payment of debits. As far as it has paid for usage that unearn left unpaid, that is earned.
-func (x *Change) earnAgain(g *CreditGrant, paid int64) {
-	forUsage := max(0, min(paid, x.Unearned-x.Owed))
-	x.Unearned -= forUsage
-	if x.KeepsRevenue && g.Books != nil {
-		worth := g.Books.worth(g.Remaining, forUsage)
-		x.post(g.Books.Rate.GrantAccount, CreditMovements{}, Revenue{Earned: worth, TakenBack: -worth})
+// earnAgain runs after a grant has paid for debits. The part that pays for usage which unearn has left unpaid counts as
+// earned.
+func (change *Change) earnAgain(grant *CreditGrant, paid int64) {
+	forUsage := max(0, min(paid, change.Unearned-change.Owed))
+	change.Unearned -= forUsage
+	if change.keepsRevenue() && grant.Books != nil {
+		worth := grant.Books.worth(grant.Remaining, forUsage)
+		change.post(grant.Books.Rate.GrantAccount, CreditMovements{}, Revenue{Earned: worth, TakenBack: -worth})
 	}
 }
 
-// sell grants an amount for a price. What the grant still holds moves to the account, and all of it gets one rate.
-func (x *Change) sell(g *CreditGrant, amount, price int64, account GrantAccount) {
-	if g.Books == nil && g.Granted == 0 && x.KeepsRevenue { // the books of an older grant would lack its past
-		g.Books = &grantBooks{}
+// sell adds an amount to a grant for a price. The credits that the grant still holds move to the same account, and old
+// and new credits get one rate.
+func (change *Change) sell(grant *CreditGrant, amount, price int64, account GrantAccount) {
+	// Only a new grant gets books, because the books of an older grant would lack its past.
+	if grant.Books == nil && grant.Granted == 0 && change.keepsRevenue() {
+		grant.Books = &grantBooks{}
 	}
-	x.bookGrant(g)
-	held := g.Remaining
-	g.Granted, x.Month.Granted = g.Granted+amount, x.Month.Granted+amount
-	x.Net, g.Remaining = x.Net+amount, g.Remaining+amount
-	if g.Books == nil || !x.KeepsRevenue {
+	change.bookGrant(grant)
+	held := grant.Remaining
+	grant.Granted += amount
+	change.Month.Granted += amount
+	change.Net += amount
+	grant.Remaining += amount
+	if grant.Books == nil || !change.keepsRevenue() {
 		return
 	}
-	books := new(*g.Books)
-	x.post(books.Rate.GrantAccount, CreditMovements{Granted: -held}, Revenue{Sold: -books.Deferred})
+	books := new(*grant.Books)
+	change.post(books.Rate.GrantAccount, CreditMovements{Granted: -held}, Revenue{Sold: -books.Deferred})
 	money := Revenue{Sold: books.Deferred + price}
-	books.Booked, books.Deferred = g.Movements(), max(0, money.Sold)
-	if g.Remaining == 0 { // a price for credits that are gone, or for none
-		books.Deferred, books.Rate.GrantAccount = 0, account
+	books.Booked = grant.Movements()
+	books.Deferred = max(0, money.Sold)
+	if grant.Remaining == 0 {
+		// No credits remain for which the price could be deferred, so all of it is earned.
+		books.Deferred = 0
+		books.Rate.GrantAccount = account
 	} else {
-		books.Rate = creditRate{GrantAccount: account, Money: books.Deferred, Credits: g.Remaining}
+		books.Rate = creditRate{GrantAccount: account, Money: books.Deferred, Credits: grant.Remaining}
 	}
 	money.Earned = money.Sold - books.Deferred
-	x.post(account, CreditMovements{Granted: g.Remaining}, money)
-	g.Books = books
+	change.post(account, CreditMovements{Granted: grant.Remaining}, money)
+	grant.Books = books
 }

@@ -11,7 +11,8 @@ import (
 // The hazard: after a restore, people repeat the lost writes. Any write that they forget, or that cannot count from its
 // time, may leave a customer with less.
 //
-// So a customer's position from before the restore is the judge. The present balance is counted back to that time:
+// So each customer is compared with a Position from before the restore. The present balance is counted back to the
+// position's time:
 //
 //	before the restore                                      1,500
 //	now                                                       900
@@ -24,39 +25,60 @@ const ReturnedPrefix = "restore-"
 
 // Activity is what the restored cluster knows of the time after a Position.
 type Activity struct {
-	Now     int64
-	Calls   int64          // the usage of calls that were made after it
-	Refunds []Payment      // new ones of earlier calls, by who has got them back
-	Debited int64          // by new debits
-	Repeat  int64          // when the latest of its debits was repeated
-	Grants  []CreditGrant  // its own, and those that were made after the backup
-	Periods []ClosedPeriod // that have ended after it
-	Earlier []ClosedPeriod // that have ended between the backup and it
+	// Now is the time of the comparison.
+	Now int64
+	// Calls is the usage of the calls that were made after the position.
+	Calls int64
+	// Refunds lists the new refunds of earlier calls, by the payer that got each refund.
+	Refunds []Payment
+	// Debited is the sum of the new debits.
+	Debited int64
+	// Repeat is when the last of the position's debits was repeated.
+	Repeat int64
+	// Grants has the present state of the position's grants, and of the grants that were made after the backup.
+	Grants []CreditGrant
+	// Periods lists the periods that have ended after the position.
+	Periods []ClosedPeriod
+	// Earlier lists the periods that have ended between the backup and the position.
+	Earlier []ClosedPeriod
 
-	AfterRenewal    int64 // the part of Calls and Debited that came after the end of its period
-	HiddenRefunds   int64 // lost ones that nobody has repeated, and for which new ones are taken
-	PayersMayDiffer bool  // see LaterRefunds
-	CallsAreGuessed bool  // no journal has them, so Calls may include a refund that nobody has repeated
+	// AfterRenewal is the part of Calls and Debited that came after the end of the position's period.
+	AfterRenewal int64
+	// HiddenRefunds is the sum of the lost refunds that nobody has repeated, and that new refunds may be mistaken for.
+	HiddenRefunds int64
+	// PayersMayDiffer is a copy of LaterRefunds.PayersMayDiffer.
+	PayersMayDiffer bool
+	// CallsAreGuessed is true if no journal lists the calls. Calls may then include a refund that nobody has repeated.
+	CallsAreGuessed bool
 
-	Limit      int64 // as in the position, but now
+	// Limit and IsArchived are the present values of the Position's fields.
+	Limit      int64
 	IsArchived bool
 }
 
-// Shortfall compares a customer with its Position.
+// Shortfall is the result of comparing a customer's credits with a Position.
 type Shortfall struct {
-	Amount      int64 // negative: it has more than before
-	Lots        []Lot // that make up the rest of Amount, in the order in which to grant them
-	Returned    int64 // of Amount, by earlier comparisons
-	EndsEarlier int64 // what it has, but for a shorter time
-	Gained      int64 // also by Returned, if a lost sale is repeated afterwards
-	NewOverage  int64 // of earlier periods
-	Problems    []Problem
+	// Amount is what the customer lacks. It is negative if the customer has more than before.
+	Amount int64
+	// Balances lists the grants that would give back the rest of Amount, in the order in which to make them.
+	Balances []GrantBalance
+	// Returned is the part of Amount that earlier comparisons have given back.
+	Returned int64
+	// EndsEarlier counts the credits that the customer still has, but that expire sooner than before.
+	EndsEarlier int64
+	// Gained is what the customer has beyond the position. Returned credits count if the lost sale was repeated
+	// afterwards.
+	Gained int64
+	// NewOverage is the overage that earlier periods have now, and did not have before the restore.
+	NewOverage int64
+	// Problems lists the losses that credits cannot make up for.
+	Problems []Problem
 }
 
-// Rest returns the sum of the lots.
-func (s *Shortfall) Rest() (sum int64) {
-	for _, l := range s.Lots {
-		sum += l.Remaining
+// Rest returns what is still to be given back.
+func (shortfall *Shortfall) Rest() (sum int64) {
+	for _, balance := range shortfall.Balances {
+		sum += balance.Remaining
 	}
 	return sum
 }
@@ -75,238 +97,273 @@ const (
 	EarlierExpiry Problem = "earlier_expiry"
 )
 
-// Shortfall returns what a change that has caught up with next.Now lacks of a position.
-func (x *Change) Shortfall(was *Position, next *Activity) Shortfall {
-	was = was.withRefunds(next)
-	var s Shortfall
-	var kept int64 // of what was returned
-	taken := next.Calls + next.Debited
-	then := x.owned() + x.lostByPeriods(was, next)
-	for i := range next.Grants {
-		g := &next.Grants[i]
-		lot := was.lot(g.ID)
+// Shortfall compares the credits with a position from before a restore. The caller must have called CatchUp with
+// since.Now.
+func (change *Change) Shortfall(saved *Position, since *Activity) Shortfall {
+	saved = saved.withRefunds(since)
+	var shortfall Shortfall
+	// kept is the part of the returned credits that was not voided again.
+	var kept int64
+	// taken is what calls, debits and voids have rightly taken since the position.
+	taken := since.Calls + since.Debited
+	// then becomes the present balance, without the grants, renewals and expiries since the position.
+	then := change.owned() + change.lostByPeriods(saved, since)
+	for i := range since.Grants {
+		grant := &since.Grants[i]
+		balance := saved.balanceOf(grant.ID)
 		switch {
-		case g.OfPlan || IsPlanGrantID(g.ID): // its period has counted it
-		case was.precedes(g):
-			then -= g.Granted - g.Expired - g.Voided
-			if strings.HasPrefix(g.ID, ReturnedPrefix) {
-				s.Returned += g.Amount
-				kept += g.Amount - g.Voided
+		case grant.OfPlan || IsPlanGrantID(grant.ID):
+			// lostByPeriods has counted the plan's grants.
+		case saved.precedes(grant):
+			then -= grant.Granted - grant.Expired - grant.Voided
+			if strings.HasPrefix(grant.ID, ReturnedPrefix) {
+				shortfall.Returned += grant.Amount
+				kept += grant.Amount - grant.Voided
 			}
-		case lot == nil || lot.Until == 0:
-		case g.VoidedAt > was.At:
-			taken += g.Voided
-		case lot.Until <= next.Now:
-			then += lot.lostByClock(g)
+		case balance == nil || balance.Until == 0:
+			// The grant was not live at the position's time.
+		case grant.VoidedAt > saved.At:
+			taken += grant.Voided
+		case balance.Until <= since.Now:
+			then += balance.lostByClock(grant)
 		}
 	}
-	s.Amount = was.Balance - (then + taken)
-	if next.CallsAreGuessed {
-		kept -= min(next.Calls, kept)
+	shortfall.Amount = saved.Balance - (then + taken)
+	if since.CallsAreGuessed {
+		kept -= min(since.Calls, kept)
 	}
-	s.Gained = max(0, kept-s.Amount)
-	s.EndsEarlier = max(0, was.notRolledOver(next, next.Calls+next.Debited-next.AfterRenewal))
-	if s.Amount > 0 { // a grant that gives it back does not roll over
-		s.EndsEarlier = max(0, was.notRolledOver(next, 0))
+	shortfall.Gained = max(0, kept-shortfall.Amount)
+	shortfall.EndsEarlier = max(0, saved.notRolledOver(since, since.Calls+since.Debited-since.AfterRenewal))
+	// The grant that gives a shortfall back does not roll over.
+	if shortfall.Amount > 0 {
+		shortfall.EndsEarlier = max(0, saved.notRolledOver(since, 0))
 	}
-	for _, p := range next.Earlier {
-		s.NewOverage += max(0, p.Overage-was.Overages[p.Start])
+	for _, closed := range since.Earlier {
+		shortfall.NewOverage += max(0, closed.Overage-saved.Overages[closed.Start])
 	}
-	x.divide(&s, was, next, taken)
-	s.Problems = x.problems(&s, was, next)
-	return s
+	change.divide(&shortfall, saved, since, taken)
+	shortfall.Problems = change.problems(&shortfall, saved, since)
+	return shortfall
 }
 
-func (x *Change) problems(s *Shortfall, was *Position, next *Activity) (all []Problem) {
+func (change *Change) problems(shortfall *Shortfall, saved *Position, since *Activity) (all []Problem) {
 	note := func(p Problem, has bool) {
 		if has {
 			all = append(all, p)
 		}
 	}
-	note(Archived, next.IsArchived && !was.IsArchived)
-	note(OtherPlan, x.planDiffers(was, next))
-	note(MoreOverage, s.NewOverage > 0)
-	mayHaveMissedPayer := next.PayersMayDiffer && s.Amount != 0
-	note(LostRefund, next.HiddenRefunds > 0 || mayHaveMissedPayer)
-	note(NoRenewal, was.lacksRenewals(next))
-	note(LowerLimit, next.Limit < was.Limit)
-	note(EarlierExpiry, s.EndsEarlier > 0)
+	note(Archived, since.IsArchived && !saved.IsArchived)
+	note(OtherPlan, change.planDiffers(saved, since))
+	note(MoreOverage, shortfall.NewOverage > 0)
+	mayHaveMissedPayer := since.PayersMayDiffer && shortfall.Amount != 0
+	note(LostRefund, since.HiddenRefunds > 0 || mayHaveMissedPayer)
+	note(NoRenewal, saved.lacksRenewals(since))
+	note(LowerLimit, since.Limit < saved.Limit)
+	note(EarlierExpiry, shortfall.EndsEarlier > 0)
 	return all
 }
 
-// lostByClock returns by how much a lot's expiry and its renewals have lowered the balance. g is its grant now.
-func (l *Lot) lostByClock(g *CreditGrant) int64 {
-	renewed := g.Granted - l.Granted
-	couldExpire := l.Remaining + renewed // what has expired beyond that, has done so before the position
-	if g.Ended == "" {
-		couldExpire -= min(renewed, g.Amount)
+// lostByClock returns by how much a grant's expiries and renewals have lowered the balance since the position. grant is
+// the grant's present state.
+func (balance *GrantBalance) lostByClock(grant *CreditGrant) int64 {
+	renewed := grant.Granted - balance.Granted
+	// Anything that has expired beyond couldExpire did so before the position.
+	couldExpire := balance.Remaining + renewed
+	if grant.Ended == "" {
+		couldExpire -= min(renewed, grant.Amount)
 	}
-	return min(g.Expired-l.Expired, couldExpire) - renewed
+	return min(grant.Expired-balance.Expired, couldExpire) - renewed
 }
 
-// precedes reports whether a grant is no part of what the customer had, because it has come later.
-func (s *Position) precedes(g *CreditGrant) bool {
-	isLater := g.CreatedAt > s.At || strings.HasPrefix(g.ID, ReturnedPrefix)
-	return isLater && s.lot(g.ID) == nil
+// precedes reports whether the position is older than a grant, so that the grant is no part of what the customer had.
+func (position *Position) precedes(grant *CreditGrant) bool {
+	isLater := grant.CreatedAt > position.At || strings.HasPrefix(grant.ID, ReturnedPrefix)
+	return isLater && position.balanceOf(grant.ID) == nil
 }
 
 // lostByPeriods returns by how much renewals and upgrades have lowered the balance since a position.
-func (x *Change) lostByPeriods(was *Position, next *Activity) (lost int64) {
-	periods := next.Periods
-	if p := x.Plan; p != nil && p.Period.Open {
-		open := ClosedPeriod{Period: p.Period}
-		open.Granted += x.ungranted()
-		if was.Plan == nil {
-			open.Granted -= p.Adopted
+func (change *Change) lostByPeriods(saved *Position, since *Activity) (lost int64) {
+	periods := since.Periods
+	if customerPlan := change.Plan; customerPlan != nil && customerPlan.Period.Open {
+		open := ClosedPeriod{Period: customerPlan.Period}
+		open.Granted += change.ungranted()
+		if saved.Plan == nil {
+			open.Granted -= customerPlan.Adopted
 		}
 		periods = append(slices.Clip(periods), open)
 	}
-	at := was.timeAmong(periods)
-	for _, p := range periods {
-		granted, expired := p.Granted, p.Expired
-		if p.End <= at {
+	at := saved.timeAmong(periods)
+	for _, closed := range periods {
+		granted := closed.Granted
+		expired := closed.Expired
+		if closed.End <= at {
 			continue
 		}
-		if isItsPeriod := was.Plan != nil && p.Start <= at; isItsPeriod {
-			granted = x.grantedSince(was, p.Granted)
-			if !p.Open && was.Plan.Paused { // what it has never granted lapses too
-				expired += max(0, was.Plan.Granted-p.Granted)
+		containsPosition := saved.Plan != nil && closed.Start <= at
+		if containsPosition {
+			granted = change.grantedSince(saved, closed.Granted)
+			// The allowance that a pause has kept from being granted is lost too.
+			if !closed.Open && saved.Plan.Paused {
+				expired += max(0, saved.Plan.Granted-closed.Granted)
 			}
-			// What expires beyond that was never the customer's. A debit that is repeated too late takes other credits for it.
-			expired = min(expired, max(0, was.allowanceLeft()+granted-p.RolledOver))
+			// No more can be lost than the customer had. More expires only if a debit was repeated too late, and
+			// that debit takes other credits instead.
+			expired = min(expired, max(0, saved.allowanceLeft()+granted-closed.RolledOver))
 		}
-		lost += expired - granted - p.Overage
+		lost += expired - granted - closed.Overage
 	}
 	return lost
 }
 
-// timeAmong returns the position's time, or the start of its period if a repeated write has begun that too late.
-func (s *Position) timeAmong(periods []ClosedPeriod) int64 {
-	if s.Plan == nil || s.Plan.End <= s.At || len(periods) == 0 {
-		return s.At
+// timeAmong returns the position's time. If a repeated write has begun the position's period only after that time,
+// timeAmong returns the period's start instead.
+func (position *Position) timeAmong(periods []ClosedPeriod) int64 {
+	if position.Plan == nil || position.Plan.End <= position.At || len(periods) == 0 {
+		return position.At
 	}
 	own := slices.MinFunc(periods, func(a, b ClosedPeriod) int { return cmp.Compare(a.Start, b.Start) })
-	if i := slices.IndexFunc(periods, func(p ClosedPeriod) bool { return p.End == s.Plan.End }); i >= 0 {
+	if i := slices.IndexFunc(periods, func(p ClosedPeriod) bool { return p.End == position.Plan.End }); i >= 0 {
 		own = periods[i]
 	}
-	return max(s.At, own.Start)
+	return max(position.At, own.Start)
 }
 
-// grantedSince returns how much of what the position's period has granted came later, by an upgrade.
-func (x *Change) grantedSince(was *Position, granted int64) int64 {
-	p, before := x.Plan, was.Plan
-	isSameChoice := p.Choice.Plan == before.Plan && p.Choice.Quantity == before.Quantity
-	if p.At <= was.At || isSameChoice { // any more has come from a write that was repeated too late
+// grantedSince returns how much of granted, the allowance of the position's period, an upgrade has added after the
+// position.
+func (change *Change) grantedSince(saved *Position, granted int64) int64 {
+	customerPlan := change.Plan
+	before := saved.Plan
+	isSameChoice := customerPlan.Choice.Plan == before.Plan && customerPlan.Choice.Quantity == before.Quantity
+	// Without an upgrade, any difference comes from a write that was repeated too late.
+	if customerPlan.At <= saved.At || isSameChoice {
 		return 0
 	}
 	return max(0, granted-before.Granted)
 }
 
-// lacksRenewals reports whether a grant that was to renew is missing, or ends.
-func (s *Position) lacksRenewals(next *Activity) bool {
-	return slices.ContainsFunc(s.Lots, func(l Lot) bool {
-		goesOn := func(g CreditGrant) bool {
-			renews := g.WillRenew() || g.Granted > l.Granted
-			return g.ID == l.ID && renews
+// lacksRenewals reports whether a grant that was going to renew is now missing, or no longer renews.
+func (position *Position) lacksRenewals(since *Activity) bool {
+	return slices.ContainsFunc(position.Balances, func(balance GrantBalance) bool {
+		goesOn := func(grant CreditGrant) bool {
+			renews := grant.WillRenew() || grant.Granted > balance.Granted
+			return grant.ID == balance.ID && renews
 		}
-		return l.Renews && !slices.ContainsFunc(next.Grants, goesOn)
+		return balance.Renews && !slices.ContainsFunc(since.Grants, goesOn)
 	})
 }
 
-// notRolledOver returns what the position's period would have passed on to the next, and has not. taken may have been of it.
-func (s *Position) notRolledOver(next *Activity, taken int64) int64 {
-	for _, p := range next.Periods {
-		if s.Plan != nil && p.End == s.Plan.End {
-			return min(s.Plan.RollOver, s.allowanceLeft()-taken) - p.RolledOver
+// notRolledOver returns what the position's period should have rolled over and did not. taken is the usage that may
+// have come out of the period's allowance since the position.
+func (position *Position) notRolledOver(since *Activity, taken int64) int64 {
+	for _, closed := range since.Periods {
+		if position.Plan != nil && closed.End == position.Plan.End {
+			return min(position.Plan.RollOver, position.allowanceLeft()-taken) - closed.RolledOver
 		}
 	}
 	return 0
 }
 
-// planDiffers reports whether the plan is not what a position promises.
-func (x *Change) planDiffers(was *Position, next *Activity) bool {
-	before := was.Plan
+// planDiffers reports whether the customer's plan is other than the position leads one to expect.
+func (change *Change) planDiffers(saved *Position, since *Activity) bool {
+	before := saved.Plan
 	if before == nil {
 		return false
 	}
-	is := x.Position(next.Now, nil).Plan
-	if is == nil {
+	present := change.Position(since.Now, nil).Plan
+	if present == nil {
 		return true
 	}
-	is.Granted = before.Granted // the balance has that
-	if hasRenewed := was.At < before.End && before.End <= next.Now; !hasRenewed {
-		return *is != *before
+	// Granted is not compared, because the balance already shows a difference in it.
+	present.Granted = before.Granted
+	hasRenewed := saved.At < before.End && before.End <= since.Now
+	if !hasRenewed {
+		return *present != *before
 	}
-	keepsDay := slices.ContainsFunc(next.Periods, func(p ClosedPeriod) bool { return p.End == before.End })
-	keepsAllowance := x.Plan.Period.Allowance >= before.NextAllowance
-	return !keepsDay || !keepsAllowance || is.Paused != before.Paused || is.OverageLimit < before.OverageLimit
+	keepsDay := slices.ContainsFunc(since.Periods, func(closed ClosedPeriod) bool { return closed.End == before.End })
+	keepsAllowance := change.Plan.Period.Allowance >= before.NextAllowance
+	return !keepsDay || !keepsAllowance || present.Paused != before.Paused || present.OverageLimit < before.OverageLimit
 }
 
-// divide gives a shortfall to the lots that lack most, the longest-lived first. taken may have been paid by any.
-func (x *Change) divide(s *Shortfall, was *Position, next *Activity, taken int64) {
-	lots := slices.DeleteFunc(slices.Clone(was.Lots), func(l Lot) bool { return l.Until == 0 })
-	slices.SortStableFunc(lots, func(a, b Lot) int { return cmp.Compare(b.Until, a.Until) })
+// divide splits a shortfall into grants that expire when the lost credits would have, the longest-lived first. taken is
+// the usage since the position, which any of the grants may have paid.
+func (change *Change) divide(shortfall *Shortfall, saved *Position, since *Activity, taken int64) {
+	balances := slices.DeleteFunc(slices.Clone(saved.Balances), func(balance GrantBalance) bool { return balance.Until == 0 })
+	slices.SortStableFunc(balances, func(a, b GrantBalance) int { return cmp.Compare(b.Until, a.Until) })
+	// had is what the customer had in the grants so far, and given is how much of the shortfall has been assigned.
 	var had, given int64
-	give := func(l Lot, amount int64) {
+	give := func(balance GrantBalance, amount int64) {
 		if amount <= 0 {
 			return
 		}
 		given += amount
-		if l.Until <= next.Repeat { // that debit has taken later credits in their place
-			l.Until = x.presentEnd()
+		// A repeated debit has taken later credits in place of these, so they must last as long as the open period.
+		if balance.Until <= since.Repeat {
+			balance.Until = change.presentEnd()
 		}
-		if i := slices.IndexFunc(s.Lots, func(o Lot) bool { return o.Until == l.Until }); i >= 0 {
-			s.Lots[i].Remaining += amount
+		if i := slices.IndexFunc(shortfall.Balances, func(o GrantBalance) bool { return o.Until == balance.Until }); i >= 0 {
+			shortfall.Balances[i].Remaining += amount
 			return
 		}
-		if l.OfPlan {
-			l.Priority = PlanPriority - 1 // the allowance may roll over, so it is spent last
+		if balance.OfPlan {
+			// The allowance may roll over and the returned credits may not, so the returned credits pay first.
+			balance.Priority = PlanPriority - 1
 		}
-		s.Lots = append(s.Lots, Lot{Priority: l.Priority, Until: l.Until, Remaining: amount})
+		shortfall.Balances = append(shortfall.Balances, GrantBalance{
+			Priority:  balance.Priority,
+			Until:     balance.Until,
+			Remaining: amount,
+		})
 	}
-	for _, l := range lots {
-		had += l.Remaining
-		lacking := had - x.lasting(was, l.Until)
-		give(l, min(lacking, s.Amount)-given)
-		if l.Until > next.Now {
-			s.EndsEarlier = max(s.EndsEarlier, lacking-taken-given)
+	for _, balance := range balances {
+		had += balance.Remaining
+		lacking := had - change.lasting(saved, balance.Until)
+		give(balance, min(lacking, shortfall.Amount)-given)
+		if balance.Until > since.Now {
+			shortfall.EndsEarlier = max(shortfall.EndsEarlier, lacking-taken-given)
 		}
 	}
-	overdraft := Lot{Priority: DefaultCreditPriority, Until: period.Forever}
-	if was.Plan != nil && was.Plan.End > was.At {
-		overdraft = Lot{OfPlan: true, Until: was.Plan.End}
+	// What no grant accounts for is an overdraft that the restore has caused.
+	overdraft := GrantBalance{Priority: DefaultCreditPriority, Until: period.Forever}
+	if saved.Plan != nil && saved.Plan.End > saved.At {
+		overdraft = GrantBalance{OfPlan: true, Until: saved.Plan.End}
 	}
-	give(overdraft, s.Amount-given)
-	slices.SortFunc(s.Lots, func(a, b Lot) int { return cmp.Compare(a.Until, b.Until) }) // the first pays an overdraft
-	done := s.Returned
-	for i := range s.Lots { // an earlier comparison has granted them in this order
-		part := min(done, s.Lots[i].Remaining)
-		s.Lots[i].Remaining, done = s.Lots[i].Remaining-part, done-part
+	give(overdraft, shortfall.Amount-given)
+	// The grant that expires first is made first, because the first grant pays any overdraft.
+	slices.SortFunc(shortfall.Balances, func(a, b GrantBalance) int { return cmp.Compare(a.Until, b.Until) })
+	returned := shortfall.Returned
+	// Earlier comparisons have made the grants in this order, so what they returned comes off the front.
+	for i := range shortfall.Balances {
+		part := min(returned, shortfall.Balances[i].Remaining)
+		shortfall.Balances[i].Remaining -= part
+		returned -= part
 	}
-	s.Lots = slices.DeleteFunc(s.Lots, func(l Lot) bool { return l.Remaining == 0 })
+	shortfall.Balances = slices.DeleteFunc(shortfall.Balances, func(balance GrantBalance) bool { return balance.Remaining == 0 })
 }
 
 // presentEnd returns the end of the open period, or Forever.
-func (x *Change) presentEnd() int64 {
-	if x.Plan == nil || !x.Plan.Period.Open {
+func (change *Change) presentEnd() int64 {
+	if change.Plan == nil || !change.Plan.Period.Open {
 		return period.Forever
 	}
-	return x.Plan.Period.End
+	return change.Plan.Period.End
 }
 
-// lasting returns what remains of the credits that the customer had at a position's time, and that last until a time.
-func (x *Change) lasting(was *Position, until int64) (sum int64) {
-	for i := range x.Grants {
-		g := &x.Grants[i]
-		end := g.Until
-		if lot := was.lot(g.ID); g.OfPlan && was.Plan != nil {
-			end = was.Plan.End // planDiffers has any other
-		} else if lot != nil && lot.Until != 0 {
-			end = min(end, lot.Until)
+// lasting returns what remains of the credits that the customer had at the position's time, counting only credits that
+// last at least until the given time.
+func (change *Change) lasting(saved *Position, until int64) (sum int64) {
+	for i := range change.Grants {
+		grant := &change.Grants[i]
+		end := grant.Until
+		balance := saved.balanceOf(grant.ID)
+		if grant.OfPlan && saved.Plan != nil {
+			// If the period now ends at another time, planDiffers reports that.
+			end = saved.Plan.End
+		} else if balance != nil && balance.Until != 0 {
+			end = min(end, balance.Until)
 		}
-		isOld := g.OfPlan || !was.precedes(g)
+		isOld := grant.OfPlan || !saved.precedes(grant)
 		if isOld && end >= until {
-			sum += x.ownedOf(g)
+			sum += change.ownedOf(grant)
 		}
 	}
 	return sum

@@ -104,13 +104,13 @@ func TestLeasesOfOthersThatAreNotLiveAreInDoubt(t *testing.T) {
 func TestMeanLineIsNeverZeroOnceSet(t *testing.T) {
 	var b Budget
 	for _, a := range []int64{0, 1, 1, 0, 160, 1, 1} {
-		b.meanLine(a)
+		b.updateMeanCharge(a)
 	}
 	if b.Avg != 10 { // 1, then 1 + 159/16 = 10; −9/16 rounds to 0
 		t.Errorf("mean %d, want 10", b.Avg)
 	}
 	for range 100 {
-		b.meanLine(1)
+		b.updateMeanCharge(1)
 	}
 	if b.Avg < 1 {
 		t.Errorf("mean %d, want at least 1", b.Avg)

@@ -152,7 +152,7 @@ func (h *Handlers) makeWhole(ctx context.Context, a *fsm.Assignment, was *credit
 		return h.Machine().MakeWhole(a, was, api.Now, func(grant fsm.Body) error { return h.Propose(ctx, grant) })
 	}
 	short, err := h.Machine().Shortfall(a, was, api.Now())
-	short.Returned, short.Lots = short.Returned+short.Rest(), nil
+	short.Returned, short.Balances = short.Returned+short.Rest(), nil
 	return short, err
 }
 

@@ -60,7 +60,7 @@ func wirePosition(of *fsm.Settings, a *fsm.Assignment, s *credit.Position) clien
 		Account: a.Account, Entity: a.Entity, Subject: a.Subject, Capability: a.Capability, Scope: a.Scope, Models: a.Models,
 		Balance: s.Balance, Used: s.Used, Overdraft: s.Limit, Debits: s.Debits, Grants: []client.PositionGrant{},
 	}
-	for _, l := range s.Lots {
+	for _, l := range s.Balances {
 		g := client.PositionGrant{ID: l.ID, Priority: l.Priority, OfPlan: l.OfPlan, Renews: l.Renews, Ended: l.Until == 0, Void: l.IsVoid}
 		g.Remaining, g.Granted, g.Expired = l.Remaining, l.Granted, l.Expired
 		if l.Until != fsm.Forever {
@@ -89,14 +89,14 @@ func wirePosition(of *fsm.Settings, a *fsm.Assignment, s *credit.Position) clien
 func domainPosition(x *client.CreditPosition) *credit.Position {
 	s := &credit.Position{At: x.At.UnixMilli(), Balance: x.Balance, Used: x.Used, Debits: x.Debits, Limit: x.Overdraft, IsArchived: x.Archived}
 	for _, g := range x.Grants {
-		l := credit.Lot{ID: g.ID, Priority: g.Priority, OfPlan: g.OfPlan, Renews: g.Renews, IsVoid: g.Void}
+		l := credit.GrantBalance{ID: g.ID, Priority: g.Priority, OfPlan: g.OfPlan, Renews: g.Renews, IsVoid: g.Void}
 		l.Remaining, l.Granted, l.Expired = g.Remaining, g.Granted, g.Expired
 		if g.Until != nil {
 			l.Until = g.Until.UnixMilli()
 		} else if !g.Ended {
 			l.Until = fsm.Forever
 		}
-		s.Lots = append(s.Lots, l)
+		s.Balances = append(s.Balances, l)
 	}
 	for _, d := range x.LatestDebits {
 		s.LatestDebits = append(s.LatestDebits, credit.PositionDebit(d))

@@ -341,8 +341,7 @@ var productBugs = []bug{
 		file:   "fsm/credit/grant.go",
 		old:    "cmp.Compare(a.Priority, b.Priority), cmp.Compare(a.Until, b.Until), ",
 		new:    "",
-		test:   "TestScripts",
-		in:     "internal/test/producttest",
+		test:   "TestGrantsPayByPriorityThenExpiryThenAge",
 	},
 	{
 		name:   "credits: a node refuses while a renewal is due",
@@ -357,10 +356,9 @@ var productBugs = []bug{
 		name:   "credits: an expiry does not draw first",
 		breaks: "what a trial has paid is taken from paid credits",
 		file:   "fsm/credit/change.go",
-		old:    "x.Draw() // first, so that only what nobody has used expires",
-		new:    "",
-		test:   "TestAnExpiryTakesOnlyWhatIsLeftOfItsOwnGrant",
-		in:     "fsm",
+		old:    "only unused credits expire.\n\t\tchange.Draw()",
+		new:    "only unused credits expire.",
+		test:   "TestUsageIsPaidBeforeItsGrantExpires",
 	},
 	{
 		name:   "credits: an event does not renew its budget first",
