@@ -101,14 +101,8 @@ func (n *batchNeed) price(ctx context.Context, t *Transport) error {
 // After an error the caller releases the holds that are returned. Errors: as Transport.Admit, and store's.
 // It is for the gateway alone.
 func (d *BatchDraft) Reserve(ctx context.Context, store func([]BatchHold) error) (holds []BatchHold, err error) {
-	sizes := 0
-	for _, n := range d.needs {
-		if sizes += len(n.sizes); sizes > maxBatchSizes {
-			return nil, &provider.BodyError{TooLarge: true, Message: "The batch has requests of too many models and sizes. Split it by model."}
-		}
-		if err := n.price(ctx, d.t); err != nil {
-			return nil, err
-		}
+	if err := d.price(ctx); err != nil {
+		return nil, err
 	}
 	var opened []*Reservation
 	for _, n := range d.needs {
@@ -130,6 +124,46 @@ func (d *BatchDraft) Reserve(ctx context.Context, store func([]BatchHold) error)
 		}
 	}
 	return holds, nil
+}
+
+// Fits asks whether the whole batch would pass now, and reserves nothing. Errors: as Transport.Admit.
+// It is for the gateway alone.
+func (d *BatchDraft) Fits(ctx context.Context) error {
+	if len(d.needs) == 0 {
+		return nil
+	}
+	if err := d.price(ctx); err != nil {
+		return err
+	}
+	whole := d.needs[0].check
+	whole.Usage = Usage{}
+	whole.ReserveTTLMS = 0
+	whole.OnExpiry = nil
+	for _, n := range d.needs {
+		for name, amount := range n.total {
+			whole.Usage[name] += min(amount, maxBatchUSD-whole.Usage[name])
+		}
+	}
+	decision, err := d.t.Client.Check(ctx, whole)
+	if err == nil && !decision.Allowed {
+		return &DeniedError{Decision: decision}
+	}
+	return err
+}
+
+// price adds its cost to each need.
+func (d *BatchDraft) price(ctx context.Context) error {
+	sizes := 0
+	for _, n := range d.needs {
+		sizes += len(n.sizes)
+		if sizes > maxBatchSizes {
+			return &provider.BodyError{TooLarge: true, Message: "The batch has requests of too many models and sizes. Split it by model."}
+		}
+		if err := n.price(ctx, d.t); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // open makes a hold of one request. A lost answer is not retried: both reservations would name the same event,

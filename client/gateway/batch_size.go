@@ -50,9 +50,14 @@ func lastUploadedLine(contentType string, fits []byte) string {
 		}
 		const enough = 1 << 20
 		head, _ := io.ReadAll(io.LimitReader(part, enough)) // the form is known to be cut off
-		if !bytes.HasPrefix(bytes.TrimSpace(head), []byte("{")) || !bytes.Contains(head, []byte(`"custom_id"`)) {
+		if !looksLikeBatch(head) {
 			return ""
 		}
 		return provider.LastLine(fits[max(0, bytes.Index(fits, head)):])
 	}
+}
+
+// looksLikeBatch reports whether a file begins as that of a batch does.
+func looksLikeBatch(file []byte) bool {
+	return bytes.HasPrefix(bytes.TrimSpace(file), []byte("{")) && bytes.Contains(file, []byte(`"custom_id"`))
 }

@@ -175,10 +175,7 @@ func (g *Gateway) submit(c *objectCall, all []provider.BatchRequest, to []route,
 	if rounds.Tags, err = g.askProviderBudgets(c.r.Context(), c.who.Account); err != nil {
 		return err
 	}
-	said := make([]string, len(all))
-	for i, r := range all {
-		said[i] = r.Model
-	}
+	said := modelsOf(all)
 	for len(to) > 0 {
 		rounds.HasOthers = len(to) > 1 && to[0].refusals.count == 0 // a batch is costly to draft, so its second round is the last
 		err := g.submitTo(c, all, to[0], &rounds.Choice, maps.Clone(noted), body)
@@ -186,13 +183,27 @@ func (g *Gateway) submit(c *objectCall, all []provider.BatchRequest, to []route,
 			return err
 		}
 		to = rounds.passOver(to, err)[1:]
-		for i, r := range all {
-			r.Model = said[i]
-		}
+		restoreModels(all, said)
 	}
 	refusal := noProviderLeft(rounds.refusal)
 	g.reportUnseen(&c.who, said[0], refusal)
 	return refusal
+}
+
+// modelsOf returns the model of each request.
+func modelsOf(all []provider.BatchRequest) []string {
+	models := make([]string, len(all))
+	for i, r := range all {
+		models[i] = r.Model
+	}
+	return models
+}
+
+// restoreModels undoes a draft, which gives each request the provider's name for its model.
+func restoreModels(all []provider.BatchRequest, models []string) {
+	for i, r := range all {
+		r.Model = models[i]
+	}
 }
 
 // submitTo is submit at one provider. noted is the metadata of the batch's lines.

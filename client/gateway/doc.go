@@ -34,7 +34,8 @@
 // probe.go tests the connection to a provider without a call, and probe_services.go to an MCP server or a guardrail.
 // service_health.go reports the health of those two.
 //
-// A batch is judged and reserved (batch_submit.go, batch_size.go), stored (batch_store.go), followed to its end (batch_follow.go, batch_find.go)
+// A batch is uploaded (batch_upload.go), judged and reserved (batch_submit.go, batch_size.go),
+// stored (batch_store.go), followed to its end (batch_follow.go, batch_find.go)
 // and charged (batch_charge.go) by one gateway. Any gateway shows it to its account (batch_owner.go).
 //
 // A key's balance and its child keys are served by a node, to which the gateway hands the request (holder.go).

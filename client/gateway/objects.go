@@ -40,7 +40,7 @@ var objectRoutes = []objectRoute{
 	{"POST", "/v1/conversations/*/items", provider.ObjectConversation, (*Gateway).addItems},
 	{"GET DELETE", "/v1/conversations/*/items/*", provider.ObjectConversation, (*Gateway).pass},
 
-	{"POST", "/v1/files", provider.ObjectFile, (*Gateway).create},
+	{"POST", "/v1/files", provider.ObjectFile, (*Gateway).upload},
 	{"GET", "/v1/files", provider.ObjectFile, (*Gateway).listFiles},
 	{"GET", "/v1/files/*", provider.ObjectFile, (*Gateway).pass},
 	{"DELETE", "/v1/files/*", provider.ObjectFile, (*Gateway).removeResults},

@@ -96,7 +96,7 @@ func (s *Conn) replaceProviderBudget(ctx context.Context, account, id string, bu
 		same := slices.IndexFunc(old, func(a client.Assignment) bool { return kindOfBudget(&a) == kindOfBudget(&put) })
 		if same >= 0 {
 			put = old[same]
-			old = slices.Delete(old, same, same+1)
+			old = nil // budgets of other periods stay beside it
 		}
 		put.Limit = b.Limit
 		if _, err := s.putBudgets(ctx, account, []client.Assignment{put}); err != nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"mime/multipart"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/internal/test/producttest/oracle"
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
@@ -51,6 +53,10 @@ func newTrioOf(a *tenant, b burst, kind, path string) *trio {
 func (r *trio) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	id, path, _ := strings.Cut(request.URL.Path[1:], "/")
 	request.URL.Path = "/" + path
+	if path == "v1/files" {
+		fmt.Fprintf(w, `{"id":"file-%s-%d"}`, id, time.Now().UnixNano())
+		return
+	}
 	if path != "v1/chat/completions" {
 		r.provider.ServeHTTP(w, request)
 		return
@@ -288,6 +294,45 @@ func TestABatchGoesToAProviderWithRoom(t *testing.T) {
 		if w := submit(); !strings.Contains(w.Body.String(), "No other provider") {
 			t.Errorf("all providers are full: %d %s", w.Code, w.Body)
 		}
+	})
+}
+
+func TestABatchsFileGoesToAProviderWithRoomForAllOfIt(t *testing.T) {
+	within(t, "key k1 kim", func(a *tenant) {
+		r := newTrio(a, burst{})
+		upload := func(file, want string) {
+			t.Helper()
+			var body bytes.Buffer
+			form := multipart.NewWriter(&body)
+			_ = form.WriteField("purpose", "batch")
+			_, _ = io.WriteString(must(form.CreateFormFile("file", "requests.jsonl")), file)
+			_ = form.Close()
+			request := httptest.NewRequest(http.MethodPost, "/v1/files", &body)
+			request.Header.Set("Authorization", "Bearer "+a.keys["k1"].Secret)
+			request.Header.Set("Content-Type", form.FormDataContentType())
+			w := httptest.NewRecorder()
+			r.running[0].Load().ServeHTTP(w, request)
+			if !strings.Contains(w.Body.String(), want) {
+				t.Errorf("a file of %d bytes gets %d %s, want it at %s", len(file), w.Code, w.Body, want)
+			}
+			time.Sleep(time.Second)
+		}
+		batchOf := func(requests int) (file string) {
+			for i := range requests {
+				call := object{"model": "large", "max_tokens": 600, "messages": messages("Hello")}
+				line := object{"custom_id": fmt.Sprint(i), "method": "POST", "url": "/v1/chat/completions", "body": call}
+				file += string(must(json.Marshal(line))) + "\n"
+			}
+			return file
+		}
+		call := 600 * oracle.Prices["large"].Output // a request of a batch costs about half of it
+		r.limit(2*call, 20*call, 200*call)
+		upload(batchOf(1), "first")
+		upload(batchOf(10), "second")
+		upload(batchOf(100), "third")
+		upload(batchOf(1000), "first") // none has room, which the batch's submission says
+		upload(`{"custom_id":"x","url":"/v1/unknown"}`, "first")
+		upload("no batch", "first")
 	})
 }
 

@@ -12,6 +12,15 @@ var providerBudgetBugs = []bug{
 		in:     "internal/test/producttest",
 	},
 	{
+		name:   "provider budget: a batch's file stays with a full provider",
+		breaks: "a batch is refused while a provider has room",
+		file:   "client/gateway/batch_upload.go",
+		old:    `return at, err == nil && i > 0`,
+		new:    `return at, err == nil && i < 0`,
+		test:   "TestABatchsFileGoesToAProviderWithRoomForAllOfIt",
+		in:     "internal/test/producttest",
+	},
+	{
 		name:   "provider budget: the first call keeps a reservation without the tag",
 		breaks: "a provider bills more than its budget",
 		file:   "client/transport_provider_budget.go",

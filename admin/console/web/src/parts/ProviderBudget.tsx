@@ -7,6 +7,7 @@ import { editBudget, put, send } from "../api/edit";
 import { useMe } from "../api/me";
 import { useAccount, useAsk } from "../api/queries";
 import { periodOf, periodParts } from "../api/time";
+import { quantity } from "../api/words";
 import { Field } from "./controls";
 import { flags } from "./Same";
 
@@ -25,8 +26,9 @@ function useBudgets(provider: string | undefined) {
 export function BudgetLeft({ provider }: { provider: string }) {
   return useBudgets(provider)?.map((b) => (
     <Text key={b.assignment} size="xs" fw={400}>
-      Budget: {show(b.capability, b.available ?? 0)} left of {show(b.capability, b.limit!)}
+      Budget: {show(b.capability, b.available ?? 0)} left of {quantity(b.capability, b.limit!)}
       {periodOf(b.cadence) !== "never" && ` per ${periodOf(b.cadence)}`}
+      {b.models?.length ? ` on ${b.models.join(", ")}` : ""}
     </Text>
   ));
 }
