@@ -40,7 +40,7 @@ type Provider struct {
 
 	Preset        string   `json:"preset,omitempty" since:"8" doc:"the well-known provider that it is, such as groq. It fills in what is left out. Without models, it serves what the price book lists for that seller, and new models of the same families"`
 	StandInPrices *bool    `json:"stand_in_prices,omitempty" since:"8" label:"stand-in prices" doc:"a model without a price is charged as its nearest relative, and corrected when its price arrives. Default: true with a hosted preset"`
-	GPTAPI        string   `json:"gpt_api,omitempty" since:"12" omitted:"stays" label:"API for GPT" enum:"openai,converse" doc:"bedrock with translate: openai forwards GPT's calls to Bedrock's OpenAI API, and converse translates them. Omit it to keep the stored one; a new provider gets openai"`
+	GPTAPI        string   `json:"gpt_api,omitempty" omitted:"stays" label:"API for GPT" enum:"openai,converse" doc:"bedrock with translate: openai forwards GPT's calls to Bedrock's OpenAI API, and converse translates them. Omit it to keep the stored one; a new provider gets openai"`
 	Warnings      []string `json:"warnings,omitempty" readOnly:"true" doc:"what is unclear about the models that it serves"`
 
 	AliasesWithoutSpare []AliasWithoutSpare `json:"aliases_without_spare,omitempty" readOnly:"true" doc:"up to 20 of its aliases that cannot fail over, although another provider serves their model"`
