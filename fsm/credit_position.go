@@ -173,7 +173,8 @@ func (m *Machine) MakeWhole(a *Assignment, was *credit.Position, now func() int6
 			if err := propose(returnOf(a, s.Balances[0], was.At, s.Returned)); err != nil {
 				return s, err
 			}
-			s.Returned, s.Balances = s.Returned+s.Balances[0].Remaining, s.Balances[1:]
+			s.Returned += s.Balances[0].Remaining
+			s.Balances = s.Balances[1:]
 		}
 	}
 }
