@@ -172,8 +172,6 @@ type inventory struct {
 	Mark     string      `msgpack:"k,omitempty"` // of the archive that the following fields are about
 	Refuted  []copies.ID `msgpack:"r,omitempty"`
 	Compared int64       `msgpack:"p,omitempty"`
-
-	unhashed bool // see inventoryOfOldNode
 }
 
 func (n *Node) inventory(r *inventoryRequest) *inventory {
@@ -213,16 +211,6 @@ func (n *Node) rehash() {
 	for i := 0; i < len(all) && time.Now().Before(end); i++ {
 		_ = n.hashLocalCopy(&all[i].file) // the holdings have the result
 	}
-}
-
-// countMissing answers a leader of release 0.4.0: how many segments this node lacks that the archive does not have,
-// once it has applied an index.
-func (n *Node) countMissing(ctx context.Context, index uint64) (int, error) {
-	if err := n.machine.WaitApplied(ctx, index); err != nil {
-		return 0, err
-	}
-	listed, err := n.listSegments()
-	return n.countOwn(listed).Missing, err
 }
 
 // archiveCopy returns what this node knows of a segment's copy in the archive.

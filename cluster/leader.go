@@ -192,9 +192,8 @@ func (l *leadership) initialize() error {
 		return err
 	}
 	init := fsm.Init{ClusterID: id, Shares: fsm.DefaultShares, MaxStalenessMS: fsm.DefaultMaxStaleness.Milliseconds()}
-	if v := l.n.commonVersion(l.ctx, l.n.members(), true); v > fsm.Version1 { // programs of Version1 do not know the field
-		init.Version = v
-	}
+	// A founder that does not answer now has met this node before, so its program is not too old.
+	init.Version = max(l.n.commonVersion(l.ctx, l.n.members(), true), l.n.oldestPeer())
 	_, err = l.commit(l.ctx, &fsm.Command{ID: newCommandID(), Actor: l.n.actor(), Body: init})
 	return err
 }

@@ -220,6 +220,10 @@ func (n *Node) seek() {
 	if n.Err() != nil {
 		return
 	}
+	if err := n.checkRollingUpgrade(found); err != nil {
+		n.fail(err)
+		return
+	}
 	for _, i := range found {
 		isReplaced := !i.Fresh && n.checkCurrent(i.Name, i.Number) != nil
 		switch {

@@ -109,6 +109,9 @@ func (n *Node) joinRequested(ctx context.Context, from peer.Caller, r *joinReque
 	if err := checkVersion(from.Name, r.Version, n.machine.Version()); err != nil {
 		return nil, fmt.Errorf("%w: %w", peer.ErrRefused, err)
 	}
+	if max(fsm.Version1, r.Version) < n.oldestPeer() {
+		return nil, fmt.Errorf("%w: %w", peer.ErrRefused, rollingUpgradeError(from.Name))
+	}
 	if err := l.checkHistory(ctx, from.Name, r.Boots); err != nil {
 		return nil, err
 	}

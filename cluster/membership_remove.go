@@ -228,7 +228,8 @@ func (l *leadership) removable(name string) error {
 		}
 		voters++
 		m := t.named(string(s.ID))
-		if string(s.ID) == l.n.cfg.Name || m != nil && !m.Dead && l.boots.silence(m.Num, time.Now()) < l.n.cfg.DeadAfter {
+		isLive := m != nil && !m.Dead && l.boots.silence(m.Num, time.Now()) < l.n.cfg.DeadAfter
+		if string(s.ID) == l.n.cfg.Name || isLive || l.awaitsUpgrade(string(s.ID)) {
 			alive++
 		}
 	}

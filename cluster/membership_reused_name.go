@@ -123,9 +123,6 @@ func (t *nodeTable) reused(m *fsm.Node) bool {
 	return slices.ContainsFunc(t.nodes, func(o fsm.Node) bool { return o.Name == m.Name && o.Num < m.Num })
 }
 
-// tellsNumbers reports whether the program of every node tells its number.
-func (t *nodeTable) tellsNumbers() bool { return t.settings.ClusterVersion() >= fsm.Version5 }
-
 // number returns this node's number, or 0 if it knows none yet. A node that is catching up finds the number of
 // a removed node under its name, so the leader's word comes first.
 func (n *Node) number() fsm.NodeNum {

@@ -131,7 +131,7 @@ func (n *Node) takeSurvey(ctx context.Context, listed []fsm.Segment, rehash bool
 			if node.Answer = copies.Complete; !told.Complete {
 				node.Answer = copies.Partial
 			}
-			allChecked = allChecked && told.Complete && !told.unhashed
+			allChecked = allChecked && told.Complete
 			for _, id := range told.Sound {
 				node.Sound[id] = true
 			}
@@ -192,9 +192,6 @@ func (n *Node) isDown(name string) bool {
 
 // inventoryOf returns all pages of a node's inventory as one, or nil if the node does not answer.
 func (n *Node) inventoryOf(ctx context.Context, name string, listed []fsm.Segment, rehash bool) *inventory {
-	if v := n.versionOf(name); name != n.cfg.Name && v != 0 && v < fsm.Version6 {
-		return n.inventoryOfOldNode(ctx, name, listed)
-	}
 	var sound []copies.ID
 	for request := (inventoryRequest{Rehash: rehash}); ; {
 		page := &inventory{}
@@ -214,23 +211,4 @@ func (n *Node) inventoryOf(ctx context.Context, name string, listed []fsm.Segmen
 		}
 		request = inventoryRequest{From: sound[len(sound)-1] + 1}
 	}
-}
-
-// inventoryOfOldNode stands in for the inventory of a node of release 0.4.0, which can only say how many unarchived
-// segments it lacks. Its word is taken, or no node could be replaced during a rolling upgrade.
-func (n *Node) inventoryOfOldNode(ctx context.Context, name string, listed []fsm.Segment) *inventory {
-	ctx, cancel := context.WithTimeout(ctx, surveyWait)
-	defer cancel()
-	index, _ := n.machine.Applied()
-	var missing int
-	if n.rpc.Call(ctx, n.target(name), methodCountMissing, indexRequest{index}, &missing) != nil {
-		return nil
-	}
-	out, mark := &inventory{Complete: missing == 0, unhashed: true}, n.archiveMark()
-	for i := range listed {
-		if marked := mark != "" && listed[i].Archive == mark; out.Complete && !marked {
-			out.Sound = append(out.Sound, idOf(&listed[i].File))
-		}
-	}
-	return out
 }

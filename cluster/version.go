@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/bursar-dev/bursar/cluster/peer"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -18,11 +17,8 @@ import (
 //   - A node with another directory has to join, and is refused if its program is too old. The leader
 //     lets no node join between asking and raising.
 
-// Values of peer.Hello.Reads.
-const (
-	peerProtocol       = 1
-	legacyPeerProtocol = 3 // of the first release, which would misread what this one sends
-)
+// peerProtocol is this program's peer.Hello.Reads.
+const peerProtocol = 1
 
 const (
 	// versionPoll is how often a leader looks whether the cluster version can be raised.
@@ -106,6 +102,8 @@ func (l *leadership) watchVersion() {
 		}
 		if l.n.commonVersion(l.ctx, l.n.members(), poll%askEvery == 0) > l.n.machine.Version() {
 			l.upgrade()
+		} else if poll%askEvery == 0 {
+			l.explainOldVersion()
 		}
 	}
 }
@@ -145,17 +143,4 @@ func checkVersion(name string, has, cluster fsm.Version) error {
 		return fmt.Errorf("node %q runs a program with cluster version %d, and the cluster is at version %d: start the version of Bursar that the other nodes run", name, has, cluster)
 	}
 	return nil
-}
-
-// checkProtocol returns why this node cannot talk to another, or nil.
-func (n *Node) checkProtocol(name string, protocol uint8) error {
-	if protocol != legacyPeerProtocol {
-		return nil
-	}
-	err := fmt.Errorf("%w: node %q runs the first release (d183be8), which cannot run beside a later one: "+
-		"stop all nodes, then start all of them with the new version (see docs/upgrading.md)", peer.ErrHello, name)
-	if n.legacyMet.say() {
-		n.log.Error("this upgrade needs one stop of all nodes", "error", err)
-	}
-	return err
 }

@@ -6,19 +6,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 // newForm is a command that needs the latest cluster version.
 var newForm = fsm.ModuleCommand{Since: fsm.LatestVersion}
 
-// startOld forms the cluster with programs of the first cluster version.
-func (r *rig) startOld() {
-	for _, p := range r.peers {
-		p.config.Tuning.Version = fsm.Version1
-	}
-	r.startAll()
-}
+// startOld forms the cluster with the oldest programs from which a rolling upgrade is possible.
+func (r *rig) startOld() { r.startAt(enforcer.OldestServingVersion) }
 
 // upgrade restarts the node with the latest program.
 func (p *machine) upgrade() {
@@ -39,7 +35,7 @@ func (r *rig) staysAt(want fsm.Version, names ...string) {
 }
 
 func TestANewClusterBeginsAtTheVersionOfItsOldestProgram(t *testing.T) {
-	for _, oldest := range []fsm.Version{fsm.Version1, fsm.LatestVersion} {
+	for _, oldest := range []fsm.Version{enforcer.OldestServingVersion, fsm.LatestVersion} {
 		inBubble(t, 3, func(r *rig) {
 			r.peers["n3"].config.Tuning.Version = oldest
 			r.startAll()
@@ -57,7 +53,7 @@ func TestTheVersionRisesOnlyWhenEveryNodeHasIt(t *testing.T) {
 		r.peers["n1"].upgrade()
 		r.settle(3)
 		r.peers["n2"].upgrade()
-		r.staysAt(fsm.Version1, r.names()...)
+		r.staysAt(enforcer.OldestServingVersion, r.names()...)
 		if _, err := r.peers["n1"].node.Propose(r.within(5*time.Second), tester, newForm); !errors.Is(err, fsm.ErrConflict) {
 			t.Errorf("a command of the new version: %v, want a conflict", err)
 		}
@@ -65,7 +61,7 @@ func TestTheVersionRisesOnlyWhenEveryNodeHasIt(t *testing.T) {
 		for _, name := range []string{"n1", "n2"} {
 			r.peers[name].upgrade() // they forget what it has said
 		}
-		r.staysAt(fsm.Version1, "n1", "n2")
+		r.staysAt(enforcer.OldestServingVersion, "n1", "n2")
 		r.peers["n3"].config.Tuning.Version = 0
 		r.peers["n3"].start()
 		r.staysAt(fsm.LatestVersion, r.names()...)
@@ -116,7 +112,7 @@ func TestAProgramOlderThanTheClusterCannotJoin(t *testing.T) {
 	inBubble(t, 3, func(r *rig) {
 		r.startAll()
 		p := r.add("n4", 3, []string{"n1:7000"})
-		p.config.Tuning.Version = fsm.Version1
+		p.config.Tuning.Version = enforcer.OldestServingVersion
 		p.start()
 		r.eventually(10*time.Second, "the old program is refused", func() bool { return p.node.Err() != nil })
 		if err := p.node.Err(); !strings.Contains(err.Error(), "start the version of Bursar that the other nodes run") {
@@ -139,4 +135,33 @@ func TestANodeOfTheFirstReleaseIsNotTalkedTo(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// startAt starts all nodes with programs of a cluster version.
+func (r *rig) startAt(version fsm.Version) {
+	for _, p := range r.peers {
+		p.config.Tuning.Version = version
+	}
+	r.startAll()
+}
+
+func TestARollingUpgradeFromATooOldReleaseIsRefusedAndAStopOfAllNodesWorks(t *testing.T) {
+	for _, old := range []fsm.Version{fsm.Version1, enforcer.OldestServingVersion - 1} {
+		inBubble(t, 3, func(r *rig) {
+			r.startAt(old)
+			p := r.peers["n1"]
+			p.upgrade()
+			r.eventually(10*time.Second, "the upgraded node stops", func() bool { return p.node.Err() != nil })
+			if err := p.node.Err(); !strings.Contains(err.Error(), "stop all nodes") {
+				t.Errorf("version %d: it stops with %v", old, err)
+			}
+			r.staysAt(old, "n2", "n3")
+			for _, p := range r.peers {
+				p.close()
+			}
+			r.startAt(fsm.LatestVersion)
+			r.staysAt(fsm.LatestVersion, r.names()...)
+			r.sameState()
+		})
+	}
 }

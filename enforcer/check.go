@@ -23,7 +23,7 @@ func (e *Enforcer) Check(ctx context.Context, c *Call, d *Decision) error {
 
 // CheckAt is Check for a call that arrived at a given time.
 func (e *Enforcer) CheckAt(ctx context.Context, c *Call, d *Decision, at time.Time) error {
-	c.needed, c.stands = neededNobody, len(c.Standing) > 0 && e.keepsStanding()
+	c.needed, c.stands = neededNobody, len(c.Standing) > 0
 	c.headroom, c.gathers = 0, false
 	err := e.checkAnew(ctx, c, d, at)
 	switch {
@@ -161,9 +161,6 @@ func (e *Enforcer) read(cat *catalog, c *Call, sc *scratch) (*accountPlans, erro
 	if c.ReserveTTL != 0 && (c.ReserveTTL < fsm.MinReserveTTL.Milliseconds() || c.ReserveTTL > fsm.MaxReserveTTL.Milliseconds()) {
 		return nil, &RequestError{Field: "reserve_ttl_ms", Message: fmt.Sprintf("must be 0 or between %d and %d",
 			fsm.MinReserveTTL.Milliseconds(), fsm.MaxReserveTTL.Milliseconds())}
-	}
-	if c.ReserveTTL > fsm.MaxLeasedTTL.Milliseconds() && !e.roster.Load().Rows {
-		return nil, &RequestError{Field: "reserve_ttl_ms", Message: fmt.Sprintf("must be at most %d until every node is upgraded", fsm.MaxLeasedTTL.Milliseconds())}
 	}
 	ap := e.account(cat, c.Account)
 	if ap == nil {

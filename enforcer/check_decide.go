@@ -33,7 +33,7 @@ func (e *Enforcer) needsRow(c *Call, targets []target, now int64) bool {
 	if c.ReserveTTL == 0 {
 		return false
 	}
-	if c.growth != nil && c.growth.sent || c.ReserveTTL > maxLocalTTL && e.roster.Load().Rows {
+	if c.growth != nil && c.growth.sent || c.ReserveTTL > maxLocalTTL {
 		return true
 	}
 	if e.leaving.Load() {
@@ -45,7 +45,7 @@ func (e *Enforcer) needsRow(c *Call, targets []target, now int64) bool {
 	}
 	for i := range targets {
 		if t := &targets[i]; t.item.carries && t.amount > 0 && outlives(expires, t.slot.end) {
-			return e.roster.Load().complete
+			return true
 		}
 	}
 	return false
@@ -57,9 +57,6 @@ func outlives(expires, end int64) bool { return expires+fsm.MaxClockSkew.Millise
 
 // outlivesCarry reports whether holds that last until a time outlive a period that carries over.
 func (e *Enforcer) outlivesCarry(holds []hold.Placed, expires int64) (does bool) {
-	if !e.roster.Load().complete {
-		return false
-	}
 	e.m.View(func(v *fsm.View) {
 		does = slices.ContainsFunc(holds, func(h hold.Placed) bool {
 			end, carries := v.CarriesAt(h.Budget)
@@ -69,19 +66,17 @@ func (e *Enforcer) outlivesCarry(holds []hold.Placed, expires int64) (does bool)
 	return does
 }
 
-func (e *Enforcer) routeOf(c *Call) route {
-	switch {
-	case c.ReserveTTL == 0:
+// route returns where the call gets its room if the leases do not have it at once.
+func (c *Call) route() route {
+	if c.ReserveTTL == 0 {
 		return viaNothing
-	case e.roster.Load().Rows:
-		return viaLog
 	}
-	return viaLease
+	return viaLog
 }
 
 // decideLater decides a call that the leases do not. The call holds nothing until it is granted.
 func (e *Enforcer) decideLater(ctx context.Context, c *Call, d *Decision, sc *scratch, ap *accountPlans, at time.Time) error {
-	via, arrived, now := e.routeOf(c), at, c.periodsAt(e.c.Wall(at))
+	via, arrived, now := c.route(), at, c.periodsAt(e.c.Wall(at))
 	until, lastTrip := at.Add(e.wait(c)), at.Add(e.tripWait(c))
 	caughtUp := false
 	settled := c.growth != nil && c.growth.waited // no settlement is waited for any more
@@ -119,8 +114,6 @@ func (e *Enforcer) decideLater(ctx context.Context, c *Call, d *Decision, sc *sc
 				return err
 			}
 			caughtUp, err = true, nil
-		case v == short && via == viaLease && t.slot.Kind() == room.Tight:
-			err = errUpgrading
 		case v == short:
 			c.needs(neededAnswer)
 			if w == nil {
@@ -136,7 +129,7 @@ func (e *Enforcer) decideLater(ctx context.Context, c *Call, d *Decision, sc *sc
 		if err != nil {
 			return err
 		}
-		if sc.outdated(e, ap) || via != e.routeOf(c) {
+		if sc.outdated(e, ap) {
 			return errOutdated
 		}
 		now = c.periodsAt(e.now()) // the call's periods, and the life of its reservation, are those of its decision

@@ -133,7 +133,7 @@ func (e *Enforcer) partDerives(book *price.Book, p *CallPart, of *fsm.Capability
 	}
 	nano, ok := usdOf(p.Usage)
 	if !ok {
-		cost, err := e.partCost(book, p, false)
+		cost, err := e.partCost(book, p)
 		if err != nil {
 			return 0, false, errCost()
 		}

@@ -100,7 +100,7 @@ func (e *Enforcer) partUses(book *price.Book, p *CallPart, it *planItem, c *Call
 	if it.unit != unitUSD {
 		return amount, ok, nil
 	}
-	cost, err := e.partCost(book, p, false)
+	cost, err := e.partCost(book, p)
 	if err != nil {
 		return 0, false, errCost()
 	}

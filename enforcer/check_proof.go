@@ -11,7 +11,6 @@ type route uint8
 
 const (
 	viaNothing route = iota // it reserves nothing, so any room will do
-	viaLease                // before Version4, every reservation is on its node's leases
 	viaLog                  // a row takes it from the free pool
 )
 
@@ -70,15 +69,10 @@ func (s *slot) judge(a int64, via route) (verdict, proof) {
 
 // pool returns the room that calls of a route can have now. s.mu is held.
 func (s *slot) pool(via route) int64 {
-	switch {
-	case via == viaNothing:
+	if via == viaNothing {
 		return saturate.Add(s.FreePool(), s.Avail())
-	case via == viaLog:
-		return s.FreePool()
-	case s.Kind() == room.Tight:
-		return 0
 	}
-	return s.Avail()
+	return s.FreePool()
 }
 
 // judgeNow is judge for callers that do not hold s.mu.

@@ -27,32 +27,32 @@ func TestARefusalNeedsAProof(t *testing.T) {
 		name              string
 		b                 fsm.Budget
 		overdraft, amount int64
-		lease, log, check verdict
+		log, check        verdict
 		recent            bool // a refusal needs the log first
 	}{
-		{"room here", fsm.Budget{Limit: 100, Leases: leases(10)}, 0, 10, fits, fits, fits, false},
-		{"room in the pool", fsm.Budget{Limit: 100, Leases: leases(10)}, 0, 11, short, fits, fits, false},
-		{"room here and in the pool count together", fsm.Budget{Limit: 100, Used: 50, Leases: leases(10, 30)}, 0, 20, short, fits, fits, false},
-		{"room that others have may come", fsm.Budget{Limit: 100, Used: 50, Leases: leases(10, 30)}, 0, 21, short, fits, short, false},
-		{"what is used is gone", fsm.Budget{Limit: 100, Used: 80, Leases: leases(10, 5)}, 0, 21, refused, refused, refused, false},
-		{"what rows hold is gone", fsm.Budget{Limit: 100, Held: 80, Leases: leases(10, 5)}, 0, 21, refused, refused, refused, true},
-		{"what is in doubt cannot be given, and proves nothing", fsm.Budget{Limit: 100, Leases: leases(10, 0, 0, 70)}, 0, 31, inDoubt, inDoubt, inDoubt, true},
-		{"what was carried over is gone for a row", fsm.Budget{Limit: 100, CarriedOut: 80, TightAt: 1}, 0, 21, short, refused, fits, true},
-		{"made hard: nothing is free before the nodes have reported", fsm.Budget{Limit: 100, TightAt: 1, Awaited: []fsm.NodeNum{2}}, 0, 1, short, short, short, false},
-		{"tight: what is free is worth an entry", fsm.Budget{Limit: 100, Used: 50, Leases: leases(0, 40), TightAt: 1}, 0, 10, short, fits, fits, false},
-		{"tight: a live node's lease is on its way", fsm.Budget{Limit: 100, Used: 50, Leases: leases(0, 40), TightAt: 1}, 0, 50, short, short, short, false},
-		{"tight: this node's lease is, too", fsm.Budget{Limit: 100, Used: 90, Leases: leases(10), TightAt: 1}, 0, 5, short, short, fits, false},
-		{"a limit that was cut: what is here is what there is", fsm.Budget{Limit: 50, Used: 40, Leases: leases(30)}, 0, 10, fits, fits, fits, false},
-		{"and no more", fsm.Budget{Limit: 50, Used: 40, Leases: leases(30)}, 0, 11, refused, refused, refused, false},
-		{"what is accepted and unsettled is no room, and no proof", fsm.Budget{Limit: 100, TightAt: 1}, 70, 31, short, short, short, false},
-		{"an open budget proves nothing", fsm.Budget{Limit: 100, Open: true}, 0, 101, short, fits, short, false},
-		{"never", fsm.Budget{Limit: 100, Leases: leases(10)}, 0, 101, tooLarge, tooLarge, tooLarge, false},
-		{"nothing always fits", fsm.Budget{Limit: 100, Used: 200}, 0, 0, fits, fits, fits, false},
+		{"room here", fsm.Budget{Limit: 100, Leases: leases(10)}, 0, 10, fits, fits, false},
+		{"room in the pool", fsm.Budget{Limit: 100, Leases: leases(10)}, 0, 11, fits, fits, false},
+		{"room here and in the pool count together", fsm.Budget{Limit: 100, Used: 50, Leases: leases(10, 30)}, 0, 20, fits, fits, false},
+		{"room that others have may come", fsm.Budget{Limit: 100, Used: 50, Leases: leases(10, 30)}, 0, 21, fits, short, false},
+		{"what is used is gone", fsm.Budget{Limit: 100, Used: 80, Leases: leases(10, 5)}, 0, 21, refused, refused, false},
+		{"what rows hold is gone", fsm.Budget{Limit: 100, Held: 80, Leases: leases(10, 5)}, 0, 21, refused, refused, true},
+		{"what is in doubt cannot be given, and proves nothing", fsm.Budget{Limit: 100, Leases: leases(10, 0, 0, 70)}, 0, 31, inDoubt, inDoubt, true},
+		{"what was carried over is gone for a row", fsm.Budget{Limit: 100, CarriedOut: 80, TightAt: 1}, 0, 21, refused, fits, true},
+		{"made hard: nothing is free before the nodes have reported", fsm.Budget{Limit: 100, TightAt: 1, Awaited: []fsm.NodeNum{2}}, 0, 1, short, short, false},
+		{"tight: what is free is worth an entry", fsm.Budget{Limit: 100, Used: 50, Leases: leases(0, 40), TightAt: 1}, 0, 10, fits, fits, false},
+		{"tight: a live node's lease is on its way", fsm.Budget{Limit: 100, Used: 50, Leases: leases(0, 40), TightAt: 1}, 0, 50, short, short, false},
+		{"tight: this node's lease is, too", fsm.Budget{Limit: 100, Used: 90, Leases: leases(10), TightAt: 1}, 0, 5, short, fits, false},
+		{"a limit that was cut: what is here is what there is", fsm.Budget{Limit: 50, Used: 40, Leases: leases(30)}, 0, 10, fits, fits, false},
+		{"and no more", fsm.Budget{Limit: 50, Used: 40, Leases: leases(30)}, 0, 11, refused, refused, false},
+		{"what is accepted and unsettled is no room, and no proof", fsm.Budget{Limit: 100, TightAt: 1}, 70, 31, short, short, false},
+		{"an open budget proves nothing", fsm.Budget{Limit: 100, Open: true}, 0, 101, fits, short, false},
+		{"never", fsm.Budget{Limit: 100, Leases: leases(10)}, 0, 101, tooLarge, tooLarge, false},
+		{"nothing always fits", fsm.Budget{Limit: 100, Used: 200}, 0, 0, fits, fits, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := testSlot(c.b)
 			s.Pend(0, c.overdraft)
-			for via, want := range map[route]verdict{viaLease: c.lease, viaLog: c.log, viaNothing: c.check} {
+			for via, want := range map[route]verdict{viaLog: c.log, viaNothing: c.check} {
 				v, p := s.judge(c.amount, via)
 				if v != want {
 					t.Errorf("judge(%d, route %d) = %d, want %d; proof %+v", c.amount, via, v, want, p)

@@ -48,7 +48,6 @@ var (
 	errCrowded     = fmt.Errorf("%w: too many checks wait for a decision on this node; retry on another node", ErrUnavailable)
 	errQueueFull   = fmt.Errorf("%w: too many checks wait for one budget; retry", ErrUnavailable)
 	errInDoubt     = fmt.Errorf("%w: what is left of a budget is with a node that is down, which may have spent it; retry later", ErrUnavailable)
-	errUpgrading   = fmt.Errorf("%w: until every node is upgraded, another node decides the rest of this budget; retry on another node", ErrUnavailable)
 )
 
 // UnavailableReason returns the code of why a call was not decided, or nothing if callers need not tell it from others.

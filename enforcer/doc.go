@@ -43,6 +43,7 @@
 //	  ingest_early.go                     events on a node that is not up to date
 //	  ingest_late.go                      an event that comes after its event on expiry
 //	outbox*.go        accepted events on disk, and their way into the log
+//	  outbox_format.go                    the versions of a record
 //	  outbox_stall.go                     events that the leader does not take
 //	  outbox_handover.go                  those of a node that was removed
 //	lease*.go         the node's account of each budget; package room has its numbers
@@ -51,4 +52,5 @@
 //	  lease_applied.go                    what the log has done, and how the accounts follow
 //	peer.go           the requests between nodes
 //	node_*.go         a node's life from boot to drain, and what a server reads of it
+//	older_versions.go what differs below the latest cluster version, and the lowest at which a node decides calls
 package enforcer

@@ -132,6 +132,9 @@ func (e *Enforcer) mayIngest() error {
 	if e.closed.Load() {
 		return errDraining
 	}
+	if e.roster.Load().tooOld {
+		return errClusterTooOld
+	}
 	return e.ship.health()
 }
 
@@ -147,10 +150,7 @@ func (e *Enforcer) resolveItems(ctx context.Context, items []IngestItem) error {
 			continue
 		}
 		e.splitHash(it)
-		if len(it.Event.Subjects) > 0 && !e.keepsSubjects() {
-			it.Event.Subjects = nil // its hash stays, so a retry after the upgrade is a duplicate
-		}
-		if it.Timed && e.roster.Load().complete {
+		if it.Timed {
 			it.Event.SetTime(it.Event.At, false)
 		}
 		it.early = !upToDate && !e.knowsCall(it.Event)
@@ -229,7 +229,7 @@ func (e *Enforcer) needsOrigin(id hold.ID, ev *fsm.Event) bool {
 		return true
 	}
 	isMember := slices.Contains(r.Live, id.Node) || slices.Contains(r.Dead, id.Node)
-	return r.complete && isMember && e.onlyOriginKnows(id)
+	return isMember && e.onlyOriginKnows(id)
 }
 
 // forward hands events to the node that made their reservations. Items that the node could not

@@ -68,7 +68,7 @@ func (e *Enforcer) accept(ev *fsm.Event) (pending []pendingCharge) {
 // or are forfeited as spent, so the call would count twice otherwise.
 func (e *Enforcer) drawOnRemoved(ev *fsm.Event) {
 	id, ok := hold.ParseID([]byte(ev.Reservation))
-	if !ok || id.Node == e.c.Node || !e.roster.Load().complete || !e.isRemoved(id.Node) {
+	if !ok || id.Node == e.c.Node || !e.isRemoved(id.Node) {
 		return
 	}
 	if ended, err := e.m.ReservationEnded(ev.Account, ev.Reservation); ended || err != nil {

@@ -51,9 +51,7 @@ func (e *Enforcer) decidedElsewhere(ev *fsm.Event) (elsewhere bool) {
 	if !ok || id.Node != e.c.Node {
 		return ok
 	}
-	if e.roster.Load().complete {
-		e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) { elsewhere = r != nil && (r.logged || r.sent) })
-	}
+	e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) { elsewhere = r != nil && (r.logged || r.sent) })
 	return elsewhere
 }
 

@@ -42,7 +42,7 @@ type reservedLevels struct {
 // this node knows of none: the reservation has ended, or is on another node's leases.
 func (e *Enforcer) reservedCall(ev *fsm.Event, c *Call) (at int64, ok bool) {
 	id, ok := namedReservation(ev)
-	if !ok || !e.keepsSubjects() {
+	if !ok {
 		return 0, false
 	}
 	var kept caller
@@ -67,7 +67,7 @@ func (e *Enforcer) reservedCall(ev *fsm.Event, c *Call) (at int64, ok bool) {
 
 // inherit gives an event what it leaves out of the call that was admitted at a time.
 func (e *Enforcer) inherit(ev *fsm.Event, c *Call, at int64) {
-	if ev.Untimed() && ev.At != at && e.roster.Load().complete { // an earlier version cannot mark the time as inherited
+	if ev.Untimed() && ev.At != at {
 		ev.Unprice()
 		ev.SetTime(at, true)
 	}

@@ -148,7 +148,7 @@ func (e *Enforcer) correctLapse(ctx context.Context, ev fsm.Event) (corrected bo
 
 // replaceLine has a resolved event replace held, if it may. Its results are those of correctLapse.
 func (e *Enforcer) replaceLine(ctx context.Context, held *fsm.Event, ev fsm.Event) (replaced bool, err error) {
-	if same := fsm.SameBody(held.Hash, ev.Hash); same || !ev.Replaces(held) || !e.roster.Load().complete {
+	if same := fsm.SameBody(held.Hash, ev.Hash); same || !ev.Replaces(held) {
 		return same, nil
 	}
 	err = e.Propose(ctx, fsm.Replace(held.ID, ev))

@@ -62,7 +62,7 @@ func (e *Enforcer) resolveCall(sc *scratch, ev *fsm.Event, call *Call, admitted 
 		start, _ := e.m.ZoneRules().Period(t.item.terms.Cadence, admitted)
 		ev.Charges = append(ev.Charges, fsm.Charge{Budget: fsm.BudgetKey{Assignment: t.item.meter.num, Start: start}, Amount: t.amount})
 		// Only the budgets that the call has reserved: a name that the event adds must not reach credits that have ended.
-		if mayHaveCredits := t.item.terms.Cadence.Every == fsm.EveryNever; mayHaveCredits && reserved && t.reserved && e.roster.Load().admissions {
+		if mayHaveCredits := t.item.terms.Cadence.Every == fsm.EveryNever; mayHaveCredits && reserved && t.reserved {
 			ev.Charges[len(ev.Charges)-1].Admitted = admitted
 		}
 	}

@@ -327,7 +327,7 @@ func (s *slot) numbers(r *roster, now time.Time, wall int64, urgent bool) number
 	b := s.Budget()
 	n := numbers{
 		shares: r.Shares, nodes: int64(len(r.Live)), left: b.Unheld(), free: b.Free(), avg: b.Avg, avail: s.Avail(), excess: s.Excess(), rate: s.rate,
-		tight: s.Kind() == room.Tight, eases: r.Rows && b.Tight() && b.MayEase(r.Roster, wall),
+		tight: s.Kind() == room.Tight, eases: b.Tight() && b.MayEase(r.Roster, wall),
 		waiting: s.queue.len(), needed: s.needed, urgent: urgent, ended: wall >= s.end, open: b.Open,
 		inFlight: s.Credits() >= maxCredits || (s.asking && now.Before(s.askOverdue)),
 		barren:   s.barren >= s.Index(),
@@ -354,7 +354,7 @@ func (a *agent) hasWork(s *slot, now time.Time) bool {
 		return true
 	}
 	s.moving = s.moving && n.tight
-	return n.release() > 0 || s.mustReport(a.e.c.Node) || !s.moving && s.mustMove(a.e.roster.Load())
+	return n.release() > 0 || s.mustReport(a.e.c.Node) || !s.moving && s.mustMove()
 }
 
 // look adds to the part what the rules say about one slot. s.mu is held.
@@ -382,7 +382,7 @@ func (a *agent) look(s *slot, part *fsm.Part, now time.Time, urgent bool) {
 	if full || len(part.Releases) >= maxPartAsks || !a.e.mayGive(a.e.c.Wall(now)) {
 		return
 	}
-	if s.mustMove(a.e.roster.Load()) && !(urgent && s.moving) {
+	if s.mustMove() && !(urgent && s.moving) {
 		s.moving, a.tight[s.key] = true, true
 		for _, old := range s.replaced {
 			a.tight[old.key] = true

@@ -46,7 +46,6 @@ func (b *batch) of(s *slot) *room.Change {
 // done, and the one place where a reservation's room is freed. Everything that a batch does to one slot
 // happens in one step.
 func (e *Enforcer) Applied(c *fsm.Changes) {
-	hadRows := e.roster.Load().Rows
 	if c.Full || c.Global || c.Nodes {
 		e.readNodes()
 	}
@@ -56,14 +55,13 @@ func (e *Enforcer) Applied(c *fsm.Changes) {
 	b := &batch{e: e, changes: make([]slotChange, 0, len(c.Budgets))}
 	b.collect(c)
 	b.follow(c.Witness)
-	all := c.Full || hadRows != e.roster.Load().Rows
-	if all || c.Nodes || len(c.Terms)+len(c.Deleted) > 0 {
-		e.reread(c, all || c.Nodes)
+	if c.Full || c.Nodes || len(c.Terms)+len(c.Deleted) > 0 {
+		e.reread(c, c.Full || c.Nodes)
 	}
 	e.applied.Store(c.Index)
 	if !e.begun.Load() {
 		e.beginBoot(b, c.Witness)
-	} else if all {
+	} else if c.Full {
 		e.review(b, c.Index)
 		b.follow(c.Witness)
 		e.payDebts()
@@ -309,7 +307,7 @@ func (b *batch) follow(w fsm.Witness) {
 // owes reports whether a tight budget waits for this node's lease or for its report. The node may never have
 // looked at the budget.
 func (e *Enforcer) owes(b *fsm.Budget) bool {
-	return e.begun.Load() && room.IsTight(b, e.c.Node, &e.roster.Load().Roster) && (b.LeaseOf(e.c.Node) > 0 || slices.Contains(b.Awaited, e.c.Node))
+	return e.begun.Load() && room.IsTight(b) && (b.LeaseOf(e.c.Node) > 0 || slices.Contains(b.Awaited, e.c.Node))
 }
 
 // payDebts has the agent give back every such lease. It covers what follow has not seen become tight.
@@ -399,12 +397,8 @@ func (e *Enforcer) readNodes() {
 		if set, ok := v.Settings(); ok {
 			staleness = time.Duration(set.MaxStalenessMS) * time.Millisecond
 		}
-		r.Roster, r.complete, r.fences = v.Roster(), v.Version() >= fsm.Version5, v.Version() >= fsm.Version6
-		r.estimates = v.Version() >= fsm.Version10
-		r.pads = v.Version() >= fsm.Version11
-		r.formerPrices = v.Version() < fsm.Version11
-		r.admissions = v.Version() >= fsm.Version7
-		r.gathers = v.Version() >= fsm.Version8
+		r.Roster = v.Roster()
+		r.features = featuresOf(v)
 		for _, n := range v.Nodes() {
 			if n.RemovedAt == 0 {
 				r.members++
@@ -414,7 +408,7 @@ func (e *Enforcer) readNodes() {
 			}
 			isLeavingPeer := n.Leaving && n.Num != e.c.Node
 			isAway := n.Drained || isLeavingPeer
-			if isAway && n.RemovedAt == 0 && v.Version() >= fsm.Version11 {
+			if isAway && n.RemovedAt == 0 && r.listsStopping {
 				r.stopping = append(r.stopping, n.Num)
 			}
 		}

@@ -120,6 +120,9 @@ func (e *Enforcer) Run(ctx context.Context, propose func(context.Context, fsm.Bo
 
 // chooseBoot takes a number that no earlier process of this node has had. A disk that was set back knows only some of them.
 func (e *Enforcer) chooseBoot(ctx context.Context) error {
+	if err := e.awaitServingVersion(ctx); err != nil {
+		return err
+	}
 	for began := time.Now(); !e.catchUpTo(ctx, began); {
 		if !pause.For(ctx, drainPoll) {
 			return ctx.Err()

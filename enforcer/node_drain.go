@@ -97,14 +97,14 @@ const handOverWait = 2 * time.Second
 
 // handOver makes rows of the reservations on this node's leases, so that other nodes can extend and settle them.
 func (e *Enforcer) handOver(ctx context.Context) {
-	if !e.roster.Load().complete || !e.begun.Load() || !e.mayGive(e.now()) {
+	if !e.begun.Load() || !e.mayGive(e.now()) {
 		return
 	}
 	e.agent.moveAll.Store(true)
 	defer e.agent.moveAll.Store(false)
 	for until := time.Now().Add(handOverWait); time.Now().Before(until) && e.heardLately(); {
 		left, now := false, e.now()
-		e.table.each(func(_ *tableShard, r *reservation) { left = left || !r.logged && !r.fixed && r.live(now) })
+		e.table.each(func(_ *tableShard, r *reservation) { left = left || !r.logged && !r.spansNodes && r.live(now) })
 		if e.agent.kick(); !left || !pause.For(ctx, drainPoll) {
 			return
 		}

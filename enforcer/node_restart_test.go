@@ -272,7 +272,8 @@ func TestTheRowsOfARemovedNodeEndAfterTheirExpiry(t *testing.T) {
 // What the journal has of the call is smaller than what its caller was told. A growth that is priced on that holds too little.
 func TestAnIncompleteRowWhoseGrowthACrashTookNeverGrowsAgain(t *testing.T) {
 	inSim(t, func(t *testing.T) {
-		s := newSimAt(t, 3, 1, fsm.Version4)
+		s := newSim(t, 3, 1)
+		s.incompleteRows = true
 		defer s.close()
 		num, nd := s.assign("team", 100, fsm.EveryNever), s.node(2)
 		id, _ := nd.reserveFor(6, long)

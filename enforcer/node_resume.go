@@ -1,8 +1,6 @@
 package enforcer
 
 import (
-	"slices"
-
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/enforcer/journal"
 	"github.com/bursar-dev/bursar/fsm"
@@ -23,14 +21,9 @@ func (e *Enforcer) restoreTable(restored journal.State) {
 		e.rates.restoreTies(rec.Ties, rec.Expires)
 		e.table.adopt(rec.ID, rec.Account, func(sh *tableShard, r *reservation) {
 			sh.begin(r, rec)
-			r.logged, r.sent, r.fixed = rec.Logged, rec.Logged, rec.ID.Node != e.c.Node
-			for i := range r.holds {
-				if h := &r.holds[i]; h.On == 0 {
-					h.On = e.c.Node
-				} else if h.On != e.c.Node {
-					r.fixed = true
-				}
-			}
+			r.logged = rec.Logged
+			r.sent = rec.Logged
+			r.restoreHolders(e.c.Node)
 		})
 	}
 }
@@ -152,16 +145,6 @@ func (e *Enforcer) endedOf(rows map[string]*fsm.Reservation) map[hold.ID]bool {
 		}
 	}
 	return ended
-}
-
-// accountOf returns the account that holds belong to. It is empty if none of their budgets exists any more.
-func (e *Enforcer) accountOf(holds []holdOf) (account string) {
-	e.m.View(func(v *fsm.View) {
-		if i := slices.IndexFunc(holds, func(h holdOf) bool { return v.AssignmentByNum(h.Budget.Assignment) != nil }); i >= 0 {
-			account = v.AssignmentByNum(holds[i].Budget.Assignment).Account
-		}
-	})
-	return account
 }
 
 // mayGive reports whether this node knows everything that its leases owe: every reservation is over that a

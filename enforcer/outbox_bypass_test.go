@@ -54,7 +54,7 @@ func TestOnlyAnEventThatAQuorumAcknowledgesSkipsTheOutbox(t *testing.T) {
 		version fsm.Version
 		quorum  bool
 		writes  uint64
-	}{{fsm.Version6, true, 0}, {fsm.Version6, false, 1}, {fsm.Version5, true, 1}} {
+	}{{OldestServingVersion, true, 0}, {OldestServingVersion, false, 1}} {
 		inSim(t, func(t *testing.T) {
 			s := newSimAt(t, 3, 1, c.version)
 			defer s.close()

@@ -119,9 +119,9 @@ type ExtendRequest struct {
 	Add         []fsm.Quantity `msgpack:"q,omitempty"` // the amounts by which the hold is to grow
 	Step        uint32         `msgpack:"s,omitempty"` // the caller's number for this growth; 0: none
 	As          *CallPart      `msgpack:"p,omitempty"` // by which the hold is priced from now on; without usage
-	Parts       []CallPart     `msgpack:"m,omitempty"` // that replace the call's; from Version5 on
-	Remove      []fsm.Quantity `msgpack:"v,omitempty"` // the amounts by which the hold is to shrink; from Version7 on
-	Begun       bool           `msgpack:"b,omitempty"` // the reservation stands no longer; none does before Version7
+	Parts       []CallPart     `msgpack:"m,omitempty"` // that replace the call's
+	Remove      []fsm.Quantity `msgpack:"v,omitempty"` // the amounts by which the hold is to shrink
+	Begun       bool           `msgpack:"b,omitempty"` // the reservation stands no longer
 	Wait        int64          `msgpack:"w,omitempty"` // as in Call; an older origin ignores it
 	Estimate    string         `msgpack:"e,omitempty"` // that replaces the call's when it grows
 

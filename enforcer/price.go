@@ -20,9 +20,6 @@ type pricing struct {
 	book *price.Book // may be nil
 }
 
-// old reports whether the cluster is at Version1, as far as this node's prices know.
-func (p *pricing) old() bool { return p.Revision == 0 }
-
 // fieldUSD names the derived amount in errors.
 const fieldUSD = "usage." + fsm.CapUSD
 
@@ -78,8 +75,7 @@ func (e *Enforcer) priceCall(c *Call, sc *scratch) error {
 }
 
 // priceEvent adds what an event's usage cost at its time, and by which version and terms. If the
-// node that forwarded the event has priced it, it keeps that price. While the cluster is at Version1,
-// the event gets the form of that version.
+// node that forwarded the event has priced it, it keeps that price.
 func (e *Enforcer) priceEvent(ev *fsm.Event, sc *scratch) error {
 	if !ev.Extended() && (ev.Model == "" || ev.Pricing != nil || sc.find(unitUSD) >= 0) {
 		return nil
@@ -89,7 +85,7 @@ func (e *Enforcer) priceEvent(ev *fsm.Event, sc *scratch) error {
 		return err
 	}
 	pricer := e.pricer(p)
-	pricer.MarksPlain = func() bool { return e.m.Version() >= fsm.Version7 }
+	pricer.MarksPlain = func() bool { return true }
 	if ev.Pricing == nil {
 		priced := *ev
 		if pricer.Price(&priced) != nil {
@@ -97,9 +93,6 @@ func (e *Enforcer) priceEvent(ev *fsm.Event, sc *scratch) error {
 		}
 		ev.Usage, ev.Pricing, ev.Billing = priced.Usage, priced.Pricing, priced.Billing
 		e.alertIfStandIn(ev)
-	}
-	if p.old() && (ev.Pricing == nil || ev.Pricing.Revision == 0) { // a node with a revision has seen the upgrade
-		pricer.Downgrade(ev, func(id string) bool { _, ok := e.unit([]byte(id)); return ok })
 	}
 	if i := slices.IndexFunc(ev.Usage, func(q fsm.Quantity) bool { return q.Capability == fsm.CapUSD }); i >= 0 {
 		sc.set(unitUSD, ev.Usage[i].Amount)

@@ -72,7 +72,5 @@ func (e *Enforcer) queuePriceAlert(account string, details map[string]string) {
 }
 
 func (e *Enforcer) raisePriceAlert(ctx context.Context, a *fsm.Alert) {
-	if e.m.Version() >= fsm.Version7 {
-		_ = e.Propose(ctx, notice.Body(notice.Command{Report: &notice.Report{Alert: *a}})) // a refusal in the next hour raises it again
-	}
+	_ = e.Propose(ctx, notice.Body(notice.Command{Report: &notice.Report{Alert: *a}})) // a refusal in the next hour raises it again
 }

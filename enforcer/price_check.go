@@ -70,7 +70,7 @@ func (e *Enforcer) costOf(c *Call, each func(CallPart, price.Cost)) (sum callCos
 		nano, given := usdOf(p.Usage)
 		sum.priced = sum.priced && !given
 		if sum.known = sum.known || given; !given {
-			cost, err := e.partCost(prices.book, &p, prices.old() && !c.extended())
+			cost, err := e.partCost(prices.book, &p)
 			if err != nil {
 				return sum, errCost()
 			}
@@ -101,12 +101,11 @@ func (e *Enforcer) candidateCost(sc *scratch, book *price.Book, n int, p *CallPa
 	if n == 0 {
 		return sc.ownCost, nil
 	}
-	return e.partCost(book, p, false)
+	return e.partCost(book, p)
 }
 
-// partCost prices one part. With either, its event may be priced by the rule of Version1 or by the
-// present one, and the higher cost counts.
-func (e *Enforcer) partCost(book *price.Book, p *CallPart, either bool) (price.Cost, error) {
+// partCost prices one part.
+func (e *Enforcer) partCost(book *price.Book, p *CallPart) (price.Cost, error) {
 	if len(p.Model) == 0 {
 		return price.Cost{}, nil
 	}
@@ -131,14 +130,6 @@ func (e *Enforcer) partCost(book *price.Book, p *CallPart, either bool) (price.C
 		var asText price.Cost
 		asText, err = price.Of(book, &call, q, nil)
 		cost.Nano = max(cost.Nano, asText.Nano)
-	}
-	if !either || err != nil {
-		return cost, err
-	}
-	if m := book.Find(p.Model); m != nil {
-		var nano int64
-		nano, _, err = m.Cost(q, p.Tier, nil)
-		cost.Nano = max(cost.Nano, nano)
 	}
 	return cost, err
 }

@@ -9,7 +9,7 @@ import (
 
 func TestGatewaysGetBuiltInAndImportedFacts(t *testing.T) {
 	t.Parallel()
-	n := newSoloNodeAt(t, fsm.Version5)
+	n := newSoloNodeAt(t, OldestServingVersion)
 	put := prices(t, `{"claude-sonnet-4-5":{"input_cost_per_token":1e-6,"max_output_tokens":777}}`, 0)
 	if put.Needs() != fsm.Version5 {
 		t.Errorf("prices with facts need cluster version %d", put.Needs())

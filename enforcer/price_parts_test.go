@@ -11,7 +11,6 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
-	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/fsm/report"
 )
 
@@ -64,7 +63,7 @@ func (n *soloNode) verified() {
 
 func TestEventsArePricedByTheirPartsAndConditions(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.Version2)
+	n := pricedNode(t, OldestServingVersion)
 	type want struct {
 		USD                          int64
 		Model, Requested, PriceModel string
@@ -124,7 +123,7 @@ func TestEventsArePricedByTheirPartsAndConditions(t *testing.T) {
 
 func TestAFeeWithoutAPriceIsUncertainButNotUnpriced(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.Version2)
+	n := pricedNode(t, OldestServingVersion)
 	for i, tc := range []struct {
 		more                string
 		uncertain, unpriced bool
@@ -144,7 +143,7 @@ func TestAFeeWithoutAPriceIsUncertainButNotUnpriced(t *testing.T) {
 
 func TestEveryFieldOfABillTellsEventsApart(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.Version2)
+	n := pricedNode(t, OldestServingVersion)
 	const base = `"model":"small","usage":{"usd":1}`
 	for i, more := range []string{
 		`"member":null`, `"price_as":["x"]`, `"served_model":"x"`, `"speed":"x"`, `"region":"x"`, `"size":"x"`, `"quality":"x"`, `"price_factor":"2"`,
@@ -167,7 +166,7 @@ func TestEveryFieldOfABillTellsEventsApart(t *testing.T) {
 
 func TestWrongBillsRejectTheirEventByName(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.Version2)
+	n := pricedNode(t, OldestServingVersion)
 	many := func(item string, count int) string { return strings.TrimSuffix(strings.Repeat(item+",", count), ",") }
 	const most = `{"model":"m","usage":{"input_tokens":1000000000000000000}}`
 	for more, want := range map[string]string{
@@ -197,7 +196,7 @@ func TestWrongBillsRejectTheirEventByName(t *testing.T) {
 
 func TestAReservationCoversTheDearestModelAndThePartsOnTop(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.Version2)
+	n := pricedNode(t, OldestServingVersion)
 	a := n.checkOf(`"model":"small",` + tenAndOne + `,"alternatives":[{"model":"large"},{"model":"small-2026-01-02"}],` + advisor +
 		`,"reserve_ttl_ms":60000,"on_expiry":{"event_id":"lost"}`)
 	if got := n.heldUSD(); got != 120+90 || a.json["remaining"].(map[string]any)["tokens"] != 1_000_000.0-18 {
@@ -229,7 +228,7 @@ func (n *soloNode) expire(text, event string) fsm.Line {
 
 func TestAGrowthCostsWhatItAddsToTheCall(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.Version2)
+	n := pricedNode(t, OldestServingVersion)
 	id := n.checkOf(`"model":"small","usage":{"input_tokens":2000},"reserve_ttl_ms":60000`).json["reservation"].(string)
 	for _, step := range []struct {
 		name, more, code string
@@ -252,7 +251,7 @@ func TestAGrowthCostsWhatItAddsToTheCall(t *testing.T) {
 
 func TestPoliciesJudgeEveryModelOfACall(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.Version2)
+	n := pricedNode(t, OldestServingVersion)
 	n.policies(map[string][]string{"cheap": {"alice"}, "gateway": {"team"}, "trial": {"acme"}},
 		blocks("cheap", "large"), access.Policy{ID: "gateway", AllowUnpriced: true, Models: access.Lists{Allow: []string{"small*"}}},
 		access.Policy{ID: "trial", Observe: true, RefuseUnpricedTools: true})
@@ -276,7 +275,7 @@ func TestPoliciesJudgeEveryModelOfACall(t *testing.T) {
 
 func TestAQuoteSaysWhatHasNoPrice(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.Version2)
+	n := pricedNode(t, OldestServingVersion)
 	for more, want := range map[string]string{
 		`"price_as":["cloud/own"],` + advisor:                       "1290 true cloud/own <nil> <nil> <nil>",
 		`"service_tier":"ultrafast"`:                                "12 false small service_tier small ultrafast",
@@ -293,7 +292,7 @@ func TestAQuoteSaysWhatHasNoPrice(t *testing.T) {
 }
 
 func TestACheckWithPartsDoesNotAllocate(t *testing.T) {
-	n := pricedNode(t, fsm.Version2)
+	n := pricedNode(t, OldestServingVersion)
 	n.policies(map[string][]string{"cheap": {"alice"}}, blocks("cheap", "huge"))
 	ctx := n.request(`{"account":"acme","entities":["alice"],"model":"small","price_as":["a/small","b/small"],"speed":"fast","region":"us",
 		"size":"1024x1024","quality":"hd","price_factor":"0.85","alternatives":[{"model":"large","service_tier":"flex"}],` + tenAndOne + "," + advisor + "}")
@@ -309,70 +308,9 @@ func TestACheckWithPartsDoesNotAllocate(t *testing.T) {
 	}
 }
 
-func TestAtVersion1ACallKeepsItsDollarsInTheOldForm(t *testing.T) {
-	t.Parallel()
-	n := pricedNode(t, fsm.Version1)
-	for i, tc := range []struct {
-		more   string
-		usd    int64
-		priced bool // by the old rule, so that it can be repriced
-	}{
-		{`"model":"small",` + tenAndOne + "," + advisor, 102, false},
-		{`"model":"own","price_as":["cloud/own"],"service_tier":"ultrafast",` + tenAndOne, 1200, false},
-		{`"model":"small","served_model":"large","provider_usage":{"a":1},` + tenAndOne, 120, true},
-		{`"model":"small","usage":{"input_tokens":10,"file_searches":1}`, 10, true},
-		{`"model":"small","cost_stated":true,"uncertain":["usage.foo"],"usage":{"usd":5}`, 5, false},
-	} {
-		l := n.record(fmt.Sprint("e", i), tc.more)
-		if e := &l.Event; usd(l) != tc.usd || e.Needs() != fsm.Version1 || e.Extended() || (e.Pricing != nil) != tc.priced {
-			t.Errorf("%s: %+v, want usd %d", tc.more, e, tc.usd)
-		}
-	}
-	if got := n.line("e4").Event.Metadata[fsm.MetadataUncertain]; got != "usage.foo" {
-		t.Errorf("the doubt is kept as %q", got)
-	}
-	used := n.used(fsm.CapUSD)
-	id := n.checkOf(`"model":"own","price_as":["cloud/own"],` + tenAndOne + "," + advisor + `,"reserve_ttl_ms":60000,"on_expiry":{"event_id":"lost"}`).json["reservation"].(string)
-	if n.post("/v1/reservations/"+id+"/extend", `{"ttl_ms":60000,"add":{"output_tokens":1}}`); n.heldUSD()-used != 1490 {
-		t.Errorf("%d is held, want 1490", n.heldUSD()-used)
-	}
-	n.stop()
-	n.start()
-	parsed, _ := hold.ParseID([]byte(id))
-	n.e.table.with(parsed, func(_ *tableShard, r *reservation, _ *ending) {
-		if tier := r.caller[callerTierAt]; tier != byte(price.Standard) {
-			t.Errorf("the journal has a caller of form %#x, which older programs misread", tier)
-		}
-	})
-	if l := n.expire(id, "lost"); usd(l) != 1490 {
-		t.Errorf("on expiry: %+v", l.Event)
-	}
-	n.commit(fsm.Upgrade{To: fsm.Version2})
-	if l := n.record("after", `"model":"small",`+tenAndOne+","+advisor); usd(l) != 102 || len(l.Event.Parts()) != 2 {
-		t.Errorf("after the upgrade: %+v", l.Event)
-	}
-	n.verified()
-}
-
-func TestVideoSecondsHaveTheirDecimalsBeforeTheyAreBuiltIn(t *testing.T) {
-	t.Parallel()
-	n := pricedNode(t, fsm.Version1)
-	n.commit(prices(t, `{"film": {"output_cost_per_second": 1e-07}}`, 0))
-	const eightSeconds = `"model":"film","usage":{"output_video_seconds":8000}`
-	n.record("built in", `"model":"film","usage":{"output_seconds":8000}`)
-	if l := n.record("before", eightSeconds); usd(l) != 800 {
-		t.Errorf("before the upgrade they cost %d, want 800", usd(l))
-	}
-	n.commit(fsm.Upgrade{To: fsm.Version2})
-	if l := n.record("after", eightSeconds); usd(l) != 800 {
-		t.Errorf("after the upgrade they cost %d, want 800", usd(l))
-	}
-	n.verified()
-}
-
 func TestAReservationCoversItsEventAtEitherVersion(t *testing.T) {
 	t.Parallel()
-	for version, want := range map[fsm.Version]int64{fsm.Version1: 110, fsm.Version2: 10} {
+	for version, want := range map[fsm.Version]int64{OldestServingVersion: 10, fsm.LatestVersion: 10} {
 		n := pricedNode(t, version)
 		n.commit(prices(t, `{"painter": {"output_cost_per_image": 1e-07, "output_cost_per_image_token": 1e-09}}`, 0))
 		const image = `"model":"painter","usage":{"output_images":1,"output_image_tokens":10}`
@@ -380,23 +318,6 @@ func TestAReservationCoversItsEventAtEitherVersion(t *testing.T) {
 		if held, charged := n.heldUSD(), usd(n.record("e", image)); held != want || charged != want {
 			t.Errorf("at version %d, %d is held and %d charged, want %d", version, held, charged, want)
 		}
-	}
-}
-
-func TestAtVersion1TheJournalHasNoUsageThatOlderProgramsRefuse(t *testing.T) {
-	t.Parallel()
-	n := pricedNode(t, fsm.Version1)
-	id := n.checkOf(`"model":"small","usage":{"input_tokens":10,"file_searches":1},"reserve_ttl_ms":60000,"on_expiry":{"event_id":"lost"}`).json["reservation"].(string)
-	n.stop()
-	n.start()
-	parsed, _ := hold.ParseID([]byte(id))
-	n.e.table.with(parsed, func(_ *tableShard, r *reservation, _ *ending) {
-		if strings.Contains(string(r.caller), "file_searches") {
-			t.Errorf("the journal has the caller %q", r.caller)
-		}
-	})
-	if l := n.expire(id, "lost"); usd(l) != 10 {
-		t.Errorf("on expiry: %+v", l.Event)
 	}
 }
 
@@ -413,7 +334,7 @@ func TestOnlyARecordWithANewFormTakesTheNewVersion(t *testing.T) {
 
 func TestNoOtherPolicyLoosensAStrictOne(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.Version6)
+	n := pricedNode(t, OldestServingVersion)
 	n.policies(map[string][]string{"lenient": {"alice"}, "capped": {"team"}},
 		access.Policy{ID: "lenient", AllowUnpriced: true}, access.Policy{ID: "capped", Strict: true})
 	a := n.checkOf(`"model":"small"`)
@@ -424,7 +345,7 @@ func TestNoOtherPolicyLoosensAStrictOne(t *testing.T) {
 
 func TestARefusalSaysThatAPolicyWantsFullHolds(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.Version6)
+	n := pricedNode(t, OldestServingVersion)
 	n.policies(map[string][]string{"full": {"team"}}, access.Policy{ID: "full", FullHold: true})
 	if a := n.checkOf(`"usage":{"usd":10001}`); a.json["allowed"] != false || a.json["holds"] != "full" {
 		t.Error(a.text)

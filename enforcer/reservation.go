@@ -34,17 +34,17 @@ type reservation struct {
 	heap    int           // index in the shard's heap; −1: not in it
 	movedAt int64         // when it was last sent to become a row, Unix milliseconds
 
-	change   uint64 // of its row; see fsm.Hold
-	index    uint64 // of the log, at which the row had that change
-	step     uint32 // the highest number that the caller has given to a growth
-	sent     bool   // a Hold has gone out, so it changes only through the log
-	logged   bool   // it is known to be a row
-	fixed    bool   // it is from before Version4, and held by another node than made it. It never changes
-	outgrown bool   // its row has more than the journal knew, so caller may be too small a base for a growth
-	closed   bool   // the log has ended it; see awaitsOwn
-	lapsed   bool   // its time has come, and its event (on_expiry) is to settle it; see reservation_expiry_event.go
-	waited   bool   // a growth has waited in vain for the settlements of others; see reservation_gathered.go
-	changing bool   // a request is changing the reservation's end or holds; there is one at a time
+	change     uint64 // of its row; see fsm.Hold
+	index      uint64 // of the log, at which the row had that change
+	step       uint32 // the highest number that the caller has given to a growth
+	sent       bool   // a Hold has gone out, so it changes only through the log
+	logged     bool   // it is known to be a row
+	spansNodes bool   // it is from before Version4, and held by another node than made it. It never changes
+	outgrown   bool   // its row has more than the journal knew, so caller may be too small a base for a growth
+	closed     bool   // the log has ended it; see awaitsOwn
+	lapsed     bool   // its time has come, and its event (on_expiry) is to settle it; see reservation_expiry_event.go
+	waited     bool   // a growth has waited in vain for the settlements of others; see reservation_gathered.go
+	changing   bool   // a request is changing the reservation's end or holds; there is one at a time
 }
 
 // holdOf is what a reservation holds of one budget.

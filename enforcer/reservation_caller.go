@@ -29,9 +29,7 @@ import (
 //	part        model u16+bytes | tier u8 | conditions | usage
 //	conditions  price as: u8 × (u16+bytes) | speed, region, size, quality: u8+bytes each | factor u64, u8
 //
-// All integers are little endian. The journal has an extension only from Version2 on, subjects from Version3
-// on, and a chain from Version5 on; see journalled. A reservation stands only from Version7 on, and its settlement
-// may wait from Version8 on. It has an estimate from Version10 on, and padding from Version11 on.
+// All integers are little endian. A caller that an older release has written lacks the newer flags and what they announce.
 type caller []byte
 
 const (
@@ -231,40 +229,4 @@ func (b caller) event() []byte {
 // hasFlag reports whether a caller has any of the flags. A row keeps its caller as a string.
 func hasFlag[C caller | string](b C, flags byte) bool {
 	return len(b) > callerTierAt && b[callerTierAt]&flags != 0
-}
-
-// without returns b without its subjects, its chain or both, as flags say.
-func (b caller) without(flags byte) caller {
-	if !hasFlag(b, flags) {
-		return b
-	}
-	var c Call
-	at := b.read(&c)
-	if flags&callerSubjects != 0 {
-		c.Subjects = nil
-	}
-	if flags&callerChain != 0 {
-		c.chain = nil
-	}
-	return appendCaller(nil, &c, at)
-}
-
-// extended reports whether b has anything that Version1 does not know. It allocates nothing.
-func (b caller) extended() bool {
-	r := callerReader{unpack.New(b)}
-	r.Take(callerTierAt)
-	if tier := r.Uint8(); tier&callerExtended != 0 || price.Tier(tier&^callerFlags).Extended() {
-		return true
-	}
-	r.long()
-	r.long()
-	r.short()
-	r.short()
-	for range r.Uint8() {
-		if price.UsageOf(r.short()).Extended() {
-			return true
-		}
-		r.Int64()
-	}
-	return false
 }

@@ -22,7 +22,7 @@ func (n *soloNode) cancellation(key, call, more string) bool {
 func TestNodesPassOnTheCancellationsOfCallsThatMayWait(t *testing.T) {
 	t.Parallel()
 	const cancel, ask = `"cancel":true`, `"age_ms":50000`
-	for _, version := range []fsm.Version{fsm.Version5, fsm.Version6} {
+	for _, version := range []fsm.Version{OldestServingVersion, fsm.LatestVersion} {
 		n := newSoloNodeAt(t, version)
 		for i, id := range []string{"key_waits", "key_other", "key_never"} {
 			n.commit(makeKey("acme", "team", id, byte(i+1)))
@@ -34,7 +34,7 @@ func TestNodesPassOnTheCancellationsOfCallsThatMayWait(t *testing.T) {
 			key, call, age string
 			want           bool
 		}{
-			{"key_waits", "7", ask, version == fsm.Version6},
+			{"key_waits", "7", ask, true},
 			{"key_waits", "7", `"age_ms":-50000`, false}, // a later call with the same id
 			{"key_waits", "8", ask, false},
 			{"key_other", "7", ask, false},

@@ -136,36 +136,3 @@ func (p CallPart) Stored() fsm.CallPart {
 	}
 	return out
 }
-
-// journalled returns a caller as the journal may have it. Until the cluster is upgraded, an older program
-// may come to read the journal. At Version1 it gets one model, and the sum of the usage with its usd.
-func (e *Enforcer) journalled(b caller) caller {
-	if e.roster.Load().complete {
-		return b
-	}
-	if b = b.without(callerChain); !e.keepsSubjects() {
-		b = b.without(callerSubjects)
-	}
-	if !b.extended() {
-		return b
-	}
-	if p, err := e.pricesAt(e.now()); err == nil && !p.old() {
-		return b
-	}
-	var c Call
-	var ev fsm.Event
-	at := b.read(&c)
-	e.heldBy(&c, &ev)
-	ev.Usage = slices.DeleteFunc(ev.Usage, func(q fsm.Quantity) bool {
-		_, defined := e.unit([]byte(q.Capability))
-		return !defined || q.Capability == fsm.CapUSD || q.Capability == fsm.CapTokens && len(ev.Parts()) > 0 // derived, and it would not grow
-	})
-	if cost, err := e.costOf(&c, nil); err == nil && cost.known {
-		ev.Usage = addQuantity(ev.Usage, fsm.CapUSD, cost.nano)
-	}
-	old := Call{Model: []byte(ev.Model), Member: c.Member, key: c.key, OnExpiry: c.OnExpiry, Entities: c.Entities, Usage: sumUsage(nil, ev.Usage)}
-	if !ev.Tier.Extended() {
-		old.Tier = ev.Tier
-	}
-	return appendCaller(nil, &old, at)
-}

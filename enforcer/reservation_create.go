@@ -77,7 +77,6 @@ func (sc *scratch) keepCaller(e *Enforcer, c *Call, at int64) {
 // announce journals a reservation that the table has, and names it in the decision. If that fails, the
 // reservation ends like any other: it may be on its way into the log already.
 func (e *Enforcer) announce(rec *journal.Reservation, d *Decision) error {
-	rec.Caller = e.journalled(rec.Caller)
 	if err := e.journal.Reserve(rec); err != nil {
 		e.table.with(rec.ID, func(sh *tableShard, r *reservation, _ *ending) {
 			if r != nil {

@@ -17,8 +17,7 @@ import (
 // recorded instead.
 func (e *Enforcer) expire(now int64) (lapsed []hold.ID) {
 	var leased []hold.ID
-	complete := e.roster.Load().complete
-	wanted := !complete || e.waiting.Load() > 0 // a check may wait for the room
+	wanted := e.waiting.Load() > 0 // a check may wait for the room
 	e.table.overdue(now, func(sh *tableShard, r *reservation) {
 		sh.expiry.remove(r)
 		lapses := len(r.caller.event()) > 0
@@ -26,7 +25,7 @@ func (e *Enforcer) expire(now int64) (lapsed []hold.ID) {
 			e.counters.Expired.Add(1)
 		}
 		switch {
-		case r.sent && complete && !r.lapsed:
+		case r.sent && !r.lapsed:
 			if !lapses {
 				r.over = &timedOut
 			}
@@ -65,7 +64,7 @@ func (e *Enforcer) confirmExpiry(ctx context.Context, id hold.ID) error {
 	e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) {
 		doubtful = r != nil && r.sent && r.expires <= e.now() && !r.lapsed && r.event == "" && (r.over == nil || r.over == &timedOut)
 	})
-	if !doubtful || !e.roster.Load().complete {
+	if !doubtful {
 		return nil
 	}
 	now := time.Now()

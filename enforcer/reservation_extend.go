@@ -72,12 +72,6 @@ func (c *Call) periodsAt(now int64) int64 {
 // Extend moves a reservation's expiry to req.TTLMS from now, never nearer, and adds req.Add to what it
 // holds, if there is room; see Release. Errors: ErrUnavailable, ErrOverloaded, *RequestError.
 func (e *Enforcer) Extend(ctx context.Context, id hold.ID, req *ExtendRequest) (reply ExtendReply, err error) {
-	if len(req.Parts) > 0 && e.m.Version() < fsm.Version5 { // an older origin would pass them over
-		return reply, &RequestError{Field: "parts", Message: "cannot change until every node is upgraded"}
-	}
-	if len(req.Remove) > 0 && e.m.Version() < fsm.Version7 {
-		return reply, &RequestError{Field: "remove", Message: "cannot be given back until every node is upgraded"}
-	}
 	if _, self := e.originOf(id); self {
 		reply, err = e.extendHere(ctx, id, req)
 	} else {
@@ -133,11 +127,7 @@ func untilCurrent(e *Enforcer, req *ExtendRequest, change func() (ExtendReply, e
 
 // extend makes a change. A refusal leaves all as it was.
 func (e *Enforcer) extend(ctx context.Context, g *growth, req *ExtendRequest) (reply ExtendReply, err error) {
-	longest := fsm.MaxReserveTTL
-	if !e.roster.Load().Rows {
-		longest = fsm.MaxLeasedTTL
-	}
-	ttl := min(max(req.TTLMS, fsm.MinReserveTTL.Milliseconds()), longest.Milliseconds())
+	ttl := min(max(req.TTLMS, fsm.MinReserveTTL.Milliseconds()), fsm.MaxReserveTTL.Milliseconds())
 	g.rec, g.wait = g.was, req.Wait
 	g.rec.Expires = max(g.rec.Expires, e.now()+ttl)
 	g.sent = g.sent || e.outlivesCarry(g.rec.Holds, g.rec.Expires)
@@ -170,7 +160,6 @@ func (e *Enforcer) extend(ctx context.Context, g *growth, req *ExtendRequest) (r
 // journalChange journals what a reservation has become before its caller is told, so that it still is after a crash.
 func (e *Enforcer) journalChange(g *growth) error {
 	rec := g.rec
-	rec.Caller = e.journalled(rec.Caller)
 	if g.outgrown {
 		rec.Holds = nil // so that the next boot, too, finds the row larger than the journal
 	}
@@ -214,7 +203,7 @@ func (e *Enforcer) beginChange(ctx context.Context, id hold.ID, account string) 
 			if code = extendCode(r, past, account, e.now()); code != "" || r.changing {
 				return
 			}
-			if r.fixed || !r.logged && !e.mayGive(e.now()) { // a crash of the machine may have taken a growth or an end (N8)
+			if r.spansNodes || !r.logged && !e.mayGive(e.now()) { // a crash of the machine may have taken a growth or an end (N8)
 				err = errFixed
 				return
 			}
@@ -250,13 +239,13 @@ func (e *Enforcer) aged(r *reservation) bool {
 	if len(r.caller) == 0 {
 		return false
 	}
-	age, roster := time.Duration(e.now()-r.caller.at())*time.Millisecond, e.roster.Load()
+	age := time.Duration(e.now()-r.caller.at()) * time.Millisecond
 	if age > maxLeaseAge {
-		return roster.Rows
+		return true
 	}
 	isLongCall := age > longCallAge && len(r.caller.event()) > 0
 	leaderIsSound := e.heardLately() && e.peers.CommitTime() < slowCommit
-	return isLongCall && leaderIsSound && roster.complete
+	return isLongCall && leaderIsSound
 }
 
 func (e *Enforcer) endChange(g *growth) {

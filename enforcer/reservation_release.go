@@ -52,7 +52,7 @@ func (e *Enforcer) releaseHere(ctx context.Context, id hold.ID, account string) 
 		return reply, err
 	}
 	var over *journal.Reservation
-	waits, marked := false, e.roster.Load().Rows
+	waits := false
 	e.table.with(id, func(sh *tableShard, r *reservation, past *ending) {
 		switch {
 		case past != nil && covers(account, past.account):
@@ -76,11 +76,7 @@ func (e *Enforcer) releaseHere(ctx context.Context, id hold.ID, account string) 
 		}
 	})
 	if over != nil { // so that a restart does not charge it, even if the end has not reached the log
-		err := e.journal.Grow(over)
-		if err == nil && !marked { // before Version4 an end leaves no marker, so nothing else would know
-			err = e.journal.Sync()
-		}
-		if err != nil {
+		if err := e.journal.Grow(over); err != nil {
 			e.log.Warn("a release could not be journaled", "reservation", id, "error", err)
 		}
 	}
@@ -112,13 +108,11 @@ func (e *Enforcer) endSoon(sh *tableShard, r *reservation, how *ending) {
 	}
 }
 
-// endOf returns the end of a reservation. Before Version4 it is a release of nothing, which still comes after
-// every event that was committed.
+// endOf returns the end of a reservation.
 func (e *Enforcer) endOf(id hold.ID, account string) *returning {
 	end := &returning{ends: []hold.ID{id}}
-	if r := e.roster.Load(); r.complete || r.Rows && id.Node == e.c.Node {
-		end.release.Ends, end.release.Account = id.String(), account
-	}
+	end.release.Ends = id.String()
+	end.release.Account = account
 	return end
 }
 

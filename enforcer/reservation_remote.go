@@ -16,9 +16,7 @@ import (
 
 // extendForeign is Extend for another node's reservation.
 func (e *Enforcer) extendForeign(ctx context.Context, id hold.ID, req *ExtendRequest) (reply ExtendReply, err error) {
-	if req.Reservation = id.String(); e.m.Version() < fsm.Version2 {
-		req.As = nil // the origin may not know it; the event will still be priced by its own conditions
-	}
+	req.Reservation = id.String()
 	silent := e.askOrigin(ctx, id, forwardWait+e.extendWait(req), MethodExtend, req, &reply)
 	if silent == nil {
 		return reply, nil
@@ -78,7 +76,7 @@ func (e *Enforcer) releaseForeign(ctx context.Context, id hold.ID, account strin
 // Errors: ErrUnavailable.
 func (e *Enforcer) askOrigin(ctx context.Context, id hold.ID, wait time.Duration, method Method, req, reply any) error {
 	err := ErrUnreachable
-	if r := e.roster.Load(); !r.complete || slices.Contains(r.Live, id.Node) || e.onlyOriginKnows(id) {
+	if slices.Contains(e.roster.Load().Live, id.Node) || e.onlyOriginKnows(id) {
 		ctx, cancel := context.WithTimeout(ctx, wait)
 		defer cancel()
 		if err = e.peers.Call(ctx, id.Node, method, req, reply); err == nil {
@@ -92,7 +90,7 @@ func (e *Enforcer) askOrigin(ctx context.Context, id hold.ID, wait time.Duration
 // code for the caller, or silent if only the origin could tell.
 func (e *Enforcer) liveRow(ctx context.Context, id hold.ID, account string, silent error) (row *fsm.Reservation, code string, err error) {
 	now := time.Now()
-	if !e.roster.Load().complete || e.Ready() != nil || e.awaitLog(ctx, now, now.Add(endWait)) != nil {
+	if e.Ready() != nil || e.awaitLog(ctx, now, now.Add(endWait)) != nil {
 		if !e.heardLately() && e.row(id) != nil { // the next leader can change it
 			return nil, "", errLeaderless
 		}

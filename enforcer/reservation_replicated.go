@@ -93,7 +93,7 @@ type holdAnswer struct {
 // newHold returns the Hold that gives a reservation a row with these amounts.
 func (e *Enforcer) newHold(rec *journal.Reservation, holds []holdOf) fsm.Hold {
 	h := fsm.Hold{Reservation: rec.ID.String(), Account: rec.Account, Expires: rec.Expires, Amounts: make([]fsm.HoldAmount, len(holds))}
-	if e.roster.Load().complete && len(rec.Caller) > 0 {
+	if len(rec.Caller) > 0 {
 		h.Caller, h.Step = string(rec.Caller), rec.Step
 	}
 	for i, x := range holds {
@@ -261,7 +261,7 @@ func (a *agent) move(part *fsm.Part, now time.Time) {
 	bytes := 0
 	isTight := func(h holdOf) bool { return a.tight[h.Budget] }
 	a.e.table.each(func(_ *tableShard, r *reservation) {
-		if len(part.Holds) < maxPartHolds && bytes < maxPartHoldBytes && !r.logged && !r.fixed && r.live(wall) &&
+		if len(part.Holds) < maxPartHolds && bytes < maxPartHoldBytes && !r.logged && !r.spansNodes && r.live(wall) &&
 			wall-r.movedAt >= again && (all || slices.ContainsFunc(r.holds, isTight)) {
 			r.sent, r.movedAt, bytes = true, wall, bytes+len(r.caller)
 			rec := journal.Reservation{ID: r.id, Account: r.account, Expires: r.expires, Step: r.step, Caller: r.caller}
@@ -272,8 +272,8 @@ func (a *agent) move(part *fsm.Part, now time.Time) {
 }
 
 // mustMove reports whether reservations are on the lease of a tight budget. s.mu is held.
-func (s *slot) mustMove(r *roster) bool {
-	return r.Rows && s.Kind() == room.Tight && s.holdsOutsideRows()
+func (s *slot) mustMove() bool {
+	return s.Kind() == room.Tight && s.holdsOutsideRows()
 }
 
 func earlier(a, b time.Time) time.Time {

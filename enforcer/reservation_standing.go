@@ -8,9 +8,6 @@ import "github.com/bursar-dev/bursar/fsm"
 // amount, and a standing one never does. So the refusal of a standing check says how much of the budget stands. It counts rows
 // alone, as its proof does (rule N2), so it asks no other node. A standing reservation holds like any other.
 
-// keepsStanding reports whether every program that may read a caller knows the flag.
-func (e *Enforcer) keepsStanding() bool { return e.m.Version() >= fsm.Version7 }
-
 func isStanding(row *fsm.Reservation) bool { return hasFlag(row.Caller, callerStanding) }
 
 // heldOn returns what some of the rows hold of a budget.

@@ -8,7 +8,7 @@ import (
 )
 
 func TestARefusedStandingCheckLearnsHowMuchStands(t *testing.T) {
-	for version, counts := range map[fsm.Version]float64{fsm.Version6: 0, fsm.LatestVersion: 1} {
+	for _, version := range []fsm.Version{OldestServingVersion, fsm.LatestVersion} {
 		inSim(t, func(t *testing.T) {
 			n := newSoloNodeAt(t, version)
 			check := func(tokens int, standing bool) map[string]any {
@@ -24,8 +24,8 @@ func TestARefusedStandingCheckLearnsHowMuchStands(t *testing.T) {
 			stands := func(when string, asksAsStanding bool, reserved, want float64) {
 				t.Helper()
 				by, _ := check(500, asksAsStanding)["denied_by"].(map[string]any)
-				if got, _ := by["standing"].(float64); got != want*counts || by["reserved"] != reserved {
-					t.Errorf("version %d, %s: %v, want %v standing of %v", version, when, by, want*counts, reserved)
+				if got, _ := by["standing"].(float64); got != want || by["reserved"] != reserved {
+					t.Errorf("version %d, %s: %v, want %v standing of %v", version, when, by, want, reserved)
 				}
 			}
 			first, second := check(100, true)["reservation"], check(200, true)["reservation"]

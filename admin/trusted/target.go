@@ -98,7 +98,7 @@ func (v *Verifier) memberKey(ctx context.Context, x *trust.Trust, claims jwt.Cla
 	rand.Read(digest[:]) // never fails
 	rand.Read(seed[:])
 	command := access.NewSignInKey(x.Account, member, entity, access.IDPrefix+ulid.Make().String(), digest, seed)
-	command.Key.ByTrust = v.c.Machine.Version() >= fsm.Version6
+	command.Key.ByTrust = true
 	if err := v.c.Propose(ctx, fsm.Actor{Type: "member", ID: member, Name: "trust " + x.ID}, access.Body(command)); err != nil {
 		return "", fmt.Errorf("making the member's sign-in key: %w", err)
 	}

@@ -54,10 +54,8 @@ func (r *Room) Follow(w fsm.Witness, c *Change, roster *fsm.Roster, drained bool
 
 func (r *Room) setRoster(roster *fsm.Roster) {
 	r.doubt = r.b.InDoubt(roster.Live, r.me)
-	r.tight, r.awaits = IsTight(&r.b, r.me, roster), r.b.AwaitsHolds(roster.Live)
+	r.tight, r.awaits = IsTight(&r.b), r.b.AwaitsHolds(roster.Live)
 }
 
-// IsTight reports whether a node has to give its lease of a budget back. Before Version4 the holder keeps it.
-func IsTight(b *fsm.Budget, me fsm.NodeNum, roster *fsm.Roster) bool {
-	return b.Leased && b.Tight() && (roster.Rows || b.Holder != me)
-}
+// IsTight reports whether a node has to give its lease of a budget back.
+func IsTight(b *fsm.Budget) bool { return b.Leased && b.Tight() }

@@ -95,16 +95,13 @@ func approvalState(v *fsm.View, q *client.ApprovalQuery, now int64) (out client.
 	}
 	return out, &requests.Request{
 		ID: requests.IDPrefix + ulid.Make().String(), Account: q.Account, Number: a.Num, Limit: v.LimitOf(a), Until: end,
-		Amount: amountToRequest(refuser, &b, q.Refusal.Requested), By: by, ByType: "key", KeyOwner: key.Member, Call: refusedCall(v, q),
+		Amount: amountToRequest(refuser, &b, q.Refusal.Requested), By: by, ByType: "key", KeyOwner: key.Member, Call: refusedCall(q),
 	}
 }
 
 // refusedCall returns what approvers are shown of a call. Its client has chosen the model's name, so one that could not
 // be shown is left out.
-func refusedCall(v *fsm.View, q *client.ApprovalQuery) *requests.Call {
-	if v.Version() < fsm.Version6 {
-		return nil
-	}
+func refusedCall(q *client.ApprovalQuery) *requests.Call {
 	call := &requests.Call{Amount: q.Refusal.Requested}
 	if len(q.Model) <= requests.MaxModelBytes && !strings.ContainsFunc(q.Model, unicode.IsControl) {
 		call.Model = q.Model

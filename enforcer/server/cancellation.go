@@ -40,7 +40,7 @@ func (s *server) cancellation(r *request) *problem {
 // cancellationState says whether a call is cancelled, and returns what is to be written to the log, or nil.
 func cancellationState(v *fsm.View, q *client.CancellationQuery, now int64) (cancelled bool, report *requests.Cancellation) {
 	key := access.Of(v).Key(q.Account, q.Key)
-	if key == nil || v.Version() < fsm.Version6 {
+	if key == nil {
 		return false, nil
 	}
 	digest := sha256.Sum256([]byte(key.ID + "\x00" + q.Call))

@@ -89,14 +89,9 @@ func (s *server) putResponses(r *request) *problem {
 		return p
 	}
 	var all []gateway.Response
-	var keepsProjects bool
-	s.e.View(func(v *fsm.View) { keepsProjects = v.Version() >= fsm.Version5 })
 	for _, x := range in.Items {
 		if !r.covers([]byte(x.Account)) {
 			return errNotCovered
-		}
-		if !keepsProjects {
-			x.Project, x.Key = "", ""
 		}
 		all = append(all, gateway.Response{
 			ID: x.ID, Account: x.Account, Provider: x.Provider, Scope: x.Scope, Model: x.Model, Tokens: x.Tokens, ByAccount: r.account != "",

@@ -19,9 +19,9 @@ const (
 
 func (s *server) settings(r *request) *problem {
 	return s.query(r, func(v *fsm.View, q client.GatewayQuery) any {
-		kept, stored := v.Version() >= fsm.Version3, gateway.Of(v).Settings(q.Account)
+		stored := gateway.Of(v).Settings(q.Account)
 		return client.GatewaySettings{
-			Subjects: kept, DetectSubjects: kept && !stored.NoDetection, EndUserHeader: stored.EndUserHeader, MemberHeader: stored.MemberHeader,
+			Subjects: true, DetectSubjects: !stored.NoDetection, EndUserHeader: stored.EndUserHeader, MemberHeader: stored.MemberHeader,
 			LimitsEndUsers: v.LimitsSubject(q.Account, client.SubjectEndUser), LimitsSessions: v.LimitsSubject(q.Account, client.SubjectSession),
 			Help:       stored.Help(),
 			NewEndUser: len(q.IDs) == 1 && !v.HasValue(q.Account, fsm.SubjectEndUser, q.IDs[0]),

@@ -89,13 +89,7 @@ func (s *server) exposed(r *request) *problem {
 		return s.problem(err, "")
 	}
 	var x *gateway.Exposure
-	var tooOld *fsm.Error
-	s.e.View(func(v *fsm.View) {
-		x, tooOld = exposure(v, [sha256.Size]byte(digest), s.e.Wall(r.at)), v.Version().Require(fsm.Version3)
-	})
-	if tooOld != nil {
-		return newProblem(codeUnavailable, tooOld.Message)
-	}
+	s.e.View(func(v *fsm.View) { x = exposure(v, [sha256.Size]byte(digest), s.e.Wall(r.at)) })
 	if x != nil && r.covers([]byte(x.Account)) {
 		err := s.e.Propose(context.Background(), gateway.Body(gateway.Command{Expose: x}))
 		if _, rejected := errors.AsType[*fsm.Error](err); err != nil && !rejected {

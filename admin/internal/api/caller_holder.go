@@ -139,7 +139,7 @@ func trustedToken(v *fsm.View, id *VerifiedToken) (who Identity, ok bool) {
 // Manages reports whether a holder may see and revoke a key: one below their own. Many tokens act as one key, so a
 // token has only the children that it has made, and theirs.
 func (i Identity) Manages(v *fsm.View, k *access.Key) bool {
-	if i.trusted == nil || v.Version() < fsm.Version6 { // until then a child does not say who has made it
+	if i.trusted == nil {
 		return access.Of(v).Descends(k, i.key.ID)
 	}
 	for at := range access.Of(v).Lineage(k) {

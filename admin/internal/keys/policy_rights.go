@@ -207,12 +207,11 @@ func (h *Handlers) allowRebind(ctx context.Context, account, entity string, poli
 	return added, h.allowBindings(ctx, account, changes)
 }
 
-// author returns what the caller's bindings keep of the caller, or nil if the cluster cannot store that yet.
+// author returns what the caller's bindings keep of the caller.
 func (h *Handlers) author(ctx context.Context, account string) (a *access.Author) {
 	who := api.Caller(ctx)
 	h.Machine().View(func(v *fsm.View) {
 		switch s := people.Of(v); {
-		case v.Version() < fsm.Version7:
 		case who.Token() != nil:
 			a = &access.Author{Policies: []string{account}}
 		default:

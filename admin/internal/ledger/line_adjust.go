@@ -182,7 +182,8 @@ func (h *Handlers) repriceEvents(ctx context.Context, in *repriceInput) (*api.Re
 		if lines[i].Kind != fsm.KindUsage {
 			continue
 		}
-		r, err := h.repriceLine(ctx, repricer, &lines[i], q.PriceVersion)
+		// The line is named by its number, because its ID may have been used again.
+		r, err := repricer.Line(lines[i].Event.Account, lines[i].Event.ID, lines[i].Seq, q.PriceVersion)
 		if err != nil {
 			return nil, err
 		}
@@ -200,22 +201,6 @@ func (h *Handlers) repriceEvents(ctx context.Context, in *repriceInput) (*api.Re
 	}
 	out.Index = h.Applied()
 	return out, nil
-}
-
-// repriceLine names the line, because its ID may have been used again. Below cluster version 6 a correction cannot, so
-// there only a line that the ID does not lead to is named, and the cluster then asks for the upgrade.
-func (h *Handlers) repriceLine(ctx context.Context, repricer *fsm.Repricer, l *fsm.Line, version uint64) (*fsm.Repricing, error) {
-	e, seq := &l.Event, l.Seq
-	if h.Machine().Version() < fsm.Version6 {
-		byID, err := h.Machine().EventLine(ctx, e.Account, e.ID)
-		if err != nil {
-			return nil, err
-		}
-		if byID == seq {
-			seq = 0
-		}
-	}
-	return repricer.Line(e.Account, e.ID, seq, version)
 }
 
 // repriceDefault is how many lines one call looks at by default.

@@ -23,7 +23,7 @@ func (h scimUsers) Create(r *http.Request, attributes scim.Resource) (scim.Resou
 	c := people.ListMember{
 		Digest: directory(r).digest, Member: "mem_" + ulid.Make().String(), Fresh: true, Person: "per_" + ulid.Make().String(),
 		Invitation: people.Invitation{Digest: digest, ExpiresAt: time.Now().Add(invitationTTL).UnixMilli()},
-		Set:        h.storable(userSet(attributes)),
+		Set:        userSet(attributes),
 	}
 	if err := h.h.proposeSCIM(r, c); err != nil {
 		return nil, err
@@ -95,19 +95,11 @@ func (h scimUsers) Patch(r *http.Request, id string, ops []scim.Operation) (scim
 }
 
 func (h scimUsers) change(r *http.Request, c people.ListMember) (scim.Resource, error) {
-	c.Digest, c.Set = directory(r).digest, h.storable(c.Set)
+	c.Digest = directory(r).digest
 	if err := h.h.proposeSCIM(r, c); err != nil {
 		return nil, err
 	}
 	return h.Get(r, c.Member)
-}
-
-// storable leaves out what a cluster in the middle of an upgrade cannot keep. Those attributes show their defaults.
-func (h scimUsers) storable(set people.ListedSet) people.ListedSet {
-	if h.h.Machine().Version() < fsm.Version3 {
-		set.Unset, set.Primary = 0, nil
-	}
-	return set
 }
 
 // Delete suspends a member and takes him off the list.

@@ -51,7 +51,7 @@ func (s Spikes) Run(ctx context.Context, propose func(context.Context, fsm.Body)
 
 // CheckAccounts checks every account once, and returns the last error.
 func (s Spikes) CheckAccounts(ctx context.Context, at int64, propose func(context.Context, fsm.Body) error) (last error) {
-	for after, more := "", s.Machine.Version() >= fsm.Version5; more; more = after != "" {
+	for after, more := "", true; more; more = after != "" {
 		accounts, next, err := s.Machine.ListAccounts(after, fsm.MaxPage)
 		if err != nil {
 			return err

@@ -58,9 +58,7 @@ func (h *Handlers) createChild(ctx context.Context, in *createChildInput) (*api.
 			return nil, api.Forbidden("this token sets subjects, whose budgets a child key would escape; make calls with the token itself")
 		}
 		trusted = &access.TrustedParent{Account: t.Account, Key: t.Key, Until: t.ExpiresAt.UnixMilli()}
-		if h.Machine().Version() >= fsm.Version6 {
-			trusted.Token = t.Fingerprint()
-		}
+		trusted.Token = t.Fingerprint()
 	}
 	if err := h.children.take(who.Key(), time.Now()); err != nil {
 		return nil, err

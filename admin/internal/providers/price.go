@@ -90,9 +90,6 @@ func (h *Handlers) importPrices(ctx context.Context, in *putPricesInput, merge b
 	if err != nil {
 		return nil, err
 	}
-	if cluster < fsm.Version2 && merge { // older nodes do not know how to merge
-		put.Entries, put.Merge = price.Merge(old, m.Entries), false
-	}
 	if err := h.Propose(ctx, put); err != nil {
 		return nil, err
 	}

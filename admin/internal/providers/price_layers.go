@@ -133,7 +133,7 @@ func (h *Handlers) putPriceOverride(ctx context.Context, in *putOverrideInput) (
 		return nil, err
 	}
 	fitting := price.Map{Entries: []price.Entry{entry}}
-	max(h.Machine().Version(), fsm.Version2).Fit(&fitting) // before that, the override itself is refused
+	h.Machine().Version().Fit(&fitting)
 	entry = fitting.Entries[0]
 	book, err := h.BookAt(0)
 	if err != nil {

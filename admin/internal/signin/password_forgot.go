@@ -201,7 +201,7 @@ func (h *Handlers) resetPassword(ctx context.Context, in *resetPasswordInput) (*
 		return nil, api.InvalidField("password", "%s", wrong)
 	}
 	set := people.SetPassword{Person: p.ID, Epoch: p.Epoch, Short: password.Characters(chosen) < people.MinPassword}
-	set.DropPasskeys = len(p.Passkeys) > 0 || h.Machine().Version() >= fsm.Version3 // also one that is being added
+	set.DropPasskeys = true // also one that is being added
 	if err := h.hash(ctx, h.unknown, func() { set.Password = string(password.New(chosen)) }); err != nil {
 		return nil, err
 	}

@@ -177,13 +177,9 @@ func (h *Handlers) beforeFirstOwner(ctx context.Context, first *people.FirstOwne
 		}
 		steps = append(steps, put)
 		if v.Account(x.Account) == nil {
-			if v.Version() >= fsm.Version5 {
-				steps = append(steps, refuseUnpriced(x.Account)...)
-			}
-			if v.Version() >= fsm.Version7 {
-				steps = append(steps, ownEntities(x.Account)...)
-			}
-			if v.Version() >= fsm.Version5 && h.Outside().Mail.Delivers() {
+			steps = append(steps, refuseUnpriced(x.Account)...)
+			steps = append(steps, ownEntities(x.Account)...)
+			if h.Outside().Mail.Delivers() {
 				steps = append(steps, mailMembers(x.Account, h.Machine().Version()))
 			}
 		}
@@ -196,7 +192,7 @@ func (h *Handlers) beforeFirstOwner(ctx context.Context, first *people.FirstOwne
 		if fits && x.Account != firstProject && v.Entity(x.Account, firstProject) == nil {
 			steps = append(steps, fsm.PutEntities{Account: x.Account, Items: []fsm.Entity{{ID: firstProject, Type: people.TierProject, Name: "General"}}})
 		}
-		if len(keys) == 0 && v.Version() >= fsm.Version5 { // keys that are in use may share objects between projects
+		if len(keys) == 0 { // keys that are in use may share objects between projects
 			steps = append(steps, confineObjects(v, x.Account)...)
 		}
 		return nil

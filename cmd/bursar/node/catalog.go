@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price/catalog"
 	"github.com/bursar-dev/bursar/internal/pause"
@@ -46,9 +47,6 @@ func (b *builtinPrices) fit(version fsm.Version) *fsm.PutPriceCatalog {
 	if c.Text != "" && version < fsm.Version10 {
 		c = c.WithoutSchedules()
 	}
-	if c.Text != "" && version < fsm.Version7 {
-		c = c.WithoutOffPeak()
-	}
 	b.version = version
 	b.put = fsm.PutPriceCatalog(c)
 	return &b.put
@@ -60,10 +58,13 @@ func (b *builtinPrices) ensure(ctx context.Context, propose proposer) (done bool
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	version := b.machine.Version()
+	if version < enforcer.OldestServingVersion {
+		return false, nil
+	}
 	put := b.fit(version)
-	done = version >= fsm.Version2 && put.Serial == b.catalog.Serial
+	done = put.Serial == b.catalog.Serial
 	changes := false
-	b.machine.View(func(v *fsm.View) { changes = version >= fsm.Version2 && v.CatalogChangedBy(put) })
+	b.machine.View(func(v *fsm.View) { changes = v.CatalogChangedBy(put) })
 	if !changes {
 		return done, nil
 	}

@@ -55,8 +55,6 @@ func (n *Node) watchClock(ctx context.Context) error {
 		switch {
 		case why == nil, errors.Is(why, cluster.ErrClockUnknown):
 			n.gate.set(causeClock, nil) // it has no leader either, or has begun no boot
-		case agrees && n.Machine.Version() < fsm.Version3:
-			n.gate.set(causeClock, nil) // the way back needs every node upgraded, so the upgrade must go on
 		default:
 			n.gate.set(causeClock, &obstacle{why, refuseDecisions})
 		}

@@ -60,31 +60,24 @@ func TestCatalogEntersOnceTheClusterCanTakeIt(t *testing.T) {
 		}
 	}
 	step(true, false, 1)
-	if err := r.propose(t.Context(), fsm.Upgrade{To: fsm.Version2}); err != nil {
+	if err := r.propose(t.Context(), fsm.Upgrade{To: fsm.Version7}); err != nil {
 		t.Fatal(err)
 	}
 	step(false, true, 2)
 	step(true, false, 3)
 	step(true, false, 3)
-	// It has every model, without the prices by the hour, and gives way to the whole catalog later.
+	// It has every model, without the announced changes, and gives way to the whole catalog later.
 	older, whole := r.proposed[2].(fsm.PutPriceCatalog), catalog.Builtin()
 	sameModels := strings.Count(older.Text, "\n\t") == strings.Count(whole.Text, "\n\t")
-	if older.Needs() != fsm.Version2 || older.Serial != whole.Serial-2 || !sameModels {
-		t.Errorf("before version 7, the catalog has serial %d and needs version %d; all models: %v", older.Serial, older.Needs(), sameModels)
-	}
-	if err := r.propose(t.Context(), fsm.Upgrade{To: fsm.Version7}); err != nil {
-		t.Fatal(err)
-	}
-	step(true, false, 5)
-	if older := r.proposed[4].(fsm.PutPriceCatalog); older.Needs() != fsm.Version7 {
-		t.Errorf("at version 7, the catalog needs version %d", older.Needs())
+	if older.Needs() != fsm.Version7 || older.Serial != whole.Serial-1 || !sameModels {
+		t.Errorf("at version 7, the catalog has serial %d and needs version %d; all models: %v", older.Serial, older.Needs(), sameModels)
 	}
 	if err := r.propose(t.Context(), fsm.Upgrade{To: fsm.Version10}); err != nil {
 		t.Fatal(err)
 	}
-	step(true, true, 7)
-	step(true, true, 7)
-	step(false, true, 8)
+	step(true, true, 5)
+	step(true, true, 5)
+	step(false, true, 6)
 }
 
 func TestRefreshKeepsTheOldPricesIfTheFileIsBad(t *testing.T) {

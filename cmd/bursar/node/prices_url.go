@@ -136,7 +136,8 @@ func (p priceRefresh) once(ctx context.Context, propose proposer) (ok bool) {
 func (p priceRefresh) alert(ctx context.Context, propose proposer, summary string) {
 	a := fsm.Alert{Event: fsm.EventPriceChanged, Target: "imported"}
 	a.Details, _ = json.Marshal(map[string]string{"summary": summary}) // strings can be encoded
-	if p.machine.View(func(v *fsm.View) { a.Account = people.Of(v).Operators() }); a.Account != "" && p.machine.Version() >= fsm.Version7 {
+	p.machine.View(func(v *fsm.View) { a.Account = people.Of(v).Operators() })
+	if a.Account != "" {
 		_ = propose(ctx, notice.Body(notice.Command{Report: &notice.Report{Alert: a}})) // the log and the audit trail have it, too
 	}
 }

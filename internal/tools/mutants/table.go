@@ -589,8 +589,8 @@ var coreBugs = []bug{
 		name:   "crash: a reservation is extended past the watermark",
 		breaks: "N8: it lives on without the growth that the crash took",
 		file:   "enforcer/reservation_extend.go",
-		old:    "r.fixed || !r.logged && !e.mayGive(e.now())",
-		new:    "r.fixed",
+		old:    "r.spansNodes || !r.logged && !e.mayGive(e.now())",
+		new:    "r.spansNodes",
 		test:   "TestNothingIsExtendedPastTheWatermarkOfACrash",
 	},
 	{
@@ -1041,8 +1041,8 @@ var coreBugs = []bug{
 		name:   "patience: a check that waited is decided by what held when it came",
 		breaks: "a caller gets in after its account was frozen, or its key revoked, everywhere",
 		file:   "enforcer/check_decide.go",
-		old:    "if sc.outdated(e, ap) || via",
-		new:    "if via",
+		old:    "if sc.outdated(e, ap) {",
+		new:    "if false {",
 		test:   "TestACheckThatWaitedIsDecidedByWhatHoldsThen",
 	},
 	// Keys and policies.
@@ -1266,12 +1266,12 @@ var coreBugs = []bug{
 		test:   "TestEachPartCountsUnderItsModelThroughCorrections",
 	},
 	{
-		name:   "parts: written at cluster version 1",
-		breaks: "a node of the release before cannot apply the entry",
-		file:   "enforcer/price.go",
-		old:    "if p.old() && (",
-		new:    "if false && (",
-		test:   "TestAtVersion1ACallKeepsItsDollarsInTheOldForm",
+		name:   "upgrade: a node serves below the oldest version",
+		breaks: "calls are decided by rules that the log does not have yet",
+		file:   "enforcer/older_versions.go",
+		old:    "for !e.roster.Load().serves {",
+		new:    "for false {",
+		test:   "TestANodeServesNothingUntilTheClusterVersionIsRaised",
 	},
 
 	// An upgrade loses nothing.

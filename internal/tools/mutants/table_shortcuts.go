@@ -37,12 +37,12 @@ var shortcutBugs = []bug{
 		in:     "enforcer",
 	},
 	{
-		name:   "shortcut: parts are fenced during an upgrade",
-		breaks: "older replicas reject the entry that newer ones apply",
-		file:   "enforcer/outbox_bypass.go",
-		old:    "e.roster.Load().fences && ",
-		new:    "",
-		test:   "TestOnlyAnEventThatAQuorumAcknowledgesSkipsTheOutbox",
+		name:   "upgrade: a node runs beside a release that is too old",
+		breaks: "a rolling upgrade goes on that leaves no node to decide calls",
+		file:   "cluster/older_versions.go",
+		old:    "if isTooOld && !wasRemoved {",
+		new:    "if isTooOld && wasRemoved {",
+		test:   "TestARollingUpgradeFromATooOldReleaseIsRefusedAndAStopOfAllNodesWorks",
 	},
 	{
 		name:   "shortcut: expiries are gathered while a call needs their room",

@@ -114,17 +114,57 @@ func TestDirectoriesOfEveryReleaseOpenWholeAndTakeANewNode(t *testing.T) {
 		for _, i := range []int{0, 2, 3} { // it was behind; it was ahead; it had nothing
 			compareResponses(c, i, dir)
 		}
-		e2e.Eventually(t, e2e.ReadyWithin, func() error {
-			var lines client.List[client.LedgerLine]
-			err := c.Get(0, "/v1/accounts/"+spareAccount+"/ledger", &lines)
-			if err == nil && (len(lines.Items) != 1 || lines.Items[0].EventID != outboxEvent.ID) {
-				err = fmt.Errorf("the event of the outbox is not in the ledger once: %+v", lines.Items)
-			}
-			return err
-		})
+		awaitOutboxEvent(c)
 		useAsBefore(c, dir)
 		replicasAgree(c)
 	})
+}
+
+// awaitOutboxEvent waits until the ledger has the event that a recording has in an outbox, and has it once.
+func awaitOutboxEvent(c *e2e.Cluster) {
+	c.T.Helper()
+	e2e.Eventually(c.T, e2e.ReadyWithin, func() error {
+		var lines client.List[client.LedgerLine]
+		err := c.Get(0, "/v1/accounts/"+spareAccount+"/ledger", &lines)
+		if err == nil && (len(lines.Items) != 1 || lines.Items[0].EventID != outboxEvent.ID) {
+			err = fmt.Errorf("the event of the outbox is not in the ledger once: %+v", lines.Items)
+		}
+		return err
+	})
+}
+
+func TestAnOldClusterThatHasLostANodeServesOnceThatIsRemoved(t *testing.T) {
+	t.Parallel()
+	e2e.NotShort(t)
+	releases := []string{"b732b6f"}
+	if suite.Full() {
+		releases = append(releases, "d183be8", "c68beef", "9cba5b3f", "9d4bf186")
+	}
+	for _, release := range releases {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			c := releasedCluster(t)
+			unpack(t, filepath.Join(releasedDir, release, killed, "nodes.tar.gz"), c.Dir)
+			const lost = 1
+			c.Start(0)
+			c.Start(2)
+			e2e.Eventually(t, e2e.ReadyWithin, func() error {
+				_, body, err := c.Do(t.Context(), http.MethodGet, "http://"+c.Nodes[0].Admin+"/readyz", nil)
+				if err == nil && !strings.Contains(string(body), "bursar cluster remove") {
+					err = fmt.Errorf("/readyz does not give the way forward: %s", body)
+				}
+				return err
+			})
+			clusterVersion(c) // waits for a leader
+			c.MustBursar(0, "cluster", "remove", c.Nodes[lost].Name, "--yes")
+			for _, i := range []int{0, 2} {
+				c.WaitReady(i)
+				awaitVersion(c, i, fsm.LatestVersion)
+			}
+			awaitOutboxEvent(c)
+			c.MustBursar(0, "ledger", "verify")
+		})
+	}
 }
 
 func TestBackupsOfEveryReleaseRestoreWhole(t *testing.T) {
