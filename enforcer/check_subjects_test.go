@@ -52,7 +52,7 @@ func TestARefusalOfAGatewayIsListed(t *testing.T) {
 		`{"account":"acme","key":"key_1","code":"model_unpriced","model":"m","detail":"no price"}`:  200,
 		`{"account":"acme","key":"key_2","code":"model_unpriced","model":"m","detail":"no price"}`:  404,
 		`{"account":"other","key":"key_2","code":"model_unpriced","model":"m","detail":"no price"}`: 404,
-		`{"account":"acme","key":"key_1","code":"budget_exhausted","model":"m","detail":"no room"}`: 400,
+		`{"account":"acme","key":"key_1","code":"account_frozen","model":"m","detail":"frozen"}`:    400,
 		`{"account":"acme","key":"key_1","code":"no_provider","model":"m\n","detail":"none"}`:       400,
 	} {
 		if a := n.do("POST", "/v1/gateway/refused", tokenAcme, body); a.status != status {
