@@ -113,20 +113,20 @@ func (s *boots) reached(num fsm.NodeNum, applied uint64) {
 // end notes that the node will decide nothing any more, so no write waits for it.
 func (s *boots) end(num fsm.NodeNum) { s.reached(num, math.MaxUint64) }
 
-// heardOf is what a leader tells other nodes about one node.
-type heardOf struct {
+// nodeContact is the leader's latest contact with one node, as the leader reports it to the other nodes.
+type nodeContact struct {
 	Node      fsm.NodeNum `msgpack:"n"`
 	Applied   uint64      `msgpack:"a"`
 	SilenceMS int64       `msgpack:"s"` // -1: it was never heard
 	at        time.Time   // when the receiver got it
 }
 
-func (s *boots) all(now time.Time) []heardOf {
+func (s *boots) all(now time.Time) []nodeContact {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var all []heardOf
+	var all []nodeContact
 	for num, x := range s.m {
-		h := heardOf{Node: num, Applied: x.applied, SilenceMS: -1}
+		h := nodeContact{Node: num, Applied: x.applied, SilenceMS: -1}
 		if !x.heard.IsZero() {
 			h.SilenceMS = now.Sub(x.heard).Milliseconds()
 		}

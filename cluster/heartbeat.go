@@ -29,8 +29,11 @@ type heartbeatTransport struct {
 	floor    appliedFloor
 }
 
-func newHeartbeatTransport(inner *noticeTransport, snapshot func() *raft.SnapshotMeta, joined *joinPoint, floor appliedFloor) *heartbeatTransport {
-	t := &heartbeatTransport{noticeTransport: inner, snapshot: snapshot, joined: joined, floor: floor, requests: make(chan raft.RPC, 1)}
+func newHeartbeatTransport(
+	inner *noticeTransport, snapshot func() *raft.SnapshotMeta, joined *joinPoint, floor appliedFloor,
+) *heartbeatTransport {
+	t := &heartbeatTransport{noticeTransport: inner, snapshot: snapshot, joined: joined, floor: floor}
+	t.requests = make(chan raft.RPC, 1)
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	go t.run()
 	return t

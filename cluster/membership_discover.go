@@ -157,7 +157,7 @@ func (n *Node) introduction() *introduction {
 // probed answers another node's introduction.
 func (n *Node) probed(i *introduction) *introduction {
 	n.join.candidate(i.Addr)
-	n.versions.heard(i)
+	n.versions.record(i)
 	if !i.Fresh { // a fresh node may use the name of another by mistake
 		n.examine(i.caller())
 	}
@@ -327,7 +327,7 @@ func (n *Node) probe(ctx context.Context, to peer.Target) (*introduction, error)
 	if n.isLaterBoot(i.AskerBoot) && n.leader() == "" {
 		n.join.again() // no leader calls a process that was displaced
 	}
-	n.versions.heard(i)
+	n.versions.record(i)
 	n.clocks.heard(i, sent)
 	return i, nil
 }

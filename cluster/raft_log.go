@@ -75,7 +75,7 @@ func (n *Node) inOrder(msg string, args []any) bool {
 func (n *Node) starting() bool { return time.Since(*n.startedAt.Load()) < startingFor }
 
 // forming reports whether the node was started a moment ago and no leader has answered it yet.
-func (n *Node) forming() bool { return n.heard.Load() == nil && n.starting() }
+func (n *Node) forming() bool { return n.leaderContact.Load() == nil && n.starting() }
 
 // leaving reports whether a node has drained. An empty name is this node, which is also leaving
 // while it is being closed.

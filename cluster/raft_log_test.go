@@ -45,7 +45,7 @@ func TestWhatRaftWarnsOfIsInOrderInItsTimeOnly(t *testing.T) {
 		}
 		n.startedAt.Store(&at)
 		if c.when&heard != 0 {
-			n.heard.Store(&now)
+			n.leaderContact.Store(&now)
 		}
 		n.nodes.Store(&nodeTable{nodes: []fsm.Node{{Num: 1, Name: "n1"}, {Num: 2, Name: "n2", Drained: c.when&leaving != 0}}})
 		n.closing.Store(c.when&closing != 0)

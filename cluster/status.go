@@ -70,7 +70,7 @@ func (n *Node) Status() Status {
 	for _, srv := range n.configuration().Servers {
 		voters[string(srv.ID)] = srv.Suffrage == raft.Voter
 	}
-	heard := n.heardOf()
+	heard := n.nodeContacts()
 	now := time.Now()
 	for _, m := range t.nodes {
 		if m.RemovedAt != 0 {
@@ -115,18 +115,18 @@ func (n *Node) addOwnView(x *NodeStatus, hasLeader bool, now time.Time) {
 	x.Silent = now.Sub(last) > silentAfter
 }
 
-func (n *Node) heardOf() map[fsm.NodeNum]heardOf {
-	var all []heardOf
+func (n *Node) nodeContacts() map[fsm.NodeNum]nodeContact {
+	var all []nodeContact
 	if l := n.lead.Load(); l != nil {
 		now := time.Now()
 		all = l.boots.all(now)
 		for i := range all {
 			all[i].at = now
 		}
-	} else if roll := n.roll.Load(); roll != nil {
+	} else if roll := n.contacts.Load(); roll != nil {
 		all = *roll
 	}
-	m := make(map[fsm.NodeNum]heardOf, len(all))
+	m := make(map[fsm.NodeNum]nodeContact, len(all))
 	for _, h := range all {
 		m[h.Node] = h
 	}

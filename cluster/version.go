@@ -32,7 +32,7 @@ const (
 // Nodes introduce themselves to each other at every start.
 type versions struct{ m sync.Map }
 
-func (v *versions) heard(i *introduction) { v.m.Store(i.Name, max(fsm.Version1, i.Version)) }
+func (v *versions) record(i *introduction) { v.m.Store(i.Name, max(fsm.Version1, i.Version)) }
 
 // of returns the version of a node, or 0 if it is unknown.
 func (v *versions) of(name string) fsm.Version {

@@ -23,8 +23,10 @@ func (e *Enforcer) Check(ctx context.Context, c *Call, d *Decision) error {
 
 // CheckAt is Check for a call that arrived at a given time.
 func (e *Enforcer) CheckAt(ctx context.Context, c *Call, d *Decision, at time.Time) error {
-	c.needed, c.stands = neededNobody, len(c.Standing) > 0
-	c.headroom, c.gathers = 0, false
+	c.needed = neededNobody
+	c.stands = len(c.Standing) > 0
+	c.headroom = 0
+	c.gathers = false
 	err := e.checkAnew(ctx, c, d, at)
 	switch {
 	case err == nil:
@@ -36,11 +38,12 @@ func (e *Enforcer) CheckAt(ctx context.Context, c *Call, d *Decision, at time.Ti
 	return err
 }
 
-// checkAnew decides a call, and again if the configuration has changed while it waited.
+// checkAnew decides a call. It begins again if the configuration has changed while the call waited.
 func (e *Enforcer) checkAnew(ctx context.Context, c *Call, d *Decision, at time.Time) error {
 	for {
 		err := e.checkOnce(ctx, c, d, at)
-		if err != errOutdated { // as it is: nobody wraps it
+		// Nothing wraps errOutdated, so a plain comparison finds it.
+		if err != errOutdated {
 			return err
 		}
 		now := time.Now()
@@ -51,7 +54,8 @@ func (e *Enforcer) checkAnew(ctx context.Context, c *Call, d *Decision, at time.
 	}
 }
 
-// checkOnce is CheckAt by the configuration as it is now.
+// checkOnce decides a call by the present configuration, and keeps the list of recent refusals up to date.
+// It returns errOutdated if that configuration changes while the call waits.
 func (e *Enforcer) checkOnce(ctx context.Context, c *Call, d *Decision, at time.Time) error {
 	if err := e.readyAt(at); err != nil {
 		return err
@@ -70,30 +74,40 @@ func (e *Enforcer) checkOnce(ctx context.Context, c *Call, d *Decision, at time.
 	return nil
 }
 
-// answerCall asks, in this order, the key, what stands about the entities, each policy with its lists
-// and rate limits, and the budgets. The first that refuses decides.
+// answerCall takes a call through the steps of a check, and writes the answer to d. The first step that refuses
+// the call decides it. at is when the call arrived.
 func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scratch, at time.Time) error {
 	d.Index = e.applied.Load()
 	cat := e.catalog.Load()
-	if len(c.Key) > 0 && !e.identify(cat, c) {
-		d.Code = CodeKeyUnknown
-		return nil
+
+	// 1. Find the call's API key, its account, and the entities that it charges.
+	if len(c.Key) > 0 {
+		known := e.identify(cat, c)
+		if !known {
+			d.Code = CodeKeyUnknown
+			return nil
+		}
 	}
 	if len(c.key) > 0 {
-		d.Account, d.Key = c.Account, c.key
+		d.Account = c.Account
+		d.Key = c.key
 	}
 	ap, err := e.read(cat, c, sc)
 	if err != nil {
 		return err
 	}
 	if g := sc.path[0].guard; len(c.key) > 0 && g != nil && g.key != nil {
-		d.KeyOf, d.Owner = g.key.Entity, g.member
+		d.KeyOf = g.key.Entity
+		d.Owner = g.member
 		if len(g.key.Secrets) > 1 {
 			e.noteOldSecret(c, g)
 		}
 	}
+
+	// 2. Refuse a call whose key, account, entities or member may make no calls.
 	now := e.c.Wall(at)
-	if d.Code = gate(c, ap, sc, now); d.Code != "" {
+	d.Code = gate(c, ap, sc, now)
+	if d.Code != "" {
 		d.Detail = sc.ownerLeft(d.Code)
 		return nil
 	}
@@ -106,35 +120,48 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 	if c.identifiesKey() {
 		c.asked = true
 	}
-	if sc.refusesMember(c, d, ap) || e.refusesNames(c, d, sc) {
+	refused := sc.refusesMember(c, d, ap) || e.refusesNames(c, d, sc)
+	if refused {
 		return nil
 	}
+
+	// 3. Ask the policies whether their lists allow the call.
 	if sc.guarded {
 		sc.policies()
 		if len(sc.owner()) > 0 {
 			e.addTeamRestrictions(cat, ap, sc)
 		}
-		if by, err := e.judge(c, d, cat, ap, sc, now); err != nil {
+		// by is the index of the policy that refuses the call, or negative if none does.
+		by, err := e.judge(c, d, cat, ap, sc, now)
+		switch {
+		case err != nil:
 			return err
-		} else if by >= 0 && c.asksOnlyLists() {
+		case by >= 0 && c.asksOnlyLists():
 			return nil
-		} else if by >= 0 {
+		case by >= 0:
+			// The rate limit of an earlier policy may refuse the call first.
 			return e.limitedBefore(ctx, c, d, sc, by, at)
 		}
 		sc.noteStrict(d)
 	}
 	if c.asksOnlyLists() {
-		d.Allowed, d.Code = true, CodeOK
+		d.Allowed = true
+		d.Code = CodeOK
 		return nil
 	}
+
+	// 4. Find the budgets that the call charges, and how much it charges each.
 	if err := e.findUnknown(c, d, sc, now); err != nil {
 		return err
 	}
-	if refused, err := e.matchCall(ctx, c, d, sc, ap, at); refused || err != nil {
+	refused, err = e.matchCall(ctx, c, d, sc, ap, at)
+	if refused || err != nil {
 		return err
 	}
-	if !sc.priced && (len(c.Model) > 0 || c.others() > 0) {
-		if refused, err := e.judgeUnpriced(c, d, sc, now); refused || err != nil {
+	namesModel := len(c.Model) > 0 || c.others() > 0
+	if namesModel && !sc.priced {
+		refused, err = e.judgeUnpriced(c, d, sc, now)
+		if refused || err != nil {
 			return err
 		}
 	}
@@ -145,6 +172,8 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 	if len(sc.targets) == 0 {
 		d.Code = CodeUngoverned
 	}
+
+	// 5. Ask the rate limits, and then the budgets (check_decide.go).
 	if len(sc.bound) > 0 && !c.onlyAsks() {
 		if err := e.countLimits(c, sc); err != nil {
 			return err
@@ -158,7 +187,8 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 
 // read looks up what a call names: its account, its capabilities and its entities.
 func (e *Enforcer) read(cat *catalog, c *Call, sc *scratch) (*accountPlans, error) {
-	if c.ReserveTTL != 0 && (c.ReserveTTL < fsm.MinReserveTTL.Milliseconds() || c.ReserveTTL > fsm.MaxReserveTTL.Milliseconds()) {
+	ttlInRange := c.ReserveTTL >= fsm.MinReserveTTL.Milliseconds() && c.ReserveTTL <= fsm.MaxReserveTTL.Milliseconds()
+	if c.ReserveTTL != 0 && !ttlInRange {
 		return nil, &RequestError{Field: "reserve_ttl_ms", Message: fmt.Sprintf("must be 0 or between %d and %d",
 			fsm.MinReserveTTL.Milliseconds(), fsm.MaxReserveTTL.Milliseconds())}
 	}
@@ -166,7 +196,8 @@ func (e *Enforcer) read(cat *catalog, c *Call, sc *scratch) (*accountPlans, erro
 	if ap == nil {
 		return nil, ErrAccountNotFound
 	}
-	if len(c.Entities) == 0 && len(c.key) == 0 || len(c.Entities) > fsm.MaxCallEntities {
+	namesNobody := len(c.Entities) == 0 && len(c.key) == 0
+	if namesNobody || len(c.Entities) > fsm.MaxCallEntities {
 		return nil, &RequestError{Field: "entities", Message: fmt.Sprintf("must name 1 to %d entities", fsm.MaxCallEntities)}
 	}
 	if err := e.readUsage(c, sc); err != nil {
@@ -179,13 +210,15 @@ func (e *Enforcer) read(cat *catalog, c *Call, sc *scratch) (*accountPlans, erro
 	}
 	sc.addCaller(e, cat, ap, c)
 	c.Member = sc.member(c.Member)
-	if sc.addresses = ap.knownAs(view(c.Member)); sc.addresses != nil {
+	sc.addresses = ap.knownAs(view(c.Member))
+	if sc.addresses != nil {
 		c.Member = readOnlyBytes(sc.addresses[0])
 	}
 	return ap, nil
 }
 
-// readUsage adds the amounts of a call and its parts, and those that follow from them.
+// readUsage fills sc.usage with the amounts of a call and its parts, and with the tokens, the cost and the
+// credits that are derived from those amounts.
 func (e *Enforcer) readUsage(c *Call, sc *scratch) error {
 	for i := range c.Usage {
 		if err := sc.addUsage(e, c.Usage[i].Capability, c.Usage[i].Amount); err != nil {
@@ -204,8 +237,8 @@ func (e *Enforcer) readUsage(c *Call, sc *scratch) error {
 	return e.deriveCall(c, sc)
 }
 
-// addCaller adds the entities of a call to the path: those of its reservation if it has one, and otherwise its
-// key and the entities that it names, as the tree stands now.
+// addCaller fills sc.path with the entities of a call. A reservation that grows keeps the entities that it was
+// admitted with. Any other call gets its key and the entities that it names, with their present ancestors.
 func (sc *scratch) addCaller(e *Enforcer, cat *catalog, ap *accountPlans, c *Call) {
 	if len(c.chain) > 0 {
 		sc.keyGone = sc.addChain(e, cat, ap, c.chain)
@@ -227,20 +260,23 @@ func gate(c *Call, ap *accountPlans, sc *scratch, now int64) Code {
 		if g == nil || g.key == nil {
 			return CodeKeyUnknown
 		}
-		if status := g.key.Opens(&c.digest, now); status != access.Active && c.TokenKey == nil { // standing judges a token's key
+		// A call with a trusted token shows no secret. chainRefusal judges the key that the token acts as.
+		if status := g.key.Opens(&c.digest, now); status != access.Active && c.TokenKey == nil {
 			return keyCodes[status]
 		}
 	}
 	if ap.frozen {
 		return CodeAccountFrozen
 	}
-	return sc.standing(now)
+	return sc.chainRefusal(now)
 }
 
 // Ask decides a call that nobody makes, for a person who wants to know whether it would pass. It answers as
 // Check does, with the whole chain. A rate limit counts nothing, and a refusal is not listed.
 func (e *Enforcer) Ask(ctx context.Context, c *Call) (*Decision, error) {
-	c.asked, c.Explain, c.ReserveTTL = true, true, 0
+	c.asked = true
+	c.Explain = true
+	c.ReserveTTL = 0
 	d := new(Decision)
 	return d, e.checkAnew(ctx, c, d, time.Now())
 }

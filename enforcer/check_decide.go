@@ -10,32 +10,41 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// maxLocalTTL is the longest life of a reservation on a lease, in milliseconds. After a crash of its machine
-// a node waits that long, and journal.MarkAhead more. Longer reservations are rows.
+// maxLocalTTL is the longest life of a reservation on a lease, in milliseconds. After a crash of its machine,
+// a node admits no call for that long plus journal.MarkAhead. Longer reservations are rows.
 const maxLocalTTL = int64(fsm.MaxLocalTTL / time.Millisecond)
 
 // decide grants a call, refuses it with a proof, or gives up in time.
 //
-// The usual call fits at once and returns before any defer.
+// The usual call fits this node's leases, and is granted here without a lock or a message. decideLater has the rest.
 func (e *Enforcer) decide(ctx context.Context, c *Call, d *Decision, sc *scratch, ap *accountPlans, at time.Time) error {
 	wall := e.c.Wall(at)
 	now := c.periodsAt(wall)
 	sc.place(e, now)
 	sc.requireSomethingLeft(wall)
-	if !sc.creditsExpired(wall) && !e.needsRow(c, sc.targets, now) && sc.fit(e, c.ReserveTTL > 0) {
-		return e.grant(c, d, sc, ap, now)
+	mayUseLeases := !sc.creditsExpired(wall) && !e.needsRow(c, sc.targets, now)
+	if mayUseLeases {
+		covered := sc.fit(e, c.ReserveTTL > 0)
+		if covered {
+			return e.grant(c, d, sc, ap, now)
+		}
 	}
 	return e.decideLater(ctx, c, d, sc, ap, at)
 }
 
-// needsRow reports whether the reservation of a call that is decided now has to be a row, however much the leases have.
+// needsRow reports whether a call's reservation has to be a row of the replicated state, however much the leases have.
 func (e *Enforcer) needsRow(c *Call, targets []target, now int64) bool {
 	if c.ReserveTTL == 0 {
 		return false
 	}
-	if c.growth != nil && c.growth.sent || c.ReserveTTL > maxLocalTTL {
+	// A reservation that was once sent to the log grows only there (rule N4).
+	if c.growth != nil && c.growth.sent {
 		return true
 	}
+	if c.ReserveTTL > maxLocalTTL {
+		return true
+	}
+	// A node that is about to stop has given its leases back (rule N18).
 	if e.leaving.Load() {
 		return true
 	}
@@ -74,29 +83,46 @@ func (c *Call) route() route {
 	return viaLog
 }
 
-// decideLater decides a call that the leases do not. The call holds nothing until it is granted.
-func (e *Enforcer) decideLater(ctx context.Context, c *Call, d *Decision, sc *scratch, ap *accountPlans, at time.Time) error {
-	via, arrived, now := c.route(), at, c.periodsAt(e.c.Wall(at))
-	until, lastTrip := at.Add(e.wait(c)), at.Add(e.tripWait(c))
+// decideLater decides a call that this node's leases cannot grant at once. The call holds nothing until it is granted.
+//
+// Each round judges all budgets, and then ends the call or waits for the one thing that could change the verdict.
+// After a wait it tries the leases again.
+func (e *Enforcer) decideLater(
+	ctx context.Context, c *Call, d *Decision, sc *scratch, ap *accountPlans, arrived time.Time,
+) error {
+	via := c.route()
+	now := c.periodsAt(e.c.Wall(arrived))
+	// until ends the wait in a budget's queue, and lastTrip ends the wait for an answer of the leader.
+	until := arrived.Add(e.wait(c))
+	lastTrip := arrived.Add(e.tripWait(c))
+	// caughtUp is set once the replica has everything that was committed when the call arrived.
 	caughtUp := false
-	settled := c.growth != nil && c.growth.waited // no settlement is waited for any more
+	// settled is set once the call has waited long enough for the settlements of other calls (rule N19).
+	settled := c.growth != nil && c.growth.waited
 	var w *waiter
 	for first := true; ; first = false {
 		if err := e.awaitCredits(ctx, c, sc, lastTrip); err != nil {
 			return err
 		}
 		v, t, p := sc.worst(via)
-		if first && via == viaLog && (c.growth != nil || p.carried) && v != tooLarge {
-			// Its row may have the room already, from a request whose answer was lost. Or the next period gives it back.
-			v, p = fits, proof{}
+		// In two cases only the log can tell, so it is asked once before any refusal. A growth's row may have the
+		// amount already, from a request whose answer was lost. And the log may take back what was carried over.
+		onlyLogKnows := c.growth != nil || p.carried
+		if first && via == viaLog && onlyLogKnows && v != tooLarge {
+			v = fits
+			p = proof{}
 		}
-		refusedByRows := v == refused && p.recent
+		refusedByRows := v == refused && p.needsCatchUp
 		var err error
 		switch {
-		case p.recent && !caughtUp:
+		case p.needsCatchUp && !caughtUp:
 			c.needs(neededAnswer)
-			caughtUp, err = true, e.awaitLog(ctx, arrived, lastTrip)
-		case v == inDoubt || refusedByRows && e.refusedByExpired(sc.targets, via):
+			err = e.awaitLog(ctx, arrived, lastTrip)
+			caughtUp = true
+		case v == inDoubt:
+			return errInDoubt
+		case refusedByRows && e.refusedByExpired(sc.targets, via):
+			// The rows have expired on a node that is down, so nobody knows whether they were spent.
 			return errInDoubt
 		case refusedByRows && !settled && e.mayLackSettlements(c, sc.targets, via):
 			c.needs(neededAnswer)
@@ -104,27 +130,30 @@ func (e *Enforcer) decideLater(ctx context.Context, c *Call, d *Decision, sc *sc
 			if c.growth != nil {
 				c.growth.waited = settled
 			}
-		case v >= refused:
+		case v == refused, v == tooLarge:
 			e.deny(c, d, sc, t, p, v, now)
 			return nil
 		case v == fits && via == viaNothing:
 			return e.grant(c, d, sc, ap, now)
-		case v == fits && via == viaLog:
-			if err = e.reserveInLog(ctx, c, d, sc, ap, now, lastTrip); err != errShort {
+		case v == fits:
+			err = e.reserveInLog(ctx, c, d, sc, ap, now, lastTrip)
+			if err != errShort {
 				return err
 			}
-			caughtUp, err = true, nil
-		case v == short:
+			// The log had too little. The replica has applied that answer, so the next round sees why.
+			caughtUp = true
+			err = nil
+		default:
+			// The budget is short: other nodes have the amount on their leases, and may give it back.
 			c.needs(neededAnswer)
 			if w == nil {
-				if w, err = e.newWaiter(); err != nil {
+				w, err = e.newWaiter()
+				if err != nil {
 					return err
 				}
 				defer e.doneWaiting(w)
 			}
 			err = e.await(ctx, sc, t, w, via, until)
-		default: // another call has taken the room just now
-			err = e.giveUp(lastTrip)
 		}
 		if err != nil {
 			return err
@@ -132,10 +161,15 @@ func (e *Enforcer) decideLater(ctx context.Context, c *Call, d *Decision, sc *sc
 		if sc.outdated(e, ap) {
 			return errOutdated
 		}
-		now = c.periodsAt(e.now()) // the call's periods, and the life of its reservation, are those of its decision
+		// The call's periods, and the life of its reservation, count from its decision and not from its arrival.
+		now = c.periodsAt(e.now())
 		sc.place(e, now)
-		if !sc.creditsExpired(e.now()) && !e.needsRow(c, sc.targets, now) && sc.fit(e, c.ReserveTTL > 0) {
-			return e.grant(c, d, sc, ap, now)
+		mayUseLeases := !sc.creditsExpired(e.now()) && !e.needsRow(c, sc.targets, now)
+		if mayUseLeases {
+			covered := sc.fit(e, c.ReserveTTL > 0)
+			if covered {
+				return e.grant(c, d, sc, ap, now)
+			}
 		}
 	}
 }
@@ -146,11 +180,23 @@ func (e *Enforcer) decideLater(ctx context.Context, c *Call, d *Decision, sc *sc
 func (sc *scratch) fit(e *Enforcer, reserve bool) bool {
 	for i := range sc.targets {
 		t := &sc.targets[i]
-		if kind := t.slot.Kind(); t.amount > 0 && (kind == room.Tight || kind == room.Leased && t.slot.Avail() < t.amount) {
+		if t.amount <= 0 {
+			continue
+		}
+		switch t.slot.Kind() {
+		case room.Tight:
+			// The lease is on its way back, and only the log grants what is left.
 			return false
+		case room.Leased:
+			if t.slot.Avail() < t.amount {
+				return false
+			}
 		}
 	}
-	return !reserve || sc.take(e)
+	if !reserve {
+		return true
+	}
+	return sc.take(e)
 }
 
 // take sets aside every target on this node's leases, all or none.
@@ -165,7 +211,9 @@ func (sc *scratch) take(e *Enforcer) bool {
 			sc.undo(e)
 			return false
 		}
-		if t.taken = taken; left < t.slot.low.Load() {
+		t.taken = taken
+		// The agent asks the leader for more before the lease runs out.
+		if left < t.slot.low.Load() {
 			e.agent.attend(t.slot)
 		}
 		if !t.slot.active.Load() {
@@ -179,7 +227,9 @@ func (sc *scratch) take(e *Enforcer) bool {
 func (sc *scratch) undo(e *Enforcer) {
 	for i := range sc.targets {
 		t := &sc.targets[i]
-		if t.slot.Undo(&t.taken); t.slot.watched.Load() {
+		t.slot.Undo(&t.taken)
+		// Other checks may be waiting for the amount.
+		if t.slot.watched.Load() {
 			e.stir(t.slot)
 		}
 	}

@@ -20,15 +20,21 @@ func (d *Decision) Reset() {
 	remaining, warnings, chain, derived := d.Remaining[:0], d.Warnings[:0], d.Chain[:0], d.Derived[:0]
 	guardrails, observed, unknown := d.Guardrails[:0], d.ObservedGuardrails[:0], d.UnknownEntities[:0]
 	*d = Decision{} // in place; a literal with fields would be built on the stack and copied
-	d.Remaining, d.Warnings, d.Chain, d.Derived = remaining, warnings, chain, derived
-	d.Guardrails, d.ObservedGuardrails, d.UnknownEntities = guardrails, observed, unknown
+	d.Remaining = remaining
+	d.Warnings = warnings
+	d.Chain = chain
+	d.Derived = derived
+	d.Guardrails = guardrails
+	d.ObservedGuardrails = observed
+	d.UnknownEntities = unknown
 }
 
 // fill completes a granted decision with what remains, the soft limits that are exceeded, and the
 // chain if the caller wants an explanation.
 func (e *Enforcer) fill(c *Call, d *Decision, sc *scratch) {
 	d.Allowed, d.Priced, d.CostlyReasoning = true, sc.priced, sc.costly
-	d.Ample, d.Padded = c.headroom == ampleCalls, c.padding > 0
+	d.Ample = c.headroom == maxHeadroomCalls
+	d.Padded = c.padding > 0
 	if c.gathers {
 		d.Headroom = c.headroom
 	}
@@ -80,7 +86,8 @@ func (e *Enforcer) observeBudget(c *Call, sc *scratch, t *target) {
 	if amount > row.Limit {
 		code = CodeExceedsLimit
 	}
-	e.observed(c, sc, Refusal{Code: code, Policy: row.Assignment.Policy, BoundTo: row.Assignment.Entity, DeniedBy: row.denied(amount)})
+	refusal := Refusal{Code: code, Policy: row.Assignment.Policy, BoundTo: row.Assignment.Entity, DeniedBy: row.denied(amount)}
+	e.observed(c, sc, refusal)
 }
 
 // exceeds reports whether a soft limit is exceeded, by this call or before it.
@@ -179,7 +186,9 @@ func (t *target) showPlanPeriod(e *Enforcer, r *Row) {
 		return
 	}
 	r.Assignment = new(*r.Assignment)
-	r.Assignment.Cadence, r.Start, r.End = s.Cadence, s.Start, s.End
+	r.Assignment.Cadence = s.Cadence
+	r.Start = s.Start
+	r.End = s.End
 	r.Limit = s.Limit()
 	r.Raised = 0
 	r.Used = s.Used

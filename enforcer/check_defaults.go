@@ -114,7 +114,7 @@ func (l *lackingDefaults) add(it *IngestItem, behind []fsm.Spender) {
 // resolveAgain resolves events again once their spenders have their defaults. Where that takes too long
 // they become early events, which are acknowledged now and charged later.
 func (e *Enforcer) resolveAgain(ctx context.Context, l *lackingDefaults) {
-	applied := len(l.items) > 0 && e.heardLately() && e.awaitDefaultsOf(ctx, l.spenders)
+	applied := len(l.items) > 0 && e.hasLeaderContact() && e.awaitDefaultsOf(ctx, l.spenders)
 	for _, it := range l.items {
 		if it.early = true; !applied {
 			continue

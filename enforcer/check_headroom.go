@@ -12,8 +12,8 @@ import (
 //   - With the most, the budgets are ample, and a stream reserves ahead. It gives the excess back when they no longer are
 //     (reservation_shrink.go). That takes seconds, so the excess has to be too small to matter.
 const (
-	// ampleCalls is the most headroom that is counted.
-	ampleCalls = 1_000
+	// maxHeadroomCalls is the most headroom that is counted.
+	maxHeadroomCalls = 1_000
 	// farTurns is how many times all that is reserved of a budget must be left. Running calls use about what they have
 	// reserved, so the budget outlasts this call many times, however many run beside it.
 	farTurns = 10
@@ -29,7 +29,7 @@ func (sc *scratch) headroom(now int64) int64 {
 			}
 		}
 	}
-	calls := int64(ampleCalls)
+	calls := int64(maxHeadroomCalls)
 	for i := range sc.targets {
 		t := &sc.targets[i]
 		calls = min(calls, t.slot.headroom(t.amount, now))
@@ -40,14 +40,14 @@ func (sc *scratch) headroom(now int64) int64 {
 // headroom returns a budget's headroom for calls that reserve an amount. It needs no lock.
 func (s *slot) headroom(amount, now int64) int64 {
 	if s.Kind() == room.Unlimited {
-		return ampleCalls
+		return maxHeadroomCalls
 	}
 	left := s.Remaining()
 	isFar := left/farTurns >= max(s.reservedAnywhere(), amount, 1)
-	if !isFar || s.Kind() == room.Tight || s.CreditsExpired(now+ampleBeforeExpiry) {
+	if !isFar || s.Kind() == room.Tight || s.CreditsExpired(now+headroomBeforeExpiry) {
 		return 0
 	}
-	return min(left/max(amount, 1), ampleCalls)
+	return min(left/max(amount, 1), maxHeadroomCalls)
 }
 
 // reservedAnywhere returns what is reserved of a budget, as far as this node knows. It needs no lock.

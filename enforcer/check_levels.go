@@ -38,58 +38,81 @@ func (l *level) forget() {
 // what planItem caches. The fields that every call reads come last, because the items of most
 // levels follow them in memory.
 type compiled struct {
-	id          string
-	kind        string // the entity's type
-	parent      string
-	ready       uint64 // the index that the slots must have reached, or behind; see check_defaults.go
-	pools       []*pool
-	idleFrom    int64                    // of a subject's value; see fsm.Value
-	up          *level                   // nil: this is the root
-	above       atomic.Pointer[compiled] // the present form of up when it was last looked at
-	stale       atomic.Bool
+	// id, kind and parent are the entity's id, its type and its parent's id.
+	id     string
+	kind   string
+	parent string
+	// ready is the log index that the slots must have reached before a call is decided here. It is the constant
+	// behind while the entity's default budgets are still to be applied; see check_defaults.go.
+	ready uint64
+	// pools has one entry for each subject, such as the end user, whose values have budgets at this entity.
+	pools []*pool
+	// idleFrom is when a subject's value, such as an end user, must have its defaults applied again; see fsm.Value.
+	idleFrom int64
+	// up is the parent's level. It is nil at the account's root.
+	up *level
+	// above caches the compiled form of up. The cached form is valid until it is marked stale.
+	above atomic.Pointer[compiled]
+	// stale is set once a newer form has replaced this one.
+	stale atomic.Bool
+	// provisioned is false for a name that a call has used although no such entity exists.
 	provisioned bool
-	defaulted   bool   // ready or pools is set
-	costs       bool   // a budget may follow cost: it is in dollars, or in a capability that can be derived from them
-	endUser     bool   // it is a value of that subject
-	guard       *guard // nil: nothing but budgets refuses a call here
-	items       []planItem
+	// defaulted is set if ready or pools is set, so that most calls need to look at neither.
+	defaulted bool
+	// costs is set if a budget here is in dollars, or in a capability that can be derived from dollars.
+	costs bool
+	// endUser is set if the level is that of an end user, and not of an entity.
+	endUser bool
+	// guard has the entity's key, policies and archived state. It is nil if only budgets can refuse a call here.
+	guard *guard
+	// items has the entity's assignments.
+	items []planItem
 }
 
-// newCompiled makes a level with room for n items. If they are few, they lie next to it in memory.
+// newCompiled makes a level with space for n items. If they are few, they lie next to it in memory.
 func newCompiled(n int) *compiled {
 	switch n {
 	case 0:
 		return new(compiled)
 	case 1:
-		room := new(struct {
+		block := new(struct {
 			compiled
 			items [1]planItem
 		})
-		room.compiled.items = room.items[:]
-		return &room.compiled
+		block.compiled.items = block.items[:]
+		return &block.compiled
 	case 2:
-		room := new(struct {
+		block := new(struct {
 			compiled
 			items [2]planItem
 		})
-		room.compiled.items = room.items[:]
-		return &room.compiled
+		block.compiled.items = block.items[:]
+		return &block.compiled
 	}
 	return &compiled{items: make([]planItem, n)}
 }
 
 // planItem is one assignment of an entity.
 type planItem struct {
-	meter    meter
-	terms    *fsm.Terms
-	unit     uint32
-	observed bool                           // it belongs to a policy that only observes
-	scoped   bool                           // it applies only if the call's chain has every id of its scope
-	carries  bool                           // its periods carry over what they have left
-	listed   bool                           // it applies only to some models
-	rest     bool                           // it applies only to calls without an allocation from its pool
-	succeeds bool                           // it has replaced a budget of another billing day
-	shown    atomic.Pointer[fsm.Assignment] // cached once a decision has shown it
+	// meter leads to the slot of the assignment's present period.
+	meter meter
+	terms *fsm.Terms
+	// unit is the number of the assignment's capability; see units.
+	unit uint32
+	// observed is set if the assignment belongs to a policy that only observes, so that it refuses nothing.
+	observed bool
+	// scoped is set if the assignment applies only to calls whose chain has every id of its scope.
+	scoped bool
+	// carries is set if each period carries what it has left over into the next.
+	carries bool
+	// listed is set if the assignment applies only to the models that it lists.
+	listed bool
+	// rest is set if the assignment is the unallocated part of a pool. Only calls without an allocation charge it.
+	rest bool
+	// succeeds is set if the assignment has replaced one with another billing day; see lease_successor.go.
+	succeeds bool
+	// shown caches the whole assignment once a decision has included it.
+	shown atomic.Pointer[fsm.Assignment]
 }
 
 // refuses reports whether the budget can refuse a call.
@@ -99,12 +122,17 @@ func (it *planItem) refuses() bool {
 
 // catalog is the compiled configuration, account by account.
 type catalog struct {
-	accounts      *lookup[accountRef]
-	keys          *lookup[keyRef]   // by the digest of their secret
-	policies      *lookup[rulesRef] // by account and policy
-	unprovisioned atomic.Int64      // number of unprovisioned names, over all accounts
-	gone          atomic.Int64      // number of entities removed since the catalog began
-	loginTokens   atomic.Int64      // number of keys' secrets that are access tokens of logins
+	accounts *lookup[accountRef]
+	// keys finds an API key by the digest of its secret.
+	keys *lookup[keyRef]
+	// policies finds a policy's rules by its account and its id.
+	policies *lookup[rulesRef]
+	// unprovisioned counts the names without an entity that are cached, over all accounts.
+	unprovisioned atomic.Int64
+	// gone counts the entities that were removed since the catalog began.
+	gone atomic.Int64
+	// loginTokens counts the cached secrets that are access tokens of logins.
+	loginTokens atomic.Int64
 }
 
 // accountRef leads to the present plans of an account. It is nil after a change of the account
@@ -113,17 +141,23 @@ type accountRef struct{ now atomic.Pointer[accountPlans] }
 
 // accountPlans are the levels of one account. The replica bounds the number of entities that exist.
 type accountPlans struct {
-	id            string
-	frozen        bool
-	pseudonyms    bool           // it has them, or had them once
-	levels        *lookup[level] // entities that exist
-	pools         *lookup[pool]  // by entity and subject
-	unprovisioned *lookup[level] // names that calls have used although no such entity exists
+	id     string
+	frozen bool
+	// pseudonyms is set if the account stores names as pseudonyms, or once did.
+	pseudonyms bool
+	// levels has the entities that exist, by id.
+	levels *lookup[level]
+	// pools has the levels of subjects' values, by entity and subject.
+	pools *lookup[pool]
+	// unprovisioned has the names that calls have used although no such entity exists.
+	unprovisioned *lookup[level]
 
-	refusesUnknown bool // see fsm.Account.RefuseUnknownEntities
+	// refusesUnknown is fsm.Account.RefuseUnknownEntities.
+	refusesUnknown bool
 
-	stopped   map[string]bool     // see people.State.StoppedNames; never changed
-	addresses map[string][]string // see people.State.ChangedAddresses; never changed
+	// stopped and addresses are people.State.StoppedNames and ChangedAddresses. Neither map is ever changed.
+	stopped   map[string]bool
+	addresses map[string][]string
 }
 
 // maxUnprovisioned bounds the names that are kept although no such entity exists. Beyond it, a new
@@ -177,11 +211,19 @@ func (e *Enforcer) account(c *catalog, id []byte) *accountPlans {
 		if a == nil {
 			return
 		}
-		p = &accountPlans{id: a.ID, frozen: a.Frozen, pseudonyms: a.Pseudonyms != nil, levels: newLookup[level](), unprovisioned: newLookup[level](), pools: newLookup[pool]()}
-		p.refusesUnknown = a.RefuseUnknownEntities
-		p.stopped = people.Of(v).StoppedNames(a.ID)
-		p.addresses = people.Of(v).ChangedAddresses(a.ID)
-		// Stored under the view, so the forget that follows a later change cannot come first.
+		p = &accountPlans{
+			id:             a.ID,
+			frozen:         a.Frozen,
+			pseudonyms:     a.Pseudonyms != nil,
+			levels:         newLookup[level](),
+			pools:          newLookup[pool](),
+			unprovisioned:  newLookup[level](),
+			refusesUnknown: a.RefuseUnknownEntities,
+			stopped:        people.Of(v).StoppedNames(a.ID),
+			addresses:      people.Of(v).ChangedAddresses(a.ID),
+		}
+		// The plans are stored while the view keeps the state from changing. Otherwise the forget that follows
+		// a change could run first, and these outdated plans would stay.
 		if ref == nil {
 			ref = c.accounts.put(a.ID, nil)
 		}
@@ -211,8 +253,11 @@ func (e *Enforcer) level(c *catalog, ap *accountPlans, entity []byte) *compiled 
 		// A name without an entity stands directly under the root.
 		at = ap.unprovisioned.put(id, nil).set(&compiled{id: id, up: ap.levels.put(ap.id, nil)})
 	})
-	if !at.provisioned && c.unprovisioned.Add(1) > maxUnprovisioned {
-		e.catalog.Store(newCatalog())
+	if !at.provisioned {
+		cached := c.unprovisioned.Add(1)
+		if cached > maxUnprovisioned {
+			e.catalog.Store(newCatalog())
+		}
 	}
 	return at
 }
@@ -239,7 +284,8 @@ func (e *Enforcer) above(ap *accountPlans, below *compiled) *compiled {
 	}
 	id := below.parent
 	if id == "" {
-		id = ap.id // below is a name without an entity
+		// A name without an entity stands directly under the root.
+		id = ap.id
 	}
 	at := e.compiled(ap, below.up, []byte(id))
 	below.above.Store(at)
@@ -250,7 +296,10 @@ func (e *Enforcer) above(ap *accountPlans, below *compiled) *compiled {
 // that follows a later change cannot come first.
 func (e *Enforcer) compile(v *fsm.View, ap *accountPlans, l *level, en *fsm.Entity) *compiled {
 	at := e.compileItems(v, ap, fsm.Spender{Entity: en.ID})
-	at.id, at.provisioned, at.kind, at.parent = en.ID, true, en.Type, en.Parent
+	at.id = en.ID
+	at.provisioned = true
+	at.kind = en.Type
+	at.parent = en.Parent
 	at.guard = e.guardOf(v, e.catalog.Load(), en)
 	if en.Parent != "" {
 		at.up = ap.levels.put(en.Parent, nil)
@@ -271,16 +320,22 @@ func (e *Enforcer) compileItems(v *fsm.View, ap *accountPlans, sp fsm.Spender) *
 	n = 0
 	v.EachAssignment(ap.id, sp, func(num uint64, t *fsm.Terms) {
 		it := &at.items[n]
+		it.meter.num = num
+		it.terms = t
+		it.unit = e.units.number(t.Capability)
+		it.scoped = len(t.Scope) > 0
 		it.listed = len(t.Models) > 0
-		follows := t.Default != "" // ApplyDefaults may just have changed it
 		it.carries = t.Carries()
-		it.meter.num, it.terms, it.unit, it.scoped = num, t, e.units.number(t.Capability), len(t.Scope) > 0
 		it.rest = t.RestOf != 0
 		it.succeeds = len(v.Predecessors(num)) > 0
 		at.costs = at.costs || it.unit >= unitUSD
+		// If the assignment follows a default or a plan, ApplyDefaults may just have changed its limit.
+		// Calls then wait until the slots show the state that this level is compiled from.
+		follows := t.Default != ""
 		if t.Policy != "" {
 			p := access.Of(v).Policy(ap.id, t.Policy)
-			it.observed, follows = p != nil && p.Observe, p != nil && p.Deferred
+			it.observed = p != nil && p.Observe
+			follows = p != nil && p.Deferred
 		}
 		if follows {
 			at.ready = v.Index()
@@ -293,10 +348,13 @@ func (e *Enforcer) compileItems(v *fsm.View, ap *accountPlans, sp fsm.Spender) *
 // units gives each capability a small number, so that a check compares no strings. Capabilities are
 // never deleted, so a number stays valid.
 type units struct {
-	numbers  *lookup[uint32]
-	decimals *lookup[uint8] // of capabilities that were priced
-	next     atomic.Uint32
-	derived  atomic.Pointer[[]derivation] // nil: not read since the catalog changed
+	numbers *lookup[uint32]
+	// decimals caches the number of decimals of each capability that has been priced.
+	decimals *lookup[uint8]
+	// next is the number that the next capability gets.
+	next atomic.Uint32
+	// derived caches the capabilities that are derived from others. It is nil after a change, until it is read again.
+	derived atomic.Pointer[[]derivation]
 }
 
 func newUnits() *units {
@@ -309,7 +367,7 @@ func newUnits() *units {
 	return u
 }
 
-// The numbers of the capabilities that most calls name. Those before unitUSD never follow cost.
+// The numbers of the capabilities that most calls name. Those before unitUSD are never derived from a cost.
 const (
 	unitInput = iota
 	unitOutput
@@ -326,7 +384,8 @@ func (u *units) number(id string) uint32 {
 // unit returns the number of a capability that a caller names. ok is false if there is no such
 // capability.
 func (e *Enforcer) unit(id []byte) (n uint32, ok bool) {
-	switch string(id) { // without a hash
+	// The usual capabilities are found without hashing their names.
+	switch string(id) {
 	case fsm.CapInputTokens:
 		return unitInput, true
 	case fsm.CapOutputTokens:

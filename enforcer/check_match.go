@@ -16,80 +16,134 @@ import (
 
 // target is one matching assignment of a call with the amount it charges.
 type target struct {
-	item   *planItem
-	level  *compiled // the entity that the assignment belongs to
+	item *planItem
+	// level is the entity, or the subject's value, that the assignment belongs to.
+	level *compiled
+	// slot is this node's account of the budget in the call's period. place sets it.
 	slot   *slot
 	amount int64
-	taken  room.Taken
-	use    uint16 // index in scratch.usage of the capability that it charges
+	// taken is the receipt for what the check has set aside of the lease so far.
+	taken room.Taken
+	// use is the index in scratch.usage of the capability that the target charges.
+	use uint16
 
-	reserved bool // its level is one of the reservation that the event settles
-	unknown  bool // the check does not know all that it will charge; see check_unknown.go
+	// reserved is set if the level was part of the reservation that the event settles.
+	reserved bool
+	// unknown is set if the check does not know all that the call will charge; see check_unknown.go.
+	unknown bool
 }
 
-// scratch is the working memory of one decision, pooled.
+// scratch is the working memory of one check, growth or event. It is pooled, so that a check allocates nothing.
 type scratch struct {
-	addresses []string // of the call's member; see accountPlans.knownAs
+	// addresses has the email addresses of the call's member, if they have changed; see accountPlans.knownAs.
+	addresses []string
 
-	usage   []unitAmount
-	path    []*compiled // the chains of all entities that the call names, one after the other
-	named   []int       // where each of these chains begins in path
+	// usage has the call's amounts, one for each capability.
+	usage []unitAmount
+	// path has a chain for each entity that the call names, one after the other. A chain leads up to the root.
+	path []*compiled
+	// named has the index in path at which each chain begins.
+	named []int
+	// targets has the assignments that the call charges. match fills it.
 	targets []target
+	// unknown has the parts of the call whose amounts the check cannot know; see check_unknown.go.
 	unknown []unknownPart
-	seen    map[uint64]struct{} // assignments that are among targets already, for calls with several entities
-	holds   []hold.Placed
-	claims  []rate.Claim // what the call costs of the rate limits in its policies
-	ties    []hold.Tie
-	caller  caller
-	pinned  chain
-	ownCost price.Cost // see candidateCost
-	priced  bool       // see Decision.Priced
-	costly  bool       // see Decision.CostlyReasoning
-	logged  uint64     // index of the entry that has granted the call; 0: the leases have
+	// seen has the assignments that match has visited. It is used only if chains can overlap.
+	seen map[uint64]struct{}
+	// holds is a buffer for what the call's reservation holds of each budget.
+	holds []hold.Placed
+	// claims has what the call costs of the rate limits in its policies.
+	claims []rate.Claim
+	// ties is a buffer for what the call's reservation holds of rate limits.
+	ties []hold.Tie
+	// caller and pinned are buffers for what a reservation keeps of its check, and of its chain.
+	caller caller
+	pinned chain
+	// ownCost is the cost of the call by its own model; see candidateCost.
+	ownCost price.Cost
+	// priced and costly become Decision.Priced and Decision.CostlyReasoning.
+	priced bool
+	costly bool
+	// logged is the index of the log entry that has granted the call. It is 0 if the leases have granted it.
+	logged uint64
 
-	unpadded []unpadded // of targets, if the call is limited; see padOutput
+	// unpadded has the targets' amounts from before padOutput raised them.
+	unpadded []unpadded
 
-	guarded   bool         // some level of path has a guard
-	bound     []*bound     // the policies that the call meets, in the order in which they are asked
-	foreign   []*bound     // those of bound that only a named entity brings; see mayLoosen
-	claimed   []claimed    // whose the claims are
-	watched   []rate.Claim // what the call would cost of the rate limits in policies that only observe
-	watchedBy []claimed    // whose those are
-	facts     policy.Facts // what policies look at, once one does
-	text      []byte       // that facts point into
-	namer     policy.Namer // likewise
-	listNamer policy.Namer // for the models of budgets
-	subject   []byte
+	// guarded is set if some level of path has a guard.
+	guarded bool
+	// bound has the policies that apply to the call, in the order in which they are asked.
+	bound []*bound
+	// foreign has the policies of bound that apply only through an entity that the call names; see mayLoosen.
+	foreign []*bound
+	// claimed says which policy each of the claims belongs to.
+	claimed []claimed
+	// watched and watchedBy are claims and claimed for the policies that only observe.
+	watched   []rate.Claim
+	watchedBy []claimed
+	// facts is what policies know of the call. It is filled when the first policy needs it.
+	facts policy.Facts
+	// text and namer hold the memory that facts points into.
+	text  []byte
+	namer policy.Namer
+	// listNamer works out the names under which a budget may list the call's model.
+	listNamer policy.Namer
+	// subject is a buffer for the subject by which a rate limit counts the call.
+	subject []byte
 
-	namesRefusedBy, namesObservedBy *bound // policies that a name of the call offends; see keepsName
+	// namesRefusedBy is the policy that forbids an entity that the call names. namesObservedBy is a policy that
+	// would forbid it, but only observes. See keepsName.
+	namesRefusedBy, namesObservedBy *bound
 
-	call   *Call         // what is matched, unless event is
-	event  *fsm.Event    // see share
-	lapsed *Call         // whose event on expiry event is; nil: it is another
-	values []*compiled   // the levels of the call's subjects
-	ready  uint64        // the highest compiled.ready of the call's levels
-	behind []fsm.Spender // that need their defaults applied
-	full   string        // why a new value has no place; empty: all have
-	places int           // how many of them are values that would take a place
-	unmet  []string      // capabilities of the budgets that such values would get, if the call was refused before
-	trial  bool          // see Call.asked
-	name   []byte        // a member's or a model's, folded
+	// call is the check that is being matched, unless event is set.
+	call *Call
+	// event is the event that is being matched; see share.
+	event *fsm.Event
+	// lapsed is the call of an expired reservation, if event is that reservation's event on expiry.
+	lapsed *Call
+	// values has the levels of the call's subjects, such as its end user.
+	values []*compiled
+	// ready is the highest compiled.ready of the call's levels.
+	ready uint64
+	// behind lists the entities and values whose default budgets are still to be applied.
+	behind []fsm.Spender
+	// full explains a refusal because a subject has as many values as it may have. It is empty otherwise.
+	full string
+	// places counts the entries of behind that are new values and would count towards that bound.
+	places int
+	// unmet has the capabilities of the budgets that such values would get, if the call was refused before that.
+	unmet []string
+	// trial is set if nobody is making the call; see Call.asked.
+	trial bool
+	// name is a buffer for the name of a member or a model, with its case folded.
+	name []byte
 
-	// Of a growth or an event: what came from its reservation.
-	growth   *growth
+	// The remaining fields say what a growth or an event has taken from its reservation.
+
+	// growth is set if the call is the growth of a reservation.
+	growth *growth
+	// reserved says which levels were part of the reservation.
 	reserved reservedLevels
-	admitted int64 // when the event's call was; 0: it has no reservation
-	keyGone  bool  // a child key of its chain has been removed
-	spared   bool  // see chainSpares
+	// admitted is when the event's call was admitted. It is 0 if the event has no reservation.
+	admitted int64
+	// keyGone is set if a child key in the reservation's chain has been removed since.
+	keyGone bool
+	// exempt is set if the call was admitted without drawing on its end user's credits; see chainExempt.
+	exempt bool
 }
 
+// unitAmount is how much a call uses of one capability.
 type unitAmount struct {
 	unit   uint32
 	amount int64
-	shown  int // 1 + index in Decision.Remaining; 0: no limited assignment seen yet
+	// shown is one more than the capability's index in Decision.Remaining. It is 0 until a budget with a limit is seen.
+	shown int
 
-	ofFeatures bool // it is the price of the check's features, whatever the call costs
-	unstated   bool // the call does not have it; the entry only serves a budget that counts an unknown amount
+	// ofFeatures is set if the amount is the price of the check's features, whatever the call costs.
+	ofFeatures bool
+	// unstated is set if the call does not state the amount. The entry then only serves a budget that counts an
+	// unknown amount.
+	unstated bool
 }
 
 var scratchPool = sync.Pool{New: func() any { return &scratch{seen: make(map[uint64]struct{})} }}
@@ -100,16 +154,42 @@ func getScratch() *scratch { return scratchPool.Get().(*scratch) }
 // overwritten, they keep the levels and slots of one call alive.
 func putScratch(sc *scratch) {
 	clear(sc.seen)
-	sc.logged = 0
-	sc.unknown = sc.unknown[:0]
-	sc.claims, sc.ties, sc.watched, sc.watchedBy = sc.claims[:0], sc.ties[:0], sc.watched[:0], sc.watchedBy[:0]
-	sc.guarded, sc.bound, sc.claimed, sc.facts = false, sc.bound[:0], sc.claimed[:0], policy.Facts{}
 	sc.addresses = nil
-	sc.usage, sc.path, sc.named, sc.targets, sc.holds = sc.usage[:0], sc.path[:0], sc.named[:0], sc.targets[:0], sc.holds[:0]
-	sc.call, sc.event, sc.values, sc.ready, sc.behind, sc.full, sc.trial = nil, nil, sc.values[:0], 0, nil, "", false
-	sc.unmet, sc.places, sc.growth, sc.reserved, sc.keyGone = nil, 0, nil, reservedLevels{}, false
-	sc.admitted, sc.foreign, sc.spared = 0, sc.foreign[:0], false
-	sc.namesRefusedBy, sc.namesObservedBy = nil, nil
+	sc.usage = sc.usage[:0]
+	sc.path = sc.path[:0]
+	sc.named = sc.named[:0]
+	sc.targets = sc.targets[:0]
+	sc.unknown = sc.unknown[:0]
+	sc.holds = sc.holds[:0]
+	sc.claims = sc.claims[:0]
+	sc.ties = sc.ties[:0]
+	sc.logged = 0
+
+	sc.guarded = false
+	sc.bound = sc.bound[:0]
+	sc.foreign = sc.foreign[:0]
+	sc.claimed = sc.claimed[:0]
+	sc.watched = sc.watched[:0]
+	sc.watchedBy = sc.watchedBy[:0]
+	sc.facts = policy.Facts{}
+	sc.namesRefusedBy = nil
+	sc.namesObservedBy = nil
+
+	sc.call = nil
+	sc.event = nil
+	sc.values = sc.values[:0]
+	sc.ready = 0
+	sc.behind = nil
+	sc.full = ""
+	sc.places = 0
+	sc.unmet = nil
+	sc.trial = false
+
+	sc.growth = nil
+	sc.reserved = reservedLevels{}
+	sc.admitted = 0
+	sc.keyGone = false
+	sc.exempt = false
 	scratchPool.Put(sc)
 }
 
@@ -120,7 +200,8 @@ func (sc *scratch) addUsage(e *Enforcer, capability []byte, amount int64) error 
 	}
 	u, ok := e.unit(capability)
 	if !ok && price.UsageOf(capability).Extended() {
-		return nil // built in from Version2 on; until then it has a price, and no budget
+		// The price book knows this usage, but the cluster has no such capability. It has a price, and no budget.
+		return nil
 	}
 	if !ok {
 		return &RequestError{Field: "usage." + string(capability), Message: "is not a defined capability"}
@@ -138,11 +219,13 @@ func (sc *scratch) deriveTokens() error {
 		case unitTokens:
 			return nil
 		case unitInput, unitOutput:
-			sum, derive = saturate.Add(sum, sc.usage[i].amount), true
+			sum = saturate.Add(sum, sc.usage[i].amount)
+			derive = true
 		}
 	}
 	if sum > fsm.MaxAmount {
-		return &RequestError{Field: fieldTokens, Message: fmt.Sprintf("which is input_tokens + output_tokens, must be between 0 and %d", fsm.MaxAmount)}
+		message := fmt.Sprintf("which is input_tokens + output_tokens, must be between 0 and %d", fsm.MaxAmount)
+		return &RequestError{Field: fieldTokens, Message: message}
 	}
 	if derive {
 		sc.usage = append(sc.usage, unitAmount{unit: unitTokens, amount: sum})
@@ -158,8 +241,8 @@ func (sc *scratch) addEntity(e *Enforcer, c *catalog, ap *accountPlans, entity [
 	sc.named = append(sc.named, len(sc.path))
 	at := e.level(c, ap, entity)
 	sc.path = append(sc.path, at)
-	// While a change is being applied, one level may be new and another old. They could lead around
-	// in a circle.
+	// While a change is being applied, one level may be new and another old. Together they could form a
+	// cycle, so the walk is bounded.
 	for range fsm.MaxDepth {
 		if at.up == nil {
 			return
@@ -169,35 +252,48 @@ func (sc *scratch) addEntity(e *Enforcer, c *catalog, ap *accountPlans, entity [
 	}
 }
 
-// match collects the assignments that a call charges, each once, with their amounts. It is the one place that
-// says so, for a check, a growth and an event. A growth gets what the whole grown call needs beyond its holds.
+// The two lists of levels that match goes through. The subjects come first, so that a refusal names the caller's own budget.
+const (
+	subjectLevels = iota
+	entityLevels
+)
+
+// match fills sc.targets with the assignments that a call charges, each once, and with their amounts. Checks, growths
+// and events all use it, so they cannot disagree. A growth gets what the whole grown call needs beyond its holds.
 func (sc *scratch) match(e *Enforcer) (err error) {
+	// With a single chain, no assignment can be met twice.
 	single := len(sc.named) == 1 && !sc.reserved.added
-	for list, levels := range [...][]*compiled{sc.values, sc.path} { // a refusal names the caller's own budget first
+	for list, levels := range [...][]*compiled{subjectLevels: sc.values, entityLevels: sc.path} {
 		for n, at := range levels {
 			for i := range at.items {
 				it := &at.items[i]
+
+				// Does the call use the assignment's capability, by a stated amount or by an unknown one?
 				u := sc.find(it.unit)
-				stated, unknown := u >= 0 && !sc.usage[u].unstated, false
+				stated := u >= 0 && !sc.usage[u].unstated
+				unknown := false
 				if len(sc.unknown) > 0 {
-					if unknown, err = sc.countsUnknown(e, it); err != nil {
+					unknown, err = sc.countsUnknown(e, it)
+					if err != nil {
 						return err
 					}
 				}
 				if !stated && !unknown && !it.listed {
 					continue
 				}
+
+				// Does the assignment apply to this caller?
 				if it.scoped && !sc.inChain(it.terms.Scope) {
 					continue
 				}
-				if at.endUser && sc.sparesCredits(e, it) {
+				if at.endUser && sc.skipsEndUserBudget(e, it) {
 					continue
 				}
 				if it.rest && sc.hasAllocation(at, it.terms) {
 					continue
 				}
 				if !single {
-					if list == 1 && sc.guaranteedToOthers(n, it) {
+					if list == entityLevels && sc.guaranteedToOthers(n, it) {
 						continue
 					}
 					if _, dup := sc.seen[it.meter.num]; dup {
@@ -207,12 +303,16 @@ func (sc *scratch) match(e *Enforcer) (err error) {
 				}
 				reserved := n < sc.reserved.count[list]
 				if reserved && !it.terms.Backfill && e.firstNumber(it) > sc.reserved.newest {
-					continue // it was made while the call ran, and begins empty
+					// The assignment was made while the call ran, and does not count earlier usage.
+					continue
 				}
+
+				// How much does the call charge? An assignment that lists models counts only their share.
 				var amount int64
 				if it.listed {
 					var listed bool
-					if amount, listed, err = sc.share(e, it); err != nil {
+					amount, listed, err = sc.share(e, it)
+					if err != nil {
 						return err
 					}
 					hasAmount := stated || amount > 0
@@ -224,18 +324,24 @@ func (sc *scratch) match(e *Enforcer) (err error) {
 					continue
 				}
 				if u < 0 {
-					u, sc.usage = len(sc.usage), append(sc.usage, unitAmount{unit: it.unit, unstated: !stated})
+					u = len(sc.usage)
+					sc.usage = append(sc.usage, unitAmount{unit: it.unit, unstated: !stated})
 				}
 				if sc.growth != nil {
 					amount = max(0, amount-sc.growth.holdsOf(e, it))
 				}
+
 				if len(sc.targets) == fsm.MaxCallAssignments {
 					return &RequestError{Field: "entities", Message: fmt.Sprintf("more than %d budgets apply", fsm.MaxCallAssignments)}
 				}
-				// Filled in place: to build it on the stack and copy it stalls the processor.
+				// The target is filled in place: to build it on the stack and copy it stalls the processor.
 				sc.targets = append(sc.targets, target{})
 				t := &sc.targets[len(sc.targets)-1]
-				t.item, t.level, t.amount, t.use, t.reserved = it, at, amount, uint16(u), reserved
+				t.item = it
+				t.level = at
+				t.amount = amount
+				t.use = uint16(u)
+				t.reserved = reserved
 				t.unknown = unknown
 			}
 		}
@@ -294,9 +400,9 @@ func (sc *scratch) place(e *Enforcer, at int64) {
 	}
 }
 
-// hasAllocation reports whether one of the call's chains has an allocation from the pool at a level, which the
-// caller may spend. Such a call does not match the pool's rest; see fsm/budget_allocation_guarantee.go. Of the budgets below a
-// pool in one chain, only the highest can be allocated from it.
+// hasAllocation reports whether the caller may spend an allocation from the pool at a level. Such a call does not
+// charge the pool's unallocated rest; see fsm/budget_allocation_guarantee.go. In a chain, only the highest budget below
+// the pool can be allocated from it.
 func (sc *scratch) hasAllocation(pool *compiled, rest *fsm.Terms) bool {
 	allocated := false
 	for n, at := range sc.path {
@@ -306,7 +412,8 @@ func (sc *scratch) hasAllocation(pool *compiled, rest *fsm.Terms) bool {
 		if t := at.dividing(rest); t != nil {
 			allocated = t.Mode == fsm.Allocated && sc.mayLoosen(n)
 		}
-		allocated = allocated && at.up != nil // the next chain begins after the root
+		// The root ends a chain, and the next chain begins without an allocation.
+		allocated = allocated && at.up != nil
 	}
 	return false
 }
@@ -329,7 +436,8 @@ func (sc *scratch) guaranteedToOthers(n int, it *planItem) bool {
 	return false
 }
 
-// dividing returns the terms of the level's budget that is in one tree of pools and allocations with like, or nil.
+// dividing returns the terms of the level's budget that belongs to the same tree of pools and allocations as the
+// budget with the terms like. It returns nil if the level has no such budget.
 func (at *compiled) dividing(like *fsm.Terms) *fsm.Terms {
 	for i := range at.items {
 		if t := at.items[i].terms; t.Divides(like) {

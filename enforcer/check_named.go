@@ -142,18 +142,18 @@ func (e *Enforcer) hasCredits(it *planItem) bool {
 	return s.Budget().Credits != nil
 }
 
-// sparesEndUsers reports whether the call draws on no end user's credits; see fsm/credit_end_user.go.
-func (sc *scratch) sparesEndUsers() bool {
-	if sc.spared || len(sc.owner()) == 0 {
-		return sc.spared
+// exemptsEndUsers reports whether the call draws on no end user's credits; see fsm/credit_end_user.go.
+func (sc *scratch) exemptsEndUsers() bool {
+	if sc.exempt || len(sc.owner()) == 0 {
+		return sc.exempt
 	}
 	enforced, _ := sc.ownNamesPolicies()
 	return enforced != nil
 }
 
-// sparesCredits reports whether the call leaves out a budget of its end user.
-func (sc *scratch) sparesCredits(e *Enforcer, it *planItem) bool {
-	if !sc.sparesEndUsers() {
+// skipsEndUserBudget reports whether the call leaves out a budget of its end user.
+func (sc *scratch) skipsEndUserBudget(e *Enforcer, it *planItem) bool {
+	if !sc.exemptsEndUsers() {
 		return false
 	}
 	s := e.slotAt(&it.meter, it.terms, e.now())

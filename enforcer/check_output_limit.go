@@ -106,8 +106,8 @@ func (sc *scratch) isFar(times, now int64) bool {
 		if !isHard || unit == unitRequests || unit == unitInput {
 			continue
 		}
-		isAmple := t.slot.headroom(saturate.Mul(t.amount, times), now) == ampleCalls
-		if !isAmple || t.slot.Remaining()/farTurnsAtLimit < saturate.Mul(t.slot.reservedAnywhere(), times) {
+		hasFullHeadroom := t.slot.headroom(saturate.Mul(t.amount, times), now) == maxHeadroomCalls
+		if !hasFullHeadroom || t.slot.Remaining()/farTurnsAtLimit < saturate.Mul(t.slot.reservedAnywhere(), times) {
 			return false
 		}
 	}

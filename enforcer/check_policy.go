@@ -102,8 +102,8 @@ func (e *Enforcer) bind(c *catalog, p *access.Policy, to string, per access.Per)
 	return b
 }
 
-// standing returns why an entity of the call's chain refuses every call, or "".
-func (sc *scratch) standing(now int64) Code {
+// chainRefusal returns why an entity of the call's chain refuses every call, or "".
+func (sc *scratch) chainRefusal(now int64) Code {
 	for _, at := range sc.path {
 		g := at.guard
 		if g == nil {

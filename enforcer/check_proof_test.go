@@ -57,7 +57,7 @@ func TestARefusalNeedsAProof(t *testing.T) {
 				if v != want {
 					t.Errorf("judge(%d, route %d) = %d, want %d; proof %+v", c.amount, via, v, want, p)
 				}
-				if v == refused && (p.room >= c.amount || p.recent != c.recent) {
+				if v == refused && (p.room >= c.amount || p.needsCatchUp != c.recent) {
 					t.Errorf("refused %d with the proof %+v", c.amount, p)
 				}
 			}

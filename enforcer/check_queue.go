@@ -24,11 +24,16 @@ import (
 
 // waiter is one waiting check.
 type waiter struct {
-	need    int64
-	via     route
+	// need is the amount that the check needs of the budget in whose queue it waits.
+	need int64
+	via  route
+	// arrived numbers the waiting checks in the order in which they began to wait.
 	arrived uint64
-	woken   chan struct{} // buffered 1
-	told    *slot         // it has woken w because there is room, and others may wait behind w; nil: none has. Under its mu while w is in its queue
+	// woken holds one signal.
+	woken chan struct{}
+	// wokenBy is the slot that has woken the check because there is room. Other checks may wait behind it there.
+	// It is nil until then, and guarded by that slot's mu while the check is in its queue.
+	wokenBy *slot
 	counted []counted
 }
 
@@ -100,14 +105,14 @@ func (q *waitQueue) least() int64 {
 // wakeReady wakes the oldest waiters that fit together into the present room, and every waiter
 // whose verdict has changed. They decide again. mu is held.
 func (s *slot) wakeReady() {
-	var told int64
+	var promised int64
 	for _, w := range s.queue.waiters {
 		switch v, _ := s.judge(w.need, w.via); {
 		case v == short:
 		case v == fits && w.via != viaNothing && w.need <= s.pool(w.via):
-			if told+w.need <= s.pool(w.via) {
-				told += w.need
-				w.told = s
+			if promised+w.need <= s.pool(w.via) {
+				promised += w.need
+				w.wokenBy = s
 				w.wake()
 			}
 		default:
@@ -124,7 +129,7 @@ func (e *Enforcer) newWaiter() (*waiter, error) {
 		e.waiting.Add(-1)
 		return nil, errCrowded
 	}
-	return &waiter{arrived: e.arrivals.Add(1), woken: make(chan struct{}, 1)}, nil
+	return &waiter{arrived: e.waiterSeq.Add(1), woken: make(chan struct{}, 1)}, nil
 }
 
 // count adds a need to a slot's needed, once, until doneWaiting takes it back.
@@ -143,11 +148,11 @@ func (w *waiter) count(s *slot, need int64) {
 
 // passOn lets the slot that had room for w judge those behind w again: w has taken it, or does not.
 func (w *waiter) passOn() {
-	s := w.told
+	s := w.wokenBy
 	if s == nil {
 		return
 	}
-	w.told = nil
+	w.wokenBy = nil
 	s.mu.Lock()
 	s.wakeReady()
 	s.mu.Unlock()

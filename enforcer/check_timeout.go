@@ -87,14 +87,14 @@ func (e *Enforcer) tripWait(c *Call) time.Duration {
 	return max(e.wait(c), afar(e.peers, leastTrip))
 }
 
-// heardLately reports whether a leader has answered lately.
-func (e *Enforcer) heardLately() bool {
+// hasLeaderContact reports whether a leader has answered lately.
+func (e *Enforcer) hasLeaderContact() bool {
 	return time.Since(e.peers.HeardLeader()) <= afar(e.peers, leaderSilence)
 }
 
 // unlessLeaderless returns the error of a wait in vain, or errLeaderless if that is the cause. Clients fail open only for that.
 func (e *Enforcer) unlessLeaderless(err error) error {
-	if !e.heardLately() {
+	if !e.hasLeaderContact() {
 		return errLeaderless
 	}
 	return err
@@ -119,7 +119,7 @@ func (e *Enforcer) giveUp(until time.Time) error {
 		return errDraining
 	case now.Before(until) && !stale:
 		return nil
-	case !e.heardLately():
+	case !e.hasLeaderContact():
 		return errLeaderless
 	case stale:
 		return errStale
@@ -132,7 +132,7 @@ func isTimeout(err error) bool { return err == errUndecided || err == errLeaderl
 
 // awaitLeader waits through an election. Errors: those of giveUp, errCrowded, and the context's.
 func (e *Enforcer) awaitLeader(ctx context.Context, until time.Time) error {
-	if err := e.giveUp(until); err != nil || e.heardLately() {
+	if err := e.giveUp(until); err != nil || e.hasLeaderContact() {
 		return err
 	}
 	defer e.waiting.Add(-1)
@@ -140,7 +140,7 @@ func (e *Enforcer) awaitLeader(ctx context.Context, until time.Time) error {
 		return errCrowded
 	}
 	for pause.For(ctx, min(leaderPoll, time.Until(until))) {
-		if err := e.giveUp(until); err != nil || e.heardLately() {
+		if err := e.giveUp(until); err != nil || e.hasLeaderContact() {
 			return err
 		}
 	}

@@ -34,7 +34,9 @@ func (sc *scratch) warnOfUnprovisioned(d *Decision) {
 }
 
 // refuseUnprovisioned refuses a check that names no existing entity. Errors: errOutdated, and those of awaitLog.
-func (e *Enforcer) refuseUnprovisioned(ctx context.Context, c *Call, d *Decision, sc *scratch, ap *accountPlans, at time.Time) error {
+func (e *Enforcer) refuseUnprovisioned(
+	ctx context.Context, c *Call, d *Decision, sc *scratch, ap *accountPlans, at time.Time,
+) error {
 	c.needs(neededAnswer)
 	if err := e.awaitLog(ctx, at, at.Add(e.tripWait(c))); err != nil {
 		return err

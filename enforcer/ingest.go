@@ -41,6 +41,8 @@ func (e *Enforcer) Ingest(ctx context.Context, items []IngestItem, quorum bool) 
 	return nil
 }
 
+// acceptItems takes a place in the backlog, finds what each event charges, and has each event recorded: by the node
+// that made its reservation if that answers, and otherwise here.
 func (e *Enforcer) acceptItems(ctx context.Context, items []IngestItem, quorum bool) error {
 	if err := e.mayIngest(); err != nil {
 		return err
@@ -54,7 +56,8 @@ func (e *Enforcer) acceptItems(ctx context.Context, items []IngestItem, quorum b
 		return err
 	}
 	events, _ := shareOf(items)
-	e.ship.keep(admitted, events) // rejected events are no backlog, however long the others wait
+	// Rejected events give up their places in the backlog at once, however long the others wait.
+	e.ship.keep(admitted, events)
 	local, away := e.byOrigin(items)
 	var sends sync.WaitGroup
 	for node, group := range away {
@@ -65,6 +68,7 @@ func (e *Enforcer) acceptItems(ctx context.Context, items []IngestItem, quorum b
 	if err != nil {
 		return err
 	}
+	// back collects the events for which their origins gave no answer.
 	var back []*IngestItem
 	for _, group := range away {
 		for _, it := range group {
@@ -105,16 +109,26 @@ func shareOf(items []IngestItem) (events int, share float64) {
 // openShipper opens this node's outbox. It sends nothing before its run.
 func (e *Enforcer) openShipper() (*shipper, error) {
 	return openShipper(shipConfig{
-		log: e.log, fs: e.c.FS, dir: e.c.FS.PathJoin(e.c.DataDir, outboxDir), node: e.c.Node, peers: e.peers,
-		boot: e.part, begun: e.begun.Load, catchUpTo: e.catchUpTo,
-		draw: e.chargeEarly, applyDefaults: e.awaitDefaultsOf, knownAs: e.knownAs, refused: e.refusedUnheard,
-		index: func() uint64 { index, _ := e.m.Applied(); return index },
+		log:           e.log,
+		fs:            e.c.FS,
+		dir:           e.c.FS.PathJoin(e.c.DataDir, outboxDir),
+		node:          e.c.Node,
+		peers:         e.peers,
+		boot:          e.part,
+		begun:         e.begun.Load,
+		catchUpTo:     e.catchUpTo,
+		draw:          e.chargeEarly,
+		applyDefaults: e.awaitDefaultsOf,
+		knownAs:       e.knownAs,
+		refused:       e.refusedUnheard,
+		index:         func() uint64 { index, _ := e.m.Applied(); return index },
 	})
 }
 
 // knownAs looks an event up in the replica's ledger: Duplicate, IDConflict, or 0 if its id is new.
 func (e *Enforcer) knownAs(ev *fsm.Event) (fsm.EventOutcome, error) {
-	switch hash, _, known, err := e.m.Event(ev.Account, ev.ID); {
+	hash, _, known, err := e.m.Event(ev.Account, ev.ID)
+	switch {
 	case err != nil || !known:
 		return 0, err
 	case !fsm.SameBody(hash, ev.Hash):
@@ -139,10 +153,11 @@ func (e *Enforcer) mayIngest() error {
 }
 
 // resolveItems finds what each event charges, and rejects events that name something unknown. A
-// node that is not fresh rejects none for that, because it may not have heard of the thing yet.
+// node that is not fresh rejects none for that, because its replica may lack the thing so far.
 // The origin of a reservation may be ahead even of a fresh node, which therefore catches up first.
 func (e *Enforcer) resolveItems(ctx context.Context, items []IngestItem) error {
-	upToDate, caughtUp := e.upToDate(), false
+	upToDate := e.upToDate()
+	caughtUp := false
 	var lacking lackingDefaults
 	for i := range items {
 		it := &items[i]
@@ -154,9 +169,11 @@ func (e *Enforcer) resolveItems(ctx context.Context, items []IngestItem) error {
 			it.Event.SetTime(it.Event.At, false)
 		}
 		it.early = !upToDate && !e.knowsCall(it.Event)
+		// behind lists the entities and values of the event whose default budgets are still to be applied.
 		behind, err := e.resolve(it.Event)
 		if err != nil && !caughtUp && e.decidedElsewhere(it.Event) {
-			if caughtUp = e.catchUpTo(ctx, time.Now()); !caughtUp {
+			caughtUp = e.catchUpTo(ctx, time.Now())
+			if !caughtUp {
 				return fmt.Errorf("%w: this node cannot catch up with the one that made the reservation", ErrUnavailable)
 			}
 			it.Event.Unprice()
@@ -174,7 +191,9 @@ func (e *Enforcer) resolveItems(ctx context.Context, items []IngestItem) error {
 			}
 			it.rejectResolve(err)
 		} else if len(behind) > 0 && e.mayBeKnown(it.Event) {
-			it.early = true // only if it is new may it make a budget, which could bring back an erased name
+			// The event may be a duplicate. It must not make a default budget before that is known, because the
+			// budget could bring back a name that was erased.
+			it.early = true
 		} else if !it.early {
 			lacking.add(it, behind)
 		}
@@ -183,25 +202,27 @@ func (e *Enforcer) resolveItems(ctx context.Context, items []IngestItem) error {
 	return nil
 }
 
+// rejectResolve rejects an item with the code that fits an error of resolve.
 func (it *IngestItem) rejectResolve(err error) {
-	var bad *RequestError
+	bad, isBad := errors.AsType[*RequestError](err)
 	switch {
 	case errors.Is(err, ErrAccountNotFound):
 		it.Reject(RejectNoAccount, "account %s does not exist", it.Event.Account)
-	case errors.As(err, &bad) && bad.Field == "entities":
+	case isBad && bad.Field == "entities":
 		it.Reject(RejectEntities, "%s %s", bad.Field, bad.Message)
-	case errors.As(err, &bad) && bad.Field == fieldAt:
+	case isBad && bad.Field == fieldAt:
 		it.Reject(RejectTime, "%s %s", bad.Field, bad.Message)
-	case errors.As(err, &bad) && (bad.Field == fieldTokens || bad.Field == fieldUSD):
+	case isBad && bad.Field == fieldTokens, isBad && bad.Field == fieldUSD:
 		it.Reject(RejectAmount, "%s %s", bad.Field, bad.Message)
-	case errors.As(err, &bad):
+	case isBad:
 		it.Reject(RejectCapability, "%s %s", bad.Field, bad.Message)
 	default:
 		it.Reject(RejectEntities, "%v", err)
 	}
 }
 
-// byOrigin separates the events whose reservation was made by another node that is to accept them.
+// byOrigin separates the events that this node records from those that it forwards. The origin of a reservation is
+// the node that made it. Rejected items are in neither result.
 func (e *Enforcer) byOrigin(items []IngestItem) (local []*IngestItem, away map[fsm.NodeNum][]*IngestItem) {
 	for i := range items {
 		it := &items[i]
@@ -209,7 +230,8 @@ func (e *Enforcer) byOrigin(items []IngestItem) (local []*IngestItem, away map[f
 			continue
 		}
 		id, ok := namedReservation(it.Event)
-		if node, self := e.originOf(id); ok && !self && e.needsOrigin(id, it.Event) && !e.ship.has(it.Event) {
+		node, self := e.originOf(id)
+		if ok && !self && e.needsOrigin(id, it.Event) && !e.ship.has(it.Event) {
 			if away == nil {
 				away = make(map[fsm.NodeNum][]*IngestItem)
 			}
@@ -241,7 +263,9 @@ func (e *Enforcer) forward(ctx context.Context, node fsm.NodeNum, group []*Inges
 	for i, it := range group {
 		req.Events[i] = *it.Event
 		req.Events[i].Charges = nil
-		if p := it.Event.Pricing; it.early || p != nil && p.Unpriced { // the origin may know a price that this node does not
+		// The origin may know a price that this node does not.
+		unpriced := it.Event.Pricing != nil && it.Event.Pricing.Unpriced
+		if it.early || unpriced {
 			req.Events[i].Unprice()
 		}
 	}
@@ -263,7 +287,8 @@ func (e *Enforcer) forward(ctx context.Context, node fsm.NodeNum, group []*Inges
 
 // settle notes the outcome of an accepted event.
 func (it *IngestItem) settle(outcome fsm.EventOutcome, quorum bool) {
-	it.Outcome, it.Quorum = outcome, quorum
+	it.Outcome = outcome
+	it.Quorum = quorum
 	if code, detail := refusal(it.Event, outcome); code != "" {
 		it.Reject(code, "%s", detail)
 	}
@@ -275,7 +300,8 @@ func refusal(ev *fsm.Event, outcome fsm.EventOutcome) (code, detail string) {
 	case fsm.IDConflict:
 		return RejectConflict, fmt.Sprintf("id %s was already used for a different event", ev.ID)
 	case fsm.TooOld:
-		return RejectTime, "at is in a period that retention has dropped, or whose ledger lines are lost: the event may already have been charged"
+		return RejectTime, "at is in a period that retention has dropped, or whose ledger lines are lost: " +
+			"the event may already have been charged"
 	case fsm.Dropped:
 		return RejectNoAccount, fmt.Sprintf("account %s does not exist, or was deleted", ev.Account)
 	}
@@ -284,12 +310,16 @@ func refusal(ev *fsm.Event, outcome fsm.EventOutcome) (code, detail string) {
 
 // recording is one item on its way through record.
 type recording struct {
-	it   *IngestItem
-	sh   *shipment
-	mine bool // this call has claimed the id; false: another call has, or an earlier item of this one
+	it *IngestItem
+	// sh is the shipment that has claimed the event's id on this node.
+	sh *shipment
+	// mine is set if this item has claimed the id. Otherwise another request has, or an earlier item of this request.
+	mine bool
 
-	conflict bool // the id is taken by an event with another body
-	repeated bool // that event came in the same request
+	// conflict is set if the event that has claimed the id has a different body.
+	conflict bool
+	// repeated is set if the event that has claimed the id came in the same request.
+	repeated bool
 }
 
 // record accepts events on this node. Each id is claimed and looked up in the ledger, the event is
@@ -299,13 +329,19 @@ func (e *Enforcer) record(ctx context.Context, items []*IngestItem, admitted *ad
 	if len(items) == 0 {
 		return nil
 	}
-	batch, began := &shipBatch{stored: make(chan struct{}), admission: admitted}, time.Now()
-	limited, stopping := e.limitedSettlements(items), e.stoppingOrigins(items)
+	batch := &shipBatch{stored: make(chan struct{}), admission: admitted}
+	began := time.Now()
+	limited := e.limitedSettlements(items)
+	stopping := e.stoppingOrigins(items)
+
+	// Claim the ids and store the new events. If that fails, give the ids up, so that a retry can claim them.
 	recs, err := e.claim(items, batch)
+	// outage is set if an event has to be sent again, because the sealed ledger could not be searched for its id.
 	var outage error
 	if err == nil {
 		outage = e.unclaimSealed(recs)
-		err = e.storeClaimed(recs, quorum && outage == nil && e.maySkipOutbox())
+		skipsOutbox := quorum && outage == nil && e.maySkipOutbox()
+		err = e.storeClaimed(recs, skipsOutbox)
 	}
 	if err != nil {
 		for _, r := range recs {
@@ -319,7 +355,8 @@ func (e *Enforcer) record(ctx context.Context, items []*IngestItem, admitted *ad
 	if batch.err != nil {
 		return batch.err
 	}
-	// An event that another call has claimed is acknowledged only once that call has stored it.
+
+	// An event that another request has claimed is acknowledged only once that request has stored it.
 	for _, r := range recs {
 		if !r.mine && r.sh.batch != nil && r.sh.batch != batch {
 			select {
@@ -332,12 +369,16 @@ func (e *Enforcer) record(ctx context.Context, items []*IngestItem, admitted *ad
 			}
 		}
 	}
+
+	// Free the calls' permits of concurrency limits. Only the log frees a permit of a node that has stopped.
 	e.returnPermits(limited)
-	freesByLog := len(stopping) > 0 && e.mayReachLog() // only the log frees a permit of a node that has stopped
+	freesByLog := len(stopping) > 0 && e.mayReachLog()
 	if quorum || freesByLog {
 		e.awaitQuorum(ctx, recs)
 	}
 	e.awaitStopped(ctx, stopping...)
+
+	// An event that has skipped the outbox, and is not in the log by now, is written before it is acknowledged.
 	if err := e.ship.secure(recs); err != nil {
 		return err
 	}
@@ -360,7 +401,12 @@ func (e *Enforcer) claim(items []*IngestItem, batch *shipBatch) (recs []recordin
 		}
 		mine, other := e.ship.claim(it.Event, batch)
 		if other != nil {
-			recs = append(recs, recording{it: it, sh: other, conflict: !fsm.SameBody(other.ev.Hash, it.Event.Hash), repeated: other.batch == batch})
+			recs = append(recs, recording{
+				it:       it,
+				sh:       other,
+				conflict: !fsm.SameBody(other.ev.Hash, it.Event.Hash),
+				repeated: other.batch == batch,
+			})
 			continue
 		}
 		recs = append(recs, recording{it: it, sh: mine, mine: true})
@@ -375,13 +421,17 @@ func (e *Enforcer) claim(items []*IngestItem, batch *shipBatch) (recs []recordin
 	return recs, nil
 }
 
-// isOnlyEstimated reports whether an event is uncertain only because its usage was estimated. Every abandoned stream is,
-// and no price or setting would mend it.
+// isOnlyEstimated reports whether an event is uncertain only because its usage was estimated. That is true of every
+// abandoned stream, and no price or setting would fix it, so such events are counted apart.
 func isOnlyEstimated(ev *fsm.Event) bool {
-	return ev.Billing != nil && len(ev.Billing.Uncertain) == 1 && ev.Billing.Uncertain[0] == "usage.estimated" && (ev.Pricing == nil || len(ev.Pricing.Doubts) == 0)
+	if ev.Billing == nil || len(ev.Billing.Uncertain) != 1 || ev.Billing.Uncertain[0] != "usage.estimated" {
+		return false
+	}
+	return ev.Pricing == nil || len(ev.Pricing.Doubts) == 0
 }
 
-// storeClaimed makes the claimed events pending, and then durable unless they may stay unwritten.
+// storeClaimed counts the claimed events against this node's room, and writes them to the outbox. With unwritten, it
+// only queues them for the log, unless one of them is undrawn (see ingest_early.go).
 func (e *Enforcer) storeClaimed(recs []recording, unwritten bool) error {
 	var fresh []*shipment
 	var unpriced, uncertain, estimated, unattributed uint64
@@ -393,14 +443,17 @@ func (e *Enforcer) storeClaimed(recs []recording, unwritten bool) error {
 		if !r.it.handedOver {
 			r.sh.undrawn = r.it.early || e.decidedElsewhere(r.sh.ev)
 		}
+		postponed := !e.begun.Load() && e.ship.postpone(r.sh)
 		switch {
-		case !e.begun.Load() && e.ship.postpone(r.sh):
+		case postponed:
+			// The node has no slots yet. The event is counted when the boot begins.
 		case r.sh.undrawn, r.it.handedOver:
+			// The event takes nothing from this node's leases now.
 			r.sh.pending = e.pend(r.sh.ev, false)
 		default:
 			r.sh.pending = e.accept(r.sh.ev)
 		}
-		// Read now: once it is stored, the shipper may resolve it again.
+		// The counters are read now. Once the event is stored, the shipper may resolve it again.
 		if p := r.sh.ev.Pricing; p != nil && p.Unpriced {
 			unpriced++
 		}
@@ -412,7 +465,10 @@ func (e *Enforcer) storeClaimed(recs []recording, unwritten bool) error {
 		if r.sh.ev.Unattributed {
 			unattributed++
 		}
-		fresh, unwritten = append(fresh, r.sh), unwritten && !r.sh.undrawn
+		fresh = append(fresh, r.sh)
+		if r.sh.undrawn {
+			unwritten = false
+		}
 	}
 	if len(fresh) == 0 {
 		return nil
@@ -447,24 +503,28 @@ func (e *Enforcer) awaitQuorum(ctx context.Context, recs []recording) {
 	}
 }
 
-// conclude notes on the item what is known of its shipment.
+// conclude gives an item its outcome, from what is known of its shipment. began is when the request began to record.
 func (e *Enforcer) conclude(ctx context.Context, r recording, began time.Time) error {
+	// The outcome is 0 until this node has seen the event applied.
 	outcome := e.ship.result(r.sh)
+	counts := outcome == 0 || outcome == fsm.Settled
 	switch {
 	case r.conflict:
-		// The event that has the id here may be the one that the ledger refuses, and this one a retry.
-		if e.heardLately() && !e.fresh.moment().After(began) {
+		// Two different events have one id, and only the ledger knows which came first. The event that has claimed
+		// the id here may be the one that the ledger refuses, and this item a retry of the one that it has.
+		if e.hasLeaderContact() && !e.fresh.moment().After(began) {
 			e.catchUpTo(ctx, began)
 		}
 		known, err := e.knownAs(r.it.Event)
 		if known == 0 && err == nil && !r.repeated && e.fresh.moment().Before(began) {
-			return fmt.Errorf("%w: this node has another event with the id %s, and cannot ask the ledger which came first", ErrUnavailable, r.it.Event.ID)
+			return fmt.Errorf("%w: this node has another event with the id %s, and cannot ask the ledger which came first",
+				ErrUnavailable, r.it.Event.ID)
 		}
 		if err != nil {
 			return fmt.Errorf("%w: read the ledger: %w", ErrUnavailable, err)
 		}
 		r.it.settle(cmp.Or(known, fsm.IDConflict), true)
-	case !r.mine && (outcome == 0 || outcome == fsm.Settled):
+	case !r.mine && counts:
 		r.it.settle(fsm.Duplicate, outcome != 0)
 	case outcome == 0:
 		r.it.settle(fsm.Settled, false)
@@ -486,14 +546,16 @@ func (e *Enforcer) handleIngest(ctx context.Context, req *IngestRequest) (*Inges
 	for i := range req.Events {
 		all[i].Event = &req.Events[i]
 		all[i].early = !e.knowsCall(all[i].Event)
-		if behind, err := e.resolve(all[i].Event); err == nil {
+		behind, err := e.resolve(all[i].Event)
+		if err == nil {
 			all[i].early = all[i].early || len(behind) > 0
 			items = append(items, &all[i])
 		}
 	}
 	admitted, err := e.ship.admit(len(items), shareForwarded)
 	if err != nil {
-		// The other node keeps those whose reservations it can know, and reaches its own bound if that goes on.
+		// This node's backlog is full. The other node may record an event whose reservation is a row, because it
+		// knows the row too. The caller has to retry an event whose reservation only this node knows.
 		for i := range all {
 			reply.Results[i].Busy = e.onLease(all[i].Event)
 		}
@@ -503,7 +565,8 @@ func (e *Enforcer) handleIngest(ctx context.Context, req *IngestRequest) (*Inges
 	if err := e.record(ctx, items, admitted, req.Quorum); err != nil {
 		return nil, err
 	}
-	if err := e.supersede(ctx, all); err != nil { // only this node may know their reservations
+	// An event that comes after its event on expiry is handled here, because only this node may know its reservation.
+	if err := e.supersede(ctx, all); err != nil {
 		return nil, err
 	}
 	for i := range all {

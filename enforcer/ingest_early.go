@@ -51,7 +51,11 @@ func (e *Enforcer) decidedElsewhere(ev *fsm.Event) (elsewhere bool) {
 	if !ok || id.Node != e.c.Node {
 		return ok
 	}
-	e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) { elsewhere = r != nil && (r.logged || r.sent) })
+	e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) {
+		if r != nil {
+			elsewhere = r.logged || r.sent
+		}
+	})
 	return elsewhere
 }
 

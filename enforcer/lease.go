@@ -277,23 +277,23 @@ type slot struct {
 
 	replaced []*slot // of its predecessors; see lease_successor.go
 
-	mu         sync.Mutex
-	gone       bool
-	queue      waitQueue
-	needed     int64 // what waiting checks need of this budget, in whichever queue they stand
-	asking     bool
-	askOverdue time.Time // when the latest ask may be repeated
-	askedBy    uint64    // index of the budget by which the latest ask was made
-	unmet      bool      // that ask was for a waiting check, and was granted nothing
-	barren     uint64    // log index of the latest ask that was granted nothing
-	reported   uint32    // the budget's Round for which this node has reported its holds
-	moving     bool      // its reservations have been told to move since it became tight
-	slice      int64     // what the node keeps of the budget without demand; 0: any amount
-	rate       int64     // admitted per second, smoothed
-	lastTaken  int64     // the demand at the last tick
-	lastMoved  int64     // last tick at which anything moved, Unix milliseconds
-	measuredAt int       // the agent's count of ticks, as the next
-	restsUntil int       // see lookAtLive
+	mu           sync.Mutex
+	gone         bool
+	queue        waitQueue
+	needed       int64 // what waiting checks need of this budget, in whichever queue they stand
+	asking       bool
+	askOverdue   time.Time // when the latest ask may be repeated
+	askedBy      uint64    // index of the budget by which the latest ask was made
+	unmet        bool      // that ask was for a waiting check, and was granted nothing
+	emptyGrantAt uint64    // log index of the latest ask that was granted nothing
+	reported     uint32    // the budget's Round for which this node has reported its holds
+	moving       bool      // its reservations have been told to move since it became tight
+	slice        int64     // what the node keeps of the budget without demand; 0: any amount
+	rate         int64     // admitted per second, smoothed
+	lastTaken    int64     // the demand at the last tick
+	lastMoved    int64     // last tick at which anything moved, Unix milliseconds
+	measuredAt   int       // the agent's count of ticks, as the next
+	restsUntil   int       // see lookAtLive
 }
 
 // maxCredits bounds the grants of one budget that the replica does not show yet.

@@ -46,7 +46,7 @@ type agent struct {
 	tight     map[fsm.BudgetKey]bool
 	moveAfter time.Time
 	ticks     int
-	resting   [ampleTicks][]*slot // by the tick at which they are live again
+	resting   [restTicks][]*slot // by the tick at which they are live again
 }
 
 // returning is a release on its way. Its amount is taken out of the slot before the release is
@@ -60,20 +60,20 @@ type returning struct {
 }
 
 const (
-	maxPartAsks      = 4_096 // asks in one part; the same for releases
-	maxPartHolds     = 256
-	maxPartHoldBytes = 256 << 10 // of their callers
-	maxReturning     = 1 << 17
-	maxSendsUrgent   = 24 // with more parts in flight, only ticks send
-	maxSends         = 32
-	reconcileWait    = 500 * time.Millisecond
-	askSoon          = 10 * time.Millisecond // to ask again after a part that reached no leader
-	quietTicks       = 50                    // without any movement, after which a slot leaves the list
-	ampleTicks       = 10                    // between two looks at a slot that is ample
-	ampleFactor      = 16                    // such a slot has this many times what rule N11 wants in hand
-	sweepEvery       = 10 * time.Second
-	keepEnded        = time.Minute     // how long a slot stays after the end of its period
-	keepIdle         = 5 * time.Minute // how long a slot without any movement stays
+	maxPartAsks       = 4_096 // asks in one part; the same for releases
+	maxPartHolds      = 256
+	maxPartHoldBytes  = 256 << 10 // of their callers
+	maxReturning      = 1 << 17
+	maxSendsUrgent    = 24 // with more parts in flight, only ticks send
+	maxSends          = 32
+	reconcileWait     = 500 * time.Millisecond
+	askSoon           = 10 * time.Millisecond // to ask again after a part that reached no leader
+	quietTicks        = 50                    // without any movement, after which a slot leaves the list
+	restTicks         = 10                    // between two looks at a slot that is well stocked
+	wellStockedFactor = 16                    // such a slot has this many times what rule N11 wants in hand
+	sweepEvery        = 10 * time.Second
+	keepEnded         = time.Minute     // how long a slot stays after the end of its period
+	keepIdle          = 5 * time.Minute // how long a slot without any movement stays
 )
 
 func newAgent(e *Enforcer) *agent {
@@ -249,7 +249,7 @@ func (a *agent) lookAtUrgent(part *fsm.Part, now time.Time) {
 // next look or call, because a rare caller's one call would otherwise cost quietTicks visits.
 func (a *agent) lookAtLive(part *fsm.Part, now time.Time) {
 	a.ticks++
-	rested := &a.resting[a.ticks%ampleTicks]
+	rested := &a.resting[a.ticks%restTicks]
 	for _, s := range *rested {
 		a.activate(s)
 	}
@@ -266,14 +266,14 @@ func (a *agent) lookAtLive(part *fsm.Part, now time.Time) {
 		switch {
 		case s.quiet(now):
 			s.active.Store(false)
-		case s.ample() && !hasCalls:
+		case s.wellStocked() && !hasCalls:
 			s.active.Store(false)
 			s.low.Store(s.rate * horizon / 2)
 			if s.restsUntil <= a.ticks {
-				s.restsUntil, *rested = a.ticks+ampleTicks, append(*rested, s)
+				s.restsUntil, *rested = a.ticks+restTicks, append(*rested, s)
 				a.look(s, part, now, false)
 			}
-		case s.ample() && a.ticks%ampleTicks != 0:
+		case s.wellStocked() && a.ticks%restTicks != 0:
 			kept = append(kept, s)
 			s.low.Store(s.rate * horizon / 2)
 		default:
@@ -296,7 +296,7 @@ func (s *slot) measure(now time.Time, ticks int) (moved bool) {
 	if s.lastTaken == 0 { // the slot was made for this call
 		idle = longestPause
 	}
-	for range min(ticks-s.measuredAt-1, ampleTicks) { // while it has rested
+	for range min(ticks-s.measuredAt-1, restTicks) { // while it has rested
 		s.rate = rateAfterPause(s.rate, 0, idle)
 	}
 	s.rate, s.measuredAt = rateAfterPause(s.rate, taken-s.lastTaken, idle), ticks
@@ -306,10 +306,10 @@ func (s *slot) measure(now time.Time, ticks int) (moved bool) {
 	return moved
 }
 
-// ample reports whether a slot has so much in hand that rule N11 would ask for nothing. What it has to give back is
+// wellStocked reports whether a slot has so much in hand that rule N11 would ask for nothing. What it has to give back is
 // decided when the budget changes, so the tick only repeats that. mu is held.
-func (s *slot) ample() bool {
-	hasPlenty := s.Avail()/(ampleFactor*horizon) > s.rate && s.Avail()/callsInHand >= s.Budget().Avg
+func (s *slot) wellStocked() bool {
+	hasPlenty := s.Avail()/(wellStockedFactor*horizon) > s.rate && s.Avail()/callsInHand >= s.Budget().Avg
 	return s.Kind() == room.Leased && !s.asking && s.queue.len() == 0 && hasPlenty
 }
 
@@ -325,15 +325,16 @@ func (s *slot) quiet(now time.Time) bool {
 // numbers gathers the numbers that lease_demand.go decides on. wall is the node's clock at now. mu is held.
 func (s *slot) numbers(r *roster, now time.Time, wall int64, urgent bool) numbers {
 	b := s.Budget()
+	awaitsAnswer := s.asking && now.Before(s.askOverdue)
 	n := numbers{
 		shares: r.Shares, nodes: int64(len(r.Live)), left: b.Unheld(), free: b.Free(), avg: b.Avg, avail: s.Avail(), excess: s.Excess(), rate: s.rate,
 		tight: s.Kind() == room.Tight, eases: b.Tight() && b.MayEase(r.Roster, wall),
 		waiting: s.queue.len(), needed: s.needed, urgent: urgent, ended: wall >= s.end, open: b.Open,
-		inFlight: s.Credits() >= maxCredits || (s.asking && now.Before(s.askOverdue)),
-		barren:   s.barren >= s.Index(),
-		share:    b.Slice(r.Roster, s.slice),
-		leaving:  r.self.Leaving,
-		unmet:    s.unmet && s.askedBy == s.Index(),
+		inFlight:   s.Credits() >= maxCredits || awaitsAnswer,
+		emptyGrant: s.emptyGrantAt >= s.Index(),
+		share:      b.Slice(r.Roster, s.slice),
+		leaving:    r.self.Leaving,
+		unmet:      s.unmet && s.askedBy == s.Index(),
 	}
 	if now.Sub(s.askOverdue) > settleAfter {
 		n.slice = s.slice
@@ -354,7 +355,10 @@ func (a *agent) hasWork(s *slot, now time.Time) bool {
 		return true
 	}
 	s.moving = s.moving && n.tight
-	return n.release() > 0 || s.mustReport(a.e.c.Node) || !s.moving && s.mustMove()
+	if n.release() > 0 || s.mustReport(a.e.c.Node) {
+		return true
+	}
+	return !s.moving && s.mustMove()
 }
 
 // look adds to the part what the rules say about one slot. s.mu is held.
@@ -481,7 +485,8 @@ func (a *agent) granted(ask fsm.Ask, g fsm.Grant, index uint64) {
 	}
 	s.asking = false
 	if g.Amount == 0 {
-		s.barren, s.unmet = index, ask.NeedMin > 0
+		s.emptyGrantAt = index
+		s.unmet = ask.NeedMin > 0
 		a.activate(s)
 	}
 	s.Credit(g.Amount, index)

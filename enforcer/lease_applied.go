@@ -13,20 +13,25 @@ import (
 
 // batch collects what log entries do to this node. Only the apply goroutine uses it.
 type batch struct {
-	e       *Enforcer
+	e *Enforcer
+	// changes has one change for each slot that the entries touch.
 	changes []slotChange
-	ended   []hold.ID
-	owed    []*fsm.Budget // have no slot, and wait for this node
-	ignored room.Change   // of budgets without a slot
+	// ended lists the reservations that have ended, for the journal.
+	ended []hold.ID
+	// owed lists the tight budgets that wait for this node although it has no slot for them; see owes.
+	owed []*fsm.Budget
+	// ignored takes the changes of budgets without a slot. Nothing reads it.
+	ignored room.Change
 }
 
+// slotChange is what a batch does to one slot.
 type slotChange struct {
 	s *slot
 	room.Change
 }
 
-// at returns the change of a budget, which is valid until the next call. A budget without a slot needs none: a slot
-// that is made from here on reads a state that has the batch.
+// at returns the change that is being collected for a budget. The pointer is valid until the next call of at or of.
+// A budget without a slot needs no change, because a slot that is made later reads a state that includes the batch.
 func (b *batch) at(key fsm.BudgetKey) *room.Change {
 	if s := b.e.book.find(key); s != nil {
 		return b.of(s)
@@ -34,6 +39,7 @@ func (b *batch) at(key fsm.BudgetKey) *room.Change {
 	return &b.ignored
 }
 
+// of is at for a slot. s.change is one more than the index of its change, or 0 if it has none yet.
 func (b *batch) of(s *slot) *room.Change {
 	if s.change == 0 {
 		b.changes = append(b.changes, slotChange{s: s})
@@ -71,7 +77,13 @@ func (e *Enforcer) Applied(c *fsm.Changes) {
 
 // forgetCompiled drops what this node has compiled from things that have changed.
 func (e *Enforcer) forgetCompiled(c *fsm.Changes) {
-	if c.Full || c.Purged || c.Removed > 0 && e.catalog.Load().gone.Add(int64(c.Removed)) > maxGone {
+	// A removed entity stays in the catalog, so a new catalog begins once there are too many of them.
+	beginAnew := c.Full || c.Purged
+	if !beginAnew && c.Removed > 0 {
+		gone := e.catalog.Load().gone.Add(int64(c.Removed))
+		beginAnew = gone > maxGone
+	}
+	if beginAnew {
 		e.catalog.Store(newCatalog())
 	}
 	if c.Full || c.Global {
@@ -95,7 +107,8 @@ func (e *Enforcer) forgetCompiled(c *fsm.Changes) {
 	}
 }
 
-// collect notes what entries have done. Rows come first, because no row is made after its end.
+// collect notes what a batch of entries has done to this node's reservations and budgets. It takes new rows before
+// events and ends, because that is their order in the log for any one reservation.
 func (b *batch) collect(c *fsm.Changes) {
 	e := b.e
 	for _, m := range c.Made {
@@ -124,9 +137,14 @@ func (b *batch) collect(c *fsm.Changes) {
 		if r.Node != e.c.Node || r.Boot != e.boot.Load() {
 			continue
 		}
-		if given := e.agent.seen(r.Seq); given != nil && len(given.ends) > 0 {
+		// A release of this node is applied. It either ends reservations, or gives back a part of a lease.
+		given := e.agent.seen(r.Seq)
+		switch {
+		case given == nil:
+			// It was seen before.
+		case len(given.ends) > 0:
 			b.endSeen(given, c.Index)
-		} else if given != nil {
+		default:
 			b.at(given.release.Budget).Released += given.release.Amount
 		}
 	}
@@ -145,21 +163,28 @@ func (b *batch) made(row *fsm.Reservation) {
 	id, ok := hold.ParseID([]byte(row.ID))
 	known := false
 	b.e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) {
-		if known = r != nil; known {
+		known = r != nil
+		if known {
 			r.logged = true
 			b.free(r)
 		}
 	})
+	// No caller was told of a row that the table lacks, so the row is ended (rule N7).
 	if ok && !known {
 		b.e.disown(id, row.Account)
 	}
 }
 
-// changed makes a reservation of this node what its row is at an index.
+// changed brings a reservation of this node up to date with its row, as the row is at a log index.
 func (b *batch) changed(row *fsm.Reservation, index uint64) {
 	id, _ := hold.ParseID([]byte(row.ID))
 	b.e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
-		if r == nil || r.expires == journal.Over || r.over != nil && r.over != &timedOut { // not begun yet, or ending in any case
+		if r == nil {
+			return
+		}
+		// A reservation that has only timed out here lives on if another node has extended its row. Any other end is final.
+		endIsFinal := r.over != nil && r.over != &timedOut
+		if r.expires == journal.Over || endIsFinal {
 			return
 		}
 		if row.Expires > r.expires {
@@ -170,13 +195,20 @@ func (b *batch) changed(row *fsm.Reservation, index uint64) {
 	})
 }
 
-// follow gives a reservation its row's expiry, and all else if the row is complete.
+// follow gives a reservation its row's expiry. If the row includes its caller, the reservation also gets the row's
+// holds and caller. Only rows of old releases lack the caller.
 func (r *reservation) follow(sh *tableShard, row *fsm.Reservation, index uint64) {
-	waits := r.heap < 0 && row.Expires <= r.expires && !row.Lapsed // for the log's word on its expiry
-	r.logged, r.sent, r.lapsed, r.expires = true, true, r.lapsed || row.Lapsed, max(r.expires, row.Expires)
+	// A reservation that has left the heap, and was not extended, is waiting for the log to confirm its expiry.
+	waits := r.heap < 0 && row.Expires <= r.expires && !row.Lapsed
+	r.logged = true
+	r.sent = true
+	r.lapsed = r.lapsed || row.Lapsed
+	r.expires = max(r.expires, row.Expires)
 	if row.Caller != "" && index >= r.index {
 		rec := recordOf(r.id, row)
-		r.change, r.index, r.outgrown = row.Change, index, false
+		r.change = row.Change
+		r.index = index
+		r.outgrown = false
 		r.become(sh, &rec)
 	}
 	if r.event == "" && r.over == nil && !waits {
@@ -186,7 +218,8 @@ func (r *reservation) follow(sh *tableShard, row *fsm.Reservation, index uint64)
 	}
 }
 
-// endSeen notes that an end which this node has sent is applied.
+// endSeen notes that the log has applied the end of reservations that this node has sent. A plain end always takes
+// effect. An expiry does not if another node has extended the row meanwhile, so the row says what has happened.
 func (b *batch) endSeen(end *returning, index uint64) {
 	if end.seen != nil {
 		close(end.seen)
@@ -207,18 +240,22 @@ func (b *batch) endSeen(end *returning, index uint64) {
 	}
 	b.e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
 		if r != nil && r.event == "" && r.over == nil && r.expires <= end.release.Expired {
-			r.lapsed = r.lapsed || row == nil // a row that was made after the end is asked for again
+			// Without a row, the event on expiry is due. If a row was made after the end, its expiry is sent again.
+			r.lapsed = r.lapsed || row == nil
 			sh.expiry.push(r)
 		}
 	})
 }
 
-// event notes what an event does: its pending charges are settled, and the reservation that it has ended is
-// over, whatever its charges say.
+// event notes what an applied event does to this node. If this node has accepted the event, its charges are no longer
+// pending. If the event ends a reservation of this node, all holds of that are freed, whatever the event charges.
+// beyond has the part of each charge that exceeds a limit.
 func (b *batch) event(ev *fsm.EventApplied, beyond map[*fsm.Charge]int64) {
 	e := b.e
-	var used []rate.Claim // of rate limits
-	if own := e.ship.applied(ev); own != nil {
+	// used is what the event costs of rate limits. Only the node that has accepted the event counts that.
+	var used []rate.Claim
+	own := e.ship.applied(ev)
+	if own != nil {
 		if ev.Outcome == fsm.Settled {
 			used = e.limitsUsed(own.ev)
 		}
@@ -234,12 +271,18 @@ func (b *batch) event(ev *fsm.EventApplied, beyond map[*fsm.Charge]int64) {
 	}
 	if id, ok := hold.ParseID([]byte(ev.Reservation)); ok && ev.Ends {
 		e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
-			if r != nil && r.account == ev.Account && !r.awaitsOwn(ev.ID) {
+			if r == nil || r.account != ev.Account {
+				return
+			}
+			stillNeeded := r.awaitsOwn(ev.ID)
+			if !stillNeeded {
 				b.end(sh, r, ending{settled: true}, used...)
 			}
 		})
 	}
-	e.rates.untie(nil, used) // usage that no reservation had estimated
+	// The rate limits also count the usage that no reservation had estimated.
+	e.rates.untie(nil, used)
+	// The log has taken what the event drew off this node's leases.
 	for i := range ev.Charges {
 		if l := &ev.Charges[i]; l.On == e.c.Node {
 			b.at(l.Budget).Lost += l.Drawn
@@ -250,9 +293,15 @@ func (b *batch) event(ev *fsm.EventApplied, beyond map[*fsm.Charge]int64) {
 // over notes that a reservation has ended without an event.
 func (b *batch) over(id hold.ID) {
 	b.e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
+		if r == nil {
+			return
+		}
+		stillNeeded := r.awaitsOwn("")
 		switch {
-		case r == nil || r.awaitsOwn(""):
-		case r.expires == journal.Over || r.expires > b.e.now(): // an earlier boot has released it, or an operator
+		case stillNeeded:
+			// It ends when this node's event is applied.
+		case r.expires == journal.Over || r.expires > b.e.now():
+			// It has not expired, so it was released: by its caller, perhaps in an earlier boot, or by an operator.
 			b.end(sh, r, ending{})
 		default:
 			b.end(sh, r, expired)
@@ -260,7 +309,8 @@ func (b *batch) over(id hold.ID) {
 	})
 }
 
-// end removes a reservation. One that was over keeps its own ending, unless this is an event's.
+// end frees a reservation and removes it from the table. If it was released or had expired before, that is remembered
+// as its ending, unless an event has settled it after all.
 func (b *batch) end(sh *tableShard, r *reservation, how ending, used ...rate.Claim) {
 	if r.over != nil && !how.settled {
 		how = *r.over
@@ -270,6 +320,7 @@ func (b *batch) end(sh *tableShard, r *reservation, how ending, used ...rate.Cla
 	b.e.table.end(sh, r, how, used...)
 }
 
+// free notes that a reservation no longer holds anything on this node's leases.
 func (b *batch) free(r *reservation) {
 	for i := range r.holds {
 		if h := &r.holds[i]; h.leased.Amount() > 0 {
@@ -278,8 +329,8 @@ func (b *batch) free(r *reservation) {
 	}
 }
 
-// follow makes the changes that were collected. The journal comes first, or a restart could restore both a
-// reservation and the next one in its room.
+// follow applies the collected changes to the slots. It journals the ends first. Otherwise a new reservation could take
+// the room of an ended one, and a restart would restore both.
 func (b *batch) follow(w fsm.Witness) {
 	e := b.e
 	if err := e.journal.End(b.ended...); err != nil {
@@ -290,7 +341,8 @@ func (b *batch) follow(w fsm.Witness) {
 			b.of(s).Budget = budget
 		}
 	}
-	r, now := e.roster.Load(), time.Now()
+	r := e.roster.Load()
+	now := time.Now()
 	for i := range b.changes {
 		s := b.changes[i].s
 		s.change = 0
@@ -301,16 +353,22 @@ func (b *batch) follow(w fsm.Witness) {
 		}
 		s.mu.Unlock()
 	}
-	b.changes, b.ended, b.owed = nil, nil, nil
+	b.changes = nil
+	b.ended = nil
+	b.owed = nil
 }
 
 // owes reports whether a tight budget waits for this node's lease or for its report. The node may never have
 // looked at the budget.
 func (e *Enforcer) owes(b *fsm.Budget) bool {
-	return e.begun.Load() && room.IsTight(b) && (b.LeaseOf(e.c.Node) > 0 || slices.Contains(b.Awaited, e.c.Node))
+	if !e.begun.Load() || !room.IsTight(b) {
+		return false
+	}
+	return b.LeaseOf(e.c.Node) > 0 || slices.Contains(b.Awaited, e.c.Node)
 }
 
-// payDebts has the agent give back every such lease. It covers what follow has not seen become tight.
+// payDebts has the agent attend to every budget that waits for this node. It runs after a boot and after a snapshot,
+// when budgets may have become tight without an entry that this node has seen.
 func (e *Enforcer) payDebts() {
 	var owed []fsm.BudgetKey
 	e.m.View(func(v *fsm.View) {
@@ -331,6 +389,7 @@ func (e *Enforcer) payDebts() {
 // tells the agent. s.mu is held.
 func (e *Enforcer) changed(s *slot) { e.changedAt(s, time.Now()) }
 
+// changedAt is changed for a caller that has read the clock already.
 func (e *Enforcer) changedAt(s *slot, at time.Time) {
 	if now := e.c.Wall(at); !e.mayGive(now) || s.end <= now {
 		// After a crash of the machine, the journal may lack the ends of reservations.
@@ -339,7 +398,9 @@ func (e *Enforcer) changedAt(s *slot, at time.Time) {
 		// a cut, that may be less than what calls of a period that is over still hold.
 		s.Excuse()
 	}
-	if e.roster.Load().self.Dead { // an event that was dated ahead may have drawn on a birth slice that it has lost
+	if e.roster.Load().self.Dead {
+		// A node that was declared dead gets no slice of the periods to come. An event that was dated ahead may
+		// have drawn on such a slice already.
 		s.Excuse()
 	}
 	if !s.Sound() {
@@ -352,8 +413,9 @@ func (e *Enforcer) changedAt(s *slot, at time.Time) {
 	}
 }
 
-// reread reads slots again that a change of an assignment or of membership may touch although no
-// entry touches their budget: birth slices that are only derived, and which nodes are live.
+// reread reads the budgets of slots from the replica again: with all, every slot's, and otherwise those of the changed
+// assignments. A change of an assignment or of the membership can change a slot although no entry touches its budget,
+// because a new period's first slices are derived from both, and what is in doubt depends on which nodes are live.
 func (e *Enforcer) reread(c *fsm.Changes, all bool) {
 	r := e.roster.Load()
 	e.m.View(func(v *fsm.View) {
@@ -367,14 +429,17 @@ func (e *Enforcer) reread(c *fsm.Changes, all bool) {
 			b := *s.Budget()
 			if a != nil {
 				b = v.Budget(a, s.key.Start)
-				s.slice = v.SliceCap(&b, s.end) // an upgrade or a new limit changes it
-			} else { // deleted: like a budget that has become soft it has no leases, so the slot goes idle
-				b.Leased, b.Leases = false, nil
+				// An upgrade or a new limit changes the size of the slice.
+				s.slice = v.SliceCap(&b, s.end)
+			} else {
+				// The assignment is deleted. Like a budget that has become soft it has no leases, so the slot goes idle.
+				b.Leased = false
+				b.Leases = nil
 			}
 			s.Follow(c.Witness, &room.Change{Budget: &b}, &r.Roster, r.self.Drained || r.self.Leaving)
 			if c.Full {
-				// A snapshot does not tell which charges and releases it has swallowed. They still
-				// count here until they are sent again.
+				// A snapshot does not say which of this node's charges and releases it includes. Those count twice
+				// here until they are sent again and seen applied.
 				s.Excuse()
 			}
 			e.changed(s)

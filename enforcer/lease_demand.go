@@ -11,45 +11,74 @@ import (
 
 // The constants of the rules.
 const (
-	tick        = 100 * time.Millisecond // between looks at the slots in use
-	horizon     = 4                      // seconds of demand that a node wants to have in hand
-	callsInHand = 4                      // of the mean charge, that it wants to have in hand however rare calls are
-	askAgain    = 250 * time.Millisecond // until an unanswered ask is repeated; on a slow disk it is one more entry to wait for
-	settleAfter = 2 * time.Minute        // without an ask, until what a burst has brought goes back; less than keepIdle
-	releaseWait = 300 * time.Millisecond // until a release that was not seen applied is repeated
+	// tick is the time between two looks at the slots that are in use.
+	tick = 100 * time.Millisecond
+	// horizon is how many seconds of demand a node wants to have in hand.
+	horizon = 4
+	// callsInHand is how many calls of the mean size a node wants to have in hand, however rare calls are.
+	callsInHand = 4
+	// askAgain is how long a node waits before it repeats an unanswered ask. On a slow disk, each repeat is one more
+	// entry to wait for.
+	askAgain = 250 * time.Millisecond
+	// settleAfter is how long after its last ask a node gives back what a burst has brought. It is less than keepIdle.
+	settleAfter = 2 * time.Minute
+	// releaseWait is how long a node waits before it repeats a release that it has not seen applied.
+	releaseWait = 300 * time.Millisecond
 )
 
 // numbers is what a node knows of one leased budget at one moment.
 type numbers struct {
+	// shares is the number of shares into which the cluster divides a budget. The examples call it S.
 	shares int64
-	nodes  int64 // that are live
-	left   int64 // limit − used − held
-	free   int64 // on no node's lease, according to the replica
-	avg    int64 // mean size of a charge
-	avail  int64
-	excess int64 // how much the budget is overcommitted; this node holds that much back
-	rate   int64 // admitted per second
-	share  int64 // the budget's slice, by what is left of it
-	slice  int64 // what is enough without demand; 0 while the latest ask is recent
+	// nodes is the number of live nodes.
+	nodes int64
+	// left is the limit, less what is used and what rows hold.
+	left int64
+	// free is the part of left that is on no node's lease, according to the replica.
+	free int64
+	// avg is the mean size of a charge.
+	avg int64
+	// avail is what this node may give out of its lease now.
+	avail int64
+	// excess is how much the budget is overcommitted. This node holds that much of its lease back.
+	excess int64
+	// rate is how much this node admits per second.
+	rate int64
+	// share is the size of the budget's slice, given what is left of the budget (see fsm/lease/slice.go).
+	share int64
+	// slice is what a node needs while it has no demand. It is 0 until settleAfter has passed since the last ask.
+	slice int64
 
-	tight bool // the lease has to go back
-	eases bool // an ask would end that
+	// tight is set if the budget is nearly spent, so that the lease has to go back.
+	tight bool
+	// eases is set if a tight budget has enough again, so that an ask would make the log resume leasing it.
+	eases bool
 
-	waiting  int   // number of checks in the queue
-	waitMin  int64 // their smallest need
-	waitSum  int64 // the sum of their needs
-	needed   int64 // needs of all waiting checks that charge this budget, in whichever queue they stand
-	urgent   bool  // something asked for this look; false: it is the tick's
-	inFlight bool  // an ask is on its way and not overdue
-	barren   bool  // the latest ask was granted nothing, and the budget has not changed since
-	unmet    bool  // the latest ask for a waiting check was granted nothing, and the replica does not show why
-	ended    bool  // the period is over
-	leaving  bool  // the node has given its leases back, and takes no more
-	open     bool  // what is carried into the period is still to be decided, by the entry that an ask makes
+	// waiting is the number of checks in the budget's queue.
+	waiting int
+	// waitMin is the smallest amount that one of those checks needs, and waitSum is what all of them need.
+	waitMin int64
+	waitSum int64
+	// needed is what all waiting checks need of this budget, including those in the queues of other budgets.
+	needed int64
+	// urgent is set if a check or a log entry has caused this look at the slot, and not the tick.
+	urgent bool
+	// inFlight is set while an ask is on its way and not overdue.
+	inFlight bool
+	// emptyGrant is set if the latest ask was granted nothing, and the budget has not changed since.
+	emptyGrant bool
+	// unmet is set if the latest ask for a waiting check was granted nothing, and the replica does not show why.
+	unmet bool
+	// ended is set if the budget's period is over.
+	ended bool
+	// leaving is set if the node has given its leases back before a stop, and takes no more.
+	leaving bool
+	// open is set until the log has decided what is carried into the period. The entry of an ask decides that.
+	open bool
 }
 
-// target returns what the node wants to have in hand where calls arrive: the demand of the next seconds, and at least a few
-// calls. That is at most half of an even share of what is left, or one call, or most of a slice, whichever is more.
+// target returns how large a lease the node wants while calls arrive: the demand of the next seconds, and at least a few
+// calls. The target is capped by the largest of: half an even share of what is left, one large call, and most of a slice.
 //
 //	rate 50/s, left 10,000, S = 5:       min(200, 1,000) = 200
 //	rate 50/s, left 100, avg 8, 3 nodes: min(200, 10) is less than 2·8, so 16
@@ -58,22 +87,26 @@ func (n *numbers) target() int64 {
 	if n.rate <= 0 {
 		return 0
 	}
-	mostOfSlice := n.share - n.share/5 // an ask brings the whole, so that not every call makes one
+	// An ask refills the whole slice. The target stays below that, or every call would cause another ask.
+	mostOfSlice := n.share - n.share/5
 	fewCalls := min(saturate.Mul(callsInHand, n.avg), mostOfSlice)
 	demand := max(saturate.Mul(n.rate, horizon), fewCalls)
 	bound := max(n.left/(2*n.shares), n.oneCall(), mostOfSlice)
 	return min(demand, bound)
 }
 
-// oneCall returns what a large call reserves, as far as every node can have that much. It goes by what calls are
-// charged: to keep a reservation that is many times its charge would strand too much if the node died.
+// oneCall returns the size of a large call, which is twice the mean charge, unless too little is left for every node to
+// have that much. It goes by charges and not by reservations. A reservation can be many times its charge, and a lease
+// of that size would leave too much in doubt if the node died.
 func (n *numbers) oneCall() int64 { return min(saturate.Mul(2, n.avg), n.left/(n.nodes+2)) }
 
-// ask returns the ask to send now, if there is one. A waiting check makes the node ask at once.
-// Low stock makes it send a soft ask: below 9/10 of the target on the tick, and below
-// half of it at any time.
+// ask returns what to ask of the leader now. ok is false if there is nothing to ask for. needMin lets the smallest
+// waiting check pass, and needSum lets all of them pass. want is stock for calls to come.
 //
-// A soft ask that was granted nothing is not repeated until the budget changes, because the answer
+// A waiting check makes the node ask at once. Without one, the node asks only for stock: on the tick if it has less
+// than 9/10 of its target, and at any time if it has less than half.
+//
+// An ask for stock that was granted nothing is not repeated until the budget changes, because the answer
 // would be the same: a small pool is not shared out before the first charge has set avg.
 //
 //	avail 3, waiting needs 5 and 8:  needMin 2, needSum 10
@@ -84,36 +117,45 @@ func (n *numbers) ask() (needMin, needSum, want int64, ok bool) {
 	if n.inFlight || n.leaving || staysTight {
 		return 0, 0, 0, false
 	}
-	if want = max(0, n.target()-n.avail); want > 0 { // of a large budget a whole target, so that the next ask is seconds away
-		want = max(want, min(n.target(), n.left/(16*n.shares)))
-		refill := min(n.share, saturate.Mul(2, n.target()))
+	target := n.target()
+	want = max(0, target-n.avail)
+	if want > 0 {
+		// Of a large budget the node takes a whole target, so that its next ask is seconds away.
+		want = max(want, min(target, n.left/(16*n.shares)))
+		refill := min(n.share, saturate.Mul(2, target))
 		want = max(want, refill-n.avail)
 	}
 	if n.waiting > 0 && n.waitMin > n.avail {
-		needMin = n.waitMin - n.avail
-		if n.open && n.barren && n.urgent {
-			return 0, 0, 0, false // the log's time has not reached the period yet; the tick asks again
+		if n.open && n.emptyGrant && n.urgent {
+			// The log's time has not reached the period yet. The tick asks again.
+			return 0, 0, 0, false
 		}
 		if n.unmet && n.urgent {
-			return 0, 0, 0, false // the replica is behind; its next change asks again, or the tick
+			// The replica is behind. Its next change asks again, or the tick does.
+			return 0, 0, 0, false
 		}
-		return needMin, max(needMin, saturate.Sub(n.waitSum, n.avail)), want, true
+		needMin = n.waitMin - n.avail
+		needSum = max(needMin, saturate.Sub(n.waitSum, n.avail))
+		return needMin, needSum, want, true
 	}
-	if n.ended || n.free <= 0 || want == 0 || n.barren {
+	if n.ended || n.free <= 0 || want == 0 || n.emptyGrant {
 		return 0, 0, 0, false
 	}
-	low := n.target() * 9 / 10
+	low := target * 9 / 10
 	if n.urgent {
-		low = n.target() / 2
+		low = target / 2
 	}
 	return 0, 0, want, n.avail < low
 }
 
-// release returns what to give back now.
+// release returns how much of its lease the node gives back now.
 //
-// Of a tight budget that is everything that is not held. Room held back as excess is given back, too: every
-// node holds back the whole excess, so it ends only where leases flow back. Otherwise a node gives back what
-// exceeds two even half-shares, and after settleAfter what exceeds two slices: a lost machine leaves its lease in doubt.
+// Of a tight budget it gives back everything that no reservation holds. That includes what it holds back as excess:
+// every node holds back the whole excess, so the excess ends only if leases flow back.
+//
+// Of any other budget it keeps half an even share of what is left, or a slice if that is more. It gives the rest back
+// once it has more than twice that amount and eight calls. After settleAfter without an ask it keeps only a slice, or its
+// target, because a lost machine leaves its whole lease in doubt.
 //
 //	tight, avail −1, excess 4:              3
 //	S = 5, left 1,000, avg 1, avail 300:    300 > 208, so 200; with 90 of it needed: 210 > 208, so 110
@@ -124,30 +166,35 @@ func (n *numbers) release() int64 {
 	case n.ended || n.waiting > 0:
 		return 0
 	}
-	half, spare := max(n.left/(2*n.shares), n.share), saturate.Sub(n.avail, n.needed)
+	keep := max(n.left/(2*n.shares), n.share)
 	if n.slice > 0 {
-		half = min(half, max(n.slice, n.target()))
+		keep = min(keep, max(n.slice, n.target()))
 	}
-	if spare <= saturate.Add(2*half, saturate.Mul(8, n.avg)) {
+	unneeded := saturate.Sub(n.avail, n.needed)
+	tolerated := saturate.Add(2*keep, saturate.Mul(8, n.avg))
+	if unneeded <= tolerated {
 		return 0
 	}
-	return spare - half
+	return unneeded - keep
 }
 
 // smooth folds what was admitted during one tick into the rate per second, with weight 0.4.
 func smooth(rate, admitted int64) int64 {
 	perSecond := saturate.Mul(admitted, int64(time.Second/tick))
+	// Each number is divided before it is multiplied, so that nothing overflows.
 	return rate/10*6 + rate%10*6/10 + perSecond/10*4 + perSecond%10*4/10
 }
 
 // The bounds of the pause by which rateAfterPause divides.
 const (
-	shortestPause = 250 * time.Millisecond // from here on, smooth would overstate the rate
-	longestPause  = 2 * time.Second        // so that the next two such calls fit the lease
+	// shortestPause is the pause between calls beyond which smooth would overstate the rate.
+	shortestPause = 250 * time.Millisecond
+	// longestPause is half the horizon, so that the target covers two more calls however rare they are.
+	longestPause = 2 * time.Second
 )
 
-// rateAfterPause is smooth for what was admitted so long after the last call. One call a minute is not four a second,
-// and would ask for a lease each time.
+// rateAfterPause returns the new rate after an amount was admitted that follows a pause without calls. It spreads the
+// amount over the pause. smooth alone would take one call a minute for four calls a second, and ask for a lease each time.
 func rateAfterPause(rate, admitted int64, pause time.Duration) int64 {
 	if pause <= shortestPause || admitted <= 0 {
 		return smooth(rate, admitted)

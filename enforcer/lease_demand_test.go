@@ -47,15 +47,15 @@ func TestAsksAreForWhatWaitsAndForWhatIsLow(t *testing.T) {
 			n.unmet, n.urgent, n.waiting, n.waitMin, n.waitSum = true, true, 1, 5, 5
 		}, 0, 0, 0, false},
 		{"nothing is wanted of a period that is over", func(n *numbers) { n.rate, n.ended = 50, true }, 0, 0, 0, false},
-		{"nothing is wanted again of a pool that has just given nothing", func(n *numbers) { n.rate, n.barren = 50, true }, 0, 0, 0, false},
+		{"nothing is wanted again of a pool that has just given nothing", func(n *numbers) { n.rate, n.emptyGrant = 50, true }, 0, 0, 0, false},
 		{"who waits asks such a pool all the same", func(n *numbers) {
-			n.barren, n.waiting, n.waitMin, n.waitSum = true, 1, 5, 5
+			n.emptyGrant, n.waiting, n.waitMin, n.waitSum = true, 1, 5, 5
 		}, 5, 5, 0, true},
 		{"an open budget that has just given nothing is not asked again at once", func(n *numbers) {
-			n.open, n.tight, n.barren, n.urgent, n.waiting, n.waitMin, n.waitSum = true, true, true, true, 1, 5, 5
+			n.open, n.tight, n.emptyGrant, n.urgent, n.waiting, n.waitMin, n.waitSum = true, true, true, true, 1, 5, 5
 		}, 0, 0, 0, false},
 		{"it is on the tick", func(n *numbers) {
-			n.open, n.tight, n.barren, n.free, n.waiting, n.waitMin, n.waitSum = true, true, true, 0, 1, 5, 5
+			n.open, n.tight, n.emptyGrant, n.free, n.waiting, n.waitMin, n.waitSum = true, true, true, 0, 1, 5, 5
 		}, 5, 5, 0, true},
 		{"nothing is wanted of an empty pool", func(n *numbers) { n.rate, n.free = 50, 0 }, 0, 0, 0, false},
 	} {

@@ -33,7 +33,7 @@ func TestASlotThatTheTickPassesOverWouldAskForNothing(t *testing.T) {
 		s, lease := newSlot(fsm.BudgetKey{}, fsm.Forever, "acme"), rng.Int64N(1<<rng.IntN(20))
 		s.Open(1, fsm.Budget{Limit: 1 << 30, Avg: rng.Int64N(1 << rng.IntN(20)), Leased: true, Leases: []fsm.Lease{{Node: 1, Amount: lease}}}, 1, &r.Roster)
 		s.slice = fsm.MaxAmount
-		if s.rate = rng.Int64N(1 << rng.IntN(20)); !s.ample() {
+		if s.rate = rng.Int64N(1 << rng.IntN(20)); !s.wellStocked() {
 			continue
 		}
 		passed++

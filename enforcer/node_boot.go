@@ -239,7 +239,7 @@ func (e *Enforcer) keepRecovered(ctx context.Context, propose proposer) {
 			return
 		case <-pause.Tick(recoverCheck):
 		}
-		if !e.roster.Load().self.Dead || e.draining.Load() || !e.heardLately() {
+		if !e.roster.Load().self.Dead || e.draining.Load() || !e.hasLeaderContact() {
 			continue
 		}
 		try, cancel := context.WithTimeout(ctx, proposeWait)

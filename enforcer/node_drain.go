@@ -16,7 +16,7 @@ import (
 // the entry would give back what is in use.
 func (e *Enforcer) Leave(ctx context.Context) error {
 	isAlone := e.roster.Load().members == 1 // no other node could use them
-	if isAlone || e.Ready() != nil || !e.heardLately() || e.m.Version() < fsm.Version8 {
+	if isAlone || e.Ready() != nil || !e.hasLeaderContact() || e.m.Version() < fsm.Version8 {
 		return nil
 	}
 	e.leaving.Store(true)
@@ -102,9 +102,13 @@ func (e *Enforcer) handOver(ctx context.Context) {
 	}
 	e.agent.moveAll.Store(true)
 	defer e.agent.moveAll.Store(false)
-	for until := time.Now().Add(handOverWait); time.Now().Before(until) && e.heardLately(); {
+	for until := time.Now().Add(handOverWait); time.Now().Before(until) && e.hasLeaderContact(); {
 		left, now := false, e.now()
-		e.table.each(func(_ *tableShard, r *reservation) { left = left || !r.logged && !r.spansNodes && r.live(now) })
+		e.table.each(func(_ *tableShard, r *reservation) {
+			if !r.logged && !r.spansNodes && r.live(now) {
+				left = true
+			}
+		})
 		if e.agent.kick(); !left || !pause.For(ctx, drainPoll) {
 			return
 		}

@@ -153,7 +153,7 @@ func TestASlowLeaderIsNotTakenForAnAbsentOne(t *testing.T) {
 				_, err := nd.checkAs(func(c *Call) { c.ReserveTTL, c.Wait = 600_000, 10_000 })
 				answers <- err
 			}()
-			if time.Sleep(tick); !nd.e.heardLately() {
+			if time.Sleep(tick); !nd.e.hasLeaderContact() {
 				t.Error("the leader counts as absent")
 			}
 		}

@@ -25,7 +25,7 @@ type unwrittenEvents struct {
 
 // maySkipOutbox reports whether events can be expected in the log before their caller's wait ends.
 func (e *Enforcer) maySkipOutbox() bool {
-	return e.begun.Load() && e.heardLately()
+	return e.begun.Load() && e.hasLeaderContact()
 }
 
 // queueUnwritten is store without the write. The shipments are of one batch, and none of them is undrawn.

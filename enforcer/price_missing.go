@@ -65,7 +65,7 @@ func (e *Enforcer) costBudget(sc *scratch, book *price.Book, p *CallPart, now in
 				if !it.refuses() || !sc.followsCost(e, it.unit) {
 					continue
 				}
-				if at.endUser && sc.sparesCredits(e, it) {
+				if at.endUser && sc.skipsEndUserBudget(e, it) {
 					continue
 				}
 				listed := !it.listed || sc.listsPart(book, terms.Models, p)

@@ -115,7 +115,7 @@ func (r *rates) take(ctx context.Context, call *Call, claims []rate.Claim, came,
 		if verdict != rate.Undecided {
 			return refused, wait, nil
 		}
-		if r.node.Alone() && !r.e.heardLately() { // its own share is used up, which proves nothing of the limit
+		if r.node.Alone() && !r.e.hasLeaderContact() { // its own share is used up, which proves nothing of the limit
 			return -1, 0, errLeaderless
 		}
 		call.needs(neededAnswer)
@@ -169,7 +169,7 @@ func (r *rates) awaitReportUnless(ctx context.Context, report uint64, givesUp fu
 	timeout := time.After(afar(r.e.peers, handBackWait))
 	for {
 		over := r.onReport()
-		if r.node.Told() >= report || !r.e.heardLately() {
+		if r.node.Told() >= report || !r.e.hasLeaderContact() {
 			return
 		}
 		select {

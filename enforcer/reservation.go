@@ -18,46 +18,68 @@ import (
 //	  ├──release, expiry──▶ over ──┼──applied──▶ ended
 //	  └──an event elsewhere─────┘
 //
-// It is on this node's leases or a row, and may move from the first to the second. Only Applied ends it, and
-// only Applied frees what it has on the leases. A complete row may be changed by any node, and the table follows.
+// A reservation is either on this node's leases, or a row of the replicated state. It may move from the leases into
+// a row, and never back. Only Applied ends a reservation, and only Applied frees what it has on the leases. Any node may
+// change a row that includes its caller, and this node's copy then follows the row.
 type reservation struct {
 	id      hold.ID
 	account string
-	expires int64 // Unix milliseconds
-	holds   []holdOf
-	ties    []hold.Tie
-	report  uint64 // that tells the leader of its permits, while it lives; 0: none
-	caller  caller
-	event   string        // id of the event that is settling it; empty: none is
-	over    *ending       // it was released or has expired, and its end is on its way; nil: neither
-	ended   chan struct{} // closed at its end; nil: nobody waits for that
-	heap    int           // index in the shard's heap; −1: not in it
-	movedAt int64         // when it was last sent to become a row, Unix milliseconds
+	// expires is when the reservation ends unless it is extended, in Unix milliseconds.
+	expires int64
+	// holds has what the reservation holds of each budget, and ties what it holds of rate limits.
+	holds []holdOf
+	ties  []hold.Tie
+	// report numbers the rate report that tells the leader of the live reservation's permits. It is 0 if there is none.
+	report uint64
+	// caller is what the reservation keeps of its check, so that a growth and an event are priced like the check.
+	caller caller
+	// event is the id of the accepted event that is settling the reservation. It is empty until there is one.
+	event string
+	// over is set once the reservation is released or has expired, while its end is on its way to the log.
+	over *ending
+	// ended is closed when the reservation ends. It is nil unless somebody waits for that.
+	ended chan struct{}
+	// heap is the reservation's index in its shard's expiry heap, or −1 if it is not in the heap.
+	heap int
+	// movedAt is when the reservation was last sent to the log to become a row, in Unix milliseconds.
+	movedAt int64
 
-	change     uint64 // of its row; see fsm.Hold
-	index      uint64 // of the log, at which the row had that change
-	step       uint32 // the highest number that the caller has given to a growth
-	sent       bool   // a Hold has gone out, so it changes only through the log
-	logged     bool   // it is known to be a row
-	spansNodes bool   // it is from before Version4, and held by another node than made it. It never changes
-	outgrown   bool   // its row has more than the journal knew, so caller may be too small a base for a growth
-	closed     bool   // the log has ended it; see awaitsOwn
-	lapsed     bool   // its time has come, and its event (on_expiry) is to settle it; see reservation_expiry_event.go
-	waited     bool   // a growth has waited in vain for the settlements of others; see reservation_gathered.go
-	changing   bool   // a request is changing the reservation's end or holds; there is one at a time
+	// change identifies the latest change of the row (see fsm.Hold), and index is the log index at which it was read.
+	change uint64
+	index  uint64
+	// step is the highest number that the caller has given to a growth. A repeated growth is recognized by it.
+	step uint32
+	// sent is set once a Hold has been sent to the log. From then on the reservation changes only through the log.
+	sent bool
+	// logged is set once the reservation is known to be a row.
+	logged bool
+	// spansNodes is set for a reservation of an old release that several nodes hold; see restoreHolders. It never changes.
+	spansNodes bool
+	// outgrown is set if the row holds more than the journal knew. caller may then be too small a base for a growth.
+	outgrown bool
+	// closed is set once the log has ended the reservation; see awaitsOwn.
+	closed bool
+	// lapsed is set if the reservation has expired and its event on expiry is to settle it; see reservation_expiry_event.go.
+	lapsed bool
+	// waited is set once a growth has waited in vain for the settlements of other calls; see reservation_gathered.go.
+	waited bool
+	// changing is set while a request changes the reservation's expiry or holds. Only one request may do so at a time.
+	changing bool
 }
 
 // holdOf is what a reservation holds of one budget.
 type holdOf struct {
 	hold.Placed
-	leased room.Held // the part that is still set aside of this node's lease
+	// leased is the part of the amount that is still set aside of this node's lease.
+	leased room.Held
 }
 
 // holdIn returns the hold of a budget, and adds an empty one if there is none.
 func holdIn(holds *[]holdOf, key fsm.BudgetKey) *holdOf {
 	i := slices.IndexFunc(*holds, func(h holdOf) bool { return h.Budget == key })
 	if i < 0 {
-		i, *holds = len(*holds), append(*holds, holdOf{Placed: hold.Placed{Budget: key}})
+		i = len(*holds)
+		*holds = append(*holds, holdOf{Placed: hold.Placed{Budget: key}})
 	}
 	return &(*holds)[i]
 }
@@ -85,8 +107,9 @@ func (r *reservation) live(now int64) bool {
 	return r.event == "" && r.over == nil && !r.lapsed && r.expires > now
 }
 
-// awaitsOwn notes that the log has ended the reservation, by an event or (with an empty id) without. It reports
-// whether another event of this node is still on its way, which draws on what is held. That stays held until then.
+// awaitsOwn notes that the log has ended the reservation. event is the id of the event that has ended it, or empty.
+// It reports whether this node has accepted a different event for the reservation, which the log has not settled yet.
+// That event draws on the reservation's holds, so they must stay until it is settled (rule N5).
 func (r *reservation) awaitsOwn(event string) bool {
 	r.closed = true
 	return r.event != "" && r.event != event
@@ -100,41 +123,53 @@ func (r *reservation) lapsesTo(event string) bool {
 // ending says how a reservation ended. It is remembered for a while, so that a repeated request
 // gets the same answer.
 type ending struct {
-	account  string
-	code     string         // CodeReservationExpired, or empty: released or settled
-	settled  bool           // an event settled it, so a release finds nothing left
-	released []fsm.Quantity // what a release has freed
-	report   uint64         // that hands its permits and refunds to the leader; 0: none
+	account string
+	// code is CodeReservationExpired, or empty if the reservation was released or settled.
+	code string
+	// settled is set if an event has settled the reservation. A release then finds nothing left.
+	settled bool
+	// released has the amounts that a release has freed.
+	released []fsm.Quantity
+	// report numbers the rate report that returns the permits and refunds to the leader. It is 0 if there is none.
+	report uint64
 }
 
 const (
-	tableShards = 64 // a power of two
+	// tableShards is the number of locks over the table. It is a power of two.
+	tableShards = 64
 	// maxReservations bounds the live reservations that one node has made.
 	maxReservations = 1 << 20
 	// maxEndings bounds the endings that one node remembers.
 	maxEndings = 1 << 16
-	// maxSpare bounds the reservations kept for reuse, per shard.
-	maxSpare = 1 << 10
+	// maxReusable bounds the reservations kept for reuse, per shard.
+	maxReusable = 1 << 10
 )
 
 // table holds the reservations that this node has made.
 type table struct {
-	boot   atomic.Uint32 // the boot that new ids belong to
-	node   fsm.NodeNum
-	seq    atomic.Uint64
+	// boot, node and seq make up new ids. seq is the latest sequence number that was used.
+	boot atomic.Uint32
+	node fsm.NodeNum
+	seq  atomic.Uint64
+	// count is the number of reservations in all shards.
 	count  atomic.Int64
 	shards [tableShards]tableShard
-	untie  func(ties []hold.Tie, used []rate.Claim) (report uint64) // called under a shard's lock
+	// untie frees what an ended reservation holds of rate limits. It is called under a shard's lock.
+	untie func(ties []hold.Tie, used []rate.Claim) (report uint64)
 }
 
+// tableShard is the part of the table that one lock guards.
 type tableShard struct {
-	mu      sync.Mutex
-	byID    map[hold.ID]*reservation
-	expiry  expiryHeap
+	mu     sync.Mutex
+	byID   map[hold.ID]*reservation
+	expiry expiryHeap
+	// endings says how the latest reservations have ended.
 	endings map[hold.ID]ending
-	order   []hold.ID // of endings, a ring of maxEndings/tableShards
-	oldest  int
-	spare   []*reservation
+	// order is a ring of the keys of endings, and oldest is the index of the key that is dropped next.
+	order  []hold.ID
+	oldest int
+	// reusable has the memory of ended reservations, so that a new one allocates nothing.
+	reusable []*reservation
 }
 
 func newTable(node fsm.NodeNum, untie func([]hold.Tie, []rate.Claim) uint64) *table {
@@ -169,7 +204,9 @@ func (t *table) adopt(id hold.ID, account string, fill func(*tableShard, *reserv
 	defer sh.mu.Unlock()
 	if sh.byID[id] == nil {
 		r := sh.fresh()
-		r.id, r.account, sh.byID[id] = id, account, r
+		r.id = id
+		r.account = account
+		sh.byID[id] = r
 		t.count.Add(1)
 		fill(sh, r)
 	}
@@ -177,7 +214,8 @@ func (t *table) adopt(id hold.ID, account string, fill func(*tableShard, *reserv
 
 // begin makes a reservation live.
 func (sh *tableShard) begin(r *reservation, rec *journal.Reservation) {
-	r.expires, r.step = rec.Expires, rec.Step
+	r.expires = rec.Expires
+	r.step = rec.Step
 	for i := range rec.Holds {
 		r.holds = append(r.holds, holdOf{Placed: rec.Holds[i]})
 	}
@@ -242,20 +280,22 @@ func (sh *tableShard) remember(id hold.ID, how ending) {
 	sh.endings[id] = how
 }
 
+// fresh returns an empty reservation, in reused memory if there is some.
 func (sh *tableShard) fresh() *reservation {
-	n := len(sh.spare)
+	n := len(sh.reusable)
 	if n == 0 {
 		return &reservation{heap: -1}
 	}
-	r := sh.spare[n-1]
-	sh.spare = sh.spare[:n-1]
+	r := sh.reusable[n-1]
+	sh.reusable = sh.reusable[:n-1]
 	return r
 }
 
+// recycle keeps the memory of a reservation that has left the table.
 func (sh *tableShard) recycle(r *reservation) {
-	if len(sh.spare) < maxSpare {
+	if len(sh.reusable) < maxReusable {
 		*r = reservation{holds: r.holds[:0], ties: r.ties[:0], caller: r.caller[:0], heap: -1}
-		sh.spare = append(sh.spare, r)
+		sh.reusable = append(sh.reusable, r)
 	}
 }
 
@@ -354,5 +394,6 @@ func (h expiryHeap) down(i int) {
 
 func (h expiryHeap) swap(i, j int) {
 	h[i], h[j] = h[j], h[i]
-	h[i].heap, h[j].heap = i, j
+	h[i].heap = i
+	h[j].heap = j
 }

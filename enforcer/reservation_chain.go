@@ -24,9 +24,9 @@ const (
 	chainNamed byte = 1 << iota // the call names the entity
 	chainChild                  // it is a child key
 
-	// chainSpares marks the first entity of a call that has reserved none of its end user's credits. Its event must not
+	// chainExempt marks the first entity of a call that has reserved none of its end user's credits. Its event must not
 	// overdraw them if the policy ends, or the key is handed over, while it runs. Older nodes ignore the bit.
-	chainSpares
+	chainExempt
 )
 
 const chainHeadBytes = 8
@@ -50,8 +50,8 @@ func (sc *scratch) pinChain() chain {
 		if at.isChild() {
 			flags |= chainChild
 		}
-		if i == 0 && len(sc.values) > 0 && sc.sparesEndUsers() {
-			flags |= chainSpares
+		if i == 0 && len(sc.values) > 0 && sc.exemptsEndUsers() {
+			flags |= chainExempt
 		}
 		b = append(append(b, flags, byte(len(at.id))), at.id...)
 	}
@@ -137,7 +137,7 @@ func (sc *scratch) addChain(e *Enforcer, cat *catalog, ap *accountPlans, c chain
 		flags, end := rest[0], 2+int(rest[1])
 		at := e.level(cat, ap, rest[2:end])
 		rest, named = rest[end:], named || flags&chainNamed != 0
-		sc.spared = sc.spared || flags&chainSpares != 0
+		sc.exempt = sc.exempt || flags&chainExempt != 0
 		if flags&chainChild != 0 && at.key() == nil {
 			keyGone = true
 			continue

@@ -86,7 +86,7 @@ func (e *Enforcer) expireAbandoned(ctx context.Context, now int64) {
 	orphans := false
 	e.m.View(func(v *fsm.View) { rows, orphans = v.Abandoned(now), v.HasOrphans(now) })
 	e.noteExpiredHolds(rows)
-	if live := e.roster.Load().Live; len(live) == 0 || live[0] != e.c.Node || e.Ready() != nil || !e.heardLately() {
+	if live := e.roster.Load().Live; len(live) == 0 || live[0] != e.c.Node || e.Ready() != nil || !e.hasLeaderContact() {
 		return
 	}
 	e.m.View(func(v *fsm.View) {

@@ -203,7 +203,9 @@ func (e *Enforcer) beginChange(ctx context.Context, id hold.ID, account string) 
 			if code = extendCode(r, past, account, e.now()); code != "" || r.changing {
 				return
 			}
-			if r.spansNodes || !r.logged && !e.mayGive(e.now()) { // a crash of the machine may have taken a growth or an end (N8)
+			// A crash of the machine may have taken a growth or an end from the journal (rule N8).
+			mayBeOutdated := !r.logged && !e.mayGive(e.now())
+			if r.spansNodes || mayBeOutdated {
 				err = errFixed
 				return
 			}
@@ -244,7 +246,7 @@ func (e *Enforcer) aged(r *reservation) bool {
 		return true
 	}
 	isLongCall := age > longCallAge && len(r.caller.event()) > 0
-	leaderIsSound := e.heardLately() && e.peers.CommitTime() < slowCommit
+	leaderIsSound := e.hasLeaderContact() && e.peers.CommitTime() < slowCommit
 	return isLongCall && leaderIsSound
 }
 

@@ -130,7 +130,7 @@ func (e *Enforcer) awaitEnd(ctx context.Context, id hold.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, endWait)
 	defer cancel()
 	if ended != nil {
-		if !e.heardLately() {
+		if !e.hasLeaderContact() {
 			return errNotEnded
 		}
 		select {

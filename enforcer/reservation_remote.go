@@ -91,7 +91,7 @@ func (e *Enforcer) askOrigin(ctx context.Context, id hold.ID, wait time.Duration
 func (e *Enforcer) liveRow(ctx context.Context, id hold.ID, account string, silent error) (row *fsm.Reservation, code string, err error) {
 	now := time.Now()
 	if e.Ready() != nil || e.awaitLog(ctx, now, now.Add(endWait)) != nil {
-		if !e.heardLately() && e.row(id) != nil { // the next leader can change it
+		if !e.hasLeaderContact() && e.row(id) != nil { // the next leader can change it
 			return nil, "", errLeaderless
 		}
 		return nil, "", silent

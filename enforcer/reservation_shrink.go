@@ -80,7 +80,7 @@ func (e *Enforcer) stillAmple(rec *journal.Reservation) bool {
 		return false
 	}
 	for _, h := range rec.Holds {
-		if s := e.slot(h.Budget); s != nil && s.headroom(h.Amount, e.now()) < ampleCalls {
+		if s := e.slot(h.Budget); s != nil && s.headroom(h.Amount, e.now()) < maxHeadroomCalls {
 			return false
 		}
 	}

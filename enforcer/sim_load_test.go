@@ -37,7 +37,7 @@ type driver struct {
 	forgets  bool          // nodes may forget reservations
 	archives bool          // entities may be archived
 	recent   []formerLimit
-	untold   bool // somebody was not told of what was set aside for him: it expires
+	untold   bool // a caller was not told of what was set aside for it, which then expires
 	events   int
 	unsafe   bool // a node is down, or was a moment ago: room may be in doubt
 }

@@ -42,7 +42,8 @@ func (r *Room) Follow(w fsm.Witness, c *Change, roster *fsm.Roster, drained bool
 	}
 	wasLeased := r.b.Leased
 	if index := w.Index(); c.Budget != nil && index >= r.index {
-		r.b, r.index = *c.Budget, index
+		r.b = *c.Budget
+		r.index = index
 		r.credits = slices.DeleteFunc(r.credits, func(c credit) bool { return c.index <= index })
 	}
 	r.setRoster(roster)
@@ -54,7 +55,8 @@ func (r *Room) Follow(w fsm.Witness, c *Change, roster *fsm.Roster, drained bool
 
 func (r *Room) setRoster(roster *fsm.Roster) {
 	r.doubt = r.b.InDoubt(roster.Live, r.me)
-	r.tight, r.awaits = IsTight(&r.b), r.b.AwaitsHolds(roster.Live)
+	r.tight = IsTight(&r.b)
+	r.awaits = r.b.AwaitsHolds(roster.Live)
 }
 
 // IsTight reports whether a node has to give its lease of a budget back.

@@ -8,54 +8,79 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// Room is one node's account of one budget. For a leased budget
+// Room is one node's account of one budget. For a hard budget, which nodes lease,
 //
 //	avail  = lease[me] + credit − pending − held − releasing − excess
 //	excess = max(0, overdraft − free)
 //	INV2     lease[me] + credit − pending − held − releasing + debt ≥ 0
 //
-// and for one that is not leased (soft or unlimited), which refuses nothing,
+// and for a soft or unlimited budget, which is not leased and refuses nothing,
 //
 //	avail  = limit − used − rows − overdraft − pending − held
 //
-// avail is one atomic. To admit a call is a compare-and-swap down, to undo it is an addition. A change of
-// the other terms changes avail by the difference, in one addition. held is not stored. It is what is missing from
+// Here held is what this node's reservations and running checks have set aside, and free is the part of the budget
+// that is on no lease. The fields below define the other terms.
 //
-//	floor  = avail + held           (the terms without held)
+// avail is one atomic number. Admitting a call lowers it by a compare-and-swap, and undoing that is an addition.
+// A change of the other terms changes avail by the difference, in one addition. held is not stored, but follows from
+//
+//	floor  = avail + held           (the sum of all terms but held)
 //
 // Methods that say so need no lock. The owner serializes all others.
 type Room struct {
-	// A check reads and changes only these five.
-	avail  atomic.Int64
-	beyond atomic.Int64 // room that is not in avail: the free pool, and the leases of other live nodes
-	taken  atomic.Int64 // demand since the room was made
-	kind   atomic.Uint32
-	dated  atomic.Bool // expires counts
+	// A check reads and changes only the first five fields, so they lie together.
 
+	// avail is what this node may give out now.
+	avail atomic.Int64
+	// beyond is what the cluster has left besides avail: the free pool, and the leases of other live nodes.
+	beyond atomic.Int64
+	// taken sums what calls have asked of the lease since the room was made. The node's rate of demand follows from it.
+	taken atomic.Int64
+	// kind holds the budget's Kind.
+	kind atomic.Uint32
+	// dated is set for a hard budget with credits. Only then does expires count.
+	dated atomic.Bool
+
+	// me is this node's number.
 	me fsm.NodeNum
 
-	// Copies for readers that take no lock, as are beyond and kind. They may be a moment apart.
+	// limit, raised and used are copies of the budget's numbers for readers that take no lock. They may be a moment apart.
 	limit, raised, used atomic.Int64
-	expires             atomic.Int64 // when credits of a hard budget expire next
+	// expires is when the budget's next credits expire, in Unix milliseconds.
+	expires atomic.Int64
 
-	b         fsm.Budget // as last seen
-	index     uint64     // log index at which b was seen
-	doubt     int64      // leases that nobody gives back
-	tight     bool
-	awaits    bool // nodes may hold more than the rows show, so nothing counts as free
-	credits   []credit
-	pending   int64 // drawn on the lease by accepted events, beyond what their reservations hold
-	overdraft int64 // of accepted events, covered by nothing
-	releasing int64 // given back, but not seen applied yet
-	drained   int64 // the part of releasing that DrainNode gives back
-	debt      int64 // taken off the lease beyond what was set aside for it
-	floor     int64
+	// b is the budget as the replica last showed it, and index is the log index at which it did.
+	b     fsm.Budget
+	index uint64
+	// doubt is the sum of the leases of nodes that are not live. Nobody knows how much of them is spent.
+	doubt int64
+	// tight is set if so little is left that all leases go back, and the log decides each call.
+	tight bool
+	// awaits is set while some node has not reported the reservations that it holds outside rows. Nothing counts
+	// as free until then (rule N14).
+	awaits bool
+	// credits lists the grants of lease that the leader has reported and the replica does not show yet.
+	credits []credit
+	// pending is what accepted events have drawn on the lease beyond their reservations, until the log settles them.
+	pending int64
+	// overdraft is what accepted events charge that neither a reservation nor the lease covers.
+	overdraft int64
+	// releasing is what this node has given back of its lease, until it sees that applied.
+	releasing int64
+	// drained is the part of releasing that a DrainNode gives back.
+	drained int64
+	// debt is what the log has taken off the lease beyond what this node had set aside for it.
+	debt int64
+	// floor is avail + held.
+	floor int64
 }
 
-// credit is a grant that the leader has reported and the replica does not show yet.
+// credit is an addition to this node's lease that the leader has reported and the replica does not show yet.
+// It has nothing to do with the prepaid credits of fsm/credit.
 type credit struct {
 	amount int64
-	index  uint64 // log index of the grant
+	// index is the log index of the entry that has granted the amount.
+	index uint64
 }
 
 // Kind says how a budget decides.
@@ -63,9 +88,13 @@ type Kind uint32
 
 // The kinds of budget.
 const (
-	Leased Kind = iota + 1 // hard: calls take from the lease
-	Tight                  // hard, and low: the lease goes back, and the log decides
+	// Leased is a hard budget whose calls take from the lease.
+	Leased Kind = iota + 1
+	// Tight is a hard budget that is nearly spent. The lease goes back, and the log decides each call.
+	Tight
+	// Soft has a limit, but refuses nothing.
 	Soft
+	// Unlimited only counts.
 	Unlimited
 )
 
@@ -76,16 +105,23 @@ const (
 	unlimited = math.MaxInt64 / 4
 )
 
-// Open begins the account of a budget as a replica has it at an index. r is new.
+// Open begins the account of a budget as a replica has it at an index. r must be the zero Room.
 func (r *Room) Open(me fsm.NodeNum, b fsm.Budget, index uint64, roster *fsm.Roster) {
-	r.me, r.b, r.index = me, b, index
+	r.me = me
+	r.b = b
+	r.index = index
 	r.setRoster(roster)
 	r.rebase(0)
 }
 
 // Close ends an idle room for good, so that nobody takes from it. It fails if anything is set aside.
 func (r *Room) Close() bool {
-	return r.pending == 0 && r.overdraft == 0 && r.releasing == 0 && len(r.credits) == 0 && r.avail.CompareAndSwap(r.floor, closed)
+	idle := r.pending == 0 && r.overdraft == 0 && r.releasing == 0 && len(r.credits) == 0
+	if !idle {
+		return false
+	}
+	// avail equals floor only while nothing is held.
+	return r.avail.CompareAndSwap(r.floor, closed)
 }
 
 // Closed reports whether Close has succeeded. It needs no lock.
@@ -108,7 +144,7 @@ func (r *Room) Shown() (limit, raised, used int64) {
 	return r.limit.Load(), r.raised.Load(), r.used.Load()
 }
 
-// CreditsExpired reports whether credits that the limit still has have expired by a time. It needs no lock.
+// CreditsExpired reports whether the limit still includes credits that have expired by now. It needs no lock.
 func (r *Room) CreditsExpired(now int64) bool { return r.dated.Load() && now >= r.expires.Load() }
 
 // Budget returns the budget as last seen. Do not change it.
@@ -117,7 +153,7 @@ func (r *Room) Budget() *fsm.Budget { return &r.b }
 // Index returns the log index at which the budget was last seen.
 func (r *Room) Index() uint64 { return r.index }
 
-// Most returns a bound of what any node can give out: a live node's lease counts in full.
+// Most returns the most that the live nodes together can still give out. It counts their leases as unspent.
 func (r *Room) Most() int64 { return max(0, max(0, r.b.Unheld())-r.doubt) }
 
 // FreePool returns the part of the budget that is in no row and on no lease.
@@ -173,21 +209,25 @@ func (r *Room) shownLimit() int64 {
 	return r.b.Limit
 }
 
-// rebase brings avail up to date after a change of terms: it adds the difference, plus freed, which is no
-// longer held. Terms reach avail in no other way.
+// rebase brings avail and the copies for readers up to date after a change of the terms. It is the only way by which
+// a term changes avail. freed is an amount that was held until now: a reservation has ended, or the caller has moved
+// the amount into another term.
 func (r *Room) rebase(freed int64) {
 	next := r.terms()
-	if d := next - r.floor + freed; d != 0 {
-		r.avail.Add(d)
+	change := next - r.floor + freed
+	if change != 0 {
+		r.avail.Add(change)
 	}
 	r.floor = next
 	r.limit.Store(r.shownLimit())
 	r.raised.Store(r.b.Raised)
 	r.used.Store(r.b.Used)
-	kind, beyond := Soft, int64(0)
+	kind := Soft
+	var beyond int64
 	switch {
 	case r.b.Leased:
-		kind, beyond = Leased, r.b.Unheld()-r.doubt-r.overdraft-r.floor-r.pending
+		beyond = r.b.Unheld() - r.doubt - r.overdraft - r.floor - r.pending
+		kind = Leased
 		if r.tight {
 			kind = Tight
 		}
@@ -199,7 +239,8 @@ func (r *Room) rebase(freed int64) {
 	r.noteExpiry()
 }
 
-// noteExpiry follows the change of avail, so a check that finds an expiry gone also finds the lease cut.
+// noteExpiry publishes when credits expire next. It must run after avail has changed: a check that no longer sees
+// the old expiry then also sees the lease without the expired credits.
 func (r *Room) noteExpiry() {
 	c := r.b.Credits
 	if c != nil {
@@ -216,10 +257,11 @@ func (r *Room) shortfall() int64 {
 	return max(0, -(r.avail.Load() + r.Excess()))
 }
 
-// Excuse accepts as debt whatever is missing for INV2 now. It frees nothing.
+// Excuse records as debt whatever is missing for INV2 now. The caller knows a harmless reason for the shortfall,
+// such as a restart. Excuse frees nothing.
 func (r *Room) Excuse() { r.debt = max(r.debt, r.shortfall()) }
 
-// Sound reports whether INV2 holds, and lowers debt by what has been made good.
+// Sound reports whether INV2 holds, and lowers debt to the shortfall that is left.
 func (r *Room) Sound() bool {
 	short := r.shortfall()
 	if short > r.debt {

@@ -22,6 +22,7 @@ func (h *Held) Keep(t *Taken) {
 func (r *Room) Take(amount int64) (t Taken, left int64, ok bool) {
 	least := amount
 	if r.Kind() > Tight {
+		// A soft or unlimited budget may go below zero. Only a closed room refuses.
 		least = closed/2 + 1
 	}
 	for {
@@ -52,7 +53,7 @@ func (r *Room) Restore(amount int64) Held {
 	return Held{amount}
 }
 
-// takeUpTo sets aside up to amount, but leaves avail at −below or above.
+// takeUpTo sets aside as much of an amount as it can, and returns how much. It may take avail down to −below.
 func (r *Room) takeUpTo(amount, below int64) int64 {
 	for {
 		v := r.avail.Load()
@@ -67,7 +68,10 @@ func (r *Room) takeUpTo(amount, below int64) int64 {
 }
 
 // Pending is the receipt for what an accepted event charges beyond its reservation.
-type Pending struct{ drawn, overdraft int64 }
+type Pending struct {
+	// drawn is the part that the lease covers, and overdraft is the rest.
+	drawn, overdraft int64
+}
 
 // Drawn returns the part that the lease covers.
 func (p Pending) Drawn() int64 { return p.drawn }
@@ -85,7 +89,8 @@ func (r *Room) Draw(amount int64) Pending {
 	return Pending{got, amount - got}
 }
 
-// Pend counts the charge of an event whose share of the lease is settled already, even if there is too little.
+// Pend counts the charge of an event for which it is already decided how much the lease covers, as for an event from
+// the outbox after a restart. It counts the charge even if the lease has too little.
 func (r *Room) Pend(drawn, overdraft int64) Pending {
 	r.pending += drawn
 	r.overdraft += overdraft
@@ -96,7 +101,7 @@ func (r *Room) Pend(drawn, overdraft int64) Pending {
 	return Pending{drawn, overdraft}
 }
 
-// Unpend takes back the charge of an event that was never sent like that.
+// Unpend takes back a charge that was never sent to the log: its event could not be stored, or is charged anew.
 func (r *Room) Unpend(p *Pending) {
 	r.pending -= p.drawn
 	r.overdraft -= p.overdraft
@@ -122,7 +127,8 @@ func (r *Room) Drain() (keep int64) {
 	return max(0, r.Held()+r.pending)
 }
 
-// Credit counts a grant until the replica has applied its index.
+// Credit lets the node spend a grant of lease as soon as the leader reports it. The grant counts until the replica
+// has applied its index, and so shows it as part of the lease.
 func (r *Room) Credit(amount int64, index uint64) {
 	if amount > 0 && index > r.index {
 		r.credits = append(r.credits, credit{amount, index})

@@ -80,7 +80,7 @@ var healingBugs = []bug{
 		name:   "healing, long call: it needs a leader that is absent",
 		breaks: "N16: an election stalls every stream",
 		file:   "enforcer/reservation_extend.go",
-		old:    "e.heardLately() && e.peers.CommitTime()",
+		old:    "e.hasLeaderContact() && e.peers.CommitTime()",
 		new:    "e.peers.CommitTime()",
 		test:   "TestALongCallStaysOnItsLeaseWhileThereIsNoLeader",
 	},
@@ -113,7 +113,7 @@ var healingBugs = []bug{
 		breaks: "its caller would have waited",
 		file:   "enforcer/check_timeout.go",
 		old:    "case now.Before(until) && !stale:",
-		new:    "case now.Before(until) && !stale && e.heardLately():",
+		new:    "case now.Before(until) && !stale && e.hasLeaderContact():",
 		test:   "TestACheckWaitsThroughAnElectionIfItsCallerAllows",
 	},
 	{

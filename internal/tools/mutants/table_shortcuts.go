@@ -72,7 +72,7 @@ var shortcutBugs = []bug{
 		name:   "shortcut: the tick passes over a slot that runs low",
 		breaks: "the lease does not last through an election",
 		file:   "enforcer/lease_agent.go",
-		old:    "s.Avail()/(ampleFactor*horizon) > s.rate",
+		old:    "s.Avail()/(wellStockedFactor*horizon) > s.rate",
 		new:    "s.Avail() > s.rate",
 		test:   "TestASlotThatTheTickPassesOverWouldAskForNothing",
 	},
