@@ -179,8 +179,8 @@ func (s *state) apply(entry Entry, tail *tail, batch *pending) (Outcome, error) 
 	if IsLegacy(entry.Data) {
 		t.beginLegacy(entry.Data[1])
 	}
-	// Raises and credits that are due end before the command, except in a Restore. A Restore must first stop the former
-	// nodes from getting slices.
+	// Before the command, due raises end, and due credits renew or expire, in up to maxEndsPerEntry budgets.
+	// A Restore skips this, because it must first stop the former nodes from getting slices.
 	if _, restores := cmd.Body.(Restore); !restores {
 		t.endRaises()
 		t.endCredits()

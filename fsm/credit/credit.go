@@ -15,8 +15,9 @@ import (
 //
 // Most events change only Used. Which grants have paid for those events is worked out later: at the next change of the
 // grants, or on a copy for a reader. The order of the grants is fixed between two changes, so the result is the same as
-// if each event had drawn at once. Two kinds of event do change the grants: an event with another payer than the
-// previous event (payment.go), and an event whose call has outlived its grants (leftover.go).
+// if each event had drawn at once. An event changes the grants at once if the previous payer cannot pay all of it
+// (payment.go), if its call has outlived its grants (leftover.go), if it is late for a plan's period, or if it replaces
+// a ledger line. payCredits in package fsm decides that.
 //
 //	INV10  Before an entry changes a budget's Used, it makes the renewals and expiries that are due by the
 //	       log's time. So which grant pays does not depend on how long other budgets keep the log busy.

@@ -44,7 +44,8 @@ type GrantBalance struct {
 	// Until is when Remaining expires. It is 0 if the grant has ended.
 	Until int64
 
-	// Remaining, Granted and Expired are the grant's amounts. Remaining includes what a pause withholds.
+	// Remaining, Granted and Expired are the grant's amounts. For a paused plan, Remaining is what the grant would
+	// hold if the pause ended now.
 	Remaining, Granted, Expired int64
 }
 

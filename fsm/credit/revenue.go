@@ -70,7 +70,7 @@ type GrantAccount struct {
 	Pricing GrantPricing `msgpack:"k,omitempty"`
 }
 
-// GrantMonth has the movements of one account in a month.
+// GrantMonth has one month's movements under one GrantAccount.
 type GrantMonth struct {
 	GrantAccount
 	Credits CreditMovements `msgpack:"c"`
@@ -98,7 +98,7 @@ type grantBooks struct {
 	Booked CreditMovements `msgpack:"b"`
 	// Withheld is the part of Booked.Voided that a pause keeps back. Its money is still deferred.
 	Withheld int64 `msgpack:"w,omitempty"`
-	// Unearned counts the used credits whose payment debits have taken back.
+	// Unearned counts the credits that were used, and that a debit has then taken back. Their money is no longer earned.
 	Unearned int64 `msgpack:"u,omitempty"`
 	// Deferred is the worth of the credits that the grant still holds.
 	Deferred int64 `msgpack:"d,omitempty"`
