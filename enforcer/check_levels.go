@@ -42,8 +42,8 @@ type compiled struct {
 	id     string
 	kind   string
 	parent string
-	// ready is the log index that the slots must have reached before a call is decided here. It is the constant
-	// behind while the entity's default budgets are still to be applied; see check_defaults.go.
+	// ready is the log index that the slots must have reached before a call is decided here. While the entity's
+	// default budgets are still to be applied, it is the largest index, named "behind"; see check_defaults.go.
 	ready uint64
 	// pools has one entry for each subject, such as the end user, whose values have budgets at this entity.
 	pools []*pool
@@ -53,7 +53,7 @@ type compiled struct {
 	up *level
 	// above caches the compiled form of up. The cached form is valid until it is marked stale.
 	above atomic.Pointer[compiled]
-	// stale is set once a newer form has replaced this one.
+	// stale is set once the level has dropped this form. The next call compiles a new one.
 	stale atomic.Bool
 	// provisioned is false for a name that a call has used although no such entity exists.
 	provisioned bool

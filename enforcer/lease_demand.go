@@ -6,8 +6,9 @@ import (
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// This file decides what a node asks for and what it gives back (rules N4 and N11). Its
-// functions are pure: they depend only on a slot's numbers.
+// This file decides what a node asks for and what it gives back (rules N4 and N11 of LEASES.md). Its
+// functions are pure: they depend only on a slot's numbers. lease_agent.go sends the result, and repeats a release until
+// it is applied.
 
 // The constants of the rules.
 const (
@@ -46,7 +47,8 @@ type numbers struct {
 	rate int64
 	// share is the size of the budget's slice, given what is left of the budget (see fsm/lease/slice.go).
 	share int64
-	// slice is what a node needs while it has no demand. It is 0 until settleAfter has passed since the last ask.
+	// slice is the largest slice (View.SliceCap), which is what an idle node keeps.
+	// It is 0 until settleAfter has passed since the last ask.
 	slice int64
 
 	// tight is set if the budget is nearly spent, so that the lease has to go back.
