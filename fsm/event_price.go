@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -258,35 +257,5 @@ func (e *Event) Unprice() {
 		} else if has(p.Usage, CapUSD) {
 			e.Usage = plus(e.Usage, CapUSD, amountOf(p.Usage, CapUSD))
 		}
-	}
-}
-
-// MetadataUncertain is the name under which an event's metadata has the reasons of an uncertain cost,
-// while the cluster is at Version1.
-const MetadataUncertain = "bursar.uncertain"
-
-// Downgrade gives a priced event the form of Version1, with the same usd. If the rule of that version
-// comes to another amount, the event is one whose usd was given. Usage of a capability that is not
-// defined yet is left out; it has been paid for.
-func (r *Pricer) Downgrade(e *Event, defined func(capability string) bool) {
-	if !e.Extended() {
-		return
-	}
-	priced := e.Pricing != nil
-	if e.keep(); e.Uncertain() {
-		metadata := map[string]string{MetadataUncertain: strings.Join(e.Billing.Uncertain, " ")}
-		maps.Copy(metadata, e.Metadata)
-		e.Metadata = metadata
-	}
-	e.Billing, e.Pricing = nil, nil
-	e.Usage = slices.DeleteFunc(slices.Clone(e.Usage), func(q Quantity) bool { return !defined(q.Capability) })
-	if e.Tier.Extended() {
-		e.Tier = price.Standard
-	}
-	old := CallPart{Model: e.Model, Tier: e.Tier, Usage: without(e.Usage, CapUSD)}
-	if priced && r.pricePart(&old, true, nil) == nil && slices.Equal(old.Usage, e.Usage) {
-		e.Pricing = old.Pricing
-	} else if priced && !has(e.Usage, CapUSD) {
-		e.Usage = plus(e.Usage, CapUSD, 0) // or the next node would price it by a model that did not run
 	}
 }

@@ -254,6 +254,3 @@ func (m *Map) DropOffPeak() {
 
 // CompactHasOffPeak is HasOffPeak for the compact form.
 func CompactHasOffPeak(text string) bool { return strings.Contains(text, " "+offPeakWord) }
-
-// CompactWithoutOffPeak is DropOffPeak for the compact form.
-func CompactWithoutOffPeak(text string) string { return wordsAsGap(text, offPeakWord, fieldOffPeak) }

@@ -42,9 +42,6 @@ func Published(source string) *time.Time {
 // WithoutSchedules returns the catalog for a cluster before version 10.
 func (c Catalog) WithoutSchedules() Catalog { return c.reduced(price.CompactWithoutSchedules) }
 
-// WithoutOffPeak returns the catalog without what a cluster before version 7 cannot read besides.
-func (c Catalog) WithoutOffPeak() Catalog { return c.reduced(price.CompactWithoutOffPeak) }
-
 // reduced returns a part of the catalog. It has the serial before c's, so that c replaces it later.
 func (c Catalog) reduced(reduce func(text string) string) Catalog {
 	body := strings.TrimPrefix(c.Text, Header(c.Serial, c.Source))
