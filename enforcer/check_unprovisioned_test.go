@@ -61,7 +61,7 @@ func TestANodeThatIsBehindRefusesNoNewEntity(t *testing.T) {
 			nd.set(fault, true)
 			s.commit(fsm.PutEntities{Account: simAccount, Items: []fsm.Entity{{ID: id, Type: "user", Parent: "team"}}})
 			time.AfterFunc(100*time.Millisecond, func() { nd.set(fault, false) })
-			time.Sleep(time.Millisecond)
+			time.Sleep(20 * time.Millisecond) // longer than replication takes, so that a slow node has the entry
 			d.Reset()
 			if err := nd.e.Check(t.Context(), callFor([]string{id}, 0, reqs(1)), &d); err != nil || !d.Allowed || len(d.UnknownEntities) > 0 {
 				t.Errorf("once %s exists: %s, %v", id, d.Code, err)
