@@ -66,3 +66,9 @@ func (r *Route) yields(err error) bool {
 	denied, refused := errors.AsType[*DeniedError](err)
 	return refused && r.yieldsTo(denied.Decision)
 }
+
+// isUnpricedHere reports whether a call lacks a price that a provider's budget may be alone in needing.
+func (g *Governed) isUnpricedHere(err error) bool {
+	denied, refused := errors.AsType[*DeniedError](err)
+	return refused && denied.Decision.Code == CodeModelUnpriced && g.tagsProvider()
+}

@@ -111,8 +111,12 @@ func (r *trio) ledgerAt(id string) (usd int64, calls int) {
 
 // once makes one call of 600 tokens without a retry, in which the caller names the last provider.
 func (r *trio) once(takes time.Duration) *httptest.ResponseRecorder {
+	return r.onceFor(plainModel, takes)
+}
+
+func (r *trio) onceFor(model string, takes time.Duration) *httptest.ResponseRecorder {
 	prompt := r.provider.expect(&order{takes: takes, pace: 600, length: 600})
-	body := object{"model": plainModel, "messages": messages(prompt), "max_tokens": 600}
+	body := object{"model": model, "messages": messages(prompt), "max_tokens": 600}
 	request := newRequest(http.MethodPost, "/v1/chat/completions", r.keys["k1"].Secret, body)
 	request.Header.Set("Bursar-Subjects", "bursar_provider=third")
 	w := httptest.NewRecorder()
@@ -262,6 +266,26 @@ func TestARefusalNamesTheCallersBudgetOrElseAllProviders(t *testing.T) {
 		r.wantCalls(t, 0, 0, 0)
 		if listed := list[object](a, "/refusals"); len(listed) != 2 {
 			t.Errorf("two calls are refused, and the list has %v", listed)
+		}
+	})
+}
+
+func TestAModelWithoutAPriceGoesToAProviderWithoutABudget(t *testing.T) {
+	within(t, "key k1 kim", func(a *tenant) {
+		r := newTrio(a, burst{})
+		limits := []object{{"capability": "requests", "limit": 2, "every": "day"}}
+		a.insist(http.MethodPut, a.path("/policies/slow"), object{"default": true, "rate_limits": limits}, nil)
+		r.limit(1e12, 1e12)
+		if w := r.onceFor(unpricedModel, 0); w.Code != http.StatusOK || len(r.served["third"]) != 1 {
+			t.Errorf("the third provider has no budget: %d %s, and the calls went to %v", w.Code, w.Body, r.served)
+		}
+		r.limit(1e12, 1e12, 1e12)
+		if w := r.onceFor(unpricedModel, 0); w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), "has no price") {
+			t.Errorf("all providers have budgets: %d %s", w.Code, w.Body)
+		}
+		time.Sleep(3 * time.Second)
+		if listed := list[object](a, "/refusals"); len(listed) != 1 {
+			t.Errorf("one call is refused, and the list has %v", listed)
 		}
 	})
 }

@@ -48,6 +48,15 @@ var providerBudgetBugs = []bug{
 		in:     "internal/test/producttest",
 	},
 	{
+		name:   "provider budget: a model without a price stays with the first provider",
+		breaks: "a call is refused while a provider without a budget would serve it",
+		file:   "client/gateway/call.go",
+		old:    `nextMayPass := c.rounds.Tags && len(routes) > 1`,
+		new:    `nextMayPass := c.rounds.Tags && len(routes) > 9`,
+		test:   "TestAModelWithoutAPriceGoesToAProviderWithoutABudget",
+		in:     "internal/test/producttest",
+	},
+	{
 		name:   "provider budget: rounds do not repeat",
 		breaks: "a call waits for one provider while another has room again",
 		file:   "client/gateway/provider_budget.go",
