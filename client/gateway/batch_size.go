@@ -4,9 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
-	"mime"
-	"mime/multipart"
 
 	"github.com/bursar-dev/bursar/client/provider"
 )
@@ -39,22 +36,11 @@ func withPlace(c *objectCall, fits []byte, err error) error {
 // lastUploadedLine returns the line at which a form is cut off, or "" if its file is no batch. The form's purpose
 // may come after the file.
 func lastUploadedLine(contentType string, fits []byte) string {
-	_, params, _ := mime.ParseMediaType(contentType) // without a boundary there are no parts
-	for form := multipart.NewReader(bytes.NewReader(fits), params["boundary"]); ; {
-		part, err := form.NextRawPart()
-		if err != nil {
-			return ""
-		}
-		if part.FormName() != "file" {
-			continue
-		}
-		const enough = 1 << 20
-		head, _ := io.ReadAll(io.LimitReader(part, enough)) // the form is known to be cut off
-		if !looksLikeBatch(head) {
-			return ""
-		}
-		return provider.LastLine(fits[max(0, bytes.Index(fits, head)):])
+	file := uploadedFile(contentType, fits)
+	if !looksLikeBatch(file) {
+		return ""
 	}
+	return provider.LastLine(file)
 }
 
 // looksLikeBatch reports whether a file begins as that of a batch does.

@@ -22,8 +22,12 @@ func (g *Gateway) upload(c *objectCall) error {
 
 // roomForUpload returns the provider that takes over a batch's file. It refuses nothing: the batch's submission does that.
 func (g *Gateway) roomForUpload(c *objectCall) (at route, takesOver bool) {
+	to := slices.DeleteFunc(slices.Clone(c.to), func(t route) bool { return t.Kind != KindOpenAI })
+	if len(to) < 2 {
+		return route{}, false
+	}
 	file := uploadedFile(c.r.Header.Get("Content-Type"), c.body)
-	if len(c.to) < 2 || !looksLikeBatch(file) {
+	if !looksLikeBatch(file) {
 		return route{}, false
 	}
 	limits, err := g.askProviderBudgets(c.r.Context(), c.who.Account)
@@ -32,10 +36,6 @@ func (g *Gateway) roomForUpload(c *objectCall) (at route, takesOver bool) {
 	}
 	all, err := readUploadedBatch(file)
 	if err != nil || c.memory.Grow(int64(len(all))*batchRequestBytes) != nil {
-		return route{}, false
-	}
-	to := slices.DeleteFunc(slices.Clone(c.to), func(t route) bool { return t.Kind != KindOpenAI })
-	if len(to) < 2 {
 		return route{}, false
 	}
 	to, _ = g.placeBatch(c, all, to) // after an error there are no providers
@@ -53,7 +53,7 @@ func (g *Gateway) roomForUpload(c *objectCall) (at route, takesOver bool) {
 	return route{}, false
 }
 
-// uploadedFile returns the file of an upload, or nil. It is part of the body's memory.
+// uploadedFile returns as much of an upload's file as the body has, or nil. It is part of the body's memory.
 func uploadedFile(contentType string, body []byte) []byte {
 	_, params, _ := mime.ParseMediaType(contentType) // without a boundary there are no parts
 	delimiter := []byte("\r\n--" + params["boundary"])
