@@ -18,13 +18,18 @@ const maxRankedValues = 20_000
 func (h *Handlers) offerSubjects(ctx context.Context, in *getTreeInput, page *treePage) error {
 	pools := map[fsm.Spender]int{} // with the depth of their entity
 	h.Machine().View(func(v *fsm.View) {
+		found := []fsm.Spender{{Entity: in.Account, Subject: fsm.SubjectProvider + ":"}} // providers have budgets without a default
 		for _, d := range v.DefaultsNear(in.Account, fsm.PartAt(in.Subtree)) {
-			like := fsm.Spender{Entity: d.Under, Subject: d.Subject + ":"}
-			if d.Subject == "" || !v.Within(in.Account, d.Under, in.Subtree) || v.Value(in.Account, like).Values > maxRankedValues {
+			if d.Subject != "" {
+				found = append(found, fsm.Spender{Entity: d.Under, Subject: d.Subject + ":"})
+			}
+		}
+		for _, like := range found {
+			if !v.Within(in.Account, like.Entity, in.Subtree) || v.Value(in.Account, like).Values > maxRankedValues {
 				continue
 			}
 			pools[like] = 0
-			for e := v.Entity(in.Account, d.Under); e != nil; e = v.Entity(in.Account, e.Parent) {
+			for e := v.Entity(in.Account, like.Entity); e != nil; e = v.Entity(in.Account, e.Parent) {
 				pools[like]++
 			}
 		}

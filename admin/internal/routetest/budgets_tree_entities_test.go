@@ -114,6 +114,23 @@ func TestASubjectsRowSaysWhatItCanSpend(t *testing.T) {
 	}
 }
 
+func TestAProvidersBudgetIsARowOfTheWholeAccount(t *testing.T) {
+	t.Parallel()
+	p := admintest.NewPlane(t)
+	putUsers(p, 0)
+	p.Must("PUT", "/v1/accounts/acme/assignments",
+		`{"assignments":[{"entity":"acme","subject":"bursar_provider:azure-eu","capability":"tokens","limit":50,"cadence":"day"}]}`)
+	for query, want := range map[string]string{
+		"&subjects=true":              "acme tokens 0/50 50",
+		"&subjects=true&subtree=crew": "",
+		"":                            "",
+	} {
+		if got := describeRows(p, query+"&search=azure"); got != want {
+			t.Errorf("%s: %s, want %s", query, got, want)
+		}
+	}
+}
+
 func TestWhatIsReservedOrFrozenCannotBeSpent(t *testing.T) {
 	t.Parallel()
 	p := admintest.NewPlane(t)

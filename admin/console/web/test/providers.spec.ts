@@ -30,6 +30,22 @@ test("a provider is set up with a credential that nobody sees again, and its end
   expect(await ask(`/v1/accounts/${account}/providers`)).toMatchObject({ items: [] });
 });
 
+test("a provider's budget is set in its form, and the overview leads back to it", async ({ open }) => {
+  const account = await emptyAccount("capped");
+  await ask(`/v1/accounts/${account}/providers/eu`, "PUT", { kind: "openai", base_url: `${await serveServices()}/v1` });
+  const page = await open(`/${account}/providers`);
+  const dialog = page.getByRole("dialog");
+  const row = page.getByRole("table", { name: "Providers" }).getByRole("row", { name: /^eu/ });
+  await row.getByRole("button", { name: "Edit eu" }).click();
+  await dialog.getByRole("textbox", { name: "Budget", exact: true }).fill("500");
+  await dialog.getByRole("button", { name: "Save" }).click();
+  await expect(row).toContainText("left of $500");
+
+  await page.goto(page.url().replace(/providers$/, "overview?range=month"));
+  await page.getByRole("link", { name: /^eu/ }).click();
+  await expect(row).toContainText("left of $500");
+});
+
 test("a sink gets no content unless somebody says so", async ({ open }) => {
   const page = await open("/acme/providers");
   await page.getByRole("button", { name: "New export" }).click();

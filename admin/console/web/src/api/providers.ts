@@ -5,6 +5,9 @@ import { useAsk } from "./queries";
 
 export type Provider = Schemas["Provider"] & { own: boolean }; // of the account, not of all
 
+/** The tag whose values have the providers' budgets. */
+export const providerTag = "bursar_provider";
+
 /** Those of the account, and those of the cluster as far as the token reaches, in the order in which they are asked. */
 export function useProviders() {
   const me = useMe();

@@ -5,13 +5,14 @@ import { parseAmount, show, typed } from "../api/amount";
 import { del, get } from "../api/client";
 import { editBudget, put, send } from "../api/edit";
 import { useMe } from "../api/me";
+import { providerTag } from "../api/providers";
 import { useAccount, useAsk } from "../api/queries";
 import { periodOf, periodParts } from "../api/time";
 import { quantity } from "../api/words";
 import { Field } from "./controls";
 import { flags } from "./Same";
 
-const subjectOf = (provider: string) => `bursar_provider:${provider}`;
+const subjectOf = (provider: string) => `${providerTag}:${provider}`;
 
 /** The account's budgets at a provider that have a limit. */
 function useBudgets(provider: string | undefined) {
@@ -40,7 +41,7 @@ export function useProviderBudget(stored: string | undefined, own: boolean) {
   const { id: account, zone } = useAccount();
   const mayWrite = useMe().can("assignment:write");
   const budgets = useBudgets(stored);
-  const was = budgets?.find((b) => b.capability === "usd" && !b.models && !b.default);
+  const [was, ...others] = budgets?.filter((b) => b.capability === "usd" && !b.models && !b.default) ?? [];
   const wasText = was ? typed("usd", BigInt(was.limit!) - BigInt(was.raised ?? 0) - BigInt(was.carried ?? 0)) : "";
   const wasPeriod = was ? periodOf(was.cadence) : "month";
   const [entered, setEntered] = useState<string>();
@@ -85,6 +86,7 @@ export function useProviderBudget(stored: string | undefined, own: boolean) {
         w={150}
         aria-label="Budget period"
         value={period}
+        disabled={others.length > 0} // as in the CLI, a new period replaces only a sole budget
         onChange={(value) => setChosen(value ?? period)}
         data={[...new Set([...periods, wasPeriod])].map((value) => ({
           value,

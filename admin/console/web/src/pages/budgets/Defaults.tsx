@@ -1,9 +1,11 @@
 // Default budgets: one rule that gives each member, key, entity or subject its own.
 import { Button, Group } from "@mantine/core";
-import { useState } from "react";
-import { To, useAddress } from "../../address";
+import { Navigate } from "@tanstack/react-router";
+import { useContext, useState } from "react";
+import { Reachable, To, useAddress } from "../../address";
 import { defaultText, each, useDefaults, type Default } from "../../api/defaults";
 import { useMay, useMayBelow, useMe } from "../../api/me";
+import { providerTag } from "../../api/providers";
 import { useAccount } from "../../api/queries";
 import { count, limitText } from "../../api/words";
 import { Beside } from "../../parts/Beside";
@@ -19,13 +21,18 @@ import { ValuePanel, Values } from "./Values";
 import { place } from "../../place";
 
 export function Defaults() {
-  const { query, set } = useAddress();
+  const { account, query, set } = useAddress();
   const me = useMe();
   const writes = me.can("assignment:write"), whole = me.holds("assignment:read");
   const { data, error } = useDefaults();
   // An exception names no default, so a link to one has its subject and entity.
   const open = data?.items.find((d) => (query.default ? d.id === query.default : d.under === query.under && query.subject?.startsWith(`${d.subject}:`)));
   const choose = (d?: Default) => set({ default: d?.id, subject: undefined, under: undefined }, { replace: !!open });
+  const isReachable = useContext(Reachable);
+  const isProvidersOwn = !!data && !open && query.subject?.startsWith(`${providerTag}:`);
+  if (isProvidersOwn && isReachable("providers")) {
+    return <Navigate to="/$account/$page" params={{ account, page: "providers" }} search={{}} replace />;
+  }
   return (
     <>
       <div className={open ? "split open" : "split"}>
