@@ -78,6 +78,9 @@ type changeTransport struct {
 	confirm func() error // is called once, between the first write's warnings and the write; may be nil
 	printed map[string]bool
 
+	// assumed lists writes of the command that a preview takes as done.
+	assumed []client.Write
+
 	appliesFile bool
 	isRehearsed bool // what the writes mean for callers has been printed; see applyCmd.rehearse
 }
@@ -183,7 +186,7 @@ func (t *changeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 			return refuse(r, "--keep changes only what is named, and nothing is"), nil
 		}
 	}
-	preview := t.preview(r, client.PreviewRequest{Write: w})
+	preview := t.preview(r, client.PreviewRequest{Write: w, After: t.assumed})
 	if t.appliesFile && isNeedless(r, body, preview) {
 		return respond(r, body), nil
 	}

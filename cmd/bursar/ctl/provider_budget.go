@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -58,11 +60,9 @@ func (c *providerSetCmd) putWithBudget(ctx context.Context, k *kong.Context, s *
 	if c.Account != "" && account != c.Account {
 		return UsageError{errors.New("only its own account calls a provider with --account; leave out --budget-account")}
 	}
-	var budgets []client.Budget
-	if c.Budget != "none" {
-		if budgets, err = s.parseBudgets(ctx, []string{c.Budget}); err != nil {
-			return err
-		}
+	change, err := s.planProviderBudget(ctx, account, c.ID, c.Budget)
+	if err != nil {
+		return err
 	}
 	changesProvider := !s.changes.keeps() || len(namedFields(k)) > 0
 	if changesProvider {
@@ -72,49 +72,87 @@ func (c *providerSetCmd) putWithBudget(ctx context.Context, k *kong.Context, s *
 	}
 	s.changes.keep = false // that is about the provider's fields
 	s.changes.mayAsk = false
-	if err := s.replaceProviderBudget(ctx, account, c.ID, budgets); err != nil {
+	if err := s.changeProviderBudget(ctx, account, change); err != nil {
 		return fmt.Errorf("the budget of %s: %w", c.ID, err)
 	}
 	if changesProvider {
 		return table(s, s.providerColumnsIn(ctx, account)).one(x, nil)
 	}
-	s.warnOfUnknownProvider(ctx, account, c.ID)
+	if change.isNew() && len(change.removed) == 0 {
+		s.warnOfUnknownProvider(ctx, account, c.ID)
+	}
 	return assignmentTable(ctx, s).all(s.Assignments(ctx, account, budgetsAt(account, c.ID)))
 }
 
-// replaceProviderBudget gives a provider a budget in place of those of the same metric and models, or removes all of its
-// budgets. A budget that only gets another limit keeps its count and options.
-func (s *Conn) replaceProviderBudget(ctx context.Context, account, id string, budgets []client.Budget) error {
+// providerBudgetChange is what --budget does to the budgets that an account has at a provider.
+type providerBudgetChange struct {
+	// put is nil if all budgets are removed.
+	put *client.Assignment
+	// removed is deleted after put is written, so that the provider is never without a limit in between.
+	removed []client.Assignment
+}
+
+// planProviderBudget returns the change that --budget asks for. A budget that only gets another limit keeps its count and
+// options. Another period replaces the budget of that metric and those models, if there is just one.
+func (s *Conn) planProviderBudget(ctx context.Context, account, id, flag string) (providerBudgetChange, error) {
 	at := budgetsAt(account, id)
-	old, err := client.Collect(s.Assignments(ctx, account, at))
+	stored, err := client.Collect(s.Assignments(ctx, account, at))
 	if err != nil {
-		return err
+		return providerBudgetChange{}, err
 	}
-	for _, b := range budgets {
-		put := client.Assignment{Entity: account, Subject: at.Subject, Capability: b.Capability, Cadence: b.Cadence, Models: b.Models}
-		old = slices.DeleteFunc(old, func(a client.Assignment) bool { return !countsTheSame(a, put) })
-		same := slices.IndexFunc(old, func(a client.Assignment) bool { return kindOfBudget(&a) == kindOfBudget(&put) })
-		if same >= 0 {
-			put = old[same]
-			old = nil // budgets of other periods stay beside it
+	isOfDefault := func(a client.Assignment) bool { return a.Default != "" }
+	if flag == "none" {
+		return providerBudgetChange{removed: slices.DeleteFunc(stored, isOfDefault)}, nil
+	}
+	budgets, err := s.parseBudgets(ctx, []string{flag})
+	if err != nil {
+		return providerBudgetChange{}, err
+	}
+	b := budgets[0]
+	put := client.Assignment{Entity: account, Subject: at.Subject, Capability: b.Capability, Cadence: b.Cadence, Models: b.Models, Limit: b.Limit}
+	for _, same := range stored {
+		if kindOfBudget(&same) == kindOfBudget(&put) {
+			same.Limit = b.Limit
+			return providerBudgetChange{put: &same}, nil
 		}
-		put.Limit = b.Limit
-		if _, err := s.putBudgets(ctx, account, []client.Assignment{put}); err != nil {
+	}
+	replaced := slices.DeleteFunc(stored, func(a client.Assignment) bool { return isOfDefault(a) || !countsTheSame(a, put) })
+	if len(replaced) > 1 {
+		const format = "--budget: %s has %d budgets of %s, and a new period replaces only one; delete the others first with `bursar budget delete`"
+		return providerBudgetChange{}, UsageError{fmt.Errorf(format, id, len(replaced), b.Capability)}
+	}
+	return providerBudgetChange{put: &put, removed: replaced}, nil
+}
+
+// isNew reports whether the change makes a budget, which starts at zero.
+func (c providerBudgetChange) isNew() bool { return c.put != nil && c.put.ID == "" }
+
+func (s *Conn) changeProviderBudget(ctx context.Context, account string, c providerBudgetChange) error {
+	if c.put != nil {
+		s.changes.assumed = deletionsOf(account, c.removed) // or the warnings would say that those still refuse calls
+		_, err := s.putBudgets(ctx, account, []client.Assignment{*c.put})
+		s.changes.assumed = nil
+		if err != nil {
 			return err
 		}
-		if same < 0 {
-			fmt.Fprintf(s.warnings, "note: The budget starts at zero now, and counts the calls of the account %s alone.\n", account)
-		}
 	}
-	for _, a := range old {
-		if a.Default != "" {
-			continue
-		}
+	if c.isNew() {
+		fmt.Fprintf(s.warnings, "note: The budget starts at zero now, and counts the calls of the account %s alone.\n", account)
+	}
+	for _, a := range c.removed {
 		if err := s.DeleteAssignment(ctx, account, a.ID); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func deletionsOf(account string, budgets []client.Assignment) (writes []client.Write) {
+	for _, a := range budgets {
+		path := "/v1/accounts/" + url.PathEscape(account) + "/assignments/" + url.PathEscape(a.ID)
+		writes = append(writes, client.Write{Method: http.MethodDelete, Path: path})
+	}
+	return writes
 }
 
 // countsTheSame reports whether two budgets of one spender differ at most in their periods and limits.
@@ -127,7 +165,10 @@ func countsTheSame(a, b client.Assignment) bool {
 func (s *Conn) warnOfUnknownProvider(ctx context.Context, account, id string) {
 	own, _ := client.Collect(s.Providers(ctx, account))
 	shared, _ := client.Collect(s.Providers(ctx, ""))
-	if !slices.ContainsFunc(append(own, shared...), func(p client.Provider) bool { return p.ID == id }) {
+	called, _ := client.Collect(s.ProviderHealth(ctx, account))
+	isListed := slices.ContainsFunc(append(own, shared...), func(p client.Provider) bool { return p.ID == id })
+	wasCalled := slices.ContainsFunc(called, func(h client.ProviderHealth) bool { return h.Provider == id })
+	if !isListed && !wasCalled {
 		fmt.Fprintf(s.warnings, "warning: You can list no provider %s. The budget counts only if a gateway has one of that id.\n", id)
 	}
 }

@@ -3,6 +3,7 @@ package gateway
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -35,5 +36,35 @@ func TestAProvidersBudgetReplacesOnlyThatOfItsMetric(t *testing.T) {
 		if strings.Join(got, ", ") != step.want {
 			t.Errorf("after --budget %s the budgets are %q, want %q", step.budget, got, step.want)
 		}
+	}
+}
+
+func TestANewPeriodReplacesOneBudgetOfAProvider(t *testing.T) {
+	t.Parallel()
+	e2e.NotShort(t)
+	g := startTwoGateways(t)
+	set := func(budget string) (stderr string, code int) {
+		_, stderr, code = g.Bursar(0, "provider", "set", "company", "--keep", "--budget", budget, "--budget-account", "acme")
+		return stderr, code
+	}
+	set("requests=1/month")
+	g.post("acme", g.addr+"/v1/chat/completions", `{"model":"gpt-4o","messages":[{"role":"user","content":"Hello"}]}`, http.StatusOK)
+	e2e.Eventually(t, e2e.ReadyWithin, func() error {
+		var balances client.List[client.Balance]
+		err := g.Get(0, "/v1/accounts/acme/balances?entity=acme&subject=bursar_provider:company", &balances)
+		if err == nil && (len(balances.Items) != 1 || balances.Items[0].Used != 1) {
+			err = fmt.Errorf("the budget is not used up: %+v", balances.Items)
+		}
+		return err
+	})
+	if said, code := set("requests=5/week"); code != e2e.ExitDone || strings.Contains(said, "still refused") {
+		t.Errorf("the budget that is used up is replaced, and the command exits with %d and says: %s", code, said)
+	}
+	g.MustBursar(0, "budget", "set", "acme", "acme", "requests", "2", "--every", "day", "--subject", "bursar_provider:company")
+	if said, code := set("requests=9/month"); code == e2e.ExitDone || !strings.Contains(said, "has 2 budgets of requests") {
+		t.Errorf("either of two budgets may be meant, and the command exits with %d and says: %s", code, said)
+	}
+	if said, code := set("requests=3/day"); code != e2e.ExitDone {
+		t.Errorf("a new limit for one of two budgets is refused: %s", said)
 	}
 }
