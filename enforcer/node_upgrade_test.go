@@ -2,6 +2,7 @@ package enforcer
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -29,6 +30,49 @@ func TestANodeServesNothingUntilTheClusterVersionIsRaised(t *testing.T) {
 			s.wantRoom(num, 93)
 		})
 	}
+}
+
+// atEachOlderVersion runs f on a cluster at each version that a rolling upgrade may begin at, with a hard budget of 100.
+func atEachOlderVersion(t *testing.T, f func(t *testing.T, s *sim, num uint64)) {
+	t.Helper()
+	for version := OldestServingVersion; version < fsm.LatestVersion; version++ {
+		t.Run(fmt.Sprint("version ", version), func(t *testing.T) {
+			inSim(t, func(t *testing.T) {
+				s := newSimAt(t, 3, 1, version)
+				defer s.close()
+				f(t, s, s.assign("team", 100, fsm.EveryNever))
+			})
+		})
+	}
+}
+
+func TestReservationsOutliveTheUpgrade(t *testing.T) {
+	for _, tight := range []bool{false, true} {
+		atEachOlderVersion(t, func(t *testing.T, s *sim, num uint64) {
+			reported, _ := s.node(1).reserveFor(20, long)
+			released, _ := s.node(2).reserveFor(8, long)
+			grown, _ := s.node(3).reserveFor(5, long)
+			if tight {
+				s.tighten(num)
+			}
+			s.commit(fsm.Upgrade{To: fsm.LatestVersion})
+			s.settle()
+			s.wantRoom(num, 67)
+			mustDo(t, s.node(3).ingest("e", 19, reported.String()))
+			s.node(1).mustRelease(released)
+			s.node(2).mustGrow(grown, 1, 50)
+			s.wantRoom(num, 26)
+		})
+	}
+}
+
+func TestNothingIsOverspentOrLostWhenTheClusterIsUpgraded(t *testing.T) {
+	atEachOlderVersion(t, func(_ *testing.T, s *sim, num uint64) {
+		d := &driver{s: s, limit: 100, num: num}
+		time.AfterFunc(300*time.Millisecond, func() { s.commit(fsm.Upgrade{To: fsm.LatestVersion}) })
+		d.load(16, 2*time.Second, s.anyUp, s.sizes(3))
+		d.exhaust()
+	})
 }
 
 func TestALargeLeaseFromBeforeTheUpgradeGoesBack(t *testing.T) {
