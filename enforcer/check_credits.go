@@ -22,8 +22,7 @@ import (
 // A call that fits the lease does not wait for a renewal. One that may lower the limit, as after a plan's downgrade, counts as an expiry.
 
 // headroomBeforeExpiry is how many milliseconds before an expiry a budget stops being ample, whatever it has left. A stream
-// that reserves ahead would go on with expired credits, and before cluster version 7 a settlement that waits would be paid
-// by the wrong grant.
+// that reserves ahead would go on with expired credits.
 const headroomBeforeExpiry = 60_000
 
 // creditsExpired reports whether a call would take from a lease that expired credits may be part of. It needs no lock.

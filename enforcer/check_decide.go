@@ -11,7 +11,7 @@ import (
 )
 
 // maxLocalTTL is the longest life of a reservation on a lease, in milliseconds. After a crash of its machine,
-// a node admits no call for that long plus journal.MarkAhead. Longer reservations are rows.
+// a node gives out nothing from its leases for that long plus journal.MarkAhead (rule N8). Longer reservations are rows.
 const maxLocalTTL = int64(fsm.MaxLocalTTL / time.Millisecond)
 
 // decide grants a call, refuses it with a proof, or gives up in time.

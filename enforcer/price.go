@@ -85,7 +85,7 @@ func (e *Enforcer) priceEvent(ev *fsm.Event, sc *scratch) error {
 		return err
 	}
 	pricer := e.pricer(p)
-	pricer.MarksPlain = func() bool { return true }
+	pricer.MarksPlain = true
 	if ev.Pricing == nil {
 		priced := *ev
 		if pricer.Price(&priced) != nil {

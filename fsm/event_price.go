@@ -42,9 +42,8 @@ type Pricer struct {
 	Version, Revision uint64
 	Decimals          func(capability string) uint8 // called for capabilities that have prices
 
-	// MarksPlain reports whether a doubt about an event that cannot be called uncertain makes it unpriced, as from
-	// Version7 on. nil: it does not.
-	MarksPlain func() bool
+	// MarksPlain says that a doubt about an event that cannot be called uncertain makes it unpriced, as from Version7 on.
+	MarksPlain bool
 
 	// Former is price.Call's: the cluster is before Version11.
 	Former bool
@@ -164,7 +163,7 @@ func (r *Pricer) pricePart(p *CallPart, frozen bool, doubts *[]string) (err erro
 	if priced || cost.Nano > 0 {
 		p.Usage = plus(p.Usage, CapUSD, cost.Nano)
 	}
-	if doubts == nil && len(found) > 0 && r.MarksPlain != nil && r.MarksPlain() {
+	if doubts == nil && len(found) > 0 && r.MarksPlain {
 		p.Pricing.Unpriced = true
 	}
 	return err

@@ -23,7 +23,7 @@ func (r *rig) callModelWith(usage []Quantity, id, model string, priceAs ...strin
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	pricer.MarksPlain = func() bool { return true } // as a node has it
+	pricer.MarksPlain = true // as a node has it
 	if err := pricer.Price(&e); err != nil {
 		r.t.Fatal(err)
 	}

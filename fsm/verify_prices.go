@@ -37,7 +37,7 @@ func (c *priceCheck) line(seq uint64, l *Line) error {
 	}
 	// A line does not say under which cluster version it was priced, so it may follow the rules of any.
 	pricer := Pricer{Book: book, Version: e.Pricing.Version, Revision: e.Pricing.Revision, Decimals: c.decimalsOf}
-	pricer.MarksPlain = func() bool { return e.Pricing.Unpriced }
+	pricer.MarksPlain = e.Pricing.Unpriced
 	want, found := pricer.differenceTo(e)
 	if want == "" {
 		return nil
