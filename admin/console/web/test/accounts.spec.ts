@@ -17,6 +17,24 @@ test("the account menu finds an account that is not among the first", async ({ o
   await expect(page.getByRole("heading", { level: 1 })).toHaveText("Keys");
 });
 
+test("a form stays open when new accounts push its own from among the first", async ({ open, page }) => {
+  const account = await emptyAccount("pushed");
+  const own = await ask(`/v1/accounts/${account}`);
+  let isPushedOut = false;
+  await page.route("**/v1/accounts?limit=100", (route) =>
+    route.fulfill({ json: isPushedOut ? { items: [{ id: "other", name: "Other" }], next: "other" } : { items: [own] } }),
+  );
+  await open(`/${account}/overview?task=team`);
+  const dialog = page.getByRole("dialog", { name: "Add a team" });
+  await dialog.getByRole("textbox", { name: "Name", exact: true }).fill("Research");
+  isPushedOut = true;
+  const askedAlone = page.waitForResponse(`**/v1/accounts/${account}`);
+  await dialog.getByRole("button", { name: "Add team" }).click();
+  await askedAlone;
+  await expect(dialog.getByRole("status")).toHaveText("Research is ready.");
+  await dialog.getByRole("button", { name: "Done" }).click();
+});
+
 test("prepaid customers are listed in the metric of their credits", async ({ open }) => {
   const account = await emptyAccount("prepaid"), base = `/v1/accounts/${account}`;
   await ask(`${base}/entities`, "PUT", { entities: [{ id: "globex", type: "org" }] });

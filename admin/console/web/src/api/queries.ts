@@ -74,7 +74,15 @@ export function useAccount() {
   const all = useAccounts();
   const listed = all.data?.items.find((a) => a.id === account);
   const further = !listed && !!all.data?.next && account !== "" && account !== noAccount; // it may come after the first ones
-  const one = useQuery<Schemas["Account"], Problem>({ queryKey: ["accounts", "one", account], queryFn: () => get("/v1/accounts/{account}", { account }), enabled: further, ...slow });
+  const one = useQuery<Schemas["Account"], Problem>({
+    queryKey: ["accounts", "one", account],
+    queryFn: () => get("/v1/accounts/{account}", { account }),
+    enabled: further,
+    // New accounts can push this one off the list. Without data, its page and any open form would then be discarded.
+    initialData: listed,
+    initialDataUpdatedAt: 0,
+    ...slow,
+  });
   const found = listed ?? one.data;
   const isRefused = one.error?.status === 404 || one.error?.status === 403;
   const isUnlisted = all.isSuccess && account !== "" && !listed;
