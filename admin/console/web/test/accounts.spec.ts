@@ -19,7 +19,7 @@ test("the account menu finds an account that is not among the first", async ({ o
 
 test("a form stays open when new accounts push its own from among the first", async ({ open, page }) => {
   const account = await emptyAccount("pushed");
-  const own = await ask(`/v1/accounts/${account}`);
+  const own = (await ask(`/v1/accounts/${account}`)) as object;
   let isPushedOut = false;
   await page.route("**/v1/accounts?limit=100", (route) =>
     route.fulfill({ json: isPushedOut ? { items: [{ id: "other", name: "Other" }], next: "other" } : { items: [own] } }),
