@@ -97,6 +97,22 @@ test("a call shows its parts, a model's share, and why its cost is uncertain", a
   await expect.poll(() => barriers(page)).toEqual([]);
 });
 
+test("a link of the overview keeps the focus when another row arrives above it", async ({ open, page }) => {
+  let release = () => {};
+  const released = new Promise<void>((resolve) => (release = resolve));
+  await page.route("**/v1/accounts/acme/provider-health*", async (route) => {
+    await released;
+    await route.fulfill({ json: { items: [{ provider: "late", own: true, status: "down", last_error: "HTTP 503" }] } });
+  });
+  await open("/acme/overview?range=week");
+  const rows = page.getByRole("region", { name: "Needs attention" });
+  const link = rows.getByRole("link", { name: "with an uncertain cost" });
+  await link.focus();
+  release();
+  await expect(rows).toContainText("The provider late is failing");
+  await expect(link).toBeFocused();
+});
+
 test("editing a provider or a policy keeps its price settings", async ({ open }) => {
   const account = `keep-${Date.now()}`, path = `/v1/accounts/${account}`;
   const pricing = { price_prefix: "azure", price_as: { "prod-chat": "azure/eu/gpt-4o" }, price_factor: "0.85" }, unpriced = { allow_unpriced: true, refuse_unpriced_tools: true };

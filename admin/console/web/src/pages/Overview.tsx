@@ -281,9 +281,23 @@ function Decisions({ span }: { span: Span }) {
       {waiting && <Waiting rows={4} />}
       {!waiting && !uncertain.error && all.length === 0 && <Group gap={8} c="dimmed" py="xs"><IconCircleCheck size={18} color="var(--mantine-color-teal-6)" /><Text size="sm">Nothing.{uncertain.data && " Every call has a price and an owner."}</Text></Group>}
       <ul className="decisions">
-        {/* Two rows may have the same text, as while names load, so the text is no key. */}
-        {all.map((d, i) => <li key={i}><To plain page={d.page} q={d.q}><b>{d.n}</b><span>{d.what}<small>{d.why}</small></span></To></li>)}
+        {withKeys(all).map((d) => (
+          <li key={d.key}>
+            <To plain page={d.page} q={d.q}><b>{d.n}</b><span>{d.what}<small>{d.why}</small></span></To>
+          </li>
+        ))}
       </ul>
     </Card>
   );
+}
+
+/** Keys rows by where they lead, so that a link which has the focus stays the same link when a row arrives above it. */
+function withKeys<Row extends { page: string; q: Query }>(rows: Row[]): (Row & { key: string })[] {
+  const counts = new Map<string, number>();
+  return rows.map((row) => {
+    const target = JSON.stringify([row.page, row.q]);
+    const earlier = counts.get(target) ?? 0;
+    counts.set(target, earlier + 1);
+    return { ...row, key: `${target} ${earlier}` };
+  });
 }
