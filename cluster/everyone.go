@@ -131,8 +131,7 @@ func (n *Node) awaitIndex(ctx context.Context, index uint64) (*indexAnswer, erro
 			return nil, err
 		}
 	}
-	applied, _ := n.machine.Applied()
-	return &indexAnswer{applied}, nil
+	return &indexAnswer{n.machine.Observed()}, nil
 }
 
 // idle reports whether a node has no boot. Before it decides anything, it applies a BootNode that

@@ -61,6 +61,23 @@ func TestWriteWaitsForANodeWhoseAnswersAreSlow(t *testing.T) {
 	})
 }
 
+// A node decides by what its enforcer has taken in, and a slow disk can hold that up after the entry is applied.
+func TestWriteWaitsForANodeWhoseEnforcerHasNotTakenIt(t *testing.T) {
+	inBubble(t, 3, func(r *rig) {
+		r.startAll()
+		slow, stuck := r.followers()[0], make(chan struct{})
+		slow.stuck.Store(&stuck)
+		const held = 3 * time.Second
+		defer time.Sleep(held)
+		time.AfterFunc(held, func() { close(stuck) })
+		began := time.Now()
+		r.leader().mustPut("acme", "x")
+		if took := time.Since(began); took < held {
+			t.Errorf("the write was answered after %v, while a node decided without it for %v", took, held)
+		}
+	})
+}
+
 func TestNewLeaderCountsSilenceFromItsElection(t *testing.T) {
 	inBubble(t, 5, func(r *rig) {
 		r.startAll()

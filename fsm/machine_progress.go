@@ -30,6 +30,14 @@ func (m *Machine) Applied() (index, term uint64) {
 	return m.s.index, m.s.term
 }
 
+// Observed returns the last index that the observer has taken in, which is what the node decides by. It waits for a
+// running entry, as Applied does.
+func (m *Machine) Observed() uint64 {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.told.Load()
+}
+
 // AppliedSoFar is the index of Applied without the wait.
 func (m *Machine) AppliedSoFar() uint64 { return m.published.Load().index }
 

@@ -225,6 +225,14 @@ var coreBugs = []bug{
 		test:   "TestTheLeaderNamesWhatIsCommittedNotWhatItHasApplied",
 	},
 	{
+		name:   "fresh: a heartbeat names what the enforcer has not taken in",
+		breaks: "a write is answered while a node decides without it",
+		file:   "cluster/reconcile.go",
+		old:    "applied := n.machine.Observed()",
+		new:    "applied := n.machine.AppliedSoFar()",
+		test:   "TestWriteWaitsForANodeWhoseEnforcerHasNotTakenIt",
+	},
+	{
 		name:   "fresh: an answer has no age",
 		breaks: "a deposed leader vouches for entries that it does not know",
 		file:   "enforcer/lease_agent.go",
