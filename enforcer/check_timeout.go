@@ -92,6 +92,12 @@ func (e *Enforcer) hasLeaderContact() bool {
 	return time.Since(e.peers.HeardLeader()) <= afar(e.peers, leaderSilence)
 }
 
+// mayReachLeader reports whether a wait for the leader is likely to end: one is heard, or this node is only starting.
+func (e *Enforcer) mayReachLeader() bool {
+	isStarting := !e.begun.Load() || e.peers.HeardLeader().IsZero()
+	return isStarting || e.hasLeaderContact()
+}
+
 // unlessLeaderless returns the error of a wait in vain, or errLeaderless if that is the cause. Clients fail open only for that.
 func (e *Enforcer) unlessLeaderless(err error) error {
 	if !e.hasLeaderContact() {

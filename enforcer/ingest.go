@@ -372,7 +372,7 @@ func (e *Enforcer) record(ctx context.Context, items []*IngestItem, admitted *ad
 
 	// Free the calls' permits of concurrency limits. Only the log frees a permit of a node that has stopped.
 	e.returnPermits(limited)
-	freesByLog := len(stopping) > 0 && e.mayReachLog()
+	freesByLog := len(stopping) > 0 && e.mayReachLeader()
 	if quorum || freesByLog {
 		e.awaitQuorum(ctx, recs)
 	}

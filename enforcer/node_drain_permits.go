@@ -83,9 +83,6 @@ func (e *Enforcer) onlyOriginKnows(id hold.ID) bool {
 	return row.Permits != "" && !slices.Contains(e.roster.Load().stopping, id.Node)
 }
 
-// mayReachLog reports whether a wait for the log is likely to end: a leader is heard, or this node is only starting.
-func (e *Enforcer) mayReachLog() bool { return e.hasLeaderContact() || !e.begun.Load() }
-
 // awaitStopped waits for the last entry of nodes that are stopping and no longer answer, so that the caller's next call finds its
 // permit free (rule R11).
 func (e *Enforcer) awaitStopped(ctx context.Context, nodes ...fsm.NodeNum) {

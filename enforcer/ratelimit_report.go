@@ -169,7 +169,7 @@ func (r *rates) awaitReportUnless(ctx context.Context, report uint64, givesUp fu
 	timeout := time.After(afar(r.e.peers, handBackWait))
 	for {
 		over := r.onReport()
-		if r.node.Told() >= report || !r.e.hasLeaderContact() {
+		if r.node.Told() >= report || !r.e.mayReachLeader() {
 			return
 		}
 		select {

@@ -108,6 +108,14 @@ var limitBugs = []bug{
 		test:   "TestASettlementWaitsOnlyForItsOwnPermit",
 	},
 	{
+		name:   "limits: a node that starts misses its leader",
+		breaks: "R11: just after a boot, the next call is refused",
+		file:   "enforcer/check_timeout.go",
+		old:    " || e.peers.HeardLeader().IsZero()",
+		new:    "",
+		test:   "TestASettlementWaitsForItsPermitBeforeTheFirstHeartbeatIsAnswered",
+	},
+	{
 		name:   "limits: a rejected event frees its permit",
 		breaks: "more reservations live than the limit",
 		file:   "enforcer/rate/wait.go",
