@@ -20,7 +20,8 @@ type rates struct {
 	began  time.Time
 	leader *rate.Leader
 
-	witness fsm.NodeNum // the node that kept copies last
+	witness    fsm.NodeNum // the node that kept copies last
+	turnedAway time.Time   // when a report was last refused, because leadership was being handed over
 }
 
 // witnessPatience is how much longer than a round trip a node may take to keep copies, before the leader asks
@@ -73,11 +74,15 @@ func (l *leadership) answerRates(ctx context.Context, from fsm.NodeNum, r *rate.
 	if err != nil {
 		return nil, err
 	}
+	l.rates.mu.Lock()
 	if l.n.transfers.Load() > 0 {
+		l.rates.turnedAway = time.Now()
+		l.rates.mu.Unlock()
 		return nil, ErrNotLeader // nodes that vote already report to nobody, so its buckets lack what they have handed back
 	}
-	l.rates.mu.Lock()
 	l.rates.leader.SetStops(stops)
+	// After a handover that has failed, the reports that it turned away are still to be repeated.
+	l.rates.leader.SetMissesReports(time.Since(l.rates.turnedAway) < l.n.returnWindow())
 	l.rates.leader.SetRoundTrip(l.n.RoundTrip().Milliseconds())
 	a := l.rates.leader.Answer(time.Since(l.rates.began).Milliseconds(), live, r)
 	l.rates.mu.Unlock()

@@ -9,8 +9,9 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// returnWindow is how long a node that is back may take to report the permits of calls that were settled without it.
-const returnWindow = 500 * time.Millisecond
+// returnWindow returns how long a node may take to report the permits of ended calls, once it can report again. A node
+// that is back needs up to four round trips: its boot is committed, it hears of that, a report is under way, and the next leaves.
+func (n *Node) returnWindow() time.Duration { return 500*time.Millisecond + 4*n.RoundTrip() }
 
 // stops returns the nodes whose permits the log knows (rule R12), if a report is about permits. Their rows are as new as
 // any settlement that was answered before the report.
@@ -35,7 +36,7 @@ func (l *leadership) stops(ctx context.Context, r *rate.Report) ([]rate.Stop, er
 
 // isAway reports whether a node is stopping, has stopped, or has just come back.
 func (l *leadership) isAway(m fsm.Node) bool {
-	isBack := m.PermitsInRows && l.n.cfg.Wall(time.Now())-m.AdmittedAt < returnWindow.Milliseconds()
+	isBack := m.PermitsInRows && l.n.cfg.Wall(time.Now())-m.AdmittedAt < l.n.returnWindow().Milliseconds()
 	return m.Leaving || m.Drained || isBack
 }
 

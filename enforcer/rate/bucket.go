@@ -194,7 +194,8 @@ func (l *Leader) grant(now int64, node fsm.NodeNum, it *Item, all bool) (g Grant
 		granted = granted || n > 0
 	}
 	level := b.left() + freed
-	isCertain := level > 0 || !inDoubt
+	missesPermits := l.misses && b.limit.Permits()
+	isCertain := level > 0 || !inDoubt && !missesPermits
 	g = Grant{Got: a.got, Level: level, Known: known && isCertain, Life: a.life}
 	if b.limit.Amount > 0 {
 		g.Part = int64(b.part / uint64(b.limit.Amount))

@@ -35,6 +35,7 @@ type Leader struct {
 	known    map[fsm.NodeNum]*reporter
 	buckets  map[Key]*bucket
 	stops    []Stop
+	misses   bool // see SetMissesReports
 }
 
 // reporter is a node as its reports show it.

@@ -17,6 +17,10 @@ type Stop struct {
 // SetStops says which nodes have stopped, for the next Answer.
 func (l *Leader) SetStops(stops []Stop) { l.stops = stops }
 
+// SetMissesReports says, for the next Answer, that permits may have been returned in reports that the leader has not taken in.
+// Meanwhile a call that finds no permit waits, and is not refused.
+func (l *Leader) SetMissesReports(misses bool) { l.misses = misses }
+
 // freedByStops returns the permits of stopped nodes that no call holds any more. inDoubt: a node that is back may be about to report more.
 func (l *Leader) freedByStops(key Key, b *bucket) (freed int64, inDoubt bool) {
 	if !b.limit.Permits() {

@@ -110,4 +110,12 @@ var neighbourBugs = []bug{
 		new:    `false`,
 		test:   "TestALeaderThatHandsOverAnswersNoReportOfRates",
 	},
+	{
+		name:   "planned stop: a failed handover forgets what it turned away",
+		breaks: "a caller within a concurrency limit is refused",
+		file:   "cluster/rates.go",
+		old:    `l.rates.turnedAway = time.Now()`,
+		new:    ``,
+		test:   "TestAPermitReturnedDuringAFailedHandoverIsNotRefused",
+	},
 }
