@@ -37,6 +37,13 @@ func (sc *scratch) owner() []byte {
 	return sc.path[0].guard.member
 }
 
+// isMembersKey reports whether a key is a member's own, or a child of one.
+func (e *Enforcer) isMembersKey(account, id string) bool {
+	var key *access.Key
+	e.m.View(func(v *fsm.View) { key = access.Of(v).Key(account, id) })
+	return key != nil && key.Member != ""
+}
+
 // member returns whom a call counts for, if it names a member.
 func (sc *scratch) member(named []byte) []byte {
 	if owner := sc.owner(); len(owner) > 0 {

@@ -134,6 +134,9 @@ func (e *Enforcer) correctLapse(ctx context.Context, ev fsm.Event) (corrected bo
 	if held == nil {
 		return false, err
 	}
+	if ev.Key == held.Key && e.isMembersKey(ev.Account, ev.Key) {
+		ev.Entities = held.Entities // they are not charged, so a gateway names them in its check and not in its event
+	}
 	_, own := e.ownReservation(&ev) // another node's may be live unknown to this one
 	_, live := e.reservedCall(&ev, new(Call))
 	if ev.Replaces(held) && (ev.Reservation == held.Reservation || !live && (own || ev.Model == "")) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
 )
 
 func TestALateEventReplacesTheEventOnExpiryOnlyIfItAsks(t *testing.T) {
@@ -289,4 +290,35 @@ func TestALateEventThatFailsIsKeptAndDelaysNoOther(t *testing.T) {
 		}
 		clear(errs)
 	}
+}
+
+func TestALateEventOfAMembersOwnKeyNeedNotNameTheEntitiesOfItsCheck(t *testing.T) {
+	t.Parallel()
+	const alice = `"entities":["alice"],`
+	n := newEvesNode(t)
+	_, digest := testSecret(4)
+	n.commit(access.Body(access.MakeKey{Key: access.Key{ID: "key_4", Account: "acme", Entity: "team", Secrets: []access.Secret{{Digest: digest}}}}))
+	for i, c := range []struct {
+		name                string
+		checkBy, eventBy    byte
+		inCheck, inEvent    string
+		wantTeam, wantAlice int64
+	}{
+		{"a gateway's event", 1, 1, alice, "", 2, 0},
+		{"an entity of the key's own chain", 1, 1, `"entities":["team"],`, "", 2, 0},
+		{"a child key", 3, 3, alice, "", 2, 0},
+		{"a program's event", 1, 1, alice, alice, 2, 0},
+		{"a name in the event alone", 1, 1, "", alice, 2, 0},
+		{"another key of the member", 1, 3, alice, "", 7, 0},
+		{"a key that pays for whom it names", 4, 4, alice, "", 7, 7},
+	} {
+		id, teamBefore, aliceBefore := fmt.Sprint("e", i), n.usedOf("team"), n.usedOf("alice")
+		lost := n.post("/v1/check", fmt.Sprintf(`{"key":%q,%s"usage":{"tokens":7},"reserve_ttl_ms":60000,"on_expiry":{"event_id":%q}}`, secretOf(c.checkBy), c.inCheck, id))
+		n.expire(lost.json["reservation"].(string), id)
+		response := n.post("/v1/ingest", lateEvent(id, "rsv_other", fmt.Sprintf(`"key":%q,%s"usage":{"tokens":2}`, secretOf(c.eventBy), c.inEvent)))
+		if byTeam, byAlice := n.usedOf("team")-teamBefore, n.usedOf("alice")-aliceBefore; byTeam != c.wantTeam || byAlice != c.wantAlice {
+			t.Errorf("%s: the team pays %d and alice %d, want %d and %d: %s", c.name, byTeam, byAlice, c.wantTeam, c.wantAlice, response.text)
+		}
+	}
+	n.verified()
 }

@@ -70,4 +70,12 @@ var reservationBugs = []bug{
 		test:   "TestABudgetThatIsMadeHardWaitsForWhatNodesHold",
 		in:     "enforcer",
 	},
+	{
+		name:   "a late event of a member's own key must name the entities of its check",
+		breaks: "the ledger keeps a lost check's reservation in place of the bill",
+		file:   "enforcer/ingest_late.go",
+		old:    "ev.Key == held.Key && e.isMembersKey(ev.Account, ev.Key)",
+		new:    "false",
+		test:   "TestALateEventOfAMembersOwnKeyNeedNotNameTheEntitiesOfItsCheck",
+	},
 }
