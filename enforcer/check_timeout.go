@@ -93,9 +93,11 @@ func (e *Enforcer) hasLeaderContact() bool {
 }
 
 // mayReachLeader reports whether a wait for the leader is likely to end: one is heard, or this node is only starting.
+// A new leader may answer reports, and so refuse calls for this node's permits, before it has answered a heartbeat.
 func (e *Enforcer) mayReachLeader() bool {
 	isStarting := !e.begun.Load() || e.peers.HeardLeader().IsZero()
-	return isStarting || e.hasLeaderContact()
+	answersReports := e.rates.silence() <= afar(e.peers, leaderSilence)
+	return isStarting || e.hasLeaderContact() || answersReports
 }
 
 // unlessLeaderless returns the error of a wait in vain, or errLeaderless if that is the cause. Clients fail open only for that.

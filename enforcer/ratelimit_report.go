@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/rate"
@@ -17,6 +18,8 @@ type rates struct {
 	node  *rate.Node
 	began time.Time // zero of the milliseconds that package rate counts
 	wake  chan struct{}
+
+	answered atomic.Int64 // when the latest answer to a report has arrived, in those milliseconds
 
 	mu   sync.Mutex
 	next chan struct{} // closed when the next report has ended
@@ -77,12 +80,19 @@ func (r *rates) report(ctx context.Context, tick bool) (again bool, rest time.Du
 		r.over()
 		return false, ratesRetry
 	}
-	again = r.node.Answered(r.at(time.Now()), answer)
+	now := r.at(time.Now())
+	r.answered.Store(now)
+	again = r.node.Answered(now, answer)
 	r.over()
 	if slices.ContainsFunc(answer.Items, func(g rate.Grant) bool { return !g.Known }) {
 		return again, ratesRetry
 	}
 	return again, ratesRest
+}
+
+// silence returns for how long no leader has answered a report.
+func (r *rates) silence() time.Duration {
+	return time.Duration(r.at(time.Now())-r.answered.Load()) * time.Millisecond
 }
 
 // over wakes the calls that wait for the end of a report.

@@ -194,8 +194,7 @@ func (l *Leader) grant(now int64, node fsm.NodeNum, it *Item, all bool) (g Grant
 		granted = granted || n > 0
 	}
 	level := b.left() + freed
-	missesPermits := l.misses && b.limit.Permits()
-	isCertain := level > 0 || !inDoubt && !missesPermits
+	isCertain := level > 0 || !inDoubt
 	g = Grant{Got: a.got, Level: level, Known: known && isCertain, Life: a.life}
 	if b.limit.Amount > 0 {
 		g.Part = int64(b.part / uint64(b.limit.Amount))

@@ -21,11 +21,13 @@ func (l *Leader) SetStops(stops []Stop) { l.stops = stops }
 // Meanwhile a call that finds no permit waits, and is not refused.
 func (l *Leader) SetMissesReports(misses bool) { l.misses = misses }
 
-// freedByStops returns the permits of stopped nodes that no call holds any more. inDoubt: a node that is back may be about to report more.
+// freedByStops returns the permits of stopped nodes that no call holds any more. inDoubt says that more may be on their way:
+// from a node that is back, or in reports that the leader has missed.
 func (l *Leader) freedByStops(key Key, b *bucket) (freed int64, inDoubt bool) {
 	if !b.limit.Permits() {
 		return 0, false
 	}
+	inDoubt = l.misses
 	for _, s := range l.stops {
 		a := b.account(s.Node)
 		if a == nil || a.out <= 0 {

@@ -116,6 +116,14 @@ var limitBugs = []bug{
 		test:   "TestASettlementWaitsForItsPermitBeforeTheFirstHeartbeatIsAnswered",
 	},
 	{
+		name:   "limits: a node misses a leader that answers its reports",
+		breaks: "R11: just after an election, the next call is refused",
+		file:   "enforcer/check_timeout.go",
+		old:    " || answersReports",
+		new:    " || answersReports && false",
+		test:   "TestASettlementWaitsForItsPermitWhileOnlyReportsAreAnswered",
+	},
+	{
 		name:   "limits: a rejected event frees its permit",
 		breaks: "more reservations live than the limit",
 		file:   "enforcer/rate/wait.go",
