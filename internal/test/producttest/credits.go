@@ -174,7 +174,7 @@ func (t *tenant) readCreditSteps() (count int) {
 		for _, e := range plans.Items { // a wallet without a plan passes over them
 			steps = append(steps, oracle.CreditStep{Index: e.Index, At: e.At.Sub(t.midnight), Action: e.Action, ID: e.To.Plan})
 		}
-		for _, l := range lines {
+		for _, l := range slices.Backward(lines) { // oldest first, since one entry may have several
 			for _, charge := range l.Charges {
 				if charge.Number == w.Number {
 					steps = append(steps, oracle.CreditStep{
