@@ -118,7 +118,8 @@ func (s *Conn) planProviderBudget(ctx context.Context, account, id, flag string)
 	}
 	replaced := slices.DeleteFunc(stored, func(a client.Assignment) bool { return isOfDefault(a) || !countsTheSame(a, put) })
 	if len(replaced) > 1 {
-		const format = "--budget: %s has %d budgets of %s, and a new period replaces only one; delete the others first with `bursar budget delete`"
+		const format = "--budget: %s has %d budgets of %s, and a new period replaces only one; " +
+			"delete the others first with `bursar budget delete`"
 		return providerBudgetChange{}, UsageError{fmt.Errorf(format, id, len(replaced), b.Capability)}
 	}
 	return providerBudgetChange{put: &put, removed: replaced}, nil
