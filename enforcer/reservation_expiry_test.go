@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/rate"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
 )
 
 func TestExpiriesThatNobodyWaitsForShareAnEntry(t *testing.T) {
@@ -56,4 +57,34 @@ func TestAnExpiredPermitIsNotGathered(t *testing.T) {
 			time.Sleep(time.Until(time.UnixMilli(d.ExpiresAt)) + 2*expireEvery)
 		}
 	})
+}
+
+func TestTheRoomOfAnExpiredReservationIsFreeWhenItsReleaseIsAnswered(t *testing.T) {
+	const ttl = 70_000 // of a row
+	for _, late := range []time.Duration{0, 10 * time.Millisecond, 90 * time.Millisecond, 150 * time.Millisecond} {
+		onSim(t, 100, func(t *testing.T, s *sim, _ uint64) {
+			first, err := s.node(2).check(90, ttl)
+			mustDo(t, err)
+			time.Sleep(time.Until(time.UnixMilli(first.ExpiresAt)) + late)
+			if reply, err := s.node(3).now().Release(t.Context(), mustResID(t, first.reservation()), ""); err != nil || reply.Code != CodeReservationExpired {
+				t.Fatalf("%v late: %+v, %v", late, reply, err)
+			}
+			if next, err := s.node(1).check(90, ttl); err != nil || !next.Allowed {
+				t.Errorf("%v late, the next call: %v, %v", late, next.Code, err)
+			}
+		})
+	}
+}
+
+func TestThePermitOfAnExpiredReservationIsFreeWhenItsReleaseIsAnswered(t *testing.T) {
+	underPolicies(t, func(t *testing.T, s *sim) {
+		first := s.node(2).reserveUsage(reqs(1))
+		time.Sleep(time.Until(time.UnixMilli(first.ExpiresAt)))
+		if reply, err := s.node(2).now().Release(t.Context(), mustResID(t, first.reservation()), ""); err != nil || reply.Code != CodeReservationExpired {
+			t.Fatalf("%+v, %v", reply, err)
+		}
+		if next := s.node(3).reserveUsage(reqs(1)); !next.Allowed {
+			t.Errorf("the next call: %s", next.Detail)
+		}
+	}, access.Policy{Concurrent: 1})
 }

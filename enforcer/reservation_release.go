@@ -53,7 +53,9 @@ func (e *Enforcer) releaseHere(ctx context.Context, id hold.ID, account string) 
 	}
 	var over *journal.Reservation
 	waits := false
+	blocksCalls := false // a row, or a permit, refuses other calls until the log has ended it
 	e.table.with(id, func(sh *tableShard, r *reservation, past *ending) {
+		blocksCalls = r != nil && (r.sent || len(r.ties) > 0)
 		switch {
 		case past != nil && covers(account, past.account):
 			reply = past.reply()
@@ -79,6 +81,9 @@ func (e *Enforcer) releaseHere(ctx context.Context, id hold.ID, account string) 
 		if err := e.journal.Grow(over); err != nil {
 			e.log.Warn("a release could not be journaled", "reservation", id, "error", err)
 		}
+	}
+	if reply.Code == CodeReservationExpired && blocksCalls {
+		_ = e.awaitEnd(ctx, id) // so that the caller's next call finds the room; it has expired in any case
 	}
 	if !waits {
 		return reply, nil

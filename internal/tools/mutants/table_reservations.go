@@ -71,6 +71,14 @@ var reservationBugs = []bug{
 		in:     "enforcer",
 	},
 	{
+		name:   "the release of an expired row does not wait for its end",
+		breaks: "the caller's next call is refused for a reservation that is over",
+		file:   "enforcer/reservation_release.go",
+		old:    "reply.Code == CodeReservationExpired && blocksCalls",
+		new:    "blocksCalls && false",
+		test:   "TestTheRoomOfAnExpiredReservationIsFreeWhenItsReleaseIsAnswered",
+	},
+	{
 		name:   "a late event of a member's own key must name the entities of its check",
 		breaks: "the ledger keeps a lost check's reservation in place of the bill",
 		file:   "enforcer/ingest_late.go",
