@@ -322,3 +322,19 @@ func TestALateEventOfAMembersOwnKeyNeedNotNameTheEntitiesOfItsCheck(t *testing.T
 	}
 	n.verified()
 }
+
+func TestTheExpiryOfALostCheckLeavesAReportedLineAlone(t *testing.T) {
+	t.Parallel()
+	for _, basis := range []string{"told", "counted", "held"} {
+		n := pricedNode(t, fsm.LatestVersion)
+		lost := n.checkOf(fmt.Sprintf(reserveSmall, "e")).json["reservation"].(string)
+		retried := n.checkOf(fmt.Sprintf(reserveSmall, "e")).json["reservation"].(string)
+		const event = `{"events":[{"id":"e","account":"acme","entities":["alice"],"reservation":%q,"basis":%q,"usage":{"input_tokens":4},"metadata":{"provider":"p"}}]}`
+		n.post("/v1/ingest", fmt.Sprintf(event, retried, basis))
+		n.expire(lost, "e")
+		n.await("its end", func() bool { return n.e.table.count.Load() == 0 })
+		if used := n.used(fsm.CapTokens); used != 4 {
+			t.Errorf("%s: %d tokens are used, want the 4 that were reported", basis, used)
+		}
+	}
+}

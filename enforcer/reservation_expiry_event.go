@@ -3,6 +3,7 @@ package enforcer
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
@@ -119,20 +120,31 @@ func (e *Enforcer) lapsed(it *IngestItem) {
 // The hazard: a retried check leaves two reservations with one event on expiry, and nobody knows which is the call's.
 // If the first to expire took the id, the other would free room that the call has spent.
 //
-// So the line under that id has the most of each amount, and of each budget, that any of them held.
+// So the line under that id has the most of each amount, and of each budget, that any of them held. A line that the caller has
+// reported stays as it is, even if it charges a reservation: the caller knows which one was the call's.
 
 // mergeLapse deals with an event on expiry whose id is taken. If it cannot yet, it leaves the item without an outcome.
 func (e *Enforcer) mergeLapse(ctx context.Context, it *IngestItem) {
 	undecided := e.ship.has(it.Event)
 	if held, err := e.standingEvent(it.Event); err != nil {
 		undecided = true
-	} else if held != nil && !hasAllOf(held, it.Event) {
+	} else if held != nil && !isReported(held) && !hasAllOf(held, it.Event) {
 		_, err := e.replaceLine(ctx, held, mostOf(it.Event, held))
 		undecided = err != nil
 	}
 	if undecided {
 		it.Code, it.Outcome = "", 0
 	}
+}
+
+// isReported reports whether a line has surely come from its caller. An event on expiry has no metadata but Bursar's own.
+func isReported(line *fsm.Event) bool {
+	for name := range line.Metadata {
+		if !strings.HasPrefix(name, "bursar.") {
+			return true
+		}
+	}
+	return line.Basis != fsm.Held
 }
 
 // hasAllOf reports whether a has at least each amount and each charge of b.

@@ -79,6 +79,14 @@ var reservationBugs = []bug{
 		test:   "TestTheRoomOfAnExpiredReservationIsFreeWhenItsReleaseIsAnswered",
 	},
 	{
+		name:   "the expiry of a lost check replaces a reported line",
+		breaks: "a call is charged a reservation that was not its own",
+		file:   "enforcer/reservation_expiry_event.go",
+		old:    " && !isReported(held)",
+		new:    "",
+		test:   "TestTheExpiryOfALostCheckLeavesAReportedLineAlone",
+	},
+	{
 		name:   "a late event of a member's own key must name the entities of its check",
 		breaks: "the ledger keeps a lost check's reservation in place of the bill",
 		file:   "enforcer/ingest_late.go",
