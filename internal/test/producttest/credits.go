@@ -164,10 +164,6 @@ func (t *tenant) readCreditSteps() (count int) {
 		Index uint64
 		At    time.Time
 	}](t, "/ledger")
-	bills := map[string]string{} // by event id. A line on expiry is for the bill of the report that has replaced it
-	for _, l := range lines {
-		bills[l.EventID] = cmp.Or(bills[l.EventID+"-late"], l.bill())
-	}
 	for _, w := range t.Wallets {
 		var steps []oracle.CreditStep
 		for _, e := range slices.Concat(trail.Items, debits.Items) {
@@ -182,7 +178,7 @@ func (t *tenant) readCreditSteps() (count int) {
 			for _, charge := range l.Charges {
 				if charge.Number == w.Number {
 					steps = append(steps, oracle.CreditStep{
-						Index: l.Index, At: l.SettledAt.Sub(t.midnight), ID: l.EventID, Used: charge.Amount, Bill: bills[l.EventID], Reserved: l.Reservation != "",
+						Index: l.Index, At: l.SettledAt.Sub(t.midnight), ID: l.EventID, Used: charge.Amount, Bill: l.bill(), Reserved: l.Reservation != "",
 						Dated: l.At.Sub(t.midnight),
 					})
 				}

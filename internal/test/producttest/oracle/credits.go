@@ -82,8 +82,11 @@ const maxReplays = 2_000
 // admissions returns the times at which a line's call may have been admitted, as far as the wallet's history tells them apart.
 func (j *judge) admissions(b Budget, step CreditStep, r *replay) []Time {
 	i := slices.IndexFunc(j.Calls, func(c *Call) bool { _, billed := c.Bills[step.Bill]; return billed })
-	if i < 0 || !step.Reserved {
+	if !step.Reserved {
 		return []Time{unreserved}
+	}
+	if i < 0 { // a lost check's line on expiry, which has the time of that check, and which a report replaces
+		return []Time{step.Dated, unreserved}
 	}
 	c := j.Calls[i]
 	first := c.Admitted.From.Truncate(time.Millisecond)
