@@ -218,10 +218,7 @@ func (c *chat) bill() {
 	wasOnItsWay := c.gateway.wasSending(c.prompt) // no journal can know whether such a call has arrived
 	mayHaveArrived := books.arrived != 0 || wasOnItsWay
 	if c.gateway.crashedIn(c.span) && mayHaveArrived { // it is charged what the journal has, or else its reservation
-		forgotten := chunkTokens * int64(time.Second/chunkTime+1)
-		if books.style == "preamble" && books.output <= 2*forgotten { // its pause has only just lasted long enough to count
-			forgotten *= 2
-		}
+		const forgotten = chunkTokens * int64(time.Second/chunkTime+1)
 		bill = oracle.Bill{Least: oracle.Usage{Requests: 1, Input: 1, Output: min(bill.Least.Output, books.output-forgotten)}, Most: c.most(), Optional: books.output == 0}
 	}
 	isUnseen := books.model == finisher && (books.finishesUnseen() || c.gateway.crashedIn(c.span))

@@ -102,17 +102,13 @@ func (w *World) callAsGwen(d *dice) {
 	w.freeSlot(d, reservation)
 }
 
-// undecidedTrips is for how many round trips a check whose wait has run out may keep its slot, as the guarantees state. A report
-// may be under way before the one that returns the slot, and a new leader may take two rounds to confirm itself for each.
-const undecidedTrips = 6
-
 // takeSlot makes a call that is within gwen's limit, at first at one node.
 func (w *World) takeSlot(d *dice, p *process) string {
 	var got decision
 	w.within(servesWait, "a call of gwen is decided", func() bool {
 		got = w.checkGuest(p, "gwen")
 		if got.Code == "" {
-			time.Sleep(undecidedTrips * w.c.RoundTrip)
+			time.Sleep(2 * w.c.RoundTrip) // for so long, a call whose wait has run out counts against the limit
 		}
 		p = w.anyone(d)
 		return got.Code != ""
