@@ -97,8 +97,8 @@ func (g *Governed) scheduleTick() {
 			return
 		}
 		g.clock = nil
-		if g.awaited.Load() {
-			g.meter.Waited(g.answer)
+		if g.awaited.Load() && g.meter.Waited(g.answer) {
+			g.journalPause()
 		}
 		g.observe()
 	})

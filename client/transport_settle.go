@@ -244,6 +244,15 @@ func (g *Governed) journalProgress(now time.Time) {
 	g.t.journal().Progress(g.event.ID, g.meter.IfCrashed(g.answer), answerID(g.answer))
 }
 
+// journalPause has the journal write a pause that has just begun to count. That is already a second old, which is all that
+// a crash may forget. The caller has the turn.
+func (g *Governed) journalPause() {
+	g.journalProgress(time.Now())
+	if j, writes := g.t.Journal.(interface{ WriteProgress(id string) }); writes {
+		j.WriteProgress(g.event.ID)
+	}
+}
+
 // MetadataOverrun is the name of the metadata by which a gateway marks a call that has cost more than it had reserved.
 const MetadataOverrun = "bursar.overrun"
 

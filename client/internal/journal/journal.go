@@ -213,6 +213,28 @@ func (j *Journal) Progress(id string, used client.Usage, answer string) {
 	}
 }
 
+// WriteProgress writes a call's latest progress and estimate at once, and not within FlushEvery.
+func (j *Journal) WriteProgress(id string) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if e := j.calls[id]; e != nil {
+		j.appendNews(id, e)
+		_ = j.flush() // a failure has the file written anew
+	}
+}
+
+// appendNews adds what the file lacks of a call to the pending lines. The caller holds mu.
+func (j *Journal) appendNews(id string, e *entry) {
+	switch {
+	case e.changed:
+		j.pending = appendEntry(j.pending, e)
+	case e.noted:
+		j.pending = appendLine(j.pending, line{Progress: id, Usage: e.Used, Answer: e.Answer})
+	}
+	e.noted = false
+	e.changed = false
+}
+
 // Settle implements client.Journal.
 func (j *Journal) Settle(event client.Event) { j.settle(event, false) }
 
@@ -357,14 +379,7 @@ func (j *Journal) run() {
 		}
 		j.mu.Lock()
 		for id, e := range j.calls {
-			switch {
-			case e.changed:
-				j.pending = appendEntry(j.pending, e)
-			case e.noted:
-				j.pending = appendLine(j.pending, line{Progress: id, Usage: e.Used, Answer: e.Answer})
-			}
-			e.noted = false
-			e.changed = false
+			j.appendNews(id, e)
 		}
 		live := int64(len(j.calls)) * 1024
 		err := j.flush()

@@ -107,18 +107,22 @@ func (c *Call) mayResumeReasoning(a *provider.Answer) bool {
 func (c *Call) NeedsTicks(a *provider.Answer) bool { return c.silence.open || c.mayResumeReasoning(a) }
 
 // Waited says that the reader has waited for the provider since the last tick. A pause in the text that lasts counts
-// from its beginning.
-func (c *Call) Waited(a *provider.Answer) { c.inBothModes(func() { c.extendPause(a) }) }
+// from its beginning. Waited reports whether one has just begun to count.
+func (c *Call) Waited(a *provider.Answer) (counts bool) {
+	c.inBothModes(func() { counts = c.extendPause(a) || counts })
+	return counts
+}
 
-func (c *Call) extendPause(a *provider.Answer) {
+func (c *Call) extendPause(a *provider.Answer) (counts bool) {
 	s := &c.silence
 	if s.open || !c.mayResumeReasoning(a) {
-		return
+		return false
 	}
 	s.pause += TickEvery
 	if s.paused() {
 		s.add(s.pause)
 	}
+	return s.paused()
 }
 
 // sample brings the call's silence up to now.

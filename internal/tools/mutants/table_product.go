@@ -183,6 +183,15 @@ var productBugs = []bug{
 		in:     "internal/test/producttest",
 	},
 	{
+		name:   "product: a pause that begins to count waits for the journal's flush",
+		breaks: "a crash forgets two seconds of reasoning",
+		file:   "client/transport_settle.go",
+		old:    "j.WriteProgress(g.event.ID)",
+		new:    "_ = j",
+		test:   "TestScripts",
+		in:     "internal/test/producttest",
+	},
+	{
 		name:   "product: interim usage counts as final",
 		breaks: "reasoning after it is neither reserved nor charged",
 		file:   "client/provider/stream.go",
