@@ -86,7 +86,7 @@ func (j *judge) admissions(b Budget, step CreditStep, r *replay) []Time {
 		return []Time{unreserved}
 	}
 	if i < 0 { // a lost check's line on expiry, which has the time of that check, and which a report replaces
-		return []Time{step.Dated, unreserved}
+		return []Time{step.Dated}
 	}
 	c := j.Calls[i]
 	first := c.Admitted.From.Truncate(time.Millisecond)
