@@ -32,14 +32,7 @@ func newVerifier(verify func() error, current func() bool) *verifier {
 // now returns nil if this node led the term at some moment after the call.
 func (v *verifier) now(ctx context.Context) error {
 	v.mu.Lock()
-	if v.next == nil {
-		v.next = &round{done: make(chan struct{})}
-	}
-	r := v.next
-	if !v.running {
-		v.running = true
-		go v.run()
-	}
+	r := v.nextRound()
 	v.mu.Unlock()
 	select {
 	case <-r.done:
@@ -49,9 +42,36 @@ func (v *verifier) now(ctx context.Context) error {
 	}
 }
 
+// nextRound returns a round that has not begun yet, and sees to it that it does. mu is held.
+func (v *verifier) nextRound() *round {
+	if v.next == nil {
+		v.next = &round{done: make(chan struct{})}
+	}
+	if !v.running {
+		v.running = true
+		go v.run()
+	}
+	return v.next
+}
+
+// renew begins a round, unless one is under way.
+func (v *verifier) renew() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if !v.running {
+		v.nextRound()
+	}
+}
+
 // within returns how long ago it is known that this node led the term, at most d before the call.
+//
+// A proof is renewed at half its life, so that callers need not wait. A node's report that waited would hold back the
+// next one, and the permits which that returns would refuse calls meanwhile.
 func (v *verifier) within(ctx context.Context, d time.Duration) (ago time.Duration, err error) {
 	if ago = v.age(); ago <= d {
+		if ago > d/2 {
+			v.renew()
+		}
 		return ago, nil
 	}
 	if err := v.now(ctx); err != nil {

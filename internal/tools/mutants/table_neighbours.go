@@ -118,4 +118,12 @@ var neighbourBugs = []bug{
 		new:    ``,
 		test:   "TestAPermitReturnedDuringAFailedHandoverIsNotRefused",
 	},
+	{
+		name:   "a leader lets its proof run out",
+		breaks: "reports wait, and the permits that they return refuse calls meanwhile",
+		file:   "cluster/verify.go",
+		old:    "if ago > d/2 {",
+		new:    "if false {",
+		test:   "TestALeaderRenewsItsProofBeforeAnybodyWaitsForIt",
+	},
 }
