@@ -53,12 +53,14 @@ func (e *Enforcer) releaseHere(ctx context.Context, id hold.ID, account string) 
 	}
 	var over *journal.Reservation
 	waits := false
-	blocksCalls := false // a row, or a permit, refuses other calls until the log has ended it
+	blocksCalls := false  // a row, or a permit, refuses other calls until the log has ended it
+	var handedBack uint64 // the report with the permits of a reservation that has ended before
 	e.table.with(id, func(sh *tableShard, r *reservation, past *ending) {
 		blocksCalls = r != nil && (r.sent || len(r.ties) > 0)
 		switch {
 		case past != nil && covers(account, past.account):
 			reply = past.reply()
+			handedBack = past.report
 		case r == nil || !covers(account, r.account):
 			reply.Code = CodeReservationUnknown
 		case r.event != "": // an event is settling it: nothing is left to release
@@ -82,8 +84,10 @@ func (e *Enforcer) releaseHere(ctx context.Context, id hold.ID, account string) 
 			e.log.Warn("a release could not be journaled", "reservation", id, "error", err)
 		}
 	}
+	// Whoever has ended the reservation, the caller's next call must find its room and its permits (rule R11).
+	e.rates.awaitReport(ctx, handedBack)
 	if reply.Code == CodeReservationExpired && blocksCalls {
-		_ = e.awaitEnd(ctx, id) // so that the caller's next call finds the room; it has expired in any case
+		_ = e.awaitEnd(ctx, id) // it has expired in any case
 	}
 	if !waits {
 		return reply, nil

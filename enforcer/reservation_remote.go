@@ -49,6 +49,9 @@ func (e *Enforcer) releaseForeign(ctx context.Context, id hold.ID, account strin
 		return reply, nil
 	}
 	row, code, err := e.liveRow(ctx, id, account, silent)
+	if code == CodeReservationExpired { // an earlier try may have ended it
+		e.awaitStopped(ctx, id.Node)
+	}
 	if row == nil {
 		return ReleaseReply{Code: code}, err
 	}

@@ -124,6 +124,14 @@ var limitBugs = []bug{
 		test:   "TestASettlementWaitsForItsPermitWhileOnlyReportsAreAnswered",
 	},
 	{
+		name:   "limits: a repeated release waits for no report",
+		breaks: "R11: after a release that was retried, the next call is refused",
+		file:   "enforcer/reservation_release.go",
+		old:    "handedBack = past.report",
+		new:    "",
+		test:   "TestARepeatedReleaseWaitsForItsPermitToo",
+	},
+	{
 		name:   "limits: a rejected event frees its permit",
 		breaks: "more reservations live than the limit",
 		file:   "enforcer/rate/wait.go",
