@@ -41,12 +41,24 @@ func (e *Enforcer) Leave(ctx context.Context) error {
 // givingBack reports whether Leave is under way.
 func (e *Enforcer) givingBack() bool { return e.leaving.Load() && !e.roster.Load().self.Leaving }
 
+// ensureLeft tries Leave once more if the log does not have it, as after a slow election. Only that entry tells other nodes
+// to wait for this node's permits when it no longer takes their events.
+func (e *Enforcer) ensureLeft(ctx context.Context) {
+	if e.roster.Load().self.Leaving || e.draining.Load() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, afar(e.peers, handBackWait))
+	defer cancel()
+	_ = e.Leave(ctx) // the last entry gives the leases back all the same
+}
+
 // Drain stops admitting, ships the outbox and gives the leases back, within ctx. Run must still be
 // running. Live reservations become rows; what the rest holds is kept. A node that may have forgotten some keeps everything.
 //
 // The last step tells the log how much is kept of each lease. It waits until all releases are seen
 // applied, because a release that arrived after it would take from what is kept.
 func (e *Enforcer) Drain(ctx context.Context) error {
+	e.ensureLeft(ctx)
 	if !e.draining.Swap(true) {
 		close(e.stopping)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -201,5 +202,25 @@ func TestTheEventsOfAReplacedNodeCountOnce(t *testing.T) {
 		if b := s.budget(num); b.Used != 30 || b.LeaseOf(2) != 70 || nd.outboxRecords() != 0 {
 			t.Errorf("want 30 used of its lease of 100, and an empty outbox:\n%s", s.state(num))
 		}
+	})
+}
+
+func TestOtherNodesKnowOfAStopBeforeTheirEventsAreTurnedAway(t *testing.T) {
+	onSim(t, 1_000, func(t *testing.T, s *sim, _ uint64) {
+		nd := s.node(2)
+		nd.mustReserve(1)
+		s.elect(0)
+		time.Sleep(time.Second)
+		mustDo(t, nd.e.Leave(t.Context())) // which finds no leader
+		s.elect(1)
+		time.Sleep(time.Second)
+		drained := make(chan error)
+		go func() { drained <- nd.e.Drain(t.Context()) }()
+		<-nd.e.stopping
+		time.Sleep(tick)
+		if stopping := s.node(3).e.roster.Load().stopping; !slices.Contains(stopping, nd.num) {
+			t.Errorf("the stopping nodes are %v, so a settlement would not wait for its permit", stopping)
+		}
+		mustDo(t, <-drained)
 	})
 }

@@ -85,7 +85,9 @@ func (e *Enforcer) releaseHere(ctx context.Context, id hold.ID, account string) 
 		}
 	}
 	// Whoever has ended the reservation, the caller's next call must find its room and its permits (rule R11).
-	e.rates.awaitReport(ctx, handedBack)
+	if err := e.awaitPermits(ctx, handedBack); err != nil {
+		return ReleaseReply{}, err
+	}
 	if reply.Code == CodeReservationExpired && blocksCalls {
 		_ = e.awaitEnd(ctx, id) // it has expired in any case
 	}
@@ -152,7 +154,16 @@ func (e *Enforcer) awaitEnd(ctx context.Context, id hold.ID) error {
 	if e.m.WaitApplied(ctx, index) != nil {
 		return errNotEnded
 	}
-	e.rates.awaitReport(ctx, e.reportOf(id))
+	return e.awaitPermits(ctx, e.reportOf(id))
+}
+
+// awaitPermits waits for the report that returns the permits of a release. If the time ends first, the caller has to ask again.
+func (e *Enforcer) awaitPermits(ctx context.Context, report uint64) error {
+	e.rates.awaitReport(ctx, report)
+	isOnItsWay := e.rates.node.Told() < report && e.mayReachLeader()
+	if isOnItsWay {
+		return errNotEnded
+	}
 	return nil
 }
 

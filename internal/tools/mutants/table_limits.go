@@ -132,6 +132,22 @@ var limitBugs = []bug{
 		test:   "TestARepeatedReleaseWaitsForItsPermitToo",
 	},
 	{
+		name:   "limits: a release is confirmed when its time ends",
+		breaks: "R11: after a slow release, the next call is refused",
+		file:   "enforcer/reservation_release.go",
+		old:    "if isOnItsWay {",
+		new:    "if isOnItsWay && false {",
+		test:   "TestAReleaseWhoseTimeEndsBeforeTheLeaderHasItsPermitIsNotConfirmed",
+	},
+	{
+		name:   "limits: a node stops without having said so",
+		breaks: "R11: a call that is settled beside the stop keeps its permit",
+		file:   "enforcer/node_drain.go",
+		old:    "\te.ensureLeft(ctx)\n",
+		new:    "",
+		test:   "TestOtherNodesKnowOfAStopBeforeTheirEventsAreTurnedAway",
+	},
+	{
 		name:   "limits: a rejected event frees its permit",
 		breaks: "more reservations live than the limit",
 		file:   "enforcer/rate/wait.go",
