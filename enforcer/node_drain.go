@@ -3,6 +3,7 @@ package enforcer
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -13,7 +14,7 @@ import (
 // ended (rule N18). From then on every reservation is a row. Without a leader, or before Version8, it leaves all to Drain.
 //
 // The invariant: from keep until the entry is applied, nothing takes from a lease and nothing is released of one. Otherwise
-// the entry would give back what is in use.
+// the entry would give back what is in use. So a later try proposes the same entry: releases go on once the first is applied.
 func (e *Enforcer) Leave(ctx context.Context) error {
 	isAlone := e.roster.Load().members == 1 // no other node could use them
 	if isAlone || e.Ready() != nil || !e.hasLeaderContact() || e.m.Version() < fsm.Version8 {
@@ -26,7 +27,8 @@ func (e *Enforcer) Leave(ctx context.Context) error {
 			return fmt.Errorf("wait for releases: %w", ctx.Err())
 		}
 	}
-	command := fsm.DrainNode{Node: e.c.Node, Boot: e.boot.Load(), Keep: e.keep(), Early: true}
+	e.keptEarly.once.Do(func() { e.keptEarly.amounts = e.keep() })
+	command := fsm.DrainNode{Node: e.c.Node, Boot: e.boot.Load(), Keep: e.keptEarly.amounts, Early: true}
 	for {
 		err := e.Propose(ctx, command)
 		if err == nil {
@@ -36,6 +38,12 @@ func (e *Enforcer) Leave(ctx context.Context) error {
 			return fmt.Errorf("give the leases back: %w", err)
 		}
 	}
+}
+
+// keptEarly is what the entry of Leave keeps of the leases.
+type keptEarly struct {
+	once    sync.Once
+	amounts []fsm.Keep
 }
 
 // givingBack reports whether Leave is under way.

@@ -224,3 +224,34 @@ func TestOtherNodesKnowOfAStopBeforeTheirEventsAreTurnedAway(t *testing.T) {
 		mustDo(t, <-drained)
 	})
 }
+
+// If the first entry arrived late, the node would release what a second entry, which kept less, gives back as well.
+func TestANodeThatLeavesAgainProposesTheSameEntry(t *testing.T) {
+	onSim(t, 1_000, func(t *testing.T, s *sim, _ uint64) {
+		nd := s.node(2)
+		nd.mustReserve(1)
+		nd.set(&nd.shut, true)
+		mustDo(t, nd.ingest("waiting", 3, "")) // which the lease has to keep
+		var proposed []fsm.DrainNode
+		var lost proposer = func(_ context.Context, body fsm.Body) error {
+			if c, ok := body.(fsm.DrainNode); ok {
+				proposed = append(proposed, c)
+			}
+			return ErrUnknownOutcome
+		}
+		nd.e.propose.Store(&lost)
+		for range 2 {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			if nd.e.Leave(ctx) == nil {
+				t.Fatal("the node has left without an entry")
+			}
+			cancel()
+			nd.set(&nd.shut, false)
+			time.Sleep(2 * time.Second)
+		}
+		first, last := proposed[0], proposed[len(proposed)-1]
+		if len(first.Keep) == 0 || !slices.Equal(first.Keep, last.Keep) {
+			t.Errorf("the first entry keeps %v, and the last %v", first.Keep, last.Keep)
+		}
+	})
+}

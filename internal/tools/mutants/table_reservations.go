@@ -79,6 +79,14 @@ var reservationBugs = []bug{
 		test:   "TestTheRoomOfAnExpiredReservationIsFreeWhenItsReleaseIsAnswered",
 	},
 	{
+		name:   "a node that leaves again keeps less",
+		breaks: "N18: room is given back twice",
+		file:   "enforcer/node_drain.go",
+		old:    "Keep: e.keptEarly.amounts",
+		new:    "Keep: e.keep()",
+		test:   "TestANodeThatLeavesAgainProposesTheSameEntry",
+	},
+	{
 		name:   "the expiry of a lost check replaces a reported line",
 		breaks: "a call is charged a reservation that was not its own",
 		file:   "enforcer/reservation_expiry_event.go",
