@@ -150,6 +150,9 @@ type ReleaseRequest struct {
 type ReleaseReply struct {
 	Code     string         `msgpack:"c,omitempty"`
 	Released []fsm.Quantity `msgpack:"r,omitempty"`
+	// Pending says that the leader lacks the reservation's permits, so the caller has to ask again. It is no error,
+	// because a node that forwards a release takes any error for a silent origin.
+	Pending bool `msgpack:"p,omitempty"`
 }
 
 // IngestRequest forwards events to the node that made their reservations. They are validated and

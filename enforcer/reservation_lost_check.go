@@ -126,7 +126,8 @@ func (e *Enforcer) releaseCheckAt(node fsm.NodeNum, req *ReleaseCheckRequest, fo
 func (e *Enforcer) releaseCheckHere(ctx context.Context, req *ReleaseCheckRequest) (reply ReleaseCheckReply) {
 	for _, id := range e.lost.ids.Release(req.Key) {
 		one, err := e.releaseHere(ctx, id, req.Account)
-		reply.Found, reply.Pending = true, reply.Pending || err != nil
+		reply.Found = true
+		reply.Pending = reply.Pending || one.Pending || err != nil
 		for _, q := range one.Released {
 			reply.Released = addQuantity(reply.Released, q.Capability, q.Amount)
 		}

@@ -37,9 +37,14 @@ var (
 // Release frees a reservation. account is the one that the caller's token covers; empty: all. Errors: ErrUnavailable.
 func (e *Enforcer) Release(ctx context.Context, id hold.ID, account string) (reply ReleaseReply, err error) {
 	if _, self := e.originOf(id); self {
-		return e.releaseHere(ctx, id, account)
+		reply, err = e.releaseHere(ctx, id, account)
+	} else {
+		reply, err = e.releaseForeign(ctx, id, account)
 	}
-	return e.releaseForeign(ctx, id, account)
+	if reply.Pending {
+		return ReleaseReply{}, errNotEnded
+	}
+	return reply, err
 }
 
 // releaseHere ends a reservation of this node, and waits until the log has that. A repeated release gets
@@ -53,14 +58,14 @@ func (e *Enforcer) releaseHere(ctx context.Context, id hold.ID, account string) 
 	}
 	var over *journal.Reservation
 	waits := false
-	blocksCalls := false  // a row, or a permit, refuses other calls until the log has ended it
-	var handedBack uint64 // the report with the permits of a reservation that has ended before
+	endedBefore := false
+	blocksCalls := false // a row, or a permit, refuses other calls until the log has ended it
 	e.table.with(id, func(sh *tableShard, r *reservation, past *ending) {
 		blocksCalls = r != nil && (r.sent || len(r.ties) > 0)
 		switch {
 		case past != nil && covers(account, past.account):
 			reply = past.reply()
-			handedBack = past.report
+			endedBefore = true
 		case r == nil || !covers(account, r.account):
 			reply.Code = CodeReservationUnknown
 		case r.event != "": // an event is settling it: nothing is left to release
@@ -85,11 +90,10 @@ func (e *Enforcer) releaseHere(ctx context.Context, id hold.ID, account string) 
 		}
 	}
 	// Whoever has ended the reservation, the caller's next call must find its room and its permits (rule R11).
-	if err := e.awaitPermits(ctx, handedBack); err != nil {
-		return ReleaseReply{}, err
-	}
-	if reply.Code == CodeReservationExpired && blocksCalls {
-		_ = e.awaitEnd(ctx, id) // it has expired in any case
+	isExpiring := reply.Code == CodeReservationExpired && blocksCalls
+	if endedBefore || isExpiring {
+		_ = e.awaitEnd(ctx, id) // it is over in any case
+		reply.Pending = e.owesReport(id)
 	}
 	if !waits {
 		return reply, nil
@@ -102,6 +106,7 @@ func (e *Enforcer) releaseHere(ctx context.Context, id hold.ID, account string) 
 			reply = past.reply() // an event may have settled it after all
 		}
 	})
+	reply.Pending = e.owesReport(id)
 	return reply, nil
 }
 
@@ -154,17 +159,13 @@ func (e *Enforcer) awaitEnd(ctx context.Context, id hold.ID) error {
 	if e.m.WaitApplied(ctx, index) != nil {
 		return errNotEnded
 	}
-	return e.awaitPermits(ctx, e.reportOf(id))
+	e.rates.awaitReport(ctx, e.reportOf(id))
+	return nil
 }
 
-// awaitPermits waits for the report that returns the permits of a release. If the time ends first, the caller has to ask again.
-func (e *Enforcer) awaitPermits(ctx context.Context, report uint64) error {
-	e.rates.awaitReport(ctx, report)
-	isOnItsWay := e.rates.node.Told() < report && e.mayReachLeader()
-	if isOnItsWay {
-		return errNotEnded
-	}
-	return nil
+// owesReport reports whether a leader that can be reached still lacks what a reservation has handed back to rate limits.
+func (e *Enforcer) owesReport(id hold.ID) bool {
+	return e.rates.node.Told() < e.reportOf(id) && e.mayReachLeader()
 }
 
 // reply returns the answer to a release of a reservation that has ended like this.
