@@ -3,6 +3,7 @@ package e2e
 import (
 	"math/rand/v2"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -13,9 +14,21 @@ import (
 // kernel gives to outgoing connections, so a node's ports stay free while it is down.
 const (
 	portsFrom = 15_000
-	portsTo   = 21_000
+	portsTo   = 32_700
 	portBlock = 100
 )
+
+// IsRecording reports whether this process records data directories. A TestMain may set it, before flags are parsed.
+var IsRecording = func() bool { return false }
+
+// IsPortOfRecordings reports whether a recorded data directory may name a port. The cluster that opens one dials the
+// addresses in it, and would draw another test's new node to itself. So only recordings are given these ports.
+func IsPortOfRecordings(port int) bool {
+	const recordingsTo = 21_000
+	oldestBlocks := []int{22_100, 26_300, 27_700} // those of the golden directories of 0.1
+	isInRange := port >= portsFrom && port < recordingsTo
+	return isInRange || slices.Contains(oldestBlocks, port-port%portBlock)
+}
 
 var ports struct {
 	mu        sync.Mutex
@@ -47,6 +60,9 @@ func FreePorts(t *testing.T, count int) int {
 func claimBlock() bool {
 	for _, block := range rand.Perm((portsTo - portsFrom) / portBlock) {
 		first := portsFrom + block*portBlock
+		if IsPortOfRecordings(first) != IsRecording() {
+			continue
+		}
 		if l, err := net.Listen("tcp", Loopback(first)); err == nil {
 			ports.claims = append(ports.claims, l)
 			ports.next, ports.end = first+1, first+portBlock

@@ -13,7 +13,9 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -253,5 +255,22 @@ func unpack(t *testing.T, archive, dir string) (files []string) {
 			t.Fatal(err)
 		}
 		files = append(files, path)
+		if filepath.Base(path) == "raft.db" {
+			checkRecordedPorts(t, archive, data)
+		}
+	}
+}
+
+var loopbackPort = regexp.MustCompile(`127\.0\.0\.1:(\d{5})`)
+
+// checkRecordedPorts fails if a Raft log names a port that another test may be given.
+func checkRecordedPorts(t *testing.T, archive string, log []byte) {
+	t.Helper()
+	const firstOfTheKernel = 32_768 // mocks have these, and no node
+	for _, match := range loopbackPort.FindAllSubmatch(log, -1) {
+		port, _ := strconv.Atoi(string(match[1]))
+		if port < firstOfTheKernel && !e2e.IsPortOfRecordings(port) {
+			t.Fatalf("%s names the port %d, so its nodes may call those of another test", archive, port)
+		}
 	}
 }

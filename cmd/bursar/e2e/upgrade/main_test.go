@@ -7,4 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 )
 
-func TestMain(m *testing.M) { e2e.Main(m) }
+func TestMain(m *testing.M) {
+	e2e.IsRecording = func() bool { return *recordName != "" || *goldenVersion != "" || *loopingProgram != "" }
+	e2e.Main(m)
+}
