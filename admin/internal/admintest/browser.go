@@ -32,7 +32,7 @@ func NewFront(t testing.TB, adjust ...func(*api.Outside)) *Front {
 	t.Helper()
 	return frontOf(NewPlane(t), adjust, func(h http.Handler) *httptest.Server {
 		s := httptest.NewServer(h)
-		t.Cleanup(s.Close)
+		CleanUp(t, s.Close)
 		return s
 	})
 }

@@ -150,6 +150,6 @@ func OpenMachine(t testing.TB) *fsm.Machine {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { m.Close() })
+	CleanUp(t, func() { m.Close() })
 	return m
 }

@@ -89,9 +89,18 @@ func PlaneOver(t testing.TB, m *fsm.Machine, listen func(net.Listener) net.Liste
 	p.Server.Config = api.NewServer(h)
 	p.Server.Listener = listen(p.Server.Listener)
 	p.Server.Start()
-	t.Cleanup(p.Server.Close)
-	t.Cleanup(func() { p.Cluster.SetFail(cluster.ErrStopped) }) // failed sign-ins are written a second later
+	CleanUp(t, p.Server.Close)
+	CleanUp(t, func() { p.Cluster.SetFail(cluster.ErrStopped) }) // failed sign-ins are written a second later
 	return p
+}
+
+// CleanUp calls stop when the test ends, and then forgets it. The testing package keeps a parallel test's cleanup
+// functions until all tests have ended, and hundreds of closed nodes would take gigabytes.
+func CleanUp(t testing.TB, stop func()) {
+	t.Cleanup(func() {
+		stop()
+		stop = nil
+	})
 }
 
 func planeWithoutServer(t testing.TB, m *fsm.Machine) *Plane {
