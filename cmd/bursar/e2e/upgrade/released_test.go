@@ -25,8 +25,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
-// testdata/released has what the binary of each release, and of each cluster version, wrote
-// (record_test.go): three data
+// testdata/released has what the binary of each release wrote (record_test.go): three data
 // directories after a graceful stop and after kill -9, a backup, exports, and what the API answered.
 // All of it is invented, the secrets too.
 const (
@@ -36,6 +35,13 @@ const (
 	spareAccount   = "spare"
 	recordedEvents = 70 // more than a block of the ledger's index
 )
+
+// recordings names the folders of releasedDir, oldest first.
+var recordings = []string{
+	"d183be8", "b732b6f", "c68beef", "9cba5b3f", "9d4bf186", "3dc6333a", "67e7324f", "053da88a", "daeb57ed", "29bb91a0", "18e267ff",
+}
+
+var newestRecording = recordings[len(recordings)-1]
 
 var (
 	endings        = []string{stopped, killed}
@@ -52,38 +58,18 @@ type recording struct {
 
 // eachRecording runs f for each directory below releasedDir with one of the endings.
 func eachRecording(t *testing.T, endings []string, f func(t *testing.T, dir string)) {
-	releases, err := os.ReadDir(releasedDir)
-	if err != nil || len(releases) < 2 {
-		t.Fatalf("%d releases are recorded: %v", len(releases), err)
+	if found, err := os.ReadDir(releasedDir); err != nil || len(found) != len(recordings) {
+		t.Fatalf("%s has %d recordings, and the list has %d: %v", releasedDir, len(found), len(recordings), err)
 	}
+	names := recordings
 	if !suite.Full() {
-		releases = oldestAndNewest(t, releases)
+		names = []string{recordings[0], newestRecording}
 	}
-	for _, release := range releases {
+	for _, name := range names {
 		for _, ending := range endings {
-			t.Run(release.Name()+"/"+ending, func(t *testing.T) { f(t, filepath.Join(releasedDir, release.Name(), ending)) })
+			t.Run(name+"/"+ending, func(t *testing.T) { f(t, filepath.Join(releasedDir, name, ending)) })
 		}
 	}
-}
-
-// oldestAndNewest returns the recordings of the first release and of the highest cluster version.
-func oldestAndNewest(t *testing.T, recordings []os.DirEntry) []os.DirEntry {
-	const firstRelease = "d183be8"
-	var oldest, newest os.DirEntry
-	highest := 0
-	for _, recording := range recordings {
-		if recording.Name() == firstRelease {
-			oldest = recording
-		}
-		var version int
-		if _, err := fmt.Sscanf(recording.Name(), "version-%d", &version); err == nil && version > highest {
-			newest, highest = recording, version
-		}
-	}
-	if oldest == nil || newest == nil {
-		t.Fatalf("%s lacks %s, or any recording of a cluster version", releasedDir, firstRelease)
-	}
-	return []os.DirEntry{oldest, newest}
 }
 
 // releasedCluster makes the places of three nodes, with the master key of all recordings.
