@@ -106,7 +106,6 @@ func (r *relaying) copy(to io.Writer) error {
 	if n > 0 && !r.left {
 		_, failed := to.Write(buf[:n])
 		r.begun, r.left = true, failed != nil
-		r.keepAlive.note(buf[:n])
 		endsEvent := bytes.HasSuffix(buf[:n], []byte("\n\n")) || bytes.HasSuffix(buf[:n], []byte("\n\r\n"))
 		r.midEvent = n == len(buf) && !endsEvent // a body has whole events, unless they do not fit
 	}

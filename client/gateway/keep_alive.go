@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"bytes"
 	"io"
 	"net/http"
 	"strings"
@@ -23,8 +22,9 @@ const keepAliveEvery = 10 * time.Second
 
 // Pings that clients skip. OpenAI's event "keepalive" is none: it breaks openai-node 6.45 (its issue 1964).
 const (
-	commentPing  = commentLine + "\n"
-	commentLine  = ": keep-alive\n" // after an event with an id, openai-python takes an empty line for an event without data
+	// commentPing has no empty line. openai-go before v3.43.0 takes every empty line for an event and fails on its missing
+	// data (its pull request 621). So does openai-python, once an event has had an id.
+	commentPing  = ": keep-alive\n"
 	messagesPing = "event: ping\ndata: {\"type\":\"ping\"}\n\n"
 )
 
@@ -39,7 +39,6 @@ type keepAlive struct {
 	timer   *time.Timer // nil: it has stopped
 	to      io.Writer   // while the relay waits; otherwise nil
 	begun   bool        // the client has had a piece
-	hasIDs  bool        // an event had the field id
 	written time.Time
 	reads   int64     // of the watchdog, at the last look
 	heard   time.Time // when they had last changed
@@ -70,13 +69,6 @@ func (k *keepAlive) allow(to io.Writer, begun bool) {
 	k.to = to
 	k.begun = begun
 	k.written = time.Now()
-}
-
-// note takes in a piece that the client has got, while pings are forbidden.
-func (k *keepAlive) note(piece []byte) {
-	if k != nil && !k.hasIDs {
-		k.hasIDs = bytes.HasPrefix(piece, []byte("id:")) || bytes.Contains(piece, []byte("\nid:"))
-	}
 }
 
 // forbid returns once no ping is being written.
@@ -131,9 +123,6 @@ func (k *keepAlive) ping() []byte {
 		if event := k.translated.keepAlive(); len(event) > 0 {
 			return event
 		}
-	}
-	if k.hasIDs {
-		return []byte(commentLine)
 	}
 	return []byte(commentPing)
 }

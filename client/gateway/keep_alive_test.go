@@ -74,6 +74,11 @@ func TestAnOpenStreamIsNeverSilentForLong(t *testing.T) {
 				if silence > 15*time.Second || strings.Count(got, c.ping) < 9 || strings.Count(got, "Done.") < 2 {
 					t.Errorf("silent for %v:\n%s", silence, got)
 				}
+				for event := range strings.SplitSeq(strings.TrimSuffix(got, "\n\n"), "\n\n") {
+					if !strings.Contains("\n"+event, "\ndata:") {
+						t.Fatalf("an empty line ends an event without data, on which OpenAI's SDKs fail: %q", event)
+					}
+				}
 				for i, number := range regexp.MustCompile(`"sequence_number":(\d+)`).FindAllStringSubmatch(got, -1) {
 					if number[1] != fmt.Sprint(i) {
 						t.Fatalf("event %d has the number %s", i, number[1])
@@ -102,15 +107,4 @@ func TestPingsKeepNoDeadProvidersCallAlive(t *testing.T) {
 			t.Errorf("before the first event, the client got %q", got)
 		}
 	})
-}
-
-func TestAPingMakesNoEmptyEventInAStreamWithIDs(t *testing.T) {
-	for piece, want := range map[string]string{"id: 1\ndata: {}\n\n": commentLine, "data: {}\nid: 1\n\n": commentLine, `data: {"id":1}` + "\n\n": commentPing} {
-		k := new(keepAlive)
-		k.note([]byte(piece))
-		k.note([]byte("data: {}\n\n"))
-		if got := string(k.ping()); got != want {
-			t.Errorf("after %q the ping is %q", piece, got)
-		}
-	}
 }
