@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 // agentAPI has the formats of a request's pieces in one API.

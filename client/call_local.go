@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/internal/stack"
+	"github.com/bursar-dev/bursar/internal/modelcall/stack"
 )
 
 // LocalTransport is a transport of Options.HTTPClient that leads to a node in the same process. The client hands it

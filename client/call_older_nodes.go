@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bursar-dev/bursar/client/internal/pricename"
+	"github.com/bursar-dev/bursar/internal/modelcall/pricename"
 )
 
 // Nodes of cluster version 1 refuse the fields that came with parts. Nodes are upgraded first, but a

@@ -9,7 +9,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/bursar-dev/bursar/client/internal/pricename"
+	"github.com/bursar-dev/bursar/internal/modelcall/pricename"
 )
 
 // Event is what a call used. (Account, ID) makes it exactly-once.

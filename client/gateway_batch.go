@@ -11,8 +11,8 @@ import (
 	"math/bits"
 	"slices"
 
-	"github.com/bursar-dev/bursar/client/internal/meter"
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/meter"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 // maxBatchKinds bounds the kinds of requests in a batch. Each is judged by itself, and may need a reservation.

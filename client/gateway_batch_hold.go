@@ -7,9 +7,9 @@ import (
 	"math/bits"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/internal/estimate"
-	"github.com/bursar-dev/bursar/client/internal/meter"
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/estimate"
+	"github.com/bursar-dev/bursar/internal/modelcall/meter"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 // The hazard: a reservation whose answer is lost, or whose gateway dies, has an id that nobody knows. If it had a

@@ -3,7 +3,7 @@ package client
 import (
 	"context"
 
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 // What package gateway needs for calls that a WebSocket or a proxy carries.

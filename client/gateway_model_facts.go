@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/internal/meter"
+	"github.com/bursar-dev/bursar/internal/modelcall/meter"
 )
 
 // ModelFacts is what the price book says about a model besides its prices. What it does not say is left out.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 // HostedMCP stands in a policy's lists of tools for every MCP server that a provider calls by itself.

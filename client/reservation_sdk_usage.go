@@ -9,7 +9,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 // CommitUsage is Commit with the usage of a response as the OpenAI, Anthropic or Google SDK returns it, or as a

@@ -3,9 +3,9 @@ package client
 import (
 	"maps"
 
-	"github.com/bursar-dev/bursar/client/internal/estimate"
-	"github.com/bursar-dev/bursar/client/internal/meter"
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/estimate"
+	"github.com/bursar-dev/bursar/internal/modelcall/meter"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 // A worst case protects a dollar limit, and must not bill a customer. So whoever may charge one also has the call's

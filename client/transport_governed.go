@@ -13,11 +13,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/internal/bodies"
-	"github.com/bursar-dev/bursar/client/internal/failover"
-	"github.com/bursar-dev/bursar/client/internal/meter"
-	"github.com/bursar-dev/bursar/client/internal/promptcache"
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
+	"github.com/bursar-dev/bursar/internal/modelcall/failover"
+	"github.com/bursar-dev/bursar/internal/modelcall/meter"
+	"github.com/bursar-dev/bursar/internal/modelcall/promptcache"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 // Bounds of a governed call.

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/bursar-dev/bursar/client/internal/meter"
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/meter"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 // The hazard: a model without a price uses nothing of a budget in dollars, so such a budget would never

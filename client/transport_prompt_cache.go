@@ -4,9 +4,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/internal/meter"
-	"github.com/bursar-dev/bursar/client/internal/promptcache"
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/meter"
+	"github.com/bursar-dev/bursar/internal/modelcall/promptcache"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 // This file asks the cluster for a reservation at the cached price, by the rules of package promptcache.

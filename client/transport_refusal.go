@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 const (

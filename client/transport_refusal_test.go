@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 func TestARefusalIsRetriedExactlyIfAShortWaitCuresIt(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/internal/failover"
-	"github.com/bursar-dev/bursar/client/internal/meter"
+	"github.com/bursar-dev/bursar/internal/modelcall/failover"
+	"github.com/bursar-dev/bursar/internal/modelcall/meter"
 )
 
 const (

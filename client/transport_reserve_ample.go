@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/internal/meter"
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/meter"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 // Far from any limit, two kinds of work are saved. The settlement of a call with headroom waits for others. While a node says

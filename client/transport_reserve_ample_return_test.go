@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 func TestAnExcessThatIsNotBackInTimeLeavesACallUndecided(t *testing.T) {

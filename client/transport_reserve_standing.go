@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/internal/meter"
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/meter"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 // A tentative call has a standing reservation until its provider begins it. Such a call never waits here, because a voice

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/internal/meter"
-	"github.com/bursar-dev/bursar/client/internal/resend"
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/meter"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/resend"
 )
 
 // This file asks the cluster for the output limit of a strict call, by the rules of package meter.

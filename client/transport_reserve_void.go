@@ -3,7 +3,7 @@ package client
 import (
 	"context"
 
-	"github.com/bursar-dev/bursar/client/internal/meter"
+	"github.com/bursar-dev/bursar/internal/modelcall/meter"
 )
 
 // A check names an event, which the node records with what is held if the reservation runs out

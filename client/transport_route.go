@@ -7,9 +7,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/bursar-dev/bursar/client/internal/failover"
-	"github.com/bursar-dev/bursar/client/internal/pricename"
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/failover"
+	"github.com/bursar-dev/bursar/internal/modelcall/pricename"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 // maxModelBytes is the API's limit of a model's name.

@@ -11,10 +11,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/bursar-dev/bursar/client/internal/bodies"
-	"github.com/bursar-dev/bursar/client/internal/meter"
-	"github.com/bursar-dev/bursar/client/internal/vendorerror"
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
+	"github.com/bursar-dev/bursar/internal/modelcall/meter"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/vendorerror"
 )
 
 const (

@@ -3,7 +3,7 @@ package client
 import (
 	"net/http"
 
-	"github.com/bursar-dev/bursar/client/internal/resend"
+	"github.com/bursar-dev/bursar/internal/modelcall/resend"
 )
 
 // exchange sends the request, and again while the provider rejects one of its edits. Package resend has the rules.

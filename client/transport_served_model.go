@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/internal/fair"
-	"github.com/bursar-dev/bursar/client/internal/pricename"
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/fair"
+	"github.com/bursar-dev/bursar/internal/modelcall/pricename"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 // The hazard: a deployment or a router answers under another model's name, and the event is charged to that

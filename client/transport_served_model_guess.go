@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/internal/pricename"
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/pricename"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 // The hazard: a call is reserved on the budgets of the models that may serve it, and is cut off at one's limit before

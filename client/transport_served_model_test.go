@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 func TestAServedModelIsForgottenAfterADayOfOthers(t *testing.T) {

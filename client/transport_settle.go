@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/internal/estimate"
-	"github.com/bursar-dev/bursar/client/internal/meter"
-	"github.com/bursar-dev/bursar/client/internal/pricename"
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/estimate"
+	"github.com/bursar-dev/bursar/internal/modelcall/meter"
+	"github.com/bursar-dev/bursar/internal/modelcall/pricename"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 // How the amount of an event is known.

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/bursar-dev/bursar/client/internal/meter"
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/meter"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 // MarkFailOpen is in Event.Uncertain of a call that was admitted without a decision of Bursar's.

@@ -7,11 +7,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/internal/bodies"
-	"github.com/bursar-dev/bursar/client/internal/estimate"
-	"github.com/bursar-dev/bursar/client/internal/fair"
-	"github.com/bursar-dev/bursar/client/internal/pricename"
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
+	"github.com/bursar-dev/bursar/internal/modelcall/estimate"
+	"github.com/bursar-dev/bursar/internal/modelcall/fair"
+	"github.com/bursar-dev/bursar/internal/modelcall/pricename"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 // A response that is made in the background reports its usage only when it is asked for after its

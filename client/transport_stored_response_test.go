@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 // A response may go on for hours after the process that asked for it. Its hold must not run out before its usage is known.

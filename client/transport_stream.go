@@ -8,12 +8,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/internal/bodies"
-	"github.com/bursar-dev/bursar/client/internal/failover"
-	"github.com/bursar-dev/bursar/client/internal/meter"
-	"github.com/bursar-dev/bursar/client/internal/sequence"
-	"github.com/bursar-dev/bursar/client/internal/vendorerror"
-	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
+	"github.com/bursar-dev/bursar/internal/modelcall/failover"
+	"github.com/bursar-dev/bursar/internal/modelcall/meter"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/sequence"
+	"github.com/bursar-dev/bursar/internal/modelcall/vendorerror"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/internal/bodies"
-	"github.com/bursar-dev/bursar/client/internal/meter"
+	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
+	"github.com/bursar-dev/bursar/internal/modelcall/meter"
 )
 
 // backlog is the part of a response that has arrived while its call waited for the cluster. Nothing is passed on in that

@@ -8,9 +8,9 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/internal/failover"
-	"github.com/bursar-dev/bursar/client/internal/meter"
-	"github.com/bursar-dev/bursar/client/internal/vendorerror"
+	"github.com/bursar-dev/bursar/internal/modelcall/failover"
+	"github.com/bursar-dev/bursar/internal/modelcall/meter"
+	"github.com/bursar-dev/bursar/internal/modelcall/vendorerror"
 )
 
 // A provider may respond with 200 and then fail before any output. That costs nothing, so another provider can

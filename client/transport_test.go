@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/gateway/demo"
+	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
 )
 
 // Give an AI company's SDK an http.Client with a Transport, and every call that it makes is governed.

@@ -16,7 +16,7 @@ import (
 //
 // Invariant: no part of a call uses more of a derived capability than its usd gives.
 
-// MetadataEstimate is the name of the estimate in an event's metadata. client/internal/estimate explains its form.
+// MetadataEstimate is the name of the estimate in an event's metadata. internal/modelcall/estimate explains its form.
 const MetadataEstimate = "bursar.estimate"
 
 // MaxEstimateBytes bounds the text of an estimate.

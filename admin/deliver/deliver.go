@@ -13,11 +13,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/outbound"
 	"github.com/bursar-dev/bursar/cluster/duty"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/internal/mail"
+	"github.com/bursar-dev/bursar/internal/outbound"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 

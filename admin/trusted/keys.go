@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/outbound"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/trust"
 	"github.com/bursar-dev/bursar/internal/jwt"
+	"github.com/bursar-dev/bursar/internal/outbound"
 )
 
 // When an issuer's keys are fetched.

@@ -2,7 +2,7 @@
 // refusal back. The data API states them, so they cannot change. Package client, which imports nothing
 // of ours, repeats them.
 //
-// It is not for: choosing the settlements that wait (client/internal/journal), or the refusals (package enforcer).
+// It is not for: choosing the settlements that wait (enforcer/gateway/internal/journal), or the refusals (package enforcer).
 package gather
 
 import "time"

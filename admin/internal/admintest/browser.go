@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
-	"github.com/bursar-dev/bursar/client/outbound"
+	"github.com/bursar-dev/bursar/internal/outbound"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
 

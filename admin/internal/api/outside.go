@@ -6,8 +6,8 @@ import (
 	"net/netip"
 	"net/url"
 
-	"github.com/bursar-dev/bursar/client/outbound"
 	"github.com/bursar-dev/bursar/internal/mail"
+	"github.com/bursar-dev/bursar/internal/outbound"
 )
 
 // Outside says how people reach the cluster, and how the cluster reaches them and their systems. The

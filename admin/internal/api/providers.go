@@ -3,7 +3,7 @@ package api
 import (
 	"slices"
 
-	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/enforcer/wire/togateway"
 	"github.com/bursar-dev/bursar/fsm"

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/bill"
-	"github.com/bursar-dev/bursar/client/outbound"
 	"github.com/bursar-dev/bursar/fsm/costreport"
+	"github.com/bursar-dev/bursar/internal/outbound"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
-	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
 )

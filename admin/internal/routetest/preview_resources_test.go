@@ -19,8 +19,8 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/outbound"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/outbound"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/fsm"
 )
 

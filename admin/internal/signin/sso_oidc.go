@@ -21,10 +21,10 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/outbound"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/internal/jwt"
+	"github.com/bursar-dev/bursar/internal/outbound"
 )
 
 // Signing in by an identity provider takes two addresses that a browser is sent to. So they answer with

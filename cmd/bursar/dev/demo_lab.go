@@ -13,8 +13,8 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/gateway"
-	"github.com/bursar-dev/bursar/client/gateway/demo"
+	"github.com/bursar-dev/bursar/enforcer/gateway"
+	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
 )
 
 // This file has what the tour needs: the demo company's project "lab" with its keys and policies, its providers and

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/gateway/demo"
+	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
 )
 
 // The outside services of the demo company: a model server, an MCP server and a guardrail's scanner. The gateway reaches

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/enforcer/gateway"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/internal/preset"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/enforcer/gateway"
 )
 
 // LiteLLM takes a call in any API for any deployment, and bridges it to an API that the deployment has. So imported providers

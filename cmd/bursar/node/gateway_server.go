@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/internal/connlimit"
 	"github.com/bursar-dev/bursar/internal/pause"
 	"github.com/bursar-dev/bursar/internal/takeover"

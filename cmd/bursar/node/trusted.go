@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/trusted"
-	"github.com/bursar-dev/bursar/client/outbound"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/jwt"
+	"github.com/bursar-dev/bursar/internal/outbound"
 )
 
 // trustedWriteWait bounds the writes of a verifier, for which a call may be waiting.

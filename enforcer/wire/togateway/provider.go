@@ -2,7 +2,7 @@ package togateway
 
 import (
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/enforcer/gateway"
 )
 
 // Provider returns a provider of an account, or for "" of the cluster, with the secrets that x has.

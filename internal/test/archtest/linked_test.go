@@ -45,8 +45,35 @@ func TestTheProgramLinksTheHelpersOfInternalAndNoRigOrTool(t *testing.T) {
 		}
 	}
 	for _, s := range sources(t) {
-		if folder := path.Dir(s.path); s.folder == "internal" && !isRigOrTool(folder) && linked[folder] == "" {
+		if folder := path.Dir(s.path); s.folder == "internal" && folder != modelCall && !isRigOrTool(folder) && linked[folder] == "" {
 			t.Errorf("%s: the program does not link %s: move it to internal/test or internal/tools", s.path, folder)
+		}
+	}
+}
+
+// The gateway runs inside a node or by itself, and its crash must not harm the ledger.
+func TestTheGatewayReachesNodesOnlyThroughTheClient(t *testing.T) {
+	for _, s := range sources(t) {
+		if !isWithin(s.path, gatewayFolder) {
+			continue
+		}
+		for _, spec := range s.ast.Imports {
+			imported, _ := strconv.Unquote(spec.Path.Value)
+			below, ours := strings.CutPrefix(imported, module+"/")
+			if ours && !isWithin(below, gatewayFolder) && !isWithin(below, "client") && !isWithin(below, "internal") {
+				t.Errorf("%s: the gateway must not import %s: ask the node through package client", s.at(spec), below)
+			}
+		}
+	}
+}
+
+func TestTheClientLinksOnlyWhatItSharesWithTheGateway(t *testing.T) {
+	for _, sdk := range []string{"client", "client/export", "client/parquet"} {
+		for imported, importer := range linkedBy(t, sdk) {
+			host, _, _ := strings.Cut(imported, "/")
+			if _, ours := mayImport[host]; ours && !isWithin(imported, "client") && !isWithin(imported, modelCall) {
+				t.Errorf("%s imports %s, so every user of %s compiles it", importer, imported, sdk)
+			}
 		}
 	}
 }

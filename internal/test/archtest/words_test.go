@@ -34,7 +34,7 @@ var usualWords = map[string]string{
 
 // unread matches sources whose strings users do not read as they are. The state machine's refusals are
 // stored, and admin/internal/api/problem_wording.go rewords them for display.
-var unread = regexp.MustCompile(`^(fsm/|enforcer/[^/]+$|cmd/bursar/e2e/|client/gateway/demo/|internal/(test/simulation|tools/mutants)/|admin/internal/admintest/|admin/internal/api/problem_wording\.go$)`)
+var unread = regexp.MustCompile(`^(fsm/|enforcer/[^/]+$|cmd/bursar/e2e/|enforcer/gateway/demo/|internal/(test/simulation|tools/mutants)/|admin/internal/admintest/|admin/internal/api/problem_wording\.go$)`)
 
 // forEachBanned returns a function that reports each banned phrase in a text.
 func forEachBanned(t *testing.T) func(where, text string) {

@@ -19,7 +19,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/internal/test/producttest/oracle"
 	"github.com/bursar-dev/bursar/internal/test/socketmock"
 )

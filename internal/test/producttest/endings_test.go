@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/internal/kernelboot"
 	"github.com/bursar-dev/bursar/internal/test/producttest/oracle"
 )

@@ -1,7 +1,7 @@
 package producttest
 
 import (
-	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/enforcer/gateway"
 )
 
 const asInteraction = "Gemini's Interactions"

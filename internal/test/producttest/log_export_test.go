@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/enforcer/gateway"
 )
 
 // flakyReceiver has one sink with content and two without. It is away for seconds at a time.

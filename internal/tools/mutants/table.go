@@ -66,7 +66,7 @@ var coreBugs = []bug{
 	{
 		name:   "fail open: a restart forgets the allowance",
 		breaks: "each restart of a gateway lets the whole allowance be spent again",
-		file:   "client/gateway/fail_open_cost.go",
+		file:   "enforcer/gateway/fail_open_cost.go",
 		old:    "err = json.Unmarshal(text, a)",
 		new:    "err = json.Unmarshal(text, new(allowance))",
 		test:   "TestTheDollarsOfFailingOpenOutlastARestartAndAShortReturn",

@@ -5,7 +5,7 @@ var admissionBugs = []bug{
 	{
 		name:   "admission: a carrier's gaps are not asked",
 		breaks: "a strict policy or a guardrail is ignored in a Realtime session",
-		file:   "client/gateway/carrier.go",
+		file:   "enforcer/gateway/carrier.go",
 		old:    "	return c.via.gaps()\n",
 		new:    "	return gaps{}\n",
 		test:   "TestEachControlHoldsOrRefusesOnEveryTransport",
@@ -14,7 +14,7 @@ var admissionBugs = []bug{
 	{
 		name:   "admission: a member's key drops its names before the check",
 		breaks: "a call that names a foreign entity passes under named_entities",
-		file:   "client/gateway/identity.go",
+		file:   "enforcer/gateway/identity.go",
 		old:    "who.Member, who.OwnKey = id.owner, true",
 		new:    "who.Member, who.Entities = id.owner, nil",
 		test:   "TestEachControlHoldsOrRefusesOnEveryTransport",
@@ -23,7 +23,7 @@ var admissionBugs = []bug{
 	{
 		name:   "ext_proc: a list passes although objects are confined",
 		breaks: "one project lists another's files",
-		file:   "client/gateway/ext_proc_objects.go",
+		file:   "enforcer/gateway/ext_proc_objects.go",
 		old:    "err == nil && page.Confined {",
 		new:    "err == nil && page.Confined && page.More {",
 		test:   "TestEachControlHoldsOrRefusesOnEveryTransport",
@@ -36,7 +36,7 @@ var admissionBugs = []bug{
 		old:    "onlyHeld(d) && !g.request.Tentative",
 		new:    "onlyHeld(d)",
 		test:   "TestASessionWaitsOnlyForReservationsThatEnd",
-		in:     "client/gateway",
+		in:     "enforcer/gateway",
 	},
 	{
 		name:   "realtime: a session waits for standing reservations",
@@ -59,7 +59,7 @@ var admissionBugs = []bug{
 	{
 		name:   "realtime: a session never counts on the cache",
 		breaks: "it ends with the price of its whole conversation left",
-		file:   "client/internal/realtime/session.go",
+		file:   "enforcer/gateway/internal/realtime/session.go",
 		old:    "ofConversation && !s.cache.misses",
 		new:    "ofConversation && s.cache.misses",
 		test:   "TestAVoiceSessionLeavesLessThanOneResponse",
@@ -68,7 +68,7 @@ var admissionBugs = []bug{
 	{
 		name:   "realtime: a session counts on a cache that has failed",
 		breaks: "a provider without a cache passes every limit",
-		file:   "client/internal/realtime/session.go",
+		file:   "enforcer/gateway/internal/realtime/session.go",
 		old:    "ofConversation && !s.cache.misses",
 		new:    "ofConversation",
 		test:   "TestAVoiceSessionCountsOnNoCacheThatItHasSeenFail",
@@ -77,7 +77,7 @@ var admissionBugs = []bug{
 	{
 		name:   "realtime: every session counts on the cache at once",
 		breaks: "each of them passes the budget by a miss",
-		file:   "client/internal/promptcache/bets.go",
+		file:   "internal/modelcall/promptcache/bets.go",
 		old:    "\t\tcase other == nil:\n",
 		new:    "\t\tcase other == nil, r.Tentative:\n",
 		test:   "TestVoiceSessionsPassABudgetByOneCacheMissAtMost",
@@ -90,12 +90,12 @@ var admissionBugs = []bug{
 		old:    "\t\tcase need.Urgent && g.goOnWithCache(a, answer.err):\n",
 		new:    "",
 		test:   "TestAStreamThatWasReservedUncachedIsNotCutWhileItsCacheHolds",
-		in:     "client/gateway",
+		in:     "enforcer/gateway",
 	},
 	{
 		name:   "cache: all end users share one bet",
 		breaks: "one's idle session ends the others' early",
-		file:   "client/internal/promptcache/bets.go",
+		file:   "internal/modelcall/promptcache/bets.go",
 		old:    "if !r.Tentative {",
 		new:    "if r != nil {",
 		test:   "TestEachEndUserCountsOnTheCacheBesideTheOthers",
@@ -104,7 +104,7 @@ var admissionBugs = []bug{
 	{
 		name:   "cache: a session's next response does not share its bet",
 		breaks: "no response can be interrupted near a budget's end",
-		file:   "client/internal/promptcache/bets.go",
+		file:   "internal/modelcall/promptcache/bets.go",
 		old:    `session != "" && session ==`,
 		new:    `session == "" && session ==`,
 		test:   "TestAResponseThatCountsOnTheCacheCanBeInterrupted",
@@ -113,11 +113,11 @@ var admissionBugs = []bug{
 	{
 		name:   "cache: each end user's call has a bet of its own",
 		breaks: "their misses add up at the entity's budget",
-		file:   "client/internal/promptcache/bets.go",
+		file:   "internal/modelcall/promptcache/bets.go",
 		old:    "if !r.Tentative {",
 		new:    "if r == nil {",
 		test:   "TestTheCallsOfManyEndUsersMissTheCacheOneAtATime",
-		in:     "client/gateway",
+		in:     "enforcer/gateway",
 	},
 	{
 		name:   "cache: any stream bets before it is cut",
@@ -126,7 +126,7 @@ var admissionBugs = []bug{
 		old:    "!g.request.Tentative || !g.t.cacheBets",
 		new:    "!g.t.cacheBets",
 		test:   "TestAStreamThatHasNotReportedAHitIsCutAtTheUncachedPrice",
-		in:     "client/gateway",
+		in:     "enforcer/gateway",
 	},
 	{
 		name:   "cache: a call that gets no bet does not wait",
@@ -135,7 +135,7 @@ var admissionBugs = []bug{
 		old:    "o = offers[0]",
 		new:    "_ = offers[0]",
 		test:   "TestACallWaitsForRunningOnesIfASessionCountsOnTheCache",
-		in:     "client/gateway",
+		in:     "enforcer/gateway",
 	},
 	{
 		name:   "spare: a call that has ended is reserved anew",
@@ -144,12 +144,12 @@ var admissionBugs = []bug{
 		old:    "if g.hasEnded() {",
 		new:    "if g.hasEnded() && try > 0 {",
 		test:   "TestAGrowthThatItsSettlementOvertakesReservesNothingAnew",
-		in:     "client/gateway",
+		in:     "enforcer/gateway",
 	},
 	{
 		name:   "realtime: an unreserved response waits although its budget is spent",
 		breaks: "its output passes the limit, and the client gets another error",
-		file:   "client/gateway/realtime_wait.go",
+		file:   "enforcer/gateway/realtime_wait.go",
 		old:    "			spent(err)\n",
 		new:    "",
 		test:   "TestAResponseThatItsBudgetCannotPayIsCanceledAtOnce",
@@ -157,7 +157,7 @@ var admissionBugs = []bug{
 	{
 		name:   "realtime: a response that has begun takes the first refusal",
 		breaks: "an interruption ends a session whose budget has money",
-		file:   "client/gateway/realtime_wait.go",
+		file:   "enforcer/gateway/realtime_wait.go",
 		old:    "const tries = 3",
 		new:    "const tries = 0",
 		test:   "TestAResponseThatFollowsAtOnceIsNotCanceledForTheReservationBefore",
@@ -174,7 +174,7 @@ var admissionBugs = []bug{
 	{
 		name:   "realtime: a cut that came too late ends the session",
 		breaks: "it ends after a whole response, although the next one fits",
-		file:   "client/gateway/realtime_call.go",
+		file:   "enforcer/gateway/realtime_call.go",
 		old:    "== \"completed\")",
 		new:    "== \"\")",
 		test:   "TestAResponseThatEndsBeforeItsCutEndsNoSession",
@@ -182,19 +182,19 @@ var admissionBugs = []bug{
 	{
 		name:   "strict: a limit of zero is taken for none",
 		breaks: "a call that only warms the cache is billed a whole response",
-		file:   "client/provider/output_limit.go",
+		file:   "internal/modelcall/provider/output_limit.go",
 		old:    "return ok && exact && n == 0",
 		new:    "return ok && exact && n < 0",
 		test:   "TestAStrictPolicyNeverRaisesALimitOfZero",
-		in:     "client/gateway",
+		in:     "enforcer/gateway",
 	},
 	{
 		name:   "strict: a model that has run to its limit is not charged",
 		breaks: "the same money is spent again and again",
-		file:   "client/internal/meter/rejection.go",
+		file:   "internal/modelcall/meter/rejection.go",
 		old:    "c.Mode == Strict && c.Budgeted",
 		new:    "c.Mode != Strict && c.Budgeted",
 		test:   "TestAStrictCallThatHasRunToItsLimitIsCharged",
-		in:     "client/gateway",
+		in:     "enforcer/gateway",
 	},
 }

@@ -69,7 +69,7 @@ var backlogBugs = []bug{
 	{
 		name:   "backlog: bodies ignore the memory limit",
 		breaks: "large requests have the kernel kill a gateway",
-		file:   "client/gateway/gateway.go",
+		file:   "enforcer/gateway/gateway.go",
 		old:    "bodyMemory(o.MemoryLimit)",
 		new:    "bodyMemory(0)",
 		test:   "TestTheMemoryForBodiesFollowsTheMemoryLimit",

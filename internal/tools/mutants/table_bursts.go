@@ -14,7 +14,7 @@ var burstBugs = []bug{
 	{
 		name:   "burst: silence is reasoning for every model",
 		breaks: "a slow first token empties a budget",
-		file:   "client/internal/meter/silence.go",
+		file:   "internal/modelcall/meter/silence.go",
 		old:    `case a.Made() > 0 || c.cannotReason():`,
 		new:    `case a.Made() > 0:`,
 		test:   "TestWhatABurstIsBilledBuysAnswers",
@@ -23,7 +23,7 @@ var burstBugs = []bug{
 	{
 		name:   "burst: a preamble is charged as a share of every prompt",
 		breaks: "a cut stream is charged above its bill",
-		file:   "client/internal/meter/files.go",
+		file:   "internal/modelcall/meter/files.go",
 		old:    `min(byRatio, g.billedText(text))`,
 		new:    `byRatio`,
 		test:   "TestACutCallIsChargedItsOwnInputWhateverTheEarlierPromptsWere",
@@ -85,7 +85,7 @@ var burstBugs = []bug{
 	{
 		name:   "hold: a burst trusts the calls before it",
 		breaks: "a burst of streams answers nobody",
-		file:   "client/internal/meter/hold.go",
+		file:   "internal/modelcall/meter/hold.go",
 		old:    `s.unproven*longResponse`,
 		new:    `int64(0)`,
 		test:   "TestAHoldFollowsTheCallsThatHaveJustEnded",
@@ -93,7 +93,7 @@ var burstBugs = []bug{
 	{
 		name:   "hold: a refused call stays unproven",
 		breaks: "waiting calls raise each other's holds",
-		file:   "client/internal/meter/hold.go",
+		file:   "internal/modelcall/meter/hold.go",
 		old:    `s.unproven--`,
 		new:    `_ = s`,
 		test:   "TestOnlyCallsThatWereAdmittedSinceTheLastEndAreUnproven",
@@ -101,7 +101,7 @@ var burstBugs = []bug{
 	{
 		name:   "hold: a long response is forgotten",
 		breaks: "long responses in one piece are lost",
-		file:   "client/internal/meter/hold.go",
+		file:   "internal/modelcall/meter/hold.go",
 		old:    `m.calls < m.longUntil`,
 		new:    `false`,
 		test:   "TestAHoldFollowsTheCallsThatHaveJustEnded",
@@ -127,7 +127,7 @@ var burstBugs = []bug{
 	{
 		name:   "hold: a cache miss cuts its call",
 		breaks: "a whole prompt is billed for nothing",
-		file:   "client/internal/meter/run.go",
+		file:   "internal/modelcall/meter/run.go",
 		old:    `Urgent: true, Optional: true, input`,
 		new:    `Urgent: true, input`,
 		test:   "TestACallWhoseInputIsBilledGoesOnWithinItsHold",
@@ -135,7 +135,7 @@ var burstBugs = []bug{
 	{
 		name:   "pings: none is written",
 		breaks: "a proxy ends a silent stream, and its client pays again",
-		file:   "client/gateway/keep_alive.go",
+		file:   "enforcer/gateway/keep_alive.go",
 		old:    `if isAlive && k.to != nil {`,
 		new:    `if isAlive && false {`,
 		test:   "TestAnOpenStreamIsNeverSilentForLong",
@@ -143,7 +143,7 @@ var burstBugs = []bug{
 	{
 		name:   "pings: a dead provider gets them too",
 		breaks: "a client waits for two hours",
-		file:   "client/gateway/keep_alive.go",
+		file:   "enforcer/gateway/keep_alive.go",
 		old:    `k.reads > 0 && now.Sub(k.heard) < k.deadAfter`,
 		new:    `true`,
 		test:   "TestPingsKeepNoDeadProvidersCallAlive",

@@ -5,7 +5,7 @@ var carrierBugs = []bug{
 	{
 		name:   "sockets: a turn that is cut off leaves the provider's socket open",
 		breaks: "the provider goes on, and bills what no budget has",
-		file:   "client/internal/socket/line.go",
+		file:   "enforcer/gateway/internal/socket/line.go",
 		old:    "		go l.conn.Abort()\n",
 		new:    "",
 		test:   "TestScripts",
@@ -14,11 +14,11 @@ var carrierBugs = []bug{
 	{
 		name:   "realtime: audio goes out without a reservation",
 		breaks: "a long recording is billed beyond the limit",
-		file:   "client/internal/realtime/client.go",
+		file:   "enforcer/gateway/internal/realtime/client.go",
 		old:    "in.Adds, in.audio = true, audioBytes",
 		new:    "in.Adds, in.audio = false, audioBytes",
 		test:   "TestAudioThatCannotBeReservedDoesNotGoOut",
-		in:     "client/gateway",
+		in:     "enforcer/gateway",
 	},
 	{
 		name:   "realtime: a canceled response is estimated",
@@ -27,12 +27,12 @@ var carrierBugs = []bug{
 		old:    "(g.backlog.reading || awaitsUsage) &&",
 		new:    "g.backlog.reading &&",
 		test:   "TestAResponseIsCanceledAtTheLimitAndCharged",
-		in:     "client/gateway",
+		in:     "enforcer/gateway",
 	},
 	{
 		name:   "realtime: the next response keeps its reservation while the running one is cut",
 		breaks: "a response is canceled although its budget has money",
-		file:   "client/gateway/realtime_call.go",
+		file:   "enforcer/gateway/realtime_call.go",
 		old:    "	r.governed.BeforeCut(s.makeWay)\n",
 		new:    "",
 		test:   "TestAResponseIsCanceledAtTheLimitAndCharged",
@@ -40,7 +40,7 @@ var carrierBugs = []bug{
 	{
 		name:   "realtime: a session ends without waiting for the provider",
 		breaks: "calls that the client's last messages have begun are not charged",
-		file:   "client/gateway/realtime.go",
+		file:   "enforcer/gateway/realtime.go",
 		old:    "	s.awaitProvider()\n",
 		new:    "",
 		test:   "TestGeneratedSessions",
@@ -48,7 +48,7 @@ var carrierBugs = []bug{
 	{
 		name:   "ext_proc: an unanswered stream ends with OK",
 		breaks: "Envoy passes the request on unchecked, with the caller's key",
-		file:   "client/internal/extproc/respond.go",
+		file:   "enforcer/gateway/internal/extproc/respond.go",
 		old:    `return errors.New("the request has not been answered")`,
 		new:    "return errors.Join()",
 		test:   "TestOnlyAnAnsweredStreamEndsWithOK",

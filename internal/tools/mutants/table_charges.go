@@ -32,7 +32,7 @@ var chargeBugs = []bug{
 	{
 		name:   "charges: the journal keeps the first estimate",
 		breaks: "a crash makes delivered output free",
-		file:   "client/internal/journal/journal.go",
+		file:   "enforcer/gateway/internal/journal/journal.go",
 		old:    `e.changed = true`,
 		new:    `e.changed = false`,
 		test:   "TestACallIsChargedItsBillHoweverItEnds",
@@ -41,7 +41,7 @@ var chargeBugs = []bug{
 	{
 		name:   "charges: an unsent call is forgotten",
 		breaks: "a call that no provider got is charged",
-		file:   "client/internal/journal/unsent.go",
+		file:   "enforcer/gateway/internal/journal/unsent.go",
 		old:    `isWhole := boot != "" && boot == j.boot`,
 		new:    `isWhole := boot == ""`,
 		test:   "TestACallIsChargedItsBillHoweverItEnds",
@@ -50,7 +50,7 @@ var chargeBugs = []bug{
 	{
 		name:   "charges: a power loss counts as a crash",
 		breaks: "a call that was sent is free",
-		file:   "client/internal/journal/unsent.go",
+		file:   "enforcer/gateway/internal/journal/unsent.go",
 		old:    `case isWhole:`,
 		new:    `case isWhole || true:`,
 		test:   "TestACallIsChargedItsBillHoweverItEnds",
@@ -59,7 +59,7 @@ var chargeBugs = []bug{
 	{
 		name:   "charges: silence is output",
 		breaks: "a provider that hangs is charged by the clock",
-		file:   "client/internal/meter/charge.go",
+		file:   "internal/modelcall/meter/charge.go",
 		old:    `ending == ClientLeft && c.hangs(now)`,
 		new:    `false`,
 		test:   "TestACallIsChargedItsBillHoweverItEnds",

@@ -5,7 +5,7 @@ var logExportBugs = []bug{
 	{
 		name:   "export: privacy mode keeps the question",
 		breaks: "a prompt leaves without consent",
-		file:   "client/internal/export/record.go",
+		file:   "client/export/record.go",
 		old:    `r.Question = ""`,
 		new:    ``,
 		test:   "TestEachCallIsExportedWithItsCostHoweverItEnds",
@@ -23,7 +23,7 @@ var logExportBugs = []bug{
 	{
 		name:   "export: a full memory drops the newest record's queue",
 		breaks: "a dead sink costs another its records",
-		file:   "client/internal/export/queue.go",
+		file:   "client/export/queue.go",
 		old:    `other.bytes > largest.bytes {`,
 		new:    `other.bytes < 0 {`,
 		test:   "TestADeadSinkStaysWithinTheBoundAndCostsAnotherNothing",

@@ -14,7 +14,7 @@ var modelBugs = []bug{
 	{
 		name:   "models: Mantle has the runtime's prices",
 		breaks: "the ledger has less than AWS's bill",
-		file:   "client/gateway/kind_bedrock.go",
+		file:   "enforcer/gateway/kind_bedrock.go",
 		old:    `[]string{r.Kind + "/" + r.Region, r.Kind}`,
 		new:    `[]string{"bedrock/" + r.Region, "bedrock"}`,
 		test:   "TestAWSGetsEachModelInItsOwnAPI",

@@ -41,7 +41,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a stream is counted only while its client reads",
 		breaks: "the provider generates past the limit",
-		file:   "client/internal/bodies/ahead.go",
+		file:   "internal/modelcall/bodies/ahead.go",
 		old:    "awayAfter = 10 * time.Millisecond",
 		new:    "awayAfter = time.Hour",
 		test:   "TestScripts",
@@ -131,7 +131,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a tool call that needs input is charged",
 		breaks: "one call of a tool has two lines",
-		file:   "client/gateway/mcp.go",
+		file:   "enforcer/gateway/mcp.go",
 		old:    "mcp.InputRequired: toolInputRequired",
 		new:    "mcp.InputRequired: toolCompleted",
 		test:   "TestScripts",
@@ -176,7 +176,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a late event does not ask to replace the event on expiry",
 		breaks: "the ledger has a call's reservation in place of its usage",
-		file:   "client/internal/journal/journal.go",
+		file:   "enforcer/gateway/internal/journal/journal.go",
 		old:    "if j.supersede(e) {",
 		new:    "if false {",
 		test:   "TestScripts",
@@ -194,7 +194,7 @@ var productBugs = []bug{
 	{
 		name:   "product: interim usage counts as final",
 		breaks: "reasoning after it is neither reserved nor charged",
-		file:   "client/provider/stream.go",
+		file:   "internal/modelcall/provider/stream.go",
 		old:    "s.Finished && (r.Choices == 1 || choices == 0)",
 		new:    "true",
 		test:   "TestScripts",
@@ -203,7 +203,7 @@ var productBugs = []bug{
 	{
 		name:   "product: only a stream reserves what a provider finishes",
 		breaks: "responses in one piece pass a hard budget",
-		file:   "client/internal/meter/call.go",
+		file:   "internal/modelcall/meter/call.go",
 		old:    "c.Hangup == Finishes || ",
 		new:    "c.Hangup == Finishes && c.Request.Stream || ",
 		test:   "TestScripts",
@@ -212,7 +212,7 @@ var productBugs = []bug{
 	{
 		name:   "product: full holds trust that reasoning is off",
 		breaks: "it costs more than was reserved",
-		file:   "client/internal/meter/plan.go",
+		file:   "internal/modelcall/meter/plan.go",
 		old:    "costsMost := all &&",
 		new:    "costsMost := false &&",
 		test:   "TestScripts",
@@ -221,7 +221,7 @@ var productBugs = []bug{
 	{
 		name:   "product: full holds charge no unasked silence",
 		breaks: "the ledger lacks the reasoning of a call that is cut off",
-		file:   "client/internal/meter/silence.go",
+		file:   "internal/modelcall/meter/silence.go",
 		old:    "case c.Full() || c.Guess.hidesOutput:",
 		new:    "case c.Guess.hidesOutput:",
 		test:   "TestScripts",
@@ -234,7 +234,7 @@ var productBugs = []bug{
 		old:    "{ return lacksLeader(err) || wasSlow(err) || askedOneSilentNode(err) }",
 		new:    "{ return err != nil && wasSlow(err) }",
 		test:   "TestAStreamKeepsItsReservationThroughAnElection",
-		in:     "client/gateway",
+		in:     "enforcer/gateway",
 	},
 	{
 		name:   "product: calls that fail over refuse each other",
@@ -243,7 +243,7 @@ var productBugs = []bug{
 		old:    "; ok && onlyHeld(denied.Decision) {",
 		new:    "; ok && false && onlyHeld(denied.Decision) {",
 		test:   "TestACallThatFailsOverToAProviderThatFinishesWaitsForItsOutputLimit",
-		in:     "client/gateway",
+		in:     "enforcer/gateway",
 	},
 	{
 		name:   "product: a dead leader is taken for a stream's own node",
@@ -256,7 +256,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a call that a provider finishes unseen is charged what was seen",
 		breaks: "the ledger lacks its output",
-		file:   "client/internal/meter/charge.go",
+		file:   "internal/modelcall/meter/charge.go",
 		old:    "used = c.atLeastUsual(used)",
 		new:    "",
 		test:   "TestScripts",
@@ -274,7 +274,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a strict call is sent with its own output limit",
 		breaks: "the provider bills more than was reserved",
-		file:   "client/internal/resend/edits.go",
+		file:   "internal/modelcall/resend/edits.go",
 		old:    "r = r.Limited(limit, cmp.Or(e.fit.Field, e.to.LimitField))",
 		new:    "",
 		test:   "TestAProviderThatReasonsUpToItsLimitCannotPassAStrictBudget",
@@ -287,12 +287,12 @@ var productBugs = []bug{
 		old:    "if err := r.CheckLimitNames(); err != nil {",
 		new:    "if err := r.CheckLimitNames(); false {",
 		test:   "TestAStrictCallCannotHideALimitInCapitals",
-		in:     "client/gateway",
+		in:     "enforcer/gateway",
 	},
 	{
 		name:   "product: a strict call without usage is charged an estimate",
 		breaks: "the rest of its reservation is spent twice",
-		file:   "client/internal/meter/charge.go",
+		file:   "internal/modelcall/meter/charge.go",
 		old:    "case c.Mode == Strict && c.Budgeted, ",
 		new:    "case ",
 		test:   "TestAProviderThatReasonsUpToItsLimitCannotPassAStrictBudget",

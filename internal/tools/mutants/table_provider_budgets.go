@@ -14,7 +14,7 @@ var providerBudgetBugs = []bug{
 	{
 		name:   "provider budget: a batch's file stays with a full provider",
 		breaks: "a batch is refused while a provider has room",
-		file:   "client/gateway/batch_upload.go",
+		file:   "enforcer/gateway/batch_upload.go",
 		old:    `return at, err == nil && i > 0`,
 		new:    `return at, err == nil && i < 0`,
 		test:   "TestABatchsFileGoesToAProviderWithRoomForAllOfIt",
@@ -41,7 +41,7 @@ var providerBudgetBugs = []bug{
 	{
 		name:   "provider budget: a call waits for the first provider",
 		breaks: "calls are slow while a provider has room",
-		file:   "client/gateway/provider_budget.go",
+		file:   "enforcer/gateway/provider_budget.go",
 		old:    `rounds.HasOthers = len(routes) > 1 && !rounds.isLast`,
 		new:    `rounds.HasOthers = false`,
 		test:   "TestACallDoesNotWaitForAProviderWhileAnotherHasRoom",
@@ -50,7 +50,7 @@ var providerBudgetBugs = []bug{
 	{
 		name:   "provider budget: a model without a price stays with the first provider",
 		breaks: "a call is refused while a provider without a budget would serve it",
-		file:   "client/gateway/call.go",
+		file:   "enforcer/gateway/call.go",
 		old:    `nextMayPass := c.rounds.Tags && len(routes) > 1`,
 		new:    `nextMayPass := c.rounds.Tags && len(routes) > 9`,
 		test:   "TestAModelWithoutAPriceGoesToAProviderWithoutABudget",
@@ -59,7 +59,7 @@ var providerBudgetBugs = []bug{
 	{
 		name:   "provider budget: rounds do not repeat",
 		breaks: "a call waits for one provider while another has room again",
-		file:   "client/gateway/provider_budget.go",
+		file:   "enforcer/gateway/provider_budget.go",
 		old:    `len(routes) == 1 || !g.awaitRound(c, routes)`,
 		new:    `true`,
 		test:   "TestACallWaitsForWhicheverProviderHasRoomFirst",

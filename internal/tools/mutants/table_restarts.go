@@ -109,11 +109,11 @@ var restartBugs = []bug{
 	{
 		name:   "restarts, only node: it waits for later calls too",
 		breaks: "under steady traffic, every stop takes the whole drain timeout",
-		file:   "client/internal/running/running.go",
+		file:   "enforcer/gateway/internal/running/running.go",
 		old:    "c.awaited.Store(true)",
 		new:    "c.awaited.Store(false)",
 		test:   "TestAwaitCallsWaitsOnlyForTheTurnsFromBefore",
-		in:     "client/gateway",
+		in:     "enforcer/gateway",
 	},
 	{
 		name:   "restarts, gossip: a call waits for the last one",

@@ -81,7 +81,7 @@ var savingBugs = []bug{
 	{
 		name:   "savings: a lone caller's settlements wait",
 		breaks: "a script misses its last call in the ledger",
-		file:   "client/internal/journal/gather.go",
+		file:   "enforcer/gateway/internal/journal/gather.go",
 		old:    "return !followsOther && j.latest == e.Event.ID",
 		new:    "return followsOther && false",
 		test:   "TestALoneCallerFindsEachCallInTheLedgerAtOnce",
@@ -90,11 +90,11 @@ var savingBugs = []bug{
 	{
 		name:   "savings: a refusal sends no waiting settlement",
 		breaks: "a stream is cut for calls that have ended",
-		file:   "client/internal/journal/gather.go",
+		file:   "enforcer/gateway/internal/journal/gather.go",
 		old:    "return j.gathered[account] > 0",
 		new:    "return false",
 		test:   "TestASettlementThatWaitsCutsNoStream",
-		in:     "client/gateway",
+		in:     "enforcer/gateway",
 	},
 	{
 		name:   "savings: a stream fails over with its reservation ahead",
@@ -103,7 +103,7 @@ var savingBugs = []bug{
 		old:    "case g.meter.Ahead && !edited:",
 		new:    "case false:",
 		test:   "TestAStreamThatHasReservedAheadFailsOverLikeAnyOther",
-		in:     "client/gateway",
+		in:     "enforcer/gateway",
 	},
 	{
 		name:   "savings: a stream waits until the log has taken its reservation ahead back",
@@ -112,7 +112,7 @@ var savingBugs = []bug{
 		old:    "if !g.meter.Ahead {",
 		new:    "if g.counted = g.meter.Ahead; true {",
 		test:   "TestAStreamGivesItsReservationAheadBackWithoutALeader",
-		in:     "client/gateway",
+		in:     "enforcer/gateway",
 	},
 	{
 		name:   "savings: a stream stays ahead near a limit",
@@ -126,7 +126,7 @@ var savingBugs = []bug{
 	{
 		name:   "savings: a known prefix hides its objects",
 		breaks: "a key uses a stored object that is not its own",
-		file:   "client/provider/conversations.go",
+		file:   "internal/modelcall/provider/conversations.go",
 		old:    "c.namesNoObject = c.end <= r.noObjects",
 		new:    "c.namesNoObject = true",
 		test:   "TestAKnownConversationStillNamesItsStoredObjects",
@@ -134,7 +134,7 @@ var savingBugs = []bug{
 	{
 		name:   "savings: accounts share known prefixes",
 		breaks: "a call's time tells what another account has sent",
-		file:   "client/provider/conversations.go",
+		file:   "internal/modelcall/provider/conversations.go",
 		old:    "[]byte(parameter+r.account)",
 		new:    "[]byte(parameter)",
 		test:   "TestOnlyTheSameBytesOfTheSameAccountAreSkipped",
@@ -142,7 +142,7 @@ var savingBugs = []bug{
 	{
 		name:   "savings: a body is reused while it is sent",
 		breaks: "a provider gets a part of another account's prompt",
-		file:   "client/internal/bodies/buffer.go",
+		file:   "internal/modelcall/bodies/buffer.go",
 		old:    "b.users.Add(-1) == 0 && bytes != nil",
 		new:    "bytes != nil",
 		test:   "TestABufferIsReusedOnlyWhenNobodyCanReadItsBody",

@@ -40,7 +40,7 @@ func Gateway(source fs.FS) (string, error) {
 	d := newDeclarations(source)
 	p := newPage("Gateway routes, headers and presets")
 
-	const formats = "client/provider"
+	const formats = "internal/modelcall/provider"
 	var routes [][]string
 	for _, e := range d.table(formats, "endpoints") {
 		api, billed := "OpenAI", "yes"
@@ -59,7 +59,7 @@ func Gateway(source fs.FS) (string, error) {
 		"[clouds' paths](../providers.md#azure-bedrock-vertex-and-gemini). Anything else is a 404.")
 
 	var sent, received []string
-	for _, dir := range []string{"client", "client/gateway"} {
+	for _, dir := range []string{"client", "enforcer/gateway"} {
 		for value := range maps.Values(d.of(dir)) {
 			switch name := d.text(dir, value); {
 			case !strings.HasPrefix(name, "Bursar-") || strings.Contains(name, " ") || name == "Bursar-" || slices.Contains(otherHeaders, name):

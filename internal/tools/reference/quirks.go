@@ -60,7 +60,7 @@ var webAddress = regexp.MustCompile(`https://[^\s,]+`)
 
 // Quirks returns the page of the quirks that a provider may have, and of those that are built in.
 func Quirks(source fs.FS) (string, error) {
-	const dir = "client/internal/translate"
+	const dir = "enforcer/gateway/internal/translate"
 	d := newDeclarations(source)
 	var names []string
 	values := map[string]string{}

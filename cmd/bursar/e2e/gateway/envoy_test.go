@@ -22,8 +22,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/gateway/demo"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
 )
 
 // envoyRig is Envoy with deploy/envoy-ext-proc.yaml, between a client, a gateway and a provider.

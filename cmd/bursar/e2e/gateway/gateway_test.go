@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/gateway/demo"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
 )
 
 // gatewayRig is an AI company with books of its own, a cluster, and a gateway as a process between them.

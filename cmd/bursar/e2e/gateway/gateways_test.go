@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/gateway/demo"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
 )
 
 // twoGateways are a node's gateway and one beside it. Only the cluster knows their provider.

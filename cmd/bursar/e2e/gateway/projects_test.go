@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/gateway/demo"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
 )
 
 // get reads from a gateway until the response has that status, and has or lacks a text.

@@ -88,7 +88,7 @@ func TestOpenAIsSDKWorksOverSocketsUntilItsBudgetEnds(t *testing.T) {
 	e2e.NotShort(t)
 	python := cmp.Or(os.Getenv("BURSAR_PYTHON"), "python3")
 	if exec.Command(python, "-c", "import importlib.util as u, sys; sys.exit(not (u.find_spec('openai') and u.find_spec('websockets')))").Run() != nil {
-		e2e.NotInstalled(t, "OpenAI's SDK: client/gateway/testdata/clients/requirements.txt and BURSAR_PYTHON")
+		e2e.NotInstalled(t, "OpenAI's SDK: enforcer/gateway/testdata/clients/requirements.txt and BURSAR_PYTHON")
 	}
 	r := startSocketRig(t)
 	var before int64

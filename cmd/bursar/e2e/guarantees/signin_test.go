@@ -13,9 +13,9 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/gateway/demo"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
+	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
 

@@ -24,8 +24,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bursar-dev/bursar/client/gateway/demo"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
 )
 
 func TestMain(m *testing.M) { e2e.Main(m) }

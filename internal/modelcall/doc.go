@@ -1,0 +1,17 @@
+// Package modelcall has no code. The packages below it read, estimate and meter calls to model providers, for both the
+// SDK's Transport and the gateway. They know nothing of a cluster.
+//
+//	provider      the providers' wire formats: requests, streams and usage
+//	meter         estimates of what a call will use, and has used so far
+//	attachment    the size of images, audio and documents in a request
+//	promptcache   which prompts a provider has probably cached
+//	pricename     the names under which a model may be priced
+//	estimate      what a call that is charged a worst case has probably used
+//	vendorerror   what a provider's error means
+//	failover      whether another provider may take a call over
+//	attempt       how one attempt at a provider has ended
+//	resend        calls that a client sends again
+//	bodies, fair  memory for bodies, and its division among accounts
+//
+// The packages jsonscan, jsonstring, sequence and stack are their helpers.
+package modelcall
