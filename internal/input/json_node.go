@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"gopkg.in/yaml.v3"
+	"go.yaml.in/yaml/v3"
 )
 
 // jsonNodes reads valid JSON as YAML's nodes. YAML's own parser refuses some of it, such as the escapes \/ and \ud83d.

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"reflect"
 
-	"gopkg.in/yaml.v3"
+	"go.yaml.in/yaml/v3"
 )
 
 // Tree returns the one document of a YAML or JSON text, for a caller that walks it with Members and Part. Its aliases

@@ -12,7 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
-	"gopkg.in/yaml.v3"
+	"go.yaml.in/yaml/v3"
 )
 
 // The hazard: one write of a file lifts a limit that the next one gives back, or two lift it only together. So who is stopped

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"gopkg.in/yaml.v3"
+	"go.yaml.in/yaml/v3"
 )
 
 // dataPlaneFile is the source of the data plane's OpenAPI document. Its ${names} stand for limits.
