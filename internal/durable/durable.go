@@ -85,3 +85,11 @@ func WriteWhole(path string, write func(f *os.File) error) error {
 	}
 	return SyncDir(vfs.Default, dir)
 }
+
+// WritePrivate is WriteWhole for content that is at hand.
+func WritePrivate(path string, content []byte) error {
+	return WriteWhole(path, func(f *os.File) error {
+		_, err := f.Write(content)
+		return err
+	})
+}

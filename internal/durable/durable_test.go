@@ -3,6 +3,8 @@ package durable
 import (
 	"errors"
 	"io"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -49,5 +51,25 @@ func TestFileThatCannotBeWrittenLeavesTheOldOne(t *testing.T) {
 	}
 	if got := read(t, fs, "/a/name"); got != "old" {
 		t.Errorf("the file is %q now", got)
+	}
+}
+
+func TestPrivateFilesAreReplacedWhole(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "secret")
+	for _, content := range []string{"a longer first content", "second"} {
+		if err := WritePrivate(path, []byte(content)); err != nil {
+			t.Fatal(err)
+		}
+		data, err := os.ReadFile(path)
+		if err != nil || string(data) != content {
+			t.Fatalf("read %q, %v", data, err)
+		}
+		if info, _ := os.Stat(path); info.Mode().Perm() != 0o600 {
+			t.Errorf("mode %v, want 0600", info.Mode())
+		}
+	}
+	entries, _ := os.ReadDir(filepath.Dir(path))
+	if len(entries) != 1 {
+		t.Errorf("%d files are left, want 1", len(entries))
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/bench/company"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/cmdline"
-	"github.com/bursar-dev/bursar/cmd/bursar/node"
+	"github.com/bursar-dev/bursar/internal/durable"
 )
 
 const (
@@ -34,7 +34,7 @@ type devVendor struct {
 
 func (v *devVendor) save() error {
 	data, _ := json.Marshal(v) // these fields can always be encoded
-	return node.WritePrivate(v.path, data)
+	return durable.WritePrivate(v.path, data)
 }
 
 // openVendor creates the vendor at the first start, without its calls.

@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/bursar-dev/bursar/internal/durable"
 	"github.com/bursar-dev/bursar/internal/filelock"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
@@ -132,14 +133,5 @@ func (s Store) write(all *Contexts) error {
 	if err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(string(s), "contexts-*") // with mode 0600
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name())
-	_, err = f.Write(append(text, '\n'))
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), s.Path())
+	return durable.WritePrivate(s.Path(), append(text, '\n'))
 }

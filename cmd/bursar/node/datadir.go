@@ -13,7 +13,6 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/internal/durable"
 	"github.com/bursar-dev/bursar/internal/filelock"
 )
 
@@ -66,24 +65,4 @@ func checkFormats(dir string, log *slog.Logger) error {
 		return fmt.Errorf("--data-dir %s is left as it is: %w", dir, err)
 	}
 	return nil
-}
-
-// WritePrivate writes a file that only this user may read. After a crash the file has the old
-// content or the new.
-func WritePrivate(path string, data []byte) error {
-	dir := filepath.Dir(path)
-	f, err := os.CreateTemp(dir, "."+filepath.Base(path)+"-*") // mode 0600
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name())
-	_, err = f.Write(data)
-	err = errors.Join(err, f.Sync(), f.Close())
-	if err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	return durable.SyncDir(vfs.Default, dir)
 }

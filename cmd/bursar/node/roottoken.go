@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/admin"
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/durable"
 )
 
 // Bounds of the first token.
@@ -208,7 +209,7 @@ func (r *rootToken) secretOnDisk() (string, error) {
 		return "", err
 	}
 	secret, _ := admin.NewToken()
-	return secret, WritePrivate(r.path(), []byte(secret+"\n"))
+	return secret, durable.WritePrivate(r.path(), []byte(secret+"\n"))
 }
 
 func (r *rootToken) path() string { return filepath.Join(r.dir, RootTokenFile) }
