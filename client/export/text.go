@@ -2,14 +2,9 @@ package export
 
 import (
 	"bytes"
-	"encoding/base64"
-	"encoding/binary"
-	"encoding/json"
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/aws/smithy-go/eventstream"
 
 	"github.com/bursar-dev/bursar/internal/modelcall/jsonscan"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
@@ -35,22 +30,6 @@ var (
 	questionMembers = strings.Fields(`messages contents input prompt inputText query`)
 )
 
-func member(object []byte, name string) (value []byte) {
-	_ = jsonscan.Members(object, func(n, v []byte) bool { // what is no object has no members
-		if string(n) == name {
-			value = v
-		}
-		return value == nil
-	})
-	return value
-}
-
-// unquote returns the text of a JSON string, and nothing of any other value.
-func unquote(value []byte) (s string) {
-	_ = json.Unmarshal(value, &s)
-	return s
-}
-
 // eachText calls f with the texts of a JSON value, in their order. It leaves out reasoning, tools and further choices.
 func eachText(value []byte, depth int, f func(string)) {
 	if len(value) == 0 || depth > maxTextDepth {
@@ -58,16 +37,16 @@ func eachText(value []byte, depth int, f func(string)) {
 	}
 	switch value[0] {
 	case '"':
-		f(unquote(value))
+		f(jsonscan.Text(value))
 	case '[':
 		_ = jsonscan.Elements(value, func(element []byte) bool { // what is malformed has no more text
 			eachText(element, depth+1, f)
 			return true
 		})
 	case '{':
-		kind := unquote(member(value, "type"))
+		kind := jsonscan.Text(jsonscan.Member(value, "type"))
 		isOtherType := kind != "" && !slices.Contains(textTypes, kind)
-		if isOtherType || string(member(value, "thought")) == "true" {
+		if isOtherType || string(jsonscan.Member(value, "thought")) == "true" {
 			return
 		}
 		_ = jsonscan.Members(value, func(name, inner []byte) bool {
@@ -85,7 +64,7 @@ func eachText(value []byte, depth int, f func(string)) {
 // firstChoice returns the element with the index 0, or nil. A stream's event may have any one.
 func firstChoice(choices []byte) (first []byte) {
 	_ = jsonscan.Elements(choices, func(choice []byte) bool {
-		if index := member(choice, "index"); index == nil || string(index) == "0" {
+		if index := jsonscan.Member(choice, "index"); index == nil || string(index) == "0" {
 			first = choice
 		}
 		return first == nil
@@ -146,9 +125,9 @@ var toolResult = regexp.MustCompile(`"(tool_result|toolResult|functionResponse|f
 func newestQuestion(messages []byte) *boundedText {
 	question := new(boundedText)
 	_ = jsonscan.Elements(messages, func(message []byte) bool {
-		role := unquote(member(message, "role"))
+		role := jsonscan.Text(jsonscan.Member(message, "role"))
 		isUsers := role == "user" || role == ""
-		if !isUsers || unquote(member(message, "type")) == "model_output" {
+		if !isUsers || jsonscan.Text(jsonscan.Member(message, "type")) == "model_output" {
 			return true
 		}
 		text := textOf(message)
@@ -166,15 +145,13 @@ type answerText struct {
 	text    boundedText
 	framing byte // the response's first byte that is no space
 	hasByte bool
-	unread  []byte // of JSON in one piece, or of AWS's frames
+	unread  []byte // of JSON in one piece
 	events  provider.Events
+	frames  provider.Frames
 }
 
 // A frame of AWS's event stream begins with its length in four bytes, of which the first is 0 up to maxUnreadBytes.
-const (
-	framesBegin      = 0
-	frameLengthBytes = 4
-)
+const framesBegin = 0
 
 func (a *answerText) write(piece []byte) {
 	if !a.hasByte {
@@ -191,7 +168,7 @@ func (a *answerText) write(piece []byte) {
 	case '{', '[':
 		a.unread = append(a.unread, piece...)
 	case framesBegin:
-		a.unread = append(a.unread, piece...)
+		a.frames.Write(piece)
 		a.readFrames()
 	default:
 		a.events.Write(piece)
@@ -199,7 +176,7 @@ func (a *answerText) write(piece []byte) {
 			a.readEvent(event)
 		}
 	}
-	if len(a.unread)+a.events.Held() > maxUnreadBytes {
+	if len(a.unread)+a.events.Held()+a.frames.Held() > maxUnreadBytes {
 		a.end()
 		a.text.isCut = true
 	}
@@ -211,36 +188,29 @@ func (a *answerText) end() {
 	a.readEvent(a.events.Rest())
 	a.unread = nil
 	a.events = provider.Events{}
+	a.frames = provider.Frames{}
 }
 
 func (a *answerText) readEvent(event []byte) {
-	var data []byte
-	for line := range bytes.Lines(event) {
-		if more, isData := bytes.CutPrefix(line, []byte("data:")); isData {
-			data = append(data, more...)
-		}
-	}
+	_, data := provider.SplitEvent(event)
 	eachText(bytes.TrimSpace(data), 0, a.text.add)
 }
 
 func (a *answerText) readFrames() {
-	for len(a.unread) >= frameLengthBytes {
-		size := int(binary.BigEndian.Uint32(a.unread))
-		if size > len(a.unread) {
+	for {
+		frame, err := a.frames.Next()
+		switch {
+		case err != nil: // it is no such stream, but sound
+			a.frames = provider.Frames{}
 			return
-		}
-		frame, err := eventstream.NewDecoder().Decode(bytes.NewReader(a.unread[:size]), nil)
-		if err != nil { // it is no such stream, but sound
-			a.unread = nil
+		case frame.Raw == nil:
 			return
+		case frame.Failed:
+		case frame.IsChunk():
+			event, _ := frame.AppendChunk(nil) // what is malformed has no more text
+			eachText(event, 0, a.text.add)
+		default:
+			eachText(frame.Payload, 0, a.text.add)
 		}
-		a.unread = a.unread[size:]
-		if frame.Headers.Get(":event-type") == nil { // an exception
-			continue
-		}
-		if chunk := member(frame.Payload, "bytes"); chunk != nil { // InvokeModel wraps the model's own event
-			frame.Payload, _ = base64.StdEncoding.DecodeString(unquote(chunk))
-		}
-		eachText(frame.Payload, 0, a.text.add)
 	}
 }

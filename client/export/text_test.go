@@ -19,9 +19,15 @@ func frames(payloads ...string) string {
 	var all bytes.Buffer
 	for _, payload := range payloads {
 		m := eventstream.Message{Payload: []byte(payload)}
-		if !strings.Contains(payload, "throttled") {
-			m.Headers.Set(":event-type", eventstream.StringValue("chunk"))
+		kind, name := "event", "contentBlockDelta"
+		switch {
+		case strings.Contains(payload, "throttled"):
+			kind, name = "exception", "throttlingException"
+		case strings.HasPrefix(payload, `{"bytes"`):
+			name = "chunk"
 		}
+		m.Headers.Set(":message-type", eventstream.StringValue(kind))
+		m.Headers.Set(":"+kind+"-type", eventstream.StringValue(name))
 		_ = eventstream.NewEncoder().Encode(&all, m)
 	}
 	return all.String()

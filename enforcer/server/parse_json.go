@@ -9,24 +9,17 @@ import (
 	"github.com/valyala/fastjson"
 
 	"github.com/bursar-dev/bursar/internal/jsonescape"
+	"github.com/bursar-dev/bursar/internal/modelcall/jsonstring"
 )
 
 // parseJSON reads a body that is exactly one JSON document (RFC 8259). fastjson is lenient where
-// that makes it fast. So the grammar is checked first, and then what the grammar leaves open:
-// depth, UTF-8, and escapes of half a character.
+// that makes it fast, so the body is checked first.
 func parseJSON(p *fastjson.Parser, body []byte) (value, error) {
-	if !utf8.Valid(body) {
-		return value{}, fmt.Errorf("%w: it is not valid UTF-8", errMalformed)
-	}
-	deep, control := survey(body)
-	if deep {
+	if isTooDeep(body) {
 		return value{}, fmt.Errorf("%w: it is nested more than %d levels deep", errMalformed, maxBodyDepth)
 	}
-	if control || fastjson.ValidateBytes(body) != nil {
-		return value{}, malformedJSON(body)
-	}
 	if !jsonescape.Whole(body) {
-		return value{}, fmt.Errorf("%w: an escape is half of a surrogate pair", errMalformed)
+		return value{}, malformedJSON(body)
 	}
 	v, err := p.ParseBytes(body)
 	if err != nil {
@@ -35,38 +28,35 @@ func parseJSON(p *fastjson.Parser, body []byte) (value, error) {
 	return value{json: v}, nil
 }
 
-// malformedJSON says at which byte a body stops being JSON. It does not show the body.
+// malformedJSON says why a body is refused, and at which byte it stops being JSON. It does not show the body.
 func malformedJSON(body []byte) error {
+	if !utf8.Valid(body) {
+		return fmt.Errorf("%w: it is not valid UTF-8", errMalformed)
+	}
 	var raw json.RawMessage
 	var syntax *json.SyntaxError
 	if errors.As(json.Unmarshal(body, &raw), &syntax) {
 		return fmt.Errorf("%w: it is not valid JSON at byte %d", errMalformed, syntax.Offset)
 	}
-	return fmt.Errorf("%w: it is not valid JSON", errMalformed)
+	return fmt.Errorf("%w: an escape is half of a surrogate pair", errMalformed)
 }
 
-// survey walks once over a body, which need not be valid JSON. deep says that a value is nested deeper
-// than maxBodyDepth; brackets within strings do not count. control says that a string has a control
-// character that is not escaped. JSON forbids that, and fastjson overlooks it in keys that have an escape.
-func survey(body []byte) (deep, control bool) {
+// isTooDeep reports whether a value is nested deeper than maxBodyDepth. The body need not be valid JSON.
+func isTooDeep(body []byte) bool {
 	depth := 0
-	for i := 0; i < len(body); i++ {
+	for i := 0; i < len(body) && depth <= maxBodyDepth; i++ {
 		switch body[i] {
 		case '{', '[':
-			if depth++; depth > maxBodyDepth {
-				return true, control
-			}
+			depth++
 		case '}', ']':
 			depth--
 		case '"':
-			for i++; i < len(body) && body[i] != '"'; i++ {
-				if body[i] == '\\' {
-					i++
-				} else if body[i] < ' ' {
-					control = true
-				}
+			end := jsonstring.End(body, i)
+			if end < 0 {
+				return false
 			}
+			i = end - 1
 		}
 	}
-	return false, control
+	return depth > maxBodyDepth
 }

@@ -1,7 +1,11 @@
 package jsonscan
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
+	"slices"
+	"unicode/utf8"
 
 	"github.com/bursar-dev/bursar/internal/modelcall/jsonstring"
 )
@@ -40,6 +44,38 @@ func Members(b []byte, f func(name, value []byte) bool) error {
 		return ErrInvalid
 	}
 	return nil
+}
+
+// Member returns the value of one member of the object in b, the last if there are several; nil: none.
+func Member(b []byte, name string) (value []byte) {
+	_ = Members(b, func(n, v []byte) bool { // what is no object has no members
+		if string(n) == name {
+			value = v
+		}
+		return true
+	})
+	return value
+}
+
+// Text returns the text of a string, and "" for any other value.
+func Text(value []byte) string {
+	if len(value) < 2 || value[0] != '"' {
+		return ""
+	}
+	if bytes.IndexByte(value, '\\') < 0 && utf8.Valid(value) {
+		return string(value[1 : len(value)-1])
+	}
+	var s string
+	_ = json.Unmarshal(value, &s) // one that is malformed is none
+	return s
+}
+
+// Name returns the text of a name that Members has given.
+func Name(name []byte) string {
+	if bytes.IndexByte(name, '\\') < 0 && utf8.Valid(name) {
+		return string(name)
+	}
+	return Text(slices.Concat([]byte(`"`), name, []byte(`"`)))
 }
 
 // Elements calls f for each element of the array in b until f returns false.

@@ -1,6 +1,10 @@
 package provider
 
-import "bytes"
+import (
+	"bytes"
+	"iter"
+	"slices"
+)
 
 // Events cuts a stream of server-sent events into events, each with the blank line that ends it. It
 // changes no byte: what Next returns, one after the other, and Rest is what was written.
@@ -113,26 +117,55 @@ func Sniff(head []byte) (stream, sure bool) {
 	return false, !short || len(head) == SniffLen
 }
 
-// data returns what an event says: the text of its data lines. Nearly all have one, of which it is a part.
-func data(event []byte) (data []byte) {
-	for rest := bytes.TrimPrefix(event, byteOrderMark); len(rest) > 0; {
-		n := lineBreak(rest)
-		line := rest
-		if n >= 0 {
-			line, rest = rest[:n], rest[n+1:]
-		} else {
-			rest = nil
-		}
-		said, ok := bytes.CutPrefix(line, []byte("data:"))
-		if !ok {
-			continue
-		}
-		said = bytes.TrimPrefix(said, []byte(" "))
-		if data == nil {
-			data = said
-		} else {
-			data = append(append(data[:len(data):len(data)], '\n'), said...)
+// EventLines yields the lines of an event that are not empty, without their ends.
+func EventLines(event []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for rest := bytes.TrimPrefix(event, byteOrderMark); len(rest) > 0; {
+			if rest[0] == '\n' || rest[0] == '\r' {
+				rest = rest[1:]
+				continue
+			}
+			end := lineBreak(rest)
+			if end < 0 {
+				end = len(rest)
+			}
+			if !yield(rest[:end]) {
+				return
+			}
+			rest = rest[end:]
 		}
 	}
+}
+
+// EventField cuts a line of an event into a field's name and its value. A comment has no name. The value of a line
+// without a colon is nil.
+func EventField(line []byte) (name, value []byte) {
+	colon := bytes.IndexByte(line, ':')
+	if colon < 0 {
+		return line, nil
+	}
+	return line[:colon], bytes.TrimPrefix(line[colon+1:], []byte(" "))
+}
+
+// SplitEvent returns the name of an event, and the text of its data lines; nil: it has none. Nearly all events have
+// one such line, of which data is then a part.
+func SplitEvent(event []byte) (name, data []byte) {
+	for line := range EventLines(event) {
+		switch field, value := EventField(line); {
+		case value == nil:
+		case string(field) == "event":
+			name = bytes.TrimSpace(value)
+		case string(field) == "data" && data == nil:
+			data = value
+		case string(field) == "data":
+			data = append(append(slices.Clip(data), '\n'), value...)
+		}
+	}
+	return name, data
+}
+
+// data returns the text of an event's data lines.
+func data(event []byte) []byte {
+	_, data := SplitEvent(event)
 	return data
 }

@@ -25,56 +25,58 @@ var (
 	errCutFrame = errors.New("the provider's stream ended within a frame")
 )
 
-// frames cuts an event stream into frames, in place. AWS's decoder copies and allocates for each header, which
+// Frames cuts an event stream into frames, in place. AWS's decoder copies and allocates for each header, which
 // costs more than all else that is done with an event. FuzzFrames holds this one to it.
-type frames struct {
+type Frames struct {
 	buf  []byte
 	from int // begin of what has not been returned
 }
 
-// frame is valid until the next write.
-type frame struct {
-	raw     []byte
-	failed  bool   // it is an exception or an error
-	name    []byte // of the event or the exception
-	payload []byte
+// Frame is one frame of an event stream. It is valid until the next Write.
+type Frame struct {
+	Raw     []byte
+	Failed  bool   // it is an exception or an error
+	Name    []byte // of the event or the exception
+	Payload []byte
 }
 
-func (f *frames) write(p []byte) {
+// Write takes the next bytes of the stream.
+func (f *Frames) Write(p []byte) {
 	f.buf, f.from = append(f.buf[:copy(f.buf, f.buf[f.from:])], p...), 0
 }
 
-func (f *frames) held() int { return len(f.buf) - f.from }
+// Held returns how many bytes came after the last whole frame.
+func (f *Frames) Held() int { return len(f.buf) - f.from }
 
-// next returns the next frame; one without raw if it has not come whole. The length is checked before it is
+// Next returns the next frame; one without Raw if it has not come whole. The length is checked before it is
 // waited for.
-func (f *frames) next() (frame, error) {
+func (f *Frames) Next() (Frame, error) {
 	b := f.buf[f.from:]
 	if len(b) < preludeLen {
-		return frame{}, nil
+		return Frame{}, nil
 	}
 	size := binary.BigEndian.Uint32(b)
 	if size < minFrame || size > maxFrame || crc32.ChecksumIEEE(b[:8]) != binary.BigEndian.Uint32(b[8:]) {
-		return frame{}, errFrame
+		return Frame{}, errFrame
 	}
 	if len(b) < int(size) {
-		return frame{}, nil
+		return Frame{}, nil
 	}
 	body, headersLen := b[preludeLen:size-4], binary.BigEndian.Uint32(b[4:])
 	if headersLen > uint32(len(body)) || crc32.ChecksumIEEE(b[:size-4]) != binary.BigEndian.Uint32(b[size-4:]) {
-		return frame{}, errFrame
+		return Frame{}, errFrame
 	}
-	read := frame{raw: b[:size], failed: true, payload: body[headersLen:]}
+	read := Frame{Raw: b[:size], Failed: true, Payload: body[headersLen:]}
 	for headers := body[:headersLen]; len(headers) > 0; {
 		name, value, rest, ok := cutHeader(headers)
 		if !ok {
-			return frame{}, errFrame
+			return Frame{}, errFrame
 		}
 		switch headers = rest; string(name) {
 		case ":message-type":
-			read.failed = string(value) != "event"
+			read.Failed = string(value) != "event"
 		case ":event-type", ":exception-type", ":error-code":
-			read.name = value
+			read.Name = value
 		}
 	}
 	f.from += int(size)
@@ -101,11 +103,29 @@ func cutHeader(b []byte) (name, value, rest []byte, ok bool) {
 	return name, rest[:size], rest[size:], true
 }
 
+// IsChunk reports whether the frame wraps the model's own event, as those of InvokeModel do.
+func (f Frame) IsChunk() bool { return string(f.Name) == "chunk" }
+
+// AppendChunk appends the event that a chunk wraps.
+func (f Frame) AppendChunk(to []byte) ([]byte, error) {
+	return base64.StdEncoding.AppendDecode(to, unescaped(inner(member(f.Payload, "bytes"))))
+}
+
+// WithPayload returns a frame with the headers of raw, which Frames has read, and another payload.
+func WithPayload(raw, payload []byte) []byte {
+	m, _ := eventstream.NewDecoder().Decode(bytes.NewReader(raw), nil) // it has been read
+	return encodeFrame(eventstream.Message{Headers: m.Headers, Payload: payload})
+}
+
 func exceptionFrame(name string, payload []byte) []byte {
 	m := eventstream.Message{Payload: payload}
 	m.Headers.Set(":message-type", eventstream.StringValue("exception"))
 	m.Headers.Set(":exception-type", eventstream.StringValue(name))
 	m.Headers.Set(":content-type", eventstream.StringValue(typeJSON))
+	return encodeFrame(m)
+}
+
+func encodeFrame(m eventstream.Message) []byte {
 	var b bytes.Buffer
 	_ = eventstream.NewEncoder().Encode(&b, m) // a buffer and short headers do not fail
 	return b.Bytes()
@@ -113,12 +133,12 @@ func exceptionFrame(name string, payload []byte) []byte {
 
 // feedFrames is Feed for AWS's framing.
 func (s *Stream) feedFrames(to, more []byte) ([]byte, error) {
-	s.frames.write(more)
+	s.frames.Write(more)
 	for {
-		f, err := s.frames.next()
-		if err != nil || f.raw == nil {
-			if s.frames.held() == 0 { // between two frames, a stream keeps no buffer
-				*s.frames = frames{}
+		f, err := s.frames.Next()
+		if err != nil || f.Raw == nil {
+			if s.frames.Held() == 0 { // between two frames, a stream keeps no buffer
+				*s.frames = Frames{}
 			}
 			return to, err
 		}
@@ -130,33 +150,33 @@ func (s *Stream) feedFrames(to, more []byte) ([]byte, error) {
 
 // passFrame reads a frame, and appends what the client gets of it: the frame, or for a client of
 // Anthropic's the event in it.
-func (s *Stream) passFrame(to []byte, f frame) ([]byte, error) {
+func (s *Stream) passFrame(to []byte, f Frame) ([]byte, error) {
 	e := s.request.Endpoint
 	var chunk []byte
 	switch {
-	case f.failed:
+	case f.Failed:
 		s.Failed = true
-	case string(f.name) == "chunk":
+	case f.IsChunk():
 		var err error
-		s.scratch, err = base64.StdEncoding.AppendDecode(s.scratch[:0], unescaped(inner(member(f.payload, "bytes"))))
+		s.scratch, err = f.AppendChunk(s.scratch[:0])
 		if chunk = s.scratch; err != nil || len(chunk) == 0 {
 			return to, errFrame
 		}
 		s.invokedChunk(chunk)
 	case e.format != nil:
-		e.format.readEvent(s, f.name, f.payload)
+		e.format.readEvent(s, f.Name, f.Payload)
 	}
 	switch {
 	case e.Dialect == Bedrock && s.request.Translated:
 		return appendFrameAsEvent(to, f)
 	case e.Dialect == Bedrock:
-		return append(to, f.raw...), nil
-	case f.failed:
+		return append(to, f.Raw...), nil
+	case f.Failed:
 		kind := BadProvider
-		if string(f.name) == "throttlingException" || string(f.name) == "serviceUnavailableException" {
+		if string(f.Name) == "throttlingException" || string(f.Name) == "serviceUnavailableException" {
 			kind = NoDecision // overloaded
 		}
-		return append(to, ErrorEvent(s.request, kind, string(f.name)+": "+errorMessage(f.payload))...), nil
+		return append(to, ErrorEvent(s.request, kind, string(f.Name)+": "+errorMessage(f.Payload))...), nil
 	case chunk == nil:
 		return to, nil
 	}

@@ -15,7 +15,7 @@ func OpenStream(r *Request, header Header) *Stream {
 	var s *Stream
 	switch contentType := strings.ToLower(header("Content-Type")); {
 	case strings.HasPrefix(contentType, typeFrames), r.Stream && r.Endpoint.Dialect == Bedrock: // its clients read nothing else
-		s = &Stream{request: r, frames: new(frames)}
+		s = &Stream{request: r, frames: new(Frames)}
 	case strings.HasPrefix(contentType, typeEvents):
 		s = NewStream(r)
 	default:
@@ -103,7 +103,7 @@ func (s *Stream) hasEnding() bool {
 // Held returns how many bytes wait for the end of their event.
 func (s *Stream) Held() int {
 	if s.frames != nil {
-		return s.frames.held()
+		return s.frames.Held()
 	}
 	return s.events.Held()
 }

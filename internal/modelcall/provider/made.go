@@ -30,7 +30,7 @@ func (m *Made) Write(p []byte) (int, error) {
 		if rest = after; !ended {
 			break
 		}
-		if data, ok := bytes.CutPrefix(m.line, []byte("data:")); ok && !m.tooLong && !bytes.HasSuffix(typeOf(data), []byte(".delta")) {
+		if field, data := EventField(m.line); string(field) == "data" && !m.tooLong && !bytes.HasSuffix(typeOf(data), []byte(".delta")) {
 			m.Read(data)
 		}
 		if m.line, m.tooLong = m.line[:0], false; cap(m.line) > 1<<10 { // a stream that waits keeps no long line

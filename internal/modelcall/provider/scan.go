@@ -3,7 +3,6 @@ package provider
 import (
 	"bytes"
 	"encoding/json"
-	"unicode/utf8"
 
 	"github.com/bursar-dev/bursar/internal/modelcall/jsonscan"
 	"github.com/bursar-dev/bursar/internal/modelcall/jsonstring"
@@ -18,18 +17,9 @@ func elements(b []byte, f func(value []byte) bool) error      { return jsonscan.
 func next(b []byte, i int, closing byte) int                  { return jsonscan.Next(b, i, closing) }
 func space(b []byte, i int) int                               { return jsonscan.Space(b, i) }
 func valueEnd(b []byte, i int) int                            { return jsonscan.ValueEnd(b, i) }
+func member(b []byte, name string) []byte                     { return jsonscan.Member(b, name) }
+func unquote(value []byte) string                             { return jsonscan.Text(value) }
 func ends(c byte) bool                                        { return jsonscan.Ends(c) }
-
-// member returns the value of one member of the object in b, the last if there are several; nil: none.
-func member(b []byte, name string) (value []byte) {
-	_ = members(b, func(n, v []byte) bool { // what is no object has no members
-		if string(n) == name {
-			value = v
-		}
-		return true
-	})
-	return value
-}
 
 // eachString calls f for each string in b that is a value, however deep, with the last name before it; both without
 // quotes and as escaped as they came. It returns how many names, numbers and words there are besides. One pass.
@@ -95,19 +85,6 @@ func at(b []byte, path ...string) []byte {
 		b = member(b, name)
 	}
 	return b
-}
-
-// unquote returns the text of a JSON string; of any other value nothing.
-func unquote(value []byte) string {
-	if len(value) < 2 || value[0] != '"' {
-		return ""
-	}
-	if bytes.IndexByte(value, '\\') < 0 && utf8.Valid(value) {
-		return string(value[1 : len(value)-1])
-	}
-	var s string
-	_ = json.Unmarshal(value, &s) // one that is malformed is none
-	return s
 }
 
 // unescaped returns the text of a string that is given without its quotes; s itself if it has no escape.

@@ -9,7 +9,7 @@ type Stream struct {
 	request *Request
 	begun   bool // an event with data has come
 
-	frames  *frames // nil: the provider sends server-sent events
+	frames  *Frames // nil: the provider sends server-sent events
 	events  Events
 	scratch []byte
 	pattern chunkPattern

@@ -65,15 +65,15 @@ func refusalEvent(k Kind, message string) []byte {
 }
 
 // appendFrameAsEvent appends a frame of Converse as a server-sent event. An exception is an event by its name, or an error.
-func appendFrameAsEvent(to []byte, f frame) ([]byte, error) {
-	name := f.name
-	if f.failed && !bytes.HasSuffix(name, []byte("Exception")) {
+func appendFrameAsEvent(to []byte, f Frame) ([]byte, error) {
+	name := f.Name
+	if f.Failed && !bytes.HasSuffix(name, []byte("Exception")) {
 		name = []byte("error")
 	}
 	if bytes.ContainsAny(name, "\r\n") {
 		return to, errFrame
 	}
-	return appendEvent(to, name, f.payload)
+	return appendEvent(to, name, f.Payload)
 }
 
 func appendEvent(to, name, data []byte) ([]byte, error) {

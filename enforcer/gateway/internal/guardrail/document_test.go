@@ -228,7 +228,7 @@ func FuzzSplice(f *testing.F) {
 		}
 		edits := diff(was, want)
 		spliced := splice(nil, raw, edits)
-		if err := json.Unmarshal([]byte(`"`+string(spliced)+`"`), &got); err != nil || got != want || unescape(raw) != was || apply(was, edits) != want {
+		if err := json.Unmarshal([]byte(`"`+string(spliced)+`"`), &got); err != nil || got != want || unquote(`"`+raw+`"`) != was || apply(was, edits) != want {
 			t.Fatalf("%q with %v is %q, want the text %q (%v)", raw, edits, spliced, want, err)
 		}
 	})

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // edit replaces the bytes from start to end of a text. Both are boundaries of characters.
@@ -85,17 +87,13 @@ func apply(text string, edits []edit) string {
 	return out.String()
 }
 
-// unescape returns the text of a valid JSON string, given without its quotes, as encoding/json reads it.
-func unescape(raw string) string {
-	if strings.IndexByte(raw, '\\') < 0 && utf8.ValidString(raw) {
-		return raw
+// unquote returns the text of a valid JSON string, as encoding/json reads it.
+func unquote(quoted string) string {
+	if strings.IndexByte(quoted, '\\') < 0 && utf8.ValidString(quoted) {
+		return quoted[1 : len(quoted)-1]
 	}
-	out := make([]byte, 0, len(raw))
-	for raw != "" {
-		r, size := firstChar(raw)
-		out, raw = utf8.AppendRune(out, r), raw[size:]
-	}
-	return string(out)
+	text, _ := jsontext.AppendUnquote(nil, quoted) // it reports what it has replaced by U+FFFD
+	return string(text)
 }
 
 // firstChar returns the first character in a valid JSON string, and the bytes that it takes there.

@@ -3,12 +3,9 @@ package guardrail
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"strings"
-
-	"github.com/aws/smithy-go/eventstream"
 
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
@@ -59,12 +56,12 @@ func (s *serverSent) next(ended bool) (*event, error) {
 	}
 	raw = bytes.Clone(raw)
 	var others, data []string
-	for line := range strings.FieldsFuncSeq(strings.TrimPrefix(string(raw), "\uFEFF"), func(r rune) bool { return r == '\r' || r == '\n' }) {
-		switch name, value, _ := strings.Cut(line, ":"); name {
+	for line := range provider.EventLines(raw) {
+		switch name, value := provider.EventField(line); string(name) {
 		case "data":
-			data = append(data, strings.TrimPrefix(value, " "))
+			data = append(data, string(value))
 		case "", "event", "id", "retry":
-			others = append(others, line+"\n")
+			others = append(others, string(line)+"\n")
 		default: // Google's errors, and a whole response under a stream's Content-Type
 			if data == nil {
 				return readEvent(raw, raw, func(data string) []byte { return []byte(data) })
@@ -80,35 +77,27 @@ func (s *serverSent) next(ended bool) (*event, error) {
 	})
 }
 
-// awsFrames is the framing of Bedrock's streams. The length of a frame has been checked when it was metered.
-type awsFrames struct{ buf []byte }
+// awsFrames is the framing of Bedrock's streams.
+type awsFrames struct{ frames provider.Frames }
 
-func (f *awsFrames) write(p []byte) { f.buf = append(f.buf, p...) }
+func (f *awsFrames) write(p []byte) { f.frames.Write(p) }
 
 func (f *awsFrames) next(ended bool) (*event, error) {
-	const minFrame = 16
-	if len(f.buf) < minFrame || uint64(len(f.buf)) < uint64(binary.BigEndian.Uint32(f.buf)) {
-		if ended && len(f.buf) > 0 {
-			return nil, errFrame
-		}
-		return nil, nil
-	}
-	size := binary.BigEndian.Uint32(f.buf)
-	raw := bytes.Clone(f.buf[:size])
-	m, err := eventstream.NewDecoder().Decode(bytes.NewReader(raw), nil)
-	if f.buf = f.buf[size:]; err != nil {
+	frame, err := f.frames.Next()
+	isCut := frame.Raw == nil && ended && f.frames.Held() > 0
+	if err != nil || isCut {
 		return nil, errFrame
 	}
-	wrap := func(data string) []byte {
-		var b bytes.Buffer
-		_ = eventstream.NewEncoder().Encode(&b, eventstream.Message{Headers: m.Headers, Payload: []byte(data)}) // these headers have been read
-		return b.Bytes()
+	if frame.Raw == nil {
+		return nil, nil
 	}
-	if name := m.Headers.Get(":event-type"); name == nil || name.String() != "chunk" {
-		return readEvent(raw, m.Payload, wrap)
+	raw := bytes.Clone(frame.Raw)
+	wrap := func(data string) []byte { return provider.WithPayload(raw, []byte(data)) }
+	if !frame.IsChunk() {
+		return readEvent(raw, frame.Payload, wrap)
 	}
 	var chunk struct{ Bytes []byte } // the model's own event
-	if json.Unmarshal(m.Payload, &chunk) != nil {
+	if json.Unmarshal(frame.Payload, &chunk) != nil {
 		return nil, errFrame
 	}
 	return readEvent(raw, chunk.Bytes, func(data string) []byte {

@@ -128,7 +128,7 @@ func (w *walker) string() field {
 		}
 	}
 	w.at++
-	return field{text: newText(unescape(w.body[start : w.at-1])), start: start, end: w.at - 1}
+	return field{text: newText(unquote(w.body[start-1 : w.at])), start: start, end: w.at - 1}
 }
 
 func (w *walker) value(p place) {
@@ -226,7 +226,7 @@ func (w *walker) object(p place) {
 		case m.name == "role" && p.depth == 1 && !p.response:
 			role = value
 		case m.name == "type" && value[0] == '"' && len(kinds) < maxKinds:
-			kinds = append(kinds, unescape(value[1:len(value)-1]))
+			kinds = append(kinds, unquote(value))
 		case m.skipped && !p.skipped && tokenLists[m.name]:
 			w.add(field{text: newText(""), start: start, end: w.at, encoding: tokenList}, m)
 		case p.streamed && laneNames[m.name] && value != "0" && value != "false" && len(lane) < len(laneNames):

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 // Event is one server-sent event, or a comment that keeps the connection open.
@@ -63,8 +64,7 @@ func (s *Events) Next() (e Event, err error) {
 		if size += len(line) + 1; size > s.Limit {
 			return Event{}, bodies.ErrTooLarge
 		}
-		name, value, _ := bytes.Cut(line, []byte(":"))
-		switch value = bytes.TrimPrefix(value, []byte(" ")); {
+		switch name, value := provider.EventField(line); {
 		case len(line) == 0 && (e.HasData || e.Fields != nil):
 			return e, nil
 		case len(line) == 0:

@@ -2,96 +2,67 @@ package mcp
 
 import (
 	"bytes"
-	"encoding/json"
+	"errors"
 	"iter"
-	"slices"
-	"unicode/utf8"
 
-	"github.com/bursar-dev/bursar/internal/modelcall/jsonstring"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/bursar-dev/bursar/internal/modelcall/jsonscan"
 )
 
-// Except isObject, these functions take JSON that json.Valid has accepted. What they return is part of it.
+// Except isObject, these functions take valid JSON. What they return is part of it.
 
 const spaces = " \t\r\n"
 
-// isObject reports whether b is one JSON object.
-func isObject(b []byte) bool { return json.Valid(b) && bytes.TrimLeft(b, spaces)[0] == '{' }
+var (
+	// grammarOnly accepts all that the grammar allows, and namesOnce all of that but a repeated name.
+	grammarOnly = []jsontext.Options{jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true)}
+	namesOnce   = []jsontext.Options{jsontext.AllowInvalidUTF8(true)}
+)
 
-// items yields the members of an object, each as its name and its value, or the elements of an array with a nil name.
+// isObject reports whether b is one JSON object.
+func isObject(b []byte) bool {
+	return jsontext.Value(b).Kind() == '{' && jsontext.Value(b).IsValid(grammarOnly...)
+}
+
+// items yields the members of an object, each as its name and its value, or the elements of an array without a name.
 // Of any other value it yields nothing.
-func items(b []byte) iter.Seq2[[]byte, []byte] {
-	return func(yield func(name, value []byte) bool) {
-		b := bytes.TrimLeft(b, spaces)
-		if len(b) == 0 || b[0] != '{' && b[0] != '[' {
-			return
-		}
-		var name []byte
-		for i, start, depth := 1, 1, 0; ; i++ {
-			switch c := b[i]; {
-			case c == '"':
-				i = jsonstring.End(b, i) - 1
-			case c == '{' || c == '[':
-				depth++
-			case depth > 0 && (c == '}' || c == ']'):
-				depth--
-			case depth > 0:
-			case c == ':':
-				name, start = bytes.Trim(b[start:i], spaces), i+1
-			case c == ',' || c == '}' || c == ']':
-				if value := bytes.Trim(b[start:i], spaces); len(value) == 0 || !yield(name, value) || c != ',' {
-					return
-				}
-				start = i + 1
-			}
-		}
+func items(b []byte) iter.Seq2[string, []byte] {
+	return func(yield func(name string, value []byte) bool) {
+		// Each walk ends at once if the value is of another kind.
+		_ = jsonscan.Members(b, func(name, value []byte) bool { return yield(jsonscan.Name(name), value) })
+		_ = jsonscan.Elements(b, func(value []byte) bool { return yield("", value) })
 	}
 }
 
 func isString(value []byte) bool { return len(value) > 0 && value[0] == '"' }
-
-// text returns the text of a string, or "" for any other value.
-func text(value []byte) (s string) {
-	switch {
-	case !isString(value):
-	case bytes.IndexByte(value, '\\') < 0 && utf8.Valid(value):
-		s = string(value[1 : len(value)-1])
-	default:
-		_ = json.Unmarshal(value, &s) // it is valid
-	}
-	return s
-}
 
 // maxOpenNames bounds the members of an object and of those around it, whose names are compared in memory.
 const maxOpenNames = 1 << 16
 
 // checkNames refuses a message in which some object has a name twice.
 func checkNames(b []byte) *Error {
-	var names []string // of all open objects
-	var starts []int   // where each one's begin
-	for i, last := 0, []byte(nil); i < len(b); i++ {
-		switch b[i] {
-		case '"':
-			end := jsonstring.End(b, i)
-			i, last = end-1, b[i:end]
-		case ':':
-			if names = append(names, text(last)); len(names) > maxOpenNames {
-				return badRequest(codeInvalidRequest, "An object of the message has more than %d members. Send fewer, or a list.", maxOpenNames)
-			}
-		case '{':
-			starts = append(starts, len(names))
-		case '}':
-			start := starts[len(starts)-1]
-			own := names[start:]
-			slices.Sort(own)
-			for k := 1; k < len(own); k++ {
-				if own[k] == own[k-1] {
-					return ambiguous(own[k])
-				}
-			}
-			names, starts = names[:start], starts[:len(starts)-1]
+	hasFewNames := bytes.Count(b, []byte(":")) <= maxOpenNames
+	if hasFewNames && jsontext.Value(b).IsValid(namesOnce...) { // faster than the walk, which finds the fault
+		return nil
+	}
+	d := jsontext.NewDecoder(bytes.NewBuffer(b), namesOnce...) // it reads a Buffer in place
+	for openNames := int64(0); openNames <= maxOpenNames; {
+		container, tokens := d.StackIndex(d.StackDepth()) // names and values so far
+		token, err := d.ReadToken()
+		if repeated, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+			return ambiguous(repeated.JSONPointer.LastToken())
+		}
+		switch {
+		case err != nil: // the end
+			return nil
+		case token.Kind() == '}':
+			openNames -= tokens / 2
+		case container == '{' && tokens%2 == 0:
+			openNames++
 		}
 	}
-	return nil
+	return badRequest(codeInvalidRequest, "An object of the message has more than %d members. Send fewer, or a list.", maxOpenNames)
 }
 
 // edit replaces a value, which is a part of some JSON.

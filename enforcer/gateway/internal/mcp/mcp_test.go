@@ -14,6 +14,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
+	"github.com/bursar-dev/bursar/internal/modelcall/jsonscan"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -171,7 +172,7 @@ func FuzzReply(f *testing.F) {
 		_ = json.Unmarshal(filtered["result"], &result) // it may have any form
 		_ = json.Unmarshal(result["tools"], &tools)
 		for _, raw := range tools {
-			if json.Unmarshal(raw, &tool) != nil || text(tool["name"]) != "search" {
+			if json.Unmarshal(raw, &tool) != nil || jsonscan.Text(tool["name"]) != "search" {
 				t.Fatalf("the list has %s", raw)
 			}
 		}

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+
+	"github.com/bursar-dev/bursar/internal/modelcall/jsonscan"
 )
 
 // Reply says what a message of a server means for a request.
@@ -81,7 +83,7 @@ func (r *Request) ReplyIn(message []byte) (Reply, error) {
 	var id, method, result, failure []byte
 	members := 0
 	for name, value := range items(message) {
-		switch text(name) {
+		switch name {
 		case "id":
 			id = value
 		case "method":
@@ -120,8 +122,8 @@ func (r *Request) ReplyIn(message []byte) (Reply, error) {
 func replyOf(result []byte) Reply {
 	reply := Result
 	for name, value := range items(result) {
-		switch name := text(name); {
-		case name == "resultType" && text(value) == "input_required":
+		switch {
+		case name == "resultType" && jsonscan.Text(value) == "input_required":
 			return InputRequired
 		case name == "isError" && string(value) == "true":
 			reply = ToolError
@@ -139,7 +141,7 @@ func sameID(a, b []byte) bool {
 func Canonical(id []byte) string {
 	spelled := string(id)
 	if isString(id) {
-		spelled = text(id)
+		spelled = jsonscan.Text(id)
 	}
 	if n, err := strconv.ParseFloat(spelled, 64); err == nil {
 		return strconv.FormatFloat(n, 'g', -1, 64)
@@ -150,7 +152,7 @@ func Canonical(id []byte) string {
 // Answered returns the request that a message which ReplyIn has accepted responds to. Its ID is nil if there is none.
 func Answered(message []byte) (r Request) {
 	for name, value := range items(message) {
-		switch text(name) {
+		switch name {
 		case "method":
 			if string(value) != "null" {
 				return Request{}
@@ -171,7 +173,7 @@ func EditInstructions(message []byte, change func(object []byte) ([]byte, error)
 	found := false
 	for name, result := range items(message) {
 		for inner, value := range items(result) {
-			if text(name) != "result" || text(inner) != "instructions" {
+			if name != "result" || inner != "instructions" {
 				continue
 			}
 			if found {

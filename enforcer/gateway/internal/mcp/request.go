@@ -11,6 +11,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/bursar-dev/bursar/internal/modelcall/jsonscan"
 )
 
 // The hazard: a gateway judges what it reads, and the server runs what it reads. So a message that two parsers may
@@ -58,7 +60,7 @@ func Read(body []byte, h http.Header) (r Request, _ *Error) {
 	if method != nil && isID(id) {
 		r.ID = id
 	}
-	switch r.Method, err = text(method), cmp.Or(err, checkNames(body)); {
+	switch r.Method, err = jsonscan.Text(method), cmp.Or(err, checkNames(body)); {
 	case err != nil:
 		return r, err
 	case isResponse == (method != nil) || method != nil && (!isName(r.Method) || id != nil && r.ID == nil):
@@ -76,7 +78,7 @@ func Read(body []byte, h http.Header) (r Request, _ *Error) {
 		err = r.checkHeaders(h, named[0], named[1])
 	}
 	if err == nil && r.Method == methodCall {
-		if r.Tool = text(named[0]); !isName(r.Tool) {
+		if r.Tool = jsonscan.Text(named[0]); !isName(r.Tool) {
 			err = badRequest(CodeInvalidParams, "params.name must be a tool's name of 1 to %d bytes, without control characters or spaces around it.", maxNameBytes)
 		}
 	}
@@ -85,8 +87,7 @@ func Read(body []byte, h http.Header) (r Request, _ *Error) {
 
 // pick returns the members of an object that have these names. Go's servers would also read them in other cases.
 func pick(object []byte, names ...string) (values [5][]byte, err *Error) {
-	for raw, value := range items(object) {
-		name := text(raw)
+	for name, value := range items(object) {
 		switch i := slices.IndexFunc(names, func(want string) bool { return strings.EqualFold(name, want) }); {
 		case i < 0:
 		case name != names[i]:
@@ -124,9 +125,9 @@ func (r *Request) checkHeaders(h http.Header, name, uri []byte) *Error {
 	}
 	switch r.Method {
 	case methodCall, "prompts/get":
-		return mirrors(headerName, text(name))
+		return mirrors(headerName, jsonscan.Text(name))
 	case "resources/read":
-		return mirrors(headerName, text(uri))
+		return mirrors(headerName, jsonscan.Text(uri))
 	}
 	return nil
 }

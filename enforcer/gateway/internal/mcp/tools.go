@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/modelcall/jsonscan"
 )
 
 // Price returns what a call of a tool costs, or nil if it has no price. Case does not matter, since it may not to
@@ -72,11 +73,11 @@ func (r *Request) MayGetTools() bool { return r.Method == methodList || r.Method
 func FilterTools(message []byte, server string, lists []client.ToolLists) []byte {
 	var edits []edit
 	for name, result := range items(message) {
-		if text(name) != "result" {
+		if name != "result" {
 			continue
 		}
 		for name, value := range items(result) {
-			switch name := text(name); {
+			switch {
 			case name == "cacheScope":
 				edits = append(edits, edit{value, []byte(`"private"`)})
 			case name == "tools" && len(lists) > 0 && value[0] == '[':
@@ -92,8 +93,8 @@ func allowedTools(tools []byte, server string, lists []client.ToolLists) []byte 
 	for _, tool := range items(tools) {
 		named, allowed := false, true
 		for name, value := range items(tool) {
-			if text(name) == "name" {
-				named, allowed = true, allowed && Allowed(lists, server+"/"+text(value))
+			if name == "name" {
+				named, allowed = true, allowed && Allowed(lists, server+"/"+jsonscan.Text(value))
 			}
 		}
 		if named && allowed {

@@ -12,7 +12,8 @@ import (
 )
 
 // A body is indexed in one pass and never decoded. Its strings, schemas and numbers are copied as they came, so a
-// translation takes linear time and rounds no number.
+// translation takes linear time and rounds no number. That pass also checks the grammar: a second one by jsontext
+// makes an event of a stream take nearly three times as long.
 
 // Bounds of a JSON text.
 const (

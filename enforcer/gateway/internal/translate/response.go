@@ -176,7 +176,7 @@ func (r *Reply) readEvent(event []byte) {
 		return
 	}
 	r.events.pattern = r.events.pattern[:0]
-	name, data := splitEvent(event)
+	name, data := provider.SplitEvent(event)
 	bare := data == nil && bytes.HasPrefix(bytes.TrimSpace(event), []byte("{")) // Google's errors, or a whole response
 	switch {
 	case bare:
@@ -232,24 +232,4 @@ func (r *Reply) ping() {
 	if r.begun && r.Streams() {
 		r.streamWriter.keepAlive(&r.out)
 	}
-}
-
-// splitEvent returns the name and the data of a server-sent event.
-func splitEvent(event []byte) (name, data []byte) {
-	for rest := bytes.TrimPrefix(event, byteOrderMark); len(rest) > 0; {
-		var line []byte
-		line, rest, _ = bytes.Cut(rest, []byte("\n"))
-		for len(line) > 0 {
-			var field []byte
-			field, line, _ = bytes.Cut(line, []byte("\r"))
-			if said, ok := bytes.CutPrefix(field, []byte("event:")); ok {
-				name = bytes.TrimSpace(said)
-			} else if said, ok := bytes.CutPrefix(field, []byte("data:")); ok && data == nil {
-				data = said[:len(said):len(said)]
-			} else if ok {
-				data = append(append(data, '\n'), said...)
-			}
-		}
-	}
-	return name, data
 }
