@@ -69,10 +69,10 @@ func TestAFieldThatAReleaseLacksSurvivesItsPuts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	types, marked := requestTypes(), 0
+	types, compared := requestTypes(), 0
 	for _, release := range regexp.MustCompile(`(?m)^\| ([\d.]+) \| (\w+) \| (\d+) \|`).FindAllStringSubmatch(string(upgrading), -1) {
 		version, _ := strconv.Atoi(release[3])
-		if version < int(fsm.Version8) { // the mark came with 0.7.0
+		if version < int(fsm.Version12) { // only the last release has a record
 			continue
 		}
 		released := releasedRequests(t, release[2])
@@ -83,19 +83,21 @@ func TestAFieldThatAReleaseLacksSurvivesItsPuts(t *testing.T) {
 			}
 			eachWritable(change.OfType(types[id]), func(owner string, f *change.Setting) {
 				fields, hadType := released[owner]
+				if hadType {
+					compared++
+				}
 				hadField := strings.Contains(fields, " "+f.Name+"=") || strings.Contains(fields, " "+f.Name+" ")
 				switch {
 				case !hadType || hadField || f.Stays:
 				case f.Since > version:
-					marked++
 				default:
 					t.Errorf("%s by a program for %s clears %s.%s; give it the tag since, above %d", id, release[1], owner, f.Name, version)
 				}
 			})
 		}
 	}
-	if marked == 0 {
-		t.Error("no field is newer than a release, so the releases were not read")
+	if compared == 0 {
+		t.Error("no field was compared, so the release's record was not read")
 	}
 }
 

@@ -14,7 +14,6 @@ const (
 	module      = "github.com/bursar-dev/bursar"
 	releasesDir = "testdata/releases"
 	surfaceFile = "surface.txt"
-	stubSuffix  = ".go.txt"
 )
 
 func main() {
@@ -32,18 +31,18 @@ func main() {
 }
 
 // describe builds and runs the source in dir. It writes the requests that were refused to log.
-func describe(ctx context.Context, dir string, log io.Writer) (surface, *source, error) {
+func describe(ctx context.Context, dir string, log io.Writer) (surface, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	src, err := loadSource(ctx, dir)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	s := surface{}
 	src.describe(s)
-	return s, src, describeProgram(ctx, s, dir, log)
+	return s, describeProgram(ctx, s, dir, log)
 }
 
 func record(ctx context.Context, name, dir string) error {
@@ -51,23 +50,20 @@ func record(ctx context.Context, name, dir string) error {
 	if _, err := os.Stat(releases); err != nil {
 		return fmt.Errorf("run this from the repository's root: %w", err)
 	}
-	s, src, err := describe(ctx, dir, os.Stderr)
+	s, err := describe(ctx, dir, os.Stderr)
 	if err != nil {
 		return err
 	}
-	files := map[string]string{surfaceFile: s.String()}
-	for _, p := range src.public() {
-		files[strings.ReplaceAll(below(p.Path()), "/", ".")+stubSuffix] = stub(p)
-	}
-	if err := os.MkdirAll(filepath.Join(releases, name), 0o755); err != nil {
+	docs, err := readManual(dir)
+	if err != nil {
 		return err
 	}
-	for file, text := range files {
-		if err := os.WriteFile(filepath.Join(releases, name, file), []byte(text), 0o644); err != nil {
-			return err
-		}
+	docs.keepShown(s)
+	release := filepath.Join(releases, name)
+	if err := os.CopyFS(filepath.Join(release, "example"), os.DirFS(filepath.Join(dir, "client", "example"))); err != nil {
+		return err
 	}
-	return nil
+	return os.WriteFile(filepath.Join(release, surfaceFile), []byte(s.String()), 0o644)
 }
 
 // below returns an import path without the module's.

@@ -1,11 +1,14 @@
 package main
 
 import (
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"go/types"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,7 +19,7 @@ import (
 type change struct{ from, to, want string }
 
 // plant makes each change to text, and checks what compare finds between before and after.
-func plant(t *testing.T, text string, compare func(before, after string) []string, changes []change) {
+func plant(t *testing.T, text string, compare func(before, after string) []breakage, changes []change) {
 	t.Helper()
 	if found := compare(text, text); len(found) > 0 {
 		t.Fatalf("without a change: %q", found)
@@ -25,16 +28,16 @@ func plant(t *testing.T, text string, compare func(before, after string) []strin
 		if !strings.Contains(text, c.from) {
 			t.Fatalf("there is no %q to change", c.from)
 		}
-		found := strings.Join(compare(text, strings.ReplaceAll(text, c.from, c.to)), "\n")
-		if (found == "") != (c.want == "") || !strings.Contains(found, c.want) {
+		found := compare(text, strings.ReplaceAll(text, c.from, c.to))
+		if (found == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(found), c.want) {
 			t.Errorf("%q changed to %q: found %q, want %q", c.from, c.to, found, c.want)
 		}
 	}
 }
 
 // bySurface compares by way of the recorded text, as the guard does.
-func bySurface(describe func(s surface, text string)) func(before, after string) []string {
-	return func(before, after string) []string {
+func bySurface(describe func(s surface, text string)) func(before, after string) []breakage {
+	return func(before, after string) []breakage {
 		was, recorded, now := surface{}, surface{}, surface{}
 		describe(was, before)
 		recorded.read(was.String())
@@ -44,7 +47,7 @@ func bySurface(describe func(s surface, text string)) func(before, after string)
 }
 
 // clientOf returns a source whose package client is text. What it imports is left unresolved.
-func clientOf(t *testing.T, text string) *source {
+func clientOf(t *testing.T, text string) source {
 	t.Helper()
 	set := token.NewFileSet()
 	file, err := parser.ParseFile(set, "client.go", "package client\n"+text, 0)
@@ -53,7 +56,7 @@ func clientOf(t *testing.T, text string) *source {
 	}
 	p := &packages.Package{PkgPath: module + "/client", Syntax: []*ast.File{file}, TypesInfo: &types.Info{Types: map[ast.Expr]types.TypeAndValue{}}}
 	p.Types, _ = (&types.Config{Error: func(error) {}}).Check(p.PkgPath, set, p.Syntax, p.TypesInfo)
-	return &source{packages: []*packages.Package{p}}
+	return source{p}
 }
 
 func TestBreaksOfTheGoAPIAreFound(t *testing.T) {
@@ -67,24 +70,77 @@ func (*Client) Check(e Event, options ...any) error { return nil }
 type Sink interface{ Send(Event) }
 type List[T any] struct{ Items []T }
 func First[T any](l List[T]) T { return l.Items[0] }`
-	plant(t, api, func(before, after string) []string {
-		found, err := apiBreaks(map[string]string{module + "/client": stub(clientOf(t, before).public()[0])}, clientOf(t, after))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return found
-	}, []change{
+	plant(t, api, bySurface(func(s surface, text string) { clientOf(t, text).describe(s) }), []change{
 		{"Amount int64", "Amount int64; Note string", ""},
 		{"private int", "other string", ""},
+		{"e Event,", "event Event,", ""},
 		{"Amount int64;", "", "Event.Amount: removed"},
-		{"Amount int64", "Amount int32", "changed from int64 to int32"},
-		{"private int", "private []int", "old is comparable, new is not"},
-		{"e Event,", "e *Event,", "Check: changed"},
-		{"Close", "Stop", "Close"},
-		{"Send(Event)", "Send(Event); Flush()", "Sink.Flush: added"},
+		{"Amount int64", "Amount int32", "Event.Amount: lost int64"},
+		{"e Event,", "e *Event,", "Client.Check: lost"},
+		{"...any", "[]any", "Client.Check: lost"},
+		{"Close", "Stop", "Client.Close: removed"},
+		{"Send(Event)", "Send(Event); Flush()", "Sink: now requires Flush"},
 		{"First", "Head", "First: removed"},
-		{"10,", "11,", "Limit: value changed"},
+		{"Limit,", "Most,", "Limit: removed"},
 	})
+}
+
+func TestOnlyTheGoNamesThatTheManualShowsAreRecorded(t *testing.T) {
+	s := surface{}
+	clientOf(t, `
+type Client struct{}
+type Decision struct{ Allowed, Hidden bool }
+type Internal struct{ Allowed bool }
+const Block, Other = 1, 2
+func New() *Client
+func (*Client) Check() Decision
+func (*Client) Ask() Internal`).describe(s)
+	m := manual{words: map[string]bool{}, qualified: map[string]bool{}}
+	m.add("c := client.New(); Other(c.Check().Allowed)", false)
+	m.add("It waits (Block).", true)
+	m.keepShown(s)
+	want := "[go client.Block go client.Client go client.Client.Check go client.Decision go client.Decision.Allowed go client.New]"
+	if got := fmt.Sprint(slices.Sorted(maps.Keys(s))); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestABreakPassesOnlyWithItsNameInTheChangelog(t *testing.T) {
+	for b, name := range map[breakage]string{
+		{"go client.ClusterNode.Session", ""}:           "client.ClusterNode.Session",
+		{"go gateway.NewWatcher", "func()()"}:           "gateway.NewWatcher",
+		{"command bursar bench compare", ""}:            "bench compare",
+		{"flag bursar gateway --stop-timeout", ""}:      "gateway --stop-timeout",
+		{"flag bursar usage --every", "$BURSAR_EVERY"}:  "BURSAR_EVERY",
+		{"flag bursar usage --every", "=hour"}:          "usage --every=hour",
+		{"metric bursar_node_session", ""}:              "bursar_node_session",
+		{"variable AWS_REGION", ""}:                     "AWS_REGION",
+		{"route PUT /v1/keys", ""}:                      "PUT /v1/keys",
+		{"route PUT /v1/keys", "200.json=Key"}:          "PUT /v1/keys",
+		{"route PUT /v1/keys", "query.dry_run=boolean"}: "dry_run",
+		{"request NewKey", "requires=mode"}:             "mode",
+		{"response LedgerVerification", "chain_from!"}:  "chain_from",
+		{"command-json .", "unchained=uint64"}:          "unchained",
+		{"setting .accounts[].defaults[]", ""}:          "defaults",
+		{"http check", "Bursar-Index"}:                  "Bursar-Index",
+		{"admin ledger-csv", "02=usd"}:                  "usd",
+	} {
+		found := []breakage{b}
+		if b.name() != name || len(unannounced(found, "`"+name+"` is gone.")) != 0 {
+			t.Errorf("%s: its name is %q, want %q", b, b.name(), name)
+		}
+		if len(unannounced(found, name+", `"+name+"s`, `gateway`, `usage` and `client.ClusterNode`")) != 1 {
+			t.Errorf("%s passes without its name in backticks", b)
+		}
+	}
+	found := []breakage{
+		{thing: "command bursar bench compare"}, {thing: "flag bursar bench compare --each"}, {thing: "flag bursar bench --each"},
+		{thing: "go gateway.Sink"}, {thing: "go gateway.Sink.Sample"}, {thing: "go gateway.Sinks"},
+	}
+	left := fmt.Sprint(unannounced(found, "`bursar bench compare`, `gateway.Sink`"))
+	if want := "[flag bursar bench --each: removed go gateway.Sinks: removed]"; left != want {
+		t.Errorf("after the wholes are named: %s, want %s", left, want)
+	}
 }
 
 func TestBreaksOfTagsSettingsAndMetricsAreFound(t *testing.T) {
@@ -145,7 +201,7 @@ func TestBreaksOfTheOpenAPIDocumentAreFound(t *testing.T) {
 }
 
 func TestBreaksOfResponsesAreFound(t *testing.T) {
-	as := func(media string) func(before, after string) []string {
+	as := func(media string) func(before, after string) []breakage {
 		return bySurface(func(s surface, text string) {
 			header, body, _ := strings.Cut(text, "\n")
 			m := &message{header: http.Header{"Content-Type": {media}, header: {"1"}}, body: []byte(body)}

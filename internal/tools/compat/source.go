@@ -14,54 +14,38 @@ import (
 )
 
 // source is the type-checked code of one version.
-type source struct {
-	packages []*packages.Package
-	imported map[string]*types.Package // by path: what they import
-}
+type source []*packages.Package
 
-func loadSource(ctx context.Context, dir string) (*source, error) {
+func loadSource(ctx context.Context, dir string) (source, error) {
 	const mode = packages.NeedName | packages.NeedSyntax | packages.NeedTypes | packages.NeedTypesInfo
 	all, err := packages.Load(&packages.Config{Context: ctx, Dir: dir, Mode: mode},
 		"./admin/...", "./client/...", "./cluster/...", "./cmd/...", "./enforcer/...")
 	if err != nil {
 		return nil, err
 	}
-	src := &source{packages: all, imported: map[string]*types.Package{}}
 	for _, p := range all {
 		if len(p.Errors) > 0 {
 			return nil, fmt.Errorf("%s: %w", p.PkgPath, p.Errors[0])
 		}
-		for _, q := range p.Types.Imports() {
-			src.imported[q.Path()] = q
-		}
 	}
-	return src, nil
+	return all, nil
 }
 
-// public returns the packages that other modules may rely on.
-func (src *source) public() []*types.Package {
-	var public []*types.Package
-	for _, p := range src.packages {
-		if isPublic(p.Types) {
-			public = append(public, p.Types)
-		}
-	}
-	return public
-}
-
+// isPublic reports whether a package is part of the SDK.
 func isPublic(p *types.Package) bool {
 	folders := strings.Split(below(p.Path()), "/")
 	importable := p.Name() != "main" && !slices.Contains(folders, "internal")
 	return folders[0] == "client" && importable && p.Scope().Len() > 0
 }
 
-func (src *source) describe(s surface) {
-	for _, p := range src.packages {
+func (src source) describe(s surface) {
+	for _, p := range src {
 		describeCalls(s, p)
 		describeDocuments(s, p.Types, "yaml", "setting")
 		describeApplyFiles(s, p.Types)
 		switch path := below(p.PkgPath); {
 		case isPublic(p.Types):
+			describeGoNames(s, p.Types)
 			describeTags(s, p.Types, "json")
 			describeTags(s, p.Types, "parquet")
 		case strings.HasPrefix(path, "cmd/"), path == "cluster/backup": // `bursar backups list` prints its types
@@ -136,7 +120,7 @@ func shape(t types.Type) string {
 	return marks + "object"
 }
 
-// describeTags adds the wire names of exported structs, which apidiff ignores.
+// describeTags adds the wire names of exported structs.
 func describeTags(s surface, p *types.Package, key string) {
 	for _, o := range structs(p, key) {
 		if o.Exported() {

@@ -45,22 +45,22 @@ func (s surface) read(text string) {
 }
 
 // breaks lists what a program written against s would miss in later.
-func (s surface) breaks(later surface) []string {
-	var found []string
+func (s surface) breaks(later surface) []breakage {
+	var found []breakage
 	for _, thing := range slices.Sorted(maps.Keys(s)) {
 		now, ok := later[thing]
 		if !ok {
-			found = append(found, thing+": removed")
+			found = append(found, breakage{thing: thing})
 			continue
 		}
 		for _, trait := range s[thing] {
 			if !strings.HasPrefix(trait, requires) && !slices.Contains(now, trait) {
-				found = append(found, thing+": lost "+trait)
+				found = append(found, breakage{thing, trait})
 			}
 		}
 		for _, trait := range now {
-			if name, ok := strings.CutPrefix(trait, requires); ok && !slices.Contains(s[thing], trait) {
-				found = append(found, thing+": now requires "+name)
+			if strings.HasPrefix(trait, requires) && !slices.Contains(s[thing], trait) {
+				found = append(found, breakage{thing, trait})
 			}
 		}
 	}

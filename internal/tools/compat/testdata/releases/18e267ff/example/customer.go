@@ -1,0 +1,84 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"net/http"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+// credit is one credit in the API's amounts: the metric has two decimals, and a credit is a cent of cost.
+const credit int64 = 100
+
+// publishPlan sells 5,000 credits a month. A customer without a plan has none. It is safe to repeat.
+func (a *app) publishPlan(ctx context.Context) error {
+	allowance := client.PlanAllowance{Capability: "credits", Amount: 5000 * credit, Cadence: client.Cadence{Every: "month"}}
+	if _, err := a.admin.PutPolicy(ctx, account, client.Policy{ID: "pro", Allowance: &allowance}); err != nil {
+		return err
+	}
+	nothing := client.Budget{Capability: "credits", Limit: new(int64(0)), Cadence: client.Cadence{Every: "never"}}
+	_, err := a.admin.PutDefault(ctx, account, client.Default{ID: "no-plan", Type: "customer", Budgets: []client.Budget{nothing}})
+	return err
+}
+
+// signUp puts a customer on the plan, and limits each of its users to a credit a day. A repeat undoes no later change.
+func (a *app) signUp(ctx context.Context, customer string) error {
+	if _, err := a.admin.PutEntities(ctx, account, []client.Entity{{ID: customer, Type: "customer"}}); err != nil {
+		return err
+	}
+	if plan, err := a.admin.EntityPlan(ctx, account, customer); err != nil || plan.Status != "none" {
+		return err
+	}
+	daily := client.Budget{Capability: "credits", Limit: new(credit), Cadence: client.Cadence{Every: "day"}}
+	limit := client.Default{ID: customer + "-users", Under: customer, Type: "user", Budgets: []client.Budget{daily}}
+	if _, err := a.admin.PutDefault(ctx, account, limit); err != nil {
+		return err
+	}
+	_, err := a.admin.PutEntityPlan(ctx, account, customer, client.EntityPlan{Plan: "pro"}) // last: it marks the sign-up as done
+	return err
+}
+
+// addUsers adds users to a department, which it creates if need be.
+func (a *app) addUsers(ctx context.Context, customer, name string, users ...string) error {
+	department := customer + "-" + name // ids are unique in the account
+	entities := []client.Entity{{ID: department, Type: "department", Name: name, Parent: &customer}}
+	for _, user := range users {
+		entities = append(entities, client.Entity{ID: customer + "-" + user, Type: "user", Parent: &department})
+	}
+	_, err := a.admin.PutEntities(ctx, account, entities)
+	return err
+}
+
+// tree returns a customer and everybody below it, each with what they have used and can still spend.
+func (a *app) tree(ctx context.Context, customer string) ([]client.EntityRow, error) {
+	return client.Collect(a.admin.EntityTree(ctx, account, client.TreeFilter{Subtree: customer, Capabilities: []string{"credits"}}))
+}
+
+// creditUsage is what a customer's page shows of one entity, in hundredths of a credit.
+type creditUsage struct {
+	ID        string  `json:"id"`
+	Parent    *string `json:"parent"`
+	Used      int64   `json:"used"`
+	Limit     *int64  `json:"limit"`
+	Spendable *int64  `json:"spendable"`
+}
+
+// usage shows a customer its tree. An admin token's spendable also counts budgets above the customer, so if you set
+// one in credits, read the tree with an embed token.
+func (a *app) usage(w http.ResponseWriter, r *http.Request) {
+	customer, _ := signedIn(r)
+	rows, err := a.tree(r.Context(), customer)
+	if err != nil {
+		slog.Error("cannot read the tree", "error", err)
+		http.Error(w, "Please retry.", http.StatusServiceUnavailable)
+		return
+	}
+	var shown []creditUsage
+	for _, row := range rows {
+		shown = append(shown, creditUsage{row.ID, row.Parent, row.Used, row.Limit, row.Spendable})
+	}
+	w.Header().Set("Content-Type", "application/json")
+	json.NewEncoder(w).Encode(shown)
+}

@@ -1,0 +1,105 @@
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"log"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+// account is the vendor's own. Its customers are entities in it.
+const account = "acme"
+
+// app has the two clients, which all requests share.
+type app struct {
+	bursar *client.Client // needs a service token
+	admin  *client.Admin  // needs an admin token
+}
+
+func connect(n *node) (*app, error) {
+	bursar, err := client.New(client.Options{Endpoints: []string{n.dataURL}, Token: n.token})
+	if err != nil {
+		return nil, err
+	}
+	admin, err := client.NewAdmin([]string{n.adminURL}, n.token)
+	if err != nil {
+		bursar.Close()
+		return nil, err
+	}
+	return &app{bursar: bursar, admin: admin}, nil
+}
+
+func (a *app) close() {
+	a.bursar.Close()
+	a.admin.Close()
+}
+
+func main() {
+	address := flag.String("listen", "127.0.0.1:8000", "address to listen on")
+	flag.Parse()
+	if err := run(*address); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func run(address string) error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	n, err := startNode(ctx, os.Getenv("BURSAR_PROGRAM"))
+	if err != nil {
+		return err
+	}
+	defer n.stop()
+	a, err := connect(n)
+	if err != nil {
+		return err
+	}
+	defer a.close() // after the server's shutdown, so that the last calls are recorded
+	if err := a.publishPlan(ctx); err != nil {
+		return err
+	}
+	if err := a.signUp(ctx, "globex"); err != nil {
+		return err
+	}
+	if err := a.addUsers(ctx, "globex", "sales", "ada"); err != nil {
+		return err
+	}
+	if err := a.addUsers(ctx, "globex", "research", "ben"); err != nil {
+		return err
+	}
+	return a.serve(ctx, address)
+}
+
+// serve handles requests until ctx ends, and then waits for those under way.
+func (a *app) serve(ctx context.Context, address string) error {
+	listener, err := net.Listen("tcp", address)
+	if err != nil {
+		return err
+	}
+	fmt.Printf("Repeat this until it is refused:\n  curl -d prompt=Hello 'http://%s/ask?user=globex-ada'\n", listener.Addr())
+	fmt.Printf("See what everybody has used, and can still spend:\n  curl 'http://%s/usage?user=globex-ada'\n", listener.Addr())
+
+	mux := http.NewServeMux()
+	mux.HandleFunc("POST /ask", a.ask)
+	mux.HandleFunc("POST /search", a.search)
+	mux.HandleFunc("GET /usage", a.usage)
+	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
+	failed := make(chan error, 1)
+	go func() { failed <- server.Serve(listener) }()
+	select {
+	case err := <-failed:
+		return err
+	case <-ctx.Done():
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	return server.Shutdown(ctx)
+}

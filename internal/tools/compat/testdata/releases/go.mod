@@ -1,3 +1,0 @@
-// This folder has no code. Go leaves a folder with a go.mod out of the module above it, so a program that imports
-// the client does not download the recorded surfaces of the releases.
-module github.com/bursar-dev/bursar/internal/tools/compat/testdata/releases
