@@ -2,12 +2,15 @@ package bench
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // Limits of a trace file.
@@ -37,12 +40,12 @@ type TraceCall struct {
 //
 // Lines must be in order of time. An error names the line.
 func ReadTrace(r io.Reader) ([]TraceCall, error) {
-	sc := bufio.NewScanner(r)
+	sc := bufio.NewScanner(input.Text(r))
 	sc.Buffer(make([]byte, 0, maxTraceLineBytes), maxTraceLineBytes)
 	if !sc.Scan() {
-		return nil, errors.Join(errors.New("the trace is empty: its first line must be "+traceHeader), sc.Err())
+		return nil, cmp.Or(sc.Err(), errors.New("the trace is empty: its first line must be "+traceHeader))
 	}
-	if h := strings.TrimPrefix(sc.Text(), "\ufeff"); strings.TrimSpace(h) != traceHeader {
+	if h := sc.Text(); strings.TrimSpace(h) != traceHeader {
 		return nil, fmt.Errorf("line 1: header %q; want %s", h, traceHeader)
 	}
 	var (
@@ -71,6 +74,9 @@ func ReadTrace(r io.Reader) ([]TraceCall, error) {
 			return nil, fmt.Errorf("line %d: more than %d calls; cut the trace into pieces", line, maxTraceCalls)
 		}
 		calls = append(calls, call)
+	}
+	if refused, ok := errors.AsType[*input.Error](sc.Err()); ok {
+		return nil, refused // it names the line
 	}
 	if err := sc.Err(); err != nil {
 		return nil, fmt.Errorf("line %d: %w", line+1, err)

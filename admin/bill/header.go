@@ -105,7 +105,7 @@ func findHeader(head []byte, preferred rune, fits func(*header) error) (h *heade
 				return h, int(rows.InputOffset()), nil
 			}
 			if len(h.names) > 0 && (widest == nil || len(h.names) > len(widest.names)) {
-				widest, err = h, &FormatError{Line: line, Why: wrong.Error(), cause: wrong}
+				widest, err = h, &FormatError{Line: line, Why: wrong.Error(), Header: h.names, cause: wrong}
 			}
 			if named := titleCurrency.FindStringSubmatch(strings.Join(h.names, " ")); named != nil {
 				currency = named[1]

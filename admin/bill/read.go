@@ -81,6 +81,8 @@ type FormatError struct {
 	Line   int    // from 1; 0: the file as a whole
 	Column string // the column's name; empty: the line as a whole
 	Why    string
+	// Header has the names in the likeliest header, if no header fits.
+	Header []string
 
 	cause error // may be nil
 }

@@ -113,7 +113,7 @@ func TestBadBillsNameLineColumnAndWhatIsWrong(t *testing.T) {
 		{header + "5/10/2025,m,1,2\n", `line 2, column "date": "5/10/2025" may begin with the month or the day: use --date-format MM/DD/YYYY or DD/MM/YYYY`},
 		{header + "1025-10-05,m,1,2\n", `line 2, column "date": "1025-10-05" is in the year 1025`},
 		{header + "2025-13-05,m,1,2\n", `line 2, column "date": "2025-13-05" is neither a date (2026-01-31), nor a time (2026-01-31T12:00:00Z), nor Unix seconds: use --date-format, such as DD.MM.YYYY`},
-		{header + "2025-10-05,\x81,1,2\n", `line 2: is neither UTF-8 nor Windows-1252: save the file as UTF-8 text`},
+		{header + "2025-10-05,\x81,1,2\n", `line 2: is not UTF-8: save the file as UTF-8 text (in Excel, as CSV UTF-8)`},
 		{header + "2025-10-05,m,1\n", `line 2: has a different number of fields than the header, 4`},
 		{header + "2025-10-05,m,1,2\n\"2025\n-10\"x,m,1,2\n", `line 4: at character 4: extraneous or missing " in quoted-field`},
 		{header + "\"" + strings.Repeat("x\n", maxRecord), `line 2: the record has more than 1048576 bytes; is a quote not closed?`},

@@ -33,12 +33,13 @@ func TestATableIsReadAsPeopleSaveIt(t *testing.T) {
 		"email,team\na@x,Büro\nb@x\n":                           "2 a@x Büro|3 b@x ",
 		"\ufeffStaff, May\r\n;\r\nTeam;E-Mail\r\n;\r\nA, B;a@x": "5 a@x A, B",
 		"email;;\na@x;;\n":                                      "2 a@x ",
-		"email\tteam\na@x\tB\xfcro\nemail\tteam\n":              "2 a@x Büro",
-		workbook:                        "4 a@x 4.1|5 b@x 4.1",
-		"email,team\na@x,Sales, East\n": `line 2: has more cells than the header, 2: put a cell with ',' in quotes`,
-		"email,E-mail\na@x,b@x\n":       `line 1: two columns are headed "email": rename one`,
-		"email\na\nb\nc\n":              "line 4: the table has more than 2 rows: split it",
-		"name,team\n":                   `line 1: there is no column "email", only "name", "team"`,
+		"email\tteam\na@x\tBüro\nemail\tteam\n":                 "2 a@x Büro",
+		workbook:                                                "4 a@x 4.1|5 b@x 4.1",
+		"email,team\na@x,Sales, East\n":                         `line 2: has more cells than the header, 2: put a cell with ',' in quotes`,
+		"email,E-mail\na@x,b@x\n":                               `line 1: two columns are headed "email": rename one`,
+		"email\na\nb\nc\n":                                      "line 4: the table has more than 2 rows: split it",
+		"email,team\na@x,B\xfcro\n":                             "line 2: is not UTF-8: save the file as UTF-8 text (in Excel, as CSV UTF-8)",
+		"name,team\n":                                           `line 1: there is no column "email", only "name", "team"`,
 	} {
 		if got := cellsOf(file); got != want {
 			t.Errorf("%.60q gives %q, want %q", file, got, want)

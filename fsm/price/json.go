@@ -2,12 +2,10 @@ package price
 
 import (
 	"bytes"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
 
 	"github.com/bursar-dev/bursar/internal/jsonescape"
@@ -16,8 +14,7 @@ import (
 // MaxMapBytes bounds the text of a price map.
 const MaxMapBytes = 32 << 20
 
-// Document returns the text of a price map as plain UTF-8, if it is one JSON object. It accepts what
-// Windows saves: a byte order mark, and UTF-16 behind one. The error is of type Faults.
+// Document returns the text of a price map, if it is one JSON object in UTF-8. The error is of type Faults.
 func Document(data []byte) ([]byte, error) {
 	fault := func(at int, format string, args ...any) ([]byte, error) {
 		return nil, Faults{{Line: lineAt(data, at), Syntax: true, Message: fmt.Sprintf(format, args...)}}
@@ -25,7 +22,6 @@ func Document(data []byte) ([]byte, error) {
 	if len(data) > MaxMapBytes {
 		return nil, Faults{{Message: fmt.Sprintf("has more than %d MiB: split it and merge the pieces", MaxMapBytes>>20)}}
 	}
-	data = bytes.TrimPrefix(fromUTF16(data), []byte("\ufeff"))
 	for at := 0; at < len(data); {
 		r, size := utf8.DecodeRune(data[at:])
 		if r == utf8.RuneError && size == 1 {
@@ -50,21 +46,6 @@ func Document(data []byte) ([]byte, error) {
 		return nil, Faults{{Syntax: true, Message: "has an escape that is half of a surrogate pair"}}
 	}
 	return data, nil
-}
-
-// fromUTF16 converts text that begins with the byte order mark of UTF-16.
-func fromUTF16(data []byte) []byte {
-	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
-		if len(data) < 2 || len(data)%2 != 0 || order.Uint16(data) != 0xfeff {
-			continue
-		}
-		units := make([]uint16, len(data)/2)
-		for i := range units {
-			units[i] = order.Uint16(data[2*i:])
-		}
-		return []byte(string(utf16.Decode(units)))
-	}
-	return data
 }
 
 func lineAt(data []byte, at int) int { return 1 + bytes.Count(data[:min(at, len(data))], []byte("\n")) }

@@ -128,14 +128,6 @@ func TestFaultsNameTheirLine(t *testing.T) {
 	}
 }
 
-func TestMapsThatWindowsSavedAreRead(t *testing.T) {
-	for _, data := range []string{"\ufeff{\"m\":{}}", "\xff\xfe{\x00\"\x00m\x00\"\x00:\x00{\x00}\x00}\x00"} {
-		if m, err := ParseMap([]byte(data)); err != nil || m.Entries[0].Name != "m" {
-			t.Errorf("%q: %v", data, err)
-		}
-	}
-}
-
 func TestMergeTakesNamesFromOldAliases(t *testing.T) {
 	old := []Entry{{Name: "a", Aliases: []string{"b", "x", "y"}}, {Name: "c", Provider: "old"}}
 	got := Merge(old, []Entry{{Name: "b"}, {Name: "c", Aliases: []string{"x"}}})

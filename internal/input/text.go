@@ -3,6 +3,7 @@ package input
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"errors"
 	"fmt"
@@ -10,16 +11,15 @@ import (
 	"os"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 const (
 	blockBytes = 64 << 10 // converted at a time
-	// maxAccents is how many bytes above ASCII follow one another in Windows-1252. Longer runs are
-	// words in another alphabet.
-	maxAccents = 4
 	bom        = "\ufeff"
+	howToSave  = "save the file as UTF-8 text (in Excel, as CSV UTF-8)"
 )
 
 // Error says why a file's content is refused. It never repeats the content.
@@ -64,29 +64,21 @@ func size(n int) string {
 	return fmt.Sprintf("%d bytes", n)
 }
 
-// Text returns r as UTF-8 without a byte order mark and with \n for each line end. r may be UTF-8,
-// UTF-16 or Windows-1252, and compressed with gzip. Lines are passed on as they arrive, in constant
-// memory. Errors: *Error, and those of r.
+// Text returns r as UTF-8 without a byte order mark and with \n for each line end. r may be UTF-8, or
+// UTF-16 with a byte order mark, and compressed with gzip. No other encoding can be told from its
+// bytes, so any other is refused. Lines are passed on as they arrive, in constant memory. Errors:
+// *Error, and those of r.
 func Text(r io.Reader) io.Reader { return &text{from: r} }
 
-type encoding int
-
-const (
-	ascii encoding = iota // so far
-	utf8Text
-	utf16Text
-	windows1252
-)
-
 type text struct {
-	from     io.Reader
-	blocks   *bufio.Scanner
-	encoding encoding
-	lines    int  // that have ended
-	afterCR  bool // the last block ended with \r
-	buffer   []byte
-	ready    []byte // of buffer
-	err      error
+	from    io.Reader
+	blocks  *bufio.Scanner
+	isUTF16 bool
+	lines   int  // that have ended
+	afterCR bool // the last block ended with \r
+	buffer  []byte
+	ready   []byte // of buffer
+	err     error
 }
 
 func (t *text) Read(p []byte) (int, error) {
@@ -132,14 +124,9 @@ func (t *text) open() error {
 	if kind, is := notText[string(head)]; is {
 		return &Error{Why: "it is " + kind + ": save it as UTF-8 text"}
 	}
-	from := io.Reader(in)
-	switch h := string(head) + "...."; {
-	case h[:2] == "\xff\xfe", h[0] != 0 && h[1] == 0 && h[3] == 0:
-		t.encoding, from = utf16Text, unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM).NewDecoder().Reader(in)
-	case h[:2] == "\xfe\xff", h[0] == 0 && h[1] != 0 && h[2] == 0:
-		t.encoding, from = utf16Text, unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM).NewDecoder().Reader(in)
-	}
-	t.blocks = bufio.NewScanner(from)
+	t.isUTF16 = bytes.HasPrefix(head, []byte("\xff\xfe")) || bytes.HasPrefix(head, []byte("\xfe\xff"))
+	// As BOMOverride's fallback, the validator would not see what follows the mark of UTF-8.
+	t.blocks = bufio.NewScanner(transform.NewReader(in, transform.Chain(unicode.BOMOverride(transform.Nop), encoding.UTF8Validator)))
 	t.blocks.Buffer(make([]byte, 4<<10), blockBytes)
 	t.blocks.Split(wholeLines)
 	return nil
@@ -182,17 +169,14 @@ func wholeLines(data []byte, atEOF bool) (advance int, block []byte, _ error) {
 	return n, data[:n], nil
 }
 
-// next converts a block into the buffer, up to its first fault.
+// next puts a block into the buffer, up to its first fault.
 func (t *text) next() error {
 	if !t.blocks.Scan() {
-		if err := t.blocks.Err(); err != nil {
-			return err
-		}
-		return io.EOF
+		return cmp.Or(t.readError(), io.EOF)
 	}
 	block := t.blocks.Bytes()
 	last := block[len(block)-1]
-	if err := t.blocks.Err(); err != nil && last != '\n' && last != '\r' {
+	if err := t.readError(); err != nil && last != '\n' && last != '\r' {
 		return err // the rest of this line is missing
 	}
 	if t.afterCR {
@@ -202,14 +186,15 @@ func (t *text) next() error {
 	if bytes.IndexByte(block, '\r') >= 0 {
 		block = bytes.ReplaceAll(bytes.ReplaceAll(block, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
 	}
-	if plain(block) {
-		t.buffer, t.lines = append(t.buffer, block...), t.lines+bytes.Count(block, []byte("\n"))
-		return nil
-	}
 	for line := range bytes.Lines(block) {
-		if why := t.convert(line); why != "" {
-			return &Error{Line: t.lines + 1, Why: why + ": save the file as UTF-8 text"}
+		if bytes.IndexByte(line, 0) >= 0 {
+			return t.refuseLine("has binary data, or is UTF-16 without a byte order mark")
 		}
+		if t.isUTF16 && bytes.ContainsRune(line, utf8.RuneError) { // the decoder replaces what is damaged
+			return t.refuseLine("is not valid UTF-16")
+		}
+		// Files that were joined have a mark at the start of each.
+		t.buffer = append(t.buffer, bytes.TrimPrefix(line, []byte(bom))...)
 		if line[len(line)-1] == '\n' {
 			t.lines++
 		}
@@ -217,65 +202,16 @@ func (t *text) next() error {
 	return nil
 }
 
-// plain reports whether all encodings agree on what b says.
-func plain(b []byte) bool {
-	for _, c := range b {
-		if c == 0 || c >= utf8.RuneSelf {
-			return false
-		}
+// readError returns the error that has ended the blocks, or nil.
+func (t *text) readError() error {
+	err := t.blocks.Err()
+	if errors.Is(err, encoding.ErrInvalidUTF8) {
+		return t.refuseLine("is not UTF-8")
 	}
-	return true
+	return err
 }
 
-// convert appends a line to the buffer, or says why not. The first line that is not ASCII decides
-// the encoding, and the others must agree.
-func (t *text) convert(line []byte) (why string) {
-	valid := utf8.Valid(line)
-	switch {
-	case plain(line):
-	case bytes.IndexByte(line, 0) >= 0:
-		return "has binary data"
-	case t.encoding == utf16Text:
-		if bytes.ContainsRune(line, utf8.RuneError) {
-			return "is not valid UTF-16"
-		}
-	case valid && t.encoding == windows1252, !valid && t.encoding == utf8Text:
-		return "has another encoding than the lines before it"
-	case valid:
-		t.encoding = utf8Text
-	case !western(line):
-		return "is neither UTF-8 nor Windows-1252"
-	default:
-		t.encoding = windows1252
-		for _, c := range line {
-			t.buffer = utf8.AppendRune(t.buffer, charmap.Windows1252.DecodeByte(c))
-		}
-		return ""
-	}
-	// Files that were joined have a mark at the start of each.
-	t.buffer = append(t.buffer, bytes.TrimPrefix(line, []byte(bom))...)
-	return ""
-}
-
-// western reports whether a line that is not UTF-8 looks like Windows-1252, rather than like
-// damaged UTF-8 or another code page.
-func western(line []byte) bool {
-	run := 0
-	for _, c := range line {
-		if run++; c < utf8.RuneSelf {
-			run = 0
-		}
-		if run > maxAccents || charmap.Windows1252.DecodeByte(c) == utf8.RuneError {
-			return false
-		}
-	}
-	invalid, sequences := 0, 0
-	for _, r := range string(line) {
-		if r == utf8.RuneError {
-			invalid++
-		} else if r >= utf8.RuneSelf {
-			sequences++
-		}
-	}
-	return sequences <= invalid && !bytes.HasPrefix(line, []byte(bom))
+// refuseLine returns the error for the present line.
+func (t *text) refuseLine(why string) error {
+	return &Error{Line: t.lines + 1, Why: why + ": " + howToSave}
 }

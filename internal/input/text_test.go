@@ -30,11 +30,9 @@ func utf16Of(s string, order unicode.Endianness) string {
 func TestAFileReadsTheSameHoweverItWasSaved(t *testing.T) {
 	for _, clean := range []string{"name\nJosé Müller, 5 €\n„Gruß“\nend", "id\n" + strings.Repeat("né ", blockBytes/2) + "\n"} {
 		crlf := strings.ReplaceAll(clean, "\n", "\r\n")
-		ansi, _ := charmap.Windows1252.NewEncoder().String(crlf)
 		for name, saved := range map[string]string{
-			"clean": clean, "bom": bom + clean, "crlf": crlf, "cr": strings.ReplaceAll(clean, "\n", "\r"), "1252": ansi,
+			"clean": clean, "bom": bom + clean, "crlf": crlf, "cr": strings.ReplaceAll(clean, "\n", "\r"),
 			"16le": utf16Of(bom+crlf, unicode.LittleEndian), "16be": utf16Of(bom+crlf, unicode.BigEndian),
-			"16le bare": utf16Of(crlf, unicode.LittleEndian), "16be bare": utf16Of(clean, unicode.BigEndian),
 			"gzip": zipped(clean), "gzip 16": zipped(utf16Of(bom+crlf, unicode.LittleEndian)), "gzip twice": zipped(clean[:2]) + zipped(clean[2:]),
 		} {
 			in := io.Reader(strings.NewReader(saved))
@@ -54,21 +52,42 @@ func TestAFileReadsTheSameHoweverItWasSaved(t *testing.T) {
 func TestWhatIsNotTextIsRefusedWithItsCause(t *testing.T) {
 	whole := zipped("limit: 25000\n")
 	for in, want := range map[string]string{
-		"é\nb\nJos\xe9\n":               "line 3 has another encoding",
-		"Jos\xe9\né\n":                  "line 2 has another encoding",
-		"a\n\xcf\xf0\xe8\xe2\xe5\xf2\n": "line 2 is neither UTF-8 nor Windows-1252",
-		"é and ü and \xc3":              "line 1 is neither",
-		"a\x81b":                        "line 1 is neither",
-		"abc\n\x00":                     "line 2 has binary data",
-		"\xff\xfea\x00b":                "not valid UTF-16",
-		"PK\x03\x04":                    "zip archive",
-		"%PDF-1.7":                      "a PDF",
-		whole[:len(whole)-9]:            "incomplete or damaged",
-		"\x1f\x8b":                      "incomplete or damaged",
+		"é\nb\nJos\xe9\n":                       "line 3 is not UTF-8",
+		"a\r\nb\r\xe9\r\n":                      "line 3 is not UTF-8",
+		bom + "Jos\xe9\né\n":                    "line 1 is not UTF-8",
+		"é and ü and \xc3":                      "line 1 is not UTF-8",
+		utf16Of("name\n", unicode.LittleEndian): "UTF-16 without a byte order mark",
+		utf16Of("name\n", unicode.BigEndian):    "UTF-16 without a byte order mark",
+		"abc\n\x00":                             "line 2 has binary data",
+		"\xff\xfea\x00b":                        "not valid UTF-16",
+		"PK\x03\x04":                            "zip archive",
+		"%PDF-1.7":                              "a PDF",
+		whole[:len(whole)-9]:                    "incomplete or damaged",
+		"\x1f\x8b":                              "incomplete or damaged",
 	} {
 		var refused *Error
 		if _, err := ReadAll(strings.NewReader(in), 100); !errors.As(err, &refused) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", in, err, want)
+		}
+	}
+}
+
+func TestNoCodePageIsGuessed(t *testing.T) {
+	for name, page := range map[string]*charmap.Charmap{
+		"José Müller": charmap.Windows1252, "Łukasz Wałęsa": charmap.Windows1250, "Ayşe Yılmaz": charmap.Windows1254,
+		"Иван Ким": charmap.Windows1251, "Zoë Müller": charmap.Macintosh,
+	} {
+		saved, err := page.NewEncoder().String(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, lines := range []int{0, 1, 819, 820, blockBytes} { // around the ends of buffers
+			before := strings.Repeat("Ada\r\n", lines)
+			got, err := io.ReadAll(Text(strings.NewReader(before + saved + "\r\nBen\r\n")))
+			want := &Error{Line: lines + 1, Why: "is not UTF-8: " + howToSave}
+			if string(got) != strings.Repeat("Ada\n", lines) || err == nil || err.Error() != want.Error() {
+				t.Errorf("%s after %d lines: %d bytes, %v", page, lines, len(got), err)
+			}
 		}
 	}
 }

@@ -67,8 +67,9 @@ func (h *Handlers) reconcile(ctx context.Context, in *reconcileInput) (*api.Resp
 	}
 	if err != nil {
 		unreadable := api.InvalidField(field, "cannot be read: %v", err)
-		if errors.Is(err, bill.ErrUnknownFormat) {
+		if wrong, ok := errors.AsType[*bill.FormatError](err); ok && errors.Is(err, bill.ErrUnknownFormat) {
 			unreadable.Reason = "format_unknown"
+			unreadable.Columns = wrong.Header
 		}
 		return nil, unreadable
 	}

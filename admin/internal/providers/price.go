@@ -1,6 +1,7 @@
 package providers
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/hex"
@@ -14,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 func (h *Handlers) priceRoutes() {
@@ -74,8 +76,21 @@ func (h *Handlers) mergePrices(ctx context.Context, in *putPricesInput) (*api.Re
 	return h.importPrices(ctx, in, true)
 }
 
+// priceText returns the text of a body, which may be a file as a person has saved it.
+func priceText(body []byte) ([]byte, error) {
+	text, err := input.ReadAll(bytes.NewReader(body), price.MaxMapBytes)
+	if err != nil {
+		return nil, api.InvalidField("body", "cannot be read: %v", err)
+	}
+	return text, nil
+}
+
 func (h *Handlers) importPrices(ctx context.Context, in *putPricesInput, merge bool) (*api.Response[client.StoredPrices], error) {
-	m, err := fsm.ParsePrices(in.Body)
+	text, err := priceText(in.Body)
+	if err != nil {
+		return nil, err
+	}
+	m, err := fsm.ParsePrices(text)
 	if err != nil {
 		return nil, err
 	}

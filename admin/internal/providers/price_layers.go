@@ -128,7 +128,11 @@ type putOverrideInput struct {
 }
 
 func (h *Handlers) putPriceOverride(ctx context.Context, in *putOverrideInput) (*api.Response[client.PriceOverride], error) {
-	entry, err := fsm.ParsePriceOverride(in.Model, in.Body)
+	text, err := priceText(in.Body)
+	if err != nil {
+		return nil, err
+	}
+	entry, err := fsm.ParsePriceOverride(in.Model, text)
 	if err != nil {
 		return nil, err
 	}

@@ -70,3 +70,14 @@ func TestABillOfAnUnknownFormatHasThatReason(t *testing.T) {
 		}
 	}
 }
+
+func TestTheRefusalOfAnUnknownFormatHasItsColumns(t *testing.T) {
+	p := admintest.NewPlane(t)
+	p.Company()
+	for _, csv := range []string{`Tag,Preis\n1,2`, `Rechnung Mai\n\nTag;Preis\n1;2`, `Tag|\"Preis\"\n1|2`} {
+		r := p.Call(p.Root, "POST", "/v1/accounts/acme/reconciliations", `{"csv":"`+csv+`"}`)
+		if got := fmt.Sprint(r.JSON["columns"]); got != "[Tag Preis]" {
+			t.Errorf("%s: the columns are %s", csv, got)
+		}
+	}
+}

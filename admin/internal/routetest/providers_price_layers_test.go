@@ -107,3 +107,18 @@ func TestAnImportNamesTheEntriesWithoutAPrice(t *testing.T) {
 		t.Errorf("%s", r.Body)
 	}
 }
+
+func TestPricesAreReadAsWindowsSavesThem(t *testing.T) {
+	p := admintest.NewPlane(t)
+	const prices = `{"m": {"input_cost_per_token": 2}}`
+	wide := "\xff\xfe" + strings.Join(strings.Split(prices, ""), "\x00") + "\x00"
+	for _, body := range []string{"\ufeff" + prices, wide} {
+		if r := p.Must("PUT", "/v1/prices", body); r.JSON["models"] != 1.0 {
+			t.Errorf("%q: %s", body, r.Body)
+		}
+	}
+	r := p.Call(p.Root, "PUT", "/v1/prices", strings.Replace(prices, "m", "\xe9", 1))
+	if r.Status != 400 || !strings.Contains(string(r.Body), "save the file as UTF-8") {
+		t.Errorf("Windows-1252: %d %s", r.Status, r.Body)
+	}
+}

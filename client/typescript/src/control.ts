@@ -2369,6 +2369,7 @@ export type PriceVersion = {
 
 export type Problem = {
   "code": ErrorCode;
+  "columns"?: Array<string> | null;
   "detail": string;
   "errors"?: Array<FieldError> | null;
   "missing"?: string;

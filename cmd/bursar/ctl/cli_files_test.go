@@ -17,7 +17,7 @@ func saved(t *testing.T, content string) string {
 }
 
 func TestCommandsReadFilesAsWindowsSavesThem(t *testing.T) {
-	s, _, err := readInvoiceSettings(saved(t, "buyer: {name: Jos\xe9, address: [10115]}\r\nnumbers: {prefix: 2026-01-01, next: 0100}\r\n"))
+	s, _, err := readInvoiceSettings(saved(t, "\ufeffbuyer: {name: José, address: [10115]}\r\nnumbers: {prefix: 2026-01-01, next: 0100}\r\n"))
 	if err != nil || s.Buyer.Name != "José" || s.Buyer.Address[0] != "10115" || s.Numbers.Prefix != "2026-01-01" || s.Numbers.Next != 100 {
 		t.Errorf("settings: %+v, %v", s, err)
 	}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -273,5 +272,5 @@ func (p priceRefresh) download(ctx context.Context) ([]byte, error) {
 	if resp.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("the server responds with status %d", resp.StatusCode)
 	}
-	return io.ReadAll(io.LimitReader(resp.Body, price.MaxMapBytes+1))
+	return input.ReadAll(resp.Body, price.MaxMapBytes)
 }

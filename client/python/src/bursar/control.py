@@ -2952,6 +2952,7 @@ PriceRefresh = TypedDict("PriceRefresh", {
 
 Problem = TypedDict("Problem", {
     "code": ErrorCode,
+    "columns": NotRequired[list[str] | None],
     "detail": str,
     "errors": NotRequired[list[FieldError] | None],
     "missing": NotRequired[str],

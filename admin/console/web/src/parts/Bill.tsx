@@ -20,7 +20,6 @@ import { useMe } from "../api/me";
 import { NewCostReport } from "./CostReports";
 
 const maxBillBytes = 3_000_000; // in base64 it must fit into a request of 4 MiB
-const delimiters = { comma: ",", semicolon: ";", tab: "\t" } as const;
 const columnHints = { date: /date|day|time/i, model: /model|item|sku/i, cost: /cost|amount|usd|charge/i };
 const zones = [...new Set(["UTC", ...Intl.supportedValuesOf("timeZone")])];
 
@@ -49,20 +48,9 @@ export function Bill() {
   );
 }
 
-/** Reads the first row, to offer its columns if the node does not know them. A packed file has none. */
-function headerOf(bytes: Uint8Array) {
-  const decode = (encoding: string) => new TextDecoder(encoding).decode(bytes.subarray(0, 65536)).split(/[\r\n]/, 1)[0]!;
-  const packed = bytes[0] === 0x1f || (bytes[0] === 0x50 && bytes[2] === 3);
-  const text = packed ? "" : decode(bytes[0] === 0xff ? "utf-16le" : bytes[0] === 0xfe ? "utf-16be" : "utf-8");
-  const row = text.includes("\ufffd") ? decode("windows-1252") : text;
-  const delimiter = (["comma", "semicolon", "tab"] as const).reduce((a, b) => (row.split(delimiters[b]).length > row.split(delimiters[a]).length ? b : a));
-  const columns = [...new Set(row.split(delimiters[delimiter]).map((c) => c.trim().replace(/^"|"$/g, "")).filter(Boolean))];
-  return { delimiter, columns };
-}
-
 function Comparison({ name, at, bytes }: Required<Dropped>) {
   const { id: account } = useAccount();
-  const [{ delimiter, columns }] = useState(() => headerOf(bytes));
+  const [columns, setColumns] = useState<string[]>([]);
   const [file] = useState(() => base64(bytes));
   const [map, setMap] = useState<Record<string, string | null>>({}); // empty until the node says that it does not know the columns
   const known = Object.keys(map).length === 0;
@@ -80,7 +68,7 @@ function Comparison({ name, at, bytes }: Required<Dropped>) {
   const [tolerance] = useDebouncedValue(typed, 400);
   const how = {
     map: Object.entries(map).flatMap(([key, column]) => (column ? [`${key}=${column}`] : [])),
-    delimiter, date_format: dates ?? undefined, decimal: mark ?? undefined,
+    date_format: dates ?? undefined, decimal: mark ?? undefined,
     exchange_rates: rates, timezone, aliases, only, tolerance, providers,
   };
   const ready = known || !!(map.date && map.cost);
@@ -89,8 +77,10 @@ function Comparison({ name, at, bytes }: Required<Dropped>) {
   const [needsHelp, setNeedsHelp] = useState(false); // a bill that the node recognizes needs no field
   if (error && !needsHelp) setNeedsHelp(true);
   if (data?.format && !format) setFormat(data.format);
-  if (known && columns.length > 1 && error?.reason === "format_unknown") {
-    setMap(Object.fromEntries(Object.entries(columnHints).map(([key, hint]) => [key, columns.find((c) => hint.test(c)) ?? null])));
+  const offered = [...new Set(error?.columns)].filter(Boolean);
+  if (known && offered.length > 1) {
+    setColumns(offered);
+    setMap(Object.fromEntries(Object.entries(columnHints).map(([key, hint]) => [key, offered.find((c) => hint.test(c)) ?? null])));
   }
   return (
     <>
@@ -112,7 +102,7 @@ function Comparison({ name, at, bytes }: Required<Dropped>) {
       {!ready && <Text size="sm" role="status">Choose the columns that hold the date and the cost.</Text>}
       {ready && !data && !error && <Waiting rows={4} />}
       {data && <Differences of={data} />}
-      <Same cli={`reconcile ${quote(account)}${flags({ "provider-csv": name, provider: providers, map: how.map.join(), delimiter: delimiter !== "comma" && delimiter, "date-format": dates, decimal: mark, "exchange-rate": rates, timezone: timezone !== "UTC" && timezone, alias: aliases, only, tolerance })}`}
+      <Same cli={`reconcile ${quote(account)}${flags({ "provider-csv": name, provider: providers, map: how.map.join(), "date-format": dates, decimal: mark, "exchange-rate": rates, timezone: timezone !== "UTC" && timezone, alias: aliases, only, tolerance })}`}
         call={{ method: "POST", path: `/v1/accounts/${account}/reconciliations`, body: { file: "…", ...how } }} />
     </>
   );
