@@ -489,7 +489,4 @@ func TestABackupTokenCanDoNothingElse(t *testing.T) {
 	if r := p.Call(p.Root, "POST", "/v1/tokens", `{"name":"x","role":"backup","account":"acme"}`); r.Field() != "account" {
 		t.Errorf("a backup token of one account: %d %s", r.Status, r.Body)
 	}
-	if fsm.Version2.Admits(fsm.PutToken{Token: fsm.Token{Role: fsm.RoleBackup}}) == nil {
-		t.Error("a cluster of version 2 takes a backup token")
-	}
 }

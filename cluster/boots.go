@@ -168,9 +168,6 @@ func (l *leadership) watchBoots() {
 // deathOf returns the command that declares a node dead. After an outage of the whole cluster, that is long after its last call.
 func (l *leadership) deathOf(num fsm.NodeNum) fsm.DeadNode {
 	death := fsm.DeadNode{Node: num}
-	if l.n.machine.Version() < fsm.Version9 {
-		return death
-	}
 	now := time.Now()
 	if heard := now.Add(-l.boots.silence(num, now)); heard.After(l.boots.since) {
 		death.HeardAt = l.n.cfg.Wall(heard)

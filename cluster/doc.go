@@ -64,6 +64,6 @@
 //	restore.go    a cluster from a backup                salvage*.go   a backup from the disks that are left
 //	checksum.go   replicas compared                      disk_speed.go  disks compared; a slow leader hands over
 //	clock.go      clocks compared; who may stamp an entry
-//	older_versions.go  releases that are too old for a rolling upgrade
+//	version_*.go       releases that are too old for a rolling upgrade
 //	late.go       parts that depend on each other in a circle
 package cluster

@@ -10,6 +10,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // leadership is this node's work during one term as leader. It has nothing that the next leader
@@ -119,9 +120,14 @@ func (l *leadership) run() {
 	l.n.wg.Go(l.watchBoots)
 	l.n.wg.Go(l.watchMembership)
 	l.n.wg.Go(l.watchOwnDisk)
-	l.n.wg.Go(l.watchDoubt)
 	l.n.wg.Go(l.watchChecksums)
 	l.n.wg.Go(l.watchVersion)
+	for !l.n.serves() {
+		if !pause.For(l.ctx, versionPoll) {
+			return
+		}
+	}
+	l.n.wg.Go(l.watchDoubt)
 	l.n.wg.Go(l.watchSealing)
 	l.n.wg.Go(l.watchRollCalls)
 	l.n.wg.Go(l.watchRecalls)
@@ -175,9 +181,6 @@ func (l *leadership) firstEntry() error {
 
 // proposeDuty commits a command of one of the leader's duties, as the node itself.
 func (l *leadership) proposeDuty(ctx context.Context, body fsm.Body) error {
-	if err := l.n.machine.Version().Admits(body); err != nil {
-		return err
-	}
 	_, err := l.commit(ctx, &fsm.Command{ID: newCommandID(), Actor: l.n.actor(), Body: body})
 	return err
 }

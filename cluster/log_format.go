@@ -60,7 +60,7 @@ func eachEntry(logs raft.LogStore, from uint64, f func(*raft.Log) (bool, error))
 
 // convertLegacyLog prepares a log that begins with entries of the first release. Those that m has
 // applied are replaced by a snapshot, so no other node has to apply a long history of them. The rest
-// are applied as that release did (fsm/store_legacy.go). After a crash it can be done again.
+// are applied as that release did (fsm/replay_first_release.go). After a crash it can be done again.
 func convertLegacyLog(logs raft.LogStore, snapshots *snapshotStore, m *fsm.Machine) error {
 	start, legacy, err := legacyStart(logs)
 	if err != nil || !legacy {

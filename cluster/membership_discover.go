@@ -40,7 +40,7 @@ type introduction struct {
 	Promised   string      `msgpack:"p,omitempty"` // from a fresh node: see identityFields
 	Leader     string      `msgpack:"l,omitempty"`
 	LeaderAddr string      `msgpack:"d,omitempty"`
-	Version    fsm.Version `msgpack:"v,omitempty"` // the highest that its program has; 0: Version1
+	Version    fsm.Version `msgpack:"v,omitempty"` // the highest that its program has; 0: that of release 0.2.0
 	Wall       int64       `msgpack:"w,omitempty"` // its clock, in Unix milliseconds; 0: an older program
 	WrongClock bool        `msgpack:"x,omitempty"`
 	Number     fsm.NodeNum `msgpack:"u,omitempty"` // as in peer.Hello

@@ -109,7 +109,7 @@ func (n *Node) joinRequested(ctx context.Context, from peer.Caller, r *joinReque
 	if err := checkVersion(from.Name, r.Version, n.machine.Version()); err != nil {
 		return nil, fmt.Errorf("%w: %w", peer.ErrRefused, err)
 	}
-	if max(fsm.Version1, r.Version) < n.oldestPeer() {
+	if r.Version < n.oldestPeer() {
 		return nil, fmt.Errorf("%w: %w", peer.ErrRefused, rollingUpgradeError(from.Name))
 	}
 	if err := l.checkHistory(ctx, from.Name, r.Boots); err != nil {
@@ -157,7 +157,7 @@ func joinable(t *nodeTable, m *fsm.Node, name string, r *joinRequest) error {
 		return fmt.Errorf("the data directory of %q belongs to cluster %s, this is %s: point --join at its own cluster, or start with an empty --data-dir", name, r.Cluster, t.settings.ClusterID)
 	case m == nil && !r.Fresh && t.wasRemoved(name):
 		return fmt.Errorf("node %q was removed from the cluster: to join again, start it with an empty --data-dir", name)
-	case m != nil && !r.Fresh && t.reused(m) && r.Number < m.Num && (r.Number != 0 || t.tellsNumbers()):
+	case m != nil && !r.Fresh && t.reused(m) && r.Number < m.Num:
 		return fmt.Errorf("node %q was removed from the cluster, and a new node has taken its name: to join again, start it with an empty --data-dir and another --node-id", name)
 	case m == nil && !r.Fresh:
 		return fmt.Errorf("node %q has raft state, but was never in this cluster: start it with an empty --data-dir", name)

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/cluster/peer"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 const (
@@ -148,7 +149,8 @@ func (l *leadership) remove(ctx context.Context, r *removeRequest) error {
 // membership lock.
 func (l *leadership) takeOut(ctx context.Context, r *removeRequest) error {
 	name, command := r.Name, fsm.RemoveNode{Name: r.Name}
-	if l.n.machine.Version() >= fsm.Version8 {
+	version := l.n.machine.Version() // also a cluster that is too old to serve must be able to remove a lost node
+	if !version.Old(replay.RemovalsAreAtOnce) {
 		command.ReplacedBy = r.replacedBy
 	}
 	m := l.n.nodes.Load().named(name)
@@ -163,13 +165,13 @@ func (l *leadership) takeOut(ctx context.Context, r *removeRequest) error {
 		if err != nil {
 			return err
 		}
-		if l.n.machine.Version() >= fsm.Version6 {
+		if !version.Old(replay.RemovalsNameNoLostSegments) {
 			command.SegmentsLost = lost
 		}
 		if err := l.n.change(func() raft.IndexFuture { return l.n.raft.DemoteVoter(raft.ServerID(name), 0, enqueueTimeout) }); err != nil {
 			return err
 		}
-		command.OnceStopped = l.n.machine.Version() >= fsm.Version8 && isRunning(m)
+		command.OnceStopped = !version.Old(replay.RemovalsAreAtOnce) && isRunning(m)
 	}
 	return l.commitRemoval(ctx, r.Actor, command)
 }

@@ -131,7 +131,7 @@ func (l *leadership) nextReplacement() (lost, successor string) {
 	if len(candidates) == 0 {
 		return "", ""
 	}
-	if dead > 1 && t.settings.ClusterVersion() < fsm.Version8 { // the state cannot say yet that a node has replaced one
+	if dead > 1 && !l.n.serves() { // no node boots yet, so running ones count as dead too
 		return "", ""
 	}
 	for _, m := range candidates {
@@ -159,7 +159,7 @@ func (l *leadership) nextReplacement() (lost, successor string) {
 
 // freeLeases frees what removed nodes have leased, once the time for that has come.
 func (l *leadership) freeLeases(ctx context.Context) {
-	if !l.replaces() || l.n.machine.Version() < fsm.Version8 {
+	if !l.replaces() || !l.n.serves() {
 		return
 	}
 	t, now := l.n.nodes.Load(), l.n.cfg.Wall(time.Now())

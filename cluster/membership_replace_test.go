@@ -287,7 +287,7 @@ func TestANewNodeMayHaveTheLostOnesAddress(t *testing.T) {
 func TestANodeThatIsLostDuringAnUpgradeIsReplaced(t *testing.T) {
 	inBubble(t, 3, func(r *rig) {
 		old := r.peers["n3"]
-		old.config.Tuning.Version = fsm.Version7
+		old.config.Tuning.Version = fsm.OldestServingVersion
 		r.startReplacing()
 		old.crash()
 		r.startNew("n4")

@@ -25,7 +25,7 @@ import (
 // Invariant 2: the removed node, which may still run, never counts in a configuration that means the new
 // one. Nodes tell their numbers when they connect. Every voter has made the new number durable before the new
 // node gets a vote, and keeps no raft connection to a lower one. Raft counts only answers, which come over the
-// connections that the counting node has dialed. Programs tell their numbers from cluster version 5 on.
+// connections that the counting node has dialed.
 
 // logPosition names an entry of raft's log.
 type logPosition struct {
@@ -162,9 +162,6 @@ func (n *Node) removedIn(t *nodeTable) bool {
 // recordNumbers makes this node's number durable, and those of the nodes with reused names. It ends raft's
 // connections to the nodes that they have replaced.
 func (n *Node) recordNumbers(t *nodeTable) error {
-	if !t.tellsNumbers() {
-		return nil
-	}
 	err := n.identity.update(func(v *identityFields) {
 		if v.Number == 0 {
 			v.Number = t.num(n.cfg.Name)
@@ -195,7 +192,7 @@ func (n *Node) checkCurrent(name string, number fsm.NodeNum) error {
 // recorded its number.
 func (l *leadership) knownToVoters(name string) bool {
 	t := l.n.nodes.Load()
-	if m := t.named(name); m == nil || !t.tellsNumbers() || !t.reused(m) {
+	if m := t.named(name); m == nil || !t.reused(m) {
 		return true
 	}
 	for _, s := range l.n.configuration().Servers {

@@ -184,6 +184,7 @@ func (s *Salvaged) replay(m *fsm.Machine, disks []*Disk, before uint64, drop fun
 func applyNext(m *fsm.Machine, name string, body fsm.Body) error {
 	data, err := fsm.Encode(&fsm.Command{
 		ID: newCommandID(), At: time.Now().UnixMilli(), Actor: fsm.Actor{Type: "node", ID: name, Name: name}, Body: body,
+		Version: m.Version(),
 	})
 	if err != nil {
 		return err

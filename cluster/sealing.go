@@ -81,9 +81,6 @@ func (l *leadership) watchSealing() {
 		case <-l.ctx.Done():
 			return
 		}
-		if l.n.machine.Version() < fsm.Version5 {
-			continue
-		}
 		failures := s.round()
 		if l.ctx.Err() != nil {
 			return

@@ -32,7 +32,7 @@ const (
 // Nodes introduce themselves to each other at every start.
 type versions struct{ m sync.Map }
 
-func (v *versions) record(i *introduction) { v.m.Store(i.Name, max(fsm.Version1, i.Version)) }
+func (v *versions) record(i *introduction) { v.m.Store(i.Name, i.Version) }
 
 // of returns the version of a node, or 0 if it is unknown.
 func (v *versions) of(name string) fsm.Version {
@@ -62,7 +62,7 @@ func (n *Node) commonVersion(ctx context.Context, names []string, again bool) fs
 		wg.Go(func() {
 			has[k] = 0
 			if i, err := n.probe(ctx, n.target(name)); err == nil {
-				has[k] = max(fsm.Version1, i.Version)
+				has[k] = i.Version
 			}
 		})
 	}
@@ -139,7 +139,7 @@ func (l *leadership) upgrade() {
 
 // checkVersion returns why a node whose program has a version cannot be in the cluster, or nil.
 func checkVersion(name string, has, cluster fsm.Version) error {
-	if has = max(fsm.Version1, has); has < cluster {
+	if has < cluster {
 		return fmt.Errorf("node %q runs a program with cluster version %d, and the cluster is at version %d: start the version of Bursar that the other nodes run", name, has, cluster)
 	}
 	return nil

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -14,7 +13,7 @@ import (
 var newForm = fsm.ModuleCommand{Since: fsm.LatestVersion}
 
 // startOld forms the cluster with the oldest programs from which a rolling upgrade is possible.
-func (r *rig) startOld() { r.startAt(enforcer.OldestServingVersion) }
+func (r *rig) startOld() { r.startAt(fsm.OldestServingVersion) }
 
 // upgrade restarts the node with the latest program.
 func (p *machine) upgrade() {
@@ -35,7 +34,7 @@ func (r *rig) staysAt(want fsm.Version, names ...string) {
 }
 
 func TestANewClusterBeginsAtTheVersionOfItsOldestProgram(t *testing.T) {
-	for _, oldest := range []fsm.Version{enforcer.OldestServingVersion, fsm.LatestVersion} {
+	for _, oldest := range []fsm.Version{fsm.OldestServingVersion, fsm.LatestVersion} {
 		inBubble(t, 3, func(r *rig) {
 			r.peers["n3"].config.Tuning.Version = oldest
 			r.startAll()
@@ -53,7 +52,7 @@ func TestTheVersionRisesOnlyWhenEveryNodeHasIt(t *testing.T) {
 		r.peers["n1"].upgrade()
 		r.settle(3)
 		r.peers["n2"].upgrade()
-		r.staysAt(enforcer.OldestServingVersion, r.names()...)
+		r.staysAt(fsm.OldestServingVersion, r.names()...)
 		if _, err := r.peers["n1"].node.Propose(r.within(5*time.Second), tester, newForm); !errors.Is(err, fsm.ErrConflict) {
 			t.Errorf("a command of the new version: %v, want a conflict", err)
 		}
@@ -61,7 +60,7 @@ func TestTheVersionRisesOnlyWhenEveryNodeHasIt(t *testing.T) {
 		for _, name := range []string{"n1", "n2"} {
 			r.peers[name].upgrade() // they forget what it has said
 		}
-		r.staysAt(enforcer.OldestServingVersion, "n1", "n2")
+		r.staysAt(fsm.OldestServingVersion, "n1", "n2")
 		r.peers["n3"].config.Tuning.Version = 0
 		r.peers["n3"].start()
 		r.staysAt(fsm.LatestVersion, r.names()...)
@@ -112,7 +111,7 @@ func TestAProgramOlderThanTheClusterCannotJoin(t *testing.T) {
 	inBubble(t, 3, func(r *rig) {
 		r.startAll()
 		p := r.add("n4", 3, []string{"n1:7000"})
-		p.config.Tuning.Version = enforcer.OldestServingVersion
+		p.config.Tuning.Version = fsm.OldestServingVersion
 		p.start()
 		r.eventually(10*time.Second, "the old program is refused", func() bool { return p.node.Err() != nil })
 		if err := p.node.Err(); !strings.Contains(err.Error(), "start the version of Bursar that the other nodes run") {
@@ -146,7 +145,7 @@ func (r *rig) startAt(version fsm.Version) {
 }
 
 func TestARollingUpgradeFromATooOldReleaseIsRefusedAndAStopOfAllNodesWorks(t *testing.T) {
-	for _, old := range []fsm.Version{fsm.Version1, enforcer.OldestServingVersion - 1} {
+	for _, old := range []fsm.Version{fsm.Version1, fsm.OldestServingVersion - 1} {
 		inBubble(t, 3, func(r *rig) {
 			r.startAt(old)
 			p := r.peers["n1"]
@@ -164,4 +163,64 @@ func TestARollingUpgradeFromATooOldReleaseIsRefusedAndAStopOfAllNodesWorks(t *te
 			r.sameState()
 		})
 	}
+}
+
+func TestANodeAsksItsPeersBeforeItMarksItsDirectory(t *testing.T) {
+	for version, wantRefusal := range map[fsm.Version]bool{fsm.Version1: true, fsm.OldestServingVersion - 1: true, fsm.OldestServingVersion: false} {
+		inBubble(t, 3, func(r *rig) {
+			r.startAt(version)
+			p := r.peers["n1"]
+			upgraded := p.config
+			upgraded.Tuning.Version = fsm.LatestVersion
+			check := func() error { return CheckPeers(r.within(10*time.Second), upgraded, p.machine) }
+			stop := func(p *machine) { _ = p.node.Close(r.within(time.Minute)) } // its state stays open
+
+			stop(p)
+			if err := check(); (err != nil) != wantRefusal || wantRefusal && !strings.Contains(err.Error(), "with its old binary") {
+				t.Errorf("beside nodes of version %d: %v", version, err)
+			}
+			p.close()
+			p.start()
+			r.settle(3)
+			r.staysAt(version, r.names()...)
+
+			for _, p := range r.peers {
+				stop(p)
+			}
+			if err := check(); err != nil {
+				t.Errorf("version %d, once all nodes have stopped: %v", version, err)
+			}
+		})
+	}
+}
+
+func TestAClusterBelowTheFloorOnlyChangesItsMembership(t *testing.T) {
+	const old = fsm.OldestServingVersion - 1
+	inBubble(t, 3, func(r *rig) {
+		r.startAt(old)
+		for _, p := range r.peers {
+			p.close()
+		}
+		for _, name := range []string{"n1", "n2"} {
+			r.peers[name].config.Tuning.Version = fsm.LatestVersion
+			r.peers[name].start()
+		}
+		r.staysAt(old, "n1", "n2")
+		write := func(name string) error {
+			_, err := r.peers[name].node.Propose(r.within(30*time.Second), tester, fsm.PutAccount{ID: "acme", Name: "Acme"})
+			return err
+		}
+		for _, name := range []string{"n1", "n2"} {
+			if err := write(name); !errors.Is(err, fsm.ErrConflict) || !strings.Contains(err.Error(), "bursar cluster remove") {
+				t.Errorf("a write at %s: %v, want a conflict with the way forward", name, err)
+			}
+		}
+		if err := r.peers["n1"].node.Remove(r.within(30*time.Second), tester, "n3"); err != nil {
+			t.Fatal(err)
+		}
+		r.staysAt(fsm.LatestVersion, "n1", "n2")
+		if err := write("n2"); err != nil {
+			t.Errorf("a write after the upgrade: %v", err)
+		}
+	})
 }

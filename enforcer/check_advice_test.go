@@ -12,7 +12,7 @@ import (
 
 func TestOnlyABudgetForSomeModelsNamesAFallback(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, OldestServingVersion)
+	n := pricedNode(t, fsm.OldestServingVersion)
 	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
 		ID: "asg_large", Entity: "team", Capability: fsm.CapInputTokens, Models: fsm.Models{"large", "medium"}, Limit: 5,
 		Cadence: fsm.Cadence{Every: fsm.EveryDay}, Enforcement: fsm.Hard, Mode: fsm.Cap,

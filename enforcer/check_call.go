@@ -195,7 +195,7 @@ type Decision struct {
 
 	Padded bool `msgpack:"-"` // of an allowed check: its budgets have reserved its output limit
 
-	Headroom int64 `msgpack:",omitempty"` // of an allowed call with OnExpiry, from Version8 on; see check_headroom.go
+	Headroom int64 `msgpack:",omitempty"` // of an allowed call with OnExpiry; see check_headroom.go
 
 	// What policies want of a gateway where a price is missing.
 	AllowUnpriced       bool `msgpack:",omitempty"`

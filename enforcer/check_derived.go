@@ -172,7 +172,7 @@ func (e *Enforcer) deriveEvent(ev *fsm.Event, sc *scratch) error {
 
 // followsEstimates reports whether a call's estimate decides any amount.
 func (e *Enforcer) followsEstimates() bool {
-	return e.roster.Load().estimates && len(e.derivations()) > 0
+	return len(e.derivations()) > 0
 }
 
 // noteDerived tells the caller which capabilities follow cost and have a budget for the call. It adds those that an allowed

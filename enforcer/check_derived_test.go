@@ -97,7 +97,7 @@ func TestSmallStepsHoldTheCreditsOfOneLargeOne(t *testing.T) {
 
 func TestCreditsOfSomeModels(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, OldestServingVersion)
+	n := pricedNode(t, fsm.OldestServingVersion)
 	n.sellAt(1)
 	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
 		ID: "asg_large", Entity: "team", Capability: "credits", Limit: 500, Models: fsm.Models{"large"},

@@ -64,7 +64,7 @@ func (e *Enforcer) noteHeadroom(c *Call, sc *scratch) {
 	if len(c.OnExpiry) > 0 && hadHeadroom {
 		c.headroom = sc.headroom(e.now())
 	}
-	c.gathers = c.headroom > 0 && e.roster.Load().gathers
+	c.gathers = c.headroom > 0
 	if c.growth != nil && !c.gathers {
 		c.growth.rec.Caller[callerTierAt] &^= callerGathers
 	}

@@ -163,7 +163,7 @@ func (e *Enforcer) reportOldSecrets(ctx context.Context) {
 			return
 		case g := <-e.oldSecrets:
 			note := access.NoteOldSecret{Account: g.key.Account, ID: g.key.ID}
-			if e.m.Version() >= note.Needs() && e.Propose(ctx, access.Body(note)) != nil {
+			if e.Propose(ctx, access.Body(note)) != nil {
 				g.oldUseNotedAt.Store(0)
 			}
 		}

@@ -43,7 +43,7 @@ func (c *Call) EstimatesOutput() bool {
 // padOutput has a check that was matched at its estimate ask the budgets for its output limit, unless those are far.
 // A strict policy and full reservations have rules of their own. Errors: ErrUnavailable, *RequestError.
 func (e *Enforcer) padOutput(c *Call, d *Decision, sc *scratch, now int64) error {
-	if c.OutputLimit == 0 || c.ReserveTTL == 0 || d.Strict || d.FullHold || !e.roster.Load().pads {
+	if c.OutputLimit == 0 || c.ReserveTTL == 0 || d.Strict || d.FullHold {
 		return nil
 	}
 	estimate, _ := givenOf(c.Usage, fsm.CapOutputTokens)

@@ -1,7 +1,6 @@
 package enforcer
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -48,19 +47,17 @@ func TestBudgetsHoldTheOutputLimitAndExpiryChargesTheEstimate(t *testing.T) {
 func TestAnOutputLimitIsReservedOnlyWhereItIsNeeded(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		version fsm.Version
-		usd     int64
-		policy  access.Policy
-		want    []bool // for each of several calls
+		usd    int64
+		policy access.Policy
+		want   []bool // for each of several calls
 	}{
 		"near":             {usd: 100_000, want: []bool{true}},
 		"far":              {usd: 3_000_000, want: slices.Repeat([]bool{false}, 20)},
 		"far until a rush": {usd: 3_000_000, want: append(slices.Repeat([]bool{false}, 29), true)},
 		"strict":           {usd: 100_000, policy: access.Policy{ID: "p", Strict: true}, want: []bool{false}},
 		"full":             {usd: 100_000, policy: access.Policy{ID: "p", FullHold: true}, want: []bool{false}},
-		"before upgrade":   {version: fsm.Version10, usd: 100_000, want: []bool{false}},
 	} {
-		n := newSoloNodeAt(t, cmp.Or(c.version, fsm.LatestVersion))
+		n := newSoloNodeAt(t, fsm.LatestVersion)
 		n.commit(prices(t, lineup, 0))
 		n.assign("team", fsm.CapUSD, c.usd, fsm.EveryMonth, fsm.Hard)
 		n.assign("team", fsm.CapTokens, 1_000_000_000, fsm.EveryMonth, fsm.Hard) // its 100 requests are near, but no output uses them up
@@ -108,19 +105,21 @@ func TestPaddingAllocatesNothing(t *testing.T) {
 	}
 }
 
-func TestCachedAudioHasItsPriceFromVersion11AndEarlierLinesVerify(t *testing.T) {
+func TestCachedAudioHasItsPriceAndLinesOfTheFormerRuleVerify(t *testing.T) {
 	t.Parallel()
-	n := newSoloNodeAt(t, fsm.Version10)
+	n := newSoloNodeAt(t, fsm.LatestVersion)
 	n.commit(prices(t, `{"m": {"input_cost_per_token": 1e-08, "cache_read_input_token_cost": 1e-09}}`, 0))
 	const cached = `"model":"m","usage":{"input_tokens":100,"cached_tokens":100,"input_audio_tokens":100,"cached_audio_tokens":100}`
-	before := usd(n.record("before", cached))
-	n.commit(fsm.Upgrade{To: fsm.Version11})
-	n.await("the upgrade", func() bool { return !n.e.roster.Load().formerPrices })
-	if after := usd(n.record("after", cached)); before != 1000 || after != 100 {
-		t.Errorf("cached audio costs %d before the upgrade and %d after it", before, after)
+	today := n.record("today", cached)
+	if got := usd(today); got != 100 {
+		t.Errorf("cached audio costs %d", got)
 	}
+	former := today.Event
+	former.ID, former.Usage = "former", slices.Clone(former.Usage)
+	former.Usage[slices.IndexFunc(former.Usage, func(q fsm.Quantity) bool { return q.Capability == fsm.CapUSD })].Amount = 1000
+	n.commit(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: n.e.boot.Load(), Events: []fsm.Event{former}}}})
 	n.verified()
-	if r, err := n.m.Reprice("acme", "before", 0); err != nil || r.To != 100 {
+	if r, err := n.m.Reprice("acme", "former", 0); err != nil || r.From != 1000 || r.To != 100 {
 		t.Errorf("repricing the earlier line: %+v, %v", r, err)
 	}
 }

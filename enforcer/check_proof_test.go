@@ -10,7 +10,7 @@ import (
 func testSlot(b fsm.Budget) *slot {
 	b.Leased = true
 	s := newSlot(fsm.BudgetKey{Assignment: 1}, fsm.Forever, "acme")
-	s.Open(1, b, 1, &fsm.Roster{Shares: 5, Live: []fsm.NodeNum{1, 2, 3}, Dead: []fsm.NodeNum{4}, Rows: true})
+	s.Open(1, b, 1, &fsm.Roster{Shares: 5, Live: []fsm.NodeNum{1, 2, 3}, Dead: []fsm.NodeNum{4}, Version: uint8(fsm.Version4)})
 	return s
 }
 

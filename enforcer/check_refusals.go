@@ -440,10 +440,7 @@ func (e *Enforcer) reportFirstRefusals(ctx context.Context) {
 				return
 			}
 			note, news := x.NoteRefusal, false
-			e.m.View(func(v *fsm.View) {
-				note.Early = note.Early && v.Version() >= fsm.Version12
-				news = v.RefusalIsNews(note)
-			})
+			e.m.View(func(v *fsm.View) { news = v.RefusalIsNews(note) })
 			if !news {
 				continue
 			}

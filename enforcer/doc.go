@@ -52,5 +52,5 @@
 //	  lease_applied.go                    what the log has done, and how the accounts follow
 //	peer.go           the requests between nodes
 //	node_*.go         a node's life from boot to drain, and what a server reads of it
-//	older_versions.go what differs below the latest cluster version, and the lowest at which a node decides calls
+//	node_upgrade.go   the lowest cluster version at which a node decides calls
 package enforcer

@@ -146,7 +146,7 @@ func (e *Enforcer) mayIngest() error {
 	if e.closed.Load() {
 		return errDraining
 	}
-	if e.roster.Load().tooOld {
+	if e.isTooOld() {
 		return errClusterTooOld
 	}
 	return e.ship.health()

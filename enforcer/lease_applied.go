@@ -463,7 +463,9 @@ func (e *Enforcer) readNodes() {
 			staleness = time.Duration(set.MaxStalenessMS) * time.Millisecond
 		}
 		r.Roster = v.Roster()
-		r.features = featuresOf(v)
+		if settings, isInitialized := v.Settings(); isInitialized {
+			r.version = settings.ClusterVersion()
+		}
 		for _, n := range v.Nodes() {
 			if n.RemovedAt == 0 {
 				r.members++
@@ -473,7 +475,7 @@ func (e *Enforcer) readNodes() {
 			}
 			isLeavingPeer := n.Leaving && n.Num != e.c.Node
 			isAway := n.Drained || isLeavingPeer
-			if isAway && n.RemovedAt == 0 && r.listsStopping {
+			if isAway && n.RemovedAt == 0 {
 				r.stopping = append(r.stopping, n.Num)
 			}
 		}

@@ -11,13 +11,13 @@ import (
 )
 
 // Leave gives the leases back while calls are still running, so that little is in doubt if the machine goes before they have
-// ended (rule N18). From then on every reservation is a row. Without a leader, or before Version8, it leaves all to Drain.
+// ended (rule N18). From then on every reservation is a row. Without a leader, it leaves all to Drain.
 //
 // The invariant: from keep until the entry is applied, nothing takes from a lease and nothing is released of one. Otherwise
 // the entry would give back what is in use. So a later try proposes the same entry: releases go on once the first is applied.
 func (e *Enforcer) Leave(ctx context.Context) error {
 	isAlone := e.roster.Load().members == 1 // no other node could use them
-	if isAlone || e.Ready() != nil || !e.hasLeaderContact() || e.m.Version() < fsm.Version8 {
+	if isAlone || e.Ready() != nil || !e.hasLeaderContact() {
 		return nil
 	}
 	e.leaving.Store(true)

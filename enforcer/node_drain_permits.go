@@ -23,9 +23,6 @@ const maxDrainPermits = 20_000
 
 // listPermits adds the permits of this node's reservations to its last entry. The node admits nothing any more.
 func (e *Enforcer) listPermits(c *fsm.DrainNode) {
-	if e.m.Version() < fsm.Version11 {
-		return
-	}
 	var rows []fsm.RowPermits
 	areAllRows, now := true, e.now()
 	e.table.each(func(_ *tableShard, r *reservation) {

@@ -10,7 +10,7 @@ import (
 )
 
 func TestANodeServesNothingUntilTheClusterVersionIsRaised(t *testing.T) {
-	for version := fsm.Version1; version < OldestServingVersion; version++ {
+	for version := fsm.Version1; version < fsm.OldestServingVersion; version++ {
 		inSim(t, func(t *testing.T) {
 			s := startSimAt(t, 3, 1, version)
 			defer s.close()
@@ -35,7 +35,7 @@ func TestANodeServesNothingUntilTheClusterVersionIsRaised(t *testing.T) {
 // atEachOlderVersion runs f on a cluster at each version that a rolling upgrade may begin at, with a hard budget of 100.
 func atEachOlderVersion(t *testing.T, f func(t *testing.T, s *sim, num uint64)) {
 	t.Helper()
-	for version := OldestServingVersion; version < fsm.LatestVersion; version++ {
+	for version := fsm.OldestServingVersion; version < fsm.LatestVersion; version++ {
 		t.Run(fmt.Sprint("version ", version), func(t *testing.T) {
 			inSim(t, func(t *testing.T) {
 				s := newSimAt(t, 3, 1, version)

@@ -54,7 +54,7 @@ func TestOnlyAnEventThatAQuorumAcknowledgesSkipsTheOutbox(t *testing.T) {
 		version fsm.Version
 		quorum  bool
 		writes  uint64
-	}{{OldestServingVersion, true, 0}, {OldestServingVersion, false, 1}} {
+	}{{fsm.OldestServingVersion, true, 0}, {fsm.OldestServingVersion, false, 1}} {
 		inSim(t, func(t *testing.T) {
 			s := newSimAt(t, 3, 1, c.version)
 			defer s.close()

@@ -86,7 +86,7 @@ type ReconcileReply struct {
 // Method identifies a request between enforcers. The numbers are part of the peer protocol.
 type Method uint8
 
-// The methods, with request, reply, and the node that is asked. Programs before Version4 used the numbers
+// The methods, with request, reply, and the node that is asked. Earlier releases used the numbers
 // that are missing.
 const (
 	MethodExtend    Method = 3  // ExtendRequest → ExtendReply, to the reservation's origin

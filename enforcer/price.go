@@ -118,7 +118,7 @@ func (e *Enforcer) Cost(ev fsm.Event) (*int64, error) {
 
 func (e *Enforcer) pricer(p *pricing) fsm.Pricer {
 	return fsm.Pricer{
-		Book: p.book, Version: p.Version, Revision: p.Revision, Former: e.roster.Load().formerPrices,
+		Book: p.book, Version: p.Version, Revision: p.Revision,
 		Decimals: func(id string) uint8 { return e.decimals([]byte(id)) },
 	}
 }

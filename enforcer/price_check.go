@@ -116,7 +116,7 @@ func (e *Enforcer) partCost(book *price.Book, p *CallPart) (price.Cost, error) {
 	c := &p.Conditions
 	call := price.Call[[]byte]{
 		Model: p.Model, PriceAs: c.PriceAs, Tier: p.Tier, Speed: c.Speed, Region: c.Region, Size: c.Size, Quality: c.Quality, Factor: c.Factor,
-		At: p.admitted, Former: e.roster.Load().formerPrices,
+		At: p.admitted,
 	}
 	if call.At == 0 {
 		call.At = e.now()

@@ -87,12 +87,6 @@ func TestARateLimitDoesNotHideTheBudgetsOfTheCallThatHasUsedItUp(t *testing.T) {
 	}
 }
 
-func TestRefusingUnpricedModelsNeedsVersion5(t *testing.T) {
-	if got := (access.PutPolicy{Policy: access.Policy{RefuseUnpriced: true, ForbidChildKeys: true}}).Needs(); got != fsm.Version5 {
-		t.Errorf("it needs version %d", got)
-	}
-}
-
 func TestAStandInLendsItsPriceAndNothingElse(t *testing.T) {
 	const call = `"model":"new","price_as":["~>cloud/own"],` + tenAndOne
 	for want, policies := range map[string][]access.Policy{

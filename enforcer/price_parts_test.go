@@ -63,7 +63,7 @@ func (n *soloNode) verified() {
 
 func TestEventsArePricedByTheirPartsAndConditions(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, OldestServingVersion)
+	n := pricedNode(t, fsm.OldestServingVersion)
 	type want struct {
 		USD                          int64
 		Model, Requested, PriceModel string
@@ -123,7 +123,7 @@ func TestEventsArePricedByTheirPartsAndConditions(t *testing.T) {
 
 func TestAFeeWithoutAPriceIsUncertainButNotUnpriced(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, OldestServingVersion)
+	n := pricedNode(t, fsm.OldestServingVersion)
 	for i, tc := range []struct {
 		more                string
 		uncertain, unpriced bool
@@ -143,7 +143,7 @@ func TestAFeeWithoutAPriceIsUncertainButNotUnpriced(t *testing.T) {
 
 func TestEveryFieldOfABillTellsEventsApart(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, OldestServingVersion)
+	n := pricedNode(t, fsm.OldestServingVersion)
 	const base = `"model":"small","usage":{"usd":1}`
 	for i, more := range []string{
 		`"member":null`, `"price_as":["x"]`, `"served_model":"x"`, `"speed":"x"`, `"region":"x"`, `"size":"x"`, `"quality":"x"`, `"price_factor":"2"`,
@@ -166,7 +166,7 @@ func TestEveryFieldOfABillTellsEventsApart(t *testing.T) {
 
 func TestWrongBillsRejectTheirEventByName(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, OldestServingVersion)
+	n := pricedNode(t, fsm.OldestServingVersion)
 	many := func(item string, count int) string { return strings.TrimSuffix(strings.Repeat(item+",", count), ",") }
 	const most = `{"model":"m","usage":{"input_tokens":1000000000000000000}}`
 	for more, want := range map[string]string{
@@ -196,7 +196,7 @@ func TestWrongBillsRejectTheirEventByName(t *testing.T) {
 
 func TestAReservationCoversTheDearestModelAndThePartsOnTop(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, OldestServingVersion)
+	n := pricedNode(t, fsm.OldestServingVersion)
 	a := n.checkOf(`"model":"small",` + tenAndOne + `,"alternatives":[{"model":"large"},{"model":"small-2026-01-02"}],` + advisor +
 		`,"reserve_ttl_ms":60000,"on_expiry":{"event_id":"lost"}`)
 	if got := n.heldUSD(); got != 120+90 || a.json["remaining"].(map[string]any)["tokens"] != 1_000_000.0-18 {
@@ -228,7 +228,7 @@ func (n *soloNode) expire(text, event string) fsm.Line {
 
 func TestAGrowthCostsWhatItAddsToTheCall(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, OldestServingVersion)
+	n := pricedNode(t, fsm.OldestServingVersion)
 	id := n.checkOf(`"model":"small","usage":{"input_tokens":2000},"reserve_ttl_ms":60000`).json["reservation"].(string)
 	for _, step := range []struct {
 		name, more, code string
@@ -251,7 +251,7 @@ func TestAGrowthCostsWhatItAddsToTheCall(t *testing.T) {
 
 func TestPoliciesJudgeEveryModelOfACall(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, OldestServingVersion)
+	n := pricedNode(t, fsm.OldestServingVersion)
 	n.policies(map[string][]string{"cheap": {"alice"}, "gateway": {"team"}, "trial": {"acme"}},
 		blocks("cheap", "large"), access.Policy{ID: "gateway", AllowUnpriced: true, Models: access.Lists{Allow: []string{"small*"}}},
 		access.Policy{ID: "trial", Observe: true, RefuseUnpricedTools: true})
@@ -275,7 +275,7 @@ func TestPoliciesJudgeEveryModelOfACall(t *testing.T) {
 
 func TestAQuoteSaysWhatHasNoPrice(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, OldestServingVersion)
+	n := pricedNode(t, fsm.OldestServingVersion)
 	for more, want := range map[string]string{
 		`"price_as":["cloud/own"],` + advisor:                       "1290 true cloud/own <nil> <nil> <nil>",
 		`"service_tier":"ultrafast"`:                                "12 false small service_tier small ultrafast",
@@ -292,7 +292,7 @@ func TestAQuoteSaysWhatHasNoPrice(t *testing.T) {
 }
 
 func TestACheckWithPartsDoesNotAllocate(t *testing.T) {
-	n := pricedNode(t, OldestServingVersion)
+	n := pricedNode(t, fsm.OldestServingVersion)
 	n.policies(map[string][]string{"cheap": {"alice"}}, blocks("cheap", "huge"))
 	ctx := n.request(`{"account":"acme","entities":["alice"],"model":"small","price_as":["a/small","b/small"],"speed":"fast","region":"us",
 		"size":"1024x1024","quality":"hd","price_factor":"0.85","alternatives":[{"model":"large","service_tier":"flex"}],` + tenAndOne + "," + advisor + "}")
@@ -310,7 +310,7 @@ func TestACheckWithPartsDoesNotAllocate(t *testing.T) {
 
 func TestAReservationCoversItsEventAtEitherVersion(t *testing.T) {
 	t.Parallel()
-	for version, want := range map[fsm.Version]int64{OldestServingVersion: 10, fsm.LatestVersion: 10} {
+	for version, want := range map[fsm.Version]int64{fsm.OldestServingVersion: 10, fsm.LatestVersion: 10} {
 		n := pricedNode(t, version)
 		n.commit(prices(t, `{"painter": {"output_cost_per_image": 1e-07, "output_cost_per_image_token": 1e-09}}`, 0))
 		const image = `"model":"painter","usage":{"output_images":1,"output_image_tokens":10}`
@@ -334,7 +334,7 @@ func TestOnlyARecordWithANewFormTakesTheNewVersion(t *testing.T) {
 
 func TestNoOtherPolicyLoosensAStrictOne(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, OldestServingVersion)
+	n := pricedNode(t, fsm.OldestServingVersion)
 	n.policies(map[string][]string{"lenient": {"alice"}, "capped": {"team"}},
 		access.Policy{ID: "lenient", AllowUnpriced: true}, access.Policy{ID: "capped", Strict: true})
 	a := n.checkOf(`"model":"small"`)
@@ -345,7 +345,7 @@ func TestNoOtherPolicyLoosensAStrictOne(t *testing.T) {
 
 func TestARefusalSaysThatAPolicyWantsFullHolds(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, OldestServingVersion)
+	n := pricedNode(t, fsm.OldestServingVersion)
 	n.policies(map[string][]string{"full": {"team"}}, access.Policy{ID: "full", FullHold: true})
 	if a := n.checkOf(`"usage":{"usd":10001}`); a.json["allowed"] != false || a.json["holds"] != "full" {
 		t.Error(a.text)

@@ -22,7 +22,7 @@ func (n *soloNode) cancellation(key, call, more string) bool {
 func TestNodesPassOnTheCancellationsOfCallsThatMayWait(t *testing.T) {
 	t.Parallel()
 	const cancel, ask = `"cancel":true`, `"age_ms":50000`
-	for _, version := range []fsm.Version{OldestServingVersion, fsm.LatestVersion} {
+	for _, version := range []fsm.Version{fsm.OldestServingVersion, fsm.LatestVersion} {
 		n := newSoloNodeAt(t, version)
 		for i, id := range []string{"key_waits", "key_other", "key_never"} {
 			n.commit(makeKey("acme", "team", id, byte(i+1)))

@@ -68,9 +68,6 @@ func (sc *scratch) record(e *Enforcer, c *Call, id hold.ID, ap *accountPlans, no
 func (sc *scratch) keepCaller(e *Enforcer, c *Call, at int64) {
 	was := c.chain
 	c.chain = sc.pinChain()
-	if !e.roster.Load().estimates { // an older program may come to read it
-		c.Estimate = nil
-	}
 	sc.caller, c.chain = appendCaller(sc.caller[:0], c, at), was
 }
 

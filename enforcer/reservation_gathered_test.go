@@ -1,7 +1,6 @@
 package enforcer
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -20,7 +19,6 @@ const asGatewaysCall = `,"reserve_ttl_ms":120000,"on_expiry":{"event_id":"e1"}`
 
 func TestARefusalWaitsOnlyForRowsWhoseSettlementsMayWait(t *testing.T) {
 	for name, c := range map[string]struct {
-		version         fsm.Version
 		reserves, grows int
 		restarts        bool
 		after           time.Duration
@@ -33,11 +31,10 @@ func TestARefusalWaitsOnlyForRowsWhoseSettlementsMayWait(t *testing.T) {
 		"near the limit":         {reserves: 101},
 		"near after growth":      {reserves: 50, grows: 200},
 		"too old":                {reserves: 50, after: 70 * time.Second, headroom: 20.0},
-		"an older cluster":       {version: fsm.Version7, reserves: 50},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inSim(t, func(t *testing.T) {
-				n := newSoloNodeAt(t, cmp.Or(c.version, fsm.LatestVersion))
+				n := newSoloNodeAt(t, fsm.LatestVersion)
 				granted := n.post("/v1/check", tokenCheck(c.reserves, asGatewaysCall)).json
 				time.Sleep(time.Second + c.after)
 				if c.grows > 0 {

@@ -8,7 +8,7 @@ import (
 )
 
 func TestARefusedStandingCheckLearnsHowMuchStands(t *testing.T) {
-	for _, version := range []fsm.Version{OldestServingVersion, fsm.LatestVersion} {
+	for _, version := range []fsm.Version{fsm.OldestServingVersion, fsm.LatestVersion} {
 		inSim(t, func(t *testing.T) {
 			n := newSoloNodeAt(t, version)
 			check := func(tokens int, standing bool) map[string]any {

@@ -15,13 +15,13 @@ type Account struct {
 	CreatedAt int64  `msgpack:"created_at"`         // Unix milliseconds, like every time in this package
 	UpdatedAt int64  `msgpack:"updated_at"`
 
-	Pseudonyms *Pseudonyms `msgpack:"pseudonyms,omitempty"` // nil: it has never had any; from Version6 on
+	Pseudonyms *Pseudonyms `msgpack:"pseudonyms,omitempty"` // nil: it has never had any
 
 	// AlignBudgets says that a new budget takes the account's time zone and counts its period so far, unless its write
-	// says otherwise. The control plane completes the write, so no command reads this. From Version8 on.
+	// says otherwise. The control plane completes the write, so no command reads this.
 	AlignBudgets bool `msgpack:"align_budgets,omitempty"`
 
-	// RefuseUnknownEntities has nodes refuse a check that names no existing entity. From Version11 on.
+	// RefuseUnknownEntities has nodes refuse a check that names no existing entity.
 	RefuseUnknownEntities bool `msgpack:"refuse_unknown_entities,omitempty"`
 }
 
@@ -42,20 +42,6 @@ func (t *txn) account(id string) (*tenant, *Error) {
 		return nil, notFound("%s", d.Gone())
 	}
 	return nil, notFound("no account is called %q; create it with PUT /v1/accounts/{account}", id)
-}
-
-// Needs implements Versioned.
-func (c PutAccount) Needs() Version {
-	if c.RefuseUnknownEntities != nil {
-		return Version11
-	}
-	if c.AlignBudgets != nil {
-		return Version8
-	}
-	if c.Pseudonymize != nil {
-		return Version6
-	}
-	return Version1
 }
 
 func (t *txn) applyPutAccount(c PutAccount) *Error {

@@ -73,15 +73,6 @@ func (DeleteAccount) kind() kind      { return kindDeleteAccount }
 func (UndeleteAccount) kind() kind    { return kindUndeleteAccount }
 func (MarkArchiveCleared) kind() kind { return kindMarkArchiveCleared }
 
-// Needs implements Versioned.
-func (DeleteAccount) Needs() Version { return Version6 }
-
-// Needs implements Versioned.
-func (UndeleteAccount) Needs() Version { return Version6 }
-
-// Needs implements Versioned.
-func (MarkArchiveCleared) Needs() Version { return Version6 }
-
 // DeletionJudge is a module that may forbid the deletion of an account.
 type DeletionJudge interface {
 	// RefusesDeletion returns why an account must stay, or nil.

@@ -27,9 +27,6 @@ type PurgeAccount struct {
 
 func (PurgeAccount) kind() kind { return kindPurgeAccount }
 
-// Needs implements Versioned.
-func (PurgeAccount) Needs() Version { return Version6 }
-
 // AccountPurger says how a module's rows are purged. Every module of the product is one.
 type AccountPurger interface {
 	// PurgeRules returns a rule for each kind of row, in the order in which they are followed.

@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // Role is what a token may do.
@@ -14,7 +16,7 @@ const (
 	RoleAdmin   Role = "admin"   // the control plane
 	RoleAuditor Role = "auditor" // reads of the control plane
 	RoleService Role = "service" // the data plane
-	RoleBackup  Role = "backup"  // taking backups, and nothing else; since Version3
+	RoleBackup  Role = "backup"  // taking backups, and nothing else
 )
 
 // Token is a stored access token. Of its secret, only a digest exists.
@@ -53,14 +55,6 @@ func (x *Txn) DeleteTokensOf(account, member string) {
 	}
 }
 
-// Needs implements Versioned.
-func (c PutToken) Needs() Version {
-	if c.Token.Role == RoleBackup {
-		return Version3
-	}
-	return Version1
-}
-
 func (t *txn) applyPutToken(c PutToken) *Error {
 	k := c.Token
 	if err := t.checkToken(&k); err != nil {
@@ -89,7 +83,7 @@ func (t *txn) checkToken(k *Token) *Error {
 	f.name("name", k.Name)
 	switch {
 	case k.Role == RoleRoot, k.Role == RoleAdmin, k.Role == RoleAuditor, k.Role == RoleService:
-	case k.Role == RoleBackup && t.s.version() >= Version3:
+	case k.Role == RoleBackup && !t.old(replay.NoBackupRole):
 		if k.Account != "" {
 			f.add("account", "does not go with the role backup, which copies all accounts; leave it out")
 		}

@@ -4,6 +4,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // An alert says that something happened that people may want to hear of. It is decided in the entry
@@ -21,40 +23,40 @@ const (
 	EventDenied        = "request.denied"
 	EventKeyCreated    = "key.created"
 	EventKeyRevoked    = "key.revoked"
-	EventKeyExposed    = "key.exposed" // from cluster version 3 on
+	EventKeyExposed    = "key.exposed"
 	EventMemberInvited = "member.invited"
 	EventMemberLocked  = "member.locked"
 	EventStatement     = "statement.finalized"
 	EventProvider      = "provider.failing"
-	EventBackupFailed  = "backup.failed" // since Version3
+	EventBackupFailed  = "backup.failed"
 
-	EventReconciliationDiffers = "reconciliation.differs" // since Version3
-	EventReconciliationFailed  = "reconciliation.failed"  // since Version3
+	EventReconciliationDiffers = "reconciliation.differs"
+	EventReconciliationFailed  = "reconciliation.failed"
 
-	EventKeyOwnerLeft = "key.owner_left" // since Version5
-	EventSpike        = "spend.spike"    // since Version5
+	EventKeyOwnerLeft = "key.owner_left"
+	EventSpike        = "spend.spike"
 
-	EventTrustUnsafe = "trust.unsafe" // since Version6
+	EventTrustUnsafe = "trust.unsafe"
 
-	EventCreditLow     = "credit.low"     // since Version6
-	EventCreditExpired = "credit.expired" // since Version6
+	EventCreditLow     = "credit.low"
+	EventCreditExpired = "credit.expired"
 
-	EventPriceMissing = "price.missing" // since Version7
-	EventPriceChanged = "price.changed" // since Version7
+	EventPriceMissing = "price.missing"
+	EventPriceChanged = "price.changed"
 
-	EventWeeklySummary = "summary.weekly" // since Version8
-	EventCacheFailing  = "cache.failing"  // since Version8
+	EventWeeklySummary = "summary.weekly"
+	EventCacheFailing  = "cache.failing"
 
-	EventCertificateExpiring = "certificate.expiring" // since Version9
-	EventTokenExpiring       = "token.expiring"       // since Version9
-	EventKeyExpiring         = "key.expiring"         // since Version9
+	EventCertificateExpiring = "certificate.expiring"
+	EventTokenExpiring       = "token.expiring"
+	EventKeyExpiring         = "key.expiring"
 
-	EventCapacityLow  = "capacity.low"  // since Version9
-	EventCapacityFull = "capacity.full" // since Version9
+	EventCapacityLow  = "capacity.low"
+	EventCapacityFull = "capacity.full"
 
-	EventNodeLost = "node.lost" // since Version9
+	EventNodeLost = "node.lost"
 
-	EventPeriodClosed = "credit.period_closed" // since Version9
+	EventPeriodClosed = "credit.period_closed"
 )
 
 // AlertEvents has every event that an alert can have.
@@ -129,7 +131,7 @@ type AlertListener interface {
 // alert stores an alert and tells the modules. It sets the number and the time.
 func (t *txn) alert(a *Alert) {
 	tn := t.s.liveAccount(a.Account)
-	if tn == nil || t.legacy {
+	if tn == nil || t.old(replay.NoAlerts) {
 		return
 	}
 	if a.Entity == "" {

@@ -1,13 +1,16 @@
 package fsm
 
-import "github.com/bursar-dev/bursar/fsm/credit"
+import (
+	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/replay"
+)
 
-// To a customer who may use overage, a plan's credits are a soft limit for each period. So from Version12 on the plan has the
+// To a customer who may use overage, a plan's credits are a soft limit for each period. So the plan has the
 // alerts of one: EventPace and EventSoftExceeded, each once in a period.
 
 // planStanding is Credits.PlanStanding for alerts.
 func (t *txn) planStanding(b *cachedBudget) (s credit.PlanStanding, isOpen bool) {
-	if t.s.version() < Version12 {
+	if t.old(replay.OverageRaisesNoAlerts) {
 		return s, false
 	}
 	return b.Credits.PlanStanding(b.Used)

@@ -196,7 +196,7 @@ type forfeitDocument struct {
 	Charge  bool   `json:"charge"`
 	Budgets int    `json:"budgets"`
 
-	// By capability, from Version8 on.
+	// By capability.
 	Charged map[string]int64 `json:"charged,omitempty"`
 	Freed   map[string]int64 `json:"freed,omitempty"`
 }

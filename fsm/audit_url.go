@@ -6,14 +6,14 @@ import (
 	"github.com/bursar-dev/bursar/internal/secreturl"
 )
 
-// SecretURL is a URL that may hold a token, as a field of an audit document of type map[string]any. From Version10 on,
-// the trail has only its mask.
+// SecretURL is a URL that may hold a token, as a field of an audit document of type map[string]any.
+// The trail has only its mask.
 type SecretURL struct {
 	URL    string
 	Sealed string // the whole URL in encrypted form, if URL is a mask already; it is only compared
 }
 
-// MarshalJSON writes the URL as entries before Version10 have it.
+// MarshalJSON writes the URL whole, for replay.AuditKeepsURLs.
 func (u SecretURL) MarshalJSON() ([]byte, error) { return json.Marshal(u.URL) }
 
 // maskURLs changes the documents of one entry in place. Two masks may look alike, so a new url adds the field url_changed.

@@ -83,7 +83,7 @@ type Assignment struct {
 	RestOf uint64 `msgpack:"rest_of,omitempty"`
 	// LowBalance is the balance of credits at which the alert credit.low is sent. 0 turns that alert off.
 	LowBalance int64 `msgpack:"low_balance,omitempty"`
-	// OfView is true if an embedded view wrote the assignment last. It is kept from Version9 on.
+	// OfView is true if an embedded view wrote the assignment last. It is zero in older records.
 	OfView bool `msgpack:"of_view,omitempty"`
 	// BirthFrom is the time after which each new period begins with a slice for every node, without a log entry. At
 	// first it is the time of creation. It moves forward when a change makes the assignment leased: from soft to hard,
@@ -94,7 +94,7 @@ type Assignment struct {
 	UpdatedAt int64 `msgpack:"updated_at"`
 
 	// BackfillWithin is the customer to whose ledger lines a default has restricted the backfill. If it is empty, all
-	// lines have counted. It is kept from Version12 on.
+	// lines have counted. It is zero in older records.
 	BackfillWithin string `msgpack:"backfill_within,omitempty"`
 }
 

@@ -106,11 +106,6 @@ func TestAGuaranteeNeedsHardLimits(t *testing.T) {
 	softPool := *pool
 	softPool.Guarantee, softPool.Enforcement = true, Soft
 	r.refused(CodeInvalid, PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: softPool}}})
-
-	pool.Guarantee = true
-	if put := (PutAssignments{Items: []AssignmentPut{{Assignment: *pool}}}); Version4.Admits(put) == nil || Version4.Admits(on) == nil {
-		t.Error("a cluster with old nodes takes a guarantee")
-	}
 }
 
 // Whatever changes, the rest has what the pool has beyond its allocations, now and in the next period.

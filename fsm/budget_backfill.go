@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -94,7 +95,7 @@ type BackfillSum struct {
 // fit, the entry reads all lines itself, unless some have left the store.
 func (p *assignmentPut) summedUse(targets map[string][]backfillTarget) (used map[int]int64, through uint64, stale *Error) {
 	storeHasAll := p.tn.mark.Evicted <= p.tn.mark.Dropped
-	if storeHasAll && p.t.s.version() < Version8 {
+	if storeHasAll && p.t.old(replay.BackfillsReadTheLedger) {
 		return map[int]int64{}, 0, nil
 	}
 	c, _ := p.t.cmd.Body.(PutAssignments)
@@ -128,12 +129,9 @@ func (h *History) usedBy(targets map[string][]backfillTarget) (used map[int]int6
 	return used, true
 }
 
-// historyToBackfill returns the sums with their amounts. From Version8 on that is so even if no line is sealed: every
+// historyToBackfill returns the sums with their amounts. It does so even if no line is sealed: every
 // new budget may have a backfill, and an entry that read the month's lines would hold up all others.
 func (m *Machine) historyToBackfill(ctx context.Context, account string, sums []BackfillSum) (out *History, err error) {
-	if m.Version() < Version8 {
-		return m.collect(ctx, account, func(r *lineRecorder) error { return r.sumBackfills(sums) })
-	}
 	out = &History{}
 	ledger := cmp.Or(m.origin, m) // a sandbox has none
 	return out, ledger.readHistory(ctx, account, func(h *history) error {

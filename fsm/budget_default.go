@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // Default gives budgets to each entity of a type below Under, or to each value of a subject in calls that
@@ -22,21 +24,21 @@ type Default struct {
 	UpdatedAt int64        `msgpack:"updated_at"`
 
 	// ApprovalLimits say how much leads may add to each of its budgets in a period. They ascend by
-	// capability. From Version5 on, and with a Type from Version9 on.
+	// capability.
 	ApprovalLimits []Quantity `msgpack:"approval_limits,omitempty"`
 
-	TeamLimits []TeamLimit `msgpack:"team_limits,omitempty"` // ascending by entity and budget; from Version8 on
+	TeamLimits []TeamLimit `msgpack:"team_limits,omitempty"` // ascending by entity and budget
 
-	// CustomerManaged lets embedded views change it and go beyond it; see embed_ceiling.go. From Version9 on.
+	// CustomerManaged lets embedded views change it and go beyond it; see embed_ceiling.go.
 	CustomerManaged bool `msgpack:"customer_managed,omitempty"`
 
-	// Backfill has its new budgets begin with their period's usage; see budget_default_backfill.go. From Version12 on.
+	// Backfill has its new budgets begin with their period's usage; see budget_default_backfill.go.
 	Backfill bool `msgpack:"backfill,omitempty"`
 }
 
 // Limits of defaults, and what they have unless they say otherwise.
 const (
-	MaxDefaults       = 1_000 // under one entity; before Version9, of one account
+	MaxDefaults       = 1_000 // under one entity
 	MaxDefaultBudgets = 16
 	MaxValues         = 10_000_000
 	MaxIdleDays       = 3_650
@@ -57,27 +59,6 @@ type DeleteDefault struct {
 
 func (PutDefault) kind() kind    { return kindPutDefault }
 func (DeleteDefault) kind() kind { return kindDeleteDefault }
-
-// Needs implements Versioned.
-func (c PutDefault) Needs() Version {
-	if c.Default.Backfill {
-		return Version12
-	}
-	delegatesByType := c.Default.Type != "" && len(c.Default.ApprovalLimits) > 0
-	if c.Default.CustomerManaged || delegatesByType {
-		return Version9
-	}
-	if AnyCarries(c.Default.Budgets) || len(c.Default.TeamLimits) > 0 {
-		return Version8
-	}
-	if len(c.Default.ApprovalLimits) > 0 {
-		return max(Version5, VersionFor(c.Default.Budgets...))
-	}
-	return max(Version3, VersionFor(c.Default.Budgets...))
-}
-
-// Needs implements Versioned.
-func (DeleteDefault) Needs() Version { return Version3 }
 
 // defaults are the defaults of one account.
 type defaults struct {
@@ -288,7 +269,7 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 	}
 	for _, q := range d.ApprovalLimits {
 		switch field := "approval_limits." + q.Capability; {
-		case d.Type != "" && t.s.version() < Version9, d.Type == "" && d.Subject != SubjectMember:
+		case d.Type != "" && t.old(replay.OnlyMembersHaveApprovalLimits), d.Type == "" && d.Subject != SubjectMember:
 			f.add(field, "goes with a type or the subject member, because of all subjects only members have leads; leave it out")
 		case !slices.ContainsFunc(d.Budgets, func(b Assignment) bool { return b.Capability == q.Capability }):
 			f.add(field, "is for a capability that none of the default's budgets has; leave it out")
@@ -315,10 +296,10 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 
 // admit refuses a default that is one too many, or that leaves it open which of two limits applies.
 func (ds *defaults) admit(version Version, d *Default) *Error {
-	if beside := ds.under[d.Under]; version >= Version9 && len(beside) >= MaxDefaults && !slices.Contains(beside, ds.byID[d.ID]) {
+	if beside := ds.under[d.Under]; !version.Old(replay.DefaultsAreCountedByAccount) && len(beside) >= MaxDefaults && !slices.Contains(beside, ds.byID[d.ID]) {
 		return conflict("entity %q has %d defaults, the most that it can have; delete one first", d.Under, MaxDefaults)
 	}
-	if version < Version9 && ds.byID[d.ID] == nil && len(ds.byID) >= MaxDefaults {
+	if version.Old(replay.DefaultsAreCountedByAccount) && ds.byID[d.ID] == nil && len(ds.byID) >= MaxDefaults {
 		return conflict("account %q has %d defaults, the most that it can have; delete one first", d.Account, MaxDefaults)
 	}
 	for _, other := range ds.under[d.Under] {

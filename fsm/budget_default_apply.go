@@ -53,18 +53,10 @@ type ApplyDefaults struct {
 	Account  string    `msgpack:"a"`
 	Spenders []Spender `msgpack:"s"`
 	Called   bool      `msgpack:"c,omitempty"` // they are making calls: a new value is admitted, and a known one is no longer idle
-	History  *History  `msgpack:"h,omitempty"` // for the budgets of defaults with Backfill; from Version12 on
+	History  *History  `msgpack:"h,omitempty"` // for the budgets of defaults with Backfill
 }
 
 func (ApplyDefaults) kind() kind { return kindApplyDefaults }
-
-// Needs implements Versioned.
-func (c ApplyDefaults) Needs() Version {
-	if c.History != nil {
-		return Version12
-	}
-	return Version3
-}
 
 func (t *txn) applyApplyDefaults(c ApplyDefaults) *Error {
 	tn, err := t.spendersOf(c.Account, c.Spenders)

@@ -7,7 +7,7 @@ import (
 )
 
 // A member has one budget from a default, wherever they sit. Its limit is their own exception, else their team's limit,
-// else the default's. So a move changes a limit, and the usage stays where it is. From Version8 on.
+// else the default's. So a move changes a limit, and the usage stays where it is.
 //
 // Invariant: an entry that changes a member's team, or what is above that team, either gives the member the new limit or
 // leaves them behind on every node (INV5).

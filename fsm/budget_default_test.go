@@ -302,5 +302,4 @@ func TestABudgetOfADefaultCarriesOver(t *testing.T) {
 	r.now += dayMS
 	r.spend(alice, 1)
 	r.shows(alice, "1/130 users")
-	newRigAt(t, Version7).refused(CodeConflict, put)
 }

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -93,17 +94,6 @@ func (d *Derivation) String() string {
 		all = append(all, strings.Join(x.Models, ",")+"="+x.Rate.String())
 	}
 	return strings.Join(all, "; ")
-}
-
-// Needs implements Versioned.
-func (c PutCapabilities) Needs() Version {
-	if slices.ContainsFunc(c.Items, func(x Capability) bool { return x.Features != nil }) {
-		return Version11
-	}
-	if slices.ContainsFunc(c.Items, func(x Capability) bool { return x.FromCost != nil }) {
-		return Version3
-	}
-	return Version1
 }
 
 // checkDerivations also gives each item the derivation that it is to have: one that says nothing keeps its own.
@@ -254,8 +244,8 @@ func (e *Event) Derive(c *Capability, estimated EstimatedCosts) (amount int64, o
 // followCost moves the derived amounts of an event with its cost or its features, at the rates of its line. An amount
 // that the correction gives wins.
 func (t *txn) followCost(x *correction) {
-	if (&View{s: t.s}).Version() < Version3 {
-		return // a node of the release before sees only metadata there
+	if t.old(replay.CorrectionsIgnoreRates) {
+		return
 	}
 	e := x.event
 	metadata := t.withMissingRates(&e.line.Event)
@@ -265,7 +255,7 @@ func (t *txn) followCost(x *correction) {
 		if !derived || c == nil || c.Builtin || x.c.Kind == KindVoid || has(x.c.Usage, id) {
 			continue
 		}
-		if isRefunded := has(e.refunded, id) && e.usage[id] == 0; isRefunded && t.s.version() >= Version9 {
+		if isRefunded := has(e.refunded, id) && e.usage[id] == 0; isRefunded && !t.old(replay.RefundedCallsFollowCost) {
 			continue // a refunded call stays free, whatever it turns out to have cost
 		}
 		rates := lineRates(strings.Split(metadata[name], ","))
@@ -279,7 +269,7 @@ func (t *txn) followCost(x *correction) {
 			if !ok {
 				return 0
 			}
-			if by != 0 && t.s.version() >= Version10 && x.isBounded(c, part, t.s.settings.EstimatesSince) {
+			if by != 0 && !t.old(replay.CreditsFollowWorstCases) && x.isBounded(c, part, t.s.settings.EstimatesSince) {
 				return max(-counts, x.followEstimate(c, rate, part, usd+by))
 			}
 			return max(-counts, rate.Of(usd+by, c.Decimals)-rate.Of(usd, c.Decimals))

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/internal/modelname"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
@@ -114,16 +115,16 @@ func (m Models) Lists(model string, c *Conditions) bool {
 	return m.Has(model) || m.Has(c.Served) || slices.ContainsFunc(c.PriceAs, m.Has)
 }
 
-// listsAt returns Lists as a cluster version has it. Before Version5, no name is a tool's.
+// listsAt returns Lists as a cluster version has it.
 func (m Models) listsAt(v Version) func(model string, c *Conditions) bool {
-	if v >= Version8 {
+	if !v.Old(replay.ModelListsIgnoreStandIns) {
 		return m.Lists
 	}
 	has := func(name string) bool {
-		if v == Version7 {
+		if !v.Old(replay.ModelListsMatchExactly) {
 			return m.covers(name)
 		}
-		if _, isTool := modelname.Tool(name); isTool && v >= Version5 {
+		if _, isTool := modelname.Tool(name); isTool && !v.Old(replay.ToolsAreModels) {
 			return m.match(name)
 		}
 		return m.hasModel(name)

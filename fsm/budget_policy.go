@@ -4,10 +4,11 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // A policy's budgets are ordinary assignments of the entities that it is bound to. Two things about them need the
-// core, from Version6 on.
+// core.
 //
 // An entity that changes its policy keeps what it has used: an assignment passes from one policy to the other with its
 // id, its periods, its leases and its reservations (Plan.Transfers).
@@ -72,7 +73,7 @@ func (t *txn) transfer(tn *tenant, x Transfer) {
 		return
 	}
 	budget := tn.policyBudget(r.of.ID, x.Policy, x.Budget)
-	if r.terms.Cadence != budget.Cadence && t.s.version() >= Version11 {
+	if r.terms.Cadence != budget.Cadence && !t.old(replay.NewCadencesForgetUsage) {
 		t.replaceBudget(tn, r, budget, t.s.now)
 		return
 	}

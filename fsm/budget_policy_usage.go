@@ -3,12 +3,14 @@ package fsm
 import (
 	"slices"
 	"strconv"
+
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // The hazard: a policy's budget is deleted with its binding. An entity that left a plan and came back would have the
 // period's limit a second time.
 //
-// So from Version7 on, an entity keeps what such a budget had used. Each Alike budget that a policy gives it within
+// So an entity keeps what such a budget had used. Each Alike budget that a policy gives it within
 // that period begins with this amount.
 
 // maxLeftBudgets bounds the budgets whose usage one entity keeps. Beyond it, the oldest is forgotten.
@@ -43,7 +45,9 @@ func resumedUsageKey(account string, num uint64) []byte {
 }
 
 // keepsPlanUsage reports whether an assignment's usage outlasts it.
-func (t *txn) keepsPlanUsage(a *Assignment) bool { return a.Policy != "" && t.s.version() >= Version7 }
+func (t *txn) keepsPlanUsage(a *Assignment) bool {
+	return a.Policy != "" && !t.old(replay.PlansForgetUsage)
+}
 
 // leftUsage returns what an entity has kept of an assignment's present period, and its other budgets whose periods last.
 func (t *txn) leftUsage(a *Assignment) (used int64, others []leftBudget) {

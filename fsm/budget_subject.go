@@ -173,9 +173,6 @@ type ForgetValues struct {
 
 func (ForgetValues) kind() kind { return kindForgetValues }
 
-// Needs implements Versioned.
-func (ForgetValues) Needs() Version { return Version3 }
-
 func (t *txn) applyForgetValues(c ForgetValues) *Error {
 	tn, err := t.spendersOf(c.Account, c.Spenders)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -82,7 +83,7 @@ func (t *txn) inheritanceOf(r *record, to Cadence, at int64) inheritance {
 	oldStart, _ := t.s.period(r.terms.Cadence, t.s.now)
 	newStart, _ := t.s.period(to, t.s.now)
 	beginsWithMove := newStart > oldStart && newStart >= at-freshPeriodMS
-	if beginsWithMove || t.s.version() < Version11 {
+	if beginsWithMove || t.old(replay.NewCadencesForgetUsage) {
 		return inheritance{}
 	}
 	key := BudgetKey{Assignment: r.num, Start: oldStart}

@@ -6,7 +6,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
-// The billing of a packed event (see codec_event.go), from Version2 on:
+// The billing of a packed event (see codec_event.go):
 //
 //	billing     flags | [conditions] | [parts] | [uncertain] | [reported: name, value] | [requested]
 //	conditions  flags | [price as] | [served] | [speed] | [region] | [size] | [quality] | [factor: coefficient, scale u8]

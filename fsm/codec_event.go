@@ -22,8 +22,8 @@ import (
 //
 // Texts that tend to repeat, and budgets, are indexes into the tables. Ids and metadata values are
 // written in place. draws says for all charges at once that none drew anything (0), that each drew
-// its whole amount on the node that accepted the event (1), or that each says so itself (3). From
-// Version7 on, each may also say when it was admitted (2).
+// its whole amount on the node that accepted the event (1), or that each says so itself (3).
+// Each may also say when it was admitted (2).
 //
 // An event by itself, as in a ledger line, has no tables. Its texts are near ones (see
 // codec_pack.go). Of a budget it has the assignment, and the start less that of the charge before.
@@ -48,7 +48,7 @@ const (
 	tierBilling  byte = 1 << 7
 )
 
-// The flags of a pricing. All but the first need Version2. The layer stands in the highest three bits.
+// The flags of a pricing. The layer stands in the highest three bits.
 const (
 	pricingUnpriced byte = 1 << iota
 	pricingRevision

@@ -25,7 +25,7 @@ const (
 	releaseLapses
 )
 
-// partFenced is a bit above the node's number. Nodes set it only from Version6 on: to older programs it is damage.
+// partFenced is a bit above the node's number.
 const partFenced = 1 << 16
 
 // The fewest bytes that elements of lists take.

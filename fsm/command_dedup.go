@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // memorySize is how many commands are remembered. A proposal whose outcome is unknown is repeated
@@ -19,7 +21,7 @@ type memory struct {
 }
 
 // remembered is a stored outcome. It has no grants, because only Reconcile returns them, and
-// Reconcile has no id. From Version5 on replicas agree only on a refusal's code, the names of its fields and its
+// Reconcile has no id. Replicas agree only on a refusal's code, the names of its fields and its
 // numbers. Its words are each replica's own, so they may change between programs.
 type remembered struct {
 	Seq     uint64       `msgpack:"s"`
@@ -90,7 +92,7 @@ func (t *txn) learn(o Outcome) {
 	}
 	m.add(r)
 	key := memoryKey(uint16(r.Seq % memorySize))
-	if t.s.version() < Version5 || o.Err == nil {
+	if t.old(replay.RefusalWordsAreSummed) || o.Err == nil {
 		t.put(key, r)
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/internal/amount"
 )
 
@@ -55,7 +56,7 @@ var (
 	ErrCorrupt  = &Error{Code: CodeCorrupt}
 )
 
-// amountWriter writes the amounts of a capability in a rejection. Before Version5 a rejection's words are part of the
+// amountWriter writes the amounts of a capability in a rejection. Under replay.RefusalWordsAreSummed a rejection's words are part of the
 // checksum, so there an amount stays a number of the smallest unit.
 type amountWriter struct {
 	capability string
@@ -64,14 +65,14 @@ type amountWriter struct {
 }
 
 func (s *state) amounts(capability string) amountWriter {
-	w := amountWriter{capability: capability, asStored: s.version() < Version5}
+	w := amountWriter{capability: capability, asStored: s.old(replay.RefusalWordsAreSummed)}
 	if c := s.caps[capability]; c != nil {
 		w.decimals = int(c.Decimals)
 	}
 	return w
 }
 
-// text writes an amount. before is what preceded the capability before Version5; empty: it was left out.
+// text writes an amount. before is what preceded the capability under that old rule; empty: it was left out.
 func (w amountWriter) text(n int64, before string) string {
 	switch {
 	case !w.asStored:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
@@ -35,6 +36,7 @@ type ModuleView interface {
 	Now() int64
 	Index() uint64
 	Version() Version
+	Old(replay.Rule) bool
 	Settings() (Settings, bool)
 	Zone(account string) period.Zone
 	Module(id uint8) Module
@@ -68,12 +70,12 @@ type Plan struct {
 	Assignments []AssignmentPut // to make or change; their entities may be among Entities
 	List        string          // name of Assignments in the request, for errors
 	Unassign    []uint64        // numbers of the assignments to delete
-	Transfers   []Transfer      // assignments that pass to another policy; from Version6 on
+	Transfers   []Transfer      // assignments that pass to another policy
 	Remove      []string        // entities to remove with their assignments, each after all below it
 	Raise       *RaiseLimit     // a raise to make, of an assignment that exists; nil: none
-	Move        *MemberMove     // from Version7 on; a plan with it has nothing else but Do
-	MoveKey     *MoveEntity     // likewise, from Version8 on
-	Bookings    []Booking       // likewise, from Version9 on; it needs Account
+	Move        *MemberMove     // a plan with it has nothing else but Do
+	MoveKey     *MoveEntity     // likewise
+	Bookings    []Booking       // likewise; it needs Account
 
 	// Do makes the module's own changes, in memory and through t. Nil: there are none.
 	Do func(t *Txn)
@@ -238,8 +240,8 @@ func (x *Txn) DeleteRange(lower, upper string) {
 	x.t.delRange(slices.Clone(x.key(lower)), x.key(upper))
 }
 
-// Version returns the cluster's version.
-func (x *Txn) Version() Version { return x.t.s.version() }
+// Old reports whether the entry is applied by an old rule.
+func (x *Txn) Old(rule replay.Rule) bool { return x.t.old(rule) }
 
 // Now returns the log's time, in Unix milliseconds.
 func (x *Txn) Now() int64 { return x.t.s.now }

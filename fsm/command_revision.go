@@ -14,7 +14,7 @@ import (
 //
 // Invariant: a command with a Revision takes effect only if no entry of the trail after the revision is about what it read.
 
-// Revision names what an edit has read, and when. It needs Version8.
+// Revision names what an edit has read, and when.
 type Revision struct {
 	Index   uint64   `msgpack:"i"`           // that was applied before the reading began
 	Account string   `msgpack:"a,omitempty"` // empty: the resources are the cluster's

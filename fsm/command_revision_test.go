@@ -74,10 +74,3 @@ func TestARevisionBeforeTooManyChangesIsStale(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
-
-func TestARevisionNeedsVersion8(t *testing.T) {
-	r := newRigAt(t, Version7)
-	if err := r.edit(Revision{Index: r.index}, renameUser("alice", "Edited")); err == nil || err.Numbers["needed"] != int64(Version8) {
-		t.Errorf("got %v", err)
-	}
-}

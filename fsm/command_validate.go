@@ -53,7 +53,7 @@ const (
 	// MinReserveTTL and MaxReserveTTL bound a reservation's life.
 	MinReserveTTL = time.Second
 	MaxReserveTTL = 48 * time.Hour
-	// MaxLeasedTTL bounds the life of a reservation that is no row. Only before Version4 are there such long ones.
+	// MaxLeasedTTL bounds the life of a reservation that is no row. Only replay.NoRows leaves such long ones.
 	MaxLeasedTTL = time.Hour
 )
 

@@ -1,6 +1,10 @@
 package fsm
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/bursar-dev/bursar/fsm/replay"
+)
 
 // Version is a cluster version: the forms of log entries and of stored state that every node of a
 // cluster can apply. It only rises, by an Upgrade entry. Until then a newer program writes exactly
@@ -21,12 +25,17 @@ const (
 	Version10         // prices with dates, credits that follow an estimate, and more
 	Version11         // reservations up to an output limit, the price of cached audio, and more
 	Version12         // tokens, roles and keys that end with what gave them, and more
+	Version13         // safe defaults in every account, and more
 
-	LatestVersion = Version12
+	LatestVersion = Version13
+
+	// OldestServingVersion is the lowest cluster version at which this program serves: that of the previous release.
+	// Data of lower versions opens all the same, and the leader raises the version once every node runs this program.
+	OldestServingVersion = Version12
 )
 
 // formats has the numbers that each version writes to disk. A number is never used twice: log
-// formats 2, 3 and 5 belong to the first release (store_legacy.go).
+// formats 2, 3 and 5 belong to the first release (replay_first_release.go).
 var formats = [LatestVersion + 1]struct {
 	log   byte   // second byte of an entry
 	store uint32 // of a state directory and a backup
@@ -43,6 +52,7 @@ var formats = [LatestVersion + 1]struct {
 	Version10: {log: 13, store: 10},
 	Version11: {log: 14, store: 11},
 	Version12: {log: 15, store: 12},
+	Version13: {log: 16, store: 13},
 }
 
 // versionOfLog returns the version that has a log format, or 0.
@@ -55,8 +65,8 @@ func versionOfLog(format byte) Version {
 	return 0
 }
 
-// Versioned is a command, of the core or of a module, that older programs cannot apply. Needs may
-// depend on the command's content: one that uses no new field can return Version1.
+// Versioned is a command, of the core or of a module, that the previous release cannot apply. Needs may depend on the
+// command's content: one that uses no new field returns OldestServingVersion. Delete the method when that has caught up.
 type Versioned interface{ Needs() Version }
 
 // needs returns the lowest cluster version that can apply a command.
@@ -80,71 +90,35 @@ func (v Version) Require(needed Version) *Error {
 	}
 }
 
-// Admits returns why a cluster of version v cannot take a command, or nil.
-func (v Version) Admits(b Body) *Error {
+// Admits returns why a command must not be proposed to a cluster of version v, or nil. Below oldestServing a cluster
+// only does what leads to its upgrade, so no other code need know such versions.
+func (v Version) Admits(b Body, oldestServing Version) *Error {
 	switch b.(type) {
 	case Init, Upgrade: // they set the version
 		return nil
+	case AdmitNode, RemoveNode, DeadNode, Backup, Restore:
+	default:
+		if v < oldestServing {
+			return conflict("%s", AwaitsUpgrade)
+		}
 	}
 	return v.Require(needs(b))
 }
 
-// Upgrade raises the cluster version. The leader proposes it once every node has promised never to
-// run a program that cannot apply it.
-type Upgrade struct {
-	To Version `msgpack:"v"`
-}
+// AwaitsUpgrade says why a cluster below OldestServingVersion does not serve, and what to do.
+const AwaitsUpgrade = "the cluster's data is of a release before 0.11.0, and is upgraded once every node runs this release: " +
+	"start all nodes, or remove those that are lost with `bursar cluster remove`"
 
-func (Upgrade) kind() kind { return kindUpgrade }
+// Old reports whether a cluster of version v follows an old rule.
+func (v Version) Old(rule replay.Rule) bool { return rule.HoldsAt(uint8(v)) }
 
-// Needs implements Versioned.
-func (c Upgrade) Needs() Version { return c.To }
+// Old reports whether the cluster follows an old rule.
+func (v *View) Old(rule replay.Rule) bool { return v.s.old(rule) }
 
-// Needs implements Versioned.
-func (c Init) Needs() Version { return c.Version }
+func (s *state) old(rule replay.Rule) bool { return s.version().Old(rule) }
 
-type versionDocument struct {
-	Version Version `json:"version"`
-}
-
-func (t *txn) applyUpgrade(c Upgrade) *Error {
-	from := t.s.version()
-	switch {
-	case t.s.settings == nil:
-		return conflict("the cluster is not initialised")
-	case c.To > LatestVersion:
-		return invalid("version", "must be at most %d", LatestVersion)
-	case c.To <= from:
-		return nil
-	}
-	s := *t.s.settings
-	s.Version = c.To
-	if from < Version8 && c.To >= Version8 {
-		t.capSlices(&s)
-	}
-	if from < Version10 && c.To >= Version10 && len(t.s.accounts) > 0 {
-		s.EstimatesSince = t.s.now
-	}
-	if from < Version11 && c.To >= Version11 && len(t.s.accounts) > 0 {
-		s.SeriesSince = t.s.now
-	}
-	t.adoptZones(&s, from)
-	t.putSettings(&s)
-	if from == Version1 {
-		t.chainLegacyAudit()
-	}
-	bringsExactNames := from < Version8 && c.To >= Version8
-	bringsVendorRules := from < Version12 && c.To >= Version12
-	if bringsExactNames || bringsVendorRules {
-		t.putPricingRules()
-	}
-	if from == Version9 { // no earlier version has plans
-		t.listOlderPeriods(nil)
-	}
-	t.audit(actionClusterUpgrade, "", s.ClusterID, versionDocument{from}, versionDocument{c.To})
-	notify(t, func(l UpgradeListener, t *Txn, v ModuleView) { l.Upgraded(t, v, from) })
-	return nil
-}
+// old reports whether the entry is applied by an old rule.
+func (t *txn) old(rule replay.Rule) bool { return t.legacy || t.s.old(rule) }
 
 // ClusterVersion returns the cluster version that the settings stand for.
 func (s Settings) ClusterVersion() Version { return max(Version1, s.Version) }
@@ -165,3 +139,6 @@ func (m *Machine) Version() Version {
 	defer m.mu.RUnlock()
 	return m.s.version()
 }
+
+// Needs implements Versioned.
+func (c Init) Needs() Version { return c.Version }

@@ -5,12 +5,13 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // The hazard: credits belong to one budget, and a call needs room in every budget that it meets. If an edit of a default
 // gave their holder a second, empty budget, that one would refuse every call, and the holder's debt would be left behind.
 //
-// So a budget that never resets has no time zone to differ by (budget_lifetime.go), and from Version7 on any other such
+// So a budget that never resets has no time zone to differ by (budget_lifetime.go), and any other such
 // edit is refused.
 
 // hasCreditBalance reports whether r has credits that can be spent at a time or will renew, owes some, or has had a plan.
@@ -25,7 +26,7 @@ func (r *record) hasCreditBalance(zones period.Rules, at int64) bool {
 // outlivesDefault reports whether r stays as its spender's own when no default gives it any more: its credits may have
 // been paid for, and its debt must not be erased.
 func (s *state) outlivesDefault(r *record) bool {
-	if s.version() < Version7 {
+	if s.old(replay.DefaultsMayStrandCredits) {
 		return r.holdsCredits(s.zoneRules(), s.now)
 	}
 	return r.hasCreditBalance(s.zoneRules(), s.now)
@@ -101,7 +102,7 @@ func (t *txn) checkStrandsNoCredits(tn *tenant, d *Default) *Error {
 		b := &d.Budgets[i]
 		// One that resets is a cap beside the credits, unless it refuses every call.
 		mayLockOut := b.Cadence.Every == EveryNever || b.Limit == 0 && len(b.Models)+len(b.Scope) == 0
-		if t.s.version() < Version7 || !mayLockOut || !b.Leased() || tn.defaults.byID[d.ID].gaveAlready(d, b) {
+		if t.old(replay.DefaultsMayStrandCredits) || !mayLockOut || !b.Leased() || tn.defaults.byID[d.ID].gaveAlready(d, b) {
 			continue
 		}
 		var oldest *record

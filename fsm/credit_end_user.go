@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/bursar-dev/bursar/fsm/replay"
+
 // The hazard: a caller chooses its end user. A member could name a customer, and work on the credits that the customer
 // has paid for. So under a policy with named_entities, a member's own key does not match an end user's prepaid budget.
 // Nodes decide that for checks and events. The state decides it for a correction that adds a capability to a line.
@@ -22,7 +24,7 @@ type OwnKeyKeeper interface {
 
 // sparesCredits reports whether an event leaves out a budget because that is an end user's prepaid one.
 func (s *state) sparesCredits(e *Event, a *Assignment) bool {
-	if s.version() < Version8 || a.Spender().SubjectName() != SubjectEndUser || len(e.Chain) == 0 {
+	if s.old(replay.EveryKeyChargesEndUsersCredits) || a.Spender().SubjectName() != SubjectEndUser || len(e.Chain) == 0 {
 		return false
 	}
 	if r := s.records.get(a.Num); !r.terms.IsPrepaid(a.Limit, r.credits() != nil) {

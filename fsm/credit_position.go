@@ -17,7 +17,7 @@ const (
 	maxActivity = 1_000 // grants, debits or periods of one customer that a comparison reads
 )
 
-// noteRefund keeps a refund under the ledger line of its correction, so that a position can name it. Before Version11, line is 0.
+// noteRefund keeps a refund under the ledger line of its correction, so that a position can name it. Line 0 keeps nothing.
 func (t *txn) noteRefund(a *Assignment, line uint64, x credit.Refund) {
 	if line != 0 {
 		t.put(binary.BigEndian.AppendUint64(creditPrefix(a.Account, a.ID, creditRefunds), line), &x)

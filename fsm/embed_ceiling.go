@@ -5,11 +5,12 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // The hazard: an embedded view is in the hands of the vendor's customer, and writes budgets below its top. The vendor
-// may have sold credits there, or limited each seat. So from Version9 on these stay the vendor's, at any depth:
+// may have sold credits there, or limited each seat. So these stay the vendor's, at any depth:
 //
 //	prepaid budgets       with their grants, debits, plans, overdraft and enforcement
 //	a policy's budgets    the control plane guards the bindings
@@ -19,7 +20,9 @@ import (
 // The entry decides that, so no route and no race gets around it. embed_command.go has the checks of whole commands.
 
 // isByView reports whether these rules hold for the entry's author.
-func (t *txn) isByView() bool { return t.cmd.Actor.Type == ActorEmbed && t.s.version() >= Version9 }
+func (t *txn) isByView() bool {
+	return t.cmd.Actor.Type == ActorEmbed && !t.old(replay.ViewsHaveNoCeiling)
+}
 
 func forbidden(format string, args ...any) *Error {
 	return &Error{Code: CodeForbid, Message: fmt.Sprintf(format, args...)}
@@ -123,7 +126,7 @@ func (s *state) checkCeiling(a, ceiling *Assignment) *Error {
 func (v *View) ViewMayRaise(a *Assignment) bool {
 	next := *a
 	next.Limit++
-	return v.s.version() < Version9 || v.s.checkViewWrite(v.s.accounts[a.Account], a, &next) == nil
+	return v.Old(replay.ViewsHaveNoCeiling) || v.s.checkViewWrite(v.s.accounts[a.Account], a, &next) == nil
 }
 
 // checkView judges the changes that a view makes.

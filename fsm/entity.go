@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // EntityType is a kind of node in the tree, defined once for the cluster.
@@ -45,15 +46,15 @@ type Capability struct {
 	Decimals uint8  `msgpack:"decimals"`
 	Builtin  bool   `msgpack:"builtin,omitempty"`
 
-	FromCost *Derivation `msgpack:"from_cost,omitempty"` // nil: callers give its amounts; from Version3 on
+	FromCost *Derivation `msgpack:"from_cost,omitempty"` // nil: callers give its amounts
 
-	// Before was FromCost until RateSince. From Version5 on, and never in a command.
+	// Before was FromCost until RateSince. And never in a command.
 	Before    *Derivation `msgpack:"before,omitempty"`
 	RateSince int64       `msgpack:"rate_since,omitempty"`
 
-	Features *FeaturePrices `msgpack:"features,omitempty"` // nil: it has never had any, and a command keeps them; from Version11 on
+	Features *FeaturePrices `msgpack:"features,omitempty"` // nil: it has never had any, and a command keeps them
 
-	FormerSlice int64 `msgpack:"former_slice,omitempty"` // fewCalls by its earlier rates. From Version8 on, and never in a command
+	FormerSlice int64 `msgpack:"former_slice,omitempty"` // fewCalls by its earlier rates. And never in a command
 }
 
 // The built-in capabilities.
@@ -80,14 +81,14 @@ func builtinsAt(v Version) []Capability {
 		{ID: CapUSD, Unit: "USD", Decimals: 9, Builtin: true},
 	}
 	for u := range price.Usages {
-		if (v >= Version2 || !u.Extended()) && !slices.ContainsFunc(all, func(c Capability) bool { return c.ID == u.String() }) {
+		if (!v.Old(replay.NoExtendedUsages) || !u.Extended()) && !slices.ContainsFunc(all, func(c Capability) bool { return c.ID == u.String() }) {
 			all = append(all, Capability{ID: u.String(), Unit: u.Unit(), Decimals: u.Decimals(), Builtin: true})
 		}
 	}
-	if v >= Version9 {
+	if !v.Old(replay.NoBookings) {
 		all = append(all, Capability{ID: CapBookedUSD, Unit: "USD", Decimals: 9, Builtin: true})
 	}
-	if v >= Version10 {
+	if !v.Old(replay.BookingsAreNotKeptApart) {
 		all = append(all, Capability{ID: CapExemptUSD, Unit: "USD", Decimals: 9, Builtin: true})
 	}
 	return all

@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/bursar-dev/bursar/fsm/replay"
+
 // applyMoveEntity puts an entity with everything below it under another parent (empty: the root).
 // Usage that was charged already stays where it is, because charges name budgets.
 func (t *txn) applyMoveEntity(c MoveEntity) *Error {
@@ -17,7 +19,7 @@ func (t *txn) applyMoveEntity(c MoveEntity) *Error {
 	if e.ID == tn.ID {
 		return conflict("entity %q is the account's root and cannot be moved; move what is below it", e.ID)
 	}
-	if t.isKey(e.Type) && t.s.version() >= Version8 {
+	if t.isKey(e.Type) && !t.old(replay.KeysDoNotMove) {
 		return conflict("entity %q is an API key; move a shared key with bursar key move, and a member's own with bursar member move", e.ID)
 	}
 	if t.isKey(e.Type) {

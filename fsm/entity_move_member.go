@@ -1,8 +1,12 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
 
-// A member who moves takes their own entities along: API keys, and an entity that stands for them. From Version7 on.
+	"github.com/bursar-dev/bursar/fsm/replay"
+)
+
+// A member who moves takes their own entities along: API keys, and an entity that stands for them.
 //
 // Invariants:
 //   - All of the entities move in one entry, or none does.
@@ -16,7 +20,6 @@ type MemberMove struct {
 	Entities []string // some of MemberEntities
 	To       string
 
-	// From Version8 on.
 	From  string        // the place that the member leaves, with or without entities; may be empty
 	Stays []string      // the places at which they may have own keys afterwards
 	Usage []MemberUsage // see Machine.UsageBeforeMove
@@ -59,7 +62,7 @@ func (t *txn) moveMember(m *MemberMove) *Error {
 			left = append(left, parent)
 		}
 	}
-	if t.s.version() >= Version8 {
+	if !t.old(replay.MovesCarryOnlyUsage) {
 		if m.From != "" {
 			left = append(left, m.From)
 		}
@@ -72,7 +75,7 @@ func (t *txn) moveMember(m *MemberMove) *Error {
 		t.move(tn, e, m.To)
 		notify(t, func(k MemberEntityKeeper, t *Txn, v ModuleView) { k.MemberEntityMoved(t, v, tn.ID, id) })
 	}
-	if t.s.version() < Version8 {
+	if t.old(replay.MovesCarryOnlyUsage) {
 		firstNew := t.s.nextAssignment
 		t.carryUsageV7(tn, SubjectMember+":"+m.Email, left, m.To)
 		t.cutBirthSlices(firstNew)

@@ -8,7 +8,7 @@ import (
 )
 
 // The hazard: a budget that a member has at a team stops applying when they leave it. So what was set there for them
-// alone goes along, or the move is refused. A budget above both places needs nothing. From Version8 on.
+// alone goes along, or the move is refused. A budget above both places needs nothing.
 
 // carriedCutID is the id of the negative raise that stands for a limit that was lowered before a move.
 const carriedCutID = "rse_lowered"

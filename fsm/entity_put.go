@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"maps"
+
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 func (t *txn) applyPutEntities(c PutEntities) *Error {
@@ -219,7 +221,7 @@ func (t *txn) storeEntity(tn *tenant, e *Entity) {
 	t.put(entityKey(tn.ID, e.ID), e)
 	t.changes.tree(tn.ID, e.ID)
 	t.welcome(tn, Spender{Entity: e.ID})
-	if changesRoles && t.s.version() >= Version12 {
+	if changesRoles && !t.old(replay.KeysOutliveRoles) {
 		t.judgeKeysBelow(tn, e.ID)
 	}
 }

@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/replay"
+)
 
 func (t *txn) applyPutEntityTypes(c PutEntityTypes) *Error {
 	const list = "entity_types"
@@ -146,10 +150,10 @@ func (t *txn) storeCapability(c *Capability) {
 		from = old.document()
 		if keepsCostRates {
 			c.Before, c.RateSince = old.Before, old.RateSince
-		} else if old.FromCost != nil && c.FromCost != nil && t.s.version() >= Version5 {
+		} else if old.FromCost != nil && c.FromCost != nil && !t.old(replay.RatesKeepNoPast) {
 			c.Before, c.RateSince = old.FromCost, t.s.now
 		}
-		if t.s.version() >= Version8 {
+		if !t.old(replay.SlicesAreUncapped) {
 			c.FormerSlice = old.fewCalls()
 			t.changes.c.Nodes = true // so that nodes derive their slots again
 		}

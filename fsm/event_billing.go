@@ -47,8 +47,7 @@ type ReportedNumber struct {
 	Value string `msgpack:"v"` // as JSON writes it
 }
 
-// Billing is what an event says about its bill beyond one model, its tier and its usage. It needs
-// Version2.
+// Billing is what an event says about its bill beyond one model, its tier and its usage.
 type Billing struct {
 	Conditions Conditions       `msgpack:"c"` // empty if there are parts: each has its own
 	Parts      []CallPart       `msgpack:"p,omitempty"`
@@ -89,23 +88,6 @@ func (e *Event) Parts() []CallPart {
 // Uncertain reports whether the sender, or the node that priced the event, doubts its cost.
 func (e *Event) Uncertain() bool {
 	return e.Billing != nil && len(e.Billing.Uncertain) > 0 || e.Pricing != nil && len(e.Pricing.Doubts) > 0
-}
-
-// Needs returns the lowest cluster version that can hold the event.
-func (e *Event) Needs() Version {
-	if e.saysAdmission() {
-		return Version7
-	}
-	if e.TimeFlag {
-		return Version5
-	}
-	if len(e.Subjects) > 0 {
-		return Version3
-	}
-	if e.Billing != nil || e.Tier.Extended() {
-		return Version2
-	}
-	return e.Pricing.needs()
 }
 
 func (e *Event) saysAdmission() bool {

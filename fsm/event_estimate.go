@@ -12,7 +12,7 @@ import (
 // The hazard: a call without reported usage may be charged its worst case, so that no dollar limit is passed. If credits
 // followed that cost, a customer who stops a stream would pay for all the output that was allowed.
 //
-// So from Version10 on, such an event has an estimate, and derived capabilities follow that.
+// So such an event has an estimate, and derived capabilities follow that.
 //
 // Invariant: no part of a call uses more of a derived capability than its usd gives.
 

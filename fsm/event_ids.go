@@ -48,12 +48,6 @@ type RecalledEvent struct {
 func (ForgetEvents) kind() kind { return kindForgetEvents }
 func (RecallEvents) kind() kind { return kindRecallEvents }
 
-// Needs implements Versioned.
-func (ForgetEvents) Needs() Version { return Version5 }
-
-// Needs implements Versioned.
-func (RecallEvents) Needs() Version { return Version5 }
-
 const (
 	maxForgetLines = 4096 // in one entry
 	// maxAwaitingRecall bounds the events that wait for a search. Others are noted when they are sent again.

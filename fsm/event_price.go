@@ -14,20 +14,13 @@ type Pricing struct {
 	Model    string       `msgpack:"m,omitempty"` // name under which the price book has the model; empty: it does not have it
 	Terms    []price.Term `msgpack:"t,omitempty"` // usd is their sum, rounded once
 	Unpriced bool         `msgpack:"u,omitempty"` // the model, or some of its usage, has no price
-	Revision uint64       `msgpack:"r,omitempty"` // of the other layers; 0: priced by the rule of Version1
+	Revision uint64       `msgpack:"r,omitempty"` // of the other layers; 0: priced by price.Cost
 	Layer    price.Layer  `msgpack:"l,omitempty"` // that has Model, if there is a Revision
 
 	// What the node that priced the event tells the state machine; a line has none of it.
 	Names  []string `msgpack:"n,omitempty"` // enough to find Model, together with the line's model
 	Served bool     `msgpack:"s,omitempty"` // the line counts under the served model
 	Doubts []string `msgpack:"d,omitempty"` // reasons to call the line uncertain; only in the event's Pricing
-}
-
-func (p *Pricing) needs() Version {
-	if p != nil && (p.Revision != 0 || price.Extended(p.Terms)) {
-		return Version2
-	}
-	return Version1
 }
 
 // maxDoubts bounds the reasons that pricing adds to those of the sender.
@@ -42,10 +35,10 @@ type Pricer struct {
 	Version, Revision uint64
 	Decimals          func(capability string) uint8 // called for capabilities that have prices
 
-	// MarksPlain says that a doubt about an event that cannot be called uncertain makes it unpriced, as from Version7 on.
+	// MarksPlain says that a doubt about an event that cannot be called uncertain makes it unpriced.
 	MarksPlain bool
 
-	// Former is price.Call's: the cluster is before Version11.
+	// Former is price.Call's, to verify older lines.
 	Former bool
 
 	at int64 // of the event that is being priced
@@ -93,13 +86,13 @@ func (r *Pricer) again(e *Event) (err error) {
 		e.keep()
 		return err
 	}
-	whole := e.whole() // a line of Version1 has nothing that needs the newer rule, whatever its capabilities are called
+	whole := e.whole() // a line without a revision has nothing that needs the newer rule, whatever its capabilities are called
 	err = r.pricePart(&whole, true, nil)
 	e.Usage, e.Pricing = whole.Usage, whole.Pricing
 	return err
 }
 
-// Extended reports whether an event has anything that Version1 cannot price.
+// Extended reports whether an event has anything that price.Cost cannot price.
 func (e *Event) Extended() bool {
 	return e.Billing != nil || e.Tier.Extended() ||
 		slices.ContainsFunc(e.Usage, func(q Quantity) bool { return price.UsageOf([]byte(q.Capability)).Extended() })
@@ -130,8 +123,8 @@ func (r *Pricer) priceParts(e *Event, doubts *[]string) error {
 	return nil
 }
 
-// pricePart gives a part its Pricing, and usd unless none of it has a price. frozen chooses the rule of
-// Version1. doubts may be nil.
+// pricePart gives a part its Pricing, and usd unless none of it has a price. frozen chooses
+// price.Cost. doubts may be nil.
 func (r *Pricer) pricePart(p *CallPart, frozen bool, doubts *[]string) (err error) {
 	if p.Model == "" || has(p.Usage, CapUSD) {
 		return nil

@@ -2,12 +2,13 @@ package fsm
 
 import (
 	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // A slice is a lease that no call has asked for: at a period's start, with credits, after a node's start, or on top of an ask.
 //
-// The hazard: whatever a node has leased is in doubt when its machine is lost. So from Version8 on, a slice covers a few
+// The hazard: whatever a node has leased is in doubt when its machine is lost. So a slice covers a few
 // large calls, or a few seconds at the pace that would spend the limit. More comes only from demand (rule N11).
 //
 //	$20 a day            $2, which is limit/2S
@@ -49,7 +50,7 @@ func (c *Capability) fewCalls() int64 {
 // sliceCap bounds the slices of a budget of r.
 func (s *state) sliceCap(r *record, b *cachedBudget) int64 {
 	c := s.caps[r.terms.Capability]
-	if s.version() < Version8 || c == nil {
+	if s.old(replay.SlicesAreUncapped) || c == nil {
 		return MaxAmount
 	}
 	if b.end == Forever {
@@ -76,7 +77,7 @@ func (s *state) birthSlice(r *record, b *cachedBudget) int64 {
 	return min(slice, s.sliceCap(r, b))
 }
 
-// capSlices begins the rule of Version8, for the periods that no node can have reached without this entry.
+// capSlices ends replay.SlicesAreUncapped, for the periods that no node can have reached without this entry.
 func (t *txn) capSlices(s *Settings) {
 	s.SlicesCappedAfter = t.s.now + s.MaxStalenessMS + clockSlack
 	t.changes.c.Nodes = true // so that nodes derive their slots again

@@ -11,7 +11,7 @@ import (
 
 // A booking is a line with a signed amount of dollars that is no call: a row of a vendor's bill, or a manual entry.
 // It has its amount twice, as usd and as booked_usd. So every sum says how much of it no call has cost, and the index
-// finds these lines. Only a further booking changes one. They need Version9.
+// finds these lines. Only a further booking changes one.
 //
 // The hazard: a budget's Used stops at zero. If a fee is undone after its refund, and then the refund, that leaves spend behind.
 //
@@ -71,7 +71,7 @@ type Booking struct {
 	Days     Days     `msgpack:"d"`
 	USD      int64    `msgpack:"u"`
 	Reason   string   `msgpack:"r,omitempty"`
-	Exempt   bool     `msgpack:"x,omitempty"` // from every budget; from Version10 on
+	Exempt   bool     `msgpack:"x,omitempty"` // from every budget
 
 	// Of one that changes an earlier booking.
 	Corrects uint64   `msgpack:"s,omitempty"`

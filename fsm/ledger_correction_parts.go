@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -13,25 +14,6 @@ import (
 type RepricedPart struct {
 	USD     int64    `msgpack:"u"`
 	Pricing *Pricing `msgpack:"p,omitempty"` // nil: the part keeps its cost
-}
-
-// Needs implements Versioned.
-func (c Correct) Needs() Version {
-	if slices.ContainsFunc(c.Items, func(x Correction) bool { return len(x.Estimate) > 0 }) {
-		return Version10
-	}
-	if slices.ContainsFunc(c.Items, func(x Correction) bool { return x.Seq != 0 }) {
-		return Version6
-	}
-	if c.Replacement != nil {
-		return Version5
-	}
-	for i := range c.Items {
-		if x := &c.Items[i]; len(x.Parts) > 0 || x.Pricing.needs() > Version1 {
-			return c.History.needs(Version2)
-		}
-	}
-	return c.History.needs(Version1)
 }
 
 // countParts adds the parts of a line to what the event's parts count as.
@@ -133,7 +115,7 @@ func (x *correction) owed(v Version, r *record, key BudgetKey, line *Event, q Qu
 	models, e := r.terms.Models, x.event
 	charged, was := e.amounts[key]
 	switch {
-	case v >= Version5 && was && x.c.Kind == KindVoid && e.times == 0: // the line of two reservations may have charged less than its amounts
+	case !v.Old(replay.VoidsRefundAmounts) && was && x.c.Kind == KindVoid && e.times == 0: // the line of two reservations may have charged less than its amounts
 		return -charged
 	case len(models) == 0:
 		return q.Amount

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // The lines of an account's ledger are chained: the hash of each line covers the line and the hash
@@ -129,10 +130,10 @@ type chainScratch struct {
 // chainLine sets the hash of a line that has just been given its number.
 func (t *txn) chainLine(account *tenant, line *Line) {
 	chain := t.chainOf(account)
-	if t.legacy && line.Seq == 1 {
+	if t.old(replay.FirstLedgerForm) && line.Seq == 1 {
 		t.putMark(account)
 	}
-	line.Hash = t.s.chain.hash(&chain.head, line, t.legacy)
+	line.Hash = t.s.chain.hash(&chain.head, line, t.old(replay.FirstLedgerForm))
 	chain.head = line.Hash
 }
 

@@ -16,17 +16,6 @@ type History struct {
 	Used    []BackfillSum `msgpack:"u,omitempty"`
 }
 
-// needs returns the cluster version for a command that has h, which may be nil, and otherwise needs v.
-func (h *History) needs(v Version) Version {
-	if h != nil {
-		return max(v, Version5)
-	}
-	return v
-}
-
-// Needs implements Versioned.
-func (c MarkExported) Needs() Version { return c.History.needs(Version1) }
-
 const numberSealed = "sealed_through"
 
 func staleHistory(tn *tenant) *Error {

@@ -84,7 +84,7 @@ func (x *Repricer) Line(account, event string, seq, version uint64) (*Repricing,
 		return &Pricer{} // without a price, the part keeps its cost
 	}
 	err = pricer.again(&e)
-	if err == nil && e.HasEstimate() && x.m.Version() >= Version10 {
+	if err == nil && e.HasEstimate() {
 		standsIn := r.StandsIn // the line's own usage decides that
 		r.Estimate = pricer.Estimate(&e)
 		r.StandsIn = standsIn
@@ -186,7 +186,7 @@ func (m *Machine) pricerAt(at int64, version uint64) (*Pricer, error) {
 		})
 		return n
 	}
-	return &Pricer{Book: book, Version: edition.Version, Revision: edition.Revision, Decimals: decimals, Former: m.Version() < Version11}, err
+	return &Pricer{Book: book, Version: edition.Version, Revision: edition.Revision, Decimals: decimals}, err
 }
 
 // Correction returns the correction that gives the event the computed cost.

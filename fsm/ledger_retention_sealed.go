@@ -18,17 +18,6 @@ type SealedDrop struct {
 	Corrections []string `msgpack:"c,omitempty"`
 }
 
-// Needs implements Versioned.
-func (c DropLines) Needs() Version {
-	if !endsBlock(c.Through) {
-		return Version6
-	}
-	if c.Sealed != nil {
-		return Version5
-	}
-	return Version1
-}
-
 func (t *txn) dropSealed(tn *tenant, d *retiring, c *DropLines) *Error {
 	s := c.Sealed
 	if s == nil || s.After != tn.mark.Dropped || c.Through > min(d.limit, tn.mark.Evicted) || !d.isDue(s.LastSettled, s.LastAt) {

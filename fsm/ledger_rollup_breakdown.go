@@ -3,9 +3,11 @@ package fsm
 import (
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
-// A breakdown is a rollup within one place: an entity of the event's chain that is no key. From Version8 on there are
+// A breakdown is a rollup within one place: an entity of the event's chain that is no key. There are
 //
 //	provider     of events that a gateway sent
 //	member       within each place but the root, for which the dimension member stands
@@ -16,7 +18,7 @@ import (
 // Beside them, one row outside the buckets has the latest call of each key, and of each member in each place.
 //
 // Invariant: they have exactly the lines from ledgerMark.BrokenDown on, except for those that ledgerMark.Gap stands for.
-// The first line of Version8 sets that mark, and BreakDownLines lowers it (ledger_rollup_rebuild.go).
+// The first line that is broken down sets that mark, and BreakDownLines lowers it (ledger_rollup_rebuild.go).
 
 // The dimensions of breakdowns, as bytes in a key. A value is the place, a NUL, and the name within it.
 const (
@@ -87,9 +89,9 @@ func (o origin) eachBreakdown(account string, chain []string, model string, f fu
 	})
 }
 
-// beginBreakdowns marks an account's first line of Version8.
+// beginBreakdowns marks an account's first line that is broken down.
 func (t *txn) beginBreakdowns(tn *tenant, seq uint64) {
-	if tn.mark.BrokenDown == 0 && t.s.version() >= Version8 {
+	if tn.mark.BrokenDown == 0 && !t.old(replay.NoBreakdowns) {
 		tn.mark.BrokenDown = seq
 		t.putMark(tn)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/period"
 )
 
-// Lines from before Version8 are in no breakdown. The leader adds them up, the newest first, and proposes the sums
+// Lines that were written under replay.NoBreakdowns are in no breakdown. The leader adds them up, the newest first, and proposes the sums
 // piece by piece. Each piece ends where the mark stands, so none counts twice, however many leaders propose it.
 // Until a report's time is covered, the report reads the lines.
 
@@ -42,9 +42,6 @@ type SumOfHour struct {
 }
 
 func (BreakDownLines) kind() kind { return kindBreakDownLines }
-
-// Needs implements Versioned.
-func (BreakDownLines) Needs() Version { return Version8 }
 
 // notBrokenDown returns the last line that the breakdowns lack, or 0.
 func (k *ledgerMark) notBrokenDown(last uint64) uint64 {
@@ -126,7 +123,7 @@ func (m *Machine) NextBreakDown(ctx context.Context, account string) (*BreakDown
 func (m *Machine) nextBreakDown(ctx context.Context, account string, maxLines uint64) (_ *BreakDownLines, err error) {
 	var through uint64
 	m.View(func(v *View) { through = v.NotBrokenDown(account) })
-	if through == 0 || m.Version() < Version8 {
+	if through == 0 {
 		return nil, nil
 	}
 	p := &rebuildPiece{BreakDownLines: BreakDownLines{Account: account, From: through + 1, Through: through}, maxLines: maxLines, open: map[string]*openSum{}}

@@ -67,15 +67,6 @@ func (SealLines) kind() kind    { return kindSealLines }
 func (EvictLines) kind() kind   { return kindEvictLines }
 func (MarkArchived) kind() kind { return kindMarkArchived }
 
-// Needs implements Versioned.
-func (SealLines) Needs() Version { return Version5 }
-
-// Needs implements Versioned.
-func (EvictLines) Needs() Version { return Version5 }
-
-// Needs implements Versioned.
-func (MarkArchived) Needs() Version { return Version5 }
-
 // maxEvictLines bounds one EvictLines, because applying may read each of its lines.
 const maxEvictLines = 4096
 

@@ -8,11 +8,12 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
-// A line that a stand-in has priced waits for its model's real price, and is then corrected without a command. From
-// Version12 on, so does a line with the maker's price at a cloud.
+// A line that a stand-in has priced waits for its model's real price, and is then corrected without a command.
+// So does a line with the maker's price at a cloud.
 //
 // Invariant: such a line has a record in tableStandIn from the entry that writes it until the first entry that
 // corrects it, or that confirms its cost. ReplaceStandIns touches only lines that have a record. So a line gets at most
@@ -92,7 +93,7 @@ func groupOf(l *Line, mark string, waits func(*CallPart) bool) (_ StandInGroup, 
 func (t *txn) awaitRealPrice(l *Line) {
 	g, mark, err := standInGroup(t, l)
 	t.fail(err)
-	if mark != "" && t.s.version() >= Version8 {
+	if mark != "" && !t.old(replay.StandInsAwaitNoPrice) {
 		t.put(g.key(l.Seq), l.Event.ID)
 	}
 }
@@ -101,7 +102,7 @@ func (t *txn) awaitRealPrice(l *Line) {
 func (t *txn) stopAwaitingPrice(l *Line) {
 	g, mark, err := standInGroup(t, l)
 	t.fail(err)
-	if mark == "" || t.s.version() < Version8 {
+	if mark == "" || t.old(replay.StandInsAwaitNoPrice) {
 		return
 	}
 	t.del(g.key(l.Seq))
@@ -126,14 +127,6 @@ type ReplaceStandIns struct {
 }
 
 func (ReplaceStandIns) kind() kind { return kindReplaceStandIns }
-
-// Needs implements Versioned.
-func (c ReplaceStandIns) Needs() Version {
-	if len(c.AtMakersPrice) > 0 {
-		return Version12
-	}
-	return Version8
-}
 
 func (t *txn) applyReplaceStandIns(c ReplaceStandIns) *Error {
 	if max(len(c.Lines), len(c.Items), len(c.AtMakersPrice)) > MaxBulk {

@@ -29,9 +29,6 @@ type WriteOffSegment struct {
 
 func (WriteOffSegment) kind() kind { return kindWriteOffSegment }
 
-// Needs implements Versioned.
-func (WriteOffSegment) Needs() Version { return Version6 }
-
 // WriteOff describes consecutive lines that are written off.
 type WriteOff struct {
 	From    uint64 `msgpack:"f"`

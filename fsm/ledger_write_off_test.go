@@ -261,11 +261,6 @@ func TestAnIDThatWasUsedAgainIsNamedAndCorrectedByItsLine(t *testing.T) {
 		}
 	}
 	sound(t, d.m)
-	for _, c := range []Body{Correct{Items: []Correction{early}}, DropLines{Through: 100}, FinalizeStatement{Head: StatementHead{WrittenOff: []WriteOff{{}}}}} {
-		if Version5.Admits(c) == nil {
-			t.Errorf("version 5 admits %+v", c)
-		}
-	}
 }
 
 func TestASmallAccountGetsFewFiles(t *testing.T) {

@@ -231,11 +231,7 @@ func (t *txn) dispatch() ([][]Grant, *Error) {
 	if c, ok := t.cmd.Body.(Reconcile); ok {
 		return t.applyReconcile(c), nil
 	}
-	if err := t.s.version().Admits(t.cmd.Body); err != nil {
-		return nil, err
-	}
-	// A module's command states the version that it needs only in the entry's format.
-	if err := t.s.version().Require(t.cmd.Version); err != nil {
+	if err := t.checkVersion(); err != nil {
 		return nil, err
 	}
 	if err := t.checkBasis(); err != nil {
@@ -248,6 +244,16 @@ func (t *txn) dispatch() ([][]Grant, *Error) {
 		return nil, err
 	}
 	return nil, commands[t.cmd.Body.kind()].apply(t, t.cmd.Body)
+}
+
+// checkVersion refuses a command that the cluster's version cannot apply yet. A module's command states the version
+// that it needs only in the entry's format.
+func (t *txn) checkVersion() *Error {
+	switch t.cmd.Body.(type) {
+	case Init, Upgrade: // they set the version
+		return nil
+	}
+	return t.s.version().Require(max(t.cmd.Version, needs(t.cmd.Body)))
 }
 
 // checkBasis refuses a command if the actor's rights have changed since the API checked them.

@@ -33,7 +33,7 @@ type Changes struct {
 	Events  []EventApplied  // every event in the batch, with its outcome
 	Seen    []ReleaseResult // every release in the batch
 	Made    []Made          // every row that the batch has made, though it may have ended again
-	Changed []*Reservation  // rows as each later change has left them, from Version5 on
+	Changed []*Reservation  // rows as each later change has left them
 	Ended   []string        // reservations that have ended without an event
 	Erased  []string        // accounts in which a name was erased
 

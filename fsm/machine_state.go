@@ -156,8 +156,7 @@ func newTenant(a Account) *tenant {
 
 // roster returns membership for the lease decisions of an entry that leader proposed.
 func (s *state) roster(leader NodeNum) Roster {
-	r := Roster{Leader: leader, Shares: DefaultShares, Rows: s.version() >= Version4, Lean: s.version() >= Version7, Now: s.now}
-	r.KeepsSlices = s.version() >= Version8
+	r := Roster{Leader: leader, Shares: DefaultShares, Version: uint8(s.version()), Now: s.now}
 	if s.settings != nil {
 		r.Shares = s.settings.Shares
 	}

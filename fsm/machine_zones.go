@@ -3,10 +3,14 @@ package fsm
 import (
 	"github.com/bursar-dev/bursar/fsm/internal/kv"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
-// zoneReleases has the release of the time zone database that comes with a cluster version.
-var zoneReleases = [LatestVersion + 1]string{Version9: "2026f"}
+// zoneReleases has the releases of the time zone database, oldest first, each with the old rule that it has ended.
+var zoneReleases = []struct {
+	ends replay.Rule
+	name string
+}{{replay.FirstTimeZones, "2026f"}}
 
 // zoneNoticeMS is how long after an upgrade periods still begin by the old rules. Nodes may already have leases and
 // events of such periods: it exceeds MaxFuture and the largest staleness bound together.
@@ -18,9 +22,9 @@ func (t *txn) adoptZones(s *Settings, from Version) {
 	if len(t.s.accounts) == 0 {
 		at = 0 // no period is stored
 	}
-	for _, release := range zoneReleases[from+1 : s.ClusterVersion()+1] {
-		if release != "" {
-			s.ZoneRules = s.ZoneRules.Adopt(release, at)
+	for _, release := range zoneReleases {
+		if from.Old(release.ends) && !s.ClusterVersion().Old(release.ends) {
+			s.ZoneRules = s.ZoneRules.Adopt(release.name, at)
 		}
 	}
 }

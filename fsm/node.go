@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // Settings are what holds for the whole cluster. Init sets them.
@@ -19,20 +20,20 @@ type Settings struct {
 	FirstNode  NodeNum `msgpack:"f,omitempty"`
 	DoubtUntil int64   `msgpack:"d,omitempty"`
 
-	// From Version7 on; see GuardRestore.
+	// See GuardRestore.
 	Lineage          Lineage `msgpack:"l,omitempty"`
 	Drill            bool    `msgpack:"dr,omitempty"` // the cluster is a copy that changes nothing outside itself
 	SecretsDiscarded bool    `msgpack:"sd,omitempty"` // by this restore or an earlier one
 
-	// SlicesCappedAfter is set by the upgrade to Version8. Periods that start until then are born with limit/2S.
+	// SlicesCappedAfter is set when replay.SlicesAreUncapped ends. Periods that start until then are born with limit/2S.
 	SlicesCappedAfter int64 `msgpack:"sc,omitempty"`
 
-	ZoneRules period.Rules `msgpack:"zr,omitempty"` // from Version9 on
+	ZoneRules period.Rules `msgpack:"zr,omitempty"`
 
-	EstimatesSince int64 `msgpack:"es,omitempty"` // the upgrade to Version10; an earlier line may be a worst case without saying so
-	SeriesSince    int64 `msgpack:"ss,omitempty"` // the upgrade to Version11; a period that opened earlier keeps its kind of id, also in a replay
+	EstimatesSince int64 `msgpack:"es,omitempty"` // the end of replay.CreditsFollowWorstCases; an earlier line may be a worst case without saying so
+	SeriesSince    int64 `msgpack:"ss,omitempty"` // the end of replay.PeriodsHaveNoSeries; a period that opened earlier keeps its kind of id, also in a replay
 
-	// From Version10 on; see plan_close.go and plan_list.go.
+	// See plan_close.go and plan_list.go.
 	PeriodsHeldUntil int64  `msgpack:"ph,omitempty"` // by a restore
 	BackupAt         int64  `msgpack:"bk,omitempty"` // the time of that restore's backup
 	RestoredAt       int64  `msgpack:"rat,omitempty"`
@@ -57,7 +58,6 @@ type Node struct {
 	Dead       bool    `msgpack:"dead,omitempty"`
 	Drained    bool    `msgpack:"drained,omitempty"`
 
-	// From Version8 on.
 	DeadAt   int64   `msgpack:"dead_at,omitempty"`  // when it was declared dead; 0: it is not
 	Leaving  bool    `msgpack:"leaving,omitempty"`  // it has given its leases back, and still serves its running calls
 	Removing bool    `msgpack:"removing,omitempty"` // it is to be removed once it has stopped
@@ -65,11 +65,9 @@ type Node struct {
 	Vacated  bool    `msgpack:"vacated,omitempty"`  // it was removed for a new node of its name
 	Freed    bool    `msgpack:"freed,omitempty"`    // FreeLeases has been applied to it
 
-	// From Version9 on.
 	FreedAll bool  `msgpack:"freed_all,omitempty"` // FreeLeases has covered the budgets that reset, too
 	HeardAt  int64 `msgpack:"heard_at,omitempty"`  // see DeadNode
 
-	// From Version11 on.
 	PermitsInRows bool `msgpack:"permits_in_rows,omitempty"` // of its latest DrainNode
 }
 
@@ -108,7 +106,7 @@ func (t *txn) applyInit(c Init) *Error {
 		return invalid("version", "must be at most %d", LatestVersion)
 	}
 	s := &Settings{ClusterID: c.ClusterID, Shares: c.Shares, MaxStalenessMS: c.MaxStalenessMS, Version: c.Version}
-	t.adoptZones(s, Version1)
+	t.adoptZones(s, replay.FirstRelease)
 	t.putSettings(s)
 	return nil
 }
@@ -183,14 +181,6 @@ func (t *txn) applyBootNode(c BootNode) *Error {
 	return nil
 }
 
-// Needs implements Versioned.
-func (c DeadNode) Needs() Version {
-	if c.HeardAt != 0 {
-		return Version9
-	}
-	return Version1
-}
-
 // applyDeadNode marks a node that the leader no longer hears. Its leases and rows stay:
 // nobody takes a lease away.
 func (t *txn) applyDeadNode(c DeadNode) *Error {
@@ -200,7 +190,7 @@ func (t *txn) applyDeadNode(c DeadNode) *Error {
 	}
 	n = t.change(n)
 	n.Dead = true
-	if t.s.version() >= Version8 {
+	if !t.old(replay.DeathsHaveNoTime) {
 		n.DeadAt, n.HeardAt = max(1, t.s.now), c.HeardAt
 	}
 	t.putNode(n)

@@ -3,9 +3,11 @@ package fsm
 import (
 	"slices"
 	"time"
+
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
-// MaxLocalTTL is the longest life of a reservation on a lease, from Version4 on. Longer ones are rows.
+// MaxLocalTTL is the longest life of a reservation on a lease. Longer ones are rows.
 const MaxLocalTTL = time.Minute
 
 // applyRemoveNode removes a node. What it has leased stays in doubt. It keeps its births in periods
@@ -56,8 +58,7 @@ func (s *state) vacatedFor(name string) NodeNum {
 	return 0
 }
 
-// FreeLeases frees a removed node's leases. Before Version9 it leaves those of budgets that reset, so it is due once more
-// after the upgrade.
+// FreeLeases frees a removed node's leases. It is due once more when replay.FreeingSkipsBudgetsThatReset ends.
 //
 // The hazard: the node may only be cut off, and still grant from them. It stops granting and extending within the staleness
 // bound (rule N17), and its last reservation expires MaxLocalTTL later. From then on, all that can be spent twice is what its
@@ -68,9 +69,6 @@ type FreeLeases struct {
 
 func (FreeLeases) kind() kind { return kindFreeLeases }
 
-// Needs implements Versioned.
-func (FreeLeases) Needs() Version { return Version8 }
-
 // FreesAt returns from when FreeLeases is applied to a node, or Forever if there is nothing to do. A restore has its own rule.
 func (s *Settings) FreesAt(n *Node) int64 {
 	if n.RemovedAt == 0 || s.isFreed(n) || n.Num < s.FirstNode {
@@ -80,7 +78,7 @@ func (s *Settings) FreesAt(n *Node) int64 {
 }
 
 func (s *Settings) isFreed(n *Node) bool {
-	if s.ClusterVersion() < Version9 {
+	if s.ClusterVersion().Old(replay.FreeingSkipsBudgetsThatReset) {
 		return n.Freed
 	}
 	return n.FreedAll
@@ -95,7 +93,7 @@ func (t *txn) applyFreeLeases(c FreeLeases) *Error {
 		return conflict("reservations on the leases of node %q may still be live", n.Name)
 	}
 	n = t.change(n)
-	n.Freed, n.FreedAll = true, t.s.version() >= Version9
+	n.Freed, n.FreedAll = true, !t.old(replay.FreeingSkipsBudgetsThatReset)
 	t.putNode(n)
 	removed := []NodeNum{n.Num}
 	if n.FreedAll {

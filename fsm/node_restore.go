@@ -134,7 +134,7 @@ func (t *txn) putSettings(s *Settings) {
 	before := t.s.version()
 	if t.s.settings = s; t.s.version() != before {
 		t.s.addBuiltins()
-		t.roster.Rows = t.s.version() >= Version4
+		t.roster.Version = uint8(t.s.version())
 		t.changes.c.Prices = true
 	}
 	t.put(keySettings, s)

@@ -31,9 +31,6 @@ type GuardRestore struct {
 
 func (GuardRestore) kind() kind { return kindGuardRestore }
 
-// Needs implements Versioned.
-func (GuardRestore) Needs() Version { return Version7 }
-
 func (t *txn) applyGuardRestore(c GuardRestore) *Error {
 	if t.s.settings == nil || t.s.settings.FirstNode == 0 {
 		return conflict("the cluster was not restored from a backup")

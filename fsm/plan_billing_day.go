@@ -5,9 +5,10 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
-// A customer has one billing day. From Version11 on, a monthly budget without an anchor that a default or a policy gives
+// A customer has one billing day. A monthly budget without an anchor that a default or a policy gives
 // at or below a customer has the anchor of its plan. A spender's own budget gets that anchor when it is written.
 //
 // Invariants:
@@ -21,7 +22,7 @@ const freshPeriodMS = 60 * 60 * 1000
 
 // billingPlan returns the plan whose day an entity follows, or nil.
 func (s *state) billingPlan(tn *tenant, entity string) *CustomerPlan {
-	if s.version() < Version11 {
+	if s.old(replay.BudgetsIgnoreBillingDay) {
 		return nil
 	}
 	for m := tn.entities[entity]; m != nil; m = tn.entities[m.Parent] {
@@ -73,7 +74,7 @@ func (s *state) onBillingDay(tn *tenant, entity string, b *Assignment, all []Ass
 }
 
 // defaultBudget returns a budget of a default as a spender has it. An exception in the calendar month stays there, and
-// so does what the default has given below a plan from before Version11.
+// so does what the default has given below a plan that is not Aligned.
 func (s *state) defaultBudget(tn *tenant, sp Spender, d *Default, b *Assignment) *Assignment {
 	made := s.onBillingDay(tn, sp.Entity, b, d.Budgets)
 	if made == b {

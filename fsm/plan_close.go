@@ -65,19 +65,11 @@ func (t *txn) noteProgress(change func(*Settings)) {
 type ClosePeriods struct {
 	Assignments []uint64 `msgpack:"a,omitempty"` // at most MaxRenewed
 
-	OnlyReplays bool  `msgpack:"r,omitempty"` // their journals, which go on; from Version11 on
-	SeriesSince int64 `msgpack:"s,omitempty"` // with OnlyReplays: when the old cluster reached Version11, if after the backup
+	OnlyReplays bool  `msgpack:"r,omitempty"` // their journals, which go on
+	SeriesSince int64 `msgpack:"s,omitempty"` // with OnlyReplays: the old cluster's Settings.SeriesSince, if after the backup
 }
 
 func (ClosePeriods) kind() kind { return kindClosePeriods }
-
-// Needs implements Versioned.
-func (c ClosePeriods) Needs() Version {
-	if c.OnlyReplays {
-		return Version11
-	}
-	return Version10
-}
 
 func (t *txn) applyClosePeriods(c ClosePeriods) *Error {
 	if len(c.Assignments) > MaxRenewed {
@@ -171,9 +163,6 @@ func (v *View) PeriodsHeldUntil(now int64) int64 {
 type ResumePeriods struct{}
 
 func (ResumePeriods) kind() kind { return kindResumePeriods }
-
-// Needs implements Versioned.
-func (ResumePeriods) Needs() Version { return Version10 }
 
 func (t *txn) applyResumePeriods(ResumePeriods) *Error {
 	if t.s.holdsPeriods(t.s.now) {

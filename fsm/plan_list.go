@@ -14,7 +14,7 @@ import (
 // A new row comes after all others, so a reader who pages misses none. The time comes before the log's index, because a
 // restore sets that back.
 
-// maxListedPerEntry bounds the rows from before Version10 that one entry adds to the index.
+// maxListedPerEntry bounds the older rows that one entry adds to the index.
 const maxListedPerEntry = 2_000
 
 // closingOrderBytes is the length of a key of the index after its prefix.
@@ -31,7 +31,7 @@ func closingOrderKey(account string, at int64, index, position uint64) []byte {
 	return binary.BigEndian.AppendUint64(key, position)
 }
 
-// listOlderPeriods adds rows from before Version10 to the index, from a key on, and notes where to go on.
+// listOlderPeriods adds the rows of replay.PeriodsCloseAtOnce to the index, from a key on, and notes where to go on.
 func (t *txn) listOlderPeriods(from []byte) {
 	read, next := 0, ""
 	for _, account := range slices.Sorted(maps.Keys(t.s.accounts)) {
@@ -70,8 +70,7 @@ type CustomerPeriod struct {
 // checkListsPeriods refuses a list that would lack rows.
 func (m *Machine) checkListsPeriods() (refusal *Error) {
 	m.View(func(v *View) {
-		refusal = v.Version().Require(Version10)
-		if refusal == nil && v.s.settings.UnlistedFrom != "" {
+		if v.s.settings.UnlistedFrom != "" {
 			refusal = conflict("the periods from before the upgrade are still being listed; try again in a minute")
 		}
 	})

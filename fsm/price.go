@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // The imported layer of the price book is a list of versions.
@@ -29,11 +30,11 @@ type PriceVersion struct {
 	Digest      [32]byte `msgpack:"d"` // SHA-256 of the encoded map, so equal maps have equal digests
 	Models      int      `msgpack:"m"`
 
-	// How many of the models are known to be from the operator, and from the refresh. From Version8 on.
+	// How many of the models are known to be from the operator, and from the refresh.
 	Own       int `msgpack:"o,omitempty"`
 	Refreshed int `msgpack:"r,omitempty"`
 
-	// Announces says that it has a schedule that the version before lacks. From Version10 on.
+	// Announces says that it has a schedule that the version before lacks.
 	Announces bool `msgpack:"a,omitempty"`
 }
 
@@ -45,38 +46,12 @@ type PutPrices struct {
 	Merge       bool          `msgpack:"m,omitempty"` // the models of the version in force at that time stay, unless Entries has them
 }
 
-// Needs implements Versioned.
-func (c PutPrices) Needs() Version {
-	if price.HasSchedule(c.Entries...) {
-		return Version10
-	}
-	if price.CountOrigin(c.Entries, price.UnknownOrigin) < len(c.Entries) {
-		return Version8
-	}
-	if price.HasOffPeak(c.Entries...) {
-		return Version7
-	}
-	if price.HasLaterFacts(c.Entries...) {
-		return Version6
-	}
-	if price.HasFacts(c.Entries...) {
-		return Version5
-	}
-	if c.Merge || !price.Basic(c.Entries) {
-		return Version2
-	}
-	return Version1
-}
-
 func (PutPrices) kind() kind { return kindPutPrices }
 
 // HandOverPrices lets the refresh replace the imported prices of unknown origin, or all, from now on.
 type HandOverPrices struct {
 	All bool `msgpack:"a,omitempty"`
 }
-
-// Needs implements Versioned.
-func (HandOverPrices) Needs() Version { return Version8 }
 
 func (HandOverPrices) kind() kind { return kindHandOverPrices }
 
@@ -164,7 +139,7 @@ func (t *txn) applyPutPrices(c PutPrices) *Error {
 	if err := t.checkPrices(&c); err != nil {
 		return err
 	}
-	if t.s.version() >= Version8 {
+	if !t.old(replay.PricesHaveNoOrigin) {
 		c.Entries = slices.Clone(c.Entries)
 		for i := range c.Entries {
 			c.Entries[i].Origin = cmp.Or(c.Entries[i].Origin, price.FromOperator)
@@ -275,25 +250,6 @@ func ParsePrices(data []byte) (*price.Map, error) {
 		return nil, priceError(err)
 	}
 	return m, nil
-}
-
-// Fit takes out of a price map what a cluster of version v cannot store.
-func (v Version) Fit(m *price.Map) {
-	if v < Version10 {
-		m.DropSchedules()
-	}
-	if v < Version7 {
-		m.DropOffPeak()
-	}
-	if v < Version6 {
-		price.DropLaterFacts(m.Entries)
-	}
-	if v < Version5 {
-		price.DropFacts(m.Entries)
-	}
-	if v < Version2 {
-		m.Reduce()
-	}
 }
 
 // ParsePriceOverride reads one model's entry for PutPriceOverride. The error is as that of ParsePrices.

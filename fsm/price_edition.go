@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // The price book has three layers: overrides, imported prices and the built-in catalog. Imports are
@@ -19,7 +20,7 @@ import (
 // PriceEdition says what the price book has during a time.
 type PriceEdition struct {
 	Version  uint64 // of the imported layer; 0: there is none
-	Revision uint64 // the latest one; 0 at Version1, which has the imported layer only
+	Revision uint64 // the latest one; 0 under replay.NoPriceRevisions
 	// Unix milliseconds, [From, Until). A revision counts if it is effective at From.
 	From, Until int64
 }
@@ -39,11 +40,11 @@ type PriceRevision struct {
 	Model    string        `msgpack:"m,omitempty"`
 	Override *price.Entry  `msgpack:"o,omitempty"` // nil: the model's override ends
 
-	Setting *PutPriceSetting `msgpack:"s,omitempty"` // in place of the others; from Version7 on
+	Setting *PutPriceSetting `msgpack:"s,omitempty"` // in place of the others
 
-	// ExactNames: the editions that end with this revision follow price.Book.ExactNamesFirst. All from Version8 on do.
+	// ExactNames: the editions that end with this revision follow price.Book.ExactNamesFirst. Only older ones do not.
 	ExactNames bool `msgpack:"x,omitempty"`
-	// VendorRules is the same for price.Book.WithVendorRules, from Version12 on. The rules count as part of the catalog.
+	// VendorRules is the same for price.Book.WithVendorRules. The rules count as part of the catalog.
 	VendorRules bool `msgpack:"v,omitempty"`
 }
 
@@ -100,7 +101,7 @@ func (v *View) PriceEditionAt(at int64) PriceEdition {
 	if e.Version, e.Until = version.Version, min(e.Until, until); ok {
 		e.From = max(e.From, version.EffectiveAt)
 	}
-	if v.Version() >= Version2 {
+	if !v.Old(replay.NoPriceRevisions) {
 		e.Revision = firstRevision + uint64(len(v.s.revisions))
 	}
 	return e

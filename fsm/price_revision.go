@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // MaxPriceRevisions bounds the changes of overrides and of the catalog. All are kept in memory.
@@ -38,37 +39,6 @@ type PutPriceCatalog struct {
 func (PutPriceOverride) kind() kind    { return kindPutPriceOverride }
 func (DeletePriceOverride) kind() kind { return kindDeletePriceOverride }
 func (PutPriceCatalog) kind() kind     { return kindPutPriceCatalog }
-
-// Needs implements Versioned.
-func (c PutPriceOverride) Needs() Version {
-	if price.HasSchedule(c.Entry) {
-		return Version10
-	}
-	if c.Entry.OffPeak != nil {
-		return Version7
-	}
-	if price.HasLaterFacts(c.Entry) {
-		return Version6
-	}
-	if price.HasFacts(c.Entry) {
-		return Version5
-	}
-	return Version2
-}
-
-// Needs implements Versioned.
-func (DeletePriceOverride) Needs() Version { return Version2 }
-
-// Needs implements Versioned.
-func (c PutPriceCatalog) Needs() Version {
-	if price.CompactHasSchedule(c.Text) {
-		return Version10
-	}
-	if price.CompactHasOffPeak(c.Text) {
-		return Version7
-	}
-	return Version2
-}
 
 // latestOverride returns the last revision that sets or ends a model's override, or nil.
 func (l revisionList) latestOverride(model string) *PriceRevision {
@@ -216,8 +186,8 @@ func (t *txn) putPricingRules() {
 func (t *txn) addRevision(r *PriceRevision) {
 	n := len(t.s.revisions)
 	r.Revision, r.CreatedAt = firstRevision+uint64(n)+1, t.s.now
-	r.ExactNames = t.s.version() >= Version8
-	r.VendorRules = t.s.version() >= Version12
+	r.ExactNames = !t.old(replay.ImportsHideListPrices)
+	r.VendorRules = !t.old(replay.NoVendorRules)
 	if n > 0 {
 		r.Digest = t.s.revisions[n-1].Digest
 	}

@@ -114,14 +114,6 @@ func TestExtendedPricesWaitForTheUpgrade(t *testing.T) {
 	r := emptyRig(t, vfs.NewMem())
 	r.must(Init{ClusterID: "test", Shares: DefaultShares, MaxStalenessMS: DefaultMaxStaleness.Milliseconds()})
 	r.must(PutCapabilities{Items: []Capability{{ID: "pages", Unit: "sheet"}}})
-	for _, b := range []Body{
-		catalogOf(1, 1), PutPriceOverride{}, DeletePriceOverride{"gpt"}, PutPrices{Merge: true},
-		PutPrices{Entries: r.prices(`{"gpt": {"input_cost_per_token_ultrafast": 1}}`)},
-	} {
-		if Version1.Admits(b) == nil {
-			t.Errorf("version 1 admits %+v", b)
-		}
-	}
 	r.must(PutPrices{Entries: r.prices(tokenPrice("1"))})
 	state := func() (s string) {
 		r.m.View(func(v *View) {

@@ -20,19 +20,11 @@ type PutPriceSetting struct {
 	Discount   *price.Discount `msgpack:"d,omitempty"`
 	RefreshURL *string         `msgpack:"u,omitempty"` // of a price map that the leader merges daily; empty: none
 
-	// Now makes a revision even if RefreshURL stays, which starts a refresh. From Version8 on.
+	// Now makes a revision even if RefreshURL stays, which starts a refresh.
 	Now bool `msgpack:"n,omitempty"`
 }
 
 func (PutPriceSetting) kind() kind { return kindPutPriceSetting }
-
-// Needs implements Versioned.
-func (c PutPriceSetting) Needs() Version {
-	if c.Now {
-		return Version8
-	}
-	return Version7
-}
 
 // latestSetting returns the last revision that sets the same thing as c, or nil.
 func (l revisionList) latestSetting(c PutPriceSetting) *PriceRevision {

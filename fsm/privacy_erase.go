@@ -24,9 +24,6 @@ type Erase struct {
 
 func (Erase) kind() kind { return kindErase }
 
-// Needs implements Versioned.
-func (Erase) Needs() Version { return Version6 }
-
 // ErasedText stands where a text had a name.
 const ErasedText = "[erased]"
 

@@ -68,14 +68,6 @@ func TestPseudonymsDependOnTheLogAlone(t *testing.T) {
 	}
 }
 
-func TestPseudonymsAndErasureNeedVersion6(t *testing.T) {
-	for _, b := range []Body{pseudonymize("end_user"), Erase{"acme", "ers_1", "end_user:u-1"}} {
-		if Version5.Admits(b) == nil {
-			t.Errorf("version 5 admits %+v", b)
-		}
-	}
-}
-
 func TestACorrectionChargesTheBudgetOfTheNameBehindAPseudonym(t *testing.T) {
 	r := newRig(t)
 	r.must(pseudonymize("end_user"))

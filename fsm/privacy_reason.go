@@ -7,10 +7,12 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // A line's hash covers its reason, and "Seat of kim@example.com" beside the member ~3 would name all of ~3's usage for
-// good. So from Version10 on the line has "Seat of {~4}". The braces tell a pseudonym from an older "~4 calls", which
+// good. So the line has "Seat of {~4}". The braces tell a pseudonym from an older "~4 calls", which
 // must not get anybody's name.
 
 var pseudonymInReason = regexp.MustCompile(`\{(` + pseudonymPattern + `)\}`)
@@ -23,7 +25,7 @@ const (
 
 // concealReason returns the reason of a new line as it is stored.
 func (t *txn) concealReason(tn *tenant, reason string) string {
-	if tn.Pseudonyms == nil || t.s.version() < Version10 {
+	if tn.Pseudonyms == nil || t.old(replay.ReasonsKeepNames) {
 		return reason
 	}
 	covered := tn.Pseudonyms.Covered()

@@ -3,7 +3,7 @@ package fsm
 import "time"
 
 // A reservation that has ended leaves a marker for some hours. It voids a Hold that arrives late, and tells
-// a node what has ended while it was away. Before Version4 only an event that was settled leaves one.
+// a node what has ended while it was away.
 
 // endedHours is how many hours of markers are kept, with the present one. They are filed by the hour, so
 // that one deletion an hour forgets them.

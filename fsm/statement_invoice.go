@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // The limits of invoice settings.
@@ -37,13 +39,12 @@ type InvoiceSettings struct {
 	CloseLagMS int64           `msgpack:"g"` // how long after its end a month can be finalized, milliseconds
 	Layout     StatementLayout `msgpack:"y"`
 	UpdatedAt  int64           `msgpack:"u,omitempty"` // zero: never set
-	Markups    []Markup        `msgpack:"k,omitempty"` // from Version3 on
-	Tax        *Tax            `msgpack:"x,omitempty"` // from Version3 on
-	ShowCost   bool            `msgpack:"w,omitempty"` // invoices show the cost and the markup; from Version5 on
-	Buyers     Buyers          `msgpack:"e,omitempty"` // of entities; only PutBuyer changes them. From Version6 on
+	Markups    []Markup        `msgpack:"k,omitempty"`
+	Tax        *Tax            `msgpack:"x,omitempty"`
+	ShowCost   bool            `msgpack:"w,omitempty"` // invoices show the cost and the markup
+	Buyers     Buyers          `msgpack:"e,omitempty"` // of entities; only PutBuyer changes them
 
 	// ExchangeRate is how much of Currency one unit of Capability is billed at. Zero: nothing is converted.
-	// From Version8 on.
 	ExchangeRate Rate `msgpack:"r,omitempty"`
 }
 
@@ -70,11 +71,10 @@ type Invoice struct {
 	Currency   string `msgpack:"c"`
 	Capability string `msgpack:"m"`
 
-	// From Version5 on.
 	Style   InvoiceStyle `msgpack:"y,omitempty"`
 	Derived []string     `msgpack:"v,omitempty"` // the statement's capabilities that follow from the cost, and would tell it
 
-	UnitPrices bool `msgpack:"p,omitempty"` // its rows are printed with them; from Version6 on
+	UnitPrices bool `msgpack:"p,omitempty"` // its rows are printed with them
 }
 
 // DraftInvoice returns the invoice fields of a draft.
@@ -286,7 +286,7 @@ func (t *txn) number(account, asked string, s *InvoiceSettings) (string, *Error)
 // release prints a final one as it was sent.
 type InvoiceStyle string
 
-// The styles. Statements from before Version5 have none: they show every capability's exact sums.
+// The styles. Older statements have none: they show every capability's exact sums.
 const (
 	StyleCustomer         InvoiceStyle = "customer"
 	StyleCustomerWithCost InvoiceStyle = "customer_with_cost"
@@ -294,13 +294,13 @@ const (
 
 // SetStyle gives a statement that has its totals the style of the settings.
 func (h *StatementHead) SetStyle(v *View, s *InvoiceSettings) {
-	if v.Version() < Version5 {
+	if v.Old(replay.InvoicesHaveNoStyle) {
 		return
 	}
 	if h.Invoice.Style = StyleCustomer; s.ShowCost {
 		h.Invoice.Style = StyleCustomerWithCost
 	}
-	h.Invoice.UnitPrices = v.Version() >= Version6
+	h.Invoice.UnitPrices = !v.Old(replay.InvoicesHaveNoUnitPrices)
 	for _, t := range h.Totals {
 		if c := v.Capability(t.Capability); c != nil && c.FromCost != nil {
 			h.Invoice.Derived = append(h.Invoice.Derived, c.ID)

@@ -7,7 +7,7 @@ import (
 
 // An entity's part of a final statement has the statement's lines that are charged to the entity, on the
 // statement's terms. So it never changes either. Anybody can compute it from the lines, but retention drops those.
-// From Version6 on, a statement therefore keeps the parts of the entities that are billed: orgs, and those with a Buyer.
+// A statement therefore keeps the parts of the entities that are billed: orgs, and those with a Buyer.
 
 // The limits of an account's billed entities.
 const (
@@ -53,7 +53,7 @@ func (all Buyers) Of(entity string) (p Party, ok bool) {
 // BilledEntities returns the entities whose parts a new statement keeps, those with a buyer first.
 func (v *View) BilledEntities(account string, buyers Buyers) (ids []string) {
 	tn := v.s.accounts[account]
-	if tn == nil || v.Version() < Version6 {
+	if tn == nil {
 		return nil
 	}
 	for id, e := range tn.entities {
@@ -94,9 +94,6 @@ type PutBuyer struct {
 }
 
 func (PutBuyer) kind() kind { return kindPutBuyer }
-
-// Needs implements Versioned.
-func (PutBuyer) Needs() Version { return Version6 }
 
 const actionBuyerPut = "buyer.put"
 

@@ -42,8 +42,8 @@ type Tax struct {
 	Rate Rate   `msgpack:"r" json:"millionths"`
 }
 
-// Payable turns a statement's exact cost into an amount that can be paid. Statements have it from
-// Version3 on. Amounts are in the smallest unit of the invoice's capability. All but Markup are
+// Payable turns a statement's exact cost into an amount that can be paid. Older statements
+// lack it. Amounts are in the smallest unit of the invoice's capability. All but Markup are
 // in the invoice's currency and multiples of Step, and
 //
 //	Net = Lines + Rounding = (cost + Markup) × ExchangeRate, rounded once
@@ -61,37 +61,6 @@ type Payable struct {
 	Net      int64 `msgpack:"n" json:"net"`
 	Tax      int64 `msgpack:"t" json:"tax"`
 	Due      int64 `msgpack:"d" json:"due"`
-}
-
-// Needs implements Versioned.
-func (c PutInvoice) Needs() Version {
-	if c.Settings.ExchangeRate != 0 {
-		return Version8
-	}
-	if c.Settings.ShowCost {
-		return Version5
-	}
-	if s := &c.Settings; len(s.Markups) > 0 || s.Tax != nil || s.Layout.GroupBy != "" {
-		return Version3
-	}
-	return Version1
-}
-
-// Needs implements Versioned.
-func (c FinalizeStatement) Needs() Version {
-	if c.Head.ZoneRules != "" {
-		return Version9
-	}
-	if p := c.Head.Payable; p != nil && p.ExchangeRate != 0 {
-		return Version8
-	}
-	if len(c.Head.WrittenOff) > 0 || len(c.Rows.Parts) > 0 || c.Head.Invoice.UnitPrices {
-		return Version6
-	}
-	if c.Head.Payable != nil || c.Head.Layout.GroupBy != "" {
-		return Version3
-	}
-	return Version1
 }
 
 func checkRates(f *faults, s *InvoiceSettings) {

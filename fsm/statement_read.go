@@ -25,9 +25,6 @@ func (m *Machine) CheckLayout(y StatementLayout) error {
 	if err := f.err(); err != nil {
 		return err
 	}
-	if err := m.s.version().Require(Version3); err != nil && y.GroupBy != "" {
-		return err
-	}
 	return nil
 }
 

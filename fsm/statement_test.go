@@ -405,13 +405,6 @@ func TestAnExchangeRateNeedsVersion8AndMustHoldUntilItsMonthIsFinalized(t *testi
 	put.Settings.ExchangeRate = 1_520_000
 	d.must(put)
 	converted := finalize(d.draft(t, StatementQuery{}))
-	if Version8.Admits(unconverted) == nil {
-		t.Error("a statement with the time zones of version 9 is admitted before it")
-	}
-	converted.Head.ZoneRules, unconverted.Head.ZoneRules = "", "" // as an older cluster drafts them
-	if Version7.Admits(put) == nil || Version7.Admits(converted) == nil || Version7.Admits(unconverted) != nil {
-		t.Errorf("with a rate they need versions %d and %d, and without one %d", put.Needs(), converted.Needs(), unconverted.Needs())
-	}
 	d.refuse(CodeConflict, unconverted)
 	d.must(converted)
 }

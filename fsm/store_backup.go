@@ -19,8 +19,7 @@ import (
 // list has each file's size and hash, so the files need no framing. A segment that is written off has no file. In place
 // of one that is lost stands lostMarker, with which no file begins.
 //
-// From cluster version 5 on, the whole is compressed with Zstandard. Before that it is a bare snapshot, which
-// the older program can restore.
+// The whole is compressed with Zstandard. Backups of releases up to 0.3.0 are bare snapshots.
 
 var zstdMagic = []byte{0x28, 0xb5, 0x2f, 0xfd}
 
@@ -56,13 +55,11 @@ func newCompressor(w io.Writer) (*zstd.Encoder, error) {
 
 func (m *Machine) writeBackup(ctx context.Context, w io.Writer, withSegments bool) (index uint64, err error) {
 	defer m.segments.Hold()()
-	var compressor *zstd.Encoder
-	if m.Version() >= Version5 {
-		if compressor, err = newCompressor(w); err != nil {
-			return 0, err
-		}
-		w = compressor
+	compressor, err := newCompressor(w)
+	if err != nil {
+		return 0, err
 	}
+	w = compressor
 	var files segmentList
 	if index, err = m.writeSnapshot(w, files.note); err != nil {
 		return 0, err
@@ -76,10 +73,7 @@ func (m *Machine) writeBackup(ctx context.Context, w io.Writer, withSegments boo
 			return 0, err
 		}
 	}
-	if compressor != nil {
-		err = compressor.Close()
-	}
-	return index, err
+	return index, compressor.Close()
 }
 
 // segmentList collects the segments among the pairs of a snapshot.

@@ -73,7 +73,7 @@ func CheckDir(dir string, o Options) (applied uint64, err error) {
 
 // checkStoreFormat refuses the format of a store or a snapshot unless this program reads it.
 func checkStoreFormat(what string, format uint32) error {
-	if format < formats[Version1].store || format > formats[LatestVersion].store {
+	if format == 0 || format > formats[LatestVersion].store {
 		return UnknownFormat(what, format)
 	}
 	return nil

@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // Two kinds of rows are deleted when they are old, because nothing reads them any more: the budgets of past
@@ -27,17 +29,14 @@ type PruneRows struct {
 
 func (PruneRows) kind() kind { return kindPruneRows }
 
-// Needs implements Versioned.
-func (PruneRows) Needs() Version { return Version5 }
-
 func expiryKey(at int64, key []byte) []byte {
 	return append(binary.BigEndian.AppendUint64([]byte{tableAging, 'x'}, uint64(at)), key...)
 }
 
 // PutFor is Put for a row that is deleted some time after life has passed. The module must not keep the row in
-// memory, nor write it again. Before Version5 the row stays.
+// memory, nor write it again.
 func (x *Txn) PutFor(life time.Duration, key string, value any) {
-	if x.Put(key, value); x.t.s.version() >= Version5 {
+	if x.Put(key, value); !x.t.old(replay.ModuleRowsNeverExpire) {
 		x.t.set(expiryKey(x.t.s.now+life.Milliseconds(), x.key(key)), nil)
 	}
 }

@@ -10,7 +10,7 @@ import (
 // with a NUL. So "a" sorts before "ab", and the range of one account is exact. An event id and a
 // reservation id may have any byte, so they come last.
 //
-//	0x01 name                       meta: "format" (bare number), "applied" (see appliedMark), "counters", "version" (see store_legacy.go)
+//	0x01 name                       meta: "format" (bare number), "applied" (see appliedMark), "counters", "version" (see replay_first_release.go)
 //	's'                             settings
 //	'n' node u16                    node
 //	'X'                             the latest request for a scrub, and each node's progress (see store_scrub.go)

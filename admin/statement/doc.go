@@ -10,7 +10,7 @@
 //	exchange.go  costs in another currency
 //	write_off.go  what a statement says of lost lines
 //	html.go    page.html, with its style sheet inside; nothing is loaded from elsewhere
-//	invoice.go, invoice_pdf.go  the page for a customer, which statements have from cluster version 5 on
+//	invoice.go, invoice_pdf.go  the page for a customer
 //	pdf.go     the page in PDF; table.go lays out its tables, glyphs.go what the font cannot show
 //
 // Whatever callers named (accounts, entities, models, reasons, parties) is text here: escaped in HTML, kept

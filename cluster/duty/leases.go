@@ -37,7 +37,7 @@ func (d Leases) Run(ctx context.Context, propose func(context.Context, fsm.Body)
 		before := seen
 		d.Machine.View(func(v *fsm.View) { seen = slices.Clone(v.Nodes()) })
 		isSteady := slices.Equal(seen, before) // or a leader that has just died would get slices
-		if !isSteady || slices.Equal(seen, served) || d.Machine.Version() < fsm.Version9 {
+		if !isSteady || slices.Equal(seen, served) {
 			continue
 		}
 		if err := d.topUp(ctx, propose); err != nil {

@@ -6,7 +6,7 @@ import (
 )
 
 // Placed is an amount of one budget that is set aside for a reservation, unless that is a
-// row, on the lease of one node. Only before Version4 was that ever another node than the one that made it.
+// row, on the lease of one node. Only a journal of release 0.2.0 or earlier names another node than the one that made it.
 type Placed struct {
 	Budget fsm.BudgetKey
 	Amount int64

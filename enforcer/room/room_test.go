@@ -15,7 +15,7 @@ type seenAt struct {
 
 func (w seenAt) Index() uint64 { return w.index }
 
-var roster = &fsm.Roster{Shares: 5, Live: []fsm.NodeNum{1, 2}, Rows: true}
+var roster = &fsm.Roster{Shares: 5, Live: []fsm.NodeNum{1, 2}, Version: uint8(fsm.Version4)}
 
 // open returns node 1's room of a budget of 100, with a lease.
 func open(lease int64) *Room {

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/wire"
@@ -15,7 +14,6 @@ import (
 	"github.com/bursar-dev/bursar/fsm/gateway"
 	alerts "github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/vault"
-	"github.com/bursar-dev/bursar/internal/preset"
 )
 
 // A gateway has a service token and the data plane's address, and nothing else. Here it learns what all
@@ -145,23 +143,14 @@ func (r *request) sendJSON(v any) *problem {
 	return nil
 }
 
-// noModel is a name that no model has. A gateway that predates aliases_only takes an empty list for all models.
-const noModel = "(aliases only)"
-
 // GatewaySetup returns the providers, sinks, MCP servers and guardrails of an account, with their secrets sealed.
 func GatewaySetup(v *fsm.View, account string) (out client.GatewaySetup) {
-	if v.IsDrill() { // a gateway of an earlier release ignores the field, so it gets nothing to call
+	if v.IsDrill() {
 		return client.GatewaySetup{Drill: true}
 	}
 	s := gateway.Of(v)
 	for _, p := range append(s.Providers(account), s.Providers("")...) {
 		x := client.SealedProvider{Account: p.Account, Sealed: p.Sealed, SealedHeaders: p.SealedHeaders, Provider: wire.Provider(p)}
-		if former := preset.FormerModels(p.Preset); len(p.Models) == 0 && len(former) > 0 {
-			x.Models = slices.Concat(former, []string{preset.ForOlderGateways})
-		}
-		if p.AliasesOnly {
-			x.Models = []string{noModel}
-		}
 		out.Providers = append(out.Providers, x)
 	}
 	for _, k := range s.Sinks(account) {

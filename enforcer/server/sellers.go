@@ -20,9 +20,7 @@ func (s *server) sellers(r *request) *problem {
 	if err != nil {
 		return s.problem(err, "")
 	}
-	var standIns bool
-	s.e.View(func(v *fsm.View) { standIns = v.Version() >= fsm.Version8 })
-	directory, err := s.listing.Of(book, standIns)
+	directory, err := s.listing.Of(book)
 	if err != nil {
 		return s.problem(err, "")
 	}

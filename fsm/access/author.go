@@ -10,18 +10,10 @@ import (
 // that limits them. So a binding keeps how high up its author stood, and the control plane lets only those remove it who
 // stand as high.
 
-// Author says where the member or token that binds policies has rights. It is part of commands from cluster version 7 on.
+// Author says where the member or token that binds policies has rights.
 type Author struct {
 	Policies []string `msgpack:"p,omitempty"` // entities at which they may write policies
 	Budgets  []string `msgpack:"b,omitempty"` // entities below which they may set budgets, and so choose plans
-}
-
-// needs returns the cluster version of a command with this author. a may be nil.
-func (a *Author) needs() fsm.Version {
-	if a == nil {
-		return fsm.Version1
-	}
-	return fsm.Version7
 }
 
 // SetAt returns the highest entity of a chain at which the author has the right to bind a policy to its first, or "".

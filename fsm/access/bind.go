@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // BindPolicy replaces all bindings of a policy, but for those of the customers whose plan it is.
@@ -21,9 +22,6 @@ type BindPolicy struct {
 
 func (BindPolicy) kind() kind { return kindBindPolicy }
 
-// Needs implements fsm.Versioned.
-func (c BindPolicy) Needs() fsm.Version { return c.Author.needs() }
-
 func (c BindPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	p, err := s.findPolicy(c.Account, c.ID)
 	if err != nil {
@@ -31,7 +29,7 @@ func (c BindPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 	}
 	want := map[string]bool{}
 	var f fsm.Faults
-	if n := len(c.Keys) + len(c.Entities); n > MaxBindings && v.Version() < fsm.Version6 {
+	if n := len(c.Keys) + len(c.Entities); n > MaxBindings && v.Old(replay.BindingsAreBounded) {
 		f.Add("entities", "and keys are %d; bind a policy to at most %d, or to an entity above them", n, MaxBindings)
 		return plan, f.Err()
 	}
@@ -72,7 +70,7 @@ func (c BindPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 			b.bind(p, e)
 		}
 	}
-	if n := len(b.bound) + len(b.unbound); n > MaxRebound && v.Version() >= fsm.Version6 { // keys can have bound it to more
+	if n := len(b.bound) + len(b.unbound); n > MaxRebound && !v.Old(replay.BindingsAreBounded) { // keys can have bound it to more
 		f.Add("entities", "and keys would make or remove %d bindings; change at most %d in one write", n, MaxRebound)
 		return plan, f.Err()
 	}
@@ -175,7 +173,7 @@ func (b *binder) rebind(account, key string, policies []string) *fsm.Error {
 		}
 		p := b.s.Policy(account, x.Policy)
 		b.unbind(p, key)
-		if restricts := p.IsPlan() && !p.OnlyLimits(); restricts && b.v.Version() >= fsm.Version10 {
+		if restricts := p.IsPlan() && !p.OnlyLimits(); restricts && !b.v.Old(replay.RestrictingPlansChangeUnchecked) {
 			b.exchanged = append(b.exchanged, x)
 		}
 	}
@@ -187,7 +185,7 @@ func (b *binder) rebind(account, key string, policies []string) *fsm.Error {
 			b.spread.set(p, key)
 		}
 	}
-	if b.v.Version() >= fsm.Version6 {
+	if !b.v.Old(replay.RebindingResetsUsage) {
 		b.spread.keepUsage()
 	}
 	return b.spread.err()

@@ -134,14 +134,3 @@ func (s *State) revoke(t *fsm.Txn, k Key) {
 		t.Alert(k.alert(fsm.EventKeyRevoked), k.document(s))
 	}
 }
-
-// Needs implements fsm.Versioned.
-func (c ChangeKey) Needs() fsm.Version {
-	if c.LeadsRotate != nil {
-		return fsm.Version9
-	}
-	if c.AsLead {
-		return fsm.Version8
-	}
-	return max(fsm.VersionFor(c.Budgets...), c.Author.needs())
-}

@@ -62,23 +62,6 @@ func (c *MakeChild) parent(s *State, now int64) *Key {
 
 func (MakeChild) kind() kind { return kindMakeChild }
 
-// Needs implements fsm.Versioned.
-func (c MakeChild) Needs() fsm.Version {
-	if fsm.VersionFor(c.Budgets...) == fsm.Version6 {
-		return fsm.Version6
-	}
-	if c.Trusted != nil && c.Trusted.Token != "" {
-		return fsm.Version6
-	}
-	if fsm.VersionFor(c.Budgets...) == fsm.Version6 {
-		return fsm.Version6
-	}
-	if c.Trusted != nil {
-		return fsm.Version5
-	}
-	return fsm.Version3
-}
-
 func (c MakeChild) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	now := v.Now()
 	parent := c.parent(s, now)

@@ -105,9 +105,6 @@ type RequestLogin struct {
 
 func (RequestLogin) kind() kind { return kindRequestLogin }
 
-// Needs implements fsm.Versioned.
-func (RequestLogin) Needs() fsm.Version { return fsm.Version5 }
-
 func (c RequestLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	r := c.Request
 	r.CreatedAt, r.Denied, r.Approval = v.Now(), false, nil
@@ -135,9 +132,6 @@ type DecideLogin struct {
 }
 
 func (DecideLogin) kind() kind { return kindDecideLogin }
-
-// Needs implements fsm.Versioned.
-func (DecideLogin) Needs() fsm.Version { return fsm.Version5 }
 
 func (c DecideLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	old := s.Undecided(c.UserCode, v.Now())

@@ -1,9 +1,6 @@
 package access
 
-import (
-	"crypto/sha256"
-	"strings"
-)
+import "crypto/sha256"
 
 // An imported key keeps the secret that another gateway has issued: "sk-" and printable ASCII. Such a
 // secret has no checksum, so only a lookup tells it from other text.
@@ -29,6 +26,3 @@ func KeyDigest(text []byte) (digest [sha256.Size]byte, ok bool) {
 
 // ImportedHint returns the hint of an imported secret that has this end.
 func ImportedHint(end string) string { return importedPrefix + "…" + end }
-
-// Imported reports whether the key's present secret is an imported one.
-func (k *Key) Imported() bool { return strings.HasPrefix(k.Hint, importedPrefix) }

@@ -119,9 +119,6 @@ type AnnounceExpiry struct {
 
 func (AnnounceExpiry) kind() kind { return kindAnnounceExpiry }
 
-// Needs implements fsm.Versioned.
-func (AnnounceExpiry) Needs() fsm.Version { return fsm.Version9 }
-
 func (c AnnounceExpiry) plan(s *State, v fsm.ModuleView) (p fsm.Plan, _ *fsm.Error) {
 	old := s.Key(c.Account, c.ID)
 	if old == nil || !old.needsAnnouncing(v.Now()) {
@@ -138,7 +135,7 @@ func (c AnnounceExpiry) plan(s *State, v fsm.ModuleView) (p fsm.Plan, _ *fsm.Err
 
 // ExpiriesDue returns up to limit commands that have something to announce at a time, in no order.
 func (s *State) ExpiriesDue(v fsm.ModuleView, now int64, limit int) (due []AnnounceExpiry) {
-	if s == nil || v.Version() < fsm.Version9 {
+	if s == nil {
 		return nil
 	}
 	for _, k := range s.keys {

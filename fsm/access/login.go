@@ -62,13 +62,6 @@ type LoginTokens struct {
 	Family *[32]byte `msgpack:"y,omitempty"` // as in Login
 }
 
-func (t LoginTokens) needs() fsm.Version {
-	if t.Family != nil {
-		return fsm.Version12
-	}
-	return fsm.Version5
-}
-
 func (l *Login) digests() [][32]byte {
 	all := slices.Clone(l.Refresh[:])
 	for _, x := range l.Control {
@@ -235,9 +228,6 @@ type BeginLogin struct {
 
 func (BeginLogin) kind() kind { return kindBeginLogin }
 
-// Needs implements fsm.Versioned.
-func (c BeginLogin) Needs() fsm.Version { return c.Tokens.needs() }
-
 func (c BeginLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	now, r := v.Now(), s.LoginRequest(c.Device)
 	if r == nil || r.Approval == nil || !r.live(now) {
@@ -287,9 +277,6 @@ type RefreshLogin struct {
 
 func (RefreshLogin) kind() kind { return kindRefreshLogin }
 
-// Needs implements fsm.Versioned.
-func (c RefreshLogin) Needs() fsm.Version { return c.Tokens.needs() }
-
 func (c RefreshLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	now := v.Now()
 	old := s.LoginByRefresh(c.Refresh, now)
@@ -322,9 +309,6 @@ type EndLogin struct {
 }
 
 func (EndLogin) kind() kind { return kindEndLogin }
-
-// Needs implements fsm.Versioned.
-func (EndLogin) Needs() fsm.Version { return fsm.Version5 }
 
 func (c EndLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	for _, l := range s.Logins(c.Account, c.Member, v.Now()) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // Limits of keys.
@@ -64,7 +65,7 @@ func (c MakeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	}
 	k.CreatedAt, k.UpdatedAt = v.Now(), v.Now()
 	k.beginLife(s.maxLife(v, k, c.Policies))
-	if v.Version() >= fsm.Version5 {
+	if !v.Old(replay.KeysOutliveOwners) {
 		k.OwnerStatus = ownerStatusOf(people.Of(v).Member(k.Account, k.Member))
 	}
 	k.OwnerRole = firstOwnerRole(v, k)
@@ -126,24 +127,4 @@ func (s Seed) assignment(now int64, n int) string {
 	_ = id.SetTime(uint64(now)) // the log's times fit
 	copy(id[6:], sum[:])
 	return "asg_" + id.String()
-}
-
-// Needs implements fsm.Versioned.
-func (c MakeKey) Needs() fsm.Version {
-	if c.Key.LeadsRotate || c.Key.OfView {
-		return fsm.Version9
-	}
-	if c.Author != nil {
-		return fsm.Version7
-	}
-	if c.Key.ByTrust || fsm.VersionFor(c.Budgets...) == fsm.Version6 {
-		return fsm.Version6
-	}
-	if c.Key.SignIn {
-		return fsm.Version5
-	}
-	if c.Key.Imported() { // an older node would not recognize its secret
-		return fsm.Version4
-	}
-	return fsm.VersionFor(c.Budgets...)
 }

@@ -12,9 +12,6 @@ type MoveKey struct {
 
 func (MoveKey) kind() kind { return kindMoveKey }
 
-// Needs implements fsm.Versioned.
-func (MoveKey) Needs() fsm.Version { return fsm.Version8 }
-
 func (c MoveKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	k, err := s.find(c.Account, c.ID)
 	switch {

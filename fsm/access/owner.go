@@ -7,11 +7,12 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // A member's own keys stop with the member. Child keys need no mark: they stop with any key above them.
 //
-// Invariant, from cluster version 5 on: if a member is suspended or removed, each of their own keys that
+// Invariant: if a member is suspended or removed, each of their own keys that
 // is not revoked has an OwnerStatus. The entry that changes the member also changes the keys.
 
 // OwnerStatus says how the member who owns a key has left. It is empty while they have not.
@@ -47,7 +48,7 @@ var (
 // MemberStatusChanged implements fsm.MemberListener: it stops a member's keys, or lets them work again.
 func (s *State) MemberStatusChanged(t *fsm.Txn, v fsm.ModuleView, account, member string) {
 	m := people.Of(v).Member(account, member)
-	if v.Version() < fsm.Version5 {
+	if v.Old(replay.KeysOutliveOwners) {
 		return
 	}
 	status := ownerStatusOf(m)
@@ -99,10 +100,10 @@ type ownerLeftDetails struct {
 
 // Upgraded implements fsm.UpgradeListener.
 func (s *State) Upgraded(t *fsm.Txn, v fsm.ModuleView, from fsm.Version) {
-	if from < fsm.Version5 && v.Version() >= fsm.Version5 {
+	if from.Old(replay.KeysOutliveOwners) && !v.Old(replay.KeysOutliveOwners) {
 		s.exemptKeysOfLeavers(t, v)
 	}
-	if from < fsm.Version12 && v.Version() >= fsm.Version12 {
+	if from.Old(replay.KeysOutliveRoles) && !v.Old(replay.KeysOutliveRoles) {
 		s.exemptKeysWithoutRole(t, v)
 	}
 }
@@ -147,9 +148,6 @@ type HandOverKey struct {
 }
 
 func (HandOverKey) kind() kind { return kindHandOverKey }
-
-// Needs implements fsm.Versioned.
-func (HandOverKey) Needs() fsm.Version { return fsm.Version5 }
 
 // ownerDocument is a key's owner in the audit trail.
 type ownerDocument struct {

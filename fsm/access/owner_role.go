@@ -5,11 +5,12 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // A member's own key spends only where the member holds a role. Child keys and logins stop with the key above them.
 //
-// Invariant, from cluster version 12 on: an own key has an OwnerRole exactly if people.State.MaySpendAt is false at its
+// Invariant: an own key has an OwnerRole exactly if people.State.MaySpendAt is false at its
 // entity. The entry that changes a member's roles, a custom role or the key's place also changes the key, so a check
 // only reads the key.
 
@@ -32,7 +33,7 @@ func (s *State) JudgeOwnKeys(t *fsm.Txn, account, member string) {
 // JudgeKey implements fsm.OwnKeyStopper.
 func (s *State) JudgeKey(t *fsm.Txn, account, id string) {
 	v, k := t.View(), s.Key(account, id)
-	if k == nil || v.Version() < fsm.Version12 {
+	if k == nil || v.Old(replay.KeysOutliveRoles) {
 		return
 	}
 	switch lacksRole := LacksRole(v, k); {
@@ -60,7 +61,7 @@ func (s *State) setOwnerRole(t *fsm.Txn, k *Key, role OwnerRole) {
 // firstOwnerRole returns the OwnerRole of a key that is being made.
 func firstOwnerRole(v fsm.ModuleView, k *Key) OwnerRole {
 	switch {
-	case v.Version() < fsm.Version12 || !LacksRole(v, k):
+	case v.Old(replay.KeysOutliveRoles) || !LacksRole(v, k):
 		return ""
 	case k.ByTrust:
 		return RoleExempt

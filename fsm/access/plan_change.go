@@ -15,9 +15,6 @@ type SetPolicies struct {
 
 func (SetPolicies) kind() kind { return kindSetPolicies }
 
-// Needs implements fsm.Versioned.
-func (c SetPolicies) Needs() fsm.Version { return max(fsm.Version6, c.Author.needs()) }
-
 type boundDocument struct {
 	Policies []string `json:"policies"`
 }

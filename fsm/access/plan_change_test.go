@@ -84,20 +84,6 @@ func TestAKeyKeepsItsBudgetFromVersion6On(t *testing.T) {
 	}
 }
 
-func TestEveryCommandWithACountNeedsVersion6(t *testing.T) {
-	b := monthly(fsm.CapUSD, 5)
-	b.Cadence.Count = 2
-	budgets := []fsm.Assignment{b}
-	for _, c := range []fsm.Versioned{
-		fsm.PutAssignments{Items: []fsm.AssignmentPut{{Assignment: b}}}, fsm.PutDefault{Default: fsm.Default{Budgets: budgets}},
-		PutPolicy{Policy: Policy{Budgets: budgets, ConfineObjects: true}}, MakeKey{Budgets: budgets, Key: Key{SignIn: true}}, ChangeKey{Budgets: budgets}, MakeChild{Budgets: budgets},
-	} {
-		if c.Needs() != fsm.Version6 {
-			t.Errorf("%T needs version %d", c, c.Needs())
-		}
-	}
-}
-
 func TestAChangedPlanReachesMoreEntitiesThanOneEntryCan(t *testing.T) {
 	r := newRig(t)
 	var users []fsm.Entity

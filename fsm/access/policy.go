@@ -20,48 +20,46 @@ type Policy struct {
 	Default bool   `msgpack:"default,omitempty"` // it applies to the whole account, after all others
 
 	FullHold bool `msgpack:"full_hold,omitempty"` // gateways hold all that an answer in one piece may take
-	Strict   bool `msgpack:"strict,omitempty"`    // they also lower output limits, and nothing passes without a price; from cluster version 6 on
+	Strict   bool `msgpack:"strict,omitempty"`    // they also lower output limits, and nothing passes without a price
 
 	AllowUnpriced       bool `msgpack:"allow_unpriced,omitempty"`  // gateways pass calls without a price under a hard dollar budget
-	RefuseUnpriced      bool `msgpack:"refuse_unpriced,omitempty"` // nodes refuse them for every caller; from cluster version 5 on
+	RefuseUnpriced      bool `msgpack:"refuse_unpriced,omitempty"` // nodes refuse them for every caller
 	RefuseUnpricedTools bool `msgpack:"refuse_tools,omitempty"`    // gateways refuse requests that offer a hosted tool without a price
 	ForbidChildKeys     bool `msgpack:"no_children,omitempty"`     // keys make no child keys, and those that exist are refused
-	ConfineObjects      bool `msgpack:"confine_objects,omitempty"` // stored objects belong to a project; from cluster version 5 on
-	OwnNames            bool `msgpack:"own_names,omitempty"`       // a call with a key names only the key's own part of the tree; from cluster version 7 on
+	ConfineObjects      bool `msgpack:"confine_objects,omitempty"` // stored objects belong to a project
+	OwnNames            bool `msgpack:"own_names,omitempty"`       // a call with a key names only the key's own part of the tree
 
 	// WaitForApproval is how many milliseconds a gateway call that a budget refuses waits for a request for more. From
 	// cluster version 5 on.
 	WaitForApproval int64 `msgpack:"wait_for_approval,omitempty"`
-	WaitOwnKeysOnly bool  `msgpack:"wait_own_keys_only,omitempty"` // shared keys do not wait; from cluster version 7 on
+	WaitOwnKeysOnly bool  `msgpack:"wait_own_keys_only,omitempty"` // shared keys do not wait
 
 	Models  Lists `msgpack:"models"` // names and patterns with stars
 	IPs     Lists `msgpack:"ips"`    // CIDR ranges, as the control plane has normalised them
 	Members Lists `msgpack:"members"`
 
-	ModelsExcept []string `msgpack:"models_except,omitempty"` // teams to which Models does not apply, ascending; from cluster version 8 on
+	ModelsExcept []string `msgpack:"models_except,omitempty"` // teams to which Models does not apply, ascending
 
-	ForbidPremiumTiers bool `msgpack:"no_premium_tiers,omitempty"` // from cluster version 9 on
-	MaxKeyDays         int  `msgpack:"max_key_days,omitempty"`     // likewise; see key_life.go
+	ForbidPremiumTiers bool `msgpack:"no_premium_tiers,omitempty"`
+	MaxKeyDays         int  `msgpack:"max_key_days,omitempty"` // likewise; see key_life.go
 
-	Fallbacks []Fallback `msgpack:"fallbacks,omitempty"` // from cluster version 3 on
+	Fallbacks []Fallback `msgpack:"fallbacks,omitempty"`
 
-	// From cluster version 5 on.
 	Tools      *Lists   `msgpack:"tools,omitempty"`      // SERVER/TOOL and patterns, or HostedMCP
 	Guardrails []string `msgpack:"guardrails,omitempty"` // ids; each exists as long as the policy names it
 
-	Providers *Lists `msgpack:"providers,omitempty"` // ids and patterns; from cluster version 7 on
+	Providers *Lists `msgpack:"providers,omitempty"` // ids and patterns
 
 	RateLimits []RateLimit      `msgpack:"rate_limits,omitempty"`
 	Concurrent int64            `msgpack:"concurrent,omitempty"` // live reservations; 0: no cap
 	Budgets    []fsm.Assignment `msgpack:"budgets,omitempty"`    // assignments for each entity that it is bound to; without entity and id
 
-	Allowance *plan.Allowance `msgpack:"allowance,omitempty"` // from cluster version 9 on; see plan_allowance.go
+	Allowance *plan.Allowance `msgpack:"allowance,omitempty"` // see plan_allowance.go
 
 	// Home has the entities at which its maker could write policies. Empty: the account. It never changes.
 	Home []string `msgpack:"home,omitempty"`
 
 	// Deferred says that its entities may be behind it, because they are too many for one entry; see fsm.PolicySource.
-	// From cluster version 6 on.
 	Deferred bool `msgpack:"deferred,omitempty"`
 
 	Version   uint64 `msgpack:"version"` // log index of the last change

@@ -15,7 +15,7 @@ const (
 	MaxRateLimits   = 16     // of one policy
 	MaxBudgets      = 16     // of one policy
 	MaxBound        = 16     // policies bound to one entity
-	MaxBindings     = 10_000 // of one policy, before cluster version 6
+	MaxBindings     = 10_000 // of one policy, under replay.BindingsAreBounded
 	MaxRebound      = 25_000 // bindings that one write makes or removes
 	MaxSpread       = 10_000 // assignments that one write makes, changes or deletes: a policy's budgets times its bindings; some 20 µs each
 )
@@ -27,32 +27,6 @@ type PutPolicy struct {
 }
 
 func (PutPolicy) kind() kind { return kindPutPolicy }
-
-// Needs implements fsm.Versioned.
-func (c PutPolicy) Needs() fsm.Version {
-	if c.Policy.Allowance != nil || c.Policy.ForbidPremiumTiers || c.Policy.MaxKeyDays != 0 {
-		return fsm.Version9
-	}
-	if fsm.AnyCarries(c.Policy.Budgets) || len(c.Policy.ModelsExcept) > 0 {
-		return fsm.Version8
-	}
-	if c.Policy.Providers != nil || c.Policy.OwnNames || c.Policy.WaitOwnKeysOnly {
-		return fsm.Version7
-	}
-	if c.Policy.Strict || fsm.VersionFor(c.Policy.Budgets...) == fsm.Version6 {
-		return fsm.Version6
-	}
-	if c.Policy.RefuseUnpriced || c.Policy.ConfineObjects || c.Policy.WaitForApproval != 0 || c.Policy.Tools != nil || len(c.Policy.Guardrails) > 0 {
-		return fsm.Version5
-	}
-	if v := fsm.VersionFor(c.Policy.Budgets...); len(c.Policy.Fallbacks) > 0 || c.Policy.ForbidChildKeys || v >= fsm.Version3 {
-		return max(v, fsm.Version3)
-	}
-	if c.Policy.AllowUnpriced || c.Policy.RefuseUnpricedTools {
-		return fsm.Version2
-	}
-	return fsm.Version1
-}
 
 func (c PutPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	p := &c.Policy

@@ -89,14 +89,6 @@ func (c RotateKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	return p, nil
 }
 
-// Needs implements fsm.Versioned.
-func (c RotateKey) Needs() fsm.Version {
-	if c.AsLead {
-		return fsm.Version9
-	}
-	return fsm.Version1
-}
-
 const notDelegated = "rotating this key needs key:write, because it reveals the new secret; " +
 	"an admin can delegate that for a shared key with bursar key set --leads-may-rotate"
 
@@ -115,9 +107,6 @@ type NoteOldSecret struct {
 }
 
 func (NoteOldSecret) kind() kind { return kindNoteOldSecret }
-
-// Needs implements fsm.Versioned.
-func (NoteOldSecret) Needs() fsm.Version { return fsm.Version9 }
 
 func (c NoteOldSecret) plan(s *State, v fsm.ModuleView) (p fsm.Plan, _ *fsm.Error) {
 	if old := s.Key(c.Account, c.ID); old != nil {

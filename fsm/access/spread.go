@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // spread plans the budgets that policies bring to the entities they are bound to. These budgets are
@@ -43,7 +44,7 @@ func (w *spread) change(old, next *Policy) {
 }
 
 // defers reports whether the cluster can leave entities behind their policies.
-func (w *spread) defers() bool { return w.v.Version() >= fsm.Version6 }
+func (w *spread) defers() bool { return !w.v.Old(replay.BindingsAreBounded) }
 
 // size returns how many assignments the plan makes, changes or deletes.
 func (w *spread) size() int { return len(w.plan.Assignments) + len(w.plan.Unassign) }

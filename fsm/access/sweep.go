@@ -108,9 +108,6 @@ type SweepChildren struct {
 
 func (SweepChildren) kind() kind { return kindSweepChildren }
 
-// Needs implements fsm.Versioned.
-func (SweepChildren) Needs() fsm.Version { return fsm.Version3 }
-
 func (c SweepChildren) plan(s *State, v fsm.ModuleView) (fsm.Plan, *fsm.Error) {
 	ended := s.endedBy(c.Account, c.Top, v.Now()-ChildGrace.Milliseconds())
 	return fsm.Plan{Account: c.Account, Remove: idsOf(ended), Do: func(t *fsm.Txn) { s.forget(t, ended) }}, nil

@@ -54,9 +54,6 @@ type Report struct {
 	Error    string `msgpack:"e"` // empty: it is stored whole
 }
 
-// Needs implements fsm.Versioned.
-func (Report) Needs() fsm.Version { return fsm.Version3 }
-
 // Body returns the command as the log has it.
 func (r Report) Body() fsm.Body { return fsm.EncodeModule(ID, r) }
 

@@ -55,13 +55,8 @@ func (n *finder) ofCluster(v *fsm.View) {
 }
 
 func (n *finder) ofAccount(v *fsm.View) {
-	allDefaults := v.Defaults(n.account)
-	countsByEntity := v.Version() >= fsm.Version9
-	if !countsByEntity {
-		n.add(defaults, len(allDefaults))
-	}
-	for _, d := range allDefaults {
-		if beside := v.DefaultsUnder(n.account, d.Under); countsByEntity && beside[0] == d {
+	for _, d := range v.Defaults(n.account) {
+		if beside := v.DefaultsUnder(n.account, d.Under); beside[0] == d {
 			n.addOf("entity", d.Under, defaults, len(beside))
 		}
 		n.addOf("default", d.ID, teamLimits, len(d.TeamLimits))

@@ -32,12 +32,10 @@ type Bill struct {
 	Unfinished fsm.Days `msgpack:"u"` // of imports that have begun and not ended; zero: none
 	ImportedAt int64    `msgpack:"t"`
 
-	// From cluster version 10 on; both are of the last file.
+	// Both are of the last file.
 	Exempt bool `msgpack:"x,omitempty"` // see fsm.Booking
 	Mapped bool `msgpack:"m,omitempty"` // its columns were named by hand, so it may have fees in place of usage
 }
-
-func (b *Bill) needsVersion10() bool { return b.Exempt || b.Mapped }
 
 // ImportStep books some lines of a bill.
 type ImportStep struct {

@@ -30,17 +30,6 @@ type Result struct {
 	Run      Run    `msgpack:"r"`
 }
 
-// Needs implements fsm.Versioned.
-func (c Command) Needs() fsm.Version {
-	if c.Import != nil && c.Import.Bill.needsVersion10() {
-		return fsm.Version10
-	}
-	if c.Import != nil || c.Entry != nil {
-		return fsm.Version9
-	}
-	return fsm.Version3
-}
-
 // Body returns the command as the log has it.
 func (c Command) Body() fsm.Body { return fsm.EncodeModule(ID, c) }
 

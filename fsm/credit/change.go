@@ -12,8 +12,10 @@ import (
 type Change struct {
 	Credits
 
-	// Rules selects the rules of the cluster's version, or those of a reader; see older_versions.go.
+	// Rules selects the rules of a log entry, or those of a reader.
 	Rules Rules
+	// Version is the cluster version of that log entry.
+	Version uint8
 	// Zones has the time zone rules by which periods begin and end.
 	Zones period.Rules
 	// Used is the budget's Used. Usage "is drawn" once Draw has assigned all of Used to grants.

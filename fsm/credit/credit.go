@@ -61,7 +61,7 @@ type CreditMonth struct {
 	// End is the time at which the month ends.
 	End int64 `msgpack:"u"`
 
-	// Grants breaks the movements down by grant, with their money. It is kept from Version9 on.
+	// Grants breaks the movements down by grant, with their money. It is zero in older records.
 	Grants []GrantMonth `msgpack:"gr,omitempty"`
 }
 
@@ -96,7 +96,7 @@ type Credits struct {
 	LowBelow int64 `msgpack:"l"`
 
 	// Leftovers lists the expired and voided credits that may still pay for earlier calls, in leftoverOrder. Leftovers,
-	// payers and debits are kept from Version7 on.
+	// payers and debits are zero in older records.
 	Leftovers []Leftover `msgpack:"lo,omitempty"`
 	// Retired lists the ended grants that a leftover or a waiting period refers to. They are kept here because an event
 	// may not read the store.
@@ -117,7 +117,7 @@ type Credits struct {
 	// RefundDebited is the part of the debits that refunds without a grant have paid. It was subtracted from Drawn.
 	RefundDebited int64 `msgpack:"rd,omitempty"`
 
-	// Plan is the customer's plan, or nil. Plans, thresholds and revenue are kept from Version9 on.
+	// Plan is the customer's plan, or nil. Plans, thresholds and revenue are zero in older records.
 	Plan *CustomerPlan `msgpack:"pl,omitempty"`
 	// Thresholds is the state of the alerts about the balance.
 	Thresholds creditThresholds `msgpack:"th,omitempty"`
@@ -125,7 +125,7 @@ type Credits struct {
 	Unearned int64 `msgpack:"un,omitempty"`
 
 	// Closing lists the periods that have ended and still wait for usage, oldest first. It and the next three fields
-	// are kept from Version10 on.
+	// are zero in older records.
 	Closing []ClosingPeriod `msgpack:"cl,omitempty"`
 	// OpenOverage is what has been booked so far of the open period's overage.
 	OpenOverage *GrantMonth `msgpack:"oo,omitempty"`
@@ -134,10 +134,9 @@ type Credits struct {
 	// Checkpoint is the state from which a replay after a restore begins, or nil.
 	Checkpoint *Checkpoint `msgpack:"ck,omitempty"`
 
-	// OverageReported is the Seq of the latest period whose overage an alert has reported. It is kept from Version12
-	// on.
+	// OverageReported is the Seq of the latest period whose overage an alert has reported.
 	OverageReported uint64 `msgpack:"or,omitempty"`
-	// PaceReported is the Seq of the latest period whose pace an alert has reported. It is kept from Version12 on.
+	// PaceReported is the Seq of the latest period whose pace an alert has reported. It is zero in older records.
 	PaceReported uint64 `msgpack:"pr,omitempty"`
 }
 

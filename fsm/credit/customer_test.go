@@ -2,6 +2,7 @@ package credit
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -34,7 +35,7 @@ type customer struct {
 func newCustomer(t *testing.T) *customer {
 	c := &customer{t: t, now: day(time.January, 1)}
 	c.Change = (&Credits{Timezone: "UTC"}).Change(period.Newest(), 0, 0)
-	c.Rules = CurrentRules
+	c.Rules, c.Version = EntryRules, math.MaxUint8
 	c.OpenMonth(c.now)
 	c.Arrange()
 	return c

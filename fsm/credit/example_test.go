@@ -2,6 +2,7 @@ package credit_test
 
 import (
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm/credit"
@@ -16,7 +17,7 @@ func Example() {
 	first := func(month time.Month) int64 { return time.Date(2027, month, 1, 0, 0, 0, 0, time.UTC).UnixMilli() }
 
 	x := (&credit.Credits{Timezone: "UTC"}).Change(period.Newest(), 0, 0)
-	x.Rules = credit.CurrentRules
+	x.Rules, x.Version = credit.EntryRules, math.MaxUint8
 	show := func() {
 		x.BookRevenue()
 		var money credit.Revenue

@@ -29,7 +29,7 @@ type CreditTerms struct {
 	// Reason is the caller's note.
 	Reason string `msgpack:"r,omitempty"`
 
-	// Price is what the customer pays for Amount. It is kept from Version9 on.
+	// Price is what the customer pays for Amount. It is zero in older records.
 	Price plan.Price `msgpack:"m,omitempty"`
 }
 
@@ -69,7 +69,7 @@ type CreditGrant struct {
 	// Remaining is what can still be spent.
 	Remaining int64 `msgpack:"l,omitempty"`
 
-	// Debited is what debits have taken. It and the next four fields are kept from Version7 on.
+	// Debited is what debits have taken. It and the next four fields are zero in older records.
 	Debited int64 `msgpack:"b,omitempty"`
 	// Since is when Remaining was granted.
 	Since int64 `msgpack:"f,omitempty"`
@@ -81,14 +81,14 @@ type CreditGrant struct {
 	Stopped bool `msgpack:"z,omitempty"`
 
 	// OfPlan is true if the customer's plan renews or ends the grant. Amount is then what the grant has had in the
-	// present period. Plans exist from Version9 on; see plan.go.
+	// present period. See plan.go.
 	OfPlan bool `msgpack:"op,omitempty"`
 	// Rolled is how much has rolled over from earlier periods, and so may still pay for calls of those periods.
 	Rolled int64 `msgpack:"ro,omitempty"`
 	// PausedAt is when a pause of the plan withheld the grant's credits, or 0.
 	PausedAt int64 `msgpack:"pa,omitempty"`
 
-	// Books is the grant's money; see revenue.go. It is nil if the grant was made before Version9.
+	// Books is the grant's money; see revenue.go. It is nil in older records.
 	Books *grantBooks `msgpack:"bo,omitempty"`
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// From Version9 on, each month has the movements of each grant, in credits and in money. Money is in millionths of the
+// Each month has the movements of each grant, in credits and in money. Money is in millionths of the
 // account's invoice currency. A grant's price is sold when it is granted, and deferred until its credits go:
 //
 //	INV13  Over all months, a grant's Sold − Earned − Lapsed − TakenBack is the worth of the credits that it still holds.
@@ -76,7 +76,7 @@ type GrantMonth struct {
 	Credits CreditMovements `msgpack:"c"`
 	Money   Revenue         `msgpack:"m"`
 
-	// OpenOverage is the change in the worth of overage that is not sold yet. It is kept from Version10 on.
+	// OpenOverage is the change in the worth of overage that is not sold yet. It is zero in older records.
 	OpenOverage int64 `msgpack:"o,omitempty"`
 }
 

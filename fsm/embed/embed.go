@@ -44,9 +44,9 @@ type Token struct {
 	Epoch    uint64    `msgpack:"p,omitempty"` // of the person who made it; a new password ends it
 	Personal *[32]byte `msgpack:"t,omitempty"` // digest of the personal token that made it, with which it ends
 
-	Capabilities []string `msgpack:"k,omitempty"` // that the view shows; empty: all. From Version3 on
+	Capabilities []string `msgpack:"k,omitempty"` // that the view shows; empty: all
 
-	Factors []string `msgpack:"f,omitempty"` // that the person who made it had shown. From Version12 on
+	Factors []string `msgpack:"f,omitempty"` // that the person who made it had shown
 }
 
 // Rights returns what a token allows now: what its maker may, narrowed. It returns nil if the token has
@@ -88,7 +88,7 @@ func (k *Token) Lacks(v fsm.ModuleView, require people.Require, now int64) peopl
 		shown.Factors = maker.Factors
 	}
 	lack := s.Lacks(shown, people.ToEnterUnder(require, m))
-	if shown.Factors == nil && lack != people.LacksSignIn { // it is from before Version12, and expires within a day
+	if shown.Factors == nil && lack != people.LacksSignIn { // it is an older record, and expires within a day
 		return people.LacksNothing
 	}
 	return lack
@@ -197,20 +197,6 @@ type Command struct {
 	Origins *Origins `msgpack:"o,omitempty"`
 
 	UserName string `msgpack:"u,omitempty"` // beside Make: of the person whom the token is for
-}
-
-// Needs implements fsm.Versioned.
-func (c Command) Needs() fsm.Version {
-	if c.Make != nil && len(c.Make.Factors) > 0 {
-		return fsm.Version12
-	}
-	if c.UserName != "" {
-		return fsm.Version11
-	}
-	if c.Make != nil && len(c.Make.Capabilities) > 0 {
-		return fsm.Version3
-	}
-	return fsm.Version1
 }
 
 // Origins replaces the sites that may frame an account's embedded view.

@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -29,55 +28,6 @@ type Command struct {
 	DeleteMCPServer *Name      `msgpack:"dm,omitempty"`
 	PutGuardrail    *Guardrail `msgpack:"pg,omitempty"`
 	DeleteGuardrail *Name      `msgpack:"dg,omitempty"`
-}
-
-// firstKinds are the kinds of providers that the cluster versions before 3 know.
-var firstKinds = []string{"", "openai", "anthropic", "demo"}
-
-// Needs implements fsm.Versioned.
-func (c Command) Needs() fsm.Version {
-	if p := c.PutProvider; p != nil {
-		if p.GPTAPI != "" || p.Kind == "bedrock_mantle" {
-			return fsm.Version12
-		}
-	}
-	if x := c.PutSettings; x != nil && x.Help() != "" {
-		return fsm.Version9
-	}
-	if p := c.PutProvider; p != nil && (p.Preset != "" || p.StandInPrices) {
-		return fsm.Version8
-	}
-	if x := c.PutSettings; x != nil && x.EndUserHeader+x.MemberHeader != "" {
-		return fsm.Version7
-	}
-	if p := c.PutProvider; p != nil && len(p.Quirks)+len(p.WebSockets) > 0 {
-		return fsm.Version6
-	}
-	if g := c.PutGuardrail; g != nil && len(g.Providers) > 0 {
-		return fsm.Version6
-	}
-	if c.PutMCPServer != nil || c.DeleteMCPServer != nil || c.PutGuardrail != nil || c.DeleteGuardrail != nil {
-		return fsm.Version5
-	}
-	if slices.ContainsFunc(c.PutResponses, func(r Response) bool { return r.Project != "" || r.Key != "" }) {
-		return fsm.Version5
-	}
-	if p := c.PutProvider; p != nil && (p.AliasesOnly || p.FirstByteTimeoutMS != 0 || p.Translate || len(p.APIs) > 0) {
-		return fsm.Version5
-	}
-	if slices.ContainsFunc(c.PutResponses, func(r Response) bool { return r.Kind == kindBatch }) {
-		return fsm.Version4
-	}
-	if c.PutSettings != nil || c.Expose != nil || hasObjects(c.PutResponses) {
-		return fsm.Version3
-	}
-	if p := c.PutProvider; p != nil && (!slices.Contains(firstKinds, p.Kind) || p.OnHangup == "drain" || p.Weight != 0 || p.Region != "" || p.Project != "") {
-		return fsm.Version3
-	}
-	if p := c.PutProvider; p != nil && (p.PricePrefix != "" || len(p.PriceAs) > 0 || p.PriceFactor != "" || len(p.SealedHeaders) > 0) {
-		return fsm.Version2
-	}
-	return fsm.Version1
 }
 
 // Name names a provider, a sink, an MCP server or a guardrail.

@@ -1,6 +1,9 @@
 package gateway
 
-import "github.com/bursar-dev/bursar/fsm"
+import (
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
+)
 
 var _ fsm.Eraser = (*State)(nil)
 
@@ -9,7 +12,7 @@ func (s *State) PlanErasure(v fsm.ModuleView, x *fsm.Erasure) *fsm.Error {
 	settings := s.Settings(x.Account)
 	switch {
 	case !x.Mentions(settings.HelpText):
-	case v.Version() < fsm.Version10:
+	case v.Old(replay.ErasureSkipsHelpText):
 		x.Keep("the account's help text: change it")
 	default:
 		settings.HelpText = x.Redact(settings.HelpText)

@@ -152,18 +152,13 @@ func TestAProvidersHeadersStayWithItsServer(t *testing.T) {
 	}
 }
 
-func TestOnlyPriceSettingsAndHeadersNeedVersion2(t *testing.T) {
-	for i, p := range []Provider{{}, {PricePrefix: "p"}, {PriceAs: map[string]string{"a": "b"}}, {PriceFactor: "2"}, {SealedHeaders: []byte("x")}} {
-		if err := fsm.Version1.Admits(Body(Command{PutProvider: &p})); (err == nil) != (i == 0) {
-			t.Errorf("%+v at version 1: %v", p, err)
-		}
-	}
+func TestAPlainProviderIsStoredAsVersion1StoredIt(t *testing.T) {
 	var row map[string]any
 	if err := fsm.DecodeModule(Body(Command{PutProvider: new(Provider)}).(fsm.ModuleCommand).Command, &row); err != nil {
 		t.Fatal(err)
 	}
 	if fields, audited := len(row["pp"].(map[string]any)), len(new(Provider).document().(map[string]any)); fields != 11 || audited != 8 {
-		t.Errorf("a provider without them has %d stored and %d audited fields; version 1 writes 11 and 8", fields, audited)
+		t.Errorf("a plain provider has %d stored and %d audited fields; version 1 writes 11 and 8", fields, audited)
 	}
 }
 

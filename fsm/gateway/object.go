@@ -40,11 +40,6 @@ func (s *State) loadObjects(from fsm.ModuleReader) (err error) {
 	return err
 }
 
-// hasObjects reports whether a command uses what came with cluster version 3.
-func hasObjects(all []Response) bool {
-	return slices.ContainsFunc(all, func(r Response) bool { return r.Kind != "" || r.Unsettled || r.Deleted })
-}
-
 // ofKind returns the objects of a kind, or nil if there is no such kind.
 func (s *State) ofKind(kind string) *responses {
 	if kind == "" {

@@ -20,8 +20,8 @@ func TestObjectsHaveAnOwnerAnOrderAndABoundOfTheirOwn(t *testing.T) {
 		{Account: "globex", ID: "own", Kind: "item", Scope: "account"}, {Account: "globex", ID: "claimed", Kind: "item", Scope: "all", ByAccount: true},
 		{Account: "globex", ID: "a", Kind: "file", Scope: "account"}, {Account: "globex", ID: "b", Kind: "file", Deleted: true},
 	}}
-	if err := r.apply(Body(put)); err != nil || put.Needs() != fsm.Version3 {
-		t.Fatal(err, put.Needs())
+	if err := r.apply(Body(put)); err != nil {
+		t.Fatal(err)
 	}
 	for range 2 { // the second time from the store
 		r.m.View(func(v *fsm.View) {

@@ -23,9 +23,6 @@ func TestAPolicyConfinesObjectsToTheirProject(t *testing.T) {
 	}})
 	file := func(id, key string) Response { return Response{Account: "acme", ID: id, Kind: "file", Key: key} }
 	put := Command{PutResponses: []Response{file("C", "c2"), file("S", "s"), file("O", "o"), file("R", "root"), file("L", ""), file("G", "gone")}}
-	if put.Needs() != fsm.Version5 {
-		t.Errorf("an object with a key needs version %d", put.Needs())
-	}
 	must(Body(put))
 	must(Body(Command{PutResponses: []Response{file("C", "s"), file("L", "s")}})) // a change takes no object over
 	if err := r.m.Close(); err != nil {

@@ -34,12 +34,10 @@ type Response struct {
 	ByAccount bool   `msgpack:"b,omitempty"`
 	Seq       uint64 `msgpack:"n"` // its place in the order of its account
 
-	// From cluster version 3 on.
 	Kind      string `msgpack:"k,omitempty"` // one of ObjectKinds; empty: a response
 	Unsettled bool   `msgpack:"u,omitempty"` // its usage is not in the ledger yet
 	Deleted   bool   `msgpack:"d,omitempty"` // only in a command: it is forgotten
 
-	// From cluster version 5 on.
 	Project string `msgpack:"j,omitempty"` // that has made it (project.go); empty: unknown
 	Key     string `msgpack:"y,omitempty"` // only in a command: the id of the API key whose project that is, unless Project is given
 }

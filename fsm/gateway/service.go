@@ -26,7 +26,7 @@ const (
 )
 
 // Service has what MCP servers and guardrails have in common: an address that gateways call, and the secrets
-// that they send there. Both came with cluster version 5.
+// that they send there.
 type Service struct {
 	Account       string   `msgpack:"a"` // empty: of the whole cluster
 	ID            string   `msgpack:"i"`
@@ -63,7 +63,7 @@ type Guardrail struct {
 	FailOpen bool   `msgpack:"o,omitempty"`
 	Params   string `msgpack:"p,omitempty"` // a JSON object
 
-	Providers []string `msgpack:"pv,omitempty"` // ids of those whose calls it scans; empty: all calls. Since cluster version 6
+	Providers []string `msgpack:"pv,omitempty"` // ids of those whose calls it scans; empty: all calls
 
 	// Of the type bedrock.
 	Region           string `msgpack:"r,omitempty"`

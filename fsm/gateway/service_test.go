@@ -84,7 +84,7 @@ func TestWrongServicesAreRefusedByField(t *testing.T) {
 		{"credential", Command{PutGuardrail: &Guardrail{Service: at(""), Type: "bedrock", Region: "us-east-1", GuardrailID: "a1", GuardrailVersion: "1"}}},
 	} {
 		err := r.apply(Body(c.command))
-		if err == nil || len(err.Fields) != 1 || err.Fields[0].Field != c.field || strings.Contains(err.Error(), "secret") || c.command.Needs() != fsm.Version5 {
+		if err == nil || len(err.Fields) != 1 || err.Fields[0].Field != c.field || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%v, want a fault of %s", err, c.field)
 		}
 	}
@@ -95,8 +95,8 @@ func TestAGuardrailsProvidersAreCheckedAndNeedVersion6(t *testing.T) {
 		g := &Guardrail{Service: Service{Account: "acme", ID: "pii", URL: "https://h"}, Type: "http", Providers: providers}
 		var f fsm.Faults
 		g.Check(&f)
-		if err, needs := f.Err(), (Command{PutGuardrail: g}).Needs(); err == nil || !strings.Contains(err.Error(), want) || needs != fsm.Version6 {
-			t.Errorf("%v, and needs version %v; want a fault with %q", err, needs, want)
+		if err := f.Err(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v; want a fault with %q", err, want)
 		}
 	}
 }

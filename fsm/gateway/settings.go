@@ -8,11 +8,11 @@ type Settings struct {
 	// NoDetection: gateways take no subjects from request bodies or from the headers of coding agents.
 	NoDetection bool `msgpack:"d,omitempty"`
 
-	// The request headers that name a call's end user and its member. From cluster version 7 on.
+	// The request headers that name a call's end user and its member.
 	EndUserHeader string `msgpack:"eh,omitempty"`
 	MemberHeader  string `msgpack:"mh,omitempty"`
 
-	// Where the account's people get help. From cluster version 9 on.
+	// Where the account's people get help.
 	HelpText string `msgpack:"ht,omitempty"`
 	HelpURL  string `msgpack:"hu,omitempty"`
 }

@@ -26,33 +26,27 @@ type Provider struct {
 	CreatedAt int64             `msgpack:"t"` // Unix milliseconds
 	UpdatedAt int64             `msgpack:"d"`
 
-	// From cluster version 2 on.
 	PricePrefix   string            `msgpack:"pp,omitempty"`
 	PriceAs       map[string]string `msgpack:"pa,omitempty"`
 	PriceFactor   string            `msgpack:"pf,omitempty"`
 	SealedHeaders []byte            `msgpack:"hs,omitempty"` // as a JSON object; see ProviderHeadersField
 	Headers       []string          `msgpack:"hn,omitempty"` // their names, ascending
 
-	// From cluster version 3 on.
 	Weight  int64  `msgpack:"w,omitempty"` // its share among providers of equal priority; 0: none is set
 	Region  string `msgpack:"rg,omitempty"`
 	Project string `msgpack:"pj,omitempty"`
 
-	// From cluster version 5 on.
 	AliasesOnly        bool     `msgpack:"ao,omitempty"` // it serves only its aliases, and claims those names
 	FirstByteTimeoutMS int64    `msgpack:"fb,omitempty"` // 0: the gateway's default
 	Translate          bool     `msgpack:"tr,omitempty"` // it also serves clients of other APIs
 	APIs               []string `msgpack:"ap,omitempty"` // which of OpenAI's it speaks; empty: all
 
-	// From cluster version 6 on.
 	Quirks     map[string]string `msgpack:"qk,omitempty"` // what it needs of a translated call
 	WebSockets []string          `msgpack:"ws,omitempty"` // the APIs that it serves over a WebSocket
 
-	// From cluster version 8 on.
 	Preset        string `msgpack:"ps,omitempty"` // whose seller's models it serves, unless it has Models
 	StandInPrices bool   `msgpack:"si,omitempty"` // a model without a price is charged as its nearest relative
 
-	// From cluster version 12 on.
 	GPTAPI string `msgpack:"ga,omitempty"` // in which Bedrock's GPT is called despite Translate; empty: Converse
 }
 

@@ -2,13 +2,14 @@ package lease_test
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 // This computes the table in the package's comment.
 func Example() {
-	roster := lease.Roster{Shares: 5, Live: []lease.NodeNum{1, 2, 3}, Rows: true, Lean: true, KeepsSlices: true}
+	roster := lease.Roster{Shares: 5, Live: []lease.NodeNum{1, 2, 3}, Version: math.MaxUint8}
 	b := lease.Budget{Key: lease.BudgetKey{Start: 1}, Limit: 1000, Leased: true}
 	show := func() {
 		fmt.Println("used", b.Used, "leases", b.LeaseOf(1), b.LeaseOf(2), b.LeaseOf(3), "free", b.Free(), "tight", b.Tight())

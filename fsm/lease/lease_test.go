@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // threeLive is a roster of three live nodes led by node 1, with S = 5, before Version4.
@@ -58,7 +60,7 @@ func TestAsk(t *testing.T) {
 
 func TestAskFromVersion4On(t *testing.T) {
 	roster := threeLive
-	roster.Rows, roster.Now = true, 9000
+	roster.Version, roster.Now = uint8(replay.NoRows), 9000
 	born := []Lease{{1, 100}, {2, 100}, {3, 100}}
 	for name, tc := range map[string]struct {
 		b              Budget

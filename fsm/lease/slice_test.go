@@ -1,6 +1,11 @@
 package lease
 
-import "testing"
+import (
+	"math"
+	"testing"
+
+	"github.com/bursar-dev/bursar/fsm/replay"
+)
 
 func TestBirth(t *testing.T) {
 	for _, tc := range []struct{ limit, shares, want int64 }{
@@ -25,7 +30,10 @@ func TestOnlyABudgetThatResetsKeepsItsSlices(t *testing.T) {
 		"it never resets":    {used: 1_600, want: "1:10"},
 		"an older cluster":   {start: 1, used: 1_600, older: true, want: "1:10"},
 	} {
-		r := Roster{Shares: 5, Live: []NodeNum{1, 2, 3}, Rows: true, Lean: true, Now: 1 + TightRest, KeepsSlices: !c.older, Leaving: c.leaving}
+		r := Roster{Shares: 5, Live: []NodeNum{1, 2, 3}, Version: math.MaxUint8, Now: 1 + TightRest, Leaving: c.leaving}
+		if c.older {
+			r.Version = uint8(replay.SlicesShrinkWithEveryBudget) - 1
+		}
 		b := Budget{Key: BudgetKey{Start: c.start}, Limit: 2_000, Used: c.used, Leased: true, TightAt: 1}
 		if b.Ask(1, 0, 0, 10, MaxAmount, r); leases(b) != c.want {
 			t.Errorf("%s: once it is no longer tight, the leases are %q, want %q", name, leases(b), c.want)
@@ -35,7 +43,7 @@ func TestOnlyABudgetThatResetsKeepsItsSlices(t *testing.T) {
 
 func TestATopUpGivesOnlyWhatIsFree(t *testing.T) {
 	b := Budget{Limit: 1_000, Leased: true, Leases: []Lease{{1, 850}}}
-	if b.TopUp(Roster{Shares: 5, Live: []NodeNum{1, 2, 3}, Rows: true, Lean: true}, MaxAmount); leases(b) != "1:850 2:100 3:50" {
+	if b.TopUp(Roster{Shares: 5, Live: []NodeNum{1, 2, 3}, Version: math.MaxUint8}, MaxAmount); leases(b) != "1:850 2:100 3:50" {
 		t.Errorf("with 150 free: leases %q", leases(b))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // The hazard: when all customers renew at once, alerts come far faster than any receiver takes them, and nothing may wait
@@ -17,7 +18,7 @@ const (
 	DeadAfter = time.Hour
 )
 
-// Health is what has become of a channel's deliveries, from Version9 on. Times are Unix milliseconds.
+// Health is what has become of a channel's deliveries. Times are Unix milliseconds.
 type Health struct {
 	FailingSince int64 `msgpack:"f,omitempty"` // 0: the latest attempt has succeeded
 	Dropped      int64 `msgpack:"d,omitempty"` // deliveries that were forgotten before anybody could replay them
@@ -27,7 +28,7 @@ type Health struct {
 func healthRow(c *Channel) string { return rowHealth + c.Account + "\x00" + c.ID }
 
 func (l *line) setHealth(t *fsm.Txn, h Health) {
-	if h == l.health || t.Version() < fsm.Version9 {
+	if h == l.health || t.Old(replay.ChannelsKeepNoHealth) {
 		return
 	}
 	if l.health = h; h == (Health{}) {
@@ -60,7 +61,7 @@ func (l *line) trim(t *fsm.Txn, bound int) {
 	for len(l.ended) > MaxDeliveries {
 		l.forget(t, l.ended[0])
 	}
-	if t.Version() < fsm.Version9 {
+	if t.Old(replay.ChannelsKeepNoHealth) {
 		bound = MaxDeliveries
 	}
 	pending := len(l.open)

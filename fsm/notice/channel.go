@@ -40,7 +40,7 @@ type Channel struct {
 	CreatedAt int64    `msgpack:"c"`
 	UpdatedAt int64    `msgpack:"m"`
 
-	Concerned bool `msgpack:"p,omitempty"` // with Email: it also writes to the members whom an alert is for; from Version5 on
+	Concerned bool `msgpack:"p,omitempty"` // with Email: it also writes to the members whom an alert is for
 }
 
 // Secret signs the calls of a webhook.

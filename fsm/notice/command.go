@@ -24,20 +24,6 @@ type Command struct {
 	Report *Report   `msgpack:"e,omitempty"`
 }
 
-// Needs implements fsm.Versioned.
-func (c Command) Needs() fsm.Version {
-	if c.Report != nil && firstVersionOf(c.Report.Alert.Event) >= fsm.Version7 {
-		return firstVersionOf(c.Report.Alert.Event)
-	}
-	if c.Put != nil && c.Put.Concerned || c.Report != nil && c.Report.Alert.Event == fsm.EventSpike {
-		return fsm.Version5
-	}
-	if c.Put != nil && slices.ContainsFunc(c.Put.Events, func(pattern string) bool { return firstVersionOf(pattern) == fsm.Version3 }) {
-		return fsm.Version3
-	}
-	return fsm.Version1
-}
-
 // Name names a channel.
 type Name struct {
 	Account string `msgpack:"a"`

@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/request"
 )
 
@@ -34,18 +35,18 @@ func concerned(v fsm.ModuleView, a *fsm.Alert) []*people.Member {
 	s := people.Of(v)
 	if a.Budget != nil {
 		if k := access.Of(v).Key(a.Account, a.Entity); k != nil && a.Budget.Subject == "" {
-			if k.Member == "" && v.Version() >= fsm.Version8 {
+			if k.Member == "" && !v.Old(replay.AlertsSkipThoseInCharge) {
 				return inCharge(v, a.Account, k.Entity)
 			}
 			return []*people.Member{s.Member(a.Account, k.Member)}
 		}
-		if a.Budget.Subject == "" && v.Version() >= fsm.Version8 { // old entries must write the same deliveries
+		if a.Budget.Subject == "" && !v.Old(replay.AlertsSkipThoseInCharge) { // old entries must write the same deliveries
 			return inCharge(v, a.Account, a.Entity)
 		}
 		return []*people.Member{request.MemberOfSubject(v, a.Account, a.Budget.Subject)}
 	}
 	switch r := requestOf(v, a); {
-	case a.Event == fsm.EventSpike && v.Version() >= fsm.Version8, a.Event == fsm.EventCacheFailing:
+	case a.Event == fsm.EventSpike && !v.Old(replay.AlertsSkipThoseInCharge), a.Event == fsm.EventCacheFailing:
 		return concernedBySpike(v, a)
 	case a.Event == fsm.EventSpike:
 		return []*people.Member{s.Member(a.Account, a.Target)}

@@ -20,4 +20,5 @@
 //	erasing a person            erase.go
 //	the module and its rows     state.go, purge.go
 //	commands                    command.go
+//	for old logs                replay_events.go
 package notice

@@ -37,8 +37,7 @@ func Announce(v fsm.ModuleView, a fsm.Alert, now time.Time) fsm.Body {
 	if a.Account == "" {
 		a.Account = people.Of(v).Operators()
 	}
-	canBeTold := v.Version() >= firstVersionOf(a.Event) && v.Account(a.Account) != nil
-	if !canBeTold || Of(v).WasReported(&a, now.UnixMilli()) {
+	if v.Account(a.Account) == nil || Of(v).WasReported(&a, now.UnixMilli()) {
 		return nil
 	}
 	return Body(Command{Report: &Report{Alert: a}})

@@ -6,9 +6,10 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
-// ClusterEvents returns the alerts that the owners of the operators' account are mailed, from Version9 on.
+// ClusterEvents returns the alerts that the owners of the operators' account are mailed.
 func ClusterEvents() []string {
 	return []string{
 		fsm.EventProvider, fsm.EventPriceMissing, fsm.EventPriceChanged, fsm.EventBackupFailed,
@@ -22,7 +23,7 @@ const clusterChannel = "cluster"
 
 // operatorsOf returns the account that hears about the cluster, or "".
 func operatorsOf(v fsm.ModuleView) string {
-	if v.Version() < fsm.Version9 {
+	if v.Old(replay.OperatorsGetNoAlerts) {
 		return ""
 	}
 	return people.Of(v).Operators()

@@ -2,7 +2,6 @@ package notice
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -88,7 +87,7 @@ func (c *Channel) check(f *fsm.Faults, v fsm.ModuleView) {
 		f.Add("events", "has %d items; give 1 to %d", len(c.Events), MaxEvents)
 	}
 	for _, pattern := range c.Events {
-		if !fsm.ValidEventPattern(pattern) || v.Version() < firstVersionOf(pattern) {
+		if !fsm.ValidEventPattern(pattern) || v.Old(unknownUnder(pattern)) {
 			f.Add("events", "has %q, which no alert has; use events such as %s, groups such as budget.*, or *", pattern, fsm.EventThreshold)
 		}
 	}
@@ -142,24 +141,4 @@ func (s *State) rotate(v fsm.ModuleView, r *Rotate) (fsm.Plan, *fsm.Error) {
 		return fsm.Plan{}, conflict("%d secrets of channel %q would sign at once, and at most %d can; rotate with overlap_ms 0, or wait until an overlap is over", len(c.Secrets), c.ID, MaxSecrets)
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) { l.store(t, &c, "channel.rotate", l.channel) }}, nil
-}
-
-// firstVersionOf returns the first cluster version with an event that a pattern matches.
-func firstVersionOf(pattern string) fsm.Version {
-	switch {
-	case pattern == fsm.EventKeyExposed || strings.HasPrefix(pattern, "backup.") || strings.HasPrefix(pattern, "reconciliation."):
-		return fsm.Version3
-	case pattern == fsm.EventKeyOwnerLeft || strings.HasPrefix(pattern, "spend."):
-		return fsm.Version5
-	case strings.HasPrefix(pattern, "trust."):
-		return fsm.Version6
-	case strings.HasPrefix(pattern, "price."):
-		return fsm.Version7
-	case strings.HasPrefix(pattern, "summary."), strings.HasPrefix(pattern, "cache."):
-		return fsm.Version8
-	case strings.HasPrefix(pattern, "certificate."), strings.HasPrefix(pattern, "token."), pattern == fsm.EventKeyExpiring,
-		strings.HasPrefix(pattern, "capacity."), strings.HasPrefix(pattern, "node."):
-		return fsm.Version9
-	}
-	return fsm.Version1
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // The hazard: budgets, ledger lines and policies know a member by an address. If a new address were a new name, it would
@@ -83,10 +84,10 @@ func (s *State) Identify(account, email string) (m *Member, isFormer bool) {
 const FormerAddressAdvice = "is a member's former address, and identifies nobody; for that member, use their present address. " +
 	"Somebody else needs another address, until an owner has removed and erased that member"
 
-// refusesAddress reports whether a command must not take an address for anybody. Before Version10 a former one passed.
+// refusesAddress reports whether a command must not take an address for anybody.
 func (s *State) refusesAddress(v fsm.ModuleView, account, email string) bool {
 	_, isFormer := s.Identify(account, email)
-	return isFormer && v.Version() >= fsm.Version10
+	return isFormer && !v.Old(replay.FormerAddressesPass)
 }
 
 // HasLeftMailbox reports whether a directory has replaced the address that a person signs in with. Their password still
@@ -164,7 +165,7 @@ func (s *State) readdress(next *Member, email string) *fsm.Error {
 func (s *State) followAddress(v fsm.ModuleView, old, sent *Listed) (*Member, *fsm.Error) {
 	next, email := *s.Member(sent.Account, sent.Member), strings.ToLower(sent.Email)
 	// Directories garble the addresses of leavers, and nothing may hold up a suspension.
-	if v.Version() < fsm.Version9 || !sent.Active || !IsAddress(email) || email == s.Address(&next) {
+	if v.Old(replay.AddressesNeverChange) || !sent.Active || !IsAddress(email) || email == s.Address(&next) {
 		return nil, nil
 	}
 	next.UpdatedAt = v.Now()
@@ -187,9 +188,6 @@ type ChangeAddress struct {
 }
 
 func (ChangeAddress) kind() kind { return kindChangeAddress }
-
-// Needs implements fsm.Versioned.
-func (ChangeAddress) Needs() fsm.Version { return fsm.Version9 }
 
 func (c ChangeAddress) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	old, email := s.Person(c.Person), strings.ToLower(c.To)
@@ -245,9 +243,6 @@ type Rename struct {
 }
 
 func (Rename) kind() kind { return kindRename }
-
-// Needs implements fsm.Versioned.
-func (Rename) Needs() fsm.Version { return fsm.Version9 }
 
 func (c Rename) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	old := s.Person(c.Person)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // SetRoles replaces a member's roles. It touches only those of one source, and of these only those at
@@ -136,7 +137,7 @@ func (c SetStatus) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 }
 
 // RemoveMember takes everything from a member. He stays in the state, because the ledger and the audit
-// trail name him. From cluster version 12 on, somebody who may not take all the member's roles takes only those that they may.
+// trail name him. Somebody who may not take all the member's roles takes only those that they may.
 type RemoveMember struct {
 	By      By     `msgpack:"b"`
 	Account string `msgpack:"a"`
@@ -165,7 +166,7 @@ func (c RemoveMember) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Err
 	next := *old
 	next.Removed, next.Joined, next.Status, next.Grants, next.Invitation, next.SignedOutAt = true, false, Suspended, nil, nil, v.Now()
 	by := s.rights(v, c.Account, c.By)
-	if v.Version() >= fsm.Version8 && s.Manages(v, by, c.Account) {
+	if !v.Old(replay.AnybodyEndsRemovals) && s.Manages(v, by, c.Account) {
 		next.Confirmed = true
 	}
 	next.RemovedFrom = s.removesFrom(v, by, old)
@@ -178,7 +179,7 @@ func (c RemoveMember) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Err
 // OutlastsRemoval reports whether a member has access that somebody may not take, and so stays a member if they remove them.
 // That is a role, or a key that has worked without one since before cluster version 12.
 func (s *State) OutlastsRemoval(v fsm.ModuleView, by *Rights, m *Member) bool {
-	if v.Version() < fsm.Version12 {
+	if v.Old(replay.RemovalTakesAllRoles) {
 		return false
 	}
 	isOthersRole := func(g Grant) bool { return s.mayTake(v, by, g) != nil }
@@ -214,14 +215,6 @@ type SignOut struct {
 	Member  string `msgpack:"m"`
 
 	RevokeKeys bool `msgpack:"k,omitempty"` // their own keys, trusted tokens and access tokens end, too
-}
-
-// Needs implements fsm.Versioned.
-func (c SignOut) Needs() fsm.Version {
-	if c.RevokeKeys {
-		return fsm.Version9
-	}
-	return fsm.Version1
 }
 
 func (SignOut) kind() kind { return kindSignOut }

@@ -21,9 +21,6 @@ type SetEndDate struct {
 
 func (SetEndDate) kind() kind { return kindSetEndDate }
 
-// Needs implements fsm.Versioned.
-func (SetEndDate) Needs() fsm.Version { return fsm.Version8 }
-
 func (c SetEndDate) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	old, err := s.present(c.Account, c.Member)
 	if err != nil {
@@ -76,9 +73,6 @@ type EndMembership struct {
 }
 
 func (EndMembership) kind() kind { return kindEndMembership }
-
-// Needs implements fsm.Versioned.
-func (EndMembership) Needs() fsm.Version { return fsm.Version8 }
 
 func (c EndMembership) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	old := s.Member(c.Account, c.Member)

@@ -52,14 +52,6 @@ type SetPassword struct {
 
 func (SetPassword) kind() kind { return kindSetPassword }
 
-// Needs implements fsm.Versioned.
-func (c SetPassword) Needs() fsm.Version {
-	if c.DropPasskeys {
-		return fsm.Version3
-	}
-	return fsm.Version1
-}
-
 func (c SetPassword) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	p, err := s.owner(v, c.Person, c.Epoch)
 	if err != nil {

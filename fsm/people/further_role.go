@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // The hazard: any lead can give any member a further role, as for a hackathon. That must change nothing about the
@@ -12,7 +13,7 @@ import (
 // ProtectingRoles returns the roles that somebody must stand over to be in charge of a member. From cluster version 9
 // on, the role member outside their team is not among them.
 func (m *Member) ProtectingRoles(v fsm.Version) []Grant {
-	if v < fsm.Version9 || len(m.Grants) < 2 || !m.HasRoleInTeam() {
+	if v.Old(replay.FurtherRolesProtect) || len(m.Grants) < 2 || !m.HasRoleInTeam() {
 		return m.Grants
 	}
 	return slices.DeleteFunc(slices.Clone(m.Grants), func(g Grant) bool { return g.Role == Ordinary && g.Entity != m.Team() })
@@ -103,7 +104,7 @@ func (s *State) endRoles(v fsm.ModuleView, old *Member) fsm.Plan {
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		s.storeMember(t, &next, "member.roles")
-		if v.Version() < fsm.Version12 {
+		if v.Old(replay.KeysOutliveRoles) {
 			isLost := func(entity string) bool { return s.MaySpendAt(v, old, entity) && !s.MaySpendAt(v, &next, entity) }
 			t.DisableOwnKeys(old.Account, old.ID, isLost)
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // Invite makes somebody a member, or gives a member more roles. A person who is no member yet gets an
@@ -22,17 +23,6 @@ type Invite struct {
 	EndsAt     int64      `msgpack:"e,omitempty"` // of the membership; 0: as it is
 }
 
-// Needs implements fsm.Versioned.
-func (c Invite) Needs() fsm.Version {
-	if slices.ContainsFunc(c.Grants, Grant.hasEnd) {
-		return fsm.Version9
-	}
-	if c.EndsAt != 0 {
-		return fsm.Version8
-	}
-	return fsm.Version1
-}
-
 func (Invite) kind() kind { return kindInvite }
 
 func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
@@ -42,7 +32,7 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	}
 	var f fsm.Faults
 	c.Person.Email = strings.ToLower(c.Person.Email)
-	isMistyped := v.Version() >= fsm.Version8 && !IsAddress(c.Person.Email) && !s.HasMember(c.Account, c.Person.Email)
+	isMistyped := !v.Old(replay.MistypedAddressesPass) && !IsAddress(c.Person.Email) && !s.HasMember(c.Account, c.Person.Email)
 	if !validEmail(c.Person.Email) || isMistyped {
 		f.Add("email", "is %q, which is no address; write it as ada@example.com", c.Person.Email)
 	}
@@ -93,7 +83,7 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 		if next.Invitation, err = s.invitation(v, by, &next, &c); err != nil {
 			return p, err
 		}
-		if repeats := c.Person.Name == "" && old != nil && !old.Removed; v.Version() >= fsm.Version7 && !repeats {
+		if repeats := c.Person.Name == "" && old != nil && !old.Removed; !v.Old(replay.InvitationsKeepNoName) && !repeats {
 			next.InvitedAs = new(c.Person.Name)
 		}
 	} else if slices.Equal(next.Grants, old.Grants) && next.EndsAt == old.EndsAt {
@@ -129,7 +119,7 @@ func (s *State) invitation(v fsm.ModuleView, by *Rights, m *Member, c *Invite) (
 	}
 	inv := c.Invitation
 	inv.By = c.By.ID
-	inv.Unmailed = v.Version() >= fsm.Version9 && !inv.Shown
+	inv.Unmailed = !v.Old(replay.InvitationsAreNotTracked) && !inv.Shown
 	return &inv, nil
 }
 
@@ -140,9 +130,6 @@ type NoteMailed struct {
 }
 
 func (NoteMailed) kind() kind { return kindNoteMailed }
-
-// Needs implements fsm.Versioned.
-func (NoteMailed) Needs() fsm.Version { return fsm.Version9 }
 
 func (c NoteMailed) plan(s *State, _ fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	if m := s.Invited(c.Digest); m != nil {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // Rights are what somebody may use in one account at one moment. Only and Within narrow the roles. So
@@ -54,7 +55,7 @@ func (s *State) Judge(v fsm.ModuleView, r *Rights, p Permission, entity string) 
 // but count as below it, unless the vendor has written one. The state machine holds the view to the vendor's defaults.
 func (s *State) JudgeBudget(v fsm.ModuleView, r *Rights, p Permission, a *fsm.Assignment) Judgement {
 	isOpenToView := a.OfView || a.Default != ""
-	if r.Within == a.Entity && a.Subject != "" && isOpenToView && v.Version() >= fsm.Version9 {
+	if r.Within == a.Entity && a.Subject != "" && isOpenToView && !v.Old(replay.ViewsHaveNoCeiling) {
 		return s.JudgeBelow(v, r, p, a.Entity)
 	}
 	return s.Judge(v, r, p, a.Entity)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // Status is where a member stands.
@@ -35,15 +36,14 @@ type Member struct {
 	CreatedAt   int64       `msgpack:"c"`           // Unix milliseconds
 	UpdatedAt   int64       `msgpack:"u"`
 
-	// From cluster version 7 on.
 	SuspendedAt string  `msgpack:"t,omitempty"` // the entity from which people have suspended them; see suspension.go
 	InvitedAs   *string `msgpack:"d,omitempty"` // the name that the inviter typed, until they join; see NameOf
 
-	// From cluster version 9 on; see address.go. Both are empty until an address changes.
+	// See address.go. Both are empty until an address changes.
 	Addresses []string `msgpack:"as,omitempty"` // read them with State.AddressesOf
 	Address   string   `msgpack:"ad,omitempty"` // read it with State.Address
 
-	// From cluster version 8 on; see team.go.
+	// See team.go.
 	TeamID   string `msgpack:"tm,omitempty"` // read it with Team
 	Newcomer bool   `msgpack:"nc,omitempty"` // their roles are still to choose their team
 
@@ -54,14 +54,13 @@ type Member struct {
 	EndsAt      int64  `msgpack:"e,omitempty"` // when they are suspended; 0: never. See end_date.go
 	EndSetFrom  string `msgpack:"f,omitempty"` // the entity from which that was set
 
-	// From cluster version 9 on.
 	SignedInAt    int64 `msgpack:"si,omitempty"` // when they last began a session that opens the account
 	KeysRevokedAt int64 `msgpack:"kr,omitempty"` // trusted tokens that are not newer do not act as them
 
-	FormerTeams []FormerTeam `msgpack:"ft,omitempty"` // oldest first, from cluster version 10 on; read them with PlaceAt
+	FormerTeams []FormerTeam `msgpack:"ft,omitempty"` // oldest first; read them with PlaceAt
 
 	// Unconfirmed are roles from an identity provider's groups that have ended, although the member may still be in a group
-	// that gives them. They allow nothing, but keep own keys working until a sign-in lists the groups. From cluster version 12 on.
+	// that gives them. They allow nothing, but keep own keys working until a sign-in lists the groups.
 	Unconfirmed []Grant `msgpack:"uc,omitempty"`
 }
 
@@ -74,7 +73,7 @@ type Grant struct {
 	Source string `msgpack:"s"`
 	By     string `msgpack:"b"` // the member or the access token that gave it
 
-	EndsAt int64 `msgpack:"x,omitempty"` // 0: never. From cluster version 9 on; see further_role.go
+	EndsAt int64 `msgpack:"x,omitempty"` // 0: never; see further_role.go
 }
 
 // same reports whether two grants give the same.
@@ -86,7 +85,7 @@ type Invitation struct {
 	By        string   `msgpack:"b"` // who invited: a member or a token
 	ExpiresAt int64    `msgpack:"x"`
 	Shown     bool     `msgpack:"s,omitempty"` // By gets the link, because the cluster sends no mail
-	Unmailed  bool     `msgpack:"u,omitempty"` // no mail server has taken its mail yet; from cluster version 9 on
+	Unmailed  bool     `msgpack:"u,omitempty"` // no mail server has taken its mail yet
 }
 
 // Member returns a member, or nil. One who was removed is returned.
@@ -330,7 +329,7 @@ func (s *State) storeMember(t *fsm.Txn, m *Member, action string) {
 	if old != nil && (m.Removed || m.SignedOutAt > old.SignedOutAt && action != "member.suspend") {
 		t.SignedOut(m.Account, m.ID, anyFactors)
 	}
-	if old != nil && m.losesAccessTokens(old) && t.View().Version() >= fsm.Version12 {
+	if old != nil && m.losesAccessTokens(old) && !t.Old(replay.TokensOutliveOwners) {
 		t.DeleteTokensOf(m.Account, m.ID)
 	}
 }

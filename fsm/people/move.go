@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 const actionMove = "member.move"
@@ -17,18 +18,10 @@ type MoveMember struct {
 	From    string `msgpack:"f"`
 	To      string `msgpack:"t"`
 
-	Usage []fsm.MemberUsage `msgpack:"u,omitempty"` // from cluster version 8 on
+	Usage []fsm.MemberUsage `msgpack:"u,omitempty"`
 }
 
 func (MoveMember) kind() kind { return kindMoveMember }
-
-// Needs implements fsm.Versioned.
-func (c MoveMember) Needs() fsm.Version {
-	if len(c.Usage) > 0 {
-		return fsm.Version8
-	}
-	return fsm.Version7
-}
 
 func (c MoveMember) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	old, err := s.present(c.Account, c.Member)
@@ -136,7 +129,7 @@ func (s *State) moveWithGroups(t *fsm.Txn, v fsm.ModuleView, old, next *Member, 
 	move := s.moveOf(v, next, to, func(e *fsm.Entity) bool { return follows(e.ID, e.Parent) })
 	move.Stays = s.spendingPlaces(v, next)
 	team := next.Team()
-	changesTeam := v.Version() >= fsm.Version8 && team != to && follows(team, team)
+	changesTeam := !v.Old(replay.TeamsFollowRoles) && team != to && follows(team, team)
 	if changesTeam {
 		move.From = team
 	} else if len(move.Entities) == 0 {
@@ -152,17 +145,3 @@ func (s *State) moveWithGroups(t *fsm.Txn, v fsm.ModuleView, old, next *Member, 
 		s.storeMember(t, &moved, actionMove)
 	}
 }
-
-// versionForRules returns the cluster version that rules for groups need.
-func versionForRules(rules []GroupRole) fsm.Version {
-	if slices.ContainsFunc(rules, func(r GroupRole) bool { return r.MoveKeys }) {
-		return fsm.Version7
-	}
-	return fsm.Version1
-}
-
-// Needs implements fsm.Versioned.
-func (c PutDirectory) Needs() fsm.Version { return versionForRules(c.Roles) }
-
-// Needs implements fsm.Versioned.
-func (c PutProvider) Needs() fsm.Version { return versionForRules(c.Provider.Roles) }

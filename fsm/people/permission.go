@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // Permission is a resource and an action on it: "key:write".
@@ -49,11 +50,15 @@ func allPermissions() (all []Permission) {
 // Valid reports whether a permission exists.
 func (p Permission) Valid() bool { return slices.Contains(Permissions, p) }
 
-// permissionSince has the cluster version of each permission that was added later.
-var permissionSince = map[Permission]fsm.Version{UsageRead: fsm.Version9, CreditGrant: fsm.Version9, LedgerBook: fsm.Version10}
+// permissionLacks has the old rule under which a permission does not exist.
+var permissionLacks = map[Permission]replay.Rule{
+	UsageRead:   replay.NoSupportRole,
+	CreditGrant: replay.NoSupportRole,
+	LedgerBook:  replay.NoBookkeeperRole,
+}
 
 // ExistsAt is Valid for a cluster of some version.
-func (p Permission) ExistsAt(v fsm.Version) bool { return p.Valid() && v >= permissionSince[p] }
+func (p Permission) ExistsAt(v fsm.Version) bool { return p.Valid() && !v.Old(permissionLacks[p]) }
 
 // IsAmong reports whether a list has the permission, or the older one of which it is a part.
 func (p Permission) IsAmong(list []Permission) bool {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // Provider is a company's own system by which its people sign in to its account, with OpenID Connect.
@@ -32,7 +33,7 @@ type GroupRole struct {
 	Role   string `msgpack:"r"`
 	Entity string `msgpack:"e"`
 
-	MoveKeys bool `msgpack:"k,omitempty"` // see moveWithGroups; from cluster version 7 on
+	MoveKeys bool `msgpack:"k,omitempty"` // see moveWithGroups
 }
 
 // Limits of identity providers.
@@ -112,7 +113,7 @@ func (s *State) checkGroupRoles(v fsm.ModuleView, f *fsm.Faults, by *Rights, rol
 	return f.Err()
 }
 
-// PutProvider makes or changes an identity provider. From cluster version 12 on, a role goes with its mapping.
+// PutProvider makes or changes an identity provider. A role goes with its mapping.
 type PutProvider struct {
 	By       By       `msgpack:"b"`
 	Provider Provider `msgpack:"p"`
@@ -151,7 +152,7 @@ func (c PutProvider) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.E
 		s.providers[place{p.Account, p.ID}] = &p
 		t.Put(rowProvider+p.Account+"\x00"+p.ID, p)
 		t.Audit("identity_provider.put", p.Account, p.ID, from, p.document())
-		if old != nil && v.Version() >= fsm.Version12 {
+		if old != nil && !v.Old(replay.RolesOutliveMappings) {
 			s.dropGroupRoles(t, &p, c.By.ID, func(g Grant) bool { return !p.stillGives(old, g) })
 		}
 	}

@@ -61,7 +61,7 @@ func (s *State) checkRole(v fsm.ModuleView, r, old *Role) *fsm.Error {
 	f.ID("id", r.ID)
 	f.Name("name", r.Name)
 	// Scripts that are older than a built-in role may still make their own of that id, unless members hold the built-in one.
-	yields := builtInSince[r.ID] != 0 && s.held(r.Account, r.ID) == nil
+	yields := builtInLater[r.ID] != 0 && s.held(r.Account, r.ID) == nil
 	if known := s.roleAt(v, r.Account, r.ID); known != nil && known.Account == "" && !yields {
 		f.Add("id", "is %q, which is a built-in role; choose another", r.ID)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // Role allows actions at entities of one type.
@@ -32,10 +33,13 @@ const (
 	Bookkeeper   = "bookkeeper"
 )
 
-// builtInSince has the cluster version of each role that was built in later. An account may have had a custom role
-// of that id before, so such a role yields to a custom one.
-var builtInSince = map[string]fsm.Version{
-	Finance: fsm.Version3, TeamLead: fsm.Version6, Support: fsm.Version9, Bookkeeper: fsm.Version10,
+// builtInLater has the old rule under which a role is not built in. An account may have had a custom role of that id
+// then, so such a role yields to a custom one.
+var builtInLater = map[string]replay.Rule{
+	Finance:    replay.NoFinanceRole,
+	TeamLead:   replay.NoTeamLeadRole,
+	Support:    replay.NoSupportRole,
+	Bookkeeper: replay.NoBookkeeperRole,
 }
 
 // The tiers that every account has. Each custom role adds its own.
@@ -95,7 +99,7 @@ func (s *State) Role(account, id string) *Role {
 
 // ExistsAt reports whether a cluster of some version has the role.
 func (r *Role) ExistsAt(v fsm.Version) bool {
-	return r.Account != "" || v >= builtInSince[r.ID]
+	return r.Account != "" || !v.Old(builtInLater[r.ID])
 }
 
 // Allows reports whether the role has a permission, or one that includes it. Commands are judged by this, and old
@@ -105,7 +109,7 @@ func (r *Role) Allows(v fsm.Version, p Permission) bool {
 		return r.Account == "" && r.ID == Owner
 	}
 	return p.IsAmong(r.Permissions) || slices.ContainsFunc(r.Permissions, func(has Permission) bool {
-		return v >= fsm.Version6 && has.Includes(p)
+		return !v.Old(replay.PermissionsIncludeNoOthers) && has.Includes(p)
 	})
 }
 
@@ -141,14 +145,14 @@ func (r *Role) HeldAt(v fsm.Version, entityType string) bool {
 	if entityType == r.Tier {
 		return true
 	}
-	managesTeams := r.ID == ProjectAdmin && v >= fsm.Version10
+	managesTeams := r.ID == ProjectAdmin && !v.Old(replay.ProjectAdminsOnlyAtProjects)
 	isAlsoOfTeams := r.ID == Ordinary || managesTeams
 	return entityType == TypeTeam && r.Account == "" && isAlsoOfTeams
 }
 
 // givenAt reports whether a command may give the role at entities of a type. Old entries gave none at a team.
 func (r *Role) givenAt(v fsm.Version, entityType string) bool {
-	if v < fsm.Version5 {
+	if v.Old(replay.RolesOnlyAtTheirTier) {
 		return entityType == r.Tier
 	}
 	return r.HeldAt(v, entityType)

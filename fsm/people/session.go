@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // Session keeps a browser signed in. Of its cookie, only a digest exists.
@@ -113,7 +114,7 @@ func (s *State) begin(t *fsm.Txn, x *Session, now int64) {
 	}
 	s.keepSession(x)
 	t.Put(rowSession+string(x.Digest[:]), x)
-	if t.View().Version() >= fsm.Version9 {
+	if !t.Old(replay.SignInsAreNotNoted) {
 		s.noteSignIn(t, x, now)
 	}
 }

@@ -75,9 +75,6 @@ type OfferSetup struct {
 
 func (OfferSetup) kind() kind { return kindOfferSetup }
 
-// Needs implements fsm.Versioned.
-func (OfferSetup) Needs() fsm.Version { return fsm.Version3 }
-
 func (c OfferSetup) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	var f fsm.Faults
 	if f.ID("node", c.Link.Node); f.Err() != nil {
@@ -111,9 +108,6 @@ type FirstOwner struct {
 }
 
 func (FirstOwner) kind() kind { return kindFirstOwner }
-
-// Needs implements fsm.Versioned.
-func (FirstOwner) Needs() fsm.Version { return fsm.Version3 }
 
 // Check returns why the command would be refused, apart from what the control plane adds last: the account,
 // the password and the session. So a request that is going to fail creates no account.

@@ -23,14 +23,6 @@ type SignInOIDC struct {
 	TooManyGroups bool `msgpack:"o,omitempty"` // the provider has left the groups out for that reason, as Entra does
 }
 
-// Needs implements fsm.Versioned.
-func (c SignInOIDC) Needs() fsm.Version {
-	if c.TooManyGroups {
-		return fsm.Version12
-	}
-	return fsm.Version1
-}
-
 func (SignInOIDC) kind() kind { return kindSignInOIDC }
 
 func (c SignInOIDC) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {

@@ -5,12 +5,13 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // The hazard: a team lead may suspend and resume the team's members, and so could undo what an owner has done.
 //
-// So from cluster version 7 on, a suspension keeps how high up its author stood. Only somebody who stands as high ends it,
-// whether by resuming the member or by removing them, after which they could be invited again. From version 8 on a
+// So a suspension keeps how high up its author stood. Only somebody who stands as high ends it,
+// whether by resuming the member or by removing them, after which they could be invited again. A
 // removal keeps that, too, because an invitation lets calls name the member again.
 
 // suspendedFrom returns the path of the entity from which a member was suspended. A suspension by a directory, or by
@@ -39,7 +40,7 @@ func (s *State) highestPlace(v fsm.ModuleView, by *Rights, path []*fsm.Entity) s
 
 // suspendsAt returns a member's SuspendedAt after by has suspended them. A second suspension never lowers it.
 func (s *State) suspendsAt(v fsm.ModuleView, by *Rights, m *Member) (at string) {
-	if v.Version() < fsm.Version7 {
+	if v.Old(replay.AnybodyEndsSuspensions) {
 		return ""
 	}
 	if m.Status == Suspended {
@@ -64,7 +65,7 @@ func (s *State) standsOver(v fsm.ModuleView, by *Rights, m *Member) (at string) 
 
 // MayEndSuspension refuses somebody who stands lower than whoever has suspended a member.
 func (s *State) MayEndSuspension(v fsm.ModuleView, by *Rights, m *Member) *fsm.Error {
-	if v.Version() < fsm.Version7 || m.Status != Suspended {
+	if v.Old(replay.AnybodyEndsSuspensions) || m.Status != Suspended {
 		return nil
 	}
 	if from := suspendedFrom(v, m); s.highestPlace(v, by, from) == "" {
@@ -76,7 +77,7 @@ func (s *State) MayEndSuspension(v fsm.ModuleView, by *Rights, m *Member) *fsm.E
 // removesFrom returns a member's RemovedFrom after by has removed them.
 func (s *State) removesFrom(v fsm.ModuleView, by *Rights, m *Member) string {
 	at := s.suspendsAt(v, by, m)
-	if v.Version() < fsm.Version8 || at == m.Account || m.mayBeStranger() {
+	if v.Old(replay.AnybodyEndsRemovals) || at == m.Account || m.mayBeStranger() {
 		return ""
 	}
 	return at
@@ -84,7 +85,7 @@ func (s *State) removesFrom(v fsm.ModuleView, by *Rights, m *Member) string {
 
 // raisedRemoval returns a removed member as if by had removed them, or nil unless by stands higher than whoever did. m may be nil.
 func (s *State) raisedRemoval(v fsm.ModuleView, by *Rights, m *Member) *Member {
-	if v.Version() < fsm.Version9 || m == nil || !m.Removed {
+	if v.Old(replay.RemovalsAreNotRaised) || m == nil || !m.Removed {
 		return nil
 	}
 	next := *m
@@ -105,7 +106,7 @@ func (s *State) raisedRemoval(v fsm.ModuleView, by *Rights, m *Member) *Member {
 // MayEndRemoval refuses the invitation of a removed member by somebody who stands lower than whoever has removed them.
 // A peer stands as high, so one team may take on whom another has let go. m may be nil.
 func (s *State) MayEndRemoval(v fsm.ModuleView, by *Rights, m *Member) *fsm.Error {
-	if v.Version() < fsm.Version8 || m == nil || !m.Removed {
+	if v.Old(replay.AnybodyEndsRemovals) || m == nil || !m.Removed {
 		return nil
 	}
 	if !m.isStopped() && m.RemovedFrom == "" { // an invitation was canceled, and no end date has passed

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // A member's team is the one place whose team limits and models they have. It is a team, a project, or the account for
@@ -13,7 +14,7 @@ import (
 // The hazard: any lead can give any address a role, and members can delete their keys. So neither says where a member
 // belongs.
 //
-// Invariant, from cluster version 8 on: a newcomer's first roles choose their team, and afterwards only a move changes it.
+// Invariant: a newcomer's first roles choose their team, and afterwards only a move changes it.
 
 var _ fsm.MemberDirectory = (*State)(nil)
 
@@ -60,7 +61,7 @@ func (m *Member) PlaceAt(at int64) string {
 
 // rememberTeam gives the next form of a member its history. old is nil for a new member.
 func (m *Member) rememberTeam(v fsm.ModuleView, old *Member) {
-	if old == nil || v.Version() < fsm.Version10 {
+	if old == nil || v.Old(replay.FormerTeamsAreForgotten) {
 		return
 	}
 	m.FormerTeams = old.FormerTeams
@@ -96,7 +97,7 @@ func placeOf(grants []Grant) string {
 // settleTeam gives the next form of a member its team. old is nil for a new member.
 func (s *State) settleTeam(v fsm.ModuleView, old, m *Member) {
 	switch {
-	case v.Version() < fsm.Version8:
+	case v.Old(replay.TeamsFollowRoles):
 		return
 	case old == nil:
 		m.TeamID, m.Newcomer = m.Account, true
@@ -131,7 +132,7 @@ func (s *State) Manages(v fsm.ModuleView, by *Rights, place string) bool {
 // keeps their team when the other role moves.
 func (c MoveMember) changesTeam(s *State, v fsm.ModuleView, m *Member) bool {
 	team := m.Team()
-	if v.Version() < fsm.Version8 || team == c.To {
+	if v.Old(replay.TeamsFollowRoles) || team == c.To {
 		return false
 	}
 	staysMember := team != c.From && slices.ContainsFunc(m.Grants, Grant{Role: Ordinary, Entity: team}.same)

@@ -40,7 +40,7 @@ type Cadence struct {
 	Timezone string `msgpack:"z,omitempty"` // IANA name; empty is stored as "UTC"
 	Anchor   int64  `msgpack:"n,omitempty"` // Unix milliseconds at which a period starts
 	Anchored bool   `msgpack:"h,omitempty"`
-	Count    int32  `msgpack:"k,omitempty"` // 2 or more; one is stored as 0. From cluster version 6 on
+	Count    int32  `msgpack:"k,omitempty"` // 2 or more; one is stored as 0
 }
 
 // count returns how many of Every a period has.

@@ -30,7 +30,7 @@ type Period struct {
 	End   int64  `msgpack:"e,omitempty"`
 	Open  bool   `msgpack:"o,omitempty"`
 
-	Series string `msgpack:"r,omitempty"` // with Start, it makes the period's id; from cluster version 11 on
+	Series string `msgpack:"r,omitempty"` // with Start, it makes the period's id
 
 	// The choice that has given the period its allowance.
 	Plan      string `msgpack:"i,omitempty"`

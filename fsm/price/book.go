@@ -19,7 +19,6 @@ const (
 	maxPrices    = 200 // of one model
 	maxGaps      = 32  // of one model
 
-	basicModels = 20_000 // MaxModels at cluster version 1
 )
 
 // Model is a model's prices, ready to compute with. It is immutable.

@@ -3,7 +3,6 @@ package price
 import (
 	"errors"
 	"math/bits"
-	"slices"
 )
 
 // MaxCost is the largest cost of one call in nano-dollars.
@@ -22,11 +21,6 @@ type Term struct {
 	Quantity int64   `msgpack:"q"`           // without the parts that have terms of their own
 	Decimals uint8   `msgpack:"d,omitempty"` // of the quantity
 	Price    Decimal `msgpack:"p"`
-}
-
-// Extended reports whether a term is unknown at cluster version 1.
-func Extended(terms []Term) bool {
-	return slices.ContainsFunc(terms, func(t Term) bool { return t.Usage.Extended() || t.Field.Extended() })
 }
 
 // LongPromptThreshold returns the input tokens that a call had to exceed for the prices of its terms, or 0.

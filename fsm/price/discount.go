@@ -10,7 +10,7 @@ import (
 )
 
 // Discount is what one seller takes off its list prices. It applies to imported and built-in prices, and not to
-// overrides, which are what the operator pays. It needs cluster version 7.
+// overrides, which are what the operator pays.
 type Discount struct {
 	Name    string  `msgpack:"n"` // SELLER or SELLER/MODEL, in lower case; MODEL may have stars
 	Percent Decimal `msgpack:"p"` // above 0 and below 100; zero ends the discount

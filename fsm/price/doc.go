@@ -43,7 +43,7 @@
 //
 // The extended usages, which came with cluster version 2, are in usageTable.
 //
-// From cluster version 11 on, audio and images that cost what text does are priced as text in the cache and in a long prompt.
+// Audio and images that cost what text does are priced as text in the cache and in a long prompt.
 //
 // A part is counted in the whole as well, and charged once: 800 input_tokens of
 // which 300 are cached_tokens are 500 tokens at the input price and 300 at the

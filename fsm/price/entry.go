@@ -25,13 +25,13 @@ type Entry struct {
 	SearchUnit string   `msgpack:"s,omitempty"` // perPrompt, perQuery, or "", which means perQuery
 	Gaps       []string `msgpack:"g,omitempty"` // keys about money that are not implemented, ascending
 
-	Facts Facts `msgpack:"x,omitempty"` // from cluster version 5 on
+	Facts Facts `msgpack:"x,omitempty"`
 
-	OffPeak *OffPeak `msgpack:"h,omitempty"` // from cluster version 7 on
+	OffPeak *OffPeak `msgpack:"h,omitempty"`
 
-	Origin Origin `msgpack:"r,omitempty"` // of an imported entry, from cluster version 8 on; Equal ignores it
+	Origin Origin `msgpack:"r,omitempty"` // of an imported entry; Equal ignores it
 
-	Schedule []Change `msgpack:"c,omitempty"` // ascending by time; from cluster version 10 on
+	Schedule []Change `msgpack:"c,omitempty"` // ascending by time
 }
 
 // What a search fee is charged for.
@@ -46,15 +46,6 @@ func (e *Entry) Equal(o *Entry) bool {
 		e.AliasOf == o.AliasOf && e.SearchUnit == o.SearchUnit && slices.Equal(e.Gaps, o.Gaps) && e.Facts == o.Facts &&
 		e.OffPeak.equal(o.OffPeak) && slices.EqualFunc(e.Schedule, o.Schedule, Change.equal)
 }
-
-// Basic reports whether cluster version 1 can store the entries.
-func Basic(entries []Entry) bool {
-	return len(entries) <= basicModels && !slices.ContainsFunc(entries, func(e Entry) bool {
-		return e.AliasOf != "" || e.SearchUnit != "" || len(e.Gaps) > 0 || slices.ContainsFunc(e.Prices, Price.extended)
-	})
-}
-
-func (p Price) extended() bool { return p.Field.Extended() }
 
 // check adds the errors of one entry by itself.
 func (e *Entry) check(f *Faults) {

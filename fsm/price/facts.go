@@ -8,7 +8,7 @@ import (
 )
 
 // Facts is what a price map says about a model besides money: its output limit, and which features it has or lacks.
-// Translation between APIs needs them; no cost depends on them. They are stored from cluster version 5 on.
+// Translation between APIs needs them; no cost depends on them.
 //
 // The low 24 bits are the limit. Then each of features has two: one for true and one for false.
 type Facts uint64
@@ -27,9 +27,6 @@ var features = [(64 - limitBits) / 2]string{
 	"supports_media_in_tool_response", "supports_bedrock_converse_tool_result_images", "supports_bedrock_converse_cache_point",
 	"supports_native_structured_output",
 }
-
-// firstFacts has the bits that cluster version 5 knows: the limit and 14 features.
-const firstFacts Facts = 1<<(limitBits+2*14) - 1
 
 // MaxOutput returns the most tokens of one response, or 0 if that is not known.
 func (f Facts) MaxOutput() int64 { return int64(f & maxOutputLimit) }
@@ -101,33 +98,6 @@ func (f Facts) pairs(yield func(key, value string) bool) {
 	}
 }
 
-// HasFacts reports whether the entries need cluster version 5.
-func HasFacts(entries ...Entry) bool {
-	return slices.ContainsFunc(entries, func(e Entry) bool { return e.Facts != 0 })
-}
-
-// DropFacts takes out of entries what a cluster before version 5 cannot store.
-func DropFacts(entries []Entry) {
-	for i := range entries {
-		entries[i].Facts = 0
-	}
-}
-
-// HasLaterFacts reports whether the entries need cluster version 6.
-func HasLaterFacts(entries ...Entry) bool {
-	return slices.ContainsFunc(entries, func(e Entry) bool { return e.Facts != e.Facts.First() })
-}
-
-// First returns those facts that a cluster of version 5 can store.
-func (f Facts) First() Facts { return f & firstFacts }
-
-// DropLaterFacts takes out of entries what a cluster before version 6 cannot store.
-func DropLaterFacts(entries []Entry) {
-	for i := range entries {
-		entries[i].Facts = entries[i].Facts.First()
-	}
-}
-
 // FactsOf returns the facts of a model that has several names. Each fact is from the highest layer that has it,
 // and there from the first name.
 func FactsOf(b *Book, names []string) (f Facts) {
@@ -146,4 +116,11 @@ func FactsOf(b *Book, names []string) (f Facts) {
 		}
 	}
 	return f
+}
+
+// DropFacts takes the facts out of entries.
+func DropFacts(entries []Entry) {
+	for i := range entries {
+		entries[i].Facts = 0
+	}
 }

@@ -1,7 +1,6 @@
 package price
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/internal/modelname"
@@ -84,36 +83,4 @@ func markText(text string) string {
 		}
 		return '_'
 	}, text[:min(len(text), maxMarkBytes)])
-}
-
-// makeGap makes a key a gap of each entry from which drop takes it.
-func (m *Map) makeGap(key string, drop func(*Entry) (had bool)) {
-	ignored := map[string]int{}
-	for _, i := range m.Ignored {
-		ignored[i.Field] = i.Models
-	}
-	for i := range m.Entries {
-		if e := &m.Entries[i]; drop(e) {
-			gaps := slices.Compact(slices.Sorted(slices.Values(append(slices.Clip(e.Gaps), key))))
-			e.Gaps = gaps[:min(len(gaps), maxGaps)]
-			ignored[key]++
-		}
-	}
-	m.Ignored = listIgnored(ignored)
-}
-
-// wordsAsGap is makeGap for the words of the compact form that have a prefix.
-func wordsAsGap(text, prefix, key string) string {
-	var out strings.Builder
-	for {
-		head, rest, found := strings.Cut(text, " "+prefix)
-		out.WriteString(head)
-		if !found {
-			return out.String()
-		}
-		if head != "" { // otherwise it follows another such word
-			out.WriteString(" ?" + key)
-		}
-		text = rest[strings.IndexAny(rest+"\n", " \n"):]
-	}
 }

@@ -43,24 +43,3 @@ func Dropped(old, next []Entry) (names []string) {
 	}
 	return names
 }
-
-// Reduce takes out of m what cluster version 1 cannot store, and lists those prices as ignored.
-func (m *Map) Reduce() {
-	ignored := map[string]int{}
-	for _, i := range m.Ignored {
-		ignored[i.Field] = i.Models
-	}
-	for i := range m.Entries {
-		e := &m.Entries[i]
-		for _, p := range e.Prices {
-			if p.extended() {
-				ignored[p.Field.String()]++
-			}
-		}
-		if e.AliasOf != "" {
-			ignored[fieldAliasOf]++
-		}
-		*e = Entry{Name: e.Name, Provider: e.Provider, Aliases: e.Aliases, Prices: slices.DeleteFunc(e.Prices, Price.extended)}
-	}
-	m.Ignored = listIgnored(ignored)
-}

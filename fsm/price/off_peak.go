@@ -23,7 +23,7 @@ const (
 	maxSpans    = 64
 )
 
-// OffPeak has the prices that replace a model's own during some hours of each week. It needs cluster version 7.
+// OffPeak has the prices that replace a model's own during some hours of each week.
 type OffPeak struct {
 	Spans  []Span  `msgpack:"s"` // ascending; none touches another
 	Prices []Price `msgpack:"p"` // ascending by field
@@ -237,20 +237,3 @@ func parseOffPeakWord(word string) *OffPeak {
 	}
 	return o
 }
-
-// HasOffPeak reports whether an entry has prices by the hour.
-func HasOffPeak(entries ...Entry) bool {
-	return slices.ContainsFunc(entries, func(e Entry) bool { return e.OffPeak != nil })
-}
-
-// DropOffPeak makes prices by the hour the gap that they are before cluster version 7.
-func (m *Map) DropOffPeak() {
-	m.makeGap(fieldOffPeak, func(e *Entry) (had bool) {
-		had = e.OffPeak != nil
-		e.OffPeak = nil
-		return had
-	})
-}
-
-// CompactHasOffPeak is HasOffPeak for the compact form.
-func CompactHasOffPeak(text string) bool { return strings.Contains(text, " "+offPeakWord) }

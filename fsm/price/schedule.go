@@ -21,7 +21,7 @@ const (
 // maxChanges bounds the schedule of one model.
 const maxChanges = 32
 
-// Change is an announced change of a model's prices. It needs cluster version 10.
+// Change is an announced change of a model's prices.
 type Change struct {
 	At      int64   `msgpack:"t"`           // Unix milliseconds of the first call that it prices
 	Prices  []Price `msgpack:"p,omitempty"` // ascending by field
@@ -213,23 +213,3 @@ func parseChangeWord(word string) (c Change, ok bool) {
 	}
 	return c, true
 }
-
-// HasSchedule reports whether an entry has an announced change.
-func HasSchedule(entries ...Entry) bool {
-	return slices.ContainsFunc(entries, func(e Entry) bool { return len(e.Schedule) > 0 })
-}
-
-// DropSchedules makes announced changes the gap that they are before cluster version 10.
-func (m *Map) DropSchedules() {
-	m.makeGap(fieldSchedule, func(e *Entry) (had bool) {
-		had = len(e.Schedule) > 0
-		e.Schedule = nil
-		return had
-	})
-}
-
-// CompactHasSchedule is HasSchedule for the compact form.
-func CompactHasSchedule(text string) bool { return strings.Contains(text, " "+changeWord) }
-
-// CompactWithoutSchedules is DropSchedules for the compact form.
-func CompactWithoutSchedules(text string) string { return wordsAsGap(text, changeWord, fieldSchedule) }

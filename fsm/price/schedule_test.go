@@ -138,7 +138,7 @@ func TestAChangeThatCannotBeAppliedMarksItsModel(t *testing.T) {
 		`[{"effective_at":"2027-01-01T00:00:00Z","input_cost_per_token":"1"}]`,
 	} {
 		m, err := ParseMap([]byte(`{"m":{"scheduled_pricing":` + schedule + `}}`))
-		if err != nil || HasSchedule(m.Entries...) || !slices.Equal(m.Entries[0].Gaps, []string{fieldSchedule}) {
+		if err != nil || len(m.Entries[0].Schedule) > 0 || !slices.Equal(m.Entries[0].Gaps, []string{fieldSchedule}) {
 			t.Errorf("%s: %+v, %v", schedule, m, err)
 		}
 	}

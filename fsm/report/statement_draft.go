@@ -84,7 +84,7 @@ func (d *draft) draft(q *fsm.StatementQuery) (*fsm.Statement, error) {
 		return nil, err
 	}
 	d.m.View(func(v *fsm.View) {
-		if c := v.Capability(settings.Capability); c != nil && v.Version() >= fsm.Version3 {
+		if c := v.Capability(settings.Capability); c != nil {
 			head.Payable = payableTerms(&settings, c.Decimals)
 		}
 	})

@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/trust"
 )
 
@@ -57,7 +58,7 @@ func approvesAt(v fsm.ModuleView, rights *people.Rights, r *Request) bool {
 // the budget. a may be nil.
 func IsSetAbove(v fsm.ModuleView, rights *people.Rights, a *fsm.Assignment) bool {
 	// Alerts name the approvers, and old entries must write the same. Embedded views have their own ceilings.
-	if a == nil || v.Version() < fsm.Version9 || rights.Within != "" {
+	if a == nil || v.Old(replay.ApproversRaiseAnyBudget) || rights.Within != "" {
 		return false
 	}
 	s, roles := people.Of(v), *rights
@@ -66,7 +67,7 @@ func IsSetAbove(v fsm.ModuleView, rights *people.Rights, a *fsm.Assignment) bool
 		return false
 	}
 	d := v.Default(a.Account, a.Default)
-	if v.Version() >= fsm.Version10 { // an owner who lowers a budget, by an exception or a nearer default, frees no approver
+	if !v.Old(replay.NearestDefaultDecidesApprovers) { // an owner who lowers a budget, by an exception or a nearer default, frees no approver
 		d = cmp.Or(v.FarthestDefault(a), d)
 	}
 	if d != nil {
@@ -159,7 +160,7 @@ func SpendsFrom(v fsm.ModuleView, m *people.Member, a *fsm.Assignment) bool {
 // mayGiveOfPool reports whether the state machine will let rights approve a request, as far as a pool is concerned.
 func mayGiveOfPool(v fsm.ModuleView, rights *people.Rights, r *Request) bool {
 	a := v.AssignmentByNum(r.Number)
-	if a == nil || v.Version() < fsm.Version6 { // alerts name the approvers, and old entries must write the same
+	if a == nil || v.Old(replay.AnybodyDividesPools) { // alerts name the approvers, and old entries must write the same
 		return true
 	}
 	pool := v.PoolOf(a)
@@ -183,10 +184,10 @@ func Workplaces(v fsm.ModuleView, m *people.Member) (places []string) {
 // chosen reports whether a member has chosen where an own key is. A trust makes a sign-in key without asking them,
 // so such a key counts only while it has a login, which they have approved for its entity.
 func chosen(v fsm.ModuleView, k *access.Key) bool {
-	if !k.SignIn || v.Version() < fsm.Version6 { // alerts go to leads, and old entries must write the same
+	if !k.SignIn || v.Old(replay.TrustsChooseTeams) { // alerts go to leads, and old entries must write the same
 		return true
 	}
-	// A key from before Version6 does not say who has placed it.
+	// An older key does not say who has placed it.
 	placed := k.ByTrust || slices.ContainsFunc(trust.Of(v).Trusts(k.Account), func(x *trust.Trust) bool { return x.Entity == k.Entity })
 	return !placed || slices.ContainsFunc(access.Of(v).Children(k, v.Now()), func(child *access.Key) bool { return child.Login != "" })
 }

@@ -16,20 +16,6 @@ type Command struct {
 	Cancel *Cancellation `msgpack:"c,omitempty"` // of a tool call that may be waiting; see cancelled.go
 }
 
-// Needs implements fsm.Versioned.
-func (c Command) Needs() fsm.Version {
-	if c.Make != nil && c.Make.View != "" {
-		return fsm.Version12
-	}
-	if c.Cancel != nil || c.File != nil && c.File.Call != nil {
-		return fsm.Version6
-	}
-	if c.File != nil {
-		return fsm.Version5
-	}
-	return fsm.Version1
-}
-
 // Decide ends a pending request.
 type Decide struct {
 	Account string `msgpack:"a"`

@@ -10,7 +10,7 @@
 //   - A request is approved only while the budget's limit is what it was when the request was made. So
 //     two approvals for one shortage do not add up unseen.
 //   - Waiting calls file no request while another for their budget can be approved.
-//   - From cluster version 6 on, no removed member has a pending request.
+//   - No removed member has a pending request.
 //
 // A pending request expires when the time comes until which it asks for more. That follows from the
 // log's time and takes no entry.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 var (
@@ -20,14 +21,14 @@ const answerRemoved = "The member was removed."
 // MemberStatusChanged implements fsm.MemberListener: a removal ends the member's requests. A suspension does not,
 // because it may be lifted.
 func (s *State) MemberStatusChanged(t *fsm.Txn, v fsm.ModuleView, account, member string) {
-	if v.Version() >= fsm.Version6 && people.Of(v).Member(account, member).Removed {
+	if !v.Old(replay.LeaversKeepRequests) && people.Of(v).Member(account, member).Removed {
 		s.withdrawForRemoved(t, v, account)
 	}
 }
 
 // Upgraded implements fsm.UpgradeListener, for the members who were removed earlier.
 func (s *State) Upgraded(t *fsm.Txn, v fsm.ModuleView, from fsm.Version) {
-	if from >= fsm.Version6 || v.Version() < fsm.Version6 {
+	if !from.Old(replay.LeaversKeepRequests) || v.Old(replay.LeaversKeepRequests) {
 		return
 	}
 	for _, account := range slices.Sorted(maps.Keys(s.accounts)) {

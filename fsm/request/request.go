@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // IDPrefix begins the id of every request.
@@ -37,9 +38,9 @@ type Request struct {
 	By       string `msgpack:"b"`           // the member, access token or API key that asks
 	ByType   string `msgpack:"t"`           // as in fsm.Actor
 	KeyOwner string `msgpack:"k"`           // the member whose API key asks; may be empty
-	ByCall   bool   `msgpack:"o,omitempty"` // a waiting call has filed it; from Version5 on
-	Call     *Call  `msgpack:"h,omitempty"` // that call; from Version6 on
-	View     string `msgpack:"v,omitempty"` // the id of the embed token that asks; from Version12 on
+	ByCall   bool   `msgpack:"o,omitempty"` // a waiting call has filed it
+	Call     *Call  `msgpack:"h,omitempty"` // that call
+	View     string `msgpack:"v,omitempty"` // the id of the embed token that asks
 
 	Status    Status `msgpack:"x"` // as stored; see StatusAt
 	DecidedBy string `msgpack:"d"`
@@ -78,7 +79,7 @@ func (r *Request) StatusIn(v fsm.ModuleView, now int64) Status {
 // IsOfOutsider reports whether it was asked in an embedded view that an access token has made. By is then that token,
 // which all of a vendor's views share, so it says nothing of who has asked.
 func (r *Request) IsOfOutsider(v fsm.ModuleView) bool {
-	return r.ByType == fsm.ActorEmbed && v.Version() >= fsm.Version9 && v.Token(r.By) != nil
+	return r.ByType == fsm.ActorEmbed && !v.Old(replay.ViewsHaveNoCeiling) && v.Token(r.By) != nil
 }
 
 // AskedBy reports whether somebody is the requester, himself or by his own key.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // Command is one change of the module's state. It has one of its fields.
@@ -21,9 +22,6 @@ type Name struct {
 	Account string `msgpack:"a"`
 	ID      string `msgpack:"i"`
 }
-
-// Needs implements fsm.Versioned.
-func (Command) Needs() fsm.Version { return fsm.Version5 }
 
 // Body returns a command in the form that the log has.
 func Body(c Command) fsm.Body { return fsm.EncodeModule(ID, c) }
@@ -58,7 +56,7 @@ func (s *State) put(v fsm.ModuleView, x *Trust) (p fsm.Plan, err *fsm.Error) {
 	var f fsm.Faults
 	old := s.Trust(x.Account, x.ID)
 	x.checkForm(&f, v.Version())
-	if v.Version() >= fsm.Version6 {
+	if !v.Old(replay.TrustsNeedNoOwner) {
 		x.CheckOwner(&f, old)
 	}
 	x.checkTarget(&f, v)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // The hazard: a public issuer signs tokens for anybody who has an account there, with any audience. Most claims,
@@ -119,7 +120,7 @@ func (x *Trust) sameAs(other *Trust) bool { return reflect.DeepEqual(x.document(
 // Upgraded implements fsm.UpgradeListener. Jobs may depend on an unsafe trust from before cluster version 6, so it
 // keeps working, and raises an alert.
 func (s *State) Upgraded(t *fsm.Txn, v fsm.ModuleView, from fsm.Version) {
-	if from >= fsm.Version6 || v.Version() < fsm.Version6 {
+	if !from.Old(replay.TrustsNeedNoOwner) || v.Old(replay.TrustsNeedNoOwner) {
 		return
 	}
 	for _, account := range slices.Sorted(maps.Keys(s.byAccount)) {

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // Limits of trusts.
@@ -99,7 +100,7 @@ func (x *Trust) checkForm(f *fsm.Faults, version fsm.Version) {
 		f.Add("key", "or member_claim says as whom a token acts; give exactly one of them")
 	case x.Key != "" && x.Entity != "":
 		f.Add("entity", "goes with member_claim; a key has its own entity")
-	case version < fsm.Version6 && x.Key != "" && !x.narrowed() && slices.Contains(publicIssuers, x.Issuer):
+	case version.Old(replay.TrustsNeedNoOwner) && x.Key != "" && !x.narrowed() && slices.Contains(publicIssuers, x.Issuer):
 		f.Add("claims", `must say whose tokens pass, such as {"sub":"repo:acme/*"}, because anybody can get a token from %s`, x.Issuer)
 	}
 	if len(x.JWKS) > MaxKeySetBytes {

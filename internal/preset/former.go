@@ -17,7 +17,3 @@ var formerModels = map[string][]string{
 	"together":   {"*/*"},
 	"fireworks":  {"accounts/*"},
 }
-
-// ForOlderGateways ends a list of FormerModels that a node sends only for gateways which know no presets. No model has
-// this name.
-const ForOlderGateways = "(the preset's models)"

@@ -71,13 +71,8 @@ func (h *Handlers) putAccount(ctx context.Context, in *putAccountInput) (*api.Re
 		return nil, err
 	}
 	put := fsm.PutAccount{ID: in.Account, Name: in.Body.Name, Timezone: in.Body.Timezone, AlignBudgets: in.Body.AlignBudgets}
+	put.RefuseUnknownEntities = in.Body.RefuseUnknownEntities
 	h.Machine().View(func(v *fsm.View) {
-		// A request that asks for nothing new also works during an upgrade.
-		refuse := in.Body.RefuseUnknownEntities
-		turnsOn := refuse != nil && *refuse
-		if turnsOn || v.Version() >= fsm.Version11 {
-			put.RefuseUnknownEntities = refuse
-		}
 		// An account without a time zone reads as UTC, and writing that back is no change.
 		if stored := v.Account(in.Account); stored != nil && stored.Timezone == "" && put.Timezone == stored.Zone() {
 			put.Timezone = ""

@@ -176,9 +176,5 @@ func (h *Handlers) domainFeatures(i int, given *map[string]string) (*fsm.Feature
 		}
 		rates = append(rates, fsm.FeatureRate{Feature: feature, Rate: rate})
 	}
-	hasNoneToRemove := len(rates) == 0 && h.Machine().Version() < fsm.Version11
-	if hasNoneToRemove {
-		return nil, nil
-	}
 	return &fsm.FeaturePrices{Rates: rates}, nil
 }

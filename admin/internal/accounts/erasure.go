@@ -28,9 +28,6 @@ type eraseInput struct {
 // erase answers with the plan of a moment before its entry. The audit entry has the counts of the entry itself.
 func (h *Handlers) erase(ctx context.Context, in *eraseInput) (*api.Response[client.Erasure], error) {
 	c := fsm.Erase{Account: in.Account, ID: "ers_" + ulid.Make().String(), Subject: in.Body.Subject}
-	if err := h.Machine().Version().Admits(c); err != nil {
-		return nil, err
-	}
 	preview, err := h.Machine().PreviewErasure(ctx, c)
 	if err != nil {
 		return nil, err

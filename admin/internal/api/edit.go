@@ -17,16 +17,13 @@ import (
 type revisionKey struct{}
 
 // CallEdit is Call for a PUT whose body was made from what the caller has read. It fails with a problem for which IsStale
-// is true if that has changed since. Before cluster version 8 the state machine cannot tell.
+// is true if that has changed since.
 func (a *API) CallEdit(ctx context.Context, read fsm.Revision, target string, body []byte) ([]byte, error) {
 	return a.Call(WithAllFields(a.IfUnchanged(ctx, read)), http.MethodPut, target, body)
 }
 
 // IfUnchanged returns a context in which a command fails as CallEdit does, if what was read has changed since.
 func (a *API) IfUnchanged(ctx context.Context, read fsm.Revision) context.Context {
-	if a.machine.Version() < fsm.Version8 {
-		return ctx
-	}
 	return context.WithValue(ctx, revisionKey{}, &read)
 }
 
@@ -47,7 +44,7 @@ const HeaderKnownVersion = "Bursar-Known-Version"
 
 // unannouncedVersion is what a program without the header knows. No release up to this one has sent it, and their
 // programs clear a field by leaving it out.
-const unannouncedVersion = int(fsm.Version7)
+const unannouncedVersion = 7
 
 type allFieldsKey struct{}
 

@@ -20,7 +20,7 @@ func (a *API) Sellers() (*seller.Directory, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a.listing.Of(book, a.machine.Version() >= fsm.Version8)
+	return a.listing.Of(book)
 }
 
 // ProvidersOf returns an account's own providers and then the cluster's; account "": only the cluster's.

@@ -93,5 +93,5 @@ func defaultBackfills(v *fsm.View, d, old *fsm.Default, given *bool) bool {
 		return old.Backfill
 	}
 	account := v.Account(d.Account)
-	return account != nil && account.AlignBudgets && v.Version() >= fsm.Version12
+	return account != nil && account.AlignBudgets
 }

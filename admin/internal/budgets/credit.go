@@ -84,7 +84,7 @@ func (h *Handlers) putCreditGrant(ctx context.Context, in *putCreditGrantInput) 
 		terms.Renews = new(api.DomainCadence(*g.Renews))
 	}
 	grant := fsm.GrantCredits{Account: in.Account, Assignment: in.ID, Terms: terms}
-	if g.AsOf != nil && h.Machine().Version() >= fsm.Version10 { // no earlier version holds periods
+	if g.AsOf != nil {
 		grant.AsOf = g.AsOf.UnixMilli()
 	}
 	if err := h.Propose(ctx, grant); err != nil {

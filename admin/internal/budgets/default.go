@@ -226,8 +226,6 @@ func (h *Handlers) allowDefaultInView(ctx context.Context, d *fsm.Default, needs
 		return api.Forbidden("this view has no such default; give a new one an id that is not taken, and an entity of the view as under")
 	case needs.Reads():
 		return nil
-	case h.Machine().Version() < fsm.Version9:
-		return api.Forbidden("an embedded view changes defaults from cluster version 9 on; give each entity a budget of its own")
 	case !d.CustomerManaged || hasHidden:
 		return api.Forbidden("this default was set by your vendor, so this view cannot change it; add a stricter one of your own")
 	}

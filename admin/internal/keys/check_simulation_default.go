@@ -66,7 +66,7 @@ func (h *Handlers) simulateDefault(ctx context.Context, in *simulateDefaultInput
 	if !exact {
 		out.Warnings = append(out.Warnings, "The periods do not begin on the hour in "+zone.Name+", so an hour's usage counts in the period in which the hour begins.")
 	}
-	if fsm.AnyCarries(d.Budgets) {
+	if slices.ContainsFunc(d.Budgets, func(b fsm.Assignment) bool { return b.Carries() }) {
 		out.Warnings = append(out.Warnings, "Carry-over is left out: each period has the limit alone.")
 	}
 	return &api.Response[client.SimulatedDefault]{Index: index, Body: out}, nil

@@ -67,7 +67,7 @@ func (h *Handlers) createKey(ctx context.Context, in *createKeyInput) (*api.Resp
 		ID: access.IDPrefix + ulid.Make().String(), Account: in.Account, Name: x.Name, Entity: x.Entity, By: api.Caller(ctx).Actor().ID,
 		Hint: access.Hint(secret), Secrets: []access.Secret{{Digest: digest}}, LeadsRotate: isOn(x.LeadsMayRotate),
 	}}
-	h.Machine().View(func(v *fsm.View) { make.Key.OfView = api.Caller(ctx).IsView() && v.Version() >= fsm.Version9 })
+	make.Key.OfView = api.Caller(ctx).IsView()
 	var err error
 	if make.Key.Member, err = h.ownerOfNew(ctx, in.Account, x); err != nil {
 		return nil, err

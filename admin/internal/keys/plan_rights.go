@@ -31,9 +31,7 @@ func (h *Handlers) allowPlans(ctx context.Context, put *fsm.PutPlans) (err error
 			c := newPlanChange(v, put, item, author)
 			changes = append(changes, c.removals()...)
 			err = c.allowPending()
-			if v.Version() >= fsm.Version10 {
-				item.Authors = c.authors()
-			}
+			item.Authors = c.authors()
 		})
 		if err != nil {
 			return err

@@ -201,7 +201,7 @@ func (x *billImport) finished() costreport.Bill {
 	} else {
 		b.Known = joinDays(b.Known, x.known)
 		b.Exempt = x.out.Exempt
-		b.Mapped = len(x.in.Map) > 0 && x.Machine().Version() >= fsm.Version10
+		b.Mapped = len(x.in.Map) > 0
 	}
 	return b
 }

@@ -145,7 +145,7 @@ func (p *importPlan) notes() []string {
 
 // noteStoppedKeys notes the own keys that a row's change of roles stops. A move gives a role that allows the keys which it takes along.
 func (p *importPlan) noteStoppedKeys(ctx context.Context, v *fsm.View, c *memberChange, m *people.Member) {
-	if c.move != nil || len(c.drop) == 0 || v.Version() < fsm.Version12 {
+	if c.move != nil || len(c.drop) == 0 {
 		return
 	}
 	next := *m

@@ -28,9 +28,7 @@ func (h *Handlers) listRoles(_ context.Context, in *api.AccountInput) (*api.Resp
 	var err error
 	out.Index, err = h.View(func(v *fsm.View) error {
 		for _, r := range people.Of(v).Roles(in.Account) {
-			if r.ExistsAt(v.Version()) {
-				out.Body.Items = append(out.Body.Items, wireRole(r))
-			}
+			out.Body.Items = append(out.Body.Items, wireRole(r))
 		}
 		return api.MustHaveAccount(v, in.Account)
 	})

@@ -22,7 +22,7 @@ func (h *Handlers) roleChoices(ctx context.Context, in *api.AccountInput) (*api.
 	var roles []*people.Role
 	var places []string
 	err := h.viewAccount(in.Account, func(v *fsm.View) {
-		roles = slices.DeleteFunc(people.Of(v).Roles(in.Account), func(r *people.Role) bool { return !r.ExistsAt(v.Version()) })
+		roles = people.Of(v).Roles(in.Account)
 		places = people.Of(v).Places(v, rights, "member:write")
 	})
 	out := &api.Response[client.Choices]{Index: h.Applied()}

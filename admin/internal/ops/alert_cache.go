@@ -40,9 +40,6 @@ func (b BrokenCaches) Run(ctx context.Context, propose func(context.Context, fsm
 
 // Raise proposes the alerts that the day of a time still lacks, and returns the last error.
 func (b BrokenCaches) Raise(ctx context.Context, now int64, propose func(context.Context, fsm.Body) error) (last error) {
-	if b.Machine.Version() < fsm.Version8 {
-		return nil
-	}
 	for account := range b.Cache.Accounts {
 		var from, to int64
 		b.Machine.View(func(v *fsm.View) {

@@ -64,25 +64,10 @@ func (h *Handlers) forfeitNode(ctx context.Context, in *forfeitInput) (*api.Resp
 	if err := h.mustHaveNode(in.ID); err != nil {
 		return nil, err
 	}
-	if err := h.mustSpareCredits(in); err != nil {
-		return nil, err
-	}
 	if err := h.Propose(ctx, fsm.Forfeit{Name: in.ID, Charge: in.Body.Charge}); err != nil {
 		return nil, err
 	}
 	return h.readCluster()
-}
-
-// mustSpareCredits refuses a forfeit that a cluster before Version8 would charge to prepaid credits.
-func (h *Handlers) mustSpareCredits(in *forfeitInput) error {
-	if !in.Body.Charge || h.Machine().Version() >= fsm.Version8 {
-		return nil
-	}
-	byNode, err := readDoubts(h.Machine())
-	if err == nil && byNode.of(in.ID).ofCredits {
-		return api.Conflict("before cluster version 8, this would spend customers' prepaid credits: remove the node and finish the upgrade first")
-	}
-	return err
 }
 
 type transferInput struct{ Body client.TransferLeadership }

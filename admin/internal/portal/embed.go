@@ -54,9 +54,7 @@ func (h *Handlers) createEmbed(ctx context.Context, in *createEmbedInput) (*api.
 	if who.Person() != nil {
 		token.Epoch = who.Person().Epoch
 	}
-	if h.Machine().Version() >= fsm.Version12 {
-		token.Factors = who.Factors()
-	}
+	token.Factors = who.Factors()
 	if who.PersonalToken() != nil {
 		token.Personal = &who.PersonalToken().Digest
 	}

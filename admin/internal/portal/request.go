@@ -64,7 +64,7 @@ func (h *Handlers) createRequest(ctx context.Context, in *createRequestInput) (*
 	if who.Key() != nil {
 		x.KeyOwner = who.Key().Member
 	}
-	if who.IsView() && h.Machine().Version() >= fsm.Version12 {
+	if who.IsView() {
 		x.View = who.Actor().Name
 	}
 	if err := h.withdrawFormer(ctx, budget); err != nil {

@@ -126,7 +126,7 @@ func (p *run) warnOfEndingTokens(ctx context.Context) {
 	isRemoved := false
 	p.box.View(func(v *fsm.View) {
 		m := people.Of(v).Member(p.account, p.id)
-		isRemoved = p.kind == "member" && m != nil && m.Removed && v.Version() >= fsm.Version12
+		isRemoved = p.kind == "member" && m != nil && m.Removed
 	})
 	if !isRemoved {
 		return

@@ -94,8 +94,6 @@ func (h *Handlers) importPrices(ctx context.Context, in *putPricesInput, merge b
 	if err != nil {
 		return nil, err
 	}
-	cluster := h.Machine().Version()
-	cluster.Fit(m)
 	put := fsm.PutPrices{EffectiveAt: effectiveAt(in.EffectiveAt), Entries: m.Entries, Merge: merge}
 	_, old, err := h.importedAt(put.EffectiveAt)
 	if err != nil {

@@ -136,9 +136,6 @@ func (h *Handlers) putPriceOverride(ctx context.Context, in *putOverrideInput) (
 	if err != nil {
 		return nil, err
 	}
-	fitting := price.Map{Entries: []price.Entry{entry}}
-	h.Machine().Version().Fit(&fitting)
-	entry = fitting.Entries[0]
 	book, err := h.BookAt(0)
 	if err != nil {
 		return nil, err

@@ -141,10 +141,7 @@ func (h *Handlers) putProvider(ctx context.Context, account, id string, x *clien
 	}
 	p := wire.StoredProvider(account, x)
 	p.OnHangup = check.Hangup()
-	p.GPTAPI = storedGPTAPI(p, old, h.Machine().Version())
-	if h.Machine().Version() < fsm.Version8 {
-		storeAsFormerly(p)
-	}
+	p.GPTAPI = storedGPTAPI(p, old)
 	if x.Credential != "" {
 		var err error
 		if p.Sealed, err = h.Seal(ctx, x.Credential, account, stored.CredentialField(id)); err != nil {
@@ -168,9 +165,9 @@ func translatesAtBedrock(p *stored.Provider) bool {
 	return p != nil && p.Kind == gateway.KindBedrock && p.Translate
 }
 
-// storedGPTAPI returns what is stored of p's gpt_api. Converse is stored as nothing, as it was before version 12. A write
+// storedGPTAPI returns what is stored of p's gpt_api. Converse is stored as nothing. A write
 // that leaves the setting out keeps it, so that a file or a script of that time changes no call.
-func storedGPTAPI(p, old *stored.Provider, version fsm.Version) string {
+func storedGPTAPI(p, old *stored.Provider) string {
 	switch {
 	case !translatesAtBedrock(p), p.GPTAPI == gateway.GPTAPIConverse:
 		return ""
@@ -178,8 +175,6 @@ func storedGPTAPI(p, old *stored.Provider, version fsm.Version) string {
 		return p.GPTAPI
 	case translatesAtBedrock(old):
 		return old.GPTAPI
-	case version < fsm.Version12:
-		return ""
 	}
 	return gateway.GPTAPIOpenAI
 }

@@ -22,17 +22,6 @@ func fillFromPreset(x *client.Provider) {
 	})
 }
 
-// storeAsFormerly gives a preset the form that a cluster before version 8 can store.
-func storeAsFormerly(p *stored.Provider) {
-	if p.Preset == "" {
-		return
-	}
-	if len(p.Models) == 0 && !p.AliasesOnly {
-		p.Models = preset.FormerModels(p.Preset)
-	}
-	p.Preset, p.StandInPrices = "", false
-}
-
 func identityOf(p *stored.Provider) seller.Identity {
 	return seller.Identify(seller.Settings{
 		ID: p.ID, Preset: p.Preset, Kind: p.Kind, BaseURL: p.BaseURL, PricePrefix: p.PricePrefix,

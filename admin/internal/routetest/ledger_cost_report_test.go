@@ -265,9 +265,6 @@ func TestARunIsRecordedOnce(t *testing.T) {
 	if rejected, ok := errors.AsType[*fsm.Error](err); !ok || rejected.Code != fsm.CodeConflict {
 		t.Errorf("the same result again: %v, want a conflict", err)
 	}
-	if fsm.Version2.Admits(costreport.Command{Delete: &costreport.Name{ID: "bill"}}.Body()) == nil {
-		t.Error("a cluster of version 2 takes a command of cost reports")
-	}
 }
 
 func TestARunIsNotRepeatedWhileTheLogsTimeLiesAhead(t *testing.T) {

@@ -5,8 +5,6 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
-	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/fsm/embed"
 )
 
 func TestTheAuditTrailNamesTheUserOfAViewUntilAnErasure(t *testing.T) {
@@ -41,18 +39,6 @@ func TestTheAuditTrailNamesTheUserOfAViewUntilAnErasure(t *testing.T) {
 		r := p.Call(p.Root, "POST", account+"/embeds", `{"entity":"team-a","permissions":["entity:read"],"user_name":"`+name+`"}`)
 		if r.Status != 400 || r.Field() != "user_name" {
 			t.Errorf("the name %q: %d %s", name, r.Status, r.Body)
-		}
-	}
-}
-
-// Nodes of 0.9.0 would drop both fields, and then have another state.
-func TestAUsersNameAndTheRefusalOfUnknownEntitiesWaitForVersion11(t *testing.T) {
-	for _, body := range []fsm.Body{
-		embed.Body(embed.Command{Make: &embed.Token{}, UserName: "Jane Doe"}),
-		fsm.PutAccount{ID: "acme", RefuseUnknownEntities: new(true)},
-	} {
-		if fsm.Version10.Admits(body) == nil || fsm.Version11.Admits(body) != nil {
-			t.Errorf("%T does not need exactly version 11", body)
 		}
 	}
 }

@@ -193,9 +193,7 @@ func (h *Handlers) issueTokens(ctx context.Context, r *oauthRequest, actor fsm.A
 	random, _ := api.NewToken()
 	out.RefreshToken = family + random[len(family):]
 	t.Refresh = api.TokenDigest(out.RefreshToken)
-	if h.Machine().Version() >= fsm.Version12 {
-		t.Family = new(api.TokenDigest(familyOf(out.RefreshToken)))
-	}
+	t.Family = new(api.TokenDigest(familyOf(out.RefreshToken)))
 	t.Hint = access.Hint(out.AccessToken)
 	err := h.proposeFor(ctx, r, actor, access.Body(command(t)))
 	if rejected, ok := errors.AsType[*fsm.Error](err); ok && (rejected.Code == fsm.CodeNotFound || rejected.Code == fsm.CodeForbid) {

@@ -68,18 +68,10 @@ func ownEntities(account string) []fsm.Body {
 
 // mailMembers returns the command for a new account's first channel. It warns those concerned of budgets, spikes and expiries, and
 // tells approvers of requests.
-func mailMembers(account string, version fsm.Version) fsm.Body {
-	events := []string{fsm.EventThreshold, fsm.EventExhausted, fsm.EventSpike, "request.*"}
-	if version >= fsm.Version8 {
-		events = append(events, fsm.EventCacheFailing)
-	}
-	if version >= fsm.Version9 {
-		events = append(events, notice.ClusterEvents()...)
-		events = append(events, fsm.EventKeyExpiring)
-	}
-	if version >= fsm.Version12 { // also a customer's overage
-		events = append(events, fsm.EventSoftExceeded)
-	}
+func mailMembers(account string) fsm.Body {
+	events := []string{fsm.EventThreshold, fsm.EventExhausted, fsm.EventSpike, "request.*", fsm.EventCacheFailing}
+	events = append(events, notice.ClusterEvents()...)
+	events = append(events, fsm.EventKeyExpiring, fsm.EventSoftExceeded) // the latter is also a customer's overage
 	return notice.Body(notice.Command{Put: &notice.Channel{Account: account, ID: "members", Type: notice.Email, Concerned: true, Events: events}})
 }
 
@@ -158,9 +150,6 @@ func (h *Handlers) beforeFirstOwner(ctx context.Context, first *people.FirstOwne
 		if err := first.Check(people.Of(v), v); err != nil {
 			return err
 		}
-		if err := v.Version().Require(first.Needs()); err != nil {
-			return err
-		}
 		if heir != "" {
 			return api.Conflict("the owners of account %q would operate the cluster, and %s could become one; choose another account id, or remove that first", x.Account, heir)
 		}
@@ -172,7 +161,7 @@ func (h *Handlers) beforeFirstOwner(ctx context.Context, first *people.FirstOwne
 		if err != nil {
 			return err
 		}
-		if v.Account(x.Account) == nil && v.Version() >= fsm.Version8 {
+		if v.Account(x.Account) == nil {
 			put.AlignBudgets = new(true)
 		}
 		steps = append(steps, put)
@@ -180,7 +169,7 @@ func (h *Handlers) beforeFirstOwner(ctx context.Context, first *people.FirstOwne
 			steps = append(steps, refuseUnpriced(x.Account)...)
 			steps = append(steps, ownEntities(x.Account)...)
 			if h.Outside().Mail.Delivers() {
-				steps = append(steps, mailMembers(x.Account, h.Machine().Version()))
+				steps = append(steps, mailMembers(x.Account))
 			}
 		}
 		missing := slices.DeleteFunc(slices.Clone(usualTypes), func(t fsm.EntityType) bool { return v.EntityType(t.ID) != nil })

@@ -96,9 +96,6 @@ func (h *Handlers) checkNewAddress(p *people.Person, email string) (account stri
 		return "", api.Conflict("a new address is proven by mail; ask an operator to start the nodes with --smtp-url and --public-url")
 	}
 	_, err = h.View(func(v *fsm.View) error {
-		if err := v.Version().Require(fsm.Version9); err != nil {
-			return err
-		}
 		for _, m := range people.Of(v).Memberships(p.ID, api.Now()) {
 			if m.Vouched {
 				continue

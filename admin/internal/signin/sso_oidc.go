@@ -279,7 +279,7 @@ func (h *Handlers) finishOIDC(ctx context.Context, b *api.Browser) (string, erro
 	}
 	actor := fsm.Actor{Type: fsm.ActorProvider, ID: p.ID, Name: api.ActorName(cmp.Or(who.Name, who.Email, who.Subject)) + " via " + p.ID, IP: b.IP()}
 	overage := len(p.Roles) > 0 && who.overage(p.GroupsClaim)
-	c.TooManyGroups = overage && h.Machine().Version() >= fsm.Version12
+	c.TooManyGroups = overage
 	err = h.Propose(api.AsActor(ctx, actor), people.Body(c))
 	switch {
 	case overage && err != nil && api.ProblemOf(err).Status == http.StatusForbidden:

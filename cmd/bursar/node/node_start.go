@@ -70,7 +70,14 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err := n.checkPeerCertificate(); err != nil {
 		return err
 	}
-	if err := n.Machine.Claim(); err != nil { // only now, so that a wrong flag does not lock the older binary out
+	config, err := n.clusterConfig()
+	if err != nil {
+		return err
+	}
+	if err := cluster.CheckPeers(ctx, config, n.Machine); err != nil {
+		return err
+	}
+	if err := n.Machine.Claim(); err != nil { // only now, so that a refusal does not lock the older binary out
 		return fmt.Errorf("marking the state in --data-dir %s: %w", n.C.DataDir, err)
 	}
 	num, err := cluster.NumberOnDisk(vfs.Default, n.C.DataDir, n.C.Name, n.Machine)
@@ -81,10 +88,6 @@ func (n *Node) start(ctx context.Context) (err error) {
 		if err := n.openEnforcer(num); err != nil {
 			return err
 		}
-	}
-	config, err := n.clusterConfig()
-	if err != nil {
-		return err
 	}
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	n.cancel = cancel
@@ -229,8 +232,7 @@ func (n *Node) endStarting(turns *sync.WaitGroup) {
 func (n *Node) ensureRootToken(ctx context.Context) error {
 	r := &rootToken{given: n.C.RootToken, others: n.C.FirstTokens, dir: n.C.DataDir, machine: n.Machine, cluster: n.cluster, log: n.log}
 	r.first = func(ctx context.Context) error { // so that a new cluster has prices when it is ready
-		_, err := n.catalog.ensure(ctx, n.propose)
-		return err
+		return n.catalog.ensure(ctx, n.propose)
 	}
 	if err := r.ensure(ctx); err != nil {
 		return fmt.Errorf("looking for a root token: %w", err)

@@ -13,7 +13,6 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
-	"github.com/bursar-dev/bursar/fsm/price/catalog"
 	"github.com/bursar-dev/bursar/internal/input"
 )
 
@@ -50,34 +49,19 @@ func (r *oneReplica) propose(_ context.Context, body fsm.Body) error {
 	return err
 }
 
-func TestCatalogEntersOnceTheClusterCanTakeIt(t *testing.T) {
-	r := newReplica(t, 0)
-	step := func(wanted, wantDone bool, wantEntries int) {
+func TestTheCatalogEntersAndLeavesTheLogOnce(t *testing.T) {
+	r := newReplica(t, fsm.LatestVersion)
+	step := func(wanted bool, wantEntries int) {
 		t.Helper()
-		done, err := newBuiltinPrices(r.Machine, wanted, nil).ensure(t.Context(), r.propose)
-		if done != wantDone || err != nil || len(r.proposed) != wantEntries {
-			t.Fatalf("done %v, %v, %d entries; want %v, %d", done, err, len(r.proposed), wantDone, wantEntries)
+		err := newBuiltinPrices(r.Machine, wanted, nil).ensure(t.Context(), r.propose)
+		if err != nil || len(r.proposed) != wantEntries {
+			t.Fatalf("%v, %d entries; want %d", err, len(r.proposed), wantEntries)
 		}
 	}
-	step(true, false, 1)
-	if err := r.propose(t.Context(), fsm.Upgrade{To: fsm.Version7}); err != nil {
-		t.Fatal(err)
-	}
-	step(false, true, 2)
-	step(true, false, 3)
-	step(true, false, 3)
-	// It has every model, without the announced changes, and gives way to the whole catalog later.
-	older, whole := r.proposed[2].(fsm.PutPriceCatalog), catalog.Builtin()
-	sameModels := strings.Count(older.Text, "\n\t") == strings.Count(whole.Text, "\n\t")
-	if older.Needs() != fsm.Version7 || older.Serial != whole.Serial-1 || !sameModels {
-		t.Errorf("at version 7, the catalog has serial %d and needs version %d; all models: %v", older.Serial, older.Needs(), sameModels)
-	}
-	if err := r.propose(t.Context(), fsm.Upgrade{To: fsm.Version10}); err != nil {
-		t.Fatal(err)
-	}
-	step(true, true, 5)
-	step(true, true, 5)
-	step(false, true, 6)
+	step(false, 1)
+	step(true, 2)
+	step(true, 2)
+	step(false, 3)
 }
 
 func TestRefreshKeepsTheOldPricesIfTheFileIsBad(t *testing.T) {

@@ -92,15 +92,11 @@ func (s *refreshSchedule) runIfDue(now time.Time, request uint64, linesWait bool
 	}
 }
 
-// withSetting returns p with the address that the cluster has now, unless p has its own. Before Version8 the cluster
-// cannot tell list prices from the operator's, so its refresh waits.
+// withSetting returns p with the address that the cluster has now, unless p has its own.
 func (p priceRefresh) withSetting() priceRefresh {
 	var text string
 	p.machine.View(func(v *fsm.View) { text, p.request = v.PriceRefreshURL(), v.PriceRefreshRequest() })
-	if p.machine.Version() >= fsm.Version10 { // the last run had to leave out announced changes, so the upgrade asks for one
-		p.request++
-	}
-	if p.url == nil && p.machine.Version() >= fsm.Version8 {
+	if p.url == nil {
 		p.url, _ = input.PricesURL(text) // nil without one
 		p.merges = true
 	}
@@ -151,7 +147,7 @@ func (p priceRefresh) refresh(ctx context.Context, propose proposer) (summary st
 	if err != nil {
 		return "", err
 	}
-	if p.machine.Version().Fit(m); len(price.Dropped(m.Entries, nil)) == 0 {
+	if len(price.Dropped(m.Entries, nil)) == 0 {
 		return "", errors.New("the file has no prices")
 	}
 	edition, before, err := p.present()
@@ -205,10 +201,8 @@ func (p priceRefresh) prepareReplacement(version uint64, entries []price.Entry) 
 		}
 	}
 	builtin, err := price.ParseCompact(p.catalog)
-	if p.machine.Version() >= fsm.Version10 {
-		price.KeepChanges(old, entries, time.Now().UnixMilli())
-		price.KeepChanges(builtin, entries, time.Now().UnixMilli())
-	}
+	price.KeepChanges(old, entries, time.Now().UnixMilli())
+	price.KeepChanges(builtin, entries, time.Now().UnixMilli())
 	if dropped := price.Dropped(old, entries); len(dropped)*droppedShare > len(old) {
 		return fmt.Errorf("the file drops %d of %d models, such as %q; if that is right, run bursar prices import --replace", len(dropped), len(old), dropped[0])
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/enforcer/wire/togateway"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
-	"github.com/bursar-dev/bursar/internal/preset"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
 
@@ -53,9 +52,6 @@ func openSetup(account string, sealed client.GatewaySetup, open func(secret []by
 		if err != nil && !discarded {
 			fail("provider "+p.ID, err)
 			continue
-		}
-		if slices.Contains(p.Models, preset.ForOlderGateways) {
-			p.Models = nil
 		}
 		x := togateway.Provider(p.Account, p.Provider)
 		x.Credential, x.Headers, x.Discarded = credential, headers, discarded

@@ -27,14 +27,12 @@ func (n *Node) offerSetup(ctx context.Context) error {
 		return nil
 	}
 	for wait := setupPoll; pause.For(ctx, wait); {
-		owned, possible := false, false
-		n.Machine.View(func(v *fsm.View) {
-			owned, possible = people.Of(v).HasOwner(), v.Version() >= people.OfferSetup{}.Needs()
-		})
+		owned := false
+		n.Machine.View(func(v *fsm.View) { owned = people.Of(v).HasOwner() })
 		if owned {
 			return nil
 		}
-		if !possible || n.Ready() != nil {
+		if n.Ready() != nil {
 			continue
 		}
 		link, offer := admin.NewSetupLink(n.C.Name, n.consoleURL())

@@ -6,8 +6,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/bursar-dev/bursar/fsm/price"
 )
 
 //go:embed catalog.txt
@@ -37,15 +35,6 @@ func Published(source string) *time.Time {
 		return nil
 	}
 	return &day
-}
-
-// WithoutSchedules returns the catalog for a cluster before version 10.
-func (c Catalog) WithoutSchedules() Catalog { return c.reduced(price.CompactWithoutSchedules) }
-
-// reduced returns a part of the catalog. It has the serial before c's, so that c replaces it later.
-func (c Catalog) reduced(reduce func(text string) string) Catalog {
-	body := strings.TrimPrefix(c.Text, Header(c.Serial, c.Source))
-	return Read(Header(c.Serial-1, c.Source) + reduce(body))
 }
 
 const (

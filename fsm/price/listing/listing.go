@@ -16,15 +16,14 @@ import (
 type Cache struct {
 	mu        sync.Mutex
 	book      *price.Book
-	standIns  bool
 	directory *seller.Directory
 }
 
-// Of returns the directory of a book, which may be nil. Without standIns, no model lends its price.
-func (c *Cache) Of(book *price.Book, standIns bool) (*seller.Directory, error) {
+// Of returns the directory of a book, which may be nil.
+func (c *Cache) Of(book *price.Book) (*seller.Directory, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.directory != nil && c.book == book && c.standIns == standIns {
+	if c.directory != nil && c.book == book {
 		return c.directory, nil
 	}
 	// The built-in facts have the names of models, so presets also work in a cluster that does without the catalog.
@@ -33,11 +32,9 @@ func (c *Cache) Of(book *price.Book, standIns bool) (*seller.Directory, error) {
 		return nil, err
 	}
 	models := modelsOf(book, known)
-	if standIns {
-		rank(book.Discounted(nil), models)
-	}
+	rank(book.Discounted(nil), models)
 	edition := sha256.Sum256(fmt.Append(nil, models))
-	c.book, c.standIns = book, standIns
+	c.book = book
 	c.directory = seller.NewDirectory(seller.Listing{Edition: fmt.Sprintf("%x", edition[:12]), Models: models})
 	return c.directory, nil
 }

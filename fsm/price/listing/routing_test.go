@@ -23,7 +23,7 @@ func must[T any](value T, err error) T {
 
 var builtin = sync.OnceValues(func() (*price.Book, *seller.Directory) {
 	book := must(price.NewLayer(price.Builtin, must(price.ParseCompact(catalog.Builtin().Text))))
-	return book, must(new(Cache).Of(book, true))
+	return book, must(new(Cache).Of(book))
 })
 
 // route returns the providers that a name reaches. A provider is written as [?][!][old-]PRESET[=MODELS][^PRIORITY], where
@@ -210,7 +210,7 @@ func TestWhereANameGoes(t *testing.T) {
 
 func TestAPriceUnderASellersPrefixListsAModelThere(t *testing.T) {
 	own := must(price.ParseMap([]byte(`{"openai/zebra":{"input_cost_per_token":1},"openai/ft:zebra:a:b":{"input_cost_per_token":1}}`)))
-	d := must(new(Cache).Of(must(price.NewLayer(price.Override, own.Entries)), true))
+	d := must(new(Cache).Of(must(price.NewLayer(price.Override, own.Entries))))
 	for _, name := range []string{"zebra", "ft:zebra:a:b", "gpt-4o"} { // this book has no catalog
 		if got := route(d, name, "groq", "openai", "vllm"); !slices.Equal(got, []string{"openai"}) {
 			t.Errorf("%s reaches %v", name, got)
@@ -220,7 +220,7 @@ func TestAPriceUnderASellersPrefixListsAModelThere(t *testing.T) {
 
 func TestAMakerThatComesFirstKeepsAModelThatItsSpareListsSooner(t *testing.T) {
 	newer := must(price.ParseMap([]byte(`{"vertex_ai/claude-opus-9":{"input_cost_per_token":1}}`)))
-	d := must(new(Cache).Of(must(price.NewBook(newer.Entries)), true))
+	d := must(new(Cache).Of(must(price.NewBook(newer.Entries))))
 	if got := route(d, "claude-opus-9", "anthropic", "vertex^1"); len(got) != 2 {
 		t.Errorf("it reaches %v", got)
 	}

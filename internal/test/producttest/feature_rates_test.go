@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
@@ -159,19 +158,6 @@ func (s *featureShop) wantByFeature(want map[string]int64) {
 			s.t.Errorf("the export lacks %s:\n%s", group, export.body)
 		}
 	}
-}
-
-func TestFeatureRatesWaitForTheirClusterVersion(t *testing.T) {
-	eachSeed(t, 1, func(t *testing.T, _ *rand.Rand) {
-		in := newInstall(t, time.Now(), fsm.Version10)
-		put := func(rates object) httpReply {
-			metrics := []object{{"id": "images", "unit": "image"}, {"id": "credits", "unit": "credit", "feature_rates": rates}}
-			return in.send(httpCall{method: "PUT", target: "/v1/capabilities", body: object{"capabilities": metrics}})
-		}
-		if some, none := put(object{"images": "10"}), put(object{}); some.ok() || !none.ok() {
-			t.Errorf("a rate gets %s, and no rates get %s", some.body, none.body)
-		}
-	})
 }
 
 func TestArchivingWarnsOfThePlansThatGoOn(t *testing.T) {

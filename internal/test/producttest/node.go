@@ -167,7 +167,7 @@ func (n *node) duties() []cluster.Duty {
 }
 
 func (n *node) openEnforcer(num fsm.NodeNum) {
-	config := enforcer.Config{Name: n.name, Node: num, DataDir: "/data", FS: n.disk.files, Logger: n.log, KernelBoot: [16]byte{1}}
+	config := enforcer.Config{Name: n.name, Node: num, DataDir: "/data", FS: n.disk.files, Logger: n.log, KernelBoot: [16]byte{1}, OldestVersion: n.version}
 	n.enforcer = must(enforcer.Open(config, n.machine, &n.peers))
 	n.observer.Attach(n.enforcer, n.machine)
 }

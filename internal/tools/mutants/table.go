@@ -754,7 +754,7 @@ var coreBugs = []bug{
 	{
 		name:   "generation: an old final word counts",
 		breaks: "who gave up in another generation has room in this one",
-		file:   "fsm/lease/older_versions.go",
+		file:   "fsm/lease/replay_holder.go",
 		old:    "if gen == budget.Gen && budget.Holder != 0 {",
 		new:    "if budget.Holder != 0 {",
 		test:   "TestMachineFollowsTheLeaseRules",
@@ -1276,7 +1276,7 @@ var coreBugs = []bug{
 	{
 		name:   "upgrade: a node serves below the oldest version",
 		breaks: "calls are decided by rules that the log does not have yet",
-		file:   "enforcer/older_versions.go",
+		file:   "enforcer/node_upgrade.go",
 		old:    "for !e.roster.Load().serves {",
 		new:    "for false {",
 		test:   "TestANodeServesNothingUntilTheClusterVersionIsRaised",

@@ -30,7 +30,7 @@ var localBugs = []bug{
 		name:   "threshold: an older cluster goes by the live nodes",
 		breaks: "replicas of two releases disagree",
 		file:   "fsm/lease/lease.go",
-		old:    "if !roster.Lean {",
+		old:    "if roster.old(replay.BudgetsTightenSooner) {",
 		new:    "if false {",
 		test:   "TestABudgetStaysLeasedDownToOneCallForEachNode",
 		in:     "fsm",

@@ -39,7 +39,7 @@ var shortcutBugs = []bug{
 	{
 		name:   "upgrade: a node runs beside a release that is too old",
 		breaks: "a rolling upgrade goes on that leaves no node to decide calls",
-		file:   "cluster/older_versions.go",
+		file:   "cluster/version_floor.go",
 		old:    "if isTooOld && !wasRemoved {",
 		new:    "if isTooOld && wasRemoved {",
 		test:   "TestARollingUpgradeFromATooOldReleaseIsRefusedAndAStopOfAllNodesWorks",

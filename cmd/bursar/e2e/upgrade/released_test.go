@@ -41,6 +41,9 @@ var recordings = []string{
 	"d183be8", "b732b6f", "c68beef", "9cba5b3f", "9d4bf186", "3dc6333a", "67e7324f", "053da88a", "daeb57ed", "29bb91a0", "18e267ff",
 }
 
+// lastRelease is the one from which a rolling upgrade works.
+const lastRelease = "18e267ff"
+
 var newestRecording = recordings[len(recordings)-1]
 
 var (
@@ -122,9 +125,9 @@ func awaitOutboxEvent(c *e2e.Cluster) {
 func TestAnOldClusterThatHasLostANodeServesOnceThatIsRemoved(t *testing.T) {
 	t.Parallel()
 	e2e.NotShort(t)
-	releases := []string{"b732b6f"}
+	releases := []string{"29bb91a0"}
 	if suite.Full() {
-		releases = append(releases, "d183be8", "c68beef", "9cba5b3f", "9d4bf186")
+		releases = recordings[:slices.Index(recordings, lastRelease)]
 	}
 	for _, release := range releases {
 		t.Run(release, func(t *testing.T) {

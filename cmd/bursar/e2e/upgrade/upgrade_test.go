@@ -244,6 +244,7 @@ func rollingUpgradeFailsNoCall(t *testing.T, released string) {
 		c.Put(0, "/v1/prices", json.RawMessage(`{"a":{"input_cost_per_token":1e-6}}`))
 		c.MustBursar(0, "budget", "set", spareAccount, spareAccount, "usd", "10", "--every", "never")
 		calls := []client.IngestRequest{longCall(c, "before")}
+		defer callThroughGateway(c, released)()
 		replaceNode(c, 0)
 		for _, leader := range []int{1, 0} { // old leads new, then new leads old
 			e2e.Eventually(t, e2e.ReadyWithin, func() error {

@@ -12,18 +12,10 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// changedZone returns a zone whose rules change with cluster version 9. In and around a leap year, the releases
-// themselves would loop in Vancouver.
-func changedZone() string {
-	for _, days := range []int{-40, 40} {
-		if time.Now().AddDate(0, 0, days).Year()%4 == 0 {
-			return "Africa/Casablanca"
-		}
-	}
-	return "America/Vancouver"
-}
+// changedZone returns a zone whose rules have changed between releases.
+func changedZone() string { return "America/Vancouver" }
 
-// Next winter's dates begin at another hour after the upgrade.
+// An upgrade may bring new rules, by which next winter's dates begin at another hour.
 func TestCommandsWithDatesCanBeRepeatedAfterTheirZoneHasChanged(t *testing.T) {
 	t.Parallel()
 	winter := fmt.Sprint(time.Now().AddDate(0, 1, 0).Year()+1, "-02-01")
@@ -37,9 +29,6 @@ func TestCommandsWithDatesCanBeRepeatedAfterTheirZoneHasChanged(t *testing.T) {
 	}
 	eachReleasedProgram(t, func(t *testing.T, released string) {
 		c := e2e.StartCluster(t, 1, func(n *e2e.Node) { n.Program = released })
-		if clusterVersion(c) < fsm.Version8 {
-			return // its commands have other arguments
-		}
 		c.Put(0, "/v1/accounts/west", client.Account{Name: "West", Timezone: changedZone()})
 		for _, line := range commands {
 			cmd := exec.Command(released, strings.Fields(line)...)

@@ -5,11 +5,10 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/cluster/peer"
-	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// This program does not run beside a program below enforcer.OldestServingVersion. It does open the data of such a
+// This program does not run beside a program below fsm.OldestServingVersion. It does open the data of such a
 // program, and then decides no call until the version is raised. Until then it still elects a leader and changes
 // the membership, because the version cannot rise before a lost node is removed.
 
@@ -19,17 +18,20 @@ const legacyPeerProtocol = 3
 // oldestPeer returns the lowest cluster version that another node's program may have. Tests stand in for older
 // programs by lowering Tuning.Version, and those accept each other.
 func (n *Node) oldestPeer() fsm.Version {
-	return min(enforcer.OldestServingVersion, n.cfg.Tuning.Version)
+	return min(fsm.OldestServingVersion, n.cfg.Tuning.Version)
 }
 
+// serves reports whether the cluster's version is high enough for more than elections and changes of membership.
+func (n *Node) serves() bool { return n.machine.Version() >= n.oldestPeer() }
+
 // checkRollingUpgrade returns an error if this node has found a running node of a release that is too old for a rolling
-// upgrade. In a cluster whose version is high enough, such a node is a stray, and is itself refused when it asks to join.
+// upgrade, and that CheckPeers could not reach. In a cluster whose version is high enough, such a node is a stray, and is itself refused when it asks to join.
 func (n *Node) checkRollingUpgrade(found []*introduction) error {
-	if n.machine.Version() >= enforcer.OldestServingVersion {
+	if n.machine.Version() >= fsm.OldestServingVersion {
 		return nil
 	}
 	for _, other := range found {
-		isTooOld := max(fsm.Version1, other.Version) < n.oldestPeer()
+		isTooOld := other.Version < n.oldestPeer()
 		wasRemoved := n.nodes.Load().wasRemoved(other.Name)
 		if isTooOld && !wasRemoved {
 			return rollingUpgradeError(other.Name)
@@ -40,9 +42,8 @@ func (n *Node) checkRollingUpgrade(found []*introduction) error {
 
 // rollingUpgradeError says that a node runs a release that is too old for a rolling upgrade, and what to do.
 func rollingUpgradeError(name string) error {
-	return fmt.Errorf("node %q runs a release before 0.6.0, which cannot run beside this one: "+
-		"stop all nodes, then start all of them with the new release. "+
-		"To upgrade without a stop, go back and upgrade one release at a time up to 0.6.0 (see docs/upgrading.md)", name)
+	return fmt.Errorf("node %q runs a release before 0.11.0, which cannot run beside this one: "+
+		"stop all nodes, then start all of them with the new release (see docs/upgrading.md)", name)
 }
 
 // explainOldVersion logs which nodes keep the cluster below the version at which it decides calls.
@@ -63,11 +64,8 @@ func (l *leadership) explainOldVersion() {
 // awaitsUpgrade reports whether a node runs and follows the log, in a cluster whose version is too low for it to begin
 // its boot. The state may still call such a node dead, because only a node that has booted reports that it is back.
 func (l *leadership) awaitsUpgrade(name string) bool {
-	return l.n.machine.Version() < l.n.oldestPeer() && l.caughtUp(name)
+	return !l.n.serves() && l.caughtUp(name)
 }
-
-// tellsNumbers reports whether the program of every node tells its number.
-func (t *nodeTable) tellsNumbers() bool { return t.settings.ClusterVersion() >= fsm.Version5 }
 
 // checkProtocol returns why this node cannot talk to another, or nil.
 func (n *Node) checkProtocol(name string, protocol uint8) error {

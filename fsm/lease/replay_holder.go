@@ -3,25 +3,22 @@ package lease
 import (
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// This file has the rules of older cluster versions. They stay because an old log must replay to the same bytes.
-//
-//	before Version8   slices shrink with every budget, also with one that resets (Roster.KeepsSlices)
-//	before Version7   a budget becomes tight sooner, and nothing tops up leases (Roster.Lean)
-//	before Version4   there are no rows, and a budget that runs low gets a holder (Roster.Rows)
+// This file has the rules of budgets under replay.NoRows, for old logs.
 //
 // The holder was the one node that had the rest of the budget on its lease. The other nodes acknowledged that they had
-// given their leases up. From Version4 on, a budget that still has a holder counts as tight.
+// given their leases up. Today, a budget that still has a holder counts as tight.
 
-// thresholdCallsBeforeVersion7 returns how many calls had to fit into a budget that was not tight.
-func thresholdCallsBeforeVersion7(roster Roster) int64 { return 2 * roster.Shares }
+// formerThresholdCalls returns how many calls had to fit into a budget that was not tight.
+func formerThresholdCalls(roster Roster) int64 { return 2 * roster.Shares }
 
 // Consolidate makes a node the holder, and starts a new generation. A node that is dead or has no lease has nothing to
 // give up, so it counts as having acknowledged. If no node is live, the holder is 0, and nothing changes.
 func (budget *Budget) Consolidate(holder NodeNum, roster Roster) {
-	if roster.Rows {
+	if !roster.old(replay.NoRows) {
 		budget.Tighten(roster)
 		return
 	}
@@ -49,7 +46,7 @@ func (budget *Budget) holderGrant(needSum, free int64) int64 {
 	return max(needSum, free/2, saturate.Mul(4, budget.Avg))
 }
 
-// forgetHolder removes the holder that a budget may have kept from before Version4.
+// forgetHolder removes the holder that a budget may have kept.
 func (budget *Budget) forgetHolder() {
 	budget.Holder = 0
 	budget.Gen = 0

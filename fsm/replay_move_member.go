@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// This file applies the moves of Version7, whose entries must write the same bytes on every replica.
+// This file applies the moves under replay.MovesCarryOnlyUsage, whose entries must write the same bytes on every replica.
 
 // carryUsageV7 knows only the places of the entities that move, and only budgets with the same periods.
 func (t *txn) carryUsageV7(tn *tenant, subject string, from []string, to string) {

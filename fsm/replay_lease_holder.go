@@ -6,7 +6,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// This file applies the entries about a budget's holder, from before Version4. lease/older_versions.go says what that is.
+// This file applies the entries about a budget's holder, under replay.NoRows. lease/replay_holder.go says what that is.
 
 // Exit ends the consolidation of a budget whose holder is the node.
 type Exit struct {

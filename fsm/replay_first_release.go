@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/internal/jsonescape"
 )
 
@@ -150,7 +151,7 @@ func (t *txn) chainLegacyAudit() {
 // capability returns a capability, or nil. The first release had fewer built-in ones.
 func (t *txn) capability(id string) *Capability {
 	c := t.s.caps[id]
-	if t.legacy && c != nil && c.Builtin &&
+	if t.old(replay.FewerBuiltinCapabilities) && c != nil && c.Builtin &&
 		!slices.Contains([]string{CapRequests, CapInputTokens, CapOutputTokens, CapCachedTokens, CapTokens, CapUSD}, id) {
 		return nil
 	}
@@ -159,12 +160,12 @@ func (t *txn) capability(id string) *Capability {
 
 // isKey reports whether an entity type is that of API keys. The first release had none, so its users
 // could give a type that name.
-func (t *txn) isKey(entityType string) bool { return entityType == TypeKey && !t.legacy }
+func (t *txn) isKey(entityType string) bool { return entityType == TypeKey && !t.old(replay.NoKeys) }
 
 // otherBoot refuses a command of a node's earlier boot.
 func (t *txn) otherBoot(n *Node, boot uint64) *Error {
 	word := "boot"
-	if t.legacy {
+	if t.old(replay.BootsAreSessions) {
 		word = "session"
 	}
 	return conflict("%s %d of node %q is not the present one, %d", word, boot, n.Name, n.Boot)
@@ -172,7 +173,7 @@ func (t *txn) otherBoot(n *Node, boot uint64) *Error {
 
 // checkLegacyPlacement refuses types that entities in a tree would break, as only the first release did.
 func (t *txn) checkLegacyPlacement(put map[string]*EntityType) *Error {
-	if !t.legacy {
+	if !t.old(replay.TypesCheckPlacement) {
 		return nil
 	}
 	var misplaced int64

@@ -1,0 +1,62 @@
+package enforcer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/pause"
+)
+
+// Below fsm.OldestServingVersion a node does not begin its boot. So it decides no call, and it neither ships its outbox
+// nor ends a reservation of its journal. Both wait on disk until the leader has raised the version.
+//
+// This file also has what the enforcer does with reservations that older releases have left in the journal.
+
+// errClusterTooOld is why a node is not ready, and takes no events, below fsm.OldestServingVersion.
+var errClusterTooOld = fmt.Errorf("%w: %s", errStarting, fsm.AwaitsUpgrade)
+
+// isTooOld reports whether the cluster must be upgraded before it serves. A new node knows no version yet.
+func (e *Enforcer) isTooOld() bool { return e.roster.Load().version != 0 && !e.serves() }
+
+func (e *Enforcer) serves() bool {
+	return e.roster.Load().version >= cmp.Or(e.c.OldestVersion, fsm.OldestServingVersion)
+}
+
+// awaitServingVersion waits until the replica shows OldestServingVersion or a later one, or ctx ends.
+func (e *Enforcer) awaitServingVersion(ctx context.Context) error {
+	for !e.serves() {
+		if !pause.For(ctx, drainPoll) {
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// restoreHolders says on which node each hold of a restored reservation is, and marks a reservation that spans nodes.
+// Up to release 0.2.0, a node could hold a part of another node's reservation, and the journal may still have such a part.
+func (r *reservation) restoreHolders(self fsm.NodeNum) {
+	r.spansNodes = r.id.Node != self
+	for i := range r.holds {
+		h := &r.holds[i]
+		if h.On == 0 {
+			h.On = self
+		}
+		if h.On != self {
+			r.spansNodes = true
+		}
+	}
+}
+
+// accountOf returns the account that holds belong to, which the journal lacks for a part of another node's reservation.
+// The account is empty if none of their budgets exists any more.
+func (e *Enforcer) accountOf(holds []holdOf) (account string) {
+	e.m.View(func(v *fsm.View) {
+		if i := slices.IndexFunc(holds, func(h holdOf) bool { return v.AssignmentByNum(h.Budget.Assignment) != nil }); i >= 0 {
+			account = v.AssignmentByNum(holds[i].Budget.Assignment).Account
+		}
+	})
+	return account
+}

@@ -1,0 +1,57 @@
+package fsm
+
+import "github.com/bursar-dev/bursar/fsm/replay"
+
+// Upgrade raises the cluster version. The leader proposes it once every node has promised never to
+// run a program that cannot apply it.
+type Upgrade struct {
+	To Version `msgpack:"v"`
+}
+
+func (Upgrade) kind() kind { return kindUpgrade }
+
+// Needs implements Versioned.
+func (c Upgrade) Needs() Version { return c.To }
+
+type versionDocument struct {
+	Version Version `json:"version"`
+}
+
+// applyUpgrade raises the version, and migrates the state for each old rule that ends with it.
+func (t *txn) applyUpgrade(c Upgrade) *Error {
+	from := t.s.version()
+	switch {
+	case t.s.settings == nil:
+		return conflict("the cluster is not initialised")
+	case c.To > LatestVersion:
+		return invalid("version", "must be at most %d", LatestVersion)
+	case c.To <= from:
+		return nil
+	}
+	ends := func(rule replay.Rule) bool { return from.Old(rule) && !c.To.Old(rule) }
+	s := *t.s.settings
+	s.Version = c.To
+	if ends(replay.SlicesAreUncapped) {
+		t.capSlices(&s)
+	}
+	if ends(replay.CreditsFollowWorstCases) && len(t.s.accounts) > 0 {
+		s.EstimatesSince = t.s.now
+	}
+	if ends(replay.PeriodsHaveNoSeries) && len(t.s.accounts) > 0 {
+		s.SeriesSince = t.s.now
+	}
+	t.adoptZones(&s, from)
+	t.putSettings(&s)
+	if ends(replay.AuditHasNoAccountChains) {
+		t.chainLegacyAudit()
+	}
+	if ends(replay.ImportsHideListPrices) || ends(replay.NoVendorRules) {
+		t.putPricingRules()
+	}
+	if ends(replay.PeriodsCloseAtOnce) && !from.Old(replay.NoPlansOrRevenue) {
+		t.listOlderPeriods(nil)
+	}
+	t.audit(actionClusterUpgrade, "", s.ClusterID, versionDocument{from}, versionDocument{c.To})
+	notify(t, func(l UpgradeListener, t *Txn, v ModuleView) { l.Upgraded(t, v, from) })
+	return nil
+}

@@ -1,0 +1,31 @@
+package notice
+
+import (
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
+)
+
+// unknownUnder returns the old rule under which a channel could not ask for a pattern's events, or 0 if it always could.
+func unknownUnder(pattern string) replay.Rule {
+	group, _, isGrouped := strings.Cut(pattern, ".")
+	if !isGrouped {
+		return 0
+	}
+	switch {
+	case pattern == fsm.EventKeyExposed, group == "backup", group == "reconciliation":
+		return replay.NoBackupAlerts
+	case pattern == fsm.EventKeyOwnerLeft, group == "spend":
+		return replay.NoSpikeAlerts
+	case group == "trust":
+		return replay.TrustsNeedNoOwner
+	case group == "price":
+		return replay.NoPriceAlerts
+	case group == "summary", group == "cache":
+		return replay.NoSummaries
+	case pattern == fsm.EventKeyExpiring, group == "certificate", group == "token", group == "capacity", group == "node":
+		return replay.OperatorsGetNoAlerts
+	}
+	return 0
+}
