@@ -12,7 +12,7 @@ import (
 func TestANodeServesNothingUntilTheClusterVersionIsRaised(t *testing.T) {
 	for version := fsm.Version1; version < fsm.OldestServingVersion; version++ {
 		inSim(t, func(t *testing.T) {
-			s := startSimAt(t, 3, 1, version)
+			s := startSimAt(t, 3, 1, version, 0)
 			defer s.close()
 			num, nd := s.assign("team", 100, fsm.EveryNever), s.node(2)
 			time.Sleep(time.Minute)
