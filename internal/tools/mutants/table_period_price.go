@@ -13,9 +13,10 @@ var periodPriceBugs = []bug{
 	{
 		name:   "period price: it applies before the upgrade",
 		breaks: "replicas of two releases differ",
-		file:   "fsm/credit_command.go",
-		old:    "case version >= Version11:\n\t\treturn credit.CurrentRules",
-		new:    "case version >= Version10:\n\t\treturn credit.CurrentRules",
+		file:   "fsm/replay/rules.go",
+		old:    "PeriodsHaveSeveralPrices Rule = 11",
+		new:    "PeriodsHaveSeveralPrices Rule = 10",
 		test:   "TestAnUpgradeBeforeVersion11IsBookedAsItWas",
+		in:     "fsm",
 	},
 }

@@ -54,8 +54,8 @@ var positionBugs = []bug{
 		name:   "position: only repeated sales are replayed",
 		breaks: "a finished month loses its revenue",
 		file:   "fsm/credit_repeat.go",
-		old:    "c.HasRepeats || t.s.version() >= Version11",
-		new:    "c.HasRepeats",
+		old:    "c.HasRepeats || !t.old(replay.RestoresReplayOnlyRepeats)",
+		new:    "c.HasRepeats || t.old(replay.RestoresReplayOnlyRepeats) && false",
 		test:   "TestAFinishedMonthKeepsItsRevenueThroughARestore",
 	},
 }

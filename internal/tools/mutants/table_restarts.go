@@ -6,8 +6,8 @@ var restartBugs = []bug{
 		name:   "restarts, top-up: only once in a term",
 		breaks: "after a restart, first checks need the log",
 		file:   "cluster/duty/leases.go",
-		old:    "slices.Equal(seen, served) ||",
-		new:    "served != nil ||",
+		old:    "slices.Equal(seen, served) {",
+		new:    "served != nil {",
 		test:   "TestEachRestartInATermIsFollowedByOneTopUp",
 	},
 	{
