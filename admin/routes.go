@@ -18,7 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/preview"
 	"github.com/bursar-dev/bursar/admin/internal/providers"
 	"github.com/bursar-dev/bursar/admin/internal/signin"
-	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 )
 
 // subjects has the handlers of every package that serves routes.
@@ -64,7 +64,7 @@ func New(c Config) http.Handler {
 // Holders returns what serves the routes below client.HolderPrefix, which gateways hand to the data plane.
 // They pass the same guard as the control plane's routes, but only API keys and trusted tokens open them. It also
 // serves the paths of OAuth. Of c it needs Cluster, Machine, Reserved, Outside, Tokens, Ready, NodeName and Logger.
-func Holders(c Config) func(ctx context.Context, within string, in client.HolderRequest) client.HolderResponse {
+func Holders(c Config) func(ctx context.Context, within string, in nodeapi.HolderRequest) nodeapi.HolderResponse {
 	return registerHolder(api.New(c), c).HolderHandler()
 }
 

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"iter"
 	"net/http"
 	"net/url"
@@ -55,39 +54,6 @@ func (a *Admin) DeleteTrust(ctx context.Context, account, id string) error {
 
 // MaxTrustedTokenBytes bounds a trusted token. One of Entra ID with its 200 groups has about half of that.
 const MaxTrustedTokenBytes = 24_000
-
-// MaxTokenBytes is the size of a trusted token that every release accepts.
-//
-// Deprecated: use MaxTrustedTokenBytes.
-const MaxTokenBytes = 10_000
-
-// TokenIdentity says as whom a trusted token acts, or why it is refused. It is for the gateway alone.
-type TokenIdentity struct {
-	Code   Code   `json:"code"`             // CodeOK, or the refusal
-	Detail string `json:"detail,omitempty"` // of a refusal, for the token's bearer
-
-	Account   string    `json:"account,omitempty"`
-	Key       string    `json:"key,omitempty"`   // its id
-	Owner     string    `json:"owner,omitempty"` // email of the member whose own key it is
-	Subjects  Subjects  `json:"subjects,omitempty"`
-	ExpiresAt time.Time `json:"expires_at,omitzero"`
-}
-
-// identifyTryTimeout leaves a node the time to fetch an issuer's new keys.
-const identifyTryTimeout = 5 * time.Second
-
-// IdentifyToken has a node verify a trusted token. A check then presents the token, "~"
-// and the identity's Key as its key, together with the identity's Subjects. It is refused if the token no
-// longer acts that way, so an event never names another key than its check did. It is for the gateway alone.
-func (c *Client) IdentifyToken(ctx context.Context, token string) (out TokenIdentity, err error) {
-	body, _ := json.Marshal(map[string]string{"token": token}) // strings do not fail
-	err = c.caller.do(ctx, &request{
-		method: http.MethodPost, path: "/v1/gateway/token", body: body, contentType: typeJSON, accept: JSON.accept(),
-		safety: repeatable, tryTimeout: identifyTryTimeout, timeout: identifyTryTimeout + c.opts.Timeout,
-		read: func(a *answer) error { return json.Unmarshal(a.body, &out) },
-	})
-	return out, err
-}
 
 // underWay returns the check of a further reservation for a call that was admitted. It names the key by its
 // id, because a call may outlive the token that it began with.

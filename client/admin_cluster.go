@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -77,19 +76,6 @@ type ClusterNode struct {
 	DiskWriteMS       *int64           `json:"disk_write_ms,omitempty" doc:"how long a durable write takes on it; absent: unknown"`
 
 	ClockOffsetMS *int64 `json:"clock_offset_ms,omitempty" doc:"how far its clock is ahead of the responding node's; absent: unknown, or it is that node"`
-
-	// Session is a copy of Boot, made when the node is read from JSON.
-	//
-	// Deprecated: Use Boot.
-	Session uint64 `json:"-"`
-}
-
-// UnmarshalJSON implements json.Unmarshaler. Two fields cannot share a name on the wire, so it fills Session.
-func (n *ClusterNode) UnmarshalJSON(data []byte) error {
-	type fields ClusterNode
-	err := json.Unmarshal(data, (*fields)(n))
-	n.Session = n.Boot
-	return err
 }
 
 // ForfeitNode is the body of POST /v1/cluster/nodes/{id}/forfeit.

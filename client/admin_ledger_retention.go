@@ -29,8 +29,7 @@ func (a *Admin) LedgerSegments(ctx context.Context, account string) iter.Seq2[Le
 	return pages[LedgerSegment](ctx, a, accountPath(account)+"/ledger/segments", url.Values{})
 }
 
-// BackupState is Backup without the ledger's segments, which BackupSegment downloads. A node that is too old to
-// have segments responds with ErrNotFound.
+// BackupState is Backup without the ledger's segments, which BackupSegment downloads.
 func (a *Admin) BackupState(ctx context.Context, w io.Writer) (index uint64, err error) {
 	return a.backup(ctx, "/v1/cluster/backup/state", w)
 }

@@ -25,11 +25,6 @@ type LedgerVerification struct {
 	FaultCount     uint64        `json:"fault_count"` // Faults has the first 100
 
 	WrittenOff []WriteOff `json:"written_off,omitempty" doc:"lost lines; what depends on them is unchecked"`
-
-	// ChainFrom is the first line that has a hash, even if retention has dropped it.
-	//
-	// Deprecated: Every line has a hash, so it is 1, or 0 if the account never had a line.
-	ChainFrom uint64 `json:"chain_from" deprecated:"true" doc:"first line that has a hash: 1, or 0 if the account never had a line"`
 }
 
 // VerifiedRows counts what was compared.

@@ -50,22 +50,6 @@ type Guardrail struct {
 	Discarded bool `json:"-" yaml:"-"`
 }
 
-// SealedMCPServer is an MCP server with its credential and headers encrypted. It is for the gateway alone.
-type SealedMCPServer struct {
-	MCPServer
-	Account       string `json:"account,omitempty"` // empty: of the whole cluster
-	Sealed        []byte `json:"sealed,omitempty"`
-	SealedHeaders []byte `json:"sealed_headers,omitempty"`
-	SessionKey    []byte `json:"session_key"` // binds its sessions to API keys
-}
-
-// SealedGuardrail is a guardrail with its credential and headers encrypted. It is for the gateway alone.
-type SealedGuardrail struct {
-	Guardrail
-	Sealed        []byte `json:"sealed,omitempty"`
-	SealedHeaders []byte `json:"sealed_headers,omitempty"`
-}
-
 // The codes of calls that a gateway refuses because of a guardrail.
 const (
 	CodeGuardrailBlocked     Code = "guardrail_blocked"

@@ -60,15 +60,6 @@ func grouped(n int64, decimals, keep int) string {
 	return sign + whole
 }
 
-// Amount writes an amount exactly: dollars for usd, which counts in billionths, else the number and its name.
-// FormatAmount writes it as the console does.
-func Amount(capability string, n int64) string {
-	if capability != "usd" {
-		return strconv.FormatInt(n, 10) + " " + strings.ReplaceAll(capability, "_", " ")
-	}
-	return "$" + Dollars(n)
-}
-
 // Dollars writes an amount of usd as a decimal, exactly, with at least two digits after the point.
 func Dollars(n int64) string {
 	const billion = 1_000_000_000

@@ -16,6 +16,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	modelattempt "github.com/bursar-dev/bursar/internal/modelcall/attempt"
 )
 
 // safety says after which failures a request may be tried again.
@@ -24,8 +26,8 @@ type safety int
 const (
 	// repeatable: twice has the same effect as once. Every failure is retried.
 	repeatable safety = iota
-	// holding: a check that reserves. A try whose answer is lost is released by its id, which an older node
-	// cannot do. So at most one lost answer is retried.
+	// holding: a check that reserves. A try whose answer is lost is released by its id, and that
+	// can fail, too. So at most one lost answer is retried.
 	holding
 	// once: twice would be wrong. It is retried only if it was never sent, or the node refused it
 	// without looking at it.
@@ -402,15 +404,13 @@ func problem(a *answer) *Problem {
 	return p
 }
 
-// retryAfter reads Retry-After, in seconds or as a date. It returns def if there is none.
+// retryAfter returns the pause that a value of Retry-After asks for, up to maxRest, or def if it asks for none.
 func retryAfter(v string, def time.Duration) time.Duration {
-	if s, err := strconv.ParseUint(v, 10, 31); err == nil {
-		return min(time.Duration(s)*time.Second, maxRest)
+	wait, isNamed := modelattempt.RetryAfter(http.Header{"Retry-After": {v}})
+	if !isNamed {
+		return def
 	}
-	if t, err := http.ParseTime(v); err == nil {
-		return min(max(time.Until(t), 0), maxRest)
-	}
-	return def
+	return min(wait, maxRest)
 }
 
 // discard reads the rest of a body, so that the connection can be reused.

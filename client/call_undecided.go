@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"strings"
 	"time"
 )
 
-// A 503's reason says why a node could not decide. Nodes of 0.4.0 send none, so there its words decide.
+// A 503's reason says why a node could not decide.
 
 // lacksLeader reports whether a node could not decide because it hears no leader.
-func lacksLeader(err error) bool { return nodeSays(err, "no_leader", "this node has had no leader") }
+func lacksLeader(err error) bool { return hasReason(err, "no_leader") }
 
 // lacksLease reports whether a node with a leader could not get what is left of a budget.
 // That is one budget's trouble: the node has not failed, and the cluster is not away.
@@ -19,11 +18,11 @@ func lacksLease(err error) bool { return wasSlow(err) || isInDoubt(err) }
 
 // isInDoubt reports whether the rest of a budget is leased to a node that is down. Every other node says the same.
 func isInDoubt(err error) bool {
-	return nodeSays(err, "lease_unreachable", "is with a node that is down")
+	return hasReason(err, "lease_unreachable")
 }
 
 // wasSlow reports whether a node has waited in vain for the others, which may only be busy.
-func wasSlow(err error) bool { return nodeSays(err, "timeout", "did not decide within wait_ms") }
+func wasSlow(err error) bool { return hasReason(err, "timeout") }
 
 // askedOneSilentNode reports whether a request has ended at a node that did not answer, without a try at another. That
 // happens once retries are used up, as in an election, and says nothing about the other nodes.
@@ -33,9 +32,9 @@ func askedOneSilentNode(err error) bool {
 	return ok && unavailable.Tries == 1 && !answered
 }
 
-func nodeSays(err error, reason, words string) bool {
+func hasReason(err error, reason string) bool {
 	p, ok := errors.AsType[*Problem](err)
-	return ok && (p.Reason == reason || p.Reason == "" && strings.Contains(p.Detail, words))
+	return ok && p.Reason == reason
 }
 
 // isPassing reports whether a request has failed for an election or a slow leader, which are soon over.

@@ -2,7 +2,7 @@ package client
 
 import "testing"
 
-func TestTheReasonOfA503DecidesAndElseItsWords(t *testing.T) {
+func TestTheReasonOfA503Decides(t *testing.T) {
 	for _, c := range []struct {
 		reason, detail      string
 		leader, lease, slow bool
@@ -11,9 +11,7 @@ func TestTheReasonOfA503DecidesAndElseItsWords(t *testing.T) {
 		{"timeout", "this node has had no leader", false, true, true},
 		{"lease_unreachable", "other words", false, true, false},
 		{"a later one", "did not decide within wait_ms", false, false, false},
-		{"", "this node has had no leader for 500ms", true, false, false},
-		{"", "the cluster did not decide within wait_ms; retry", false, true, true},
-		{"", "what is left of a budget is with a node that is down", false, true, false},
+		{"", "this node has had no leader for 500ms", false, false, false},
 	} {
 		err := &Problem{Status: 503, Reason: c.reason, Detail: c.detail}
 		if lacksLeader(err) != c.leader || lacksLease(err) != c.lease || wasSlow(err) != c.slow {

@@ -38,6 +38,12 @@ const (
 	CodeModelUnpriced   Code = "model_unpriced" // and a hard budget in dollars applies
 )
 
+// CodeNoProvider is the code of a call that a gateway refuses because no provider has its model.
+const CodeNoProvider Code = "no_provider"
+
+// CodeProviderFailed is the code under which Admin.Refusals lists a call that has failed at its provider.
+const CodeProviderFailed Code = "provider_failed"
+
 // CheckRequest is the body of POST /v1/check: may this call be made?
 // It names Account and Entities, or the end user's Key.
 type CheckRequest struct {
@@ -49,7 +55,7 @@ type CheckRequest struct {
 	Usage        Usage    `json:"usage,omitempty"` // empty: one request of unknown cost
 	Model        string   `json:"model,omitempty"`
 	Alias        string   `json:"alias,omitempty"`        // the name by which the caller has reached Model; see AliasPrefix
-	Provider     string   `json:"provider,omitempty"`     // id of the provider that the call is sent to, for policies; nodes of 0.5.0 refuse it
+	Provider     string   `json:"provider,omitempty"`     // id of the provider that the call is sent to, for policies
 	Tool         string   `json:"tool,omitempty"`         // SERVER/TOOL, which policies judge in place of Model; SERVER/ asks for CheckResponse.ToolLists
 	ServiceTier  string   `json:"service_tier,omitempty"` // of the model: "batch", "flex" or "priority"; empty: standard
 	IP           string   `json:"ip,omitempty"`
@@ -58,13 +64,13 @@ type CheckRequest struct {
 	ReserveTTLMS int64    `json:"reserve_ttl_ms,omitempty"` // 0: decide without holding the amounts; else 1,000 to 172,800,000
 	WaitMS       *int64   `json:"wait_ms,omitempty"`        // how long the decision may take where it needs another node, 0 to 10,000; nil: 1,000
 	Explain      bool     `json:"explain,omitempty"`        // answer with Chain
-	// Repeated says that an earlier check has allowed the call, so rate limits do not count it again. Nodes of 0.4.0 refuse it.
+	// Repeated says that an earlier check has allowed the call, so rate limits do not count it again.
 	Repeated bool `json:"repeated,omitempty"`
 	// Standing names a call that may begin at any time, or never, so that other such checks do not wait for its reservation.
-	// Its tries share the name. See Denial.Standing and ExtendRequest.Begun. Nodes of 0.5.0 refuse it.
+	// Its tries share the name. See Denial.Standing and ExtendRequest.Begun.
 	Standing string `json:"standing,omitempty"`
 	// OutputLimit is the most output tokens of a call that cannot be stopped halfway. Budgets near their limits reserve that
-	// many, while rate limits and OnExpiry count Usage. Nodes of 0.9.0 refuse it.
+	// many, while rate limits and OnExpiry count Usage.
 	OutputLimit int64 `json:"output_limit,omitempty"`
 	// OnExpiry has the usage recorded if the reservation expires because its caller is lost.
 	OnExpiry *OnExpiry `json:"on_expiry,omitempty"`
@@ -94,7 +100,7 @@ const AliasPrefix = "alias:"
 type OnExpiry struct {
 	EventID string `json:"event_id"`
 	// Estimate is what the call probably uses if its reservation is a worst case, as "input_tokens=1200,output_tokens=300".
-	// Capabilities that are derived from cost follow it. Nodes of 0.8.0 refuse it.
+	// Capabilities that are derived from cost follow it.
 	Estimate string `json:"estimate,omitempty"`
 }
 

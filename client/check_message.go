@@ -60,13 +60,6 @@ func explainRefusal(why *CheckResponse) string {
 	return explainBudget(why)
 }
 
-// fillMessage words a refusal that has no message, as from a node of 0.6.0.
-func (r *CheckResponse) fillMessage() {
-	if !r.Allowed && r.Code != "" && r.Message == "" {
-		r.Message = RefusalMessage(r)
-	}
-}
-
 // reasons are refusals without numbers, in a sentence for the one who called.
 var reasons = map[Code]string{
 	CodeKeyUnknown:     "Bursar does not know this API key. Use a Bursar key, which begins with bk_.",
@@ -226,7 +219,7 @@ func (r *CheckResponse) used(n int64) string {
 	return r.limit(rounded)
 }
 
-// amount is FormatAmount, for the budget that has refused. Nodes of 0.6.0 give only a derived capability's decimals.
+// amount is FormatAmount, for the budget that has refused.
 func (r *CheckResponse) amount(n int64) string {
 	d := r.DeniedBy
 	text := FormatAmount(d.Capability, n, cmp.Or(d.Decimals, r.Derived[d.Capability]))

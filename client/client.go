@@ -81,7 +81,6 @@ func (c *Client) checkUntil(ctx context.Context, until time.Time, req CheckReque
 		return nil, err
 	}
 	c.caller.homes.add(d.Reservation, home)
-	d.fillMessage()
 	c.unpriced.note(c.log(), req.Model, d)
 	return d, nil
 }
@@ -116,7 +115,6 @@ func (c *Client) Checks(ctx context.Context, reqs []CheckRequest) ([]CheckRespon
 	}
 	for i := range reqs {
 		c.caller.homes.add(list.Items[i].Reservation, home)
-		list.Items[i].fillMessage()
 		c.unpriced.note(c.log(), reqs[i].Model, &list.Items[i])
 	}
 	return list.Items, nil
@@ -279,17 +277,6 @@ func (c *Client) ExtendReservation(ctx context.Context, id string, ttl time.Dura
 	return out.ExpiresAt, err
 }
 
-// GrowReservation makes a hold last for ttl from now and adds amounts to it, if every budget has room
-// for all of them. The answer is a decision; a refusal leaves the hold as it was. step is the caller's
-// number of this growth, 1, 2, 3 and so on for each reservation: one that has been made is not made
-// again, so repeating it is safe. Errors: as ReleaseReservation.
-func (c *Client) GrowReservation(ctx context.Context, id string, ttl time.Duration, add Usage, step int64) (*CheckResponse, error) {
-	d := new(CheckResponse)
-	err := c.post(ctx, c.reservationRequest(id, "extend", d), ExtendRequest{TTLMS: ttl.Milliseconds(), Add: add, Step: step})
-	d.fillMessage()
-	return d, err
-}
-
 // extend sends a change of a reservation, and outlasts an election or a slow leader until a time.
 func (c *Client) extend(ctx context.Context, until time.Time, id string, req ExtendRequest, into any) error {
 	mayRepeat := req.Step != 0 || len(req.Add) == 0
@@ -299,11 +286,7 @@ func (c *Client) extend(ctx context.Context, until time.Time, id string, req Ext
 	return c.outlast(ctx, until, func(nodeWait time.Duration) error {
 		patient := req
 		patient.WaitMS = nodeWait.Milliseconds()
-		err := c.post(ctx, c.reservationRequest(id, "extend", into).allowFor(nodeWait), patient)
-		if nodeWait > 0 && RefusesNewFields(err) { // a node of 0.6.0
-			err = c.post(ctx, c.reservationRequest(id, "extend", into), req)
-		}
-		return err
+		return c.post(ctx, c.reservationRequest(id, "extend", into).allowFor(nodeWait), patient)
 	})
 }
 

@@ -128,14 +128,12 @@
 //
 // # Names for the gateway
 //
-// Package gateway is built on this package, and some names are exported only for it: the steps of a
-// Transport's call, batches, tool calls, and what a gateway asks of a node. Their comments end with
-// "It is for the gateway alone." They stay compatible like all others, but an application needs none of them.
+// Bursar's gateway is built on this package, and a few names are exported only for it: the steps of a Transport's call.
+// The file gateway.go describes them. An application needs none of them, and they may change with any release.
 //
 // # Related packages
 //
-// Package gateway has Transport as a server, package provider reads the providers' APIs, and package
-// parquet writes ledger lines.
+// Package export sends a Transport's calls to log exports, and package parquet writes ledger lines.
 package client
 
 // The files of this package. This comment follows the package clause, so that it is not in the users' documentation.
@@ -153,13 +151,14 @@ package client
 //	hash_*.go        the hash chains of the ledger and the audit trail, and signed checkpoints
 //	call*.go         one call to the cluster: the choice of an endpoint, tries, and what a response means
 //	codec*.go        JSON without reflection, and msgpack
-//	gateway*.go      what only a gateway needs: its questions to nodes, batches, tool calls, WebSockets
+//	gateway*.go      the seam to the gateway: its requests to nodes, and the steps of batches, tool calls and WebSockets
 //	transport*.go    Transport, and Governed: one call to a provider, from its check to its event
 //
 // A governed call passes through these, in this order:
 //
 //	transport_route.go, transport_price*.go   its provider, the names that price it, and its quote
 //	transport_admission.go                    its check and first reservation, or else transport_refusal.go
+//	transport_model_facts.go                  what the price book knows of its model
 //	transport_provider_budget.go              the subject by which a provider has a budget
 //	transport_send*.go, transport_stream*.go  its request and response
 //	transport_reserve*.go                     its reservation, which grows and is renewed while it runs

@@ -79,7 +79,7 @@ const (
 // Conditions are what chooses a price besides the model and the service tier. All are optional.
 type Conditions struct {
 	// PriceAs has names to look for in the price book, in order, before the model's own.
-	// Policies do not judge them. See PriceApproximate.
+	// Policies do not judge them.
 	PriceAs     []string `json:"price_as,omitempty"`
 	Speed       string   `json:"speed,omitempty"`        // as "fast"
 	Region      string   `json:"region,omitempty"`       // as "us"

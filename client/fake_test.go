@@ -188,6 +188,8 @@ func (n *fakeNode) act(r *http.Request, body []byte) (int, any) {
 			items = append(items, c.check(one))
 		}
 		return 200, map[string]any{"items": items, "next": nil}
+	case path == "/v1/quote":
+		return http.StatusOK, map[string]any{"priced": true}
 	case path == "/v1/ingest":
 		return c.ingest(n, r, body)
 	case strings.HasSuffix(path, "/release"):

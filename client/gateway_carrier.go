@@ -1,12 +1,10 @@
 package client
 
 import (
-	"context"
-
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
-// What package gateway needs for calls that a WebSocket or a proxy carries.
+// The steps that calls need which a WebSocket or a proxy carries.
 
 // Unreserved returns a call that its provider has begun although nothing is reserved for it. No budget is asked: it
 // can only be sent, so that its cost is recorded. It is for the gateway alone.
@@ -39,11 +37,4 @@ func (g *Governed) Stopped() error {
 	g.lock()
 	defer g.unlock()
 	return g.whyStopped(nil)
-}
-
-// VerifyToken returns nil if another token than the client's own may check and record calls of an account. Errors: a
-// *Problem with the status 401 or 403, ErrUnavailable. It is for the gateway alone.
-func (c *Client) VerifyToken(ctx context.Context, token, account string) error {
-	r := &request{path: "/v1/check", token: token, safety: repeatable, tryTimeout: c.opts.TryTimeout, timeout: c.opts.Timeout}
-	return c.post(ctx, r, &CheckRequest{Account: account, Entities: []string{account}, Usage: Usage{"requests": 0}, Explain: true})
 }

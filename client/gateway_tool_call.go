@@ -19,13 +19,9 @@ const toolPrefix = "mcp/"
 // markUnpricedTool says that a tool has no price, so that its line has no cost.
 const markUnpricedTool = "price.tool"
 
-// ToolCall is one call of an MCP tool between its reservation and its event. Like a Governed, it
-// ends once: by Charge or by Release. It is for the gateway alone.
-type ToolCall struct{ g *Governed }
-
 // AdmitTool asks whether who may call a tool, given as SERVER/TOOL, and reserves its price in nano-dollars; nil: it
-// has none. Errors: as Admit. It is for the gateway alone.
-func (t *Transport) AdmitTool(ctx context.Context, who CheckRequest, tool string, price *int64, metadata map[string]string) (ToolCall, error) {
+// has none. The call ends by ChargeTool or by Release. Errors: as AdmitTo. It is for the gateway alone.
+func (t *Transport) AdmitTool(ctx context.Context, who CheckRequest, tool string, price *int64, metadata map[string]string) (*Governed, error) {
 	id := NewEventID()
 	who.Tool, who.Model, who.Usage = tool, toolPrefix+tool, Usage{"requests": 1, "usd": *cmp.Or(price, new(int64))}
 	g := &Governed{t: t, began: time.Now(), once: true, turn: make(chan struct{}, 1), event: Event{
@@ -34,7 +30,7 @@ func (t *Transport) AdmitTool(ctx context.Context, who CheckRequest, tool string
 	}}
 	if price == nil {
 		if err := t.judgeUnpricedTool(ctx, who); err != nil {
-			return ToolCall{}, err
+			return nil, err
 		}
 		g.event.mark(markUnpricedTool)
 	}
@@ -43,7 +39,7 @@ func (t *Transport) AdmitTool(ctx context.Context, who CheckRequest, tool string
 	reservation, err := t.reserve(g.reserving(ctx, g.Event), patience{least: time.Now().Add(holdWait)}, who.Account, who, onlyHeld)
 	if err != nil {
 		g.endRefused(g.event)
-		return ToolCall{}, err
+		return nil, err
 	}
 	g.decision, g.event.Reservation = reservation.Decision(), reservation.ID()
 	if expires := g.decision.ExpiresAt; expires != nil { // it is charged to the period that holds it
@@ -51,7 +47,7 @@ func (t *Transport) AdmitTool(ctx context.Context, who CheckRequest, tool string
 	}
 	g.journalReserved()
 	g.keepAlive(reservation.ID())
-	return ToolCall{g}, nil
+	return g, nil
 }
 
 // judgeUnpricedTool refuses a tool without a price where a hard budget follows cost, as a model without one is refused.
@@ -77,41 +73,27 @@ func (d *CheckResponse) hasHardCostBudget() bool {
 	})
 }
 
-// Decision returns the decision that admitted the call. It is for the gateway alone.
-func (c ToolCall) Decision() *CheckResponse { return c.g.decision }
-
-// Event returns the event that charges the call. It is for the gateway alone.
-func (c ToolCall) Event() Event { return c.g.event }
-
-// Note adds to the metadata of the call's line. It must not be called once the call has ended.
-// It is for the gateway alone.
-func (c ToolCall) Note(pairs map[string]string) { c.g.Note(pairs) }
-
-// Send writes the call to the journal, so that a crash charges it, and sends out with a body. A server reads it once
+// SendTool writes a tool call to the journal, so that a crash charges it, and sends out with a body. A server reads it once
 // at most. The error matches ErrNothingDone if none has. It is for the gateway alone.
-func (c ToolCall) Send(base http.RoundTripper, out *http.Request, body []byte) (*http.Response, error) {
-	if err := c.g.t.journal().Begin(c.g.event); err != nil {
+func (g *Governed) SendTool(base http.RoundTripper, out *http.Request, body []byte) (*http.Response, error) {
+	if err := g.t.journal().Begin(g.event); err != nil {
 		return nil, &nothingDoneError{err}
 	}
-	return c.g.deliver(base, out, body)
+	return g.deliver(base, out, body)
 }
 
-// Charge records the call at its price. With a doubt, the server has not said how the call ended, and the line is
+// ChargeTool records a tool call at its price. With a doubt, the server has not said how the call ended, and the line is
 // uncertain for that reason. It does nothing once the call has ended. It is for the gateway alone.
-func (c ToolCall) Charge(doubt string) {
-	if !c.g.end() {
+func (g *Governed) ChargeTool(doubt string) {
+	if !g.end() {
 		return
 	}
-	e := c.g.event
+	e := g.event
 	if e.Basis = BasisTold; doubt != "" {
 		e.Basis, e.Uncertain = BasisHeld, append(slices.Clone(e.Uncertain), doubt)
 	}
-	c.g.t.journal().Settle(e)
+	g.t.journal().Settle(e)
 }
-
-// Release gives back the reservation of a call that cost nothing. It does nothing once the call has ended.
-// It is for the gateway alone.
-func (c ToolCall) Release() { c.g.Release() }
 
 // judgeHostedMCP asks the policies about a request that has the provider call MCP servers, which no gateway sees.
 func (g *Governed) judgeHostedMCP(ctx context.Context) error {
@@ -120,11 +102,8 @@ func (g *Governed) judgeHostedMCP(ctx context.Context) error {
 	}
 	c := g.asked
 	c.Tool, c.Model, c.Alias, c.Usage = HostedMCP, g.route.Model, "", Usage{"requests": 0}
-	d, err := g.t.check(ctx, c)
-	switch {
-	case RefusesNewFields(err): // while there is an older node, no policy lists tools
-		return nil
-	case err == nil && d.Code == CodeToolBlocked:
+	d, err := g.t.Client.Check(ctx, c)
+	if err == nil && d.Code == CodeToolBlocked {
 		return &DeniedError{Decision: d}
 	}
 	return err

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"net/http"
 	"net/url"
 	"time"
@@ -61,44 +60,6 @@ func (h *Holder) RevokeChild(ctx context.Context, id string) error {
 // member's personal one.
 func (a *Admin) Home(ctx context.Context, account string) (Home, error) {
 	return get[Home](ctx, a, accountPath(account)+"/me")
-}
-
-// HolderRequest is a request below HolderPrefix, as a gateway hands it to a node. It is for the gateway alone.
-type HolderRequest struct {
-	Key    string `json:"key"`
-	IP     string `json:"ip,omitempty"`
-	Agent  string `json:"agent,omitempty"`
-	Method string `json:"method"`
-	Target string `json:"target"` // path and query
-	Body   []byte `json:"body,omitempty"`
-}
-
-// HolderResponse is what the gateway responds. It is for the gateway alone.
-type HolderResponse struct {
-	Status int         `json:"status"`
-	Header http.Header `json:"header,omitempty"`
-	Body   []byte      `json:"body,omitempty"`
-}
-
-// ForHolder has a node serve a request of a key's holder. It is for the gateway alone.
-func (c *Client) ForHolder(ctx context.Context, in HolderRequest) (out HolderResponse, err error) {
-	body, err := json.Marshal(in)
-	if err != nil {
-		return out, err
-	}
-	r := &request{
-		method: http.MethodPost, path: "/v1/gateway/holder", body: body, contentType: typeJSON, accept: JSON.accept(),
-		safety: repeatable, tryTimeout: adminTryTimeout, timeout: adminTimeout,
-		read: func(a *answer) error { return json.Unmarshal(a.body, &out) },
-	}
-	switch in.Method {
-	case http.MethodGet:
-		r.tryTimeout = readTryTimeout
-	case http.MethodPost:
-		r.safety = once
-	}
-	err = c.caller.do(ctx, r)
-	return out, err
 }
 
 // Whose budget an Allowance is.
@@ -191,4 +152,22 @@ type KeyPlace struct {
 	ID   string `json:"id"`
 	Name string `json:"name" doc:"may be empty"`
 	Type string `json:"type"`
+}
+
+// PendingRequest is a request for more that a key's calls may be waiting for.
+type PendingRequest struct {
+	ID         string   `json:"id"`
+	BudgetName string   `json:"budget_name"` // of the key, the member or the entity that has the budget
+	Capability string   `json:"capability"`
+	Decimals   int      `json:"decimals"` // of the capability
+	Amount     int64    `json:"amount"`
+	Approvers  []string `json:"approvers"` // their names; empty for a key that is nobody's own
+
+	Call *RefusedCall `json:"call,omitempty"` // that has filed it
+}
+
+// PendingRequests returns the requests that waiting calls have filed for the key's budgets, and that nobody has decided.
+func (h *Holder) PendingRequests(ctx context.Context) ([]PendingRequest, error) {
+	out, err := get[List[PendingRequest]](ctx, h.a, HolderPrefix+"requests")
+	return out.Items, err
 }

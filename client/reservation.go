@@ -244,12 +244,8 @@ func (r *Reservation) Grow(ctx context.Context, ttl time.Duration, add Usage) er
 	return r.grow(ctx, ExtendRequest{TTLMS: ttl.Milliseconds(), Add: add})
 }
 
-// GrowAs is Grow for a call that goes on with another model or provider. What is held, and add, which
-// may be empty, are priced by as from now on. The hold never shrinks.
-func (r *Reservation) GrowAs(ctx context.Context, ttl time.Duration, as Part, add Usage) error {
-	return r.growAs(ctx, as, ExtendRequest{TTLMS: ttl.Milliseconds(), Add: add})
-}
-
+// growAs is grow for a call that goes on with another model or provider. What is held, and what req adds, are priced
+// by as from now on. The hold never shrinks.
 func (r *Reservation) growAs(ctx context.Context, as Part, req ExtendRequest) error {
 	req.As = &as
 	if err := r.grow(ctx, req); err != nil {
@@ -277,15 +273,10 @@ func (r *Reservation) growWithRemaining(ctx context.Context, until time.Time, re
 	d := new(CheckResponse)
 	r.hasHeadroom.Store(false) // the node may find none, and its response may be lost
 	err = r.client.extend(ctx, until, r.decision.Reservation, req, d)
-	if req.Estimate != "" && RefusesNewFields(err) {
-		req.Estimate = ""
-		err = r.client.extend(ctx, until, r.decision.Reservation, req, d)
-	}
 	if err != nil {
 		return nil, err
 	}
 	if !d.Allowed {
-		d.fillMessage()
 		return nil, &DeniedError{Decision: d}
 	}
 	r.hasHeadroom.Store(d.Headroom > 0)
@@ -339,11 +330,11 @@ type ExtendRequest struct {
 	Parts []Part `json:"parts,omitempty"`
 	// Remove is what the hold is to shrink by. It needs a Step, and goes with none of Add, As, Parts and Begun.
 	Remove Usage `json:"remove,omitempty"`
-	// Begun says that the call of a standing reservation has begun. Nodes of 0.5.0 refuse it.
+	// Begun says that the call of a standing reservation has begun.
 	Begun bool `json:"begun,omitempty"`
-	// WaitMS is how long the change may take where it needs the leader, up to 10,000. 0: a second. Nodes of 0.6.0 refuse it.
+	// WaitMS is how long the change may take where it needs the leader, up to 10,000. 0: a second.
 	WaitMS int64 `json:"wait_ms,omitempty"`
-	// Estimate replaces OnExpiry.Estimate when the hold grows; empty: it has none any more. Nodes of 0.8.0 refuse it.
+	// Estimate replaces OnExpiry.Estimate when the hold grows; empty: it has none any more.
 	Estimate string `json:"estimate,omitempty"`
 }
 

@@ -57,10 +57,12 @@ type Transport struct {
 	// Count returns the number of tokens of a text for a model. It is used if an answer breaks off
 	// before its usage has come, and for a stream's unusual text. Default: provider.Estimate.
 	Count func(model, text string) int64
-	// Watcher hears of the calls; nil: nobody does. gateway.NewWatcher makes one that tells sinks.
+	// Watcher hears of the calls; nil: nobody does. export.NewWatcher makes one that tells sinks.
 	Watcher Watcher
 	// Standby may admit what AdmitTo gets no decision on; nil: such calls are refused.
 	Standby Standby
+	// WaitsForApproval reports whether a call that a budget refuses would wait for more; nil: none does. A gateway sets it.
+	WaitsForApproval func(ctx context.Context, who *CheckRequest, model string, refusal *Denial) bool
 
 	once        sync.Once
 	recorder    *Recorder
@@ -148,7 +150,7 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if t.Watcher != nil && !e.Free {
 		answered = t.Watcher.Began(r, call)
 	}
-	resp, err := call.Send(t.base(), req, r.Model)
+	resp, err := call.Send(t.base(), req, r.Model, false, nil)
 	if err != nil {
 		resp = nil // its body has broken off
 	}
@@ -185,7 +187,7 @@ func readBody(req *http.Request, limit int) ([]byte, error) {
 }
 
 // Close waits until all calls that have ended are recorded. With a Journal it only stops asking for
-// stored responses: those calls stay in the journal, for Resume.
+// stored responses: those calls stay in the journal, for ResumeAt.
 func (t *Transport) Close(ctx context.Context) error {
 	if t.Journal != nil {
 		t.late.close()
@@ -262,7 +264,7 @@ func Refusal(req *http.Request, d provider.Dialect, k provider.Kind, param, mess
 	}
 }
 
-// Refused makes the answer to a call that err has stopped. err comes from Transport.Admit or
+// Refused makes the answer to a call that err has stopped. err comes from Transport.AdmitTo or
 // provider.Read.
 func Refused(req *http.Request, d provider.Dialect, err error) *http.Response {
 	if bad, ok := errors.AsType[*provider.BodyError](err); ok {
@@ -287,9 +289,6 @@ func Refused(req *http.Request, d provider.Dialect, err error) *http.Response {
 	message := "Bursar could not check this call against its budgets in time" + whyUndecided(err) + ". Retry the request."
 	if errors.Is(err, errInterrupted) {
 		message = interruptedMessage
-	}
-	if errors.Is(err, errOlderNode) {
-		message = "Bursar cannot decide this call: " + errOlderNode.Error() + "."
 	}
 	if p, ok := errors.AsType[*Problem](err); ok && p.Reason == "drill" {
 		message = "Bursar cannot make this call: " + p.Detail + "."

@@ -306,3 +306,6 @@ func breakCause(err error) string {
 	}
 	return FailureConnection
 }
+
+// Client returns the client that has admitted the call, so that a Watcher can have its event priced.
+func (g *Governed) Client() *Client { return g.t.Client }

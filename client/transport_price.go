@@ -22,7 +22,7 @@ func (g *Governed) quoteHold(ctx context.Context, h hold) (Quote, error) {
 	q := QuoteRequest{Model: c.Model, ServiceTier: g.main.ServiceTier, Conditions: c.Conditions, Usage: c.Usage}
 	q.Alternatives = slices.DeleteFunc(c.Alternatives, isServedAlternative)                        // the caller has not chosen them
 	q.Parts = slices.DeleteFunc(slices.Clone(c.Parts), func(p Part) bool { return p.Model == "" }) // only offered
-	return g.t.quote(ctx, q)
+	return g.t.Client.Quote(ctx, q)
 }
 
 // checkHasPriced reports whether the decision on the call's hold makes a quote needless. A check
@@ -33,7 +33,7 @@ func (g *Governed) checkHasPriced() bool {
 }
 
 // affordable returns why the budgets in dollars cannot judge a call that holds h, or nil. priced: h is known
-// to lack no price. Errors: as Transport.Admit.
+// to lack no price. Errors: as Transport.AdmitTo.
 func (g *Governed) affordable(ctx context.Context, h hold, priced bool) (err error) {
 	if g.decision.Degraded {
 		return nil // the client's options let calls pass while Bursar is away
@@ -43,9 +43,7 @@ func (g *Governed) affordable(ctx context.Context, h hold, priced bool) (err err
 	}
 	q := Quote{Priced: true, CostlyReasoning: g.decision.CostlyReasoning}
 	if !priced {
-		if q, err = g.quoteHold(ctx, h); errors.Is(err, ErrNotFound) {
-			return nil // the node has no quotes
-		} else if err != nil {
+		if q, err = g.quoteHold(ctx, h); err != nil {
 			return err
 		}
 	}
@@ -85,10 +83,7 @@ func (g *Governed) servedReasoningIsCostly(ctx context.Context, h hold) (bool, e
 	if len(g.served) == 0 || h.Reasons() || h.Output() == 0 || !mayReason {
 		return false, nil
 	}
-	q, err := g.t.quote(ctx, QuoteRequest{Model: g.route.Model, Alternatives: g.served, Usage: h.Usage()})
-	if errors.Is(err, errOlderNode) {
-		return false, nil
-	}
+	q, err := g.t.Client.Quote(ctx, QuoteRequest{Model: g.route.Model, Alternatives: g.served, Usage: h.Usage()})
 	return q.CostlyReasoning, err
 }
 
@@ -134,7 +129,7 @@ func (g *Governed) costBudgets(ctx context.Context, h hold) (*CheckResponse, err
 	}
 	named.Alternatives = others
 	for _, p := range g.served { // or only a model that serves it; if that has a price, the budget counts the call
-		served, err := g.t.quote(ctx, QuoteRequest{Model: c.Model, Conditions: p.Conditions, Usage: g.meter.Reserved.Usage()})
+		served, err := g.t.Client.Quote(ctx, QuoteRequest{Model: c.Model, Conditions: p.Conditions, Usage: g.meter.Reserved.Usage()})
 		if err != nil {
 			return nil, err
 		}
@@ -142,11 +137,7 @@ func (g *Governed) costBudgets(ctx context.Context, h hold) (*CheckResponse, err
 			named.Alternatives = append(named.Alternatives, p)
 		}
 	}
-	d, err := g.t.Client.Check(ctx, named)
-	if RefusesNewFields(err) { // an older node has no such budgets
-		return g.t.check(ctx, c)
-	}
-	return d, err
+	return g.t.Client.Check(ctx, named)
 }
 
 // unpricedOthers returns the request's fallbacks and advisors that lack a price. A quote of the whole call names only one.
@@ -159,7 +150,7 @@ func (g *Governed) unpricedOthers(ctx context.Context, h hold) (others []Part, e
 		if p.Usage == nil {
 			p.Usage = c.Usage
 		}
-		q, err := g.t.quote(ctx, QuoteRequest{Model: p.Model, ServiceTier: p.ServiceTier, Conditions: p.Conditions, Usage: p.Usage})
+		q, err := g.t.Client.Quote(ctx, QuoteRequest{Model: p.Model, ServiceTier: p.ServiceTier, Conditions: p.Conditions, Usage: p.Usage})
 		if err != nil {
 			return nil, err
 		}
@@ -196,7 +187,7 @@ func (g *Governed) toolsPriced(ctx context.Context) error {
 		var q Quote
 		if tool.Usage != "" {
 			var err error
-			if q, err = g.t.quote(ctx, QuoteRequest{Model: main.Model, Conditions: Conditions{PriceAs: main.PriceAs}, Usage: Usage{tool.Usage: 1}}); err != nil {
+			if q, err = g.t.Client.Quote(ctx, QuoteRequest{Model: main.Model, Conditions: Conditions{PriceAs: main.PriceAs}, Usage: Usage{tool.Usage: 1}}); err != nil {
 				return err
 			}
 		}
@@ -208,7 +199,7 @@ func (g *Governed) toolsPriced(ctx context.Context) error {
 		if !o.Images {
 			continue
 		}
-		q, err := g.t.quote(ctx, QuoteRequest{Model: o.Model, Conditions: g.other(o).Conditions, Usage: o.ImageUsage().Amounts()})
+		q, err := g.t.Client.Quote(ctx, QuoteRequest{Model: o.Model, Conditions: g.other(o).Conditions, Usage: o.ImageUsage().Amounts()})
 		if err != nil {
 			return err
 		}
@@ -223,23 +214,11 @@ func unpriced(at *CheckResponse, format string, a ...any) error {
 	return &DeniedError{Decision: &CheckResponse{Code: CodeModelUnpriced, Index: at.Index, Detail: fmt.Sprintf(format, a...)}}
 }
 
-// quote is Client.Quote, also of a node that knows only models and tiers.
-func (t *Transport) quote(ctx context.Context, req QuoteRequest) (Quote, error) {
-	q, err := t.Client.Quote(ctx, req)
-	if !RefusesNewFields(err) {
-		return q, err
-	}
-	if len(req.Parts)+len(req.Alternatives) > 0 || !req.Conditions.onlyNames() {
-		return q, errors.Join(ErrUnavailable, errOlderNode)
-	}
-	return t.Client.Quote(ctx, QuoteRequest{Model: req.Model, ServiceTier: req.ServiceTier, Usage: req.Usage})
-}
-
-// measure asks the price book for the measures of the call's model. Errors: as Transport.Admit.
+// measure asks the price book for the measures of the call's model. Errors: as Transport.AdmitTo.
 func (g *Governed) measure(ctx context.Context) error {
 	r, main := g.request, g.main
 	if searches := r.RankingSearches(); searches > 0 {
-		q, err := g.t.quote(ctx, QuoteRequest{Model: main.Model, Conditions: main.Conditions, Usage: Usage{"queries": 1}})
+		q, err := g.t.Client.Quote(ctx, QuoteRequest{Model: main.Model, Conditions: main.Conditions, Usage: Usage{"queries": 1}})
 		if r.Queries = 0; q.USD > 0 {
 			r.Queries = searches
 		}
@@ -248,11 +227,11 @@ func (g *Governed) measure(ctx context.Context) error {
 	if !r.Endpoint.Media() {
 		return nil
 	}
-	pieces, err := g.t.quote(ctx, QuoteRequest{Model: main.Model, Conditions: main.Conditions, Usage: r.MediaUsage(false, nil).Amounts()})
+	pieces, err := g.t.Client.Quote(ctx, QuoteRequest{Model: main.Model, Conditions: main.Conditions, Usage: r.MediaUsage(false, nil).Amounts()})
 	if err != nil {
 		return err
 	}
-	tokens, err := g.t.quote(ctx, QuoteRequest{Model: main.Model, Conditions: main.Conditions, Usage: r.MediaUsage(true, nil).Amounts()})
+	tokens, err := g.t.Client.Quote(ctx, QuoteRequest{Model: main.Model, Conditions: main.Conditions, Usage: r.MediaUsage(true, nil).Amounts()})
 	g.meter.Guess.Measures = meter.Measures{Pieces: pieces.USD > 0, Tokens: tokens.USD > 0}
 	return err
 }

@@ -2,10 +2,6 @@ package client
 
 import "github.com/bursar-dev/bursar/internal/modelcall/pricename"
 
-// PriceApproximate is an entry of Conditions.PriceAs that names no model. The names after it are less exact, such
-// as those of another region. A ledger line that one of them prices is marked price.approximate.
-const PriceApproximate = pricename.Approximate
-
 func (r *Route) priceRules() *pricename.Rules {
 	return &pricename.Rules{
 		PriceAs: r.PriceAs, StandIns: r.StandIns, PricePrefix: r.PricePrefix, KindPrefix: r.KindPrefix,

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -11,7 +10,6 @@ import (
 const (
 	maxQueuedQuotes = 100                   // the API's limit
 	quoteOverdue    = 20 * time.Millisecond // nobody queues behind a request that has taken longer: its node may hang
-	quotesRetry     = time.Minute           // how long quotes go singly after a node has not known the route
 )
 
 // quoteQueue gathers the quotes that are asked for while a request is under way, and sends them together when that
@@ -19,10 +17,9 @@ const (
 //
 // Invariant: waiting is empty unless began is set, and whoever has set began calls next.
 type quoteQueue struct {
-	mu          sync.Mutex
-	began       time.Time // of the request under way; zero: there is none
-	waiting     *quoteBatch
-	singlyUntil time.Time
+	mu      sync.Mutex
+	began   time.Time // of the request under way; zero: there is none
+	waiting *quoteBatch
 }
 
 type quoteBatch struct {
@@ -31,10 +28,10 @@ type quoteBatch struct {
 	quotes   []Quote // once done; nil: each has to ask singly, so that one's fault is not the others'
 }
 
-// ask returns the quote of req, from a batch or by singly.
-func (q *quoteQueue) ask(ctx context.Context, c *Client, req QuoteRequest, singly func(context.Context, QuoteRequest) (Quote, error)) (Quote, error) {
+// ask returns the quote of req, from a batch or singly.
+func (q *quoteQueue) ask(ctx context.Context, c *Client, req QuoteRequest) (Quote, error) {
 	if c.caller.local != nil {
-		return singly(ctx, req)
+		return c.Quote(ctx, req)
 	}
 	b, index, leads := q.join(req)
 	if leads {
@@ -50,7 +47,7 @@ func (q *quoteQueue) ask(ctx context.Context, c *Client, req QuoteRequest, singl
 			return b.quotes[index], nil
 		}
 	}
-	return singly(ctx, req)
+	return c.Quote(ctx, req)
 }
 
 // join returns the batch that req is part of, or nil. leads: others queue behind the caller.
@@ -58,8 +55,6 @@ func (q *quoteQueue) join(req QuoteRequest) (b *quoteBatch, index int, leads boo
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	switch now := time.Now(); {
-	case now.Before(q.singlyUntil):
-		return nil, 0, false
 	case q.began.IsZero():
 		q.began = now
 		return nil, 0, true
@@ -84,11 +79,7 @@ func (q *quoteQueue) next(c *Client) {
 	go func() {
 		defer q.next(c)
 		defer close(b.done)
-		if err := b.send(c); errors.Is(err, ErrNotFound) {
-			q.mu.Lock()
-			defer q.mu.Unlock()
-			q.singlyUntil = time.Now().Add(quotesRetry)
-		}
+		_ = b.send(c) // after a failure, each caller asks singly
 	}()
 }
 

@@ -56,7 +56,6 @@ func TestQuotesOfOneMomentGoTogetherAndEachGetsItsOwn(t *testing.T) {
 		"a busy one":               {30, 200, time.Millisecond, 0, 2, 2},
 		"more than a batch takes":  {maxQueuedQuotes + 5, 200, time.Millisecond, 0, 12, 2},
 		"a fault in one":           {30, 400, time.Millisecond, 0, 62, 2},
-		"an older node":            {30, 404, time.Millisecond, 0, 62, 1},
 		"behind a node that hangs": {30, 200, time.Second, 2 * quoteOverdue, 32, 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -71,7 +70,7 @@ func TestQuotesOfOneMomentGoTogetherAndEachGetsItsOwn(t *testing.T) {
 				var all sync.WaitGroup
 				for n := range int64(1 + c.callers) {
 					all.Go(func() {
-						if q, err := queue.ask(context.Background(), client, QuoteRequest{Usage: Usage{"tokens": n}}, client.Quote); q.USD != n || err != nil {
+						if q, err := queue.ask(context.Background(), client, QuoteRequest{Usage: Usage{"tokens": n}}); q.USD != n || err != nil {
 							t.Errorf("%s: caller %d got %+v, %v", name, n, q, err)
 						}
 					})

@@ -53,7 +53,7 @@ func (g *Governed) reserveAhead(ctx context.Context, event string) (r *Reservati
 	g.meter.Ahead = false
 	denied, refused := errors.AsType[*DeniedError](err)
 	overLimit := refused && (kindOf(denied.Decision.Code) == provider.NoBudget || denied.Decision.Code == CodeRateLimited)
-	usualMayPass := overLimit || lacksLease(err) || RefusesNewFields(err)
+	usualMayPass := overLimit || lacksLease(err)
 	return nil, !usualMayPass, err
 }
 

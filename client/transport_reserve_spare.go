@@ -98,9 +98,7 @@ func (g *Governed) retrySpare(c CheckRequest, until time.Time, extend func() err
 
 func (g *Governed) reserveSpare(c CheckRequest) error {
 	g.orphaned.Store(true)
-	r, err := inOlderForms(c, func(c CheckRequest) (*Reservation, error) {
-		return g.t.Client.reserveUntil(context.Background(), time.Time{}, c, aiHoldTTL) // retrySpare repeats it
-	})
+	r, err := g.t.Client.reserveUntil(context.Background(), time.Time{}, c, aiHoldTTL) // retrySpare repeats it
 	if denied, ok := errors.AsType[*DeniedError](err); ok && (denied.Decision.Code == CodeRateLimited || onlyHeld(denied.Decision)) {
 		return ErrUnavailable // the call's own first reservation may be what is in the way
 	}

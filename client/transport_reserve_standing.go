@@ -54,7 +54,7 @@ func (g *Governed) begin() {
 	known, r := make(chan struct{}), g.latest()
 	go func() {
 		defer close(known)
-		_ = r.begin(context.Background(), aiHoldTTL) // an older node refuses it, and has no standing reservations
+		_ = r.begin(context.Background(), aiHoldTTL) // if it fails, other calls only do not wait for this one
 	}()
 	select {
 	case <-known:

@@ -168,8 +168,7 @@ func (g *Governed) hasBetterWay(ctx context.Context, refusal *CheckResponse) boo
 	if refusal.Fallback != "" {
 		return true
 	}
-	state, err := g.t.Client.AwaitedApproval(ctx, ApprovalQuery{Account: g.asked.Account, Key: g.asked.KeyID, Refusal: *refusal.DeniedBy, Model: g.request.Model})
-	return err == nil && state.WaitMS > 0 && (state.State == "" || state.State == "pending")
+	return g.t.WaitsForApproval != nil && g.t.WaitsForApproval(ctx, &g.asked, g.request.Model, refusal.DeniedBy)
 }
 
 // lacksMoney reports whether a budget has refused, with its numbers.

@@ -26,15 +26,12 @@ const (
 // Send makes the call by way of base: out, with the request's body as it must go out to a provider that knows the model
 // by that name. An answer other than 2xx has cost nothing, unless it has HeaderEvent, and neither has an error that matches ErrNothingDone: the
 // caller may Send again, elsewhere, or must Release. After any other error the call has been recorded by an estimate.
-// Refused makes an answer of one that matches ErrStopped. It is for the gateway alone.
-func (g *Governed) Send(base http.RoundTripper, out *http.Request, model string) (*http.Response, error) {
-	return g.SendForGateway(base, out, model, false, nil)
-}
-
-// SendForGateway is Send for package gateway, which counts the memory of the response. spare says that it has another
+// Refused makes an answer of one that matches ErrStopped.
+//
+// memory counts the response, unless it is nil. spare says that the caller has another
 // provider: a response with success that is an error before any output then gives ErrNothingDone.
 // It is for the gateway alone.
-func (g *Governed) SendForGateway(base http.RoundTripper, out *http.Request, model string, spare bool, memory *bodies.Lease) (*http.Response, error) {
+func (g *Governed) Send(base http.RoundTripper, out *http.Request, model string, spare bool, memory *bodies.Lease) (*http.Response, error) {
 	g.spare, g.memory = spare, memory
 	g.traceParent, g.traceState = out.Header.Get("Traceparent"), strings.Join(out.Header.Values("Tracestate"), ",")
 	g.failure.Store(nil)
@@ -268,11 +265,7 @@ func (g *Governed) finishWith(a *provider.Answer, resp *http.Response) {
 	case e.Basis == BasisTold || g.request.Endpoint.Media():
 		ctx, cancel := context.WithTimeout(context.Background(), quoteTimeout) // only if Bursar says so at once
 		defer cancel()
-		quote := g.t.Client.Quote
-		if _, plain := e.Plain(); plain { // an older node can price it, too
-			quote = g.t.quote
-		}
-		if q, err := g.t.quotes.ask(ctx, g.t.Client, quoteOf(e), quote); err == nil && q.Priced {
+		if q, err := g.t.quotes.ask(ctx, g.t.Client, quoteOf(e)); err == nil && q.Priced {
 			resp.Header.Set(HeaderCost, Dollars(q.USD))
 		}
 	}

@@ -72,7 +72,7 @@ func (g *Governed) mostExpensive(parts []provider.Part) provider.Part {
 	best, most := parts[0], int64(0)
 	for _, part := range parts {
 		p := g.part(part)
-		q, err := g.t.quote(ctx, QuoteRequest{Model: g.route.Model, ServiceTier: knownTier(p.ServiceTier), Conditions: p.Conditions, Usage: amounts(part)})
+		q, err := g.t.Client.Quote(ctx, QuoteRequest{Model: g.route.Model, ServiceTier: knownTier(p.ServiceTier), Conditions: p.Conditions, Usage: amounts(part)})
 		if err == nil && q.USD > most {
 			best, most = part, q.USD
 		}

@@ -219,9 +219,9 @@ func (g *Governed) completeStatedCost(a *provider.Answer, e *Event) {
 	defer cancel()
 	delete(e.Usage, "usd") // without a quote, the ledger prices all of it
 	q := QuoteRequest{Model: e.Model, ServiceTier: e.ServiceTier, Conditions: e.Conditions, Usage: e.Usage}
-	all, allErr := g.t.quote(ctx, q)
+	all, allErr := g.t.Client.Quote(ctx, q)
 	q.Usage = a.Usage.Amounts()
-	reported, err := g.t.quote(ctx, q)
+	reported, err := g.t.Client.Quote(ctx, q)
 	if e.CostStated = err == nil && allErr == nil; e.CostStated {
 		e.Usage["usd"] = a.Cost + max(0, all.USD-reported.USD)
 	}
@@ -313,10 +313,10 @@ func (g *Governed) pricedOtherwise(e *Event) bool {
 func (g *Governed) costBeyond(e *Event, c *CheckRequest) int64 {
 	ctx, cancel := context.WithTimeout(context.Background(), quoteTimeout)
 	defer cancel()
-	reserved, err := g.t.quote(ctx, QuoteRequest{Model: c.Model, ServiceTier: c.ServiceTier, Conditions: c.Conditions, Usage: c.Usage, Parts: c.Parts, Alternatives: c.Alternatives})
+	reserved, err := g.t.Client.Quote(ctx, QuoteRequest{Model: c.Model, ServiceTier: c.ServiceTier, Conditions: c.Conditions, Usage: c.Usage, Parts: c.Parts, Alternatives: c.Alternatives})
 	used := Quote{USD: e.Usage["usd"]}
 	if err == nil && !e.CostStated {
-		used, err = g.t.quote(ctx, quoteOf(e))
+		used, err = g.t.Client.Quote(ctx, quoteOf(e))
 	}
 	if err != nil {
 		return 0

@@ -175,14 +175,10 @@ func (w *awaited) settle(id string, estimate func() *Event) {
 	g.t.late.awaited.Forget(g.event.Account, id)
 }
 
-// Resume records a call that an earlier process has begun, at a provider that keeps its answers. It
+// ResumeAt records a call that an earlier process has begun, at a provider that keeps its answers. It
 // records the usage that the answer tells, or e as it is. out is a request that would make such a
-// call. Resume returns when the call is recorded, or the transport is closed. It is for the gateway alone.
-func (t *Transport) Resume(e Event, answer string, base http.RoundTripper, out *http.Request) {
-	t.ResumeAt(Route{PriceFactor: e.PriceFactor}, e, answer, base, out)
-}
-
-// ResumeAt is Resume for a call that was admitted to a route. The model is that of e. It is for the gateway alone.
+// call, and to its route. ResumeAt returns when the call is recorded, or the transport is closed.
+// It is for the gateway alone.
 func (t *Transport) ResumeAt(to Route, e Event, answer string, base http.RoundTripper, out *http.Request) {
 	r := &provider.Request{Endpoint: provider.Find(responsesPath), Model: e.Model, Tier: e.ServiceTier, Speed: e.Speed, Region: e.Region, Choices: 1, Background: true}
 	r.Quality = e.Quality // it says which search tool was offered

@@ -38,7 +38,7 @@ func TestResumedCallKeepsItsHoldUntilItsUsageIsTold(t *testing.T) {
 	out, _ := http.NewRequest(http.MethodPost, company.URL+"/v1/responses", strings.NewReader("{}"))
 	e := client.Event{ID: "e1", Account: "acme", Reservation: "rsv_1", Usage: client.Usage{"output_tokens": 1}, Basis: client.BasisCounted}
 	e.Speed, e.Quality = "completion_window_8h", "web_search_preview" // no response repeats them
-	transport.Resume(e, "resp_1", http.DefaultTransport, out)
+	transport.ResumeAt(client.Route{PriceFactor: e.PriceFactor}, e, "resp_1", http.DefaultTransport, out)
 	if err := transport.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -80,12 +80,12 @@ func TestResponseInTheBackgroundDoesNotKeepItsRequest(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		call, err := transport.Admit(t.Context(), r, client.CheckRequest{Account: "acme", Entities: []string{"alice"}}, false)
+		call, err := transport.AdmitTo(t.Context(), r, client.CheckRequest{Account: "acme", Entities: []string{"alice"}}, client.Route{Model: r.Model})
 		if err != nil {
 			t.Fatal(err)
 		}
 		out, _ := http.NewRequest(http.MethodPost, "http://company/v1/responses", nil)
-		if _, err := call.Send(base, out, "m"); err != nil {
+		if _, err := call.Send(base, out, "m", false, nil); err != nil {
 			t.Fatal(err)
 		}
 	}()

@@ -39,11 +39,11 @@ func (w *awaited) show(a *provider.Answer) {
 // rest returns the event that charges what e has more than an estimate of the same call. Prices depend on
 // the length of the whole call, so it has the difference in dollars, too.
 func (t *Transport) rest(e Event, estimate *Event) (Event, error) {
-	due, err := t.quote(context.Background(), quoteOf(&e))
+	due, err := t.Client.Quote(context.Background(), quoteOf(&e))
 	if err != nil {
 		return e, err
 	}
-	paid, err := t.quote(context.Background(), quoteOf(estimate))
+	paid, err := t.Client.Quote(context.Background(), quoteOf(estimate))
 	for _, p := range e.Parts {
 		for name, amount := range p.Usage {
 			e.Usage[name] += amount

@@ -60,7 +60,7 @@ type ProviderStats struct {
 	Cause       string    `msgpack:"c"` // of the latest error
 	CauseAt     int64     `msgpack:"a"`
 
-	Service string `msgpack:"s,omitempty"` // as in client.ProviderReport; empty: it is a provider of models
+	Service string `msgpack:"s,omitempty"` // as in nodeapi.ProviderReport; empty: it is a provider of models
 	Dropped int64  `msgpack:"d,omitempty"` // likewise
 
 	// Requests and Errors as of At, where each counts half as much after every recentHalfLife.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
+	"github.com/bursar-dev/bursar/internal/modelcall/attempt"
 	"github.com/bursar-dev/bursar/internal/secreturl"
 )
 
@@ -74,7 +75,8 @@ func (r *run) post(c *notice.Channel, d *notice.Delivery) (status int, answer st
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, notice.MaxAnswer))
 	answer = secreturl.Scrub(string(text), req.URL.String()) // a page for 404 often quotes the path
-	return resp.StatusCode, answer, waitOf(resp.Header.Get("Retry-After")), err
+	retryAfter, _ = attempt.RetryAfter(resp.Header)
+	return resp.StatusCode, answer, retryAfter, err
 }
 
 // request builds a delivery's call. Every attempt has the same body and id, and a time and signatures
@@ -137,17 +139,6 @@ func (r *run) sign(h http.Header, c *notice.Channel, d *notice.Delivery, body []
 	h.Set(standardwebhooks.HeaderWebhookTimestamp, strconv.FormatInt(now.Unix(), 10))
 	h.Set(standardwebhooks.HeaderWebhookSignature, strings.Join(signatures, " "))
 	return nil
-}
-
-// waitOf reads a Retry-After header: seconds, or a date.
-func waitOf(header string) time.Duration {
-	if seconds, err := strconv.ParseUint(header, 10, 31); err == nil {
-		return time.Duration(seconds) * time.Second
-	}
-	if at, err := http.ParseTime(header); err == nil {
-		return max(0, time.Until(at))
-	}
-	return 0
 }
 
 // why says what went wrong. It leaves out the URL, which may be a secret.

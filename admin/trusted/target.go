@@ -12,6 +12,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -22,8 +23,8 @@ import (
 var keyCodes = map[access.Status]client.Code{access.Revoked: client.CodeKeyRevoked, access.Expired: client.CodeKeyExpired, access.Disabled: client.CodeKeyDisabled}
 
 // target returns as whom a token acts that matches a trust.
-func (v *Verifier) target(ctx context.Context, x *trust.Trust, claims jwt.Claims) (id *client.TokenIdentity, err error) {
-	id = &client.TokenIdentity{Code: client.CodeOK, Account: x.Account, Key: x.Key}
+func (v *Verifier) target(ctx context.Context, x *trust.Trust, claims jwt.Claims) (id *nodeapi.TokenIdentity, err error) {
+	id = &nodeapi.TokenIdentity{Code: client.CodeOK, Account: x.Account, Key: x.Key}
 	id.ExpiresAt, _ = claims.Time("exp")
 	if id.Subjects, err = subjectsOf(x, claims); err != nil {
 		return nil, err

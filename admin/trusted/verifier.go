@@ -11,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/trust"
 	"github.com/bursar-dev/bursar/internal/jwt"
@@ -45,7 +46,7 @@ type Verifier struct {
 }
 
 type verified struct {
-	identity *client.TokenIdentity
+	identity *nodeapi.TokenIdentity
 	round    uint64 // in which the trusts were read
 	until    time.Time
 }
@@ -54,7 +55,7 @@ type verified struct {
 func New(c Config) *Verifier { return &Verifier{c: c, timeout: fetchTimeout} }
 
 // Known returns the identity of a token that Identify has accepted lately, or nil. It allocates nothing.
-func (v *Verifier) Known(token []byte) *client.TokenIdentity {
+func (v *Verifier) Known(token []byte) *nodeapi.TokenIdentity {
 	digest := sha256.Sum256(token)
 	v.mu.RLock()
 	known, ok := v.known[digest]
@@ -67,7 +68,7 @@ func (v *Verifier) Known(token []byte) *client.TokenIdentity {
 
 // Identify verifies a token. within is the only account that it may act in; empty: any. A refusal is an identity
 // whose Code says so, and is listed for the accounts that it concerns. The error is enforcer.ErrUnavailable.
-func (v *Verifier) Identify(ctx context.Context, token []byte, within string) (*client.TokenIdentity, error) {
+func (v *Verifier) Identify(ctx context.Context, token []byte, within string) (*nodeapi.TokenIdentity, error) {
 	round, now := v.c.Round(), v.c.Now()
 	id, err := v.identify(ctx, string(token), within)
 	digest := sha256.Sum256(token)
@@ -82,7 +83,7 @@ func (v *Verifier) Identify(ctx context.Context, token []byte, within string) (*
 	v.mu.Unlock()
 	if r, ok := errors.AsType[*refusal](err); ok {
 		v.list(r)
-		return &client.TokenIdentity{Code: r.code, Detail: r.reason}, nil
+		return &nodeapi.TokenIdentity{Code: r.code, Detail: r.reason}, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %v", enforcer.ErrUnavailable, err)
@@ -90,7 +91,7 @@ func (v *Verifier) Identify(ctx context.Context, token []byte, within string) (*
 	return id, nil
 }
 
-func (v *Verifier) identify(ctx context.Context, text, within string) (*client.TokenIdentity, error) {
+func (v *Verifier) identify(ctx context.Context, text, within string) (*nodeapi.TokenIdentity, error) {
 	if len(text) > client.MaxTrustedTokenBytes {
 		return nil, refuse(fmt.Sprintf("it has more than %d bytes", client.MaxTrustedTokenBytes))
 	}

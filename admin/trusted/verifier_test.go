@@ -16,6 +16,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/modules"
@@ -141,7 +142,7 @@ func (r *rig) put(change func(x *trust.Trust)) fsm.Body {
 	return trust.Body(trust.Command{Put: x})
 }
 
-func (r *rig) accepts(token string) *client.TokenIdentity {
+func (r *rig) accepts(token string) *nodeapi.TokenIdentity {
 	r.t.Helper()
 	id, err := r.Identify(r.t.Context(), []byte(token), "")
 	if err != nil || id.Code != client.CodeOK {
@@ -151,7 +152,7 @@ func (r *rig) accepts(token string) *client.TokenIdentity {
 }
 
 // refuses checks that a token is refused, and that acme's admins find the cause.
-func (r *rig) refuses(token, cause string) *client.TokenIdentity {
+func (r *rig) refuses(token, cause string) *nodeapi.TokenIdentity {
 	r.t.Helper()
 	clear(r.refused)
 	id, err := r.Identify(r.t.Context(), []byte(token), "")

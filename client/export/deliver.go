@@ -145,7 +145,7 @@ func (x *Exporter) followSettings(q *queue, tried *Sink, account string) (hasCha
 	return hasChanged || at < 0
 }
 
-// addCosts has the cluster price the records that lack a cost. A node of release 0.10.0 cannot.
+// addCosts has the cluster price the records that lack a cost.
 func (x *Exporter) addCosts(batch []*queued) {
 	unpriced := slices.DeleteFunc(slices.Clone(batch), func(r *queued) bool { return r.unpriced == nil })
 	if len(unpriced) == 0 || x.Costs == nil {
@@ -176,7 +176,7 @@ func (x *Exporter) send(s *Sink, batch []*queued) error {
 		records[i] = &r.Record
 	}
 	var v any = records
-	if s.Type == TypeOTLP {
+	if s.Type == SinkOTLP {
 		v = spans(records)
 	}
 	body, err := json.Marshal(v)

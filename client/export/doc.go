@@ -2,10 +2,24 @@
 // costs calls nothing: its records wait in memory, and what does not fit is dropped and counted. Prompts and responses
 // never touch a disk.
 //
-//	record.go    Record and Sink
+// A program that uses client.Transport needs only NewWatcher and Sink:
+//
+//	watcher, err := export.NewWatcher(slog.Default(), export.Sink{Type: export.SinkHTTP, URL: "https://example.com/calls"})
+//	if err != nil {
+//		return err
+//	}
+//	defer watcher.Close(ctx)
+//	transport := &client.Transport{Client: c, Call: who, Watcher: watcher}
+//
+// Record is the JSON that an HTTP sink gets. The other names are what the gateway builds its own exports on, and may change.
+package export
+
+// The files of this package:
+//
+//	watcher.go   Watcher, for a client.Transport
+//	sink.go, record.go   Sink and Record
 //	exporter.go  a call's record, from its admission until it has both an outcome and its usage
 //	text.go      the question and the answer, without their API's framing
 //	queue.go     the queue of each sink, within one bound for all
-//	deliver.go   costs, requests and retries
+//	deliver.go, cost.go   requests and retries; the costs of a request's records
 //	otlp.go, trace.go   records as OpenTelemetry spans, in the caller's trace
-package export

@@ -26,7 +26,7 @@ const (
 // Exporter sends records to sinks. It is safe for concurrent use.
 type Exporter struct {
 	// Set these before the first call. Each may be nil.
-	Costs     func(context.Context, []client.Event) ([]*int64, error) // as Client.Costs
+	Costs     func(context.Context, []client.Event) ([]*int64, error) // as the function Costs
 	Sinks     func(account string) []Sink                             // as they are now
 	Delivered func(Delivery)
 

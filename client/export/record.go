@@ -2,35 +2,10 @@ package export
 
 import (
 	"encoding/json"
-	"slices"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
 )
-
-// TypeOTLP is the type of a sink that takes spans. Any other takes a JSON list of records.
-const TypeOTLP = "otlp"
-
-// Sink has the fields of gateway.Sink, which describes them.
-type Sink struct {
-	ID, Account, Type, URL string
-	Headers                map[string]string
-	Entity                 string
-	Sample                 float64
-	Content                bool
-}
-
-// wants reports whether the sink is to hear of a call that counts for the entities in chain. draw is a
-// number from [0, 1).
-func (s *Sink) wants(account string, chain []string, draw float64) bool {
-	if s.Account != "" && s.Account != account {
-		return false
-	}
-	if s.Entity != "" && !slices.Contains(chain, s.Entity) {
-		return false
-	}
-	return s.Sample == 0 || draw < s.Sample
-}
 
 // Record is one call as a sink hears of it. Its texts are there only with Sink.Content.
 type Record struct {

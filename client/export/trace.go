@@ -3,6 +3,8 @@ package export
 import (
 	"regexp"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/modelcall/secretscan"
 )
 
 // maxTraceState is the length of tracestate that W3C Trace Context asks to pass on. A longer one is dropped.
@@ -12,7 +14,11 @@ const maxTraceState = 512
 var traceParent = regexp.MustCompile(`^([0-9a-f]{2})-([0-9a-f]{32})-([0-9a-f]{16})-[0-9a-f]{2}(-.*)?$`)
 
 // ContinueTrace places the call in its caller's trace. An invalid header is ignored, as the standard says.
+// A state that has a secret is left out.
 func (c *Call) ContinueTrace(parent, state string) {
+	if secretscan.Contains([]byte(state)) {
+		state = ""
+	}
 	if c == nil {
 		return
 	}

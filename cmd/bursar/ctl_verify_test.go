@@ -79,11 +79,11 @@ func TestExportIsVerifiedInEitherOrder(t *testing.T) {
 	}
 }
 
-func TestLinesWithoutAHashAreCounted(t *testing.T) {
+func TestLinesWithoutAHashAreFaults(t *testing.T) {
 	lines := exported(t, 5)
 	lines[0].Hash, lines[3].Hash = nil, nil
 	found, err := ctl.CheckExport(context.Background(), "f", ndjson(t, lines), func(int) {})
-	if err != nil || found.Valid || found.Unchained != 2 {
+	if err != nil || found.Valid || found.FaultCount < 2 {
 		t.Errorf("two lines without a hash: %v, %+v", err, found)
 	}
 }

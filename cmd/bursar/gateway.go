@@ -35,7 +35,6 @@ type gatewayCmd struct {
 	MetricsAddr   string        `help:"Address to serve /metrics on. Default: off." placeholder:"HOST:PORT"`
 	PprofAddr     string        `help:"Serve the runtime's profiles below /debug/pprof/; only on loopback. Default: off." name:"gateway-pprof-addr" placeholder:"HOST:PORT"`
 	DataDir       string        `help:"Directory for the journal of calls in progress, so that a crash neither loses nor doubles one. Each gateway needs its own. Default: bursar/gateway in the user's cache directory." placeholder:"DIR" type:"path"`
-	StopTimeout   time.Duration `help:"Deprecated: use --drain-timeout, which this replaces if it is given."`
 	StopDelay     time.Duration `help:"At shutdown, how long to keep serving while /readyz fails, so that load balancers stop sending traffic." default:"0s"`
 	MasterKeyFile string        `help:"The nodes' master key. With it the gateway also uses the providers, sinks, MCP servers and guardrails that the cluster keeps; its token must be for all accounts." placeholder:"FILE" type:"path"`
 	edgeFlags
@@ -87,9 +86,6 @@ func (c *gatewayCmd) Validate() error {
 	err = errors.Join(err, c.callerFlags.check(), validPprofAddr("--gateway-pprof-addr", c.PprofAddr))
 	if c.StopDelay < 0 || c.StopDelay > maxStopTimeout {
 		err = errors.Join(err, fmt.Errorf("--stop-delay %v: give 0 to %v", c.StopDelay, maxStopTimeout))
-	}
-	if c.StopTimeout < 0 || c.StopTimeout > maxStopTimeout {
-		err = errors.Join(err, fmt.Errorf("--stop-timeout %v: give more than 0 and at most %v", c.StopTimeout, maxStopTimeout))
 	}
 	return errors.Join(err, c.checkEdge())
 }
@@ -161,9 +157,8 @@ func (c *gatewayCmd) Run(ctx context.Context, root *cli) error {
 	case err := <-s.Failed:
 		return err
 	}
-	drain := cmp.Or(c.StopTimeout, c.DrainTimeout)
-	log.Info("stopping: responses in progress finish first", "delay", c.StopDelay, "timeout", drain)
-	return s.Stop(c.StopDelay, drain)
+	log.Info("stopping: responses in progress finish first", "delay", c.StopDelay, "timeout", c.DrainTimeout)
+	return s.Stop(c.StopDelay, c.DrainTimeout)
 }
 
 // options returns the gateway's options according to the flags.

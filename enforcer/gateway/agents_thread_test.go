@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 )
 
 func TestOnlyACodingAgentsCallsHaveAThread(t *testing.T) {
@@ -34,7 +34,7 @@ func TestOnlyACodingAgentsCallsHaveAThread(t *testing.T) {
 			{headers: []string{"X-Session-Id", "s"}},
 			{headers: []string{claude, "s", headerSubjects, "session=s"}, off: true},
 		} {
-			r.node.set(func(n *node) { n.settings = &client.GatewaySettings{Subjects: true, DetectSubjects: !c.off} })
+			r.node.set(func(n *node) { n.settings = &nodeapi.Settings{Subjects: true, DetectSubjects: !c.off} })
 			time.Sleep(settingsFresh)
 			_, h, _ := r.post("/v1/chat/completions", `{"model":"m",`+ask+`}`, c.headers...)
 			if got := r.lineOf(h, i+1).Metadata[metadataAgentThread]; got != c.want {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 )
 
 // Under a policy with wait_for_approval_ms, a call that a budget refuses waits for a decision on a request for more.
@@ -39,7 +40,7 @@ func (g *Gateway) withApproval(c *call, longest time.Duration, try func() error)
 		if denial == nil || c.who.KeyID == "" || metHolds(refusal) {
 			return refusal
 		}
-		q := client.ApprovalQuery{Account: c.who.Account, Key: c.who.KeyID, Refusal: *denial, Model: c.model()}
+		q := nodeapi.ApprovalQuery{Account: c.who.Account, Key: c.who.KeyID, Refusal: *denial, Model: c.model()}
 		*c = call{received: c.received}
 		if err := c.memory.Resize(int64(cap(c.sent))); err != nil {
 			return err
@@ -62,9 +63,9 @@ func (c *call) model() string {
 func (c *received) givenUp() error { return c.r.Context().Err() }
 
 // awaitApproval returns nil if a refused call is to start again, and otherwise the refusal that its client gets.
-func (g *Gateway) awaitApproval(c *received, q client.ApprovalQuery, longest time.Duration, refusal error) error {
+func (g *Gateway) awaitApproval(c *received, q nodeapi.ApprovalQuery, longest time.Duration, refusal error) error {
 	ctx, d := c.r.Context(), decisionOf(refusal)
-	state, err := g.opts.Client.AwaitedApproval(ctx, q)
+	state, err := g.cluster.AwaitedApproval(ctx, q)
 	if err == nil && c.waitsUntil.IsZero() {
 		c.waitsUntil = time.Now().Add(min(longest, time.Duration(state.WaitMS)*time.Millisecond))
 	}
@@ -82,7 +83,7 @@ func (g *Gateway) awaitApproval(c *received, q client.ApprovalQuery, longest tim
 			return err
 		}
 		if !state.CheckAgain {
-			next, err := g.opts.Client.AwaitedApproval(ctx, q)
+			next, err := g.cluster.AwaitedApproval(ctx, q)
 			if err != nil { // the cluster may be electing a leader
 				continue
 			}
@@ -101,18 +102,18 @@ func (g *Gateway) awaitApproval(c *received, q client.ApprovalQuery, longest tim
 
 // requestAfterCut files a request for more if a budget has cut a call off. That call cannot wait, but its retry can.
 func (g *Gateway) requestAfterCut(governed *client.Governed) {
-	denial := governed.StoppedBy()
+	denial := budgetThatStopped(governed)
 	if denial == nil {
 		return
 	}
 	e := governed.Event()
-	q := client.ApprovalQuery{Account: e.Account, Key: e.Key, Refusal: *denial, Model: e.Model}
+	q := nodeapi.ApprovalQuery{Account: e.Account, Key: e.Key, Refusal: *denial, Model: e.Model}
 	// A retry needs what the call had reserved, too. The refused step alone may fit once the call is settled.
 	q.Refusal.Requested += denial.Reserved
-	go func() { _, _ = g.opts.Client.AwaitedApproval(context.Background(), q) }() // otherwise the next refused call files it
+	go func() { _, _ = g.cluster.AwaitedApproval(context.Background(), q) }() // otherwise the next refused call files it
 }
 
-func ended(s client.ApprovalState) bool { return s.State != "" && s.State != "pending" }
+func ended(s nodeapi.ApprovalState) bool { return s.State != "" && s.State != "pending" }
 
 // pause returns an error if the call cannot go on waiting.
 func (g *Gateway) pause(ctx context.Context, d time.Duration) error {
@@ -127,12 +128,12 @@ func (g *Gateway) pause(ctx context.Context, d time.Duration) error {
 	return nil
 }
 
-func explainApproval(s client.ApprovalState) string {
+func explainApproval(s nodeapi.ApprovalState) string {
 	switch {
 	case s.Request == "":
 		return ""
 	case s.Answer != "":
-		return "The request for more was denied: " + oneLine(s.Answer, client.MaxRefusalDetailBytes)
+		return "The request for more was denied: " + oneLine(s.Answer, nodeapi.MaxRefusalDetailBytes)
 	case ended(s):
 		return "The request for more was " + s.State + "."
 	}
@@ -141,3 +142,21 @@ func explainApproval(s client.ApprovalState) string {
 
 // maxWaitingBytes bounds the waiting calls' bodies, so that they leave most of the memory for bodies to calls that run.
 func (g *Gateway) maxWaitingBytes() int64 { return bodyMemory(g.opts.MemoryLimit) / 4 }
+
+// budgetThatStopped returns the budget that has cut a call off, or nil. Call it once the response has ended.
+func budgetThatStopped(governed *client.Governed) *client.Denial {
+	if governed.Failure() != string(client.CodeBudgetExhausted) {
+		return nil
+	}
+	if denied, ok := errors.AsType[*client.DeniedError](governed.Stopped()); ok {
+		return denied.Decision.DeniedBy
+	}
+	return nil
+}
+
+// waitsForApproval reports whether a refused call would wait for an approval. It files the request, if there is none.
+func (g *Gateway) waitsForApproval(ctx context.Context, who *client.CheckRequest, model string, refusal *client.Denial) bool {
+	state, err := g.cluster.AwaitedApproval(ctx, nodeapi.ApprovalQuery{Account: who.Account, Key: who.KeyID, Refusal: *refusal, Model: model})
+	isUndecided := state.State == "" || state.State == "pending"
+	return err == nil && state.WaitMS > 0 && isUndecided
+}

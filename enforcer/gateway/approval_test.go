@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 )
 
 // approver answers for a rig's node whether calls wait: for nine minutes, or until approve.
@@ -21,7 +22,7 @@ type approver struct {
 
 	mu       sync.Mutex
 	approved bool
-	asked    []client.ApprovalQuery
+	asked    []nodeapi.ApprovalQuery
 
 	cancelled []string // the calls that any gateway has reported
 }
@@ -37,9 +38,9 @@ func (r *rig) waitForApproval(providers Providers) *approver {
 
 func (a *approver) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	if q.URL.Path == "/v1/gateway/token" {
-		id := client.TokenIdentity{Code: client.CodeOK, Account: "acme", Key: "key_acme", ExpiresAt: a.tokensUntil}
+		id := nodeapi.TokenIdentity{Code: client.CodeOK, Account: "acme", Key: "key_acme", ExpiresAt: a.tokensUntil}
 		if !time.Now().Before(a.tokensUntil) {
-			id = client.TokenIdentity{Code: client.CodeKeyExpired}
+			id = nodeapi.TokenIdentity{Code: client.CodeKeyExpired}
 		}
 		w.Header().Set("Content-Type", "application/json")
 		json.NewEncoder(w).Encode(id)
@@ -53,17 +54,17 @@ func (a *approver) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 		a.node.serve(w, q)
 		return
 	}
-	var query client.ApprovalQuery
+	var query nodeapi.ApprovalQuery
 	json.NewDecoder(q.Body).Decode(&query)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.asked = append(a.asked, query)
 	w.Header().Set("Content-Type", "application/json")
-	json.NewEncoder(w).Encode(client.ApprovalState{WaitMS: 540_000, CheckAgain: a.approved, Request: "req_1", State: "pending"})
+	json.NewEncoder(w).Encode(nodeapi.ApprovalState{WaitMS: 540_000, CheckAgain: a.approved, Request: "req_1", State: "pending"})
 }
 
 func (a *approver) cancellation(w http.ResponseWriter, q *http.Request) {
-	var query client.CancellationQuery
+	var query nodeapi.CancellationQuery
 	json.NewDecoder(q.Body).Decode(&query)
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -74,7 +75,7 @@ func (a *approver) cancellation(w http.ResponseWriter, q *http.Request) {
 	json.NewEncoder(w).Encode(map[string]bool{"cancelled": slices.Contains(a.cancelled, query.Key+query.Call)})
 }
 
-func (a *approver) queries() []client.ApprovalQuery {
+func (a *approver) queries() []nodeapi.ApprovalQuery {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return slices.Clone(a.asked)

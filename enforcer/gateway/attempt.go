@@ -133,7 +133,7 @@ func (a *providerAttempt) send(ctx context.Context, c *call, to route, spare boo
 	c.governed.Note(map[string]string{metadataProvider: to.ID, metadataScope: cmp.Or(to.billScope, to.scope())})
 	c.noteGuardrails()
 	c.request.CostInDollars = provider.StatesDollars(out.URL.Hostname(), to.ID, to.PricePrefix)
-	resp, err := c.governed.SendForGateway(a.watchdog, out, to.model, spare, a.memory)
+	resp, err := c.governed.Send(a.watchdog, out, to.model, spare, a.memory)
 	if early, ok := errors.AsType[*failover.EarlyError](err); ok {
 		isOutage := early.BlamesProvider() && !early.Unexplained()
 		if !isOutage || !spare { // the client may yet get this response

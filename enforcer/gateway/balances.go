@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 )
 
 const (
@@ -119,8 +120,8 @@ func (b *balances) sweep() {
 func (b *balances) read(key, address string) ([]client.Allowance, error) {
 	ctx, cancel := context.WithTimeout(b.open, balanceWait)
 	defer cancel()
-	ask := client.HolderRequest{Key: key, IP: address, Method: http.MethodGet, Target: client.HolderPrefix + "balance"}
-	out, err := b.client.ForHolder(ctx, ask)
+	ask := nodeapi.HolderRequest{Key: key, IP: address, Method: http.MethodGet, Target: client.HolderPrefix + "balance"}
+	out, err := nodeapi.Of(b.client).ForHolder(ctx, ask)
 	if err != nil {
 		return nil, err
 	}

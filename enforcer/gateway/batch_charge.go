@@ -14,7 +14,9 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/internal/batchplan"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/journal"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
@@ -34,7 +36,7 @@ const collectPoll = 100 * time.Millisecond
 
 // withPlan calls f with the batch's plan, once few enough others are in memory. An account's own provider may take an
 // hour to send results, so no account gets all places.
-func (g *Gateway) withPlan(ctx context.Context, b *batch, f func(*client.Batch) error) error {
+func (g *Gateway) withPlan(ctx context.Context, b *batch, f func(*batchplan.Plan) error) error {
 	for !g.batches.collecting.Take(b.Account, 1, collectPlaces) {
 		select {
 		case <-time.After(collectPoll):
@@ -43,7 +45,7 @@ func (g *Gateway) withPlan(ctx context.Context, b *batch, f func(*client.Batch) 
 		}
 	}
 	defer g.batches.collecting.Give(b.Account, 1)
-	plan := new(client.Batch)
+	plan := new(batchplan.Plan)
 	if err := g.batches.dir.read(b.ID, extPlan, plan); err != nil {
 		return err
 	}
@@ -99,17 +101,17 @@ func (g *Gateway) eachResult(ctx context.Context, b *batch, state provider.Batch
 
 // collect stores the charges of a batch that has ended.
 func (g *Gateway) collect(ctx context.Context, b *batch, state provider.BatchState) error {
-	return g.withPlan(ctx, b, func(plan *client.Batch) error {
+	return g.withPlan(ctx, b, func(plan *batchplan.Plan) error {
 		return g.batches.dir.write(b.ID, extCharges, func(to *json.Encoder) error {
 			begun := make([]bool, len(b.Holds))
-			store := func(c client.BatchCharge) error {
+			store := func(c batchplan.Charge) error {
 				if !begun[c.Hold] {
 					begun[c.Hold], c.Event.ID = true, b.Holds[c.Hold].EventID
 				}
 				return to.Encode(c)
 			}
 			err := g.eachResult(ctx, b, state, func(result provider.BatchResult) error {
-				c, billed := g.transport.ChargeFor(plan, b.Holds, result, b.metadataOf(result))
+				c, billed := plan.ChargeFor(g.transport, b.Holds, result, b.metadataOf(result))
 				if !billed {
 					return nil
 				}
@@ -122,7 +124,7 @@ func (g *Gateway) collect(ctx context.Context, b *batch, state provider.BatchSta
 			if !errors.Is(err, statusError(http.StatusNotFound)) || state.Usage.Input == 0 {
 				return err
 			}
-			for _, c := range g.transport.ChargesForTotal(plan, b.Holds, state, b.metadataOf(provider.BatchResult{})) {
+			for _, c := range plan.ChargesForTotal(g.transport, b.Holds, state, b.metadataOf(provider.BatchResult{})) {
 				if err := store(c); err != nil {
 					return err
 				}
@@ -144,13 +146,13 @@ func (b *batch) metadataOf(result provider.BatchResult) map[string]string {
 }
 
 // keepMadeBy notes a response, and the objects that it has made, as the account's.
-func (g *Gateway) keepMadeBy(b *batch, c client.BatchCharge, result provider.BatchResult) {
+func (g *Gateway) keepMadeBy(b *batch, c batchplan.Charge, result provider.BatchResult) {
 	at, ok := g.providerOf(b.object(true))
 	if !ok {
 		return
 	}
 	if e := c.Event; c.Stored {
-		g.responses.made(client.StoredResponse{
+		g.responses.made(nodeapi.StoredResponse{
 			ID: e.Metadata["answer"], Account: b.Account, Provider: b.Provider, Scope: b.Scope, Model: e.Model, Tokens: e.Usage["input_tokens"] + e.Usage["output_tokens"],
 			Key: b.key, Project: b.project,
 		})
@@ -164,10 +166,10 @@ func (g *Gateway) keepMadeBy(b *batch, c client.BatchCharge, result provider.Bat
 
 // chargeBatch has the ledger take the batch's charges.
 func (g *Gateway) chargeBatch(ctx context.Context, b *batch) error {
-	isFirst := func(c client.BatchCharge) bool { return c.Event.ID == b.Holds[c.Hold].EventID }
+	isFirst := func(c batchplan.Charge) bool { return c.Event.ID == b.Holds[c.Hold].EventID }
 	expired := map[string]bool{} // holds, by their events
 	b.taken = map[string]bool{}
-	if err := g.sendCharges(ctx, b, func(c client.BatchCharge) bool {
+	if err := g.sendCharges(ctx, b, func(c batchplan.Charge) bool {
 		b.taken[b.Holds[c.Hold].EventID] = true
 		return isFirst(c)
 	}, func(_ int, conflicts []string) {
@@ -179,7 +181,7 @@ func (g *Gateway) chargeBatch(ctx context.Context, b *batch) error {
 		return err
 	}
 	skip := b.charged // by an earlier try
-	return g.sendCharges(ctx, b, func(c client.BatchCharge) bool {
+	return g.sendCharges(ctx, b, func(c batchplan.Charge) bool {
 		if isFirst(c) || expired[b.Holds[c.Hold].EventID] {
 			return false
 		}
@@ -190,7 +192,7 @@ func (g *Gateway) chargeBatch(ctx context.Context, b *batch) error {
 
 // sendCharges records the charges that wanted chooses. sent is told of each ingest that a majority of the nodes has,
 // and of the ids in it that other events had taken.
-func (g *Gateway) sendCharges(ctx context.Context, b *batch, wanted func(client.BatchCharge) bool, sent func(events int, conflicts []string)) error {
+func (g *Gateway) sendCharges(ctx context.Context, b *batch, wanted func(batchplan.Charge) bool, sent func(events int, conflicts []string)) error {
 	var some []client.Event
 	size := 0
 	flush := func() error {
@@ -218,7 +220,7 @@ func (g *Gateway) sendCharges(ctx context.Context, b *batch, wanted func(client.
 		some, size = some[:0], 0
 		return nil
 	}
-	if err := g.batches.dir.eachCharge(b.ID, func(c client.BatchCharge, n int) error {
+	if err := g.batches.dir.eachCharge(b.ID, func(c batchplan.Charge, n int) error {
 		if !wanted(c) {
 			return nil
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/internal/batchplan"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/jsonbound"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
@@ -97,7 +98,7 @@ func (g *Gateway) isBatch(ctx context.Context, b *batch, state provider.BatchSta
 // retries makes several that look alike. The claim is a ledger line without amounts, since the ledger takes an id once.
 func (g *Gateway) claimBatch(ctx context.Context, b *batch, state provider.BatchState) (is bool, err error) {
 	errOther := errors.New("another batch")
-	err = g.withPlan(ctx, b, func(plan *client.Batch) error {
+	err = g.withPlan(ctx, b, func(plan *batchplan.Plan) error {
 		if err := g.eachResult(ctx, b, state, func(r provider.BatchResult) error {
 			if !plan.Has(r.CustomID) {
 				return errOther

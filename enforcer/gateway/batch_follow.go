@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/internal/batchplan"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/fair"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
@@ -246,8 +248,8 @@ func (g *Gateway) awaitResults(ctx context.Context, b *batch) (read bool, err er
 }
 
 // object returns the cluster's record of the batch.
-func (b *batch) object(unsettled bool) *client.StoredResponse {
-	object := &client.StoredResponse{
+func (b *batch) object(unsettled bool) *nodeapi.StoredResponse {
+	object := &nodeapi.StoredResponse{
 		ID: b.Remote, Kind: string(provider.ObjectBatch), Account: b.Account, Provider: b.Provider, Scope: b.Scope,
 		Model: tagBatch, Unsettled: unsettled, Tokens: b.Sent.Add(followFor).Unix(), Key: b.key, Project: b.project,
 	}
@@ -258,7 +260,7 @@ func (b *batch) object(unsettled bool) *client.StoredResponse {
 }
 
 func (g *Gateway) register(ctx context.Context, b *batch, unsettled bool) error {
-	err := g.opts.Client.PutResponses(ctx, []client.StoredResponse{*b.object(unsettled)})
+	err := g.cluster.PutResponses(ctx, []nodeapi.StoredResponse{*b.object(unsettled)})
 	if b.registered = err == nil; isRefusal(err) { // that must not keep the batch from being charged
 		g.log.Error("the cluster refuses the record of a batch", "batch", b.Remote, "account", b.Account, "error", err)
 		return nil
@@ -281,7 +283,7 @@ func (g *Gateway) extendBatch(ctx context.Context, b *batch) (err error) {
 	}
 	for _, h := range b.Holds[b.released:] {
 		if h.Reservation != "" {
-			_, failed := g.opts.Client.ExtendReservation(ctx, h.Reservation, client.BatchTTL)
+			_, failed := g.opts.Client.ExtendReservation(ctx, h.Reservation, batchplan.TTL)
 			err = cmp.Or(err, unlessOver(failed))
 		}
 	}
@@ -310,7 +312,7 @@ func (g *Gateway) releaseBatch(ctx context.Context, b *batch) error {
 
 // ending returns an event without amounts that ends a hold. Only the node that has made a hold can release it, but
 // any node takes its event. Unless a charge has the hold's event id, this takes it, so that an expiry charges nothing.
-func (b *batch) ending(h client.BatchHold) client.Event {
+func (b *batch) ending(h batchplan.Hold) client.Event {
 	e := client.Event{
 		ID: h.EventID, Reservation: h.Reservation, Account: b.Account, Entities: []string{b.Account},
 		At: h.At.UTC().Truncate(time.Millisecond), Usage: client.Usage{"requests": 0}, Basis: client.BasisTold,

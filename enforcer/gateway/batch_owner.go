@@ -6,7 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/internal/batchplan"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 	"github.com/bursar-dev/bursar/internal/origin"
 )
@@ -27,22 +28,12 @@ const (
 	anthropicBatches = "/v1/messages/batches"
 )
 
-// keepsBatches returns an error unless the cluster has version 4, and with it long reservations and records of
-// batches. It asks by deleting a record that does not exist, which older nodes refuse as well.
-func (g *Gateway) keepsBatches(ctx context.Context, account string) error {
-	err := g.opts.Client.PutResponses(ctx, []client.StoredResponse{{ID: tagFound, Kind: string(provider.ObjectBatch), Account: account, Deleted: true}})
-	if isRefusal(err) {
-		return badBody("Batches need cluster version 4. An operator must finish the upgrade of every node.")
-	}
-	return err
-}
-
 // findMaker finds the key of a batch that an earlier process has submitted.
 func (g *Gateway) findMaker(ctx context.Context, b *batch) error {
 	if b.key != "" {
 		return nil
 	}
-	return g.withPlan(ctx, b, func(plan *client.Batch) error {
+	return g.withPlan(ctx, b, func(plan *batchplan.Plan) error {
 		b.key = plan.Caller.Key
 		return nil
 	})
@@ -64,10 +55,10 @@ func (g *Gateway) findProject(ctx context.Context, b *batch) error {
 }
 
 // isShown reports whether an account may see an object that is recorded as its own.
-func isShown(object *client.StoredResponse) bool { return object.Model != tagFound }
+func isShown(object *nodeapi.StoredResponse) bool { return object.Model != tagFound }
 
 // objectOf returns an object if who may use it, or nil.
-func (g *Gateway) objectOf(ctx context.Context, who owner, ref provider.Reference) (*client.StoredResponse, error) {
+func (g *Gateway) objectOf(ctx context.Context, who owner, ref provider.Reference) (*nodeapi.StoredResponse, error) {
 	object, err := g.responses.of(ctx, who, ref)
 	if object == nil || !isShown(object) {
 		return nil, err
@@ -76,7 +67,7 @@ func (g *Gateway) objectOf(ctx context.Context, who owner, ref provider.Referenc
 }
 
 // modelOf returns the model that has made an object, if one has.
-func modelOf(object *client.StoredResponse) string {
+func modelOf(object *nodeapi.StoredResponse) string {
 	if object.Kind != "" {
 		return ""
 	}
@@ -91,7 +82,7 @@ func (g *Gateway) readBatch(c *objectCall) error {
 }
 
 // shownBatch returns a batch object as the client gets it. The files that it names are the account's from then on.
-func (g *Gateway) shownBatch(c *objectCall, batch *client.StoredResponse, object []byte) []byte {
+func (g *Gateway) shownBatch(c *objectCall, batch *nodeapi.StoredResponse, object []byte) []byte {
 	state, err := provider.ReadBatchState(object)
 	if err != nil {
 		return object
@@ -104,7 +95,7 @@ func (g *Gateway) shownBatch(c *objectCall, batch *client.StoredResponse, object
 	return provider.WithResultsURL(object, originOf(settings.GatewayURL, c.r)+anthropicBatches+"/"+batch.ID+"/results")
 }
 
-func (g *Gateway) keepBatchFiles(ctx context.Context, batch *client.StoredResponse, state provider.BatchState) {
+func (g *Gateway) keepBatchFiles(ctx context.Context, batch *nodeapi.StoredResponse, state provider.BatchState) {
 	for _, id := range []string{state.OutputFile, state.ErrorFile} {
 		if id == "" {
 			continue
@@ -115,7 +106,7 @@ func (g *Gateway) keepBatchFiles(ctx context.Context, batch *client.StoredRespon
 				continue // each report is a write of the cluster
 			}
 		}
-		g.keep(ctx, client.StoredResponse{
+		g.keep(ctx, nodeapi.StoredResponse{
 			ID: id, Kind: string(ref.Kind), Account: batch.Account, Key: batch.Key, Project: batch.Project, Provider: batch.Provider, Scope: batch.Scope, Model: tagFileOf + batch.ID,
 		})
 	}

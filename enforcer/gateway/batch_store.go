@@ -11,15 +11,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/internal/batchplan"
 )
 
 // A batch has up to three files in the folder "batches". Each is written whole, synced and renamed, and none
 // has content or secrets.
 //
-//	ID.plan     a client.Batch: how each request is priced
+//	ID.plan     a batchplan.Plan: how each request is priced
 //	ID.state    a batchRecord; without it the others are left over
-//	ID.charges  one client.BatchCharge a line, once the results are read
+//	ID.charges  one batchplan.Charge a line, once the results are read
 //
 // Any change of these forms takes a new version.
 const (
@@ -32,20 +32,20 @@ const (
 
 // batchRecord is how far a batch has come.
 type batchRecord struct {
-	Version    int                `json:"version"`
-	ID         string             `json:"id"`
-	Account    string             `json:"account"`
-	Provider   string             `json:"provider"`
-	Scope      string             `json:"scope"`
-	Path       string             `json:"path"` // openAIBatches or anthropicBatches
-	APIVersion string             `json:"api_version,omitempty"`
-	Betas      []string           `json:"betas,omitempty"`
-	Requests   int64              `json:"requests"`
-	Metadata   map[string]string  `json:"metadata"` // of its ledger lines
-	Holds      []client.BatchHold `json:"holds"`
-	Sent       time.Time          `json:"sent,omitzero"`    // zero: the provider certainly does not have it
-	Remote     string             `json:"remote,omitempty"` // its id at the provider; empty: unknown
-	Hidden     bool               `json:"hidden,omitempty"` // see tagFound
+	Version    int               `json:"version"`
+	ID         string            `json:"id"`
+	Account    string            `json:"account"`
+	Provider   string            `json:"provider"`
+	Scope      string            `json:"scope"`
+	Path       string            `json:"path"` // openAIBatches or anthropicBatches
+	APIVersion string            `json:"api_version,omitempty"`
+	Betas      []string          `json:"betas,omitempty"`
+	Requests   int64             `json:"requests"`
+	Metadata   map[string]string `json:"metadata"` // of its ledger lines
+	Holds      []batchplan.Hold  `json:"holds"`
+	Sent       time.Time         `json:"sent,omitzero"`    // zero: the provider certainly does not have it
+	Remote     string            `json:"remote,omitempty"` // its id at the provider; empty: unknown
+	Hidden     bool              `json:"hidden,omitempty"` // see tagFound
 }
 
 // batchDir is the folder of a gateway's batches.
@@ -65,7 +65,7 @@ func (d batchDir) save(r *batchRecord) error {
 	return d.write(r.ID, extState, func(to *json.Encoder) error { return to.Encode(r) })
 }
 
-func (d batchDir) writePlan(b *client.Batch) error {
+func (d batchDir) writePlan(b *batchplan.Plan) error {
 	return d.write(b.ID, extPlan, func(to *json.Encoder) error { return to.Encode(b) })
 }
 
@@ -86,14 +86,14 @@ func (d batchDir) has(id, ext string) (bool, error) {
 }
 
 // eachCharge calls f with each of a batch's charges and its size in bytes.
-func (d batchDir) eachCharge(id string, f func(c client.BatchCharge, size int) error) error {
+func (d batchDir) eachCharge(id string, f func(c batchplan.Charge, size int) error) error {
 	file, err := os.Open(d.path(id, extCharges))
 	if err != nil {
 		return err
 	}
 	defer file.Close()
 	for from := json.NewDecoder(file); ; {
-		var c client.BatchCharge
+		var c batchplan.Charge
 		start := from.InputOffset()
 		if err := from.Decode(&c); err == io.EOF {
 			return nil

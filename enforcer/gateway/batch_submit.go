@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/internal/batchplan"
 	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
 	"github.com/bursar-dev/bursar/internal/modelcall/failover"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
@@ -128,10 +129,10 @@ func (g *Gateway) placeBatch(c *objectCall, all []provider.BatchRequest, to []ro
 // draftBatch has every request judged.
 func (g *Gateway) draftBatch(
 	c *objectCall, all []provider.BatchRequest, at route, choice *failover.Choice,
-) (*client.BatchDraft, error) {
+) (*batchplan.Draft, error) {
 	who := c.who
 	who.Repeated = choice.Counted
-	draft, only := g.transport.NewBatch(who), []Provider{*at.Provider}
+	draft, only := batchplan.NewDraft(g.transport, who), []Provider{*at.Provider}
 	for _, r := range all {
 		found := routes(only, r.Endpoint, r.Model)
 		if len(found) == 0 { // the providers have just been changed
@@ -217,9 +218,6 @@ func (g *Gateway) submitTo(
 	if err != nil {
 		return err
 	}
-	if err := g.keepsBatches(c.r.Context(), c.who.Account); err != nil {
-		return err
-	}
 	maps.Copy(noted, map[string]string{"provider": at.ID, "provider_scope": at.scope()})
 	b := &batch{key: c.who.KeyID, batchRecord: batchRecord{
 		ID: draft.ID, Account: c.who.Account, Provider: at.ID, Scope: at.scope(), Path: c.path, Requests: int64(len(all)), Metadata: noted,
@@ -235,9 +233,9 @@ func (g *Gateway) submitTo(
 		}
 		return err
 	}
-	b.Holds, err = draft.Reserve(c.r.Context(), func(holds []client.BatchHold) error {
+	b.Holds, err = draft.Reserve(c.r.Context(), func(holds []batchplan.Hold) error {
 		b.Holds = holds
-		return unstored(cmp.Or(g.batches.dir.writePlan(&draft.Batch), g.batches.dir.save(&b.batchRecord)))
+		return unstored(cmp.Or(g.batches.dir.writePlan(&draft.Plan), g.batches.dir.save(&b.batchRecord)))
 	})
 	choice.Counted = choice.Counted || len(b.Holds) > 0
 	if err = cmp.Or(err, c.r.Context().Err()); err == nil {

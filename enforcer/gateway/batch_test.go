@@ -20,6 +20,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
+	"github.com/bursar-dev/bursar/enforcer/gateway/internal/batchplan"
 	"github.com/bursar-dev/bursar/internal/test/batchmock"
 )
 
@@ -179,7 +180,7 @@ func TestHoldsAreExtendedWhileABatchRuns(t *testing.T) {
 	forBatches(t, func(t *testing.T, r *batchRig) {
 		r.submit("a")
 		r.stop()
-		time.Sleep(client.BatchTTL - time.Minute)
+		time.Sleep(batchplan.TTL - time.Minute)
 		var extended atomic.Int64
 		plain := r.http.Transport
 		r.http = &http.Client{Transport: roundTrip(func(q *http.Request) (*http.Response, error) {
@@ -314,23 +315,6 @@ func (r *batchRig) nodeFails(status int, chosen func(path, body string) bool) {
 	})}
 	r.start()
 	r.http = plain
-}
-
-func TestABatchIsRefusedBeforeClusterVersion4(t *testing.T) {
-	t.Parallel()
-	forBatches(t, func(t *testing.T, r *batchRig) {
-		for _, refusal := range []int{http.StatusBadRequest, http.StatusForbidden} { // of an older node, and of one that waits for the others
-			r.nodeFails(refusal, func(path, body string) bool {
-				return path == "/v1/gateway/put-responses" && strings.Contains(body, `"kind":"batch"`)
-			})
-			if status, _, body := r.try("a"); status != http.StatusBadRequest || !strings.Contains(body, "cluster version 4") {
-				t.Errorf("%d %s", status, body)
-			}
-			if r.after(0, 0, 0); len(r.mock.Models())+len(r.files()) > 0 {
-				t.Errorf("the provider has got %q; stored: %s", r.mock.Models(), r.files())
-			}
-		}
-	})
 }
 
 func TestHoldsThatCannotBeReleasedAreEndedByEvents(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/export"
 	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
@@ -103,14 +104,14 @@ func TestWhatDecidesThePriceReachesTheLedgerAndTheSinks(t *testing.T) {
 		r := newScripted(t, on, 5*dollar, says("%s", strings.Replace(advisorReply, `"iterations"`, `"speed":"fast","inference_geo":"us","service_tier":"priority","novel_tokens":7,"iterations"`, 1)))
 		plain, heard := listener(t, on)
 		traces, spans := listener(t, on)
-		r.gateway.opts.Sinks = theseSinks{{ID: "a", Type: SinkHTTP, URL: plain}, {ID: "b", Type: SinkOTLP, URL: traces}}
+		r.gateway.opts.Sinks = theseSinks{{ID: "a", Type: export.SinkHTTP, URL: plain}, {ID: "b", Type: export.SinkOTLP, URL: traces}}
 		r.post("/v1/messages", withAdvisor+"}")
 		e := r.node.lines(t, 1)[0]
 		if e.Speed != "fast" || e.Region != "us" || e.ServiceTier != "priority" || !slices.Equal(e.Uncertain, []string{"usage.novel_tokens"}) || e.ProviderUsage["novel_tokens"] != "7" ||
 			len(e.Parts) != 1 || e.Parts[0].Model != "advisor" || !maps.Equal(e.Parts[0].Usage, client.Usage{"input_tokens": 1000, "output_tokens": 20_000}) {
 			t.Errorf("%+v", e)
 		}
-		var told []Told
+		var told []export.Record
 		if err := json.Unmarshal([]byte(<-heard), &told); err != nil || !cmp.Equal(told[0].Parts, e.Parts) || told[0].Speed != "fast" || len(told[0].Uncertain) != 1 {
 			t.Errorf("%+v, %v", told, err)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
@@ -137,10 +138,10 @@ func TestOwnProviderCannotHideThatAnIDIsAnotherAccounts(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, on network) {
 		r := newCloudRig(t, on, 0, cloudProviders)
 		r.node.with(func() {
-			r.node.keep([]client.StoredResponse{{Account: "other", ID: "rs_1", Kind: "item", Provider: "az", Scope: "all"}})
+			r.node.keep([]nodeapi.StoredResponse{{Account: "other", ID: "rs_1", Kind: "item", Provider: "az", Scope: "all"}})
 		})
-		rs := &responses{client: r.gateway.opts.Client, unsent: map[responseKey]client.StoredResponse{}}
-		rs.made(client.StoredResponse{Account: "acme", ID: "rs_1", Kind: "item", Provider: "mine", Scope: "account"})
+		rs := &responses{client: r.gateway.opts.Client, unsent: map[responseKey]nodeapi.StoredResponse{}}
+		rs.made(nodeapi.StoredResponse{Account: "acme", ID: "rs_1", Kind: "item", Provider: "mine", Scope: "account"})
 		k, err := rs.look(t.Context(), owner{account: "acme"}, []provider.Reference{{Kind: provider.ObjectItem, ID: "rs_1", Replayed: true}})
 		if err != nil || !k.foreign["rs_1"] {
 			t.Errorf("%+v, %v", k, err)

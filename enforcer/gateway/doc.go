@@ -3,6 +3,9 @@
 // any other. So it can run beside applications, by itself or in a node, and its crash never harms
 // the ledger.
 //
+// It reaches nodes only through package client. A client.Transport reserves and charges its calls, and
+// client/gateway.go describes that seam. Package nodeapi has the questions that only a gateway asks.
+//
 // # One call
 //
 // admit in call.go is the whole path, on every transport:
@@ -56,10 +59,12 @@
 // put into the client's API (translate_response.go). A batch of embeddings may become several calls
 // (translate_batch.go). The codecs are in package enforcer/gateway/internal/translate.
 //
+// Package enforcer/gateway/internal/batchplan adds up what a batch reserves, and turns its results into events.
+//
 // # MCP servers
 //
 // A message to an MCP server is identified, read, and judged or reserved in mcp.go. mcp_relay.go sends it and passes the
-// response on. Package enforcer/gateway/internal/mcp reads the messages, and client.ToolCall is the reservation of a tool call.
+// response on. Package enforcer/gateway/internal/mcp reads the messages, and client.Transport.AdmitTool reserves a tool call.
 // mcp_cancel.go ends the calls that are cancelled before they are sent.
 //
 // # WebSockets and Envoy
@@ -90,6 +95,5 @@
 //	keep_alive.go          pings in a silent stream
 //	count.go               token counts of streams that broke off
 //	journal_check.go       whether this version can read a directory
-//	watcher.go             log exports for a client.Transport
 //	metrics.go             counters of calls
 package gateway

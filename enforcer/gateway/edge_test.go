@@ -21,6 +21,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/outbound"
 )
 
@@ -367,7 +368,7 @@ func TestRefusalsAreCountedFromTheStartAndAlwaysByACode(t *testing.T) {
 func TestTheFirstCallWithASessionFailsOpenToo(t *testing.T) {
 	t.Parallel()
 	inEdgeRig(t, 0, FailOpen{For: time.Hour, USD: 1e9}, func(r *edgeRig) {
-		r.node.set(func(n *node) { n.settings = &client.GatewaySettings{Subjects: true, DetectSubjects: true} })
+		r.node.set(func(n *node) { n.settings = &nodeapi.Settings{Subjects: true, DetectSubjects: true} })
 		r.chat(200)
 		r.away(true)
 		r.chat(200, "Session-Id", "s-1")

@@ -16,7 +16,9 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/extproc"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/secretscan"
 )
 
 // Envoy keeps its routes and credentials, and shows each request and response to the gateway. A call takes every step
@@ -181,7 +183,7 @@ func (e *envoyCall) pass(who client.CheckRequest, dialect provider.Dialect) erro
 // forward has Envoy send the request without the caller's key and Bursar's headers. The response must be readable, too.
 func (e *envoyCall) forward(ctx context.Context, body []byte, contentType string) (*http.Response, error) {
 	key, header := keyOf(e.r), http.Header{}
-	isSecret := func(value string) bool { return strings.Contains(value, key) || hasSecret([]byte(value)) }
+	isSecret := func(value string) bool { return strings.Contains(value, key) || secretscan.Contains([]byte(value)) }
 	for name, values := range e.r.Header {
 		ofBody := name == "Accept-Encoding" || name == "Content-Encoding" || name == "Content-Length"
 		if !ofBody && !strings.HasPrefix(name, "Bursar-") && !slices.ContainsFunc(values, isSecret) {
@@ -301,7 +303,7 @@ func (p *proxyTokens) verify(ctx context.Context, c *client.Client, token, accou
 	if known && time.Since(at) < proxyTokenTTL {
 		return nil
 	}
-	err := c.VerifyToken(ctx, token, account)
+	err := nodeapi.Of(c).VerifyToken(ctx, token, account)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/guardrail"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
@@ -84,7 +85,7 @@ func (e *envoyCall) refuseRead(who client.CheckRequest, d *client.CheckResponse)
 			return err
 		}
 	}
-	page, err := e.g.opts.Client.Objects(ctx, client.ObjectQuery{Account: who.Account, Key: who.KeyID, Kind: string(provider.ObjectFile)})
+	page, err := e.g.cluster.Objects(ctx, nodeapi.ObjectQuery{Account: who.Account, Key: who.KeyID, Kind: string(provider.ObjectFile)})
 	if err == nil && page.Confined {
 		return errConfined
 	}

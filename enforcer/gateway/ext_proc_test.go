@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 )
 
 func TestAPathThroughEnvoyNamesOneCall(t *testing.T) {
@@ -41,7 +42,7 @@ func TestAPathThroughEnvoyNamesOneCall(t *testing.T) {
 func TestAResponseThatEnvoyNamesIsNoObjectOfASharedProvider(t *testing.T) {
 	t.Parallel()
 	for transport, want := range map[string]string{"": "all", transportWebSocket: "all", transportExtProc: ownScope} {
-		g := &Gateway{responses: &responses{unsent: map[responseKey]client.StoredResponse{}}}
+		g := &Gateway{responses: &responses{unsent: map[responseKey]nodeapi.StoredResponse{}}}
 		line := map[string]string{metadataProvider: "company", metadataScope: "all", metadataTransport: transport}
 		g.noteStored(client.Event{Account: "acme", Metadata: line}, "resp_1", nil, false)
 		if noted := g.responses.next(); len(noted) != 1 || noted[0].Scope != want {

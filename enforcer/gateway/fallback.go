@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/attempt"
 )
 
@@ -107,7 +108,7 @@ func (g *Gateway) reportFailure(a *providerAttempt) {
 	case cause == "":
 		cause = causeOf(errInResponse)
 	}
-	g.listRefusal(client.GatewayRefusal{
+	g.listRefusal(nodeapi.Refusal{
 		Account: a.Account, Key: a.key, Code: client.CodeProviderFailed, Model: a.Model, Detail: cause, RequestID: a.requestID, Provider: a.Provider,
 	})
 }
@@ -121,20 +122,20 @@ const (
 
 // report has a refusal listed with those of the nodes, in the background.
 func (g *Gateway) report(who client.CheckRequest, model string, code client.Code, detail string) {
-	g.listRefusal(client.GatewayRefusal{Account: who.Account, Key: who.KeyID, Code: code, Model: model, Detail: detail})
+	g.listRefusal(nodeapi.Refusal{Account: who.Account, Key: who.KeyID, Code: code, Model: model, Detail: detail})
 }
 
-func (g *Gateway) listRefusal(x client.GatewayRefusal) {
+func (g *Gateway) listRefusal(x nodeapi.Refusal) {
 	if g.reports.Add(1) > maxReports {
 		g.reports.Add(-1)
 		return
 	}
-	x.Model, x.Detail = oneLine(x.Model, maxModelBytes), oneLine(x.Detail, client.MaxRefusalDetailBytes)
+	x.Model, x.Detail = oneLine(x.Model, maxModelBytes), oneLine(x.Detail, nodeapi.MaxRefusalDetailBytes)
 	go func() {
 		defer g.reports.Add(-1)
 		ctx, cancel := context.WithTimeout(context.Background(), reportTimeout)
 		defer cancel()
-		_ = g.opts.Client.ReportRefusal(ctx, x) // the caller has been told
+		_ = g.cluster.ReportRefusal(ctx, x) // the caller has been told
 	}()
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/bursar-dev/bursar/client/export"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/preset"
 )
@@ -55,7 +56,7 @@ func OpenFile(path string, log *slog.Logger) (*File, error) {
 func (f *File) Providers(string) []Provider { return f.now.Load().Providers }
 
 // Sinks implements Sinks.
-func (f *File) Sinks(string) []Sink { return f.now.Load().sinks }
+func (f *File) Sinks(string) []export.Sink { return f.now.Load().sinks }
 
 // Close ends the watching.
 func (f *File) Close() { close(f.stop) }
@@ -111,7 +112,7 @@ type content struct {
 	Providers Fixed      `yaml:"providers"`
 	Sinks     []fileSink `yaml:"sinks"`
 
-	sinks []Sink
+	sinks []export.Sink
 }
 
 // fileSink is a sink as a file writes it. Its settings mean what those of client.Sink do.
@@ -170,7 +171,7 @@ func parseFile(text []byte) (*content, error) {
 		seen[p.ID] = true
 	}
 	for _, x := range c.Sinks {
-		s := Sink{ID: x.ID, Account: x.Account, Type: x.Type, URL: x.URL, Headers: x.Headers, Entity: x.Entity}
+		s := export.Sink{ID: x.ID, Account: x.Account, Type: x.Type, URL: x.URL, Headers: x.Headers, Entity: x.Entity}
 		s.Content = x.Privacy != nil && !*x.Privacy
 		s.Sample = *cmp.Or(x.Sample, new(1.0))
 		errs = append(errs, s.Validate(), headersFromEnvironment("sink "+s.ID, s.Headers))

@@ -22,6 +22,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/routing"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/running"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/staleconn"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/kernelboot"
 	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
 	"github.com/bursar-dev/bursar/internal/modelcall/fair"
@@ -88,6 +89,7 @@ type Gateway struct {
 	sellers   sellerCache
 	sources   *sources
 	metrics   *metrics
+	cluster   nodeapi.Client
 	exporter  *export.Exporter
 	health    *routing.Health
 	searches  fair.Memo[uint64, searchResult] // by the digest of a request's encrypted content
@@ -108,7 +110,7 @@ type Gateway struct {
 	conversations provider.Conversations
 }
 
-// New opens a gateway. It also records the calls that an earlier gateway in Options.Dir left open.
+// New opens a gateway. It also records the calls that an earlier process in Options.Dir left open.
 func New(o Options) (*Gateway, error) {
 	if o.Transport != nil {
 		return newOver(o.Transport, o)
@@ -144,8 +146,9 @@ func newOver(over *http.Transport, o Options) (*Gateway, error) {
 	}
 	g.responses = newResponses(o.Client, o.Logger)
 	g.balances = newBalances(o.Client, o.Logger)
-	g.health = routing.NewHealth(o.Client)
-	g.transport = &client.Transport{Client: o.Client, Journal: settlements{g.journal, g}, Count: count}
+	g.cluster = nodeapi.Of(o.Client)
+	g.health = routing.NewHealth(g.cluster)
+	g.transport = &client.Transport{Client: o.Client, Journal: settlements{g.journal, g}, Count: count, WaitsForApproval: g.waitsForApproval}
 	if g.standby != nil {
 		g.transport.Standby = g.standby
 	}
@@ -162,7 +165,7 @@ func newOver(over *http.Transport, o Options) (*Gateway, error) {
 	return g, nil
 }
 
-// resume asks a provider what a call of an earlier gateway has cost. It returns false if that
+// resume asks a provider what a call of an earlier process has cost. It returns false if that
 // provider keeps no answers.
 func (g *Gateway) resume(e client.Event, answer string) bool {
 	if !strings.HasPrefix(answer, "resp_") || e.Metadata[metadataTransport] == transportExtProc {

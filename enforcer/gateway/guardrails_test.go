@@ -16,6 +16,7 @@ import (
 	"github.com/aws/smithy-go/eventstream"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/export"
 	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
 	"github.com/bursar-dev/bursar/internal/outbound"
 )
@@ -283,7 +284,7 @@ func TestNoFindingIsLoggedListedOrExported(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, on network) {
 		r, service, log := newRigOn(t, on, 1<<30, demo.Options{}, nil), new(scanner), new(bytes.Buffer)
 		url, heard := listener(t, on)
-		r.gateway.opts.Sinks, r.gateway.log = theseSinks{{ID: "all", Type: SinkHTTP, URL: url, Content: true}}, slog.New(slog.NewTextHandler(log, nil))
+		r.gateway.opts.Sinks, r.gateway.log = theseSinks{{ID: "all", Type: export.SinkHTTP, URL: url, Content: true}}, slog.New(slog.NewTextHandler(log, nil))
 		r.guard(client.Guardrail{}, service)
 		for i, down := range []bool{false, true} {
 			service.set("private-2", "private-1", down)

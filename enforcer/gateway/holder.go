@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 )
 
 const (
@@ -33,12 +33,10 @@ func (g *Gateway) holder(w http.ResponseWriter, r *http.Request) {
 	if isOAuth(r.URL.Path) {
 		target = oauthTarget(r)
 	}
-	out, err := g.opts.Client.ForHolder(r.Context(), client.HolderRequest{
+	out, err := g.cluster.ForHolder(r.Context(), nodeapi.HolderRequest{
 		Key: key[:min(len(key), client.MaxTrustedTokenBytes+1)], IP: addressOf(r), Agent: cut(r.UserAgent()), Method: r.Method, Target: cut(target), Body: body,
 	})
 	switch {
-	case errors.Is(err, client.ErrNotFound):
-		writeProblem(w, http.StatusConflict, "conflict", "the cluster's nodes do not serve balances and child keys yet; finish their upgrade")
 	case err != nil:
 		if r.Context().Err() == nil {
 			g.log.Warn("a key's request could not be served", "error", err)

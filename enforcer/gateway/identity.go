@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/input"
 )
 
@@ -49,7 +50,7 @@ func (i *identities) keep(secret string, id identity) {
 }
 
 // identify returns who makes a call: the owner of the key, and what the request adds. It returns
-// the errors of client.Transport.Admit.
+// the errors of client.Transport.AdmitTo.
 func (g *Gateway) identify(r *http.Request) (client.CheckRequest, error) {
 	who := client.CheckRequest{Key: keyOf(r), Entities: list(r.Header.Get(headerEntities)), Member: r.Header.Get(headerMember), IP: addressOf(r)}
 	if who.Key == "" {
@@ -85,13 +86,13 @@ func (g *Gateway) identify(r *http.Request) (client.CheckRequest, error) {
 }
 
 // userHeaders returns the account's settings if the request has a header that they may name. Most requests have none.
-func (g *Gateway) userHeaders(r *http.Request, account string) (client.GatewaySettings, error) {
+func (g *Gateway) userHeaders(r *http.Request, account string) (nodeapi.Settings, error) {
 	for name := range r.Header {
 		if input.MayNameUser(name) {
 			return g.settings.of(r.Context(), g.opts.Client, account)
 		}
 	}
-	return client.GatewaySettings{}, nil
+	return nodeapi.Settings{}, nil
 }
 
 // ask asks Bursar for the account of a key, if the key is good. It checks a call that uses nothing.

@@ -7,19 +7,12 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/secretscan"
 )
 
 // An imported key has the secret that LiteLLM issued. It looks like any provider's key and has no checksum,
 // so the gateway can keep from providers only the one that the request itself presents.
-const (
-	importedPrefix   = "sk-"
-	minImportedBytes = 16
-	headerLiteLLMKey = "X-Litellm-Api-Key"
-)
-
-func mayBeImported(key string) bool {
-	return len(key) >= minImportedBytes && strings.HasPrefix(key, importedPrefix)
-}
+const headerLiteLLMKey = "X-Litellm-Api-Key"
 
 // keyOf returns the caller's key. Of several, one that Bursar issued counts, then the one that LiteLLM would take,
 // then a token.
@@ -29,11 +22,11 @@ func keyOf(r *http.Request) string {
 		return key
 	}
 	for _, name := range [...]string{headerLiteLLMKey, "Authorization"} {
-		if value := lastWord(r.Header.Get(name)); mayBeImported(value) || strings.HasPrefix(value, keyPrefix) {
+		if value := lastWord(r.Header.Get(name)); secretscan.MayBeImported(value) || strings.HasPrefix(value, keyPrefix) {
 			return value
 		}
 	}
-	if bearer := lastWord(r.Header.Get("Authorization")); !mayBeImported(key) && !isToken(key) && isToken(bearer) {
+	if bearer := lastWord(r.Header.Get("Authorization")); !secretscan.MayBeImported(key) && !isToken(key) && isToken(bearer) {
 		return bearer
 	}
 	return key
@@ -53,7 +46,7 @@ func lastWord(s string) string {
 // headersHaveOwnKey reports whether a header that goes out, or into the ledger, contains the caller's imported key or token.
 func headersHaveOwnKey(r *http.Request) bool {
 	key := keyOf(r)
-	if !mayBeImported(key) && !isToken(key) {
+	if !secretscan.MayBeImported(key) && !isToken(key) {
 		return false
 	}
 	for name, values := range r.Header {
@@ -72,14 +65,14 @@ func (g *Gateway) maskOwnKey(r *http.Request, body []byte) {
 	if isToken(key) {
 		g.maskOwnToken(key, body)
 	}
-	if !mayBeImported(key) {
+	if !secretscan.MayBeImported(key) {
 		return
 	}
 	secret := []byte(key)
 	for at := bytes.Index(body, secret); at >= 0; at = bytes.Index(body, secret) {
 		g.exposed.seen(secret)
 		g.metrics.masked.Inc()
-		rest := body[at+len(importedPrefix) : at+len(secret)]
+		rest := body[at+len(secretscan.ImportedPrefix) : at+len(secret)]
 		for i := copy(rest, maskText); i < len(rest); i++ {
 			rest[i] = '*'
 		}

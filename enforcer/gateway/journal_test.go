@@ -7,9 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/journal"
 )
@@ -70,32 +68,4 @@ func TestJournalOfANewerGatewayStopsThisOne(t *testing.T) {
 			t.Errorf("%s: %v; the file is now %s", text, err, left)
 		}
 	}
-}
-
-func TestOlderNodeLosesNoEvent(t *testing.T) {
-	t.Parallel()
-	inVirtualTime(t, func(t *testing.T, on network) {
-		r := newScripted(t, on, 5*dollar, says(chatReply, "m-2026-01-02", ""))
-		r.node.with(func() { r.node.older = true })
-		if status, _, body := r.post("/v1/chat/completions", `{"model":"m",`+hello+`}`); status != 200 || r.node.lines(t, 1)[0].Usage["output_tokens"] != 20 {
-			t.Fatalf("a plain call: %d %s", status, body)
-		}
-		r.follow(says(advisorReply))
-		if status, _, body := r.post("/v1/messages", withAdvisor+"}"); status != 529 || !strings.Contains(body, "upgrade the nodes") || r.posts.Load() != 1 {
-			t.Errorf("a call that the node cannot judge: %d", status)
-		}
-		_, h, _ := r.post("/v1/messages", `{"model":"m","max_tokens":9,`+hello+`}`) // its response has a part all the same
-		id := h.Get(client.HeaderEvent)
-		time.Sleep(time.Minute)
-		r.restart()
-		time.Sleep(time.Minute)
-		if e := r.node.line(id); e.ID != "" {
-			t.Errorf("it is recorded without its part: %+v", e)
-		}
-		r.node.with(func() { r.node.older = false })
-		time.Sleep(journal.ResendEvery)
-		if r.node.lines(t, 2); len(r.node.line(id).Parts) != 1 {
-			t.Errorf("after the upgrade: %+v", r.node.line(id))
-		}
-	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/translate"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/secretscan"
 )
 
 // The kinds of providers that are clouds.
@@ -77,7 +78,7 @@ func (h hop) native() bool { return h.request != nil && h.request.Endpoint.Cloud
 // forward passes on these headers of the client's, unless the provider's settings have them.
 func (h hop) forward(out http.Header, names []string) {
 	for _, name := range names {
-		if value := h.in.Header.Get(name); value != "" && out.Get(name) == "" && !hasSecret([]byte(value)) {
+		if value := h.in.Header.Get(name); value != "" && out.Get(name) == "" && !secretscan.Contains([]byte(value)) {
 			out.Set(name, value)
 		}
 	}

@@ -468,7 +468,7 @@ func TestACallWaitsForRunningOnesIfASessionCountsOnTheCache(t *testing.T) {
 		voice, _ := provider.ReadRealtime([]byte(`{"model":"gpt-realtime"}`), provider.Session{Audio: 40_000, SpeechBytes: 48_000, CachedAudio: 40_000})
 		voice.Standing = "idle"
 		a.node.with(func() { a.node.limit, a.node.holds["call"] = dollar, 50*cent })
-		standing, err := a.gateway.transport.Admit(t.Context(), voice, client.CheckRequest{Account: "acme"}, false)
+		standing, err := a.gateway.transport.AdmitTo(t.Context(), voice, client.CheckRequest{Account: "acme"}, client.Route{Model: voice.Model})
 		if err != nil || !standing.CountsOnCache() {
 			t.Fatal(err)
 		}

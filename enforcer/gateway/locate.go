@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/routing"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/attempt"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
@@ -92,7 +93,7 @@ func (r route) rank() routing.Rank {
 }
 
 // onlyAt narrows the providers down to the one that has an object. otherwise says why it may not be among them.
-func onlyAt(to []route, object *client.StoredResponse, ref provider.Reference, otherwise string) ([]route, error) {
+func onlyAt(to []route, object *nodeapi.StoredResponse, ref provider.Reference, otherwise string) ([]route, error) {
 	if i := slices.IndexFunc(to, func(t route) bool { return t.is(object.Provider, object.Scope) }); i >= 0 {
 		return to[i : i+1], nil
 	}
@@ -119,7 +120,7 @@ func (g *Gateway) locate(ctx context.Context, who owner, refs []provider.Referen
 
 func (g *Gateway) narrow(k *known, account string, refs []provider.Reference, all []route) (to []route, err error) {
 	to = slices.Clone(all)
-	var last client.StoredResponse // of what is replayed
+	var last nodeapi.StoredResponse // of what is replayed
 	for _, ref := range refs {
 		switch object, own := k.find(account, ref); {
 		case own && !ref.Replayed:

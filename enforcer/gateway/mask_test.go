@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"github.com/bursar-dev/bursar/internal/modelcall/secretscan"
 )
 
 // Secrets that no cluster has. The key has its checksum.
@@ -41,7 +43,7 @@ func TestSecretsAreMaskedButEncryptedContentIsNot(t *testing.T) {
 				t.Errorf("%q is reported", key)
 			}
 		})
-		if masked != c.masked || keys != c.keys || bytes.Count(body, []byte(maskText)) != masked || hasSecret(body) || masked == 0 && string(body) != c.text {
+		if masked != c.masked || keys != c.keys || bytes.Count(body, []byte(maskText)) != masked || secretscan.Contains(body) || masked == 0 && string(body) != c.text {
 			t.Errorf("%s became %s: %d masked and %d keys, want %d and %d", c.text, body, masked, keys, c.masked, c.keys)
 		}
 	}
@@ -68,7 +70,7 @@ func TestASessionGoesOnWithAKeyInItsTranscript(t *testing.T) {
 			arrived <- body
 			says(chatReply, "m", "")(w, q, body)
 		})
-		want := strings.Replace(body, leakedKey, "bk_"+maskText+strings.Repeat("*", keySecret-len(maskText)), 1)
+		want := strings.Replace(body, leakedKey, "bk_"+maskText+strings.Repeat("*", len(leakedKey)-len("bk_"+maskText)), 1)
 		for range cap(arrived) {
 			if status, _, answer := r.post("/v1/chat/completions", body); status != http.StatusOK {
 				t.Fatalf("%d %s", status, answer)

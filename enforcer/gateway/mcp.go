@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/mcp"
 	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/secretscan"
 )
 
 // The path of a message to an MCP server: identify, read, judge or reserve, scan, send, relay.
@@ -61,7 +62,7 @@ type mcpExchange struct {
 	session string // the server's id of it; empty: there is none
 
 	decision *client.CheckResponse
-	tool     *client.ToolCall // nil: the message calls no tool, or the call has ended
+	tool     *client.Governed // nil: the message calls no tool, or the call has ended
 	unsent   *unsentCall      // nil: the message calls no tool
 }
 
@@ -160,7 +161,7 @@ func (g *Gateway) checkMCPRequest(r *http.Request) error {
 	for name, values := range r.Header {
 		if mcp.Forwarded(name) && slices.ContainsFunc(values, func(value string) bool {
 			value = mcp.Decoded(value)
-			return hasSecret([]byte(value)) || (mayBeImported(key) || isToken(key)) && strings.Contains(value, key)
+			return secretscan.Contains([]byte(value)) || (secretscan.MayBeImported(key) || isToken(key)) && strings.Contains(value, key)
 		}) {
 			return mcpError(http.StatusBadRequest, "%s", secretInHeader)
 		}
@@ -248,7 +249,7 @@ func (x *mcpExchange) reserveTool(tool string) error {
 		g.reportUnseen(&x.who, x.ledgerName(), err)
 		return err
 	}
-	x.tool, x.decision = &admitted, admitted.Decision()
+	x.tool, x.decision = admitted, admitted.Decision()
 	return nil
 }
 
@@ -324,9 +325,9 @@ func (x *mcpExchange) end(result toolResult) (charged bool) {
 	}
 	switch {
 	case result == toolUnknown:
-		tool.Charge(doubtNoResult)
+		tool.ChargeTool(doubtNoResult)
 	case result == toolCompleted, result == toolFailed && !x.server.FreeErrors:
-		tool.Charge("")
+		tool.ChargeTool("")
 	default:
 		tool.Release()
 		return false

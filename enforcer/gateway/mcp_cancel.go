@@ -11,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/mcp"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 )
 
 // The hazard: an MCP client gives up on a call by another message, and may leave the call's own request open. A server
@@ -25,8 +26,8 @@ var errCancelled = mcpError(http.StatusOK, "The call was cancelled before it was
 // toolCallID names a tool call as its cancellation does. No caller can name another key's.
 type toolCallID struct{ account, key, server, session, request string }
 
-func (id toolCallID) query() client.CancellationQuery {
-	return client.CancellationQuery{Account: id.account, Key: id.key, Call: fmt.Sprintf("%q %q %q", id.server, id.session, id.request)}
+func (id toolCallID) query() nodeapi.CancellationQuery {
+	return nodeapi.CancellationQuery{Account: id.account, Key: id.key, Call: fmt.Sprintf("%q %q %q", id.server, id.session, id.request)}
 }
 
 // unsentCall is a tool call that is being checked or scanned, or that waits for approval.
@@ -96,7 +97,7 @@ func (x *mcpExchange) reportCancellation(id toolCallID) {
 	defer stop()
 	q := id.query()
 	q.Cancel = true
-	_, _ = x.g.opts.Client.Cancellation(ctx, q) // the server must get the cancellation all the same
+	_, _ = x.g.cluster.Cancellation(ctx, q) // the server must get the cancellation all the same
 }
 
 // cancelledElsewhere returns an error unless a tool call that has waited is known to be still wanted.
@@ -106,11 +107,11 @@ func (x *mcpExchange) cancelledElsewhere() error {
 	}
 	q := x.unsent.id.query()
 	q.AgeMS = time.Since(x.unsent.arrived).Milliseconds()
-	cancelled, err := x.g.opts.Client.Cancellation(x.r.Context(), q)
+	cancelled, err := x.g.cluster.Cancellation(x.r.Context(), q)
 	switch {
 	case cancelled:
 		return errCancelled
-	case errors.Is(err, client.ErrNotFound): // a node of 0.4.0
+	case errors.Is(err, client.ErrNotFound): // the node is behind, and does not know the account yet
 		return nil
 	}
 	return err

@@ -137,7 +137,7 @@ func (x *mcpExchange) send(ctx context.Context) (*http.Response, error) {
 		over = x.g.outbound
 	}
 	if x.tool != nil {
-		return x.tool.Send(over, out, x.body)
+		return x.tool.SendTool(over, out, x.body)
 	}
 	if x.message.Discovers() {
 		out.Header["Idempotency-Key"] = nil // not sent; net/http then repeats it if a kept connection was closed

@@ -124,12 +124,6 @@ func (g *Gateway) allowed(r *http.Request, who client.CheckRequest, names []name
 			checks[i].Model, checks[i].Alias, checks[i].Provider, checks[i].PriceAs = to.Model, to.Alias, to.ProviderID, to.PriceNames(some[i].said)
 		}
 		decisions, err := g.opts.Client.Checks(r.Context(), checks)
-		if client.RefusesNewFields(err) {
-			for i := range checks {
-				checks[i].Provider, checks[i].PriceAs = "", nil
-			}
-			decisions, err = g.opts.Client.Checks(r.Context(), checks)
-		}
 		if err != nil {
 			return nil, err
 		}

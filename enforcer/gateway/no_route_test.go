@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
@@ -33,7 +33,7 @@ func TestAWrongBaseURLIsNamedAsTheCause(t *testing.T) {
 func TestTheGatewaysOwnRefusalEndsWithTheAccountsHelp(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 0, demo.Options{}, func(p *Provider) { p.Models = []string{"demo"} })
-	r.node.set(func(n *node) { n.settings = &client.GatewaySettings{Help: "Ask us."} })
+	r.node.set(func(n *node) { n.settings = &nodeapi.Settings{Help: "Ask us."} })
 	status, _, body := r.post("/v1/chat/completions", `{"model":"other","messages":[]}`)
 	if status != 404 || !strings.Contains(body, ` Ask us."`) {
 		t.Errorf("%d %s", status, body)

@@ -1,11 +1,7 @@
 package gateway
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
-	"io"
-	"net/http"
 	"slices"
 	"time"
 
@@ -151,19 +147,4 @@ func (n *node) quote(q client.QuoteRequest) client.Quote {
 	}
 	out.Priced = true
 	return out
-}
-
-// refusedAsOlderNode refuses a request with a field of cluster version 2, in the words of such a node.
-func refusedAsOlderNode(w http.ResponseWriter, r *http.Request) bool {
-	body, _ := io.ReadAll(r.Body)
-	r.Body = io.NopCloser(bytes.NewReader(body))
-	for _, field := range []string{"price_as", "speed", "parts", "alternatives", "served_model", "provider_usage", "uncertain", "as"} {
-		if bytes.Contains(body, []byte(`"`+field+`":`)) {
-			w.Header().Set("Content-Type", "application/problem+json")
-			w.WriteHeader(http.StatusBadRequest)
-			json.NewEncoder(w).Encode(client.Problem{Status: http.StatusBadRequest, Code: "invalid_request", Detail: field + ": is not a known field"})
-			return true
-		}
-	}
-	return false
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 )
 
 // node is a data plane in a box: one budget of tokens for everybody, and a ledger. Of the real one it has what the gateway
@@ -26,7 +27,7 @@ type node struct {
 	most    int64 // that used and held were together
 	ledger  map[string]client.Event
 	order   []string // the ledger's ids, as they came
-	stored  []client.StoredResponse
+	stored  []nodeapi.StoredResponse
 	exposed []string // digests
 	blocks  string   // a model that the policy refuses
 	shuns   string   // a provider that the policy refuses
@@ -42,9 +43,9 @@ type node struct {
 	prices         map[string]price               // not nil: the budget is one of dollars; see node_prices_test.go
 	checks         map[string]client.CheckRequest // what each hold is for
 	policy         client.CheckResponse           // its switches
-	settings       *client.GatewaySettings        // nil: the node is too old to have any
-	refusals       []client.GatewayRefusal
-	refusalsSent   []client.GatewayRefusal
+	settings       *nodeapi.Settings              // nil: the defaults
+	refusals       []nodeapi.Refusal
+	refusalsSent   []nodeapi.Refusal
 	fallbacks      map[string]string // models whose own budget is spent, each with its fallback
 	dollarsOf      string            // an alias that has a hard budget in dollars
 	ahead          time.Duration     // of its clock
@@ -54,14 +55,13 @@ type node struct {
 	crashed        string              // a reservation that no node can extend
 	elected        time.Time           // before this there is no leader; checks are still granted, as from a lease
 	reasoningLimit int64               // of one reservation; 0: none
-	undecided      string              // why every extension gets 503
+	undecided      string              // the reason with which every extension gets 503
 	releasesFail   bool                // every release gets 503, as without a leader
 	lastCheck      client.CheckRequest // that reserved
 	ingestTakes    time.Duration
 	releaseTakes   time.Duration
 	growthTakes    time.Duration // and then finds a reservation expired that has been settled meanwhile
 	perUser        bool          // each refusal is by the budget of another end user
-	older          bool          // it refuses the fields of cluster version 2
 
 	balances     map[string][]client.Allowance // by key
 	balanceTakes time.Duration
@@ -182,9 +182,6 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 		return
 	}
-	if n.older && refusedAsOlderNode(w, r) {
-		return
-	}
 	var answer any
 	id := strings.TrimPrefix(r.URL.Path, "/v1/reservations/")
 	switch read := json.NewDecoder(r.Body); {
@@ -209,45 +206,32 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request) {
 			break
 		}
 		answer = n.ingest(in.Events)
-	case r.URL.Path == "/v1/gateway/objects" && n.older:
-		w.Header().Set("Content-Type", "application/problem+json")
-		w.WriteHeader(http.StatusNotFound)
-		fmt.Fprint(w, `{"status":404,"code":"not_found"}`)
-		return
 	case r.URL.Path == "/v1/gateway/objects":
-		var q client.ObjectQuery
+		var q nodeapi.ObjectQuery
 		read.Decode(&q)
 		answer = n.objects(q)
 	case r.URL.Path == "/v1/gateway/holder":
-		var q client.HolderRequest
+		var q nodeapi.HolderRequest
 		read.Decode(&q)
 		n.balanceReads++
 		body, _ := json.Marshal(client.List[client.Allowance]{Items: n.balances[q.Key]})
-		answer = client.HolderResponse{Status: http.StatusOK, Body: body}
+		answer = nodeapi.HolderResponse{Status: http.StatusOK, Body: body}
 	case r.URL.Path == "/v1/gateway/exposed":
-		var x client.ExposedKey
+		var x nodeapi.ExposedKey
 		read.Decode(&x)
 		n.exposed = append(n.exposed, x.Digest)
 	case r.URL.Path == "/v1/gateway/put-responses":
-		var in client.List[client.StoredResponse]
+		var in client.List[nodeapi.StoredResponse]
 		read.Decode(&in)
 		n.keep(in.Items)
-	case r.URL.Path == "/v1/gateway/responses":
-		var q client.GatewayQuery
-		read.Decode(&q)
-		answer = client.List[client.StoredResponse]{Items: slices.DeleteFunc(slices.Clone(n.stored), func(r client.StoredResponse) bool {
-			return r.Account != q.Account || r.ID != q.IDs[0]
-		})}
 	case r.URL.Path == "/v1/gateway/settings" && n.settings == nil:
-		w.Header().Set("Content-Type", "application/problem+json")
-		w.WriteHeader(http.StatusNotFound)
-		answer = map[string]any{"status": http.StatusNotFound, "code": "not_found"}
+		answer = nodeapi.Settings{}
 	case r.URL.Path == "/v1/gateway/settings":
 		answer = n.settings
 	case r.URL.Path == "/v1/gateway/facts":
 		answer = client.ModelFacts{MaxOutputTokens: 64_000, Features: map[string]bool{"supports_reasoning": true}}
 	case r.URL.Path == "/v1/gateway/refused":
-		var x client.GatewayRefusal
+		var x nodeapi.Refusal
 		read.Decode(&x)
 		if x.Response {
 			n.refusalsSent = append(n.refusalsSent, x)
@@ -276,7 +260,7 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request) {
 		if time.Now().Before(n.elected) || n.undecided != "" {
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(http.StatusServiceUnavailable)
-			answer = client.Problem{Status: http.StatusServiceUnavailable, Code: "unavailable", Detail: cmp.Or(n.undecided, "this node has had no leader for 500ms")}
+			answer = client.Problem{Status: http.StatusServiceUnavailable, Code: "unavailable", Reason: cmp.Or(n.undecided, "no_leader")}
 			break
 		}
 		id = strings.TrimSuffix(id, "/extend")
@@ -367,9 +351,9 @@ func (n *node) peak() int64 {
 }
 
 // keep stores objects, the newest first.
-func (n *node) keep(all []client.StoredResponse) {
+func (n *node) keep(all []nodeapi.StoredResponse) {
 	for _, x := range all {
-		switch i := slices.IndexFunc(n.stored, func(old client.StoredResponse) bool { return keyOfObject(old) == keyOfObject(x) }); {
+		switch i := slices.IndexFunc(n.stored, func(old nodeapi.StoredResponse) bool { return keyOfObject(old) == keyOfObject(x) }); {
 		case i >= 0 && x.Deleted:
 			n.stored = slices.Delete(n.stored, i, i+1)
 		case i >= 0:
@@ -380,13 +364,13 @@ func (n *node) keep(all []client.StoredResponse) {
 	}
 }
 
-func (n *node) objects(q client.ObjectQuery) (out client.StoredObjects) {
-	after := slices.IndexFunc(n.stored, func(x client.StoredResponse) bool { return x.Account == q.Account && x.ID == q.After })
+func (n *node) objects(q nodeapi.ObjectQuery) (out nodeapi.StoredObjects) {
+	after := slices.IndexFunc(n.stored, func(x nodeapi.StoredResponse) bool { return x.Account == q.Account && x.ID == q.After })
 	for _, x := range n.stored[after+1:] {
 		switch asked := slices.Contains(q.IDs, x.ID); {
 		case x.Account == q.Account && (asked || len(q.IDs) == 0 && x.Kind == q.Kind):
 			out.Items = append(out.Items, x)
-		case asked && x.Scope == "all" && !slices.ContainsFunc(n.stored, func(own client.StoredResponse) bool {
+		case asked && x.Scope == "all" && !slices.ContainsFunc(n.stored, func(own nodeapi.StoredResponse) bool {
 			return own.Account == q.Account && own.ID == x.ID && own.Scope == "all"
 		}):
 			out.Foreign = append(out.Foreign, x.ID)

@@ -14,8 +14,10 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/guardrail"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/secretscan"
 )
 
 // objectRoute is a request about stored objects. None costs anything but a new batch.
@@ -105,11 +107,11 @@ type objectCall struct {
 	who  client.CheckRequest
 	kind provider.ObjectKind
 	objectRequest
-	memory         *bodies.Lease          // of a POST
-	responseMemory *bodies.Lease          // of what providers respond, as far as the gateway reads it
-	named          []provider.Reference   // in the body, and parts in the path
-	object         *client.StoredResponse // that the path names; nil: none
-	decision       *client.CheckResponse  // of the policies; one that refuses names their guardrails, too
+	memory         *bodies.Lease           // of a POST
+	responseMemory *bodies.Lease           // of what providers respond, as far as the gateway reads it
+	named          []provider.Reference    // in the body, and parts in the path
+	object         *nodeapi.StoredResponse // that the path names; nil: none
+	decision       *client.CheckResponse   // of the policies; one that refuses names their guardrails, too
 	screen         *guardrail.Screen
 	to             []route // the provider that has it, or those that can store one
 }
@@ -165,7 +167,7 @@ func (g *Gateway) serveObject(c *objectCall, o *objectRoute, ids []string) (err 
 	}
 	for name, values := range c.r.URL.Query() {
 		if slices.Contains(objectParameters, name) {
-			c.query[name] = slices.DeleteFunc(values, func(v string) bool { return hasSecret([]byte(v)) })
+			c.query[name] = slices.DeleteFunc(values, func(v string) bool { return secretscan.Contains([]byte(v)) })
 		}
 	}
 	if c.method == http.MethodPost {
@@ -212,7 +214,7 @@ func (g *Gateway) findObject(c *objectCall, ids []string) (err error) {
 }
 
 // providerOf returns the provider that has an object, if there is an object and still such a provider.
-func (g *Gateway) providerOf(object *client.StoredResponse) (route, bool) {
+func (g *Gateway) providerOf(object *nodeapi.StoredResponse) (route, bool) {
 	if object != nil {
 		for _, p := range g.opts.Providers.Providers(object.Account) {
 			if p.is(object.Provider, object.Scope) {
@@ -266,10 +268,6 @@ func (g *Gateway) mayRead(c *objectCall, model string) error {
 		who.Provider, who.PriceAs = to.ProviderID, to.PriceNames(model)
 	}
 	d, err := g.opts.Client.Check(r.Context(), who)
-	if client.RefusesNewFields(err) {
-		who.Provider, who.PriceAs = "", nil
-		d, err = g.opts.Client.Check(r.Context(), who)
-	}
 	if err != nil {
 		return err
 	}
@@ -293,8 +291,6 @@ func (g *Gateway) allowedProviders(ctx context.Context, who client.CheckRequest,
 	for _, r := range to {
 		who.Provider = r.ID
 		switch d, err := g.opts.Client.Check(ctx, who); {
-		case client.RefusesNewFields(err): // while there is such a node, no policy has lists of providers
-			return to, nil
 		case err != nil:
 			return nil, err
 		case d.Code == client.CodeProviderBlocked:

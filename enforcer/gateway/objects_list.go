@@ -14,8 +14,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/jsonbound"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
@@ -57,7 +57,7 @@ func (g *Gateway) listFiles(c *objectCall) error {
 		return &provider.BodyError{Param: "before_id", Message: "The gateway pages only forwards. Use after_id or page."}
 	}
 	limit = min(limit, maxFilePage)
-	q := client.ObjectQuery{
+	q := nodeapi.ObjectQuery{
 		Account: c.who.Account, Key: c.who.KeyID, Kind: string(c.kind), OldestFirst: ask.Get("order") == "asc",
 		After: cmp.Or(ask.Get("after"), ask.Get("after_id"), ask.Get("page")),
 	}
@@ -66,7 +66,7 @@ func (g *Gateway) listFiles(c *objectCall) error {
 		if seen > maxFilesSkipped {
 			return badBody("More than %d objects in a row do not match. List them without a filter.", maxFilesSkipped)
 		}
-		found, err := g.opts.Client.Objects(c.r.Context(), q)
+		found, err := g.cluster.Objects(c.r.Context(), q)
 		if err != nil {
 			return err
 		}
@@ -98,7 +98,7 @@ func (g *Gateway) listFiles(c *objectCall) error {
 }
 
 // describe asks the providers about those files that the request wants. It asks no more after an error.
-func (g *Gateway) describe(c *objectCall, files []client.StoredResponse) []described {
+func (g *Gateway) describe(c *objectCall, files []nodeapi.StoredResponse) []described {
 	ask := c.r.URL.Query()
 	purpose, only := ask.Get("purpose"), slices.Concat(ask["ids"], ask["ids[]"])
 	all := make([]described, len(files))

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
@@ -168,7 +168,7 @@ func (g *Gateway) create(c *objectCall) error {
 }
 
 // keep tells the cluster of an object at once, so that the client's next list has it.
-func (g *Gateway) keep(ctx context.Context, object client.StoredResponse) {
+func (g *Gateway) keep(ctx context.Context, object nodeapi.StoredResponse) {
 	g.responses.made(object)
 	g.responses.flush(ctx, object)
 }

@@ -285,17 +285,6 @@ func TestACallHoldsWhatItsConversationHas(t *testing.T) {
 	})
 }
 
-func TestAnOlderNodeStillKnowsResponses(t *testing.T) {
-	t.Parallel()
-	inVirtualTime(t, func(t *testing.T, on network) {
-		s := newStore(t, on)
-		s.must("acme", `POST /v1/responses {"model":"m","input":"x"}`)
-		time.Sleep(time.Second)
-		s.node.with(func() { s.node.older = true })
-		s.must("acme", `GET /v1/responses/resp_1`)
-	})
-}
-
 func TestOneModelIsDescribedIfTheKeyMayUseIt(t *testing.T) {
 	t.Parallel()
 	r := newScripted(t, ports{}, 0, says(`{"id":"m","owned_by":"the provider"}`), func(p *Provider) {

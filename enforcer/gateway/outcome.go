@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/journal"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/attempt"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 	"github.com/bursar-dev/bursar/internal/modelcall/vendorerror"
@@ -141,7 +142,7 @@ func threadOf(request *provider.Request) string {
 
 // noteStored has the cluster keep which account has made a response that its provider stores.
 func (g *Gateway) noteStored(e client.Event, answer string, used client.Usage, unsettled bool) {
-	r := client.StoredResponse{
+	r := nodeapi.StoredResponse{
 		ID: answer, Account: e.Account, Provider: e.Metadata[metadataProvider], Scope: e.Metadata[metadataScope],
 		Model: e.Model, Tokens: used["input_tokens"] + used["output_tokens"], Unsettled: unsettled, Key: e.Key,
 	}

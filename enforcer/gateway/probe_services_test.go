@@ -17,6 +17,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/routing"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 )
 
 // listingServer lists two tools on two pages. With sessions it is a server of 2025-06-18 that responds with events, and
@@ -131,10 +132,10 @@ func TestProbeTakesAnyVerdictForASuccess(t *testing.T) {
 type healthReports struct {
 	routing.Cluster
 	mu   sync.Mutex
-	sums map[string]client.ProviderReport
+	sums map[string]nodeapi.ProviderReport
 }
 
-func (h *healthReports) ReportProviders(_ context.Context, all []client.ProviderReport) error {
+func (h *healthReports) ReportProviders(_ context.Context, all []nodeapi.ProviderReport) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, r := range all {
@@ -145,11 +146,11 @@ func (h *healthReports) ReportProviders(_ context.Context, all []client.Provider
 	return nil
 }
 
-func (r *mcpRig) watchHealth() func(service string) client.ProviderReport {
-	h := &healthReports{sums: map[string]client.ProviderReport{}}
+func (r *mcpRig) watchHealth() func(service string) nodeapi.ProviderReport {
+	h := &healthReports{sums: map[string]nodeapi.ProviderReport{}}
 	r.gateway.health.Close()
 	r.gateway.health = routing.NewHealth(h)
-	return func(service string) client.ProviderReport {
+	return func(service string) nodeapi.ProviderReport {
 		time.Sleep(5 * time.Second)
 		h.mu.Lock()
 		defer h.mu.Unlock()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/guardrail"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
@@ -26,7 +27,7 @@ const (
 func (g *Gateway) reportResponse(w http.ResponseWriter, r *http.Request, resp *http.Response, model string, why error) {
 	d := decisionOf(why)
 	account, key := g.knownCaller(r)
-	x := client.GatewayRefusal{
+	x := nodeapi.Refusal{
 		Response:  true,
 		RequestID: w.Header().Get(client.HeaderRequestID),
 		Account:   cmp.Or(account, d.Account), // a key that is refused at its first call is not known yet
@@ -37,7 +38,7 @@ func (g *Gateway) reportResponse(w http.ResponseWriter, r *http.Request, resp *h
 		BoundTo:   d.BoundTo,
 	}
 	x.Code, x.Detail = describeRefusal(resp, why)
-	x.Detail = oneLine(x.Detail, client.MaxRefusalDetailBytes)
+	x.Detail = oneLine(x.Detail, nodeapi.MaxRefusalDetailBytes)
 
 	// A provider's failure has its own report, and a cluster that cannot decide needs no more requests.
 	isFailure := x.Code == client.CodeProviderFailed || x.Code == client.CodeUnavailable
@@ -53,7 +54,7 @@ func (g *Gateway) reportResponse(w http.ResponseWriter, r *http.Request, resp *h
 		defer cancel()
 		select {
 		case g.refusalsSending <- struct{}{}:
-			_ = g.opts.Client.ReportRefusal(ctx, x) // the caller has been told
+			_ = g.cluster.ReportRefusal(ctx, x) // the caller has been told
 			<-g.refusalsSending
 		case <-ctx.Done():
 		}

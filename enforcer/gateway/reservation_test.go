@@ -457,7 +457,7 @@ func TestReasoningIsChargedForTheElectionBeforeItsRefusal(t *testing.T) {
 
 func TestAStreamDoesNotLeaveABudgetThatIsInDoubt(t *testing.T) {
 	t.Parallel()
-	for _, why := range []string{"the cluster did not decide within wait_ms", "what is left of a budget is with a node that is down"} {
+	for _, why := range []string{"timeout", "lease_unreachable"} {
 		inVirtualTime(t, func(t *testing.T, on network) {
 			r := newScripted(t, on, dollar, writesAhead(1000, new(atomic.Int64)))
 			r.node.with(func() { r.node.undecided = why })

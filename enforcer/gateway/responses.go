@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
@@ -37,13 +38,13 @@ type owner struct {
 func ownerOf(who client.CheckRequest) owner { return owner{account: who.Account, key: who.KeyID} }
 
 // object returns the record of a new object of o's at a provider.
-func (o owner) object(kind provider.ObjectKind, id string, at route) client.StoredResponse {
-	return client.StoredResponse{ID: id, Kind: string(kind), Account: o.account, Key: o.key, Project: o.project, Provider: at.ID, Scope: at.scope()}
+func (o owner) object(kind provider.ObjectKind, id string, at route) nodeapi.StoredResponse {
+	return nodeapi.StoredResponse{ID: id, Kind: string(kind), Account: o.account, Key: o.key, Project: o.project, Provider: at.ID, Scope: at.scope()}
 }
 
 type responseKey struct{ account, id, kind string }
 
-func keyOfObject(r client.StoredResponse) responseKey { return responseKey{r.Account, r.ID, r.Kind} }
+func keyOfObject(r nodeapi.StoredResponse) responseKey { return responseKey{r.Account, r.ID, r.Kind} }
 
 // responses knows who made each stored response. It is safe for concurrent use.
 type responses struct {
@@ -54,12 +55,12 @@ type responses struct {
 	noted  chan struct{} // capacity 1: there are unsent responses
 
 	mu     sync.Mutex
-	unsent map[responseKey]client.StoredResponse
+	unsent map[responseKey]nodeapi.StoredResponse
 }
 
 func newResponses(c *client.Client, log *slog.Logger) *responses {
 	ctx, stop := context.WithCancel(context.Background())
-	rs := &responses{client: c, log: log, stop: stop, noted: make(chan struct{}, 1), unsent: map[responseKey]client.StoredResponse{}}
+	rs := &responses{client: c, log: log, stop: stop, noted: make(chan struct{}, 1), unsent: map[responseKey]nodeapi.StoredResponse{}}
 	rs.done.Go(func() {
 		for sent := time.Now(); ; {
 			select {
@@ -86,7 +87,7 @@ func (rs *responses) wake() {
 }
 
 // made notes a response. The provider chooses its id, so one that the cluster would refuse is left out.
-func (rs *responses) made(r client.StoredResponse) {
+func (rs *responses) made(r nodeapi.StoredResponse) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	if len(rs.unsent) < maxUnsent && r.ID != "" && plain(r.ID) && plain(r.Provider) && plain(r.Model) {
@@ -101,14 +102,7 @@ func plain(s string) bool { return len(s) <= maxResponseField && utf8.ValidStrin
 // send reports all unsent responses, or returns why the cluster cannot take them now.
 func (rs *responses) send(ctx context.Context) error {
 	for some := rs.next(); len(some) > 0; some = rs.next() {
-		err := rs.client.PutResponses(ctx, some)
-		if isRefusal(err) {
-			if older := asVersion2(some); len(older) == 0 {
-				err = nil
-			} else {
-				err = rs.client.PutResponses(ctx, older)
-			}
-		}
+		err := nodeapi.Of(rs.client).PutResponses(ctx, some)
 		if isRefusal(err) {
 			rs.log.Error("the cluster refuses stored responses: they cannot be continued", "responses", len(some), "error", err)
 		} else if err != nil {
@@ -124,18 +118,7 @@ func isRefusal(err error) bool {
 	return refused && !errors.Is(err, client.ErrUnavailable)
 }
 
-// asVersion2 returns objects as a cluster of version 2 takes them. It has one bound for all, so items stay out.
-func asVersion2(some []client.StoredResponse) (older []client.StoredResponse) {
-	for _, r := range some {
-		if !r.Deleted && r.Kind != string(provider.ObjectItem) {
-			r.Kind, r.Unsettled = "", false
-			older = append(older, r)
-		}
-	}
-	return older
-}
-
-func (rs *responses) next() (some []client.StoredResponse) {
+func (rs *responses) next() (some []nodeapi.StoredResponse) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	for _, r := range rs.unsent {
@@ -146,7 +129,7 @@ func (rs *responses) next() (some []client.StoredResponse) {
 	return some
 }
 
-func (rs *responses) sent(some []client.StoredResponse) {
+func (rs *responses) sent(some []nodeapi.StoredResponse) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	for _, r := range some {
@@ -157,7 +140,7 @@ func (rs *responses) sent(some []client.StoredResponse) {
 }
 
 // flush waits a short while until an object that was noted has been reported.
-func (rs *responses) flush(ctx context.Context, r client.StoredResponse) {
+func (rs *responses) flush(ctx context.Context, r nodeapi.StoredResponse) {
 	for end := time.Now().Add(responseWait); ctx.Err() == nil && time.Now().Before(end); time.Sleep(sendEvery / 2) {
 		rs.mu.Lock()
 		_, unsent := rs.unsent[keyOfObject(r)]
@@ -170,13 +153,13 @@ func (rs *responses) flush(ctx context.Context, r client.StoredResponse) {
 
 // known is what there is to know about some ids, for one account.
 type known struct {
-	own     map[responseKey]client.StoredResponse
+	own     map[responseKey]nodeapi.StoredResponse
 	foreign map[string]bool // ids that another account has at a shared provider
 	hidden  map[string]bool // ids that another project has, and a policy confines to it
 }
 
 // find returns the account's object that a reference names. A cluster of version 2 has no kinds.
-func (k *known) find(account string, ref provider.Reference) (client.StoredResponse, bool) {
+func (k *known) find(account string, ref provider.Reference) (nodeapi.StoredResponse, bool) {
 	if r, ok := k.own[responseKey{account, ref.ID, string(ref.Kind)}]; ok {
 		return r, !r.Deleted
 	}
@@ -187,8 +170,8 @@ func (k *known) find(account string, ref provider.Reference) (client.StoredRespo
 // look asks the cluster about references. What this gateway has not reported yet counts, too: it is read
 // first, so that nothing is missed that is reported meanwhile. If another key has made it, the cluster must show it first.
 func (rs *responses) look(ctx context.Context, who owner, refs []provider.Reference) (*known, error) {
-	k := &known{own: map[responseKey]client.StoredResponse{}, foreign: map[string]bool{}, hidden: map[string]bool{}}
-	account, ofOthers := who.account, map[responseKey]client.StoredResponse{}
+	k := &known{own: map[responseKey]nodeapi.StoredResponse{}, foreign: map[string]bool{}, hidden: map[string]bool{}}
+	account, ofOthers := who.account, map[responseKey]nodeapi.StoredResponse{}
 	var ids []string
 	rs.mu.Lock()
 	for _, ref := range refs {
@@ -207,10 +190,7 @@ func (rs *responses) look(ctx context.Context, who owner, refs []provider.Refere
 	rs.mu.Unlock()
 	slices.Sort(ids)
 	for some := range slices.Chunk(slices.Compact(ids), responsesAtOnce) {
-		found, err := rs.client.Objects(ctx, client.ObjectQuery{Account: account, Key: who.key, IDs: some})
-		if errors.Is(err, client.ErrNotFound) { // an older node
-			found.Items, err = rs.client.Responses(ctx, account, some...)
-		}
+		found, err := nodeapi.Of(rs.client).Objects(ctx, nodeapi.ObjectQuery{Account: account, Key: who.key, IDs: some})
 		if err != nil {
 			return nil, err
 		}
@@ -244,8 +224,8 @@ func (rs *responses) await(ctx context.Context, who owner, refs []provider.Refer
 	}
 }
 
-// of returns an object if who may use it, or nil. Errors: those of client.Transport.Admit.
-func (rs *responses) of(ctx context.Context, who owner, ref provider.Reference) (found *client.StoredResponse, err error) {
+// of returns an object if who may use it, or nil. Errors: those of client.Transport.AdmitTo.
+func (rs *responses) of(ctx context.Context, who owner, ref provider.Reference) (found *nodeapi.StoredResponse, err error) {
 	_, err = rs.await(ctx, who, []provider.Reference{ref}, func(k *known) bool {
 		if r, ok := k.find(who.account, ref); ok {
 			found = &r

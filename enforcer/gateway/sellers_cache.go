@@ -2,14 +2,13 @@ package gateway
 
 import (
 	"context"
-	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/seller"
 )
 
@@ -23,7 +22,7 @@ const (
 // Invariant: no call that needs the directory is routed before a node has answered once. After that, the last answer
 // counts for as long as no node gives another.
 type sellerCache struct {
-	directory atomic.Pointer[seller.Directory] // nil: the nodes are of a release without one
+	directory atomic.Pointer[seller.Directory] // nil: no call has needed it yet
 
 	mu       sync.Mutex
 	answered bool
@@ -95,30 +94,19 @@ func (g *Gateway) loadSellers(ctx context.Context, account string) error {
 }
 
 func (s *sellerCache) ask(c *client.Client, account string) {
-	query := client.GatewayQuery{Account: account}
+	query := nodeapi.Query{Account: account}
 	if known := s.directory.Load(); known != nil {
 		query.IDs = []string{known.Edition}
 	}
-	var listing seller.Listing
-	err := c.AskForGateway(context.Background(), "sellers", query, &listing)
-	if err == nil && len(listing.Models) > 0 {
+	listing, err := nodeapi.Of(c).Sellers(context.Background(), query)
+	isNew := listing.Edition != "" && !slices.Contains(query.IDs, listing.Edition)
+	if err == nil && isNew {
 		s.directory.Store(seller.NewDirectory(listing))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// A node that is behind may not know the account yet, and says so with the same code.
-	isOlderNode := errors.Is(err, client.ErrNotFound) && !lacksAccount(err)
-	s.answered = s.answered || err == nil || isOlderNode
+	s.answered = s.answered || err == nil
 	s.asked, s.failure = time.Now(), err
 	close(s.asking)
 	s.asking = nil
-}
-
-// lacksAccount reports whether a node does not know the account. A node of 0.8.0 gives no reason, and its words are final.
-func lacksAccount(err error) bool {
-	p, ok := errors.AsType[*client.Problem](err)
-	if ok && p.Reason != "" {
-		return p.Reason == "account_unknown"
-	}
-	return strings.Contains(err.Error(), "no such account")
 }

@@ -16,7 +16,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/secretscan"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -66,7 +68,7 @@ func (g *Gateway) spellEndUser(ctx context.Context, account, user string) string
 	}
 	ctx, cancel := context.WithTimeout(ctx, spellingWait)
 	defer cancel()
-	if isNew, err := g.opts.Client.IsNewEndUser(ctx, account, user); err != nil || !isNew {
+	if isNew, err := g.cluster.IsNewEndUser(ctx, account, user); err != nil || !isNew {
 		return user
 	}
 	return folded
@@ -92,7 +94,7 @@ func (g *Gateway) statedOrDetected(r *http.Request, request *provider.Request, a
 		return nil, nil
 	}
 	settings, err := g.settings.of(r.Context(), g.opts.Client, account)
-	if err != nil || !settings.Subjects || detected && !settings.DetectSubjects {
+	if err != nil || detected && !settings.DetectSubjects {
 		return nil, err
 	}
 	if !detected && settings.DetectSubjects {
@@ -103,7 +105,7 @@ func (g *Gateway) statedOrDetected(r *http.Request, request *provider.Request, a
 
 // withLimitedSubjects adds to a header's subjects the detected ones that have budgets. Otherwise any label in the
 // header would take a call past the budget of its end user or session.
-func withLimitedSubjects(stated client.Subjects, r *http.Request, request *provider.Request, settings client.GatewaySettings) (client.Subjects, error) {
+func withLimitedSubjects(stated client.Subjects, r *http.Request, request *provider.Request, settings nodeapi.Settings) (client.Subjects, error) {
 	if !settings.LimitsEndUsers && !settings.LimitsSessions {
 		return stated, nil
 	}
@@ -145,7 +147,7 @@ func statedSubjects(h http.Header) (subjects client.Subjects, err error) {
 		name, encoded, named := strings.Cut(pair, "=")
 		value, undecoded := url.PathUnescape(encoded)
 		switch _, twice := subjects[name]; {
-		case hasSecret([]byte(pair)) || hasSecret([]byte(value)):
+		case secretscan.Contains([]byte(pair)) || secretscan.Contains([]byte(value)):
 			return nil, badBody("%s contains a Bursar key or token, which must not go into the ledger. Use another value.", headerSubjects)
 		case !named || !isSubjectName(name):
 			return nil, badBody("%s: %.64q is not name=value with a name of 1 to %d characters from a-z, 0-9 and _.", headerSubjects, pair, client.MaxSubjectNameBytes)
@@ -200,7 +202,7 @@ func endUserOf(r *http.Request, request *provider.Request) string {
 			return id
 		}
 	}
-	if mayBeImported(keyOf(r)) {
+	if secretscan.MayBeImported(keyOf(r)) {
 		return cmp.Or(request.LiteLLMCustomer(), r.Header.Get(headerSafetyIdentifier))
 	}
 	return cmp.Or(request.EndUser(), r.Header.Get(headerSafetyIdentifier))
@@ -209,7 +211,7 @@ func endUserOf(r *http.Request, request *provider.Request) string {
 // asSubjectValue returns s, or its digest if the ledger cannot take s. The caller did not write s for Bursar,
 // so it must not fail the call.
 func asSubjectValue(s string) string {
-	if isSubjectValue(s) && !hasSecret([]byte(s)) {
+	if isSubjectValue(s) && !secretscan.Contains([]byte(s)) {
 		return s
 	}
 	sum := sha256.Sum256([]byte(s))
@@ -257,7 +259,7 @@ type accountSettings struct {
 }
 
 type knownSettings struct {
-	client.GatewaySettings
+	nodeapi.Settings
 	at time.Time
 }
 
@@ -285,14 +287,14 @@ func (s *settings) learn(ctx context.Context, c *client.Client, account string) 
 	}
 }
 
-func (s *settings) of(ctx context.Context, c *client.Client, account string) (client.GatewaySettings, error) {
+func (s *settings) of(ctx context.Context, c *client.Client, account string) (nodeapi.Settings, error) {
 	a := s.entry(account)
 	known := a.known.Load()
 	if known == nil {
 		return a.ask(ctx, c, account)
 	}
 	if time.Since(known.at) < settingsFresh || !a.asking.TryLock() {
-		return known.GatewaySettings, nil
+		return known.Settings, nil
 	}
 	defer a.asking.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, settingsWait)
@@ -300,13 +302,16 @@ func (s *settings) of(ctx context.Context, c *client.Client, account string) (cl
 	if now, err := a.ask(ctx, c, account); err == nil {
 		return now, nil
 	}
-	a.known.Store(&knownSettings{known.GatewaySettings, time.Now()})
-	return known.GatewaySettings, nil
+	a.known.Store(&knownSettings{known.Settings, time.Now()})
+	return known.Settings, nil
 }
 
-func (a *accountSettings) ask(ctx context.Context, c *client.Client, account string) (client.GatewaySettings, error) {
-	now, err := c.GatewaySettings(ctx, account)
-	if err != nil && !errors.Is(err, client.ErrNotFound) { // an older node takes no subjects
+func (a *accountSettings) ask(ctx context.Context, c *client.Client, account string) (nodeapi.Settings, error) {
+	now, err := nodeapi.Of(c).Settings(ctx, account)
+	if errors.Is(err, client.ErrNotFound) { // the node may be behind, so the next call asks again
+		return now, nil
+	}
+	if err != nil {
 		return now, err
 	}
 	a.known.Store(&knownSettings{now, time.Now()})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 )
 
 // set changes the node while the gateway may be calling it.
@@ -34,7 +35,7 @@ func (r *rig) lineOf(h http.Header, lines int) client.Event {
 func TestSubjectsReachTheCheckAndTheLedger(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 0, demo.Options{}, nil)
-	r.node.set(func(n *node) { n.settings = &client.GatewaySettings{Subjects: true, DetectSubjects: true} })
+	r.node.set(func(n *node) { n.settings = &nodeapi.Settings{Subjects: true, DetectSubjects: true} })
 	long := strings.Repeat("x", 257)
 	for i, tc := range []struct {
 		body    string
@@ -67,9 +68,9 @@ func TestSubjectsReachTheCheckAndTheLedger(t *testing.T) {
 func TestSubjectsFollowTheAccountsSettings(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
-		settings *client.GatewaySettings
+		settings *nodeapi.Settings
 		stated   int
-	}{"detection off": {&client.GatewaySettings{Subjects: true}, 1}, "below version 3": {&client.GatewaySettings{}, 0}, "older node": {nil, 0}} {
+	}{"detection off": {&nodeapi.Settings{Subjects: true}, 1}} {
 		r := newRig(t, 0, demo.Options{}, nil)
 		r.node.set(func(n *node) { n.settings = tc.settings })
 		_, h, _ := r.post("/v1/chat/completions", `{"model":"m","user":"u-1",`+ask+`}`, "Session-Id", "s")
@@ -118,7 +119,7 @@ func TestALabelTakesNoCallPastTheBudgetOfItsEndUser(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 0, demo.Options{}, nil)
 	r.node.set(func(n *node) {
-		n.settings = &client.GatewaySettings{Subjects: true, DetectSubjects: true, LimitsEndUsers: true}
+		n.settings = &nodeapi.Settings{Subjects: true, DetectSubjects: true, LimitsEndUsers: true}
 	})
 	post := func(header string) (int, http.Header, string) {
 		return r.post("/v1/chat/completions", `{"model":"m","user":"u-1",`+ask+`}`, "Session-Id", "s", headerSubjects, header)
@@ -148,7 +149,7 @@ func TestASessionWithoutABudgetGivesWayToOtherSubjects(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 0, demo.Options{}, nil)
 	r.node.set(func(n *node) {
-		n.settings = &client.GatewaySettings{Subjects: true, DetectSubjects: true, EndUserHeader: "X-User"}
+		n.settings = &nodeapi.Settings{Subjects: true, DetectSubjects: true, EndUserHeader: "X-User"}
 	})
 	_, h, _ := r.post("/v1/chat/completions", `{"model":"m",`+ask+`}`, "Session-Id", "s", "X-User", "u", headerSubjects, "a=1,b=1,c=1,d=1,e=1,f=1,g=1")
 	if got := r.lineOf(h, 1).Subjects; len(got) != client.MaxSubjects || got["end_user"] != "u" {

@@ -23,9 +23,9 @@ func listener(t *testing.T, on network) (url string, heard chan string) {
 	return url, heard
 }
 
-type theseSinks []Sink
+type theseSinks []export.Sink
 
-func (s theseSinks) Sinks(string) []Sink { return s }
+func (s theseSinks) Sinks(string) []export.Sink { return s }
 
 // sinksWithTree also know that every key is alice's, who is in team-a.
 type sinksWithTree struct{ theseSinks }
@@ -37,7 +37,7 @@ func TestSinkOfATeamHearsOfItsPeoplesKeys(t *testing.T) {
 	r := newRig(t, 0, demo.Options{}, nil)
 	url, heard := listener(t, r.on)
 	none, nothing := listener(t, r.on)
-	r.gateway.opts.Sinks = sinksWithTree{theseSinks{{ID: "a", Type: SinkHTTP, URL: url, Entity: "team-a"}, {ID: "b", Type: SinkHTTP, URL: none, Entity: "team-b"}}}
+	r.gateway.opts.Sinks = sinksWithTree{theseSinks{{ID: "a", Type: export.SinkHTTP, URL: url, Entity: "team-a"}, {ID: "b", Type: export.SinkHTTP, URL: none, Entity: "team-b"}}}
 	r.post("/v1/chat/completions", chat("out=5"))
 	select {
 	case said := <-heard:
@@ -65,7 +65,7 @@ func TestSinksHearWhoseAMembersKeyIsAndNotWhatItClaims(t *testing.T) {
 		r := newRigOn(t, on, 0, demo.Options{}, nil)
 		all, heard := listener(t, on)
 		bos, nothing := listener(t, on)
-		r.gateway.opts.Sinks = sinksOfAChild{theseSinks{{ID: "a", Type: SinkHTTP, URL: all}, {ID: "b", Type: SinkHTTP, URL: bos, Entity: "bo"}}}
+		r.gateway.opts.Sinks = sinksOfAChild{theseSinks{{ID: "a", Type: export.SinkHTTP, URL: all}, {ID: "b", Type: export.SinkHTTP, URL: bos, Entity: "bo"}}}
 		r.post("/v1/chat/completions", chat("out=5"), "Authorization", "Bearer adas", headerMember, "bo@acme.test", headerEntities, "bo")
 		if said := <-heard; !strings.Contains(said, `"entities":["alice"],"member":"ada@acme.test"`) {
 			t.Errorf("%s, want the key's entity and owner", said)
@@ -85,10 +85,10 @@ func TestSinksHearWhatTheyMay(t *testing.T) {
 		traces, otlp := listener(t, on)
 		none, nothing := listener(t, on)
 		r.gateway.opts.Sinks = theseSinks{
-			{ID: "private", Type: SinkHTTP, URL: plain, Headers: map[string]string{"X-Token": "secret"}},
-			{ID: "content", Type: SinkHTTP, URL: open, Content: true},
-			{ID: "traces", Type: SinkOTLP, URL: traces},
-			{ID: "other", Type: SinkHTTP, URL: none, Entity: "somebody-else"},
+			{ID: "private", Type: export.SinkHTTP, URL: plain, Headers: map[string]string{"X-Token": "secret"}},
+			{ID: "content", Type: export.SinkHTTP, URL: open, Content: true},
+			{ID: "traces", Type: export.SinkOTLP, URL: traces},
+			{ID: "other", Type: export.SinkHTTP, URL: none, Entity: "somebody-else"},
 		}
 		r.post("/v1/chat/completions", chat("out=5"))
 		r.post("/v1/chat/completions", chat("status=500"))
@@ -103,7 +103,7 @@ func TestSinksHearWhatTheyMay(t *testing.T) {
 			}
 		}
 		said := next(private)
-		var calls []Told
+		var calls []export.Record
 		if err := json.Unmarshal([]byte(strings.TrimPrefix(said, "secret")), &calls); err != nil || len(calls) != 2 {
 			t.Fatalf("%s: %v", said, err)
 		}
@@ -132,7 +132,7 @@ func TestSlowSinkCostsCallsNothing(t *testing.T) {
 	slow := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-over }))
 	defer slow.Close()
 	defer close(over)
-	r.gateway.opts.Sinks = theseSinks{{ID: "slow", Type: SinkHTTP, URL: slow.URL}}
+	r.gateway.opts.Sinks = theseSinks{{ID: "slow", Type: export.SinkHTTP, URL: slow.URL}}
 	began := time.Now()
 	for range 6 * export.BatchLength {
 		r.post("/v1/chat/completions", chat("out=1"))

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
@@ -30,12 +31,12 @@ type tokenIdentities struct {
 }
 
 type tokenIdentity struct {
-	*client.TokenIdentity
+	*nodeapi.TokenIdentity
 	asked time.Time
 }
 
 // keep remembers an identity, or forgets the token if id is nil.
-func (t *tokenIdentities) keep(digest [sha256.Size]byte, id *client.TokenIdentity) {
+func (t *tokenIdentities) keep(digest [sha256.Size]byte, id *nodeapi.TokenIdentity) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if delete(t.known, digest); id == nil {
@@ -69,7 +70,7 @@ func (g *Gateway) identifyToken(r *http.Request, who client.CheckRequest) (clien
 }
 
 // identityOfToken returns as whom a token acts. With remembered, an earlier answer will do until the token expires.
-func (g *Gateway) identityOfToken(ctx context.Context, token string, remembered bool) (*client.TokenIdentity, error) {
+func (g *Gateway) identityOfToken(ctx context.Context, token string, remembered bool) (*nodeapi.TokenIdentity, error) {
 	digest := sha256.Sum256([]byte(token))
 	g.tokens.mu.RLock()
 	old, ok := g.tokens.known[digest]
@@ -84,10 +85,8 @@ func (g *Gateway) identityOfToken(ctx context.Context, token string, remembered 
 		ctx, cancel = context.WithTimeout(ctx, time.Second)
 		defer cancel()
 	}
-	id, err := g.opts.Client.IdentifyToken(ctx, token[:min(len(token), client.MaxTrustedTokenBytes+1)])
+	id, err := g.cluster.IdentifyToken(ctx, token[:min(len(token), client.MaxTrustedTokenBytes+1)])
 	switch {
-	case errors.Is(err, client.ErrNotFound): // a node that predates trusts
-		id.Code = client.CodeKeyUnknown
 	case err != nil && ok:
 		return old.TokenIdentity, nil // the call's own check decides
 	case err != nil:

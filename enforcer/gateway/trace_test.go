@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bursar-dev/bursar/client/export"
 	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
 )
 
@@ -33,7 +34,7 @@ const otlpError = 2
 func spanOf(r *rig, call func()) (otlpSpan, map[string]string) {
 	r.Helper()
 	url, heard := listener(r.T, r.on)
-	r.gateway.opts.Sinks = theseSinks{{ID: "traces", Type: SinkOTLP, URL: url}}
+	r.gateway.opts.Sinks = theseSinks{{ID: "traces", Type: export.SinkOTLP, URL: url}}
 	call()
 	var traces struct {
 		ResourceSpans []struct{ ScopeSpans []struct{ Spans []otlpSpan } }

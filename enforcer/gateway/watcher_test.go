@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/export"
 	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
 )
 
@@ -21,7 +22,7 @@ func TestAProgramTellsSinksOfItsOwnCalls(t *testing.T) {
 		heard <- r.URL.Path + string(body)
 	}))
 	defer sink.Close()
-	w, err := NewWatcher(slog.Default(), Sink{Type: SinkHTTP, URL: sink.URL + "/private"}, Sink{Type: SinkHTTP, URL: sink.URL + "/all", Content: true})
+	w, err := export.NewWatcher(slog.Default(), export.Sink{Type: export.SinkHTTP, URL: sink.URL + "/private"}, export.Sink{Type: export.SinkHTTP, URL: sink.URL + "/all", Content: true})
 	if err != nil {
 		t.Fatal(err)
 	}

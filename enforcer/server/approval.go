@@ -12,6 +12,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	requests "github.com/bursar-dev/bursar/fsm/request"
@@ -30,7 +31,7 @@ const (
 )
 
 func (s *server) approval(r *request) *problem {
-	var q client.ApprovalQuery
+	var q nodeapi.ApprovalQuery
 	if p := r.readJSON(&q); p != nil {
 		return p
 	}
@@ -40,21 +41,21 @@ func (s *server) approval(r *request) *problem {
 	if err := s.e.Ready(); err != nil {
 		return s.problem(err, "")
 	}
-	var out client.ApprovalState
+	var out nodeapi.ApprovalState
 	var missing *requests.Request
 	s.e.View(func(v *fsm.View) { out, missing = approvalState(v, &q, s.e.Wall(time.Now())) })
 	if missing != nil {
 		// Without a leader the call waits all the same, and the next question files the request.
 		err := s.e.Propose(context.Background(), requests.Body(requests.Command{File: missing}))
 		if _, rejected := errors.AsType[*fsm.Error](err); rejected {
-			out = client.ApprovalState{}
+			out = nodeapi.ApprovalState{}
 		}
 	}
 	return r.sendJSON(out)
 }
 
 // approvalState says what a refused call is to do, and returns the request that is to be filed for it, or nil.
-func approvalState(v *fsm.View, q *client.ApprovalQuery, now int64) (out client.ApprovalState, missing *requests.Request) {
+func approvalState(v *fsm.View, q *nodeapi.ApprovalQuery, now int64) (out nodeapi.ApprovalState, missing *requests.Request) {
 	key := access.Of(v).Key(q.Account, q.Key)
 	if key == nil {
 		return out, nil
@@ -70,7 +71,7 @@ func approvalState(v *fsm.View, q *client.ApprovalQuery, now int64) (out client.
 		return out, nil
 	}
 	if a.Num == 0 { // the call is larger than the budget that a default would give it
-		return client.ApprovalState{}, nil
+		return nodeapi.ApprovalState{}, nil
 	}
 	refuser := a
 	if rest := v.Rest(a); rest != nil && q.Refusal.Unallocated { // a raise of the pool goes to its rest
@@ -101,7 +102,7 @@ func approvalState(v *fsm.View, q *client.ApprovalQuery, now int64) (out client.
 
 // refusedCall returns what approvers are shown of a call. Its client has chosen the model's name, so one that could not
 // be shown is left out.
-func refusedCall(q *client.ApprovalQuery) *requests.Call {
+func refusedCall(q *nodeapi.ApprovalQuery) *requests.Call {
 	call := &requests.Call{Amount: q.Refusal.Requested}
 	if len(q.Model) <= requests.MaxModelBytes && !strings.ContainsFunc(q.Model, unicode.IsControl) {
 		call.Model = q.Model

@@ -6,7 +6,7 @@ import (
 	"crypto/sha256"
 	"time"
 
-	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	requests "github.com/bursar-dev/bursar/fsm/request"
@@ -16,7 +16,7 @@ import (
 const pathCancellation = "/v1/gateway/cancellation"
 
 func (s *server) cancellation(r *request) *problem {
-	var q client.CancellationQuery
+	var q nodeapi.CancellationQuery
 	if p := r.readJSON(&q); p != nil {
 		return p
 	}
@@ -38,7 +38,7 @@ func (s *server) cancellation(r *request) *problem {
 }
 
 // cancellationState says whether a call is cancelled, and returns what is to be written to the log, or nil.
-func cancellationState(v *fsm.View, q *client.CancellationQuery, now int64) (cancelled bool, report *requests.Cancellation) {
+func cancellationState(v *fsm.View, q *nodeapi.CancellationQuery, now int64) (cancelled bool, report *requests.Cancellation) {
 	key := access.Of(v).Key(q.Account, q.Key)
 	if key == nil {
 		return false, nil

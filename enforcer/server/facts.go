@@ -4,6 +4,7 @@ import (
 	"maps"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -11,7 +12,7 @@ import (
 const pathFacts = "/v1/gateway/facts"
 
 func (s *server) facts(r *request) *problem {
-	var q client.GatewayQuery
+	var q nodeapi.Query
 	if p := r.readJSON(&q); p != nil {
 		return p
 	}

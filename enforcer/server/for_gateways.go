@@ -9,6 +9,7 @@ import (
 	"fmt"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/gateway"
@@ -32,30 +33,30 @@ func (s *server) setup(r *request) *problem {
 	if r.account != "" {
 		return newProblem(codeForbidden, "listing providers needs a token for all accounts")
 	}
-	return s.query(r, func(v *fsm.View, q client.GatewayQuery) any { return GatewaySetup(v, q.Account) })
+	return s.query(r, func(v *fsm.View, q nodeapi.Query) any { return GatewaySetup(v, q.Account) })
 }
 
 func (s *server) chain(r *request) *problem {
-	return s.query(r, func(v *fsm.View, q client.GatewayQuery) any {
+	return s.query(r, func(v *fsm.View, q nodeapi.Query) any {
 		return client.List[string]{Items: Chain(v, q.Account, q.IDs)}
 	})
 }
 
 func (s *server) responses(r *request) *problem {
-	return s.query(r, func(v *fsm.View, q client.GatewayQuery) any {
-		found := []client.StoredResponse{}
+	return s.query(r, func(v *fsm.View, q nodeapi.Query) any {
+		found := []nodeapi.StoredResponse{}
 		for _, id := range q.IDs {
 			if x := gateway.Of(v).Response(q.Account, id); x != nil && (!x.ByAccount || r.account != "") {
 				found = append(found, wireObject(x))
 			}
 		}
-		return client.List[client.StoredResponse]{Items: found}
+		return client.List[nodeapi.StoredResponse]{Items: found}
 	})
 }
 
 // query answers from this node's replica, as long as the node may decide by it.
-func (s *server) query(r *request, read func(*fsm.View, client.GatewayQuery) any) *problem {
-	var q client.GatewayQuery
+func (s *server) query(r *request, read func(*fsm.View, nodeapi.Query) any) *problem {
+	var q nodeapi.Query
 	if p := r.readJSON(&q); p != nil {
 		return p
 	}
@@ -82,7 +83,7 @@ func (s *server) answerFor(r *request, account string, ids []string, read func(*
 }
 
 func (s *server) putResponses(r *request) *problem {
-	var in client.List[client.StoredResponse]
+	var in client.List[nodeapi.StoredResponse]
 	if p := r.readJSON(&in); p != nil {
 		return p
 	}
@@ -106,7 +107,7 @@ func (s *server) failing(r *request) *problem {
 	if r.account != "" { // the cluster remembers each name for a while, so a tenant must not choose them
 		return newProblem(codeForbidden, "a provider is reported only with a token for all accounts")
 	}
-	var q client.GatewayQuery
+	var q nodeapi.Query
 	if p := r.readJSON(&q); p != nil {
 		return p
 	}
@@ -144,17 +145,17 @@ func (r *request) sendJSON(v any) *problem {
 }
 
 // GatewaySetup returns the providers, sinks, MCP servers and guardrails of an account, with their secrets sealed.
-func GatewaySetup(v *fsm.View, account string) (out client.GatewaySetup) {
+func GatewaySetup(v *fsm.View, account string) (out nodeapi.Setup) {
 	if v.IsDrill() {
-		return client.GatewaySetup{Drill: true}
+		return nodeapi.Setup{Drill: true}
 	}
 	s := gateway.Of(v)
 	for _, p := range append(s.Providers(account), s.Providers("")...) {
-		x := client.SealedProvider{Account: p.Account, Sealed: p.Sealed, SealedHeaders: p.SealedHeaders, Provider: wire.Provider(p)}
+		x := nodeapi.SealedProvider{Account: p.Account, Sealed: p.Sealed, SealedHeaders: p.SealedHeaders, Provider: wire.Provider(p)}
 		out.Providers = append(out.Providers, x)
 	}
 	for _, k := range s.Sinks(account) {
-		out.Sinks = append(out.Sinks, client.SealedSink{Sealed: k.Sealed, Sink: client.Sink{
+		out.Sinks = append(out.Sinks, nodeapi.SealedSink{Sealed: k.Sealed, Sink: client.Sink{
 			ID: k.ID, Type: k.Type, URL: k.URL, Entity: new(k.Entity), Sample: new(float64(k.Sample) / 1e6), Privacy: new(!k.Content),
 		}})
 	}

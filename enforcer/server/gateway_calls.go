@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/gateway"
 )
@@ -18,9 +19,9 @@ const (
 )
 
 func (s *server) settings(r *request) *problem {
-	return s.query(r, func(v *fsm.View, q client.GatewayQuery) any {
+	return s.query(r, func(v *fsm.View, q nodeapi.Query) any {
 		stored := gateway.Of(v).Settings(q.Account)
-		return client.GatewaySettings{
+		return nodeapi.Settings{
 			Subjects: true, DetectSubjects: !stored.NoDetection, EndUserHeader: stored.EndUserHeader, MemberHeader: stored.MemberHeader,
 			LimitsEndUsers: v.LimitsSubject(q.Account, client.SubjectEndUser), LimitsSessions: v.LimitsSubject(q.Account, client.SubjectSession),
 			Help:       stored.Help(),
@@ -40,7 +41,7 @@ var gatewayCodes = []client.Code{
 }
 
 func (s *server) refused(r *request) *problem {
-	var x client.GatewayRefusal
+	var x nodeapi.Refusal
 	if p := r.readJSON(&x); p != nil {
 		return p
 	}
@@ -54,7 +55,7 @@ func (s *server) refused(r *request) *problem {
 	for _, f := range []struct {
 		name, text string
 		limit      int
-	}{{"key", x.Key, fsm.MaxIDBytes}, {"model", x.Model, maxModelBytes}, {"detail", x.Detail, client.MaxRefusalDetailBytes},
+	}{{"key", x.Key, fsm.MaxIDBytes}, {"model", x.Model, maxModelBytes}, {"detail", x.Detail, nodeapi.MaxRefusalDetailBytes},
 		{"request_id", cmp.Or(x.RequestID, "-"), fsm.MaxIDBytes}, {"provider", cmp.Or(x.Provider, "-"), fsm.MaxIDBytes}} { // those may be left out
 		if fault := textProblem([]byte(f.text), f.limit); fault != "" {
 			wrong = append(wrong, fsm.FieldError{Field: f.name, Message: fault})
@@ -70,7 +71,7 @@ func (s *server) refused(r *request) *problem {
 }
 
 // refusalSent keeps the refusal that a gateway has sent to a client, for those who look for its request id.
-func (s *server) refusalSent(r *request, x *client.GatewayRefusal) *problem {
+func (s *server) refusalSent(r *request, x *nodeapi.Refusal) *problem {
 	for _, f := range []struct {
 		name, text string
 		limit      int
@@ -79,7 +80,7 @@ func (s *server) refusalSent(r *request, x *client.GatewayRefusal) *problem {
 		{"code", string(x.Code), fsm.MaxIDBytes},
 		{"request_id", x.RequestID, fsm.MaxIDBytes},
 		{"model", cmp.Or(x.Model, "-"), maxModelBytes}, // this and the following may be left out
-		{"detail", cmp.Or(x.Detail, "-"), client.MaxRefusalDetailBytes},
+		{"detail", cmp.Or(x.Detail, "-"), nodeapi.MaxRefusalDetailBytes},
 		{"policy", cmp.Or(x.Policy, "-"), fsm.MaxIDBytes},
 		{"bound_to", cmp.Or(x.BoundTo, "-"), fsm.MaxIDBytes},
 	} {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/gateway"
@@ -36,17 +37,17 @@ type Option func(*server)
 // OnExposed has f called, on a goroutine of its own, after this node has raised the alert key.exposed.
 func OnExposed(f func(account, key string)) Option { return func(s *server) { s.onExposed = f } }
 
-func wireObject(x *gateway.Response) client.StoredResponse {
-	return client.StoredResponse{ID: x.ID, Account: x.Account, Provider: x.Provider, Scope: x.Scope, Model: x.Model, Tokens: x.Tokens, Kind: x.Kind, Unsettled: x.Unsettled, Project: x.Project}
+func wireObject(x *gateway.Response) nodeapi.StoredResponse {
+	return nodeapi.StoredResponse{ID: x.ID, Account: x.Account, Provider: x.Provider, Scope: x.Scope, Model: x.Model, Tokens: x.Tokens, Kind: x.Kind, Unsettled: x.Unsettled, Project: x.Project}
 }
 
 func (s *server) objects(r *request) *problem {
-	var q client.ObjectQuery
+	var q nodeapi.ObjectQuery
 	if p := r.readJSON(&q); p != nil {
 		return p
 	}
 	return s.answerFor(r, q.Account, q.IDs, func(v *fsm.View) any {
-		out := client.StoredObjects{Items: []client.StoredResponse{}}
+		out := nodeapi.StoredObjects{Items: []nodeapi.StoredResponse{}}
 		var found []*gateway.Response
 		visible := func(*gateway.Response) bool { return true }
 		if q.Key != "" {
@@ -77,7 +78,7 @@ func (s *server) objects(r *request) *problem {
 
 // exposed answers the same whether or not the digest is a key's.
 func (s *server) exposed(r *request) *problem {
-	var in client.ExposedKey
+	var in nodeapi.ExposedKey
 	if p := r.readJSON(&in); p != nil {
 		return p
 	}
@@ -114,7 +115,7 @@ func exposure(v *fsm.View, digest [sha256.Size]byte, now int64) *gateway.Exposur
 }
 
 func (s *server) providerHealth(r *request) *problem {
-	var in client.List[client.ProviderReport]
+	var in client.List[nodeapi.ProviderReport]
 	if p := r.readJSON(&in); p != nil {
 		return p
 	}
@@ -126,7 +127,7 @@ func (s *server) providerHealth(r *request) *problem {
 		x.Account = r.account // the sinks of an account's gateway are that account's
 		x.Own = true
 	}
-	if len(in.Items) > maxReports || slices.ContainsFunc(in.Items, func(x client.ProviderReport) bool {
+	if len(in.Items) > maxReports || slices.ContainsFunc(in.Items, func(x nodeapi.ProviderReport) bool {
 		return max(len(x.Account), len(x.Provider)) > fsm.MaxIDBytes || len(x.Cause) > maxReportCause || len(x.LatenciesMS) > maxReportSamples ||
 			x.Errors < 0 || x.Errors > x.Requests || x.Requests > maxReportRequests
 	}) {
@@ -134,7 +135,7 @@ func (s *server) providerHealth(r *request) *problem {
 			"send at most %d, each with ids of at most %d bytes, a cause of at most %d, at most %d latencies, and no more errors than requests",
 			maxReports, fsm.MaxIDBytes, maxReportCause, maxReportSamples)}})
 	}
-	if slices.ContainsFunc(in.Items, func(x client.ProviderReport) bool {
+	if slices.ContainsFunc(in.Items, func(x nodeapi.ProviderReport) bool {
 		return !slices.Contains([]string{"", client.ServiceMCPServer, client.ServiceGuardrail, client.ServiceSink}, x.Service)
 	}) {
 		return invalidFields([]fsm.FieldError{{Field: "items", Message: "service must be mcp_server, guardrail or sink, or be left out"}})

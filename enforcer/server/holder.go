@@ -5,7 +5,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 )
 
 // pathHolder takes what the holder of an API key asks of a gateway: its balance and its child keys.
@@ -13,7 +13,7 @@ const pathHolder = "/v1/gateway/holder"
 
 // Holders serves such a request. It is a read or a write of the control plane, to which a gateway has no
 // way of its own. within is the account that the gateway's token covers; empty: all.
-type Holders func(ctx context.Context, within string, r client.HolderRequest) client.HolderResponse
+type Holders func(ctx context.Context, within string, r nodeapi.HolderRequest) nodeapi.HolderResponse
 
 // WithHolders has a server take the requests of keys' holders.
 func WithHolders(h Holders) Option { return func(s *server) { s.holders = h } }
@@ -22,7 +22,7 @@ func (s *server) holder(r *request) *problem {
 	if s.holders == nil {
 		return newProblem(codeNotFound, "there is no such path")
 	}
-	var in client.HolderRequest
+	var in nodeapi.HolderRequest
 	if p := r.readJSON(&in); p != nil {
 		return p
 	}

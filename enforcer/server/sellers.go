@@ -3,7 +3,7 @@ package server
 import (
 	"slices"
 
-	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/seller"
 )
@@ -12,7 +12,7 @@ import (
 const pathSellers = "/v1/gateway/sellers"
 
 func (s *server) sellers(r *request) *problem {
-	var q client.GatewayQuery
+	var q nodeapi.Query
 	if p := r.readJSON(&q); p != nil {
 		return p
 	}

@@ -5,18 +5,19 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/fsm/gateway"
 )
 
 // addServices adds an account's MCP servers and guardrails to its setup.
-func addServices(out *client.GatewaySetup, s *gateway.State, account string) {
+func addServices(out *nodeapi.Setup, s *gateway.State, account string) {
 	for _, m := range append(s.MCPServers(account), s.MCPServers("")...) {
-		out.MCPServers = append(out.MCPServers, client.SealedMCPServer{
+		out.MCPServers = append(out.MCPServers, nodeapi.SealedMCPServer{
 			MCPServer: WireMCPServer(m), Account: m.Account, Sealed: m.Sealed, SealedHeaders: m.SealedHeaders, SessionKey: m.SessionKey,
 		})
 	}
 	for _, g := range s.Guardrails(account) {
-		out.Guardrails = append(out.Guardrails, client.SealedGuardrail{Guardrail: WireGuardrail(g), Sealed: g.Sealed, SealedHeaders: g.SealedHeaders})
+		out.Guardrails = append(out.Guardrails, nodeapi.SealedGuardrail{Guardrail: WireGuardrail(g), Sealed: g.Sealed, SealedHeaders: g.SealedHeaders})
 	}
 }
 

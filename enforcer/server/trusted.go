@@ -6,10 +6,11 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 )
 
 // A gateway asks here as which key a trusted token acts. Each of its checks then presents the token and that
-// key's id, and is refused if they no longer belong together; see client.Client.IdentifyToken.
+// key's id, and is refused if they no longer belong together; see nodeapi.Client.IdentifyToken.
 const pathToken = "/v1/gateway/token"
 
 // maxCredentialBytes bounds the key of a check, which may be a trusted token with the id of its key.
@@ -34,8 +35,8 @@ func isTooLong(credential []byte) bool {
 
 // Tokens verifies trusted tokens; see package admin/trusted.
 type Tokens interface {
-	Known(token []byte) *client.TokenIdentity
-	Identify(ctx context.Context, token []byte, within string) (*client.TokenIdentity, error)
+	Known(token []byte) *nodeapi.TokenIdentity
+	Identify(ctx context.Context, token []byte, within string) (*nodeapi.TokenIdentity, error)
 }
 
 // WithTokens has a server accept trusted tokens.
@@ -92,7 +93,7 @@ func (s *server) admitToken(c *enforcer.Call, d *enforcer.Decision) (refused boo
 }
 
 // actsAs reports whether a call has the account, the key and the subjects of its token.
-func actsAs(c *enforcer.Call, key []byte, id *client.TokenIdentity) bool {
+func actsAs(c *enforcer.Call, key []byte, id *nodeapi.TokenIdentity) bool {
 	if string(key) != id.Key || c.Within != "" && c.Within != id.Account || len(c.Account) > 0 && string(c.Account) != id.Account {
 		return false
 	}

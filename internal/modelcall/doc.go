@@ -10,6 +10,7 @@
 //	vendorerror   what a provider's error means
 //	failover      whether another provider may take a call over
 //	attempt       how one attempt at a provider has ended
+//	secretscan    Bursar's own keys and tokens in a text
 //	resend        calls that a client sends again
 //	bodies, fair  memory for bodies, and its division among accounts
 //

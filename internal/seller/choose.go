@@ -3,7 +3,6 @@ package seller
 import (
 	"slices"
 
-	"github.com/bursar-dev/bursar/internal/modelname"
 	"github.com/bursar-dev/bursar/internal/preset"
 )
 
@@ -57,12 +56,12 @@ type choice struct {
 //     them may have it. But the plain next version of a closed model goes where that model goes.
 //  3. Otherwise it goes to the sellers that it fits best.
 //
-// Without a directory, as beside a node of release 0.6.0, a preset serves what it did in that release.
+// Only presets and known sellers need a directory. With a nil one, a name reaches every offer that is not blocked.
 func (d *Directory) Choose(offers []Offer) (chosen []int) {
 	if len(offers) == 0 {
 		return nil
 	}
-	reaches := servedFormerly
+	reaches := func(*Offer) bool { return true }
 	if d != nil {
 		reaches = d.newChoice(offers).reaches
 	}
@@ -84,14 +83,6 @@ func (d *Directory) Choose(offers []Offer) (chosen []int) {
 		slices.Sort(chosen)
 	}
 	return chosen
-}
-
-func servedFormerly(o *Offer) bool {
-	if o.Scope != SellersModels || o.ByName {
-		return true
-	}
-	patterns := preset.FormerModels(o.Seller.ID)
-	return len(patterns) == 0 || slices.ContainsFunc(patterns, func(p string) bool { return modelname.MatchCase(p, o.Model) })
 }
 
 func (d *Directory) newChoice(offers []Offer) *choice {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
-	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
@@ -14,13 +14,13 @@ import (
 // packages use the rig. So a TestMain hands them over.
 var (
 	NewHandler func(api.Config) http.Handler
-	NewHolders func(api.Config) func(ctx context.Context, within string, in client.HolderRequest) client.HolderResponse
+	NewHolders func(api.Config) func(ctx context.Context, within string, in nodeapi.HolderRequest) nodeapi.HolderResponse
 	document   func() []byte
 )
 
 // Main runs a package's tests with admin.New, admin.Holders and admin.Document.
 func Main(m *testing.M, newHandler func(api.Config) http.Handler,
-	newHolders func(api.Config) func(context.Context, string, client.HolderRequest) client.HolderResponse, openAPI func() []byte) {
+	newHolders func(api.Config) func(context.Context, string, nodeapi.HolderRequest) nodeapi.HolderResponse, openAPI func() []byte) {
 	NewHandler, NewHolders, document = newHandler, newHolders, openAPI
 	suite.CollectLessOften()
 	suite.Overlap()

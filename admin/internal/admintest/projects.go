@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 )
@@ -82,10 +83,10 @@ func (w *Walk) Spent(email, model string, usd int64, daysAgo int) {
 // Holders returns what makes requests as a gateway hands them on.
 func (w *Walk) Holders(t *testing.T) holders {
 	serve := NewHolders(w.Config())
-	return func(key, method, path, body string) client.HolderResponse {
-		return serve(t.Context(), "", client.HolderRequest{Key: key, IP: "192.0.2.1", Method: method, Target: client.HolderPrefix + path, Body: []byte(body)})
+	return func(key, method, path, body string) nodeapi.HolderResponse {
+		return serve(t.Context(), "", nodeapi.HolderRequest{Key: key, IP: "192.0.2.1", Method: method, Target: client.HolderPrefix + path, Body: []byte(body)})
 	}
 }
 
 // holders asks as a gateway for all accounts does, from 192.0.2.1.
-type holders func(key, method, path, body string) client.HolderResponse
+type holders func(key, method, path, body string) nodeapi.HolderResponse

@@ -10,15 +10,16 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 )
 
 // HolderHandler returns what serves the registered routes to requests that gateways hand on.
-func (a *API) HolderHandler() func(ctx context.Context, within string, in client.HolderRequest) client.HolderResponse {
+func (a *API) HolderHandler() func(ctx context.Context, within string, in nodeapi.HolderRequest) nodeapi.HolderResponse {
 	routes := a.Handler()
-	return func(ctx context.Context, within string, in client.HolderRequest) client.HolderResponse {
+	return func(ctx context.Context, within string, in nodeapi.HolderRequest) nodeapi.HolderResponse {
 		w := &recorded{header: http.Header{}, status: http.StatusOK}
 		r, err := http.NewRequestWithContext(ctx, in.Method, in.Target, bytes.NewReader(in.Body))
 		if err != nil {
@@ -31,13 +32,13 @@ func (a *API) HolderHandler() func(ctx context.Context, within string, in client
 			r.Header.Set("User-Agent", in.Agent)
 			routes.ServeHTTP(w, r)
 		}
-		return client.HolderResponse{Status: w.status, Header: w.header, Body: w.body.Bytes()}
+		return nodeapi.HolderResponse{Status: w.status, Header: w.header, Body: w.body.Bytes()}
 	}
 }
 
 // admitHolder refuses everything but an active API key or a trusted token of an account that the gateway serves,
 // from an address that the key's policies allow. It returns the request with what the routes must know.
-func (a *API) admitHolder(r *http.Request, within string, in *client.HolderRequest) (_ *http.Request, err error) {
+func (a *API) admitHolder(r *http.Request, within string, in *nodeapi.HolderRequest) (_ *http.Request, err error) {
 	if isOAuth(r.URL.Path) {
 		return r.WithContext(context.WithValue(r.Context(), withinKey{}, within)), nil
 	}
@@ -98,9 +99,9 @@ func ViaGateway(ctx context.Context) (within string, ok bool) {
 }
 
 // IdentifyToken verifies a trusted token, as long as this node may decide by its replica.
-func (a *API) IdentifyToken(ctx context.Context, token, within string) (*client.TokenIdentity, error) {
+func (a *API) IdentifyToken(ctx context.Context, token, within string) (*nodeapi.TokenIdentity, error) {
 	if a.tokens == nil {
-		return &client.TokenIdentity{Code: client.CodeKeyUnknown, Detail: "this node accepts no trusted tokens"}, nil
+		return &nodeapi.TokenIdentity{Code: client.CodeKeyUnknown, Detail: "this node accepts no trusted tokens"}, nil
 	}
 	if err := a.ready(); err != nil {
 		return nil, err
@@ -113,11 +114,11 @@ type trustedKey struct{}
 
 // VerifiedToken is a trusted token that a node has accepted.
 type VerifiedToken struct {
-	*client.TokenIdentity
+	*nodeapi.TokenIdentity
 	fingerprint string // tells it from other tokens that act as the same key
 }
 
-func newVerifiedToken(token string, id *client.TokenIdentity) *VerifiedToken {
+func newVerifiedToken(token string, id *nodeapi.TokenIdentity) *VerifiedToken {
 	digest := TokenDigest(token)
 	return &VerifiedToken{id, hex.EncodeToString(digest[:16])}
 }

@@ -135,8 +135,6 @@ func Verification(v *fsm.LedgerVerification) client.LedgerVerification {
 		Unchecked: client.VerifiedRows{Budgets: v.UncheckedBudgets, Sums: v.UncheckedSums, Statements: v.UncheckedStatements},
 		Faults:    []client.LedgerFault{}, FaultCount: v.FaultCount, WrittenOff: wireWriteOffs(v.WrittenOff),
 	}
-	//lint:ignore SA1019 released programs read it
-	w.ChainFrom = min(1, max(v.Last, v.Dropped))
 	if v.Head != ([32]byte{}) {
 		w.Head = hex.EncodeToString(v.Head[:])
 	}

@@ -39,14 +39,13 @@ var (
 	descLedger    = prometheus.NewDesc("bursar_ledger_disk_bytes", "Approximate size of all ledgers on this node's disk, by part: lines, index, events (the ids that prevent duplicates) and sums.", []string{"part"}, nil)
 	descVersion   = prometheus.NewDesc("bursar_cluster_version", "The cluster version in use, and the highest that this node's program has.", []string{"of"}, nil)
 	descBoot      = prometheus.NewDesc("bursar_node_boot", "How often each node has started.", []string{"node"}, nil)
-	descSession   = prometheus.NewDesc("bursar_node_session", "Deprecated: use bursar_node_boot, which has the same value.", []string{"node"}, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (r *raftCollector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		descCluster, descWrite, descLeader, descHasLeader, descTerm, descCommit, descApplied,
-		descMembers, descLost, descLedger, descVersion, descBoot, descSession,
+		descMembers, descLost, descLedger, descVersion, descBoot,
 	} {
 		ch <- d
 	}
@@ -93,7 +92,6 @@ func (r *raftCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 	for name, boot := range boots {
 		gauge(descBoot, float64(boot), name)
-		gauge(descSession, float64(boot), name)
 	}
 }
 

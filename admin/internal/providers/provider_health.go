@@ -28,7 +28,7 @@ func (h *Handlers) providerHealth(ctx context.Context, account string) (*api.Res
 	return listHealth(ctx, h, account, "", wireProviderHealth)
 }
 
-// listHealth lists the health of one kind of service, as client.ProviderReport names it; "": of providers.
+// listHealth lists the health of one kind of service, as nodeapi.ProviderReport names it; "": of providers.
 func listHealth[W any](ctx context.Context, h *Handlers, account, service string, wire func(*enforcer.ProviderStats) W) (*api.Response[client.List[W]], error) {
 	index, err := h.View(func(v *fsm.View) error { return api.MustHaveAccountOrNone(v, account) })
 	if err != nil {

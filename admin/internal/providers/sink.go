@@ -11,7 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/enforcer/gateway"
+	"github.com/bursar-dev/bursar/client/export"
 	"github.com/bursar-dev/bursar/fsm"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 )
@@ -96,7 +96,7 @@ func (h *Handlers) putSink(ctx context.Context, in *putSinkInput) (*api.Response
 	if x.Sample != nil {
 		s.Sample = int64(math.Round(*x.Sample * million))
 	}
-	check := gateway.Sink{ID: in.ID, Type: x.Type, URL: x.URL}
+	check := export.Sink{ID: in.ID, Type: x.Type, URL: x.URL}
 	if err := check.Validate(); err != nil {
 		return nil, fieldsOf(err)
 	}

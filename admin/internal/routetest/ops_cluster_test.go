@@ -87,7 +87,7 @@ func TestMetricsShowRaftAndMembers(t *testing.T) {
 	for _, want := range []string{
 		`bursar_cluster_members{status="dead"} 1`, `bursar_cluster_members{status="live"} 1`, `bursar_cluster_members{status="removed"} 0`,
 		`bursar_cluster_info{cluster="test"} 1`, `bursar_in_doubt{capability="usd",resets="false"} 0`,
-		"bursar_raft_leader 1", "bursar_raft_has_leader 1", "bursar_raft_term 1", `bursar_node_boot{node="n1"} 1`, `bursar_node_session{node="n1"} 1`,
+		"bursar_raft_leader 1", "bursar_raft_has_leader 1", "bursar_raft_term 1", `bursar_node_boot{node="n1"} 1`,
 	} {
 		if !strings.Contains(rec.Body.String(), want+"\n") {
 			t.Errorf("/metrics has no %s:\n%s", want, rec.Body)

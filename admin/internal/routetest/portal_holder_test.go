@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/admin/internal/portal"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
@@ -54,7 +55,7 @@ func TestWhatAHolderIsRefused(t *testing.T) {
 	w := admintest.NewWalk(t)
 	ask := w.Holders(t)
 	key := w.Must("POST", "/v1/accounts/acme/keys", `{"name":"k","entity":"search"}`).JSON["secret"].(string)
-	refused := func(r client.HolderResponse, status int, words string) {
+	refused := func(r nodeapi.HolderResponse, status int, words string) {
 		t.Helper()
 		if r.Status != status || !strings.Contains(string(r.Body), words) {
 			t.Errorf("%d %s, want %d and %q", r.Status, r.Body, status, words)
@@ -71,7 +72,7 @@ func TestWhatAHolderIsRefused(t *testing.T) {
 	refused(ask(w.Root, "GET", "balance", ""), 401, "API key")
 	refused(ask(key, "PUT", "balance", ""), 405, "GET")
 	refused(ask(key, "GET", "../../v1/accounts/acme/requests", ""), 404, "nothing")
-	refused(admintest.NewHolders(w.Config())(t.Context(), "globex", client.HolderRequest{Key: key, Method: "GET", Target: client.HolderPrefix + "balance"}), 401, "API key")
+	refused(admintest.NewHolders(w.Config())(t.Context(), "globex", nodeapi.HolderRequest{Key: key, Method: "GET", Target: client.HolderPrefix + "balance"}), 401, "API key")
 	w.Must("PUT", "/v1/accounts/acme/policies/p", `{"default":true,"forbid_child_keys":true}`)
 	refused(ask(key, "POST", "keys", ""), 403, "forbids child keys")
 	w.Must("PUT", "/v1/accounts/acme/policies/p", `{"default":true,"ips":{"allow":["10.0.0.0/8"]}}`)

@@ -1440,7 +1440,6 @@ export type LedgerSegment = {
 
 export type LedgerVerification = {
   "account": string;
-  "chain_from": Integer;
   "checked": VerifiedRows;
   "dropped_through": Integer;
   "fault_count": Integer;

@@ -47,8 +47,7 @@ export class DeniedError extends BursarError {
   readonly code: DecisionCode;
 
   constructor(readonly decision: Decision) {
-    const why = decision.message ?? decision.detail; // a node of 0.6.0 sends no message
-    super(why ? `${decision.code}: ${why}` : decision.code);
+    super(decision.message ? `${decision.code}: ${decision.message}` : decision.code);
     this.code = decision.code;
   }
 }

@@ -34,8 +34,6 @@ type Cmd struct {
 	Customers benchCustomersCmd `cmd:"" help:"Measure a vendor of credits with 2,000 to 200,000 customers."`
 	Overload  benchOverloadCmd  `cmd:"" help:"Measure how nodes behave under overload."`
 	Idle      benchIdleCmd      `cmd:"" help:"Measure the CPU time and wake-ups of idle nodes."`
-
-	Compare benchCompareCmd `cmd:"" help:"Deprecated: print how to run the comparison with Redis and PostgreSQL."`
 }
 
 // benchTarget says where a load goes.

@@ -10,5 +10,5 @@
 //	ledger.go, console.go     a growing ledger; a company's pages
 //	customers.go              a vendor with many customers
 //	gateway*.go               calls through a gateway
-//	replay.go, compare.go     recorded traffic; other systems
+//	replay.go                 recorded traffic
 package benchcmd

@@ -49,7 +49,7 @@ func (b *specBuilder) creditGrants(ctx context.Context) {
 	recorded(b, "credit-debits", func(yield func(debitRecord, error) bool) {
 		for _, budget := range prepaid {
 			for d, err := range b.s.CreditDebits(ctx, b.Account, budget) {
-				if errors.Is(err, client.ErrNotFound) { // the node is of a release without debits
+				if errors.Is(err, client.ErrNotFound) { // the budget has been deleted meanwhile
 					break
 				}
 				if !yield(debitRecord{budget, d}, err) {
@@ -75,7 +75,7 @@ type totalRecord struct {
 	client.PeriodTotal
 }
 
-// plans records the plans of some entities, with their closed periods. Earlier releases have no such route.
+// plans records the plans of some entities, with their closed periods.
 func (b *specBuilder) plans(ctx context.Context, entities []string) {
 	plans := recorded(b, "plans", func(yield func(client.EntityPlan, error) bool) {
 		for _, id := range entities {

@@ -271,7 +271,7 @@ func (d *dryRun) assume(w client.Write, account string) {
 }
 
 // preview asks the cluster what a write would do after the earlier ones, and prints its warnings. The preview is empty
-// if the caller may only read, or if the node is of an older release.
+// if the caller may only read.
 func (d *dryRun) preview(write *http.Request, body []byte, account string) client.Preview {
 	if d.previews == nil {
 		return client.Preview{}

@@ -165,7 +165,7 @@ func (d *dryRun) noteMember(account, email string, isNew bool, fields []fieldCha
 	d.note(c, false)
 }
 
-// addressesOf returns a member's present and former addresses. An older node names only the first of the former ones.
+// addressesOf returns a member's present and former addresses.
 func addressesOf(m *client.Member) []string {
 	return append([]string{m.Email, cmp.Or(m.LedgerEmail, m.Email)}, m.FormerEmails...)
 }

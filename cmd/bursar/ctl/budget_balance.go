@@ -89,7 +89,7 @@ func (c *balanceListCmd) export(ctx context.Context, s *Conn) error {
 	}
 	list := client.List[client.Balance]{Items: append([]client.Balance{}, items...)}
 	credits, err := client.Collect(s.CreditPositions(ctx, c.Account, c.filter()))
-	if errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrForbidden) { // an older node, or an embedded view
+	if errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrForbidden) { // the caller may not read credits, as in an embedded view
 		return WriteJSON(s.Out, list)
 	}
 	if err != nil {

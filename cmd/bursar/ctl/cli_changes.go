@@ -63,7 +63,7 @@ func warnOfZeros(k *kong.Context) {
 }
 
 // changeTransport carries the writes of the commands that change settings, and of apply. It asks the cluster what each
-// write does, and prints that. A preview that fails, as on an older node, never keeps a write from being sent.
+// write does, and prints that. A preview that fails never keeps a write from being sent.
 // A nil one stands for a command that changes no setting.
 type changeTransport struct {
 	stderr   io.Writer
@@ -199,9 +199,6 @@ func (t *changeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 			preview.Warnings = append(preview.Warnings, client.WriteWarning{Detail: detail})
 		}
 	}
-	if t.keep && t.namesOptions() && slices.Contains(t.named, "budgets") && isOfEarlierRelease(preview) {
-		return refuse(r, "this node runs an earlier release, which would give the option to every budget; use an upgraded node, or leave out --keep"), nil
-	}
 	offersToKeep := t.mayAsk && slices.ContainsFunc(preview.Warnings, func(w client.WriteWarning) bool { return w.Keepable })
 	if offersToKeep || t.confirm != nil {
 		t.asking = append([]client.WriteWarning{}, preview.Warnings...)
@@ -221,13 +218,6 @@ func (t *changeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		t.print(preview.Warnings)
 	}
 	return resp, err
-}
-
-// isOfEarlierRelease reports whether a preview of the change of a default is by a node of release 0.6.0, which gives no titles.
-func isOfEarlierRelease(p client.Preview) bool {
-	return slices.ContainsFunc(p.Resources, func(x client.WriteResult) bool {
-		return x.Resource == "default" && x.Action != "create" && x.Title == ""
-	})
 }
 
 func writeOf(r *http.Request, body []byte) client.Write {

@@ -13,7 +13,6 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -230,7 +229,7 @@ func (c *clusterForfeitCmd) Run(ctx context.Context, k *kong.Context) error {
 			return err
 		}
 		if i := slices.IndexFunc(state.Members, func(m client.ClusterNode) bool { return m.ID == c.Node }); i >= 0 {
-			fmt.Fprint(k.Stderr, c.amountsText(ctx, s, state.Members[i], state.Version))
+			fmt.Fprint(k.Stderr, c.amountsText(ctx, s, state.Members[i]))
 		}
 		if err := confirm(k, c.Yes, fmt.Sprintf("Forfeit what node %s had leased?", c.Node)); err != nil {
 			return err
@@ -240,11 +239,8 @@ func (c *clusterForfeitCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 // amountsText says what the forfeit would do.
-func (c *clusterForfeitCmd) amountsText(ctx context.Context, s *Conn, m client.ClusterNode, version int) string {
+func (c *clusterForfeitCmd) amountsText(ctx context.Context, s *Conn, m client.ClusterNode) string {
 	text := func(amounts map[string]int64) string { return cmp.Or(usageText(ctx, s, amounts), "nothing") }
-	if c.Charge && version < int(fsm.Version8) { // the node may not tell the parts
-		return fmt.Sprintf("In doubt, summed over all budgets: %s\nUp to that much is counted as used. Nodes of 0.6.0 also spend prepaid credits.\n", text(m.InDoubt))
-	}
 	charged, released := map[string]int64{}, map[string]int64{}
 	if c.Charge {
 		charged = m.InDoubtChargeable

@@ -164,23 +164,14 @@ func (c *treeCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
 		isForPerson := c.Rows == "" && s.Format != OutputJSON && node.IsTerminal(s.Out) // scripts read the budgets
 		if c.Rows == "entities" || isForPerson {
-			err := printTree(ctx, c, s, s.EntityTree(ctx, c.Account, filter), entityRowColumns, func(r client.EntityRow) treeRow {
+			return printTree(ctx, c, s, s.EntityTree(ctx, c.Account, filter), entityRowColumns, func(r client.EntityRow) treeRow {
 				row := budgetRow(ctx, s, &r.TreeRow)
 				row.spending = r.Spending
 				return row
 			})
-			if !isForPerson || !lacksEntityRows(err) {
-				return err
-			}
 		}
 		return printTree(ctx, c, s, s.Tree(ctx, c.Account, filter), treeColumns, func(r client.TreeRow) treeRow { return budgetRow(ctx, s, &r) })
 	})
-}
-
-// lacksEntityRows reports whether an error is that of a node which is too old to know the parameter rows.
-func lacksEntityRows(err error) bool {
-	problem, ok := errors.AsType[*client.Problem](err)
-	return ok && slices.ContainsFunc(problem.Errors, func(f client.FieldError) bool { return f.Field == "rows" })
 }
 
 // printTree draws rows as a tree, or lists them if they are sorted or many.

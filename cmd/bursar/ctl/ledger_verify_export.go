@@ -34,8 +34,6 @@ type exportVerification struct {
 	Totals     map[string]*big.Int  `json:"totals"` // by capability, in its smallest unit
 	Faults     []client.LedgerFault `json:"faults"` // the first 100
 	FaultCount uint64               `json:"fault_count"`
-
-	Unchained uint64 `json:"unchained"` // lines without a hash; deprecated, since each of them is a fault
 }
 
 // exportCheck reads a file of ledger lines, in either order, once.
@@ -188,9 +186,6 @@ func (c *exportCheck) link(l, before *client.LedgerLine) {
 
 // content checks what follows from a line alone, and adds the line up.
 func (c *exportCheck) content(l *client.LedgerLine) {
-	if l.Hash == nil {
-		c.Unchained++
-	}
 	if name, known := c.nodes[l.NodeNumber]; known && name != l.Node {
 		c.fault("line_hash", l.Seq, l.EventID, fmt.Sprintf("the name of node %d", l.NodeNumber), name, l.Node)
 	} else if !known {

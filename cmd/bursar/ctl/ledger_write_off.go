@@ -68,7 +68,7 @@ func writeOffNotes(all []client.WriteOff) string {
 
 // noteWriteOffs states the write-offs in a filter's time.
 func noteWriteOffs(ctx context.Context, s *Conn, w io.Writer, account string, f client.LedgerFilter) {
-	all, _ := s.WriteOffs(ctx, account) // an older node has none, and a caller may be allowed only a part of the account
+	all, _ := s.WriteOffs(ctx, account) // a caller may be allowed only a part of the account
 	for i, x := range all {
 		if !x.LastAt.Before(f.From) && (f.To.IsZero() || x.FirstAt.Before(f.To)) {
 			fmt.Fprint(w, writeOffNotes(all[i:i+1]))

@@ -362,8 +362,7 @@ var refusalColumns = []column[client.RefusedCheck]{
 	}},
 }
 
-// withAmounts adds a budget's numbers to a message that lacks them: a caller who pays in credits is told no dollars, and
-// a node of 0.6.0 sends no message.
+// withAmounts adds a budget's numbers to a message that lacks them: a caller who pays in credits is told no dollars.
 func withAmounts(ctx context.Context, s *Conn, r client.RefusedCheck) client.RefusedCheck {
 	if r.DeniedBy == nil || strings.ContainsAny(r.Message, "0123456789") {
 		return r

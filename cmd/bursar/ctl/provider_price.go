@@ -243,7 +243,7 @@ func onlyModel(book client.PriceBook) (name string, fields map[string]any, err e
 // priceRows lists the one model of an answer: where it stands, then its prices.
 func priceRows(book client.PriceBook) ([]priceRow, error) {
 	name, fields, err := onlyModel(book)
-	source := cmp.Or(book.Source, client.SourceImported) // an older node has no other
+	source := cmp.Or(book.Source, client.SourceImported) // the response for one imported version names none
 	rows := []priceRow{{"source", source}}
 	if source == client.SourceImported {
 		rows = append(rows, priceRow{"version", versionText(book.Version)})

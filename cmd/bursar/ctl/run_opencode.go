@@ -112,7 +112,7 @@ func fetchModelAPIs(ctx context.Context, to runTarget) (map[string][]string, err
 		return nil, err
 	}
 	if list.APIs == nil {
-		return nil, errors.New("the gateway is of an earlier release")
+		return nil, errors.New("the response does not list the models' APIs")
 	}
 	return list.APIs, nil
 }

@@ -42,7 +42,7 @@ func checkPriceAge(c Check, layers client.PriceLayers) {
 
 func checkZoneAge(c Check, zones *client.TimeZones) {
 	if zones == nil {
-		c.Skip("a node of an earlier release does not report them", "")
+		c.Skip("the node does not report them", "")
 		return
 	}
 	c.age("the rules of release "+zones.Release, zones.PublishedAt, maxZoneAge, "upgrade Bursar: where a country has changed its clocks since, days end at the wrong hour")

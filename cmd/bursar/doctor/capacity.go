@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"context"
-	"errors"
 
 	"github.com/bursar-dev/bursar/client"
 )
@@ -11,8 +10,6 @@ import (
 func checkCapacity(ctx context.Context, r *Report, admin *client.Admin) {
 	capacity, err := within(ctx, admin.Capacity)
 	switch c := r.Check("capacity", ""); {
-	case errors.Is(err, client.ErrNotFound):
-		c.Skip("a node of an earlier release does not report it", "")
 	case err != nil:
 		c.unread(err)
 	case len(capacity.Limits) == 0:

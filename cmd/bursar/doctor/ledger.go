@@ -9,7 +9,7 @@ import (
 // overdueCheck is a day, in which all copies are checked, and time for the check itself.
 const overdueCheck = 36 * time.Hour
 
-// checkLedger reports how the node's sealed lines are. A node of an earlier release has none.
+// checkLedger reports how the node's sealed lines are.
 func (n *nodeState) checkLedger(r *Report) {
 	segments, known := n.gauge("bursar_ledger_segments")
 	if !known {

@@ -52,7 +52,7 @@ func checkMembers(r *Report, state client.Cluster, nodes []*nodeState) {
 			r.Check("nodes", m.ID).Warn(fmt.Sprintf("it runs, and is %d log entries behind", missing),
 				"let it catch up; if that number does not fall, it does not reach the leader, or its link or disk is slower than the log grows")
 		} else {
-			checkMember(r.Check("nodes", m.ID), m, replaces(nodes), fsm.Version(state.Version))
+			checkMember(r.Check("nodes", m.ID), m, replaces(nodes))
 		}
 		if m.Status == "live" && !answers {
 			unseen = append(unseen, m.ID)
@@ -99,7 +99,7 @@ func entriesMissing(state client.Cluster, m client.ClusterNode, answers bool) ui
 	return missing
 }
 
-func checkMember(c Check, m client.ClusterNode, replaces bool, version fsm.Version) {
+func checkMember(c Check, m client.ClusterNode, replaces bool) {
 	switch {
 	case m.Status == "dead" && !m.Voter:
 		c.Fail("dead, and without a vote", fmt.Sprintf("start it again, or run `bursar cluster remove %s`", m.ID))
@@ -113,10 +113,8 @@ func checkMember(c Check, m client.ClusterNode, replaces bool, version fsm.Versi
 		c.OK("it lets its calls end, and is removed then")
 	case m.Status == "live" && !m.Voter:
 		c.Warn("it has no vote yet", "let it catch up; if another node is dead, start, replace or remove that one")
-	case len(m.InDoubt) > 0 && replaces && version >= fsm.Version9:
+	case len(m.InDoubt) > 0 && replaces:
 		c.OK("the removed node's leases will be released")
-	case len(m.InDoubtLasting) > 0 && replaces:
-		c.OK("the removed node's leases of credits, and of budgets that never reset, will be released")
 	case len(m.InDoubtLasting) > 0:
 		c.Warn("the removed node holds leases of credits, or of budgets that never reset", setReplaceAfter+", which releases them")
 	case len(m.InDoubt) > 0:

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 )
 
 func TestNoAdviceForALostNodeChargesAnything(t *testing.T) {
@@ -29,7 +28,7 @@ func TestNoAdviceForALostNodeChargesAnything(t *testing.T) {
 		var r Report
 		var got strings.Builder
 		c.node.ID = "n3"
-		checkMember(r.Check("nodes", "n3"), c.node, c.replaces, fsm.LatestVersion)
+		checkMember(r.Check("nodes", "n3"), c.node, c.replaces)
 		if r.Print(&got); !strings.Contains(got.String(), c.want) || strings.Contains(got.String(), "forfeit") {
 			t.Errorf("%+v: want %q in\n%s", c.node, c.want, &got)
 		}

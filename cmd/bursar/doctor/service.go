@@ -38,7 +38,7 @@ func (c Check) unread(err error) {
 	case http.StatusForbidden:
 		c.Skip("this token may not check it: "+err.Error(), "use a root token")
 	case http.StatusNotFound, http.StatusMethodNotAllowed:
-		c.Warn("cannot be checked: "+err.Error(), "check the name; a node of an earlier release may lack the route")
+		c.Warn("cannot be checked: "+err.Error(), "check the name")
 	default:
 		c.Fail("cannot be checked: "+err.Error(), "fix the other failures, then retry")
 	}

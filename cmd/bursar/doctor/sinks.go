@@ -15,7 +15,7 @@ func checkSinks(ctx context.Context, r *Report, admin *client.Admin, accounts []
 		all, err := within(ctx, func(ctx context.Context) ([]client.ServiceHealth, error) {
 			return client.Collect(admin.SinkHealth(ctx, account))
 		})
-		// A node of an earlier release lacks the route, and an account's token may not read the cluster's sinks.
+		// An account that does not exist is reported with its providers. An account's token may not read the cluster's sinks.
 		isOthers := account == "" && statusOf(err) == http.StatusForbidden
 		if err != nil && statusOf(err) != http.StatusNotFound && !isOthers {
 			r.Check("log exports", account).unread(err)

@@ -7,7 +7,9 @@ import (
 
 	"github.com/bursar-dev/bursar/admin"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/export"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/enforcer/server"
 	"github.com/bursar-dev/bursar/fsm"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
@@ -40,7 +42,7 @@ func (r *ReplicatedProviders) Providers(account string) []gateway.Provider {
 }
 
 // Sinks implements gateway.Sinks.
-func (r *ReplicatedProviders) Sinks(account string) []gateway.Sink {
+func (r *ReplicatedProviders) Sinks(account string) []export.Sink {
 	return r.setup(account).sinksAnd(r.Also, account)
 }
 
@@ -63,7 +65,7 @@ func (r *ReplicatedProviders) Chain(account string, ids []string) (chain []strin
 func (r *ReplicatedProviders) setup(account string) setup {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var sealed *client.GatewaySetup
+	var sealed *nodeapi.Setup
 	r.Machine.View(func(v *fsm.View) {
 		if s := stored.Of(v); s != r.state || s.Changes() != r.changes {
 			r.state, r.changes, r.accounts = s, s.Changes(), map[string]setup{}

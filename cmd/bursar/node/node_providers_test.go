@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/bursar-dev/bursar/admin"
+	"github.com/bursar-dev/bursar/client/export"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/fsm"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
@@ -17,11 +18,11 @@ import (
 // changing has the providers and sinks of a file that changes.
 type changing struct {
 	gateway.Fixed
-	sinks []gateway.Sink
+	sinks []export.Sink
 }
 
 func (c *changing) Providers(string) []gateway.Provider { return c.Fixed }
-func (c *changing) Sinks(string) []gateway.Sink         { return c.sinks }
+func (c *changing) Sinks(string) []export.Sink          { return c.sinks }
 
 func TestProvidersOfTheCommandLineChangeAtOnce(t *testing.T) {
 	log := slog.New(slog.DiscardHandler)
@@ -33,7 +34,7 @@ func TestProvidersOfTheCommandLineChangeAtOnce(t *testing.T) {
 	file := &changing{}
 	r := &ReplicatedProviders{Machine: m, Vault: admin.NewVault(m, nil), Also: file, Log: log}
 	for _, credential := range []string{"first", "second"} {
-		file.Fixed, file.sinks = gateway.Fixed{{ID: "p", Credential: credential}}, []gateway.Sink{{ID: credential}}
+		file.Fixed, file.sinks = gateway.Fixed{{ID: "p", Credential: credential}}, []export.Sink{{ID: credential}}
 		if all := r.Providers("acme"); len(all) != 1 || all[0].Credential != credential {
 			t.Errorf("with the %s credential in the file: %+v", credential, all)
 		}

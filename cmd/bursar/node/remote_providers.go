@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/export"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
@@ -68,7 +70,7 @@ func (r *RemoteProviders) Refresh(ctx context.Context, account string) error {
 }
 
 func (r *RemoteProviders) ask(ctx context.Context, account string) (setup, error) {
-	sealed, err := r.Client.GatewaySetup(ctx, account)
+	sealed, err := nodeapi.Of(r.Client).Setup(ctx, account)
 	if err != nil {
 		return setup{}, err
 	}
@@ -94,7 +96,7 @@ func (r *RemoteProviders) Providers(account string) []gateway.Provider {
 }
 
 // Sinks implements gateway.Sinks.
-func (r *RemoteProviders) Sinks(account string) []gateway.Sink {
+func (r *RemoteProviders) Sinks(account string) []export.Sink {
 	return r.told(account).sinksAnd(r.Also, account)
 }
 
@@ -112,7 +114,7 @@ func (r *RemoteProviders) Guardrails(account string) []client.Guardrail {
 func (r *RemoteProviders) Chain(account string, ids []string) []string {
 	ctx, cancel := context.WithTimeout(context.Background(), setupFor)
 	defer cancel()
-	if chain, err := r.Client.Chain(ctx, account, ids); err == nil {
+	if chain, err := nodeapi.Of(r.Client).Chain(ctx, account, ids); err == nil {
 		return chain
 	}
 	return ids

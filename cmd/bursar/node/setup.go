@@ -7,7 +7,9 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/export"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/enforcer/wire/togateway"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/internal/vault"
@@ -17,7 +19,7 @@ import (
 // and in memory only.
 type setup struct {
 	providers  []gateway.Provider
-	sinks      []gateway.Sink
+	sinks      []export.Sink
 	mcpServers []gateway.MCPServer
 	guardrails []client.Guardrail
 	refusal    error // of the account's calls, in a drill, or if something could not be decrypted
@@ -29,7 +31,7 @@ var errDrillCall = errors.Join(client.ErrUnavailable, &client.Problem{Reason: "d
 
 // openSetup decrypts a setup. What cannot be decrypted is left out, and the error names it. A secret that a restore has
 // discarded is no error: its holder is marked, and the gateway refuses only the calls that need it.
-func openSetup(account string, sealed client.GatewaySetup, open func(secret []byte, account, field string) (string, error)) (s setup, failed error) {
+func openSetup(account string, sealed nodeapi.Setup, open func(secret []byte, account, field string) (string, error)) (s setup, failed error) {
 	if sealed.Drill {
 		return setup{refusal: errDrillCall}, nil
 	}
@@ -65,7 +67,7 @@ func openSetup(account string, sealed client.GatewaySetup, open func(secret []by
 		if err != nil {
 			fail("sink "+k.ID, err)
 		} else if *k.Sample > 0 { // the gateway takes 0 for all
-			s.sinks = append(s.sinks, gateway.Sink{
+			s.sinks = append(s.sinks, export.Sink{
 				ID: k.ID, Account: account, Type: k.Type, URL: k.URL, Headers: headers, Entity: *k.Entity, Sample: *k.Sample, Content: !*k.Privacy,
 			})
 		}
@@ -109,7 +111,7 @@ func (s setup) providersAnd(also gateway.Providers, account string) []gateway.Pr
 }
 
 // sinksAnd returns the setup's sinks, and after them those of the command line.
-func (s setup) sinksAnd(also gateway.Providers, account string) []gateway.Sink {
+func (s setup) sinksAnd(also gateway.Providers, account string) []export.Sink {
 	if more, ok := also.(gateway.Sinks); ok {
 		return slices.Concat(s.sinks, more.Sinks(account))
 	}

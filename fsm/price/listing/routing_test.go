@@ -226,12 +226,6 @@ func TestAMakerThatComesFirstKeepsAModelThatItsSpareListsSooner(t *testing.T) {
 	}
 }
 
-func TestBesideAnOlderNodeAPresetServesWhatItDid(t *testing.T) {
-	if got := route(nil, "gpt-4o", "deepseek", "openai"); !slices.Equal(got, []string{"openai"}) {
-		t.Errorf("it reaches %v", got)
-	}
-}
-
 func FuzzAnyNameIsRoutedAndPriced(f *testing.F) {
 	for _, name := range []string{"", "ft:", "arn:", "a.b.", "//", "claude-4-5-opus", "gpt-99999999999999999999", "@preset/", "\xff-7b:"} {
 		f.Add(name)

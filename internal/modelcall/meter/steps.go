@@ -32,7 +32,7 @@ func growthStepsFrom(remaining Usage) growthSteps {
 	return growthSteps{first: remaining, last: remaining}
 }
 
-// granted sizes the next step after one of so many tokens. An older node does not say what remains.
+// granted sizes the next step after one of so many tokens.
 func (s *growthSteps) granted(tokens int64, remaining Usage) {
 	s.tokens += tokens
 	s.lasts = math.Inf(1)

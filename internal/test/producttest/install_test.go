@@ -24,6 +24,7 @@ import (
 	"github.com/bursar-dev/bursar/admin"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cluster"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/modules"
 	"github.com/bursar-dev/bursar/internal/test/memnet"
@@ -129,11 +130,11 @@ func (in *install) send(c httpCall) (reply httpReply) {
 		body = must(json.Marshal(c.body))
 	}
 	if c.plane == holderPlane {
-		handed := client.HolderRequest{Key: c.token, IP: "192.0.2.1", Method: c.method, Target: c.target, Body: body}
+		handed := nodeapi.HolderRequest{Key: c.token, IP: "192.0.2.1", Method: c.method, Target: c.target, Body: body}
 		if reply = in.send(httpCall{plane: dataPlane, method: "POST", target: "/v1/gateway/holder", body: handed}); !reply.ok() {
 			return reply
 		}
-		out := decoded[client.HolderResponse](reply)
+		out := decoded[nodeapi.HolderResponse](reply)
 		return httpReply{status: out.Status, body: out.Body}
 	}
 	r := httptest.NewRequest(c.method, "http://localhost"+c.target, bytes.NewReader(body))

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/enforcer/gateway"
+	"github.com/bursar-dev/bursar/client/export"
 )
 
 // flakyReceiver has one sink with content and two without. It is away for seconds at a time.
@@ -22,15 +22,15 @@ type flakyReceiver struct {
 	mu      sync.Mutex
 	random  *rand.Rand
 	back    time.Time
-	records map[string]gateway.Told // with content, by event
-	private []string                // the bodies that the other sinks got
+	records map[string]export.Record // with content, by event
+	private []string                 // the bodies that the other sinks got
 }
 
-func (*flakyReceiver) Sinks(string) []gateway.Sink {
-	return []gateway.Sink{
-		{ID: "content", Type: gateway.SinkHTTP, URL: "http://receiver/content", Content: true},
-		{ID: "private", Type: gateway.SinkHTTP, URL: "http://receiver/private"},
-		{ID: "spans", Type: gateway.SinkOTLP, URL: "http://receiver/spans"},
+func (*flakyReceiver) Sinks(string) []export.Sink {
+	return []export.Sink{
+		{ID: "content", Type: export.SinkHTTP, URL: "http://receiver/content", Content: true},
+		{ID: "private", Type: export.SinkHTTP, URL: "http://receiver/private"},
+		{ID: "spans", Type: export.SinkOTLP, URL: "http://receiver/spans"},
 	}
 }
 
@@ -53,7 +53,7 @@ func (f *flakyReceiver) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		f.private = append(f.private, string(body))
 		return
 	}
-	var records []gateway.Told
+	var records []export.Record
 	must(0, json.Unmarshal(body, &records))
 	for _, record := range records {
 		f.records[record.Event] = record
@@ -64,7 +64,7 @@ func (f *flakyReceiver) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func TestEachCallIsExportedWithItsCostHoweverItEnds(t *testing.T) {
 	within(t, "", func(a *tenant) {
 		random := rand.New(rand.NewPCG(*firstSeed, 0))
-		receiver := &flakyReceiver{random: rand.New(rand.NewPCG(*firstSeed, 1)), records: map[string]gateway.Told{}}
+		receiver := &flakyReceiver{random: rand.New(rand.NewPCG(*firstSeed, 1)), records: map[string]export.Record{}}
 		server := &http.Server{Handler: receiver}
 		go server.Serve(must(a.network.Host("receiver").Listen("receiver:80")))
 		a.closers = append(a.closers, func() { server.Close() })
@@ -99,7 +99,7 @@ func TestEachCallIsExportedWithItsCostHoweverItEnds(t *testing.T) {
 	})
 }
 
-func (r *endingRun) judgeRecords(records map[string]gateway.Told, private string) {
+func (r *endingRun) judgeRecords(records map[string]export.Record, private string) {
 	lines := map[string]int64{}
 	for _, line := range list[client.LedgerLine](r.account, "/ledger") {
 		lines[line.EventID] = line.Usage["usd"]

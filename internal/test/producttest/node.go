@@ -26,6 +26,7 @@ import (
 	program "github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/enforcer/server"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/modules"
@@ -181,10 +182,10 @@ func (n *node) run() error {
 		n.openEnforcer(num)
 	}
 	n.cluster.Serve(n.enforcer)
-	holders := sync.OnceValue(func() func(context.Context, string, client.HolderRequest) client.HolderResponse {
+	holders := sync.OnceValue(func() func(context.Context, string, nodeapi.HolderRequest) nodeapi.HolderResponse {
 		return admin.Holders(n.adminConfig())
 	})
-	n.data.Store(server.New(n.enforcer, n.log, nil, server.WithHolders(func(ctx context.Context, within string, in client.HolderRequest) client.HolderResponse {
+	n.data.Store(server.New(n.enforcer, n.log, nil, server.WithHolders(func(ctx context.Context, within string, in nodeapi.HolderRequest) nodeapi.HolderResponse {
 		return holders()(ctx, within, in)
 	})))
 	return n.enforcer.Run(n.alive, n.propose)

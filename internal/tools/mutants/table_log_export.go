@@ -14,7 +14,7 @@ var logExportBugs = []bug{
 	{
 		name:   "export: a record is priced when it is sent",
 		breaks: "its cost differs from its ledger line's",
-		file:   "client/event_cost.go",
+		file:   "client/export/cost.go",
 		old:    ` At: e.At,`,
 		new:    ``,
 		test:   "TestEachCallIsExportedWithItsCostHoweverItEnds",

@@ -1868,7 +1868,6 @@ WriteOff = TypedDict("WriteOff", {
 
 LedgerVerification = TypedDict("LedgerVerification", {
     "account": str,
-    "chain_from": int,
     "checked": VerifiedRows,
     "dropped_through": int,
     "fault_count": int,

@@ -47,7 +47,7 @@ class DeniedError(BursarError):
     def __init__(self, decision: Decision) -> None:
         self.decision = decision
         self.code = decision["code"]
-        why = decision.get("message") or decision.get("detail")  # a node of 0.6.0 sends no message
+        why = decision.get("message")
         super().__init__(f"{self.code}: {why}" if why else self.code)
 
 

@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 )
 
 // twoGateways are a node's gateway and one beside it. Only the cluster knows their provider.
@@ -96,12 +97,12 @@ func TestAResponseGoesOnThroughAnyGatewayForItsAccountAlone(t *testing.T) {
 	}
 	defer other.Close()
 	claim := func(account string) error {
-		return other.PutResponses(t.Context(), []client.StoredResponse{{ID: made.ID, Account: account, Provider: "company", Scope: "all", Model: "m"}})
+		return nodeapi.Of(other).PutResponses(t.Context(), []nodeapi.StoredResponse{{ID: made.ID, Account: account, Provider: "company", Scope: "all", Model: "m"}})
 	}
 	e2e.Eventually(t, e2e.ReadyWithin, func() error { return claim("globex") })
 	g.post("globex", g.addr+"/v1/responses", next(), http.StatusNotFound)
-	_, read := other.Responses(t.Context(), "acme", made.ID)
-	_, setup := other.GatewaySetup(t.Context(), "globex")
+	_, read := nodeapi.Of(other).Objects(t.Context(), nodeapi.ObjectQuery{Account: "acme", IDs: []string{made.ID}})
+	_, setup := nodeapi.Of(other).Setup(t.Context(), "globex")
 	if write := claim("acme"); read == nil || write == nil || setup == nil {
 		t.Errorf("a token of one account reads another's responses: %v; writes them: %v; reads providers: %v", read, write, setup)
 	}

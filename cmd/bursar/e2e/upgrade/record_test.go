@@ -17,6 +17,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/test/testissuer"
 )
 
@@ -279,8 +280,8 @@ func (r *recorder) fillRows() {
 	r.post("http://"+r.Nodes[r.via].Admin+"/v1/keys/import", client.KeyImport{
 		Account: "north", Entity: "ann", Name: "imported", SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("sk-imported-from-elsewhere"))),
 	})
-	batch := client.StoredResponse{ID: "made-batch", Kind: "batch", Account: "north", Provider: "reseller", Scope: "all"}
-	r.Decided(r.via, "/v1/gateway/put-responses", client.List[client.StoredResponse]{Items: []client.StoredResponse{batch}}, nil)
+	batch := nodeapi.StoredResponse{ID: "made-batch", Kind: "batch", Account: "north", Provider: "reseller", Scope: "all"}
+	r.Decided(r.via, "/v1/gateway/put-responses", client.List[nodeapi.StoredResponse]{Items: []nodeapi.StoredResponse{batch}}, nil)
 	r.run("budget", "set", spareAccount, spareAccount, "tokens", "100", "--every", "never")
 	check := client.CheckRequest{Account: spareAccount, Entities: []string{spareAccount}, Usage: client.Usage{"tokens": 95}, ReserveTTLMS: 120_000}
 	var d client.CheckResponse
@@ -296,9 +297,9 @@ func (r *recorder) fillRows() {
 
 // fillObjects adds what gateways report: stored objects of each kind, and an exposed key.
 func (r *recorder) fillObjects() {
-	var objects client.List[client.StoredResponse]
+	var objects client.List[nodeapi.StoredResponse]
 	for _, kind := range []string{"", "item", "container", "file", "conversation"} {
-		objects.Items = append(objects.Items, client.StoredResponse{ID: "made-" + kind, Kind: kind, Account: "north", Provider: "reseller", Scope: "all", Unsettled: kind == ""})
+		objects.Items = append(objects.Items, nodeapi.StoredResponse{ID: "made-" + kind, Kind: kind, Account: "north", Provider: "reseller", Scope: "all", Unsettled: kind == ""})
 	}
 	if strings.Contains(r.help("policy", "set"), "--strict") {
 		r.run("policy", "set", "north", "capped", "--strict")
@@ -306,12 +307,12 @@ func (r *recorder) fillObjects() {
 	if strings.Contains(r.help("policy", "set"), "--confine-objects") {
 		r.run("policy", "set", "north", "private", "--confine-objects")
 		key := r.field(r.run("key", "create", "north", "ann", "uploads", "-o", "json"), "id")
-		objects.Items = append(objects.Items, client.StoredResponse{ID: "made-private", Kind: "file", Account: "north", Provider: "reseller", Scope: "all", Key: key})
+		objects.Items = append(objects.Items, nodeapi.StoredResponse{ID: "made-private", Kind: "file", Account: "north", Provider: "reseller", Scope: "all", Key: key})
 	}
-	objects.Items = append(objects.Items, client.StoredResponse{ID: "made-container", Kind: "container", Account: "north", Deleted: true})
+	objects.Items = append(objects.Items, nodeapi.StoredResponse{ID: "made-container", Kind: "container", Account: "north", Deleted: true})
 	r.Decided(r.via, "/v1/gateway/put-responses", objects, nil)
 	secret := r.field(r.run("key", "create", "north", "ann", "exposed", "-o", "json"), "secret")
-	r.Decided(r.via, "/v1/gateway/exposed", client.ExposedKey{Digest: fmt.Sprintf("%x", sha256.Sum256([]byte(secret)))}, nil)
+	r.Decided(r.via, "/v1/gateway/exposed", nodeapi.ExposedKey{Digest: fmt.Sprintf("%x", sha256.Sum256([]byte(secret)))}, nil)
 }
 
 // fillChildKeys adds a child key and a policy against them. The child has no budget and is in no recorded
@@ -319,8 +320,8 @@ func (r *recorder) fillObjects() {
 func (r *recorder) fillChildKeys() {
 	r.run("policy", "set", "north", "childless", "--forbid-child-keys")
 	parent := r.field(r.run("key", "create", spareAccount, spareAccount, "parent", "-o", "json"), "secret")
-	var made client.HolderResponse
-	if r.Decided(r.via, "/v1/gateway/holder", client.HolderRequest{Key: parent, Method: http.MethodPost, Target: client.HolderPrefix + "keys"}, &made); made.Status != http.StatusOK {
+	var made nodeapi.HolderResponse
+	if r.Decided(r.via, "/v1/gateway/holder", nodeapi.HolderRequest{Key: parent, Method: http.MethodPost, Target: client.HolderPrefix + "keys"}, &made); made.Status != http.StatusOK {
 		r.T.Fatalf("%d %s", made.Status, made.Body)
 	}
 }
@@ -600,8 +601,8 @@ func (r *recorder) fillKeysOfTokens() {
 	issuer := testissuer.New(r.T)
 	keys := r.input("issuer-keys", string(issuer.JWKS()))
 	holder := func(claims testissuer.Claims, method, path string) {
-		var out client.HolderResponse
-		if r.Decided(r.via, "/v1/gateway/holder", client.HolderRequest{Key: issuer.Token(claims), Method: method, Target: client.HolderPrefix + path}, &out); out.Status != http.StatusOK {
+		var out nodeapi.HolderResponse
+		if r.Decided(r.via, "/v1/gateway/holder", nodeapi.HolderRequest{Key: issuer.Token(claims), Method: method, Target: client.HolderPrefix + path}, &out); out.Status != http.StatusOK {
 			r.T.Fatalf("%d %s", out.Status, out.Body)
 		}
 	}

@@ -9,11 +9,11 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
-	"strconv"
 	"time"
 	"unicode/utf8"
 
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/jsonbound"
+	"github.com/bursar-dev/bursar/internal/modelcall/attempt"
 	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
 )
 
@@ -94,8 +94,8 @@ func (s *scan) send(ctx context.Context, url string, header http.Header, body []
 			return resp, err
 		}
 		resp.Body.Close()
-		seconds, _ := strconv.ParseUint(resp.Header.Get("Retry-After"), 10, 16) // a date counts as none
-		wait := max(backoff/2+rand.N(backoff/2), time.Duration(seconds)*time.Second)
+		asked, _ := attempt.RetryAfter(resp.Header)
+		wait := max(backoff/2+rand.N(backoff/2), asked)
 		if deadline, _ := ctx.Deadline(); time.Until(deadline) <= wait {
 			return nil, errThrottled
 		}

@@ -20,7 +20,7 @@ import (
 const (
 	FlushEvery       = 500 * time.Millisecond // how much of a stream's progress a crash may forget
 	minRewriteBytes  = 4 << 20                // bytes, below which the file is not written anew
-	ResendEvery      = 15 * time.Second       // until an event that an older node has refused is sent again
+	ResendEvery      = 15 * time.Second       // until an event that waits is sent again
 	promptWait       = 2 * time.Millisecond   // of an event that is not gathered
 	maxPromptBacklog = 256                    // events of one account that are sent along with those of all others
 
@@ -67,8 +67,7 @@ type entry struct {
 	Settled bool
 	noted   bool // Used has changed since it was written
 	queued  bool // it counts in backlog
-	plain   bool // it was last sent in the form of older nodes
-	waits   bool // an older node has refused it, and it is not on its way
+	waits   bool // it could not be sent without its time, and is not on its way
 
 	changed  bool // Event has changed since it was written
 	gathered bool // it counts in gathered
@@ -297,7 +296,7 @@ func (j *Journal) end(id string) {
 // rejected forgets an event that the ledger will never take. If it has one under the same id with other amounts, the
 // process before has sent that, or a node has charged what was held. An adjustment can correct it.
 func (j *Journal) rejected(e client.Event, why client.Rejection) {
-	if j.keepWithoutTime(e, why) || j.keepForNewerNode(e.ID, why) {
+	if j.keepWithoutTime(e, why) {
 		return
 	}
 	if why.Code == "id_conflict" {
@@ -320,26 +319,7 @@ func LogRejected(log *slog.Logger, e client.Event, why client.Rejection) {
 	log.Error("the ledger refuses a call: send its body to /v1/ingest once the cause is fixed", "event", e.ID, "account", e.Account, "code", why.Code, "detail", why.Detail, "body", string(body))
 }
 
-// keepForNewerNode reports whether an event was refused because the node is older than this gateway. It
-// is sent in the older form if that says the same, and otherwise stays until a node takes it.
-func (j *Journal) keepForNewerNode(id string, why client.Rejection) bool {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	e := j.calls[id]
-	if e == nil || !why.RefusesNewFields() && (!e.plain || why.Code == "id_conflict") {
-		return false
-	}
-	plain, same := e.Event.Plain()
-	if e.plain = same && !e.plain; e.plain {
-		go func() { _ = j.recorder.Record(context.Background(), plain) }() // if that fails, the next start sends it
-		return true
-	}
-	e.waits = true
-	j.log.Warn("a node is too old for a call's event: it stays in the journal until the nodes are upgraded", "event", id, "account", e.Event.Account)
-	return true
-}
-
-// resend sends the events that wait for a newer node, and keeps their holds: a node would charge one that
+// resend sends the events that sendLater has left, and keeps their holds: a node would charge one that
 // expires in the event's place.
 func (j *Journal) resend() {
 	ticker := time.NewTicker(ResendEvery)

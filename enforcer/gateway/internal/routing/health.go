@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/attempt"
 	"github.com/bursar-dev/bursar/internal/modelcall/fair"
 )
@@ -26,7 +27,7 @@ const (
 // Cluster hears how providers do. A report that fails is dropped; later outcomes bring another.
 type Cluster interface {
 	ReportFailing(ctx context.Context, account, provider string) error
-	ReportProviders(ctx context.Context, all []client.ProviderReport) error
+	ReportProviders(ctx context.Context, all []nodeapi.ProviderReport) error
 }
 
 // Health follows the outcomes of attempts. A paused provider is tried last, never left out, so a pause cannot
@@ -44,7 +45,7 @@ type Health struct {
 	failures fair.Map[string, int]                        // in a row, by provider; likewise
 	silences fair.Map[attempt.Target, pause]              // see Silent
 	retries  fair.Memo[attempt.Request, []attempt.Target] // see LostTry
-	unsent   map[reportKey]*client.ProviderReport
+	unsent   map[reportKey]*nodeapi.ProviderReport
 }
 
 type pause struct {
@@ -59,7 +60,7 @@ func (p pause) next() time.Duration { return min(max(2*p.length, FirstPause), la
 // NewHealth returns a Health that reports to the cluster until it is closed.
 func NewHealth(cluster Cluster) *Health {
 	ctx, stop := context.WithCancel(context.Background())
-	h := &Health{cluster: cluster, stop: stop, unsent: map[reportKey]*client.ProviderReport{}}
+	h := &Health{cluster: cluster, stop: stop, unsent: map[reportKey]*nodeapi.ProviderReport{}}
 	h.done.Go(func() { h.sendReports(ctx) })
 	return h
 }

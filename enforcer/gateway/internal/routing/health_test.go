@@ -7,13 +7,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/attempt"
 )
 
 type cluster struct {
 	alerts  chan string
-	reports chan client.ProviderReport
+	reports chan nodeapi.ProviderReport
 }
 
 func (c cluster) ReportFailing(_ context.Context, account, provider string) error {
@@ -21,7 +21,7 @@ func (c cluster) ReportFailing(_ context.Context, account, provider string) erro
 	return nil
 }
 
-func (c cluster) ReportProviders(_ context.Context, all []client.ProviderReport) error {
+func (c cluster) ReportProviders(_ context.Context, all []nodeapi.ProviderReport) error {
 	for _, r := range all {
 		c.reports <- r
 	}
@@ -30,7 +30,7 @@ func (c cluster) ReportProviders(_ context.Context, all []client.ProviderReport)
 
 func withHealth(t *testing.T, f func(t *testing.T, h *Health, c cluster)) {
 	synctest.Test(t, func(t *testing.T) {
-		c := cluster{make(chan string, 10), make(chan client.ProviderReport, 10)}
+		c := cluster{make(chan string, 10), make(chan nodeapi.ProviderReport, 10)}
 		h := NewHealth(c)
 		defer h.Close()
 		f(t, h, c)

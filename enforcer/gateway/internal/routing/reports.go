@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/attempt"
 )
 
@@ -25,7 +25,7 @@ type reportKey struct {
 
 // ServiceOutcome is how a request to an MCP server, a guardrail's service or a sink has gone.
 type ServiceOutcome struct {
-	Account, Service, ID string // Service is as in client.ProviderReport
+	Account, Service, ID string // Service is as in nodeapi.ProviderReport
 	Own                  bool
 	Latency              time.Duration
 	Cause                string // why the request has failed; empty: it has not
@@ -51,7 +51,7 @@ func (h *Health) report(service string, o *attempt.Outcome, failed bool, pausedU
 		if len(h.unsent) >= maxTracked {
 			return
 		}
-		r = &client.ProviderReport{Account: o.Account, Provider: o.Provider, Own: o.Own, Service: service}
+		r = &nodeapi.ProviderReport{Account: o.Account, Provider: o.Provider, Own: o.Own, Service: service}
 		h.unsent[key] = r
 	}
 	r.Requests++
@@ -73,18 +73,11 @@ func (h *Health) sendReports(ctx context.Context) {
 			return
 		case <-tick:
 		}
-		// An older node refuses a whole request for a service that it does not know, so each kind goes by itself.
-		byService := map[string][]client.ProviderReport{}
-		for _, r := range h.takeReports() {
-			byService[r.Service] = append(byService[r.Service], r)
-		}
-		for _, reports := range byService {
-			h.send(ctx, reports)
-		}
+		h.send(ctx, h.takeReports())
 	}
 }
 
-func (h *Health) send(ctx context.Context, reports []client.ProviderReport) {
+func (h *Health) send(ctx context.Context, reports []nodeapi.ProviderReport) {
 	for some := range slices.Chunk(reports, reportsAtOnce) {
 		if h.cluster.ReportProviders(ctx, some) != nil {
 			return
@@ -92,7 +85,7 @@ func (h *Health) send(ctx context.Context, reports []client.ProviderReport) {
 	}
 }
 
-func (h *Health) takeReports() (all []client.ProviderReport) {
+func (h *Health) takeReports() (all []nodeapi.ProviderReport) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, r := range h.unsent {

@@ -15,13 +15,6 @@ type ModelFacts struct {
 	Features        map[string]bool `json:"features,omitempty"` // by the price map's keys, such as supports_reasoning
 }
 
-// ModelFacts returns the facts of a model that the price book may have under any of at most 100 names.
-// It is for the gateway alone.
-func (c *Client) ModelFacts(ctx context.Context, account string, names ...string) (out ModelFacts, err error) {
-	err = c.forGateway(ctx, "facts", GatewayQuery{account, names}, &out)
-	return out, err
-}
-
 const (
 	factsFresh = time.Minute     // until they are asked for again
 	factsWait  = 2 * time.Second // that a call is held up for them
@@ -42,9 +35,11 @@ func (t *Transport) FactsAt(ctx context.Context, account string, to Route, said 
 	if ok && time.Since(known.at) < factsFresh {
 		return known.ModelFacts, nil
 	}
-	facts, err := t.Client.ModelFacts(ctx, account, names...)
+	var facts ModelFacts
+	query := map[string]any{"account": account, "ids": names}
+	err := t.Client.AskForGateway(ctx, GatewayRequest{Path: "/v1/gateway/facts"}, query, &facts)
 	switch {
-	case err == nil, errors.Is(err, ErrNotFound): // an older node has none
+	case err == nil, errors.Is(err, ErrNotFound): // the node does not know the account
 	case ok:
 		facts = known.ModelFacts
 	default:

@@ -1,12 +1,12 @@
-package client
+package batchplan
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"math/bits"
 	"time"
 
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/modelcall/estimate"
 	"github.com/bursar-dev/bursar/internal/modelcall/meter"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
@@ -16,17 +16,16 @@ import (
 // batch's cost, it would hold that for two days and then charge it. So a hold begins with one request for a short
 // time, and grows to the batch's cost only after its id is stored.
 const (
-	// BatchTTL is how long a batch's holds last after each extension. It is for the gateway alone.
-	BatchTTL = 48 * time.Hour
+	// TTL is how long a batch's holds last after each extension.
+	TTL = 48 * time.Hour
 
 	batchOpenTTL  = 2 * time.Minute
 	maxBatchSizes = 10_000 // that are quoted for one batch
 	maxBatchUSD   = 1e18   // the API's limit of an amount
 )
 
-// BatchHold is one of the reservations of a batch: that for one model and one set of subjects.
-// It is for the gateway alone.
-type BatchHold struct {
+// Hold is one of the reservations of a batch: that for one model and one set of subjects.
+type Hold struct {
 	Reservation string    `json:"reservation"`
 	EventID     string    `json:"event_id"` // under which a node charges all of it if it expires
 	At          time.Time `json:"at"`       // it holds in the periods of this time
@@ -34,10 +33,10 @@ type BatchHold struct {
 
 // batchNeed is what one hold must cover.
 type batchNeed struct {
-	check    CheckRequest // without usage
+	check    client.CheckRequest // without usage
 	requests int64
-	total    Usage
-	usual    Usage // of total, what the requests probably use
+	total    client.Usage
+	usual    client.Usage // of total, what the requests probably use
 	sizes    map[string]*batchSize
 }
 
@@ -45,13 +44,13 @@ type batchNeed struct {
 // of a token depends on the length of its request: the sum of all would have the price of a long context.
 type batchSize struct {
 	requests int64
-	most     Usage // of one request
-	output   int64 // tokens of all
+	most     client.Usage // of one request
+	output   int64        // tokens of all
 }
 
-func (n *batchNeed) add(u Usage) {
+func (n *batchNeed) add(u client.Usage) {
 	const exactBits = 5
-	rough := make(Usage, len(u))
+	rough := make(client.Usage, len(u))
 	for name, amount := range u {
 		n.total[name] += amount
 		drop := max(0, bits.Len64(uint64(amount))-exactBits)
@@ -64,7 +63,7 @@ func (n *batchNeed) add(u Usage) {
 	key := jsonKey(rough)
 	size := n.sizes[key]
 	if size == nil {
-		size = &batchSize{most: Usage{}}
+		size = &batchSize{most: client.Usage{}}
 		n.sizes[key] = size
 	}
 	for name, amount := range u {
@@ -74,7 +73,7 @@ func (n *batchNeed) add(u Usage) {
 }
 
 // price adds the cost of all requests to the total.
-func (n *batchNeed) price(ctx context.Context, t *Transport) error {
+func (n *batchNeed) price(ctx context.Context, t *client.Transport) error {
 	var usd int64
 	for _, size := range n.sizes {
 		if size.output > 0 {
@@ -84,7 +83,7 @@ func (n *batchNeed) price(ctx context.Context, t *Transport) error {
 			size.most["reasoning_tokens"] = size.most["output_tokens"]
 		}
 		c := &n.check
-		q, err := t.quote(ctx, QuoteRequest{Model: c.Model, ServiceTier: c.ServiceTier, Conditions: c.Conditions, Usage: size.most, Alternatives: c.Alternatives})
+		q, err := t.Client.Quote(ctx, client.QuoteRequest{Model: c.Model, ServiceTier: c.ServiceTier, Conditions: c.Conditions, Usage: size.most, Alternatives: c.Alternatives})
 		if err != nil {
 			return err
 		}
@@ -97,14 +96,13 @@ func (n *batchNeed) price(ctx context.Context, t *Transport) error {
 	return nil
 }
 
-// Reserve holds the whole cost of the batch for BatchTTL. It calls store with the holds before they have that cost.
-// After an error the caller releases the holds that are returned. Errors: as Transport.Admit, and store's.
-// It is for the gateway alone.
-func (d *BatchDraft) Reserve(ctx context.Context, store func([]BatchHold) error) (holds []BatchHold, err error) {
+// Reserve holds the whole cost of the batch for TTL. It calls store with the holds before they have that cost.
+// After an error the caller releases the holds that are returned. Errors: as Transport.AdmitTo, and store's.
+func (d *Draft) Reserve(ctx context.Context, store func([]Hold) error) (holds []Hold, err error) {
 	if err := d.price(ctx); err != nil {
 		return nil, err
 	}
-	var opened []*Reservation
+	var opened []*openHold
 	for _, n := range d.needs {
 		r, h, err := d.open(ctx, n)
 		if err != nil {
@@ -116,19 +114,15 @@ func (d *BatchDraft) Reserve(ctx context.Context, store func([]BatchHold) error)
 		return holds, err
 	}
 	for i, r := range opened {
-		if err := d.needs[i].fill(ctx, r, &d.Route); err != nil {
+		if err := d.needs[i].fill(ctx, d.t.Client, r); err != nil {
 			return holds, err
-		}
-		if r.ID() != "" && r.ExpiresAt().Sub(holds[i].At) < BatchTTL/2 { // it would be charged while the batch runs
-			return holds, errors.Join(ErrUnavailable, errOlderNode)
 		}
 	}
 	return holds, nil
 }
 
-// Fits asks whether the whole batch would pass now, and reserves nothing. Errors: as Transport.Admit.
-// It is for the gateway alone.
-func (d *BatchDraft) Fits(ctx context.Context) error {
+// Fits asks whether the whole batch would pass now, and reserves nothing. Errors: as Transport.AdmitTo.
+func (d *Draft) Fits(ctx context.Context) error {
 	if len(d.needs) == 0 {
 		return nil
 	}
@@ -136,7 +130,7 @@ func (d *BatchDraft) Fits(ctx context.Context) error {
 		return err
 	}
 	whole := d.needs[0].check
-	whole.Usage = Usage{}
+	whole.Usage = client.Usage{}
 	whole.ReserveTTLMS = 0
 	whole.OnExpiry = nil
 	for _, n := range d.needs {
@@ -146,13 +140,13 @@ func (d *BatchDraft) Fits(ctx context.Context) error {
 	}
 	decision, err := d.t.Client.Check(ctx, whole)
 	if err == nil && !decision.Allowed {
-		return &DeniedError{Decision: decision}
+		return &client.DeniedError{Decision: decision}
 	}
 	return err
 }
 
 // price adds its cost to each need.
-func (d *BatchDraft) price(ctx context.Context) error {
+func (d *Draft) price(ctx context.Context) error {
 	sizes := 0
 	for _, n := range d.needs {
 		sizes += len(n.sizes)
@@ -166,60 +160,56 @@ func (d *BatchDraft) price(ctx context.Context) error {
 	return nil
 }
 
-// open makes a hold of one request. A lost answer is not retried: both reservations would name the same event,
-// and the unknown one would record it while the batch runs.
-func (d *BatchDraft) open(ctx context.Context, n *batchNeed) (*Reservation, BatchHold, error) {
-	c, h, decision := n.check, BatchHold{EventID: NewEventID()}, new(CheckResponse)
-	c.Usage, c.ReserveTTLMS, c.OnExpiry = Usage{"requests": min(n.total["requests"], 1)}, batchOpenTTL.Milliseconds(), &OnExpiry{EventID: h.EventID}
-	opts := &d.t.Client.opts
-	err := d.t.Client.post(ctx, &request{
-		path: "/v1/check", safety: once, tryTimeout: opts.Timeout, timeout: opts.Timeout,
-		read: func(a *answer) error { return unmarshal(a.contentType, a.body, decision) },
-	}, c)
-	if errors.Is(err, ErrOutcomeUnknown) || err != nil && ctx.Err() != nil {
-		go d.t.void(Event{ID: h.EventID, Account: d.Caller.Account, Entities: d.Caller.Entities, Key: d.Caller.Key, At: time.Now().UTC().Truncate(time.Millisecond)})
-	}
+// openHold is a reservation that has yet to grow to its need.
+type openHold struct {
+	decision *client.CheckResponse
+	grow     func(context.Context, client.ExtendRequest) error
+}
+
+// opening returns what a hold begins with.
+func (n *batchNeed) opening() client.Usage {
+	return client.Usage{"requests": min(n.total["requests"], 1)}
+}
+
+// open makes a hold of one request.
+func (d *Draft) open(ctx context.Context, n *batchNeed) (*openHold, Hold, error) {
+	h := Hold{EventID: client.NewEventID()}
+	c := n.check
+	c.Usage = n.opening()
+	c.ReserveTTLMS = batchOpenTTL.Milliseconds()
+	c.OnExpiry = &client.OnExpiry{EventID: h.EventID}
+	decision, grow, err := d.t.OpenBatchHold(ctx, c, &d.Route)
 	if err != nil {
 		return nil, h, err
 	}
-	if !decision.Allowed {
-		return nil, h, &DeniedError{Decision: decision}
+	h.Reservation = decision.Reservation
+	h.At = time.Now()
+	if expires := decision.ExpiresAt; expires != nil {
+		h.At = expires.Add(-batchOpenTTL)
 	}
-	if h.Reservation, h.At = decision.Reservation, time.Now(); decision.ExpiresAt != nil {
-		h.At = decision.ExpiresAt.Add(-batchOpenTTL)
-	}
-	return &Reservation{client: d.t.Client, request: c, decision: decision}, h, nil
+	return &openHold{decision, grow}, h, nil
 }
 
 // fill grows a hold to all that is needed.
-func (n *batchNeed) fill(ctx context.Context, r *Reservation, to *Route) error {
-	rest := meter.Beyond(n.total, r.request.Usage)
+func (n *batchNeed) fill(ctx context.Context, c *client.Client, r *openHold) error {
+	rest := meter.Beyond(n.total, n.opening())
 	// A capability that is derived from cost is rounded up for each event, and only once for a hold.
-	rounding := Usage{}
+	rounding := client.Usage{}
 	for name := range r.decision.Derived {
 		rounding[name] = n.requests - 1
 	}
 	maps.DeleteFunc(rounding, func(_ string, amount int64) bool { return amount == 0 })
 	if len(rest) == 0 {
-		return r.Extend(ctx, BatchTTL)
+		if r.decision.Reservation == "" { // no budget applies
+			return nil
+		}
+		_, err := c.ExtendReservation(ctx, r.decision.Reservation, TTL)
+		return err
 	}
-	growth := ExtendRequest{TTLMS: BatchTTL.Milliseconds(), Add: rest, Estimate: estimate.Format(n.usual)}
-	if err := growPatiently(ctx, r, growth, to); err != nil || len(rounding) == 0 {
+	growth := client.ExtendRequest{TTLMS: TTL.Milliseconds(), Add: rest, Estimate: estimate.Format(n.usual)}
+	if err := r.grow(ctx, growth); err != nil || len(rounding) == 0 {
 		return err
 	}
 	growth.Add = rounding
 	return r.grow(ctx, growth)
-}
-
-// growPatiently waits a while for room that running calls hold and will not use.
-func growPatiently(ctx context.Context, r *Reservation, growth ExtendRequest, to *Route) error {
-	until := time.Now().Add(holdWait)
-	for try := 0; ; try++ {
-		err := r.grow(ctx, growth)
-		denied, ok := errors.AsType[*DeniedError](err)
-		mayWait := ok && onlyHeld(denied.Decision) && !to.yields(err)
-		if !mayWait || time.Now().After(until) || !sleep(ctx, backoff(holdPoll, time.Second, try)) {
-			return err
-		}
-	}
 }

@@ -1,4 +1,4 @@
-package gateway
+package export
 
 import (
 	"cmp"
@@ -6,20 +6,21 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/export"
 	"github.com/bursar-dev/bursar/internal/modelcall/attempt"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/secretscan"
 )
 
 // Watcher tells sinks of the calls of a client.Transport, as a gateway does of its own.
 type Watcher struct {
-	sinks    []export.Sink
-	exporter *export.Exporter
+	sinks    []Sink
+	exporter *Exporter
 	cluster  atomic.Pointer[client.Client] // of the latest call; it prices the records
 }
 
@@ -30,9 +31,9 @@ func NewWatcher(log *slog.Logger, sinks ...Sink) (*Watcher, error) {
 			return nil, err
 		}
 	}
-	w := &Watcher{sinks: exportSinks(sinks), exporter: export.New(http.DefaultTransport, log, func(string, int) {})}
+	w := &Watcher{sinks: slices.Clone(sinks), exporter: New(http.DefaultTransport, log, func(string, int) {})}
 	w.exporter.Costs = func(ctx context.Context, events []client.Event) ([]*int64, error) {
-		return w.cluster.Load().Costs(ctx, events)
+		return Costs(ctx, w.cluster.Load(), events)
 	}
 	return w, nil
 }
@@ -41,13 +42,12 @@ func NewWatcher(log *slog.Logger, sinks ...Sink) (*Watcher, error) {
 func (w *Watcher) Began(r *provider.Request, call *client.Governed) func(*http.Response) {
 	w.cluster.Store(call.Client())
 	e, by := call.Event(), r.Endpoint.Dialect.String()
-	if hasSecret([]byte(e.Key)) || mayBeImported(e.Key) { // a program names its key by the secret
+	if secretscan.Contains([]byte(e.Key)) || secretscan.MayBeImported(e.Key) { // a program names its key by the secret
 		e.Key = ""
 	}
-	record := w.exporter.Begin(w.sinks, e, append([]string{e.Key}, e.Entities...), r.Endpoint.Path, r.Stream, promptOf(r))
+	record := w.exporter.Begin(w.sinks, e, append([]string{e.Key}, e.Entities...), r.Endpoint.Path, r.Stream, func() []byte { return r.Body(r.Model) })
 	return func(resp *http.Response) {
-		parent, state := call.Trace()
-		continueTrace(record, parent, state)
+		record.ContinueTrace(call.Trace())
 		o := attempt.Outcome{Target: attempt.Target{Provider: by, Kind: by}, FirstByte: call.Age(), Took: call.Age()}
 		o.Failure = cmp.Or(call.Failure(), client.FailureConnection)
 		if resp != nil {
@@ -74,7 +74,7 @@ type watchedBody struct {
 	outcome attempt.Outcome
 
 	mu     sync.Mutex
-	record *export.Call // nil: no sink wants it, or it has been passed on
+	record *Call // nil: no sink wants it, or it has been passed on
 }
 
 func (b *watchedBody) Read(p []byte) (int, error) {

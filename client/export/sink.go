@@ -1,0 +1,54 @@
+package export
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"net/url"
+	"slices"
+)
+
+// The types of sinks.
+const (
+	SinkHTTP = "http" // a JSON list of calls
+	SinkOTLP = "otlp" // OpenTelemetry spans with the GenAI conventions
+)
+
+// Sink is where an account wants to hear of its calls. Without one nothing is told to anybody.
+type Sink struct {
+	ID      string            `json:"id" yaml:"id"`
+	Account string            `json:"account" yaml:"account"` // whose calls; empty: all
+	Type    string            `json:"type" yaml:"type"`
+	URL     string            `json:"url" yaml:"url"` // as it is called; OTLP's ends with /v1/traces
+	Headers map[string]string `json:"headers" yaml:"headers"`
+	Entity  string            `json:"entity" yaml:"entity"` // only calls that count for it; empty: all
+	Sample  float64           `json:"sample" yaml:"sample"` // the part of the calls that it hears of; 0: all
+	Content bool              `json:"content" yaml:"-"`     // prompts and answers go along; a file says privacy: false
+}
+
+// Validate returns everything that is wrong with s, in terms of its fields.
+func (s *Sink) Validate() error {
+	var errs []error
+	if s.Type != SinkHTTP && s.Type != SinkOTLP {
+		errs = append(errs, fmt.Errorf("sink %s: type: %q is neither http nor otlp", s.ID, s.Type))
+	}
+	if u, err := url.Parse(s.URL); err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" {
+		errs = append(errs, fmt.Errorf("sink %s: url: give a URL like https://example.com/calls", s.ID))
+	}
+	if s.Sample < 0 || s.Sample > 1 || math.IsNaN(s.Sample) {
+		errs = append(errs, fmt.Errorf("sink %s: sample: give a sample rate from 0 to 1", s.ID))
+	}
+	return errors.Join(errs...)
+}
+
+// wants reports whether the sink is to hear of a call that counts for the entities in chain. draw is a
+// number from [0, 1).
+func (s *Sink) wants(account string, chain []string, draw float64) bool {
+	if s.Account != "" && s.Account != account {
+		return false
+	}
+	if s.Entity != "" && !slices.Contains(chain, s.Entity) {
+		return false
+	}
+	return s.Sample == 0 || draw < s.Sample
+}
