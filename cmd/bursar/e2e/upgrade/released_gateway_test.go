@@ -20,7 +20,6 @@ func callThroughGateway(c *e2e.Cluster, program string) (end func()) {
 	const account = "chat"
 	t := c.T
 	c.MakeTeamIn(account, rollingTeam, 1_000_000)
-	c.Put(0, "/v1/providers/demo", client.Provider{Kind: "demo"})
 	var key client.Key
 	if err := c.Insist(http.MethodPost, "http://"+c.Nodes[0].Admin+"/v1/accounts/"+account+"/keys", client.Key{Name: "app", Entity: rollingTeam}, &key); err != nil {
 		t.Fatal(err)
@@ -32,7 +31,7 @@ func callThroughGateway(c *e2e.Cluster, program string) (end func()) {
 	}
 	gateway := e2e.LaunchProgram(t, program, filepath.Join(c.Dir, "gateway.log"), []string{"BURSAR_TOKEN=" + c.Token}, args...)
 	call := func() error {
-		const chat = `{"model":"gpt-4o","max_tokens":5,"messages":[{"role":"user","content":"Hello"}]}`
+		const chat = `{"model":"demo","max_tokens":5,"messages":[{"role":"user","content":"Hello"}]}`
 		request, _ := http.NewRequest(http.MethodPost, "http://"+addr+"/v1/chat/completions", strings.NewReader(chat))
 		request.Header.Set("Authorization", "Bearer "+key.Secret)
 		request.Header.Set("Content-Type", "application/json")
