@@ -179,7 +179,7 @@ func (q *RefusalsRequest) match(x *Refusal) bool {
 		(q.Entity == "" || x.concerns(q.Entity))
 }
 
-// concerns also looks beyond Path, which a node of 0.6.0 does not send.
+// concerns reports whether a refused call has an entity on its path or among its names, or was refused there.
 func (x *Refusal) concerns(entity string) bool {
 	hasBudget := x.DeniedBy != nil && x.DeniedBy.Assignment.Entity == entity
 	return hasBudget || x.BoundTo == entity || slices.Contains(x.Path, entity) || slices.Contains(x.Entities, entity)
@@ -314,9 +314,7 @@ func (e *Enforcer) ClusterRefusals(ctx context.Context, q RefusalsRequest) (all 
 				silent = append(silent, node)
 			}
 			for _, x := range reply.Refusals {
-				if q.match(&x) { // an older node ignores Request
-					all = append(all, NodeRefusal{node, x})
-				}
+				all = append(all, NodeRefusal{node, x})
 			}
 		})
 	}

@@ -39,7 +39,7 @@ const (
 // NoLeader is in the error of a check whose node's leader is silent.
 const NoLeader = "this node has had no leader"
 
-// Reasons why a check was not decided. Their words must stay: gateways of 0.4.0 know only those.
+// Reasons why a check was not decided.
 var (
 	errUndecided   = fmt.Errorf("%w: the cluster did not decide within wait_ms; retry", ErrUnavailable)
 	errLeaderless  = fmt.Errorf("%w: %s for %v, and cannot check the budget; retry on another node", ErrUnavailable, NoLeader, leaderSilence)

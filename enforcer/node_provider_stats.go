@@ -106,7 +106,7 @@ func (s *ProviderStats) add(more *ProviderStats) {
 type ProvidersRequest struct {
 	Account string `msgpack:"a"`
 
-	Services bool `msgpack:"s,omitempty"` // also MCP servers and guardrails, which a node of 0.4.0 would take for providers
+	Services bool `msgpack:"s,omitempty"` // also MCP servers and guardrails
 }
 
 // ProvidersReply has one entry for each provider.

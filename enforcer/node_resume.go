@@ -129,7 +129,7 @@ func (e *Enforcer) review(b *batch, index uint64) {
 func (e *Enforcer) endedOf(rows map[string]*fsm.Reservation) map[hold.ID]bool {
 	accounts := map[hold.ID]string{}
 	e.table.each(func(_ *tableShard, r *reservation) {
-		if r.account == "" { // an older program has held it for another node
+		if r.account == "" { // an older journal has it for another node
 			r.account = e.accountOf(r.holds)
 		}
 		if rows[r.id.String()] == nil {

@@ -19,7 +19,7 @@ import (
 //	member     u16+bytes
 //	key        u8+bytes: its id; empty: the call showed none
 //	event      u8+bytes: the id of the event to record on expiry; empty: none
-//	usage      u8 × (u8+bytes, i64): what is held; older programs left it out if there was no event or model
+//	usage      u8 × (u8+bytes, i64): what is held; older records lack it if there was no event or model
 //	subjects   u16+bytes
 //	chain      u16+bytes; see chain
 //	extension  i64 | conditions | alternatives: u8 × part | parts: u8 × part | if the i64 is withEstimate: u16+bytes;

@@ -25,7 +25,7 @@ const (
 	chainChild                  // it is a child key
 
 	// chainExempt marks the first entity of a call that has reserved none of its end user's credits. Its event must not
-	// overdraw them if the policy ends, or the key is handed over, while it runs. Older nodes ignore the bit.
+	// overdraw them if the policy ends, or the key is handed over, while it runs.
 	chainExempt
 )
 

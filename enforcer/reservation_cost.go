@@ -17,7 +17,7 @@ const maxHeldUsage = fsm.MaxCallUsage + 1 // and usd
 // to what it holds already. So it has the prices of a long context if the call has, and many small steps cost
 // what one large one does. Errors: ErrUnavailable, *RequestError.
 func (e *Enforcer) growCall(c *Call, g *growth, req *ExtendRequest) error {
-	if g.at = caller(g.was.Caller).read(c); len(c.Usage) == 0 { // an older program has not kept it
+	if g.at = caller(g.was.Caller).read(c); len(c.Usage) == 0 { // an older record lacks it
 		c.Usage = sumUsage(nil, e.quantities(g.was.Holds))
 	}
 	c.stands = c.stands && !req.Begun

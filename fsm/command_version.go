@@ -69,8 +69,8 @@ func versionOfLog(format byte) Version {
 // command's content: one that uses no new field returns OldestServingVersion. Delete the method when that has caught up.
 type Versioned interface{ Needs() Version }
 
-// needs returns the lowest cluster version that can apply a command.
-func needs(command any) Version {
+// versionFor returns the lowest cluster version that can apply a command.
+func versionFor(command any) Version {
 	if c, ok := command.(Versioned); ok {
 		return max(Version1, c.Needs())
 	}
@@ -102,7 +102,7 @@ func (v Version) Admits(b Body, oldestServing Version) *Error {
 			return conflict("%s", AwaitsUpgrade)
 		}
 	}
-	return v.Require(needs(b))
+	return v.Require(versionFor(b))
 }
 
 // AwaitsUpgrade says why a cluster below OldestServingVersion does not serve, and what to do.

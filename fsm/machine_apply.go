@@ -253,7 +253,7 @@ func (t *txn) checkVersion() *Error {
 	case Init, Upgrade: // they set the version
 		return nil
 	}
-	return t.s.version().Require(max(t.cmd.Version, needs(t.cmd.Body)))
+	return t.s.version().Require(max(t.cmd.Version, versionFor(t.cmd.Body)))
 }
 
 // checkBasis refuses a command if the actor's rights have changed since the API checked them.

@@ -48,7 +48,7 @@ import (
 //
 // The top bit of a reserve's number of holds says that the reservation is a row.
 //
-// Only older programs wrote extend, draw and endDraw. A draw is what a node held for another node's reservation.
+// Only older journals have extend, draw and endDraw. A draw is what a node held for another node's reservation.
 // The first release wrote a reserve that ends after its holds, and a draw without an order.
 //
 // A later reserve or draw with the same id replaces the earlier one. An extend, grow or end of an
