@@ -68,6 +68,7 @@ type Assignment struct {
 	DefaultBackfill bool `json:"-"`
 
 	CustomerManaged bool `json:"customer_managed,omitempty" readOnly:"true" doc:"an embedded view has written it last"`
+	OperatorManaged bool `json:"operator_managed,omitempty" readOnly:"true" doc:"an operator has set this cap at a shared provider, so only operators change it"`
 
 	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a write: a lower limit that still applies"`
 }

@@ -20,7 +20,7 @@ type Call struct {
 	Usage      []Usage // ascending by capability, without repeats; never empty after DefaultUsage
 	Key        []byte  // an API key's secret; with it, Entities may be empty
 	Model      []byte
-	Alias      []byte     // the name by which the caller has reached Model; only policies look at it
+	Alias      []byte     // the name by which the caller has reached Model; see scratch.tagProvider
 	Provider   []byte     // id of the provider that the call is sent to; only policies look at it
 	Tool       []byte     // SERVER/TOOL, which policies judge in place of the models; SERVER/ asks for their lists of tools
 	Tier       price.Tier // service tier of the model
@@ -243,6 +243,8 @@ type Row struct {
 	CostUnknown bool `msgpack:",omitempty"` // of a warning: the call's tokens have no cost that this hard limit could count
 
 	Credits *CreditBalance `msgpack:",omitempty"` // of a refusal by a budget with credit grants
+
+	Requested int64 `msgpack:",omitempty"` // what the call asks of this budget
 
 	HasBookings bool `msgpack:",omitempty"` // of a refusal: Used includes bills or manual entries
 }

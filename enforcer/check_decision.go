@@ -202,7 +202,7 @@ func (t *target) row(e *Enforcer) Row {
 	r := Row{
 		Assignment: t.assignment(e), EntityType: t.level.kind, Parent: t.level.parent,
 		Limit: limit, Raised: raised, Used: used, Reserved: max(0, limit-used-left), Remaining: max(0, left),
-		Start: s.start, End: s.end,
+		Start: s.start, End: s.end, Requested: t.amount,
 	}
 	r.Allowed = s.Kind() > room.Tight || left >= t.amount
 	return r

@@ -25,7 +25,11 @@ const behind = math.MaxUint64
 // and those of Check.
 func (e *Enforcer) matchCall(ctx context.Context, c *Call, d *Decision, sc *scratch, ap *accountPlans, at time.Time) (refused bool, err error) {
 	sc.call, sc.trial, sc.growth = c, c.asked, c.growth
+	sc.tagProvider(c)
 	sc.addSpenders(e, ap, c.Subjects, sc.member(c.Member), e.c.Wall(at))
+	if d.AllowUnpriced && sc.meetsOperatorsCap() { // an account's policy puts no call outside that cap
+		d.AllowUnpriced = false
+	}
 	if sc.full != "" {
 		d.Code, d.Detail = CodeTooManySubjects, sc.full
 		return true, nil

@@ -185,10 +185,25 @@ func (e *Enforcer) noteDerived(c *Call, d *Decision, sc *scratch) {
 			continue
 		}
 		hasBudget := slices.ContainsFunc(sc.targets, func(t target) bool { return t.item.unit == x.unit })
+		if d.Code == CodeProviderBlocked { // no budget was matched, and the refusal must not name the provider
+			hasBudget = sc.pathCounts(x.unit)
+		}
 		_, isNamed := givenOf(c.Usage, x.ID)
 		isGranted := isNamed && d.Allowed
 		if hasBudget || isGranted || slices.Contains(sc.unmet, x.ID) {
 			d.Derived = append(d.Derived, Derived{x.ID, x.Decimals})
 		}
 	}
+}
+
+// pathCounts reports whether an entity of the call has a budget of a capability.
+func (sc *scratch) pathCounts(unit uint32) bool {
+	for _, at := range sc.path {
+		for i := range at.items {
+			if at.items[i].unit == unit {
+				return true
+			}
+		}
+	}
+	return false
 }

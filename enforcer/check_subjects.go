@@ -39,6 +39,9 @@ func poolKey(entity, name string) string { return entity + "\x00" + name }
 // poolsOf returns the pools of an entity as of a view.
 func (e *Enforcer) poolsOf(v *fsm.View, ap *accountPlans, entity string) (pools []*pool) {
 	for _, name := range v.SubjectNames(ap.id, entity) {
+		if name == fsm.SubjectProvider && entity != ap.id { // only the root has such budgets; older data may have more
+			continue
+		}
 		pools = append(pools, ap.pools.put(poolKey(entity, name), func(p *pool) {
 			p.name = name
 			p.reset(e.now())
@@ -102,6 +105,29 @@ func (sc *scratch) limitsSubject(name string) bool {
 	for _, at := range sc.path {
 		for _, p := range at.pools {
 			if p.name == name {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// tagProvider has a check that names its provider meet that provider's budget. A gateway, whose reservations have an event
+// on expiry, sets the subject itself.
+func (sc *scratch) tagProvider(c *Call) {
+	isDirect := len(c.OnExpiry) == 0 && c.growth == nil && !c.onlyAsks()
+	if len(c.Provider) > 0 && isDirect && sc.limitsSubject(fsm.SubjectProvider) {
+		c.Subjects, _ = c.Subjects.With(providerSubject, c.Provider) // refused if the call has the subject, or no place for it
+	}
+}
+
+var providerSubject = []byte(fsm.SubjectProvider)
+
+// meetsOperatorsCap reports whether an operator has capped the dollars at the call's provider.
+func (sc *scratch) meetsOperatorsCap() bool {
+	for _, at := range sc.values {
+		for i := range at.items {
+			if it := &at.items[i]; it.terms.OfOperator && it.unit == unitUSD && it.refuses() {
 				return true
 			}
 		}

@@ -85,6 +85,8 @@ type Assignment struct {
 	LowBalance int64 `msgpack:"low_balance,omitempty"`
 	// OfView is true if an embedded view wrote the assignment last. It is zero in older records.
 	OfView bool `msgpack:"of_view,omitempty"`
+	// OfOperator is true of a cap that an operator has set at a shared provider; see budget_provider.go.
+	OfOperator bool `msgpack:"of_operator,omitempty"`
 	// BirthFrom is the time after which each new period begins with a slice for every node, without a log entry. At
 	// first it is the time of creation. It moves forward when a change makes the assignment leased: from soft to hard,
 	// or from unlimited to limited.

@@ -250,6 +250,7 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 		if err := CheckSubjectName(d.Subject); err != nil {
 			f.add("subject", "%v", err)
 		}
+		t.checkProviderPlace(&f, "under", d.Subject, EntityID{Account: tn.ID, ID: d.Under})
 		if d.Max < 1 || d.Max > MaxValues {
 			f.add("max", "is %d; use 1 to %d", d.Max, MaxValues)
 		}

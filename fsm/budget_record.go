@@ -46,6 +46,7 @@ type Terms struct {
 	RestOf      uint64
 	LowBalance  int64
 	OfView      bool
+	OfOperator  bool
 
 	BackfillWithin string
 }
@@ -83,7 +84,7 @@ func (s *state) assignment(r *record) *Assignment {
 		Thresholds: r.terms.Thresholds, Backfill: r.terms.Backfill, Policy: r.terms.Policy, CarryMax: r.terms.CarryMax, CarryDebt: r.terms.CarryDebt,
 		BirthFrom: r.birthFrom(), CreatedAt: r.created, UpdatedAt: r.created, Models: r.terms.Models, Default: r.terms.Default,
 		Guarantee: r.terms.Guarantee, RestOf: r.terms.RestOf, LowBalance: r.terms.LowBalance, OfView: r.terms.OfView,
-		BackfillWithin: r.terms.BackfillWithin,
+		BackfillWithin: r.terms.BackfillWithin, OfOperator: r.terms.OfOperator,
 	}
 	if r.value != nil {
 		a.Subject = r.value.subject
@@ -158,7 +159,7 @@ type termsKey struct {
 	thresholds           [MaxThresholds]uint16
 	carryMax, lowBalance int64
 	carryDebt, guarantee bool
-	ofView               bool
+	ofView, ofOperator   bool
 	backfillWithin       string
 }
 
@@ -170,6 +171,7 @@ func newTermsKey(a *Assignment) (k termsKey, ok bool) {
 	k = termsKey{capability: a.Capability, policy: a.Policy, cadence: a.Cadence, unlimited: a.Unlimited, backfill: a.Backfill, enforcement: a.Enforcement, mode: a.Mode, carryMax: a.CarryMax, carryDebt: a.CarryDebt}
 	k.models, k.follows, k.guarantee, k.lowBalance = a.Models.key(), a.Default, a.Guarantee, a.LowBalance
 	k.ofView, k.backfillWithin = a.OfView, a.BackfillWithin
+	k.ofOperator = a.OfOperator
 	for i, percent := range a.Thresholds {
 		k.thresholds[i] = uint16(percent)
 	}
@@ -185,7 +187,7 @@ func newTerms(a *Assignment) *Terms {
 		Capability: a.Capability, Scope: a.Scope, Cadence: a.Cadence, Unlimited: a.Unlimited,
 		Enforcement: a.Enforcement, Mode: a.Mode, Thresholds: a.Thresholds, Backfill: a.Backfill, Policy: a.Policy,
 		CarryMax: a.CarryMax, CarryDebt: a.CarryDebt, Models: a.Models, Default: a.Default, Guarantee: a.Guarantee, RestOf: a.RestOf,
-		LowBalance: a.LowBalance, OfView: a.OfView, BackfillWithin: a.BackfillWithin,
+		LowBalance: a.LowBalance, OfView: a.OfView, OfOperator: a.OfOperator, BackfillWithin: a.BackfillWithin,
 	}
 }
 

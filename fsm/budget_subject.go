@@ -210,6 +210,7 @@ func (p *assignmentPut) checkSubjectOf(f *faults, i int, a *Assignment) {
 			return
 		}
 	}
+	p.t.checkProviderPlace(f, p.field(i, "entity"), name, EntityID{Account: p.tn.ID, ID: a.Entity})
 	if len(a.Scope) > 0 || a.Mode != Cap || a.Policy != "" || p.items[i].Backfill {
 		f.add(p.field(i, "subject"), "does not go with scope, backfill or mode allocated; leave those out")
 	}

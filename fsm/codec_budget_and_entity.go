@@ -160,6 +160,8 @@ func (r *hotReader) assignment(a *Assignment) {
 			a.LowBalance = r.number()
 		case "of_view":
 			a.OfView = r.flag()
+		case "of_operator":
+			a.OfOperator = r.flag()
 		case "birth_from":
 			a.BirthFrom = r.number()
 		case "created_at":

@@ -51,6 +51,9 @@ func (t *txn) applyUpgrade(c Upgrade) *Error {
 	if ends(replay.PeriodsCloseAtOnce) && !from.Old(replay.NoPlansOrRevenue) {
 		t.listOlderPeriods(nil)
 	}
+	if ends(replay.ProviderBudgetsAreOrdinary) {
+		t.markOperatorsCaps()
+	}
 	t.audit(actionClusterUpgrade, "", s.ClusterID, versionDocument{from}, versionDocument{c.To})
 	notify(t, func(l UpgradeListener, t *Txn, v ModuleView) { l.Upgraded(t, v, from) })
 	return nil

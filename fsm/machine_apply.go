@@ -243,6 +243,9 @@ func (t *txn) dispatch() ([][]Grant, *Error) {
 	if err := t.checkViewCommand(); err != nil {
 		return nil, err
 	}
+	if err := t.checkOperatorsCommand(); err != nil {
+		return nil, err
+	}
 	return nil, commands[t.cmd.Body.kind()].apply(t, t.cmd.Body)
 }
 

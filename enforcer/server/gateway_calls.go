@@ -27,7 +27,7 @@ func (s *server) settings(r *request) *problem {
 			Help:       stored.Help(),
 			NewEndUser: len(q.IDs) == 1 && !v.HasValue(q.Account, fsm.SubjectEndUser, q.IDs[0]),
 
-			LimitsProviders: v.LimitsSubject(q.Account, fsm.SubjectProvider),
+			LimitsProviders: slices.Contains(v.SubjectNames(q.Account, q.Account), fsm.SubjectProvider),
 			GatewayURL:      s.gatewayURL,
 		}
 	})

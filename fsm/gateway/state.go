@@ -111,6 +111,11 @@ func (s *State) Changes() uint64 { return s.changes }
 // Provider returns a provider, or nil.
 func (s *State) Provider(account, id string) *Provider { return s.providers[place{account, id}] }
 
+// IsOnlyOwnProvider implements fsm.OwnProviders.
+func (s *State) IsOnlyOwnProvider(account, id string) bool {
+	return s.Provider(account, id) != nil && s.Provider("", id) == nil
+}
+
 // Providers returns an account's providers by id; account "": those of the whole cluster.
 func (s *State) Providers(account string) []*Provider {
 	return sorted(s.providers, account, func(p *Provider) string { return p.ID })

@@ -283,3 +283,9 @@ const (
 	// TokensOutliveOwners: An owner's access tokens stay when the owner is removed or signed out.
 	TokensOutliveOwners Rule = 12
 )
+
+// Rules that ended with cluster version 13. Release 0.11.0 was the last to follow them.
+const (
+	// ProviderBudgetsAreOrdinary: Any entity takes a provider's budget, and none is the operator's.
+	ProviderBudgetsAreOrdinary Rule = 13
+)

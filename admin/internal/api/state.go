@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,6 +35,9 @@ func (a *API) Propose(ctx context.Context, body fsm.Body) error {
 	if !who.judged.Load() {
 		panic(fmt.Sprintf("admin: %T is proposed for %s before the caller's permissions are checked", body, who.actor.ID))
 	}
+	cmp.Or(a.origin, a).machine.View(func(v *fsm.View) {
+		who.actor.Operates = v.Version() >= fsm.Version13 && who.Operates(v)
+	})
 	read := revisionOf(ctx)
 	if read != nil {
 		who.actor.Revision = new(*read)

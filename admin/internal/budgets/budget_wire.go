@@ -16,6 +16,7 @@ func wireAssignment(x *fsm.Assignment) client.Assignment {
 		Scope: api.OrNone(x.Scope), AlertThresholds: api.OrNone(x.Thresholds), Backfill: x.Backfill, Policy: x.Policy, CarryOver: wireCarryOver(x),
 		Models: x.Models, Subject: x.Subject, Default: x.Default, GuaranteeAllocations: x.Guarantee, LowBalance: x.LowBalance,
 		CreatedAt: api.MomentOrNull(x.CreatedAt), UpdatedAt: api.MomentOrNull(x.UpdatedAt), CustomerManaged: x.OfView,
+		OperatorManaged: x.OfOperator,
 	}
 }
 

@@ -150,6 +150,7 @@ export type Assignment = {
   "low_balance"?: Integer;
   "mode"?: "cap" | "allocated";
   "models"?: Array<string> | null;
+  "operator_managed"?: boolean;
   "policy"?: string;
   "scope"?: Array<string>;
   "subject"?: string;

@@ -19,6 +19,7 @@ const (
 	keptElsewhere = "the file does not list their entity"
 	keptPrepaid   = "prepaid, so never pruned"
 	keptCustomers = "managed by customers, so never pruned"
+	keptOperators = "set by the operator, so never pruned"
 	keptSetup     = "made by the setup, so never pruned"
 	keptInUse     = "in use, so not pruned"
 	keptNamesake  = "an older one has the same name, so not pruned"
@@ -78,6 +79,9 @@ func (v *survey) hasCredits(ctx context.Context, owner ...string) bool {
 func (v *survey) keepsBudget(ctx context.Context, a *client.Assignment) string {
 	if a.CustomerManaged {
 		return keptCustomers
+	}
+	if a.OperatorManaged {
+		return keptOperators
 	}
 	return keptIf(awaitsCredits(a.Limit, a.Cadence) || v.hasCredits(ctx, "budget", a.ID), keptPrepaid)
 }

@@ -415,6 +415,7 @@ Assignment = TypedDict("Assignment", {
     "low_balance": NotRequired[int],
     "mode": NotRequired[Literal["cap", "allocated"]],
     "models": NotRequired[list[str] | None],
+    "operator_managed": NotRequired[bool],
     "policy": NotRequired[str],
     "scope": NotRequired[list[str]],
     "subject": NotRequired[str],

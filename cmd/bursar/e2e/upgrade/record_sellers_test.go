@@ -7,9 +7,10 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 )
 
-// fillSellers leaves a preset, imports that the refresh has taken over, a stand-in that was corrected, and one that waits.
+// fillSellers leaves a preset with an operator's cap, imports that the refresh has taken over, a stand-in that was corrected, and one that waits.
 func (r *recorder) fillSellers() {
 	r.run("provider", "set", "fast", "--preset", "groq", "--base-url", "http://127.0.0.1:1/v1")
+	r.run("provider", "set", "fast", "--keep", "--budget", "usd=500/month", "--budget-account", "north")
 	r.run("prices", "refresh", "--from", "http://"+r.Nodes[r.via].Admin+"/no-prices.json", "--take-over", "all")
 	r.run("prices", "refresh", "--off")
 	for _, model := range []string{"launched", "rumored"} {

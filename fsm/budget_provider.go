@@ -1,0 +1,155 @@
+package fsm
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm/replay"
+)
+
+// A provider's budget is that of one value of SubjectProvider. It decides where calls go, so only an account's root has one.
+//
+// The hazard: the cluster's operator pays a shared provider, and the cap on an account's calls there is stored in that
+// account. So a cap that an operator has written is OfOperator, and the entry refuses all that would change it for others.
+
+// OwnProviders is a module that knows the providers of accounts.
+type OwnProviders interface {
+	// IsOnlyOwnProvider reports whether an account has a provider with an id, and the cluster has none.
+	IsOnlyOwnProvider(account, id string) bool
+}
+
+// checkProviderPlace refuses budgets of a subject at an entity, if they are providers' budgets below the root.
+func (t *txn) checkProviderPlace(f *faults, field, subjectName string, at EntityID) {
+	isBelowRoot := at.ID != at.Account
+	if subjectName == SubjectProvider && isBelowRoot && !t.old(replay.ProviderBudgetsAreOrdinary) {
+		f.add(field, "is %q, but only the whole account has budgets at providers; name %q", at.ID, at.Account)
+	}
+}
+
+// isAtSharedProvider reports whether a budget is at a provider of the cluster, or of a gateway's file or environment.
+func (s *state) isAtSharedProvider(a *Assignment) bool {
+	id, isAtProvider := strings.CutPrefix(a.Subject, SubjectProvider+":")
+	if !isAtProvider || a.Entity != a.Account {
+		return false
+	}
+	for _, m := range s.modules {
+		if own, ok := m.(OwnProviders); ok && own.IsOnlyOwnProvider(a.Account, id) {
+			return false
+		}
+	}
+	return true
+}
+
+// checkNotOperators refuses a change of an operator's cap, unless an operator or the cluster itself makes it.
+func (t *txn) checkNotOperators(r *record) *Error {
+	if !r.terms.OfOperator || t.cmd.Actor.Operates || t.cmd.Actor.Type == ActorNode {
+		return nil
+	}
+	return forbidden("the cluster's operator has set this cap at a shared provider, so only an operator can change it or what it has counted; ask them")
+}
+
+// checkOperatorsCommand judges the commands that change a budget without writing it. Writes, deletions and raises are
+// checked where they are applied, because modules make them too.
+func (t *txn) checkOperatorsCommand() *Error {
+	switch c := t.cmd.Body.(type) {
+	case GrantCredits:
+		return t.checkNamedNotOperators(c.Account, c.Assignment)
+	case VoidCredits:
+		return t.checkNamedNotOperators(c.Account, c.Assignment)
+	case EndCredits:
+		return t.checkNamedNotOperators(c.Account, c.Assignment)
+	case DebitCredits:
+		return t.checkNamedNotOperators(c.Account, c.Assignment)
+	case EndRaise:
+		return t.checkNamedNotOperators(c.Account, c.Assignment)
+	case ForgetValues:
+		return t.checkSpendersNotOperators(c.Account, c.Spenders...)
+	case Erase:
+		return t.checkSpendersNotOperators(c.Account, Spender{Entity: c.Account, Subject: c.Subject})
+	}
+	return nil
+}
+
+func (t *txn) checkNamedNotOperators(account, assignment string) *Error {
+	r, _ := t.creditRecord(account, assignment) // the command reports a missing one
+	if r == nil {
+		return nil
+	}
+	return t.checkNotOperators(r)
+}
+
+func (t *txn) checkSpendersNotOperators(account string, spenders ...Spender) *Error {
+	tn := t.s.accounts[account]
+	if tn == nil {
+		return nil
+	}
+	for _, sp := range spenders {
+		for r := range tn.records(sp) {
+			if err := t.checkNotOperators(r); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// checkRelievesNoOperator refuses a correction that lowers what an operator's cap has counted. A new price may, because
+// prices are the operator's.
+func (t *txn) checkRelievesNoOperator(x *correction) *Error {
+	if x.c.Kind == KindReprice {
+		return nil
+	}
+	for _, key := range x.event.charged {
+		r := t.s.records.get(key.Assignment)
+		if r == nil {
+			continue
+		}
+		isLowered := slices.ContainsFunc(x.delta, func(q Quantity) bool { return q.Capability == r.terms.Capability && q.Amount < 0 })
+		if err := t.checkNotOperators(r); err != nil && isLowered {
+			return err
+		}
+	}
+	return nil
+}
+
+// markOperatorsCaps gives the operator those caps at shared providers that a token of all accounts has written last.
+func (t *txn) markOperatorsCaps() {
+	for _, account := range slices.Sorted(maps.Keys(t.s.accounts)) {
+		tn := t.s.accounts[account]
+		for _, subject := range slices.Sorted(maps.Keys(tn.pools[poolKey{account, SubjectProvider}])) {
+			for r := range tn.records(Spender{account, subject}) {
+				a := t.s.assignment(r)
+				if a.Default != "" || !t.s.isAtSharedProvider(a) {
+					continue
+				}
+				writer := t.s.tokenIDs[t.lastWriter(a).ID]
+				if writer != nil && writer.Account == "" {
+					a.OfOperator = true
+					t.storeAssignment(a)
+				}
+			}
+		}
+	}
+}
+
+// lastWriter returns the actor of the latest write of an assignment in its account's audit trail.
+func (t *txn) lastWriter(a *Assignment) (writer Actor) {
+	lower, upper := prefixRange(accountPrefix(tableAccountAudit, a.Account))
+	_ = t.scan(lower, upper, true, func(_, value []byte) (bool, error) { // an error fails the entry
+		var seq uint64
+		if err := decodeValue(value, &seq); err != nil {
+			return false, err
+		}
+		var e AuditEntry
+		if _, err := t.get(auditKey(seq), &e); err != nil {
+			return false, err
+		}
+		isWrite := e.Action == actionAssignmentPut && e.Target == a.ID && e.Reason == ""
+		if isWrite {
+			writer = e.Actor
+		}
+		return !isWrite, nil
+	})
+	return writer
+}
