@@ -36,6 +36,8 @@ func explainRefusal(why *CheckResponse) string {
 		return "This request names somebody else, whose budget or policy refuses it."
 	case d != nil && why.AboveCustomer:
 		return serviceLimitReached
+	case why.Code == CodeProviderBlocked && len(why.Derived) > 0: // who pays in credits does not learn the provider
+		return "This API key may not use the provider of this model."
 	case hidesPolicy && why.Detail != "":
 		return "This call is refused: " + why.Detail + "."
 	case isByPolicy && strings.HasPrefix(why.Policy, keyRulesPrefix):
@@ -87,7 +89,8 @@ var budgetPeriods = map[string]string{
 //	Daily budget exceeded for key laptop: $19.94 of $20.00 used. It resets at 00:00 UTC. This request needs $0.07.
 func explainBudget(why *CheckResponse) string {
 	d := why.DeniedBy
-	if d.Capability == "usd" && len(why.Derived) > 0 { // who pays in credits does not learn the cost
+	isVendors := d.Capability == "usd" || strings.HasPrefix(d.Subject, SubjectProvider+":")
+	if isVendors && len(why.Derived) > 0 { // who pays in credits learns neither the cost nor the provider
 		return serviceLimitReached
 	}
 	if d.CreditRemaining != nil {

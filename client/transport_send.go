@@ -223,6 +223,9 @@ func (g *Governed) receive(ctx context.Context, resp *http.Response) error {
 		g.unlock()
 		return g.failed(ctx, err)
 	}
+	if g.request.HideCost {
+		whole = provider.WithoutCost(whole)
+	}
 	resp.Body, resp.ContentLength = wholeBody{bytes.NewBuffer(whole)}, int64(len(whole))
 	resp.Header.Set("Content-Length", strconv.Itoa(len(whole)))
 	if a.Failed {

@@ -146,6 +146,9 @@ func (s *governedStream) fill(more []byte, err error) {
 	case err == io.EOF && (g.stopped == nil || g.backlog.reading):
 		s.ready, malformed = s.stream.Finish(s.ready)
 	}
+	if g.request.HideCost {
+		s.ready = provider.EventsWithoutCost(s.ready)
+	}
 	s.numbers.Observe(s.ready)
 	awaitsUsage := g.stopped != nil && g.request.Endpoint.ReportsAfterCancel()
 	if awaitsUsage {

@@ -133,6 +133,7 @@ func (a *providerAttempt) send(ctx context.Context, c *call, to route, spare boo
 	c.governed.Note(map[string]string{metadataProvider: to.ID, metadataScope: cmp.Or(to.billScope, to.scope())})
 	c.noteGuardrails()
 	c.request.CostInDollars = provider.StatesDollars(out.URL.Hostname(), to.ID, to.PricePrefix)
+	c.request.HideCost = paysInCredits(c.governed.Decision())
 	resp, err := c.governed.Send(a.watchdog, out, to.model, spare, a.memory)
 	if early, ok := errors.AsType[*failover.EarlyError](err); ok {
 		isOutage := early.BlamesProvider() && !early.Unexplained()
@@ -161,6 +162,9 @@ func (a *providerAttempt) send(ctx context.Context, c *call, to route, spare boo
 		a.readRateLimit(resp)
 	}
 	hideInFailure(resp, c.governed)
+	if c.request.HideCost {
+		dropCostHeaders(resp.Header)
+	}
 	if a.reading != nil && resp.StatusCode/100 == 2 && resp.ContentLength < 0 {
 		peekUpTo(resp, maxTranslatedError) // credentials are hidden as it is read, which must be before the next attempt
 	}
@@ -208,7 +212,7 @@ func (a *providerAttempt) gatewayFault(refusal error) {
 
 func (a *providerAttempt) providerFault(err error, to route) {
 	a.Result, a.Cause = attempt.Failed, oneLine(causeOf(err), maxCause)
-	a.refusal = &badProviderError{message: whyUnreached(to, err)}
+	a.refusal = &badProviderError{message: to.worded(whyUnreached(to, err), a.governed.Decision())}
 }
 
 // classifyResponse gives an attempt its outcome by the start of its response.

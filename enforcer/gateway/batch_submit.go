@@ -50,7 +50,7 @@ func (g *Gateway) submitFile(c *objectCall) error {
 		return notFound(ref)
 	}
 	if at.Kind != KindOpenAI {
-		return &noProviderError{"input_file_id", "The file is stored at the provider " + at.ID + ", and batches need one of the kind openai."}
+		return &noProviderError{"input_file_id", "The provider that stores this file takes no batches: they need one of the kind openai."}
 	}
 	resp, err := g.exchange(c.r.Context(), c.r, at, objectRequest{method: http.MethodGet, path: "/v1/files/" + order.File + "/content"})
 	if err != nil {
@@ -299,7 +299,7 @@ func (g *Gateway) sendBatch(ctx context.Context, c *objectCall, b *batch, at rou
 	}
 	g.log.Warn("it is unknown whether a provider has a batch: the gateway looks for it", "provider", at.ID, "account", b.Account, "error", err)
 	c.w.Header().Set("X-Should-Retry", "false") // an SDK would pay for the batch twice
-	g.refuse(c.w, c.r, dialectOf(c.r), provider.BadProvider, "", "The provider "+at.ID+" has not confirmed the batch, and may have it. "+
+	g.refuse(c.w, c.r, dialectOf(c.r), provider.BadProvider, "", "The provider has not confirmed the batch, and may have it. "+
 		"Its cost stays reserved while the gateway looks for it, and it is charged if it is found.")
 }
 

@@ -126,7 +126,9 @@ func (g *Gateway) tryProviders(c *call, kept *keptFailure) (last *providerAttemp
 		routes[0] = to
 		g.beginTurn(c, routes)
 		if err = g.reserve(c, to); err == nil { // first, because a policy may keep the call from this provider anyway
-			err = to.missingSecrets()
+			if err = to.missingSecrets(); err != nil {
+				err = &gatewayError{message: to.worded(err.Error(), c.governed.Decision())}
+			}
 		}
 		if isProvidersBudget(err) {
 			routes = g.routesAfter(c, c.rounds.passOver(routes, err), &search)

@@ -50,7 +50,7 @@
 // the price book. Each cloud has a file (kind_azure.go, kind_bedrock.go, kind_mantle.go, kind_google.go, with interactions.go and models_google.go).
 // A credential that is more than
 // a key becomes a token or a signature just before a request leaves (signin.go, package credential).
-// discreet.go keeps credentials out of the errors that callers get.
+// discreet.go keeps credentials out of the errors that callers get. credits.go hides costs and providers from those who pay in credits.
 //
 // # Translation
 //

@@ -97,7 +97,7 @@ func onlyAt(to []route, object *nodeapi.StoredResponse, ref provider.Reference, 
 	if i := slices.IndexFunc(to, func(t route) bool { return t.is(object.Provider, object.Scope) }); i >= 0 {
 		return to[i : i+1], nil
 	}
-	return nil, &noProviderError{ref.Param, "'" + ref.ID + "' is stored at the provider " + object.Provider + ", which " + otherwise + "."}
+	return nil, &noProviderError{ref.Param, "'" + ref.ID + "' is stored at a provider that " + otherwise + "."}
 }
 
 // locate returns those of the providers that may get a request with these references.

@@ -267,7 +267,12 @@ func (g *Gateway) mayRead(c *objectCall, model string) error {
 		to := at.billing()
 		who.Provider, who.PriceAs = to.ProviderID, to.PriceNames(model)
 	}
-	d, err := g.opts.Client.Check(r.Context(), who)
+	asked := who
+	if c.kind == provider.ObjectResponse { // which may state its cost: the decision says whether the key pays in credits
+		asked.Usage = client.Usage{"requests": 0, "usd": 0}
+		asked.Explain = true
+	}
+	d, err := g.opts.Client.Check(r.Context(), asked)
 	if err != nil {
 		return err
 	}

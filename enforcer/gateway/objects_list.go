@@ -78,7 +78,7 @@ func (g *Gateway) listFiles(c *objectCall) error {
 		for i, d := range g.describe(c, some) {
 			if limited, ok := errors.AsType[*rateLimitError](d.err); ok {
 				c.w.Header().Set("Retry-After", limited.retryAfter)
-				g.refuse(c.w, c.r, dialectOf(c.r), provider.TooFast, "", "The provider "+d.at.ID+" is limiting requests about "+string(c.kind)+"s. Retry later, or list fewer at once.")
+				g.refuse(c.w, c.r, dialectOf(c.r), provider.TooFast, "", "A provider is limiting requests about "+string(c.kind)+"s. Retry later, or list fewer at once.")
 				return nil
 			}
 			if d.err != nil {

@@ -83,7 +83,7 @@ func (g *Gateway) notRead(c *objectCall, at route, err error) error {
 
 func (g *Gateway) notReached(c *objectCall, at route, err error) {
 	g.log.Warn("a provider cannot be reached", "provider", at.ID, "error", err)
-	g.refuse(c.w, c.r, dialectOf(c.r), provider.BadProvider, "", whyUnreached(at, err))
+	g.refuse(c.w, c.r, dialectOf(c.r), provider.BadProvider, "", at.worded(whyUnreached(at, err), nil))
 }
 
 // readResponse passes on a provider's copy of a response, whole or as a resumed stream. That costs nothing. If
@@ -92,6 +92,9 @@ func (g *Gateway) readResponse(c *objectCall) error {
 	return g.passThen(c.r.Context(), c, func(resp *http.Response) {
 		g.newMaker(ownerOf(c.who), c.to[0], true, nil).watch(resp, isEventStream(resp))
 		resp.Body = g.transport.Watch(c.who.Account, c.object.ID, resp.Body)
+		if paysInCredits(c.decision) {
+			hideStoredCost(resp)
+		}
 	})
 }
 

@@ -127,7 +127,7 @@ func (s *session) open(w http.ResponseWriter) bool {
 		first := s.standing.response.take()
 		s.standing.response <- first
 		s.to = first.to
-		if refusal, unreached = s.dial(); s.provider != nil {
+		if refusal, unreached = s.dial(first.governed.Decision()); s.provider != nil {
 			if first.said != s.model {
 				w.Header().Set(client.HeaderFallback, first.said)
 			}
@@ -176,7 +176,7 @@ func cancelable(to route) route {
 }
 
 // dial sets provider, or returns the provider's refusal, or that it cannot be reached.
-func (s *session) dial() (refusal *http.Response, err error) {
+func (s *session) dial(admitted *client.CheckResponse) (refusal *http.Response, err error) {
 	out, err := outgoing(s.calls.Context(), s.calls, s.to)
 	if err == nil {
 		query, param := url.Values{}, "model"
@@ -196,7 +196,7 @@ func (s *session) dial() (refusal *http.Response, err error) {
 	}
 	if err != nil {
 		s.g.log.Warn("a provider has failed", "provider", s.to.ID, "cause", causeOf(err), "error", err)
-		return nil, &badProviderError{message: whyUnreached(s.to, err)}
+		return nil, &badProviderError{message: s.to.worded(whyUnreached(s.to, err), admitted)}
 	}
 	return refusal, nil
 }

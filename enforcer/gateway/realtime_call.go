@@ -268,7 +268,7 @@ func (c *sessionCall) routes(of *call) ([]route, error) {
 			return !r.is(s.to.ID, s.to.scope()) || r.BaseURL != s.to.BaseURL || r.model != s.to.model
 		})
 		if len(to) == 0 {
-			return nil, &noProviderError{"model", fmt.Sprintf("The provider %s no longer serves this session's model. Open a new session.", s.to.ID)}
+			return nil, &noProviderError{"model", "This session's provider no longer serves its model. Open a new session."}
 		}
 	} else if err != nil {
 		return nil, err
@@ -284,7 +284,7 @@ func (c *sessionCall) routes(of *call) ([]route, error) {
 	}
 	if model := c.want.Model; model != "" {
 		if own, match := to[0].resolve(model); match == noMatch || own != model { // a session can name only the provider's own names
-			return nil, &noProviderError{"model", fmt.Sprintf("The provider %s, which has this session, is not configured for the transcription model %s.", s.to.ID, oneLine(model, maxModelBytes))}
+			return nil, &noProviderError{"model", fmt.Sprintf("This session's provider is not configured for the transcription model %s.", oneLine(model, maxModelBytes))}
 		}
 		return []route{{Provider: to[0].Provider, model: model, request: of.request}}, nil
 	}

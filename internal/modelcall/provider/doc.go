@@ -38,7 +38,7 @@
 // output_limit.go (lowering it) · tool_limit.go (how often hosted tools may run) · litellm.go (LiteLLM's names for a customer) ·
 // uncounted.go (files, fetches and plugins, for the meter) · conversations.go (skipping the messages that an earlier request had).
 //
-// Responses: answer.go (whole) · stream.go, stream_usage.go, reasoning.go, event.go, chunk_pattern.go (streamed) · fields.go (the tables of usage) · report.go (one usage
+// Responses: answer.go (whole) · stream.go, stream_usage.go, reasoning.go, event.go, chunk_pattern.go (streamed) · fields.go (the tables of usage) · stated_cost.go (hiding a cost) · report.go (one usage
 // object) · iterations.go (Anthropic's list) · hosted.go (tools that ran) · bill.go (all of them together) ·
 // terms.go (tiers, parts) · usage.go · refusal.go.
 //

@@ -48,6 +48,8 @@ type Request struct {
 	// CostInDollars: a cost that the provider states without a currency is in dollars. The caller sets
 	// it; see StatesDollars.
 	CostInDollars bool
+	// HideCost takes a cost that the provider states out of the response, once it is metered. The caller sets it.
+	HideCost bool
 	// Rewrite makes the changes to the body that the next provider needs, such as ForBedrock's. The caller sets it.
 	Rewrite func(body []byte) []byte
 	// Translated: the gateway has made it from a request of another API. See ReadTranslation.

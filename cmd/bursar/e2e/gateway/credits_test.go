@@ -2,6 +2,9 @@ package gateway
 
 import (
 	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -41,4 +44,65 @@ func TestCreditsCountLikeDollarsAndShowNone(t *testing.T) {
 		t.Errorf("the vendor's own budget: %d %s", a.StatusCode, body)
 	}
 	g.MustBursar(0, "ledger", "verify", "acme")
+}
+
+// statesItsCost answers as a router does, with the cost 0.4321 in the usage and in a header.
+func statesItsCost(w http.ResponseWriter, r *http.Request) {
+	const usage = `"usage":{"prompt_tokens":5,"completion_tokens":5,"total_tokens":10,"cost":0.4321}`
+	const stored = `{"id":"resp_1","object":"response","status":"completed","output":[],"usage":{"input_tokens":5,"output_tokens":5,"cost":0.4321}}`
+	body, _ := io.ReadAll(r.Body)
+	isStream := strings.Contains(string(body), `"stream":true`) || r.URL.Query().Has("stream")
+	isResponse := strings.Contains(r.URL.Path, "/responses")
+	w.Header().Set("X-Litellm-Response-Cost", "0.4321")
+	w.Header().Set("Content-Type", map[bool]string{true: "text/event-stream", false: "application/json"}[isStream])
+	switch {
+	case isResponse && isStream:
+		io.WriteString(w, "event: response.completed\ndata: {\"type\":\"response.completed\",\"response\":"+stored+"}\n\n")
+	case isResponse:
+		io.WriteString(w, stored)
+	case isStream:
+		io.WriteString(w, `data: {"choices":[{"delta":{"content":"Hi."},"finish_reason":"stop"}]}`+"\n\n"+`data: {"choices":[],`+usage+"}\n\ndata: [DONE]\n\n")
+	default:
+		io.WriteString(w, `{"choices":[{"message":{"content":"Hi."},"finish_reason":"stop"}],`+usage+`}`)
+	}
+}
+
+func TestAKeyThatPaysInCreditsLearnsNeitherAStatedCostNorTheProvider(t *testing.T) {
+	t.Parallel()
+	e2e.NotShort(t)
+	g := startTwoGateways(t)
+	router := httptest.NewServer(http.HandlerFunc(statesItsCost))
+	t.Cleanup(router.Close)
+	g.Put(0, "/v1/providers/openrouter", client.Provider{Kind: "openai", BaseURL: router.URL + "/v1", Models: []string{"routed"}, Priority: -1})
+	g.MustBursar(0, "provider", "delete", "company")
+	g.Put(0, "/v1/providers/company", client.Provider{Kind: "openai", BaseURL: "http://" + e2e.Loopback(e2e.FreePorts(t, 1)), Models: []string{"down"}})
+	g.MustBursar(0, "prices", "set", "routed", "--in", "1", "--out", "1")
+	g.MustBursar(0, "prices", "set", "down", "--in", "1", "--out", "1")
+	g.MustBursar(0, "capability", "set", "credits", "--unit", "credit", "--per-usd", "100")
+	g.MustBursar(0, "budget", "set", "acme", "acme", "credits", "100000", "--every", "month")
+	const chat = `{"model":"routed","max_tokens":5,"messages":[{"role":"user","content":"Hello"}]`
+	for _, body := range []string{chat + `}`, chat + `,"stream":true,"stream_options":{"include_usage":true}}`} {
+		for account, sees := range map[string]bool{"acme": false, "globex": true} {
+			_, answer := g.post(account, g.inside+"/v1/chat/completions", body, http.StatusOK)
+			if strings.Contains(string(answer), "0.4321") != sees || !strings.Contains(string(answer), "total_tokens") {
+				t.Errorf("%s gets %s", account, answer)
+			}
+		}
+	}
+	if a, _ := g.chatFor(g.inside, "u-1", "routed"); a.Header.Get("X-Litellm-Response-Cost") != "" {
+		t.Errorf("the headers have the cost: %v", a.Header)
+	}
+	g.post("acme", g.inside+"/v1/responses", `{"model":"routed","max_output_tokens":16,"input":"Hello"}`, http.StatusOK)
+	for _, query := range []string{"", "?stream=true"} {
+		if answer := g.get("acme", g.inside+"/v1/responses/resp_1"+query, http.StatusOK, "0.4321", false); !strings.Contains(string(answer), "input_tokens") {
+			t.Errorf("the stored response is %s", answer)
+		}
+	}
+	g.prints("1.7284", "usage", "acme", "--every", "month") // four calls at the stated cost
+	for account, sees := range map[string]bool{"acme": false, "globex": true} {
+		_, answer := g.post(account, g.inside+"/v1/chat/completions", strings.Replace(chat, "routed", "down", 1)+`}`, http.StatusBadGateway)
+		if strings.Contains(string(answer), "company") != sees {
+			t.Errorf("%s gets %s", account, answer)
+		}
+	}
 }
