@@ -1,9 +1,11 @@
 package api
 
 import (
+	"bytes"
 	"context"
 	"net/http"
 	"slices"
+	"strconv"
 	"sync/atomic"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -117,6 +119,21 @@ func (i Identity) By(account string) people.By {
 		return people.By{ID: r.ID, Only: []people.Permission{}}
 	}
 	return people.By{ID: i.actor.ID}
+}
+
+// hasNamed reports whether the caller's request has an id in its path, its query or its body.
+func (i Identity) hasNamed(id string) bool {
+	if bytes.Contains(i.body, []byte(strconv.Quote(id))) || id == i.target {
+		return true
+	}
+	if i.sent != nil {
+		for _, values := range i.sent.URL.Query() {
+			if slices.Contains(values, id) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // Bound returns the only account that the caller reaches; empty: there are others.

@@ -17,7 +17,8 @@
 //	permission.go         at which entities the caller needs the route's permission
 //	permission_binding.go who may end a binding that was set from above
 //	permission_reach.go   which accounts the caller reaches
-//	permission_screen.go  the costs that are hidden from an embedded view
+//	permission_sight.go   which amounts and names an answer may have
+//	permission_screen.go  the costs and providers that are hidden from an embedded view
 //	permission_fence.go   the usage at other customers that is hidden from it
 //	permission_books.go   the cost centers that ledger:book may set
 //	permission_usage.go   the sums for which usage:read is enough

@@ -212,7 +212,8 @@ func (a *API) Allow(ctx context.Context, account string, needs people.Permission
 	}
 	for _, id := range entities {
 		if !a.may(rights, &Route{Needs: needs}, id) {
-			return MayNot(needs, id)
+			_, err := a.View(func(v *fsm.View) error { return SightOf(ctx, v, account).mayNot(needs, id) })
+			return err
 		}
 	}
 	return nil
@@ -231,7 +232,7 @@ func (a *API) AllowBelow(ctx context.Context, account string, needs people.Permi
 				place = account
 			}
 			if j := people.Of(v).JudgeBelow(v, who.In(account), needs, place); !j.Allowed() {
-				err = MayNot(needs, id)
+				err = SightOf(ctx, v, account).mayNot(needs, id)
 			}
 		}
 	})

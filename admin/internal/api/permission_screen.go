@@ -3,7 +3,9 @@ package api
 import (
 	"bytes"
 	"encoding/json"
+	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -15,20 +17,22 @@ import (
 	"github.com/bursar-dev/bursar/fsm/request"
 )
 
-// An embedded view is in the hands of the vendor's customer, who must not learn what the vendor pays. So
+// An embedded view is in the hands of the vendor's customer, who must not learn what the vendor pays, or to whom. So
 // every request with such a token passes a screen, in API.register: what it asks for, its answer and its error.
 
 // Screen is what an embedded view may see. The nil screen hides nothing.
 type Screen struct {
 	named []string // the capabilities that the token names; empty: all
-	costs bool     // it has ledger:read
+	calls bool     // it has ledger:read
+	costs bool     // it has ledger:read, and dollars are not hidden from it
 	usage bool     // it has usage:read, or ledger:read
 
 	creatorOnly []people.Permission // as Only in the rights of who has made it
 }
 
 func screenOf(v *fsm.View, t *embed.Token) *Screen {
-	s := &Screen{named: t.Capabilities, costs: slices.Contains(t.Only, "ledger:read")}
+	s := &Screen{named: t.Capabilities, calls: slices.Contains(t.Only, "ledger:read")}
+	s.costs = s.calls && (len(s.named) == 0 || slices.Contains(s.named, fsm.CapUSD))
 	s.usage, s.creatorOnly = people.UsageRead.IsAmong(t.Only), creatorOnly(v, t)
 	if s.costs && len(s.named) == 0 {
 		return nil
@@ -63,8 +67,18 @@ func (s *Screen) Named() []string {
 	return slices.Compact(slices.Sorted(slices.Values(s.named)))
 }
 
-// LacksLedger reports whether the caller must learn no cost.
-func (s *Screen) LacksLedger() bool { return s != nil && !s.costs }
+// HidesCosts reports whether the caller must learn no cost, no price and no provider.
+func (s *Screen) HidesCosts() bool { return s != nil && !s.costs }
+
+// HidesSubject reports whether the caller must not learn of a subject, given by its name or with a value.
+func (s *Screen) HidesSubject(subject string) bool {
+	return s.HidesCosts() && fsm.Spender{Subject: subject}.SubjectName() == fsm.SubjectProvider
+}
+
+// HidesBudget reports whether the caller must not learn of a budget, wherever it is.
+func (s *Screen) HidesBudget(a *fsm.Assignment) bool {
+	return s.Hides(a.Capability) || s.HidesSubject(a.Subject)
+}
 
 // AllowUsage refuses a caller who may know present balances, but no earlier usage.
 func (s *Screen) AllowUsage() error {
@@ -74,7 +88,7 @@ func (s *Screen) AllowUsage() error {
 	return nil
 }
 
-// A view without ledger:read may use only routes whose answers have their amounts where prune finds them.
+// A view that sees no costs may use only routes whose answers have their amounts where prune finds them.
 // The others have prices, or amounts in texts and files.
 var (
 	screenedResources = []string{"account", "assignment", "entity", "key", "member", "policy", "request", "role"}
@@ -83,30 +97,38 @@ var (
 		"list-accounts", "list-capabilities", "list-entity-types", "list-names",
 		"edit-resource", // its read and its write each pass the screen
 	}
-	usageRoutes = []string{"list-alerts", "list-plan-periods"} // need usage:read beside their own permission
+	usageRoutes = []string{"list-alerts", "list-plan-periods"}                                             // need usage:read beside their own permission
+	callRoutes  = []string{"ask", "get-grouping-choices", "list-ledger", "list-refusals", "preview-write"} // are open with ledger:read
 )
 
 func (s *Screen) opens(rt *Route) bool {
 	resource, _, _ := strings.Cut(string(rt.Needs), ":")
+	if s.calls && slices.Contains(callRoutes, rt.ID) {
+		return true
+	}
 	return s.costs || rt.Keys || slices.Contains(screenedRoutes, rt.ID) || slices.Contains(screenedResources, resource) && rt.ID != "test-gateway"
 }
 
 // screenRequest refuses a request that could show a cost, or that concerns a hidden capability.
-func (a *API) screenRequest(who *Identity, rt *Route, body []byte) error {
+func (a *API) screenRequest(who *Identity, rt *Route, query url.Values, body []byte) error {
 	s := who.screen
 	if s == nil {
 		return nil
+	}
+	doc := decodeAny(body)
+	if s.HidesCosts() && namesProviders(query, doc) {
+		return Forbidden("providers are the vendor's, so this view can neither name nor limit them")
 	}
 	if rt.isOfSums() || slices.Contains(usageRoutes, rt.ID) {
 		return s.AllowUsage()
 	}
 	if !s.opens(rt) {
-		return Forbidden("this can show costs, so an embedded view needs ledger:read for it")
+		return Forbidden("this can show costs, so an embedded view needs ledger:read for it, and usd among any capabilities that it names")
 	}
-	ids, doc := []string{who.target}, decodeAny(body)
+	ids := []string{who.target}
 	eachText(doc, "assignment", func(id string) { ids = append(ids, id) })
 	for _, id := range ids {
-		if id != "" && s.Hides(a.capabilityOf(who.account, id)) {
+		if id != "" && s.HidesBudget(a.budgetOf(who.account, id)) {
 			return NotFound("no %q in account %q", Shown(id), who.account)
 		}
 	}
@@ -121,6 +143,20 @@ func (a *API) screenRequest(who *Identity, rt *Route, body []byte) error {
 	return err
 }
 
+// namesProviders reports whether a request groups or filters by provider, gives providers budgets, or lists some in a policy.
+func namesProviders(query url.Values, body any) bool {
+	subjects := []string{query.Get("subject")}
+	for by := range strings.SplitSeq(query.Get("group_by"), ",") {
+		if fsm.Dimension(by) == fsm.ByProvider {
+			return true
+		}
+		subjects = append(subjects, strings.TrimPrefix(by, "subject:"))
+	}
+	eachText(body, "subject", func(subject string) { subjects = append(subjects, subject) })
+	fields, _ := body.(map[string]any)
+	return fields["providers"] != nil || slices.ContainsFunc(subjects, new(Screen).HidesSubject)
+}
+
 // KeepHidden adds to a policy what its writer was not shown of the stored one, and so could not send back.
 func (s *Screen) KeepHidden(p, stored *client.Policy) {
 	p.Budgets = append(p.Budgets, slices.DeleteFunc(stored.Budgets, func(b client.Budget) bool { return !s.Hides(b.Capability) })...)
@@ -128,19 +164,23 @@ func (s *Screen) KeepHidden(p, stored *client.Policy) {
 	if stored.Allowance != nil && s.Hides(stored.Allowance.Capability) {
 		p.Allowance = stored.Allowance
 	}
+	if s.HidesCosts() {
+		p.Providers = stored.Providers
+	}
 }
 
-// capabilityOf returns the capability of a budget or of a request for more; of anything else, nothing.
-func (a *API) capabilityOf(account, id string) (capability string) {
-	if x, err := a.machine.Assignment(account, id); err == nil {
-		return x.Capability
-	}
+// budgetOf returns the budget that an id names, or as much of one as a request for more or a default says. For any other
+// id it is empty.
+func (a *API) budgetOf(account, id string) *fsm.Assignment {
+	budget, _ := a.machine.Assignment(account, id)
 	a.machine.View(func(v *fsm.View) {
 		if x := request.Of(v).Request(account, id); x != nil {
-			capability = x.Capability
+			budget.Capability = x.Capability
+		} else if d := v.Default(account, id); d != nil && budget.ID == "" {
+			budget.Subject = d.Subject
 		}
 	})
-	return capability
+	return &budget
 }
 
 // decodeAny returns nil for what is no JSON. Numbers keep their digits.
@@ -184,11 +224,16 @@ func (s *Screen) answer(body any) any {
 	return doc
 }
 
+// amountMaps are the fields that have amounts by capability.
+var amountMaps = []string{"approval_limits", "remaining", "requested", "this_month", "usage"}
+
 // prune removes every object of a hidden capability, and every amount of one. It reports whether doc itself
 // is such an object.
 func (s *Screen) prune(doc any) (hidden bool) {
 	object, _ := doc.(map[string]any)
-	if id, _ := object["capability"].(string); s.Hides(id) {
+	capability, _ := object["capability"].(string)
+	subject, _ := object["subject"].(string)
+	if s.Hides(capability) || s.HidesSubject(subject) {
 		return true
 	}
 	for key, value := range object {
@@ -196,19 +241,58 @@ func (s *Screen) prune(doc any) (hidden bool) {
 		case []any:
 			object[key] = slices.DeleteFunc(x, s.prune)
 		case map[string]any:
-			if key == "this_month" || key == "usage" || key == "approval_limits" {
-				for id := range x {
-					if s.Hides(id) {
-						delete(x, id)
-					}
-				}
+			if slices.Contains(amountMaps, key) {
+				maps.DeleteFunc(x, func(id string, _ any) bool { return s.Hides(id) })
 			} else if key != "metadata" && s.prune(x) {
 				delete(object, key)
 			}
 		default:
-			if !s.costs && s.Hides(fsm.CapUSD) && (key == fsm.CapUSD || strings.HasSuffix(key, "_usd")) {
+			if s.Hides(fsm.CapUSD) && (key == fsm.CapUSD || strings.HasSuffix(key, "_usd")) {
 				delete(object, key)
 			}
+		}
+	}
+	return false
+}
+
+// Line takes what is hidden out of a ledger line. Lines are streamed, so prune does not see them.
+func (s *Screen) Line(l *client.LedgerLine) {
+	if s == nil {
+		return
+	}
+	isHidden := func(capability string, _ int64) bool { return s.Hides(capability) }
+	maps.DeleteFunc(l.Usage, isHidden)
+	for _, part := range l.Parts {
+		maps.DeleteFunc(part.Usage, isHidden)
+	}
+	shown := client.LedgerLine{
+		Seq: l.Seq, EventID: l.EventID, Kind: l.Kind, Account: l.Account, Entities: l.Entities, Chain: l.Chain,
+		Key: l.Key, Member: l.Member, Subjects: l.Subjects, Names: l.Names, Model: l.Model, ServiceTier: l.ServiceTier,
+		Usage: l.Usage, Basis: l.Basis, At: l.At, ReceivedAt: l.ReceivedAt, SettledAt: l.SettledAt,
+		Overage: l.Overage, Late: l.Late, Corrects: l.Corrects, Correction: l.Correction,
+		PriceTerms: []client.PriceTerm{}, Metadata: map[string]string{},
+	}
+	if s.HidesCosts() {
+		delete(shown.Subjects, fsm.SubjectProvider)
+		*l = shown
+	}
+	l.Charges = []client.LedgerCharge{} // they do not say their capability
+}
+
+// Detail returns why a call was refused, or nothing if that would tell what is hidden.
+func (s *Screen) Detail(v *fsm.View, code client.Code, detail string) string {
+	isAboutProvider := code == client.CodeProviderBlocked || code == client.CodeProviderFailed || code == client.CodeNoProvider
+	if isAboutProvider && s.HidesCosts() || s.hidesText(v, detail) {
+		return ""
+	}
+	return detail
+}
+
+// hidesText reports whether a text speaks of a hidden capability.
+func (s *Screen) hidesText(v *fsm.View, text string) bool {
+	for id := range v.CapabilityIDs() {
+		if s.Hides(id) && speaksOf(text, id) {
+			return true
 		}
 	}
 	return false
@@ -224,10 +308,8 @@ func (a *API) screenError(s *Screen, err error) error {
 		return err
 	}
 	a.machine.View(func(v *fsm.View) {
-		for id := range v.CapabilityIDs() {
-			if s.Hides(id) && speaksOf(p.Detail, id) {
-				err = &fsm.Error{Code: fsm.CodeConflict, Message: "this conflicts with a budget that this view does not show"}
-			}
+		if s.hidesText(v, p.Detail) {
+			err = &fsm.Error{Code: fsm.CodeConflict, Message: "this conflicts with a budget that this view does not show"}
 		}
 	})
 	return err

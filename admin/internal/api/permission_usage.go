@@ -35,9 +35,9 @@ func (a *API) judgeSums(who *Identity, rights *people.Rights, rt Route, query ur
 		return nil
 	}
 	groups := strings.Split(query.Get("group_by"), ",")
-	if who.screen.LacksLedger() {
+	if who.screen.HidesCosts() {
 		for _, by := range groups {
-			if _, isMetadata := fsm.Dimension(by).Metadata(); isMetadata || fsm.Dimension(by) == fsm.ByProvider {
+			if _, isMetadata := fsm.Dimension(by).Metadata(); isMetadata {
 				return Forbidden("sums by %s show the vendor's own settings, so an embedded view needs ledger:read for them", Shown(by))
 			}
 		}

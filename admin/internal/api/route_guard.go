@@ -33,7 +33,7 @@ func (a *API) guard(rt *Route, op *huma.Operation, w http.ResponseWriter, r *htt
 		err = cluster.judge(&who, rt, r, body)
 	}
 	if err == nil {
-		err = cluster.screenRequest(&who, rt, body)
+		err = cluster.screenRequest(&who, rt, r.URL.Query(), body)
 	}
 	if err != nil {
 		a.refusedWrite(r.Context(), rt, who, ProblemOf(err))

@@ -79,7 +79,7 @@ func (r *limitReader) limitsOf(ctx context.Context, v *fsm.View, sp fsm.Spender)
 		}
 		g := gate{
 			LimitingBudget: client.LimitingBudget{Entity: held.Entity, Name: held.HolderName(), Capability: held.Capability},
-			isConcealed:    !v.Within(r.account, held.Entity, top) || who.Screen().Hides(held.Capability),
+			isConcealed:    !v.Within(r.account, held.Entity, top) || who.Screen().HidesBudget(held.Assignment),
 		}
 		if mayRead(ctx, v, r.account, "assignment:read", held.Entity) {
 			g.Assignment, g.Subject = held.ID, held.Subject

@@ -55,7 +55,7 @@ func (q *treeQuery) matchesHolder(r *fsm.TreeRow) bool {
 func (q *treeQuery) matches(r *fsm.TreeRow) bool {
 	switch {
 	case !q.matchesHolder(r),
-		q.screen.Hides(r.Assignment.Capability),
+		q.screen.HidesBudget(&r.Assignment),
 		len(q.capabilities) > 0 && !q.capabilities[r.Assignment.Capability],
 		q.scope == "scoped" && len(r.Assignment.Scope) == 0,
 		q.scope == "unscoped" && len(r.Assignment.Scope) > 0:

@@ -1,12 +1,14 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"net/http"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
@@ -14,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -29,14 +32,16 @@ type askInput struct {
 }
 
 func (h *Handlers) askCheck(ctx context.Context, in *askInput) (*api.Response[client.CheckResponse], error) {
-	if _, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
+	_, err := h.View(func(v *fsm.View) error {
+		return cmp.Or(api.MustHaveAccount(v, in.Account), allowTrial(ctx, v, in.Account, &in.Body))
+	})
+	if err != nil {
 		return nil, err
 	}
 	call := &enforcer.Call{Account: []byte(in.Account), Model: []byte(in.Body.Model), Member: []byte(in.Body.Member)}
 	if tool, ok := modelname.Tool(in.Body.Model); ok {
 		call.Tool = []byte(tool)
 	}
-	var err error
 	if call.Subjects, err = fsm.NewSubjects(in.Body.Subjects); err != nil {
 		return nil, err
 	}
@@ -65,13 +70,105 @@ func (h *Handlers) askCheck(ctx context.Context, in *askInput) (*api.Response[cl
 	if err != nil {
 		return nil, err
 	}
-	out := wireDecision(d)
-	h.Machine().View(func(v *fsm.View) { // of budgets that are not his to read he hears only if one refuses
-		if may := api.Sees(ctx, v, in.Account, "assignment:read"); may != nil {
-			out.Chain = slices.DeleteFunc(out.Chain, func(r client.ChainRow) bool { return r.Allowed && !may(r.Entity) })
-		}
-	})
+	var out client.CheckResponse
+	h.Machine().View(func(v *fsm.View) { out = decisionSeen(ctx, v, in.Account, d) })
 	return &api.Response[client.CheckResponse]{Index: d.Index, Body: out}, nil
+}
+
+// allowTrial refuses a member or a subject whose budgets the caller may not read. The caller chooses the amount, so
+// the verdict alone would tell what those have left.
+func allowTrial(ctx context.Context, v *fsm.View, account string, x *client.Trial) error {
+	sight, screen := api.SightOf(ctx, v, account), api.Caller(ctx).Screen()
+	for capability := range x.Usage {
+		if fsm.IsDollars(capability) && screen.Hides(capability) { // its amount in credits would give the rate
+			return api.Forbidden("the token of this embedded view does not name the capability %q", capability)
+		}
+	}
+	if x.Member != "" && !sight.Budget(&fsm.Assignment{Entity: account, Subject: fsm.NormalSubject(api.MemberPrefix + x.Member)}) {
+		return api.Forbidden("you may not read the budgets of this member; leave member out, or name somebody of your own teams")
+	}
+	for _, name := range slices.Sorted(maps.Keys(x.Subjects)) {
+		for _, named := range x.Entities {
+			for _, id := range access.Chain(v, account, cmp.Or(v.Entity(account, named), &fsm.Entity{ID: account}).ID) {
+				hasBudgets := slices.Contains(v.SubjectNames(account, id), name) || screen.HidesSubject(name)
+				if hasBudgets && !sight.Budget(&fsm.Assignment{Entity: id, Subject: name + ":" + x.Subjects[name]}) {
+					return api.Forbidden("you may not read the budgets of the subject %q; leave it out", api.Shown(name))
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// decisionSeen converts a decision, with the amounts of only those budgets that the caller may read.
+func decisionSeen(ctx context.Context, v *fsm.View, account string, d *enforcer.Decision) client.CheckResponse {
+	sight, who := api.SightOf(ctx, v, account), api.Caller(ctx)
+	d.Detail = who.Screen().Detail(v, client.Code(d.Code), d.Detail)
+	if who.IsView() && d.AboveCustomer && d.Denied.Assignment == nil {
+		d.Policy, d.BoundTo = "", ""
+	}
+	var shown, hidden []enforcer.Row
+	for _, r := range d.Chain {
+		if sight.Budget(r.Assignment) {
+			shown = append(shown, r)
+		} else {
+			hidden = append(hidden, r)
+		}
+	}
+	d.Chain = shown
+	isByBudget := d.Denied.Assignment != nil
+	if len(hidden) == 0 || !d.Allowed && !isByBudget {
+		return wireDecision(d)
+	}
+
+	// The answer is made anew, so that no field depends on a hidden amount.
+	seen := &enforcer.Decision{Index: d.Index, Help: d.Help, Chain: shown, Code: enforcer.CodeBudgetExhausted}
+	if i := slices.IndexFunc(shown, func(r enforcer.Row) bool { return !r.Allowed }); i >= 0 {
+		if sight.Budget(d.Denied.Assignment) && !who.IsView() {
+			return wireDecision(d)
+		}
+		refuseBy(v, seen, shown[i])
+		return wireDecision(seen)
+	}
+	if slices.ContainsFunc(hidden, func(r enforcer.Row) bool { return refusesTrial(&r, who.IsView()) }) {
+		out := wireDecision(seen)
+		out.Detail = limitAboveApplies
+		out.Message = strings.TrimSpace(limitAboveApplies + " " + d.Help)
+		return out
+	}
+	seen.Allowed = true
+	seen.Code = enforcer.CodeOK
+	out := wireDecision(seen)
+	out.Remaining = client.Usage{}
+	for _, r := range out.Chain {
+		if least, found := out.Remaining[r.Capability]; r.Remaining != nil && (!found || *r.Remaining < least) {
+			out.Remaining[r.Capability] = *r.Remaining
+		}
+	}
+	return out
+}
+
+// refuseBy makes a budget the cause of a refusal.
+func refuseBy(v *fsm.View, d *enforcer.Decision, r enforcer.Row) {
+	d.Denied = r
+	d.Requested = r.Requested
+	d.Decimals = v.Capability(r.Assignment.Capability).Decimals
+	if r.Requested > r.Limit {
+		d.Code = enforcer.CodeExceedsLimit
+	}
+}
+
+// refusesTrial reports whether a hidden budget refuses a trial. For a customer, what it has left is rounded up to a power
+// of ten, or a few trials would find the vendor's amount by halving. Members see the budgets above them on their home page.
+func refusesTrial(r *enforcer.Row, isCustomer bool) bool {
+	if r.Allowed || !isCustomer || r.Remaining == 0 {
+		return !r.Allowed
+	}
+	rounded := int64(1)
+	for rounded < min(r.Remaining, fsm.MaxAmount) {
+		rounded *= 10
+	}
+	return r.Requested > rounded
 }
 
 func wireDecision(d *enforcer.Decision) client.CheckResponse {

@@ -109,7 +109,7 @@ func hideForeignCause(v *fsm.View, account string, x *enforcer.Refusal, see func
 	isAboveCustomer := func(entity string) bool { return see(entity) && enforcer.IsAboveCustomer(v, account, entity, holder) }
 	if isAboveCustomer(x.Key) || slices.ContainsFunc(x.Entities, isAboveCustomer) {
 		if x.DeniedBy != nil {
-			x.Detail = "A spending limit of this service has been reached."
+			x.Detail = serviceLimitReached
 		}
 		x.DeniedBy, x.Policy, x.BoundTo = nil, "", ""
 		return
@@ -125,8 +125,38 @@ func hideForeignCause(v *fsm.View, account string, x *enforcer.Refusal, see func
 	}
 }
 
+// What a refusal says in place of a budget that its reader may not see.
+const (
+	serviceLimitReached = "A spending limit of this service has been reached."
+	limitAboveApplies   = "A limit above applies."
+)
+
+// withoutHidden returns a refusal without what its reader's screen hides, and without a member's budget that they may not read.
+func withoutHidden(ctx context.Context, v *fsm.View, x enforcer.NodeRefusal) *enforcer.NodeRefusal {
+	screen := api.Caller(ctx).Screen()
+	x.Detail = screen.Detail(v, client.Code(x.Code), x.Detail)
+	if screen.HidesCosts() {
+		x.Provider = ""
+	}
+	if x.DeniedBy == nil {
+		return &x
+	}
+	a := &x.DeniedBy.Assignment
+	isOfMember := a.Spender().SubjectName() == fsm.SubjectMember
+	switch {
+	case screen.HidesBudget(a):
+		x.DeniedBy, x.Policy, x.BoundTo = nil, "", ""
+		x.Detail = serviceLimitReached
+	case isOfMember && !api.SightOf(ctx, v, a.Account).Budget(a):
+		x.DeniedBy, x.Policy, x.BoundTo = nil, "", ""
+		x.Detail = limitAboveApplies
+	}
+	return &x
+}
+
 // WireRefusal converts a check that a node has refused.
 func WireRefusal(ctx context.Context, v *fsm.View, x *enforcer.NodeRefusal, node string) client.RefusedCheck {
+	x = withoutHidden(ctx, v, *x)
 	out := client.RefusedCheck{
 		At: api.Moment(x.At), Node: node, Code: string(x.Code), Key: api.OrNull(x.Key), Entities: api.OrNone(x.Entities), Model: api.OrNull(x.Model),
 		Requested: map[string]int64{}, Policy: api.OrNull(x.Policy), BoundTo: api.OrNull(x.BoundTo), Detail: api.OrNull(x.Detail), Observed: x.Observed,
@@ -144,21 +174,18 @@ func WireRefusal(ctx context.Context, v *fsm.View, x *enforcer.NodeRefusal, node
 			ResetsAt:    endOrNull(d.ResetsAt), CreditBalance: wire.CreditBalance(d.Credits),
 		}}
 	}
-	out.Message = refusalMessage(v, api.Caller(ctx).Screen(), &x.Refusal, out.DeniedBy)
+	out.Message = refusalMessage(v, &x.Refusal, out.DeniedBy)
 	return out
 }
 
 // refusalMessage words a refusal as its decision did, without the advice that only the caller needs.
-func refusalMessage(v *fsm.View, screen *api.Screen, x *enforcer.Refusal, budget *client.RefusedBudget) string {
+func refusalMessage(v *fsm.View, x *enforcer.Refusal, budget *client.RefusedBudget) string {
 	why := client.CheckResponse{Code: client.Code(x.Code), Policy: x.Policy, Detail: x.Detail, Derived: map[string]int{}}
 	if budget == nil {
 		if message := client.RefusalMessage(&why); strings.Contains(message, x.Detail) {
 			return message
 		}
 		return x.Detail // a gateway's own sentence
-	}
-	if screen.Hides(budget.Capability) {
-		return "A spending limit of this service has been reached."
 	}
 	why.DeniedBy = new(budget.Denial)
 	why.DeniedBy.Own = x.DeniedBy.Own

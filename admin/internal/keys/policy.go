@@ -55,7 +55,11 @@ func (h *Handlers) listPolicies(ctx context.Context, in *listPoliciesInput) (*ap
 	if err != nil {
 		return nil, err
 	}
-	page := api.ListOf(items, next, wirePolicy)
+	var page client.List[client.Policy]
+	h.Machine().View(func(v *fsm.View) {
+		sight := api.SightOf(ctx, v, in.Account)
+		page = api.ListOf(items, next, func(p *access.Policy) client.Policy { return wirePolicy(sight.Policy(p)) })
+	})
 	for i := range page.Items {
 		page.Items[i].ReadOnly = h.isReadOnly(ctx, in.Account, page.Items[i].ID)
 	}
@@ -82,7 +86,9 @@ func (h *Handlers) getPolicy(ctx context.Context, in *policyInput) (*api.Respons
 			}
 			if p == nil || !policyMet(v, who.In(in.Account), p) {
 				err = api.MayNot("policy:read", in.ID)
+				return
 			}
+			out.Body = wirePolicy(api.SightOf(ctx, v, in.Account).Policy(p))
 		})
 	}
 	return out, err
@@ -132,6 +138,10 @@ func (h *Handlers) putPolicy(ctx context.Context, in *putPolicyInput) (*api.Resp
 		if err != nil {
 			return nil, err
 		}
+		h.Machine().View(func(v *fsm.View) {
+			p = api.SightOf(ctx, v, in.Account).Policy(p)
+		})
+		out.Body.Providers = wirePolicy(p).Providers
 		out.Body.Warnings = append(policy.Advise(p, book), api.PossiblyUnknown(ctx, stored.Body)...)
 		if p.Allowance != nil && stored.Body.Allowance == nil { // so none of its bindings is a plan's
 			var bound []string

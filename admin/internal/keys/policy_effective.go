@@ -48,6 +48,10 @@ func (h *Handlers) effective(ctx context.Context, in *effectiveInput) (*api.Resp
 			withoutRole = access.Of(v).WorkingWithoutRole(v, in.Account, api.Now())
 		}
 		limitingModels = slices.DeleteFunc(slices.Clone(all), func(p met) bool { return p.ExemptsFromModels(v, team) })
+		sight := api.SightOf(ctx, v, in.Account)
+		for i := range all {
+			all[i].Policy = sight.Policy(all[i].Policy)
+		}
 		return err
 	})
 	if err != nil {

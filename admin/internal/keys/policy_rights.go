@@ -235,6 +235,9 @@ func (h *Handlers) borrowed(ctx context.Context, account string, policies ...str
 			if p := access.Of(v).Policy(account, id); p != nil && (p.AllowUnpriced || len(p.Home) > 0 && !mayBorrow(v, who.In(account), p)) {
 				err = api.MayNot("policy:write", id)
 			}
+			if p := access.Of(v).Policy(account, id); p != nil && who.IsView() && !policyMeets(v, who.In(account), "policy:write", p) {
+				err = api.MayNot("policy:write", id) // the vendor has made it for others
+			}
 		})
 	}
 	return borrowed, err

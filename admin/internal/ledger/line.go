@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -79,7 +80,7 @@ func (in *listLedgerInput) filter() (fsm.LedgerFilter, error) {
 
 func (h *Handlers) listLedger(ctx context.Context, in *listLedgerInput) (*api.Stream, error) {
 	filter, err := in.filter()
-	if err != nil {
+	if err = cmp.Or(err, checkShown(ctx, in.Capability)); err != nil {
 		return nil, err
 	}
 	after, err := api.SeqAfter(in.After)
@@ -89,7 +90,7 @@ func (h *Handlers) listLedger(ctx context.Context, in *listLedgerInput) (*api.St
 	var names lineNames
 	var writtenOff []fsm.WriteOff
 	index, err := h.View(func(v *fsm.View) error {
-		names, writtenOff = lineNames{Nodes: api.NodesOf(v)}, v.WriteOffs(in.Account, &filter)
+		names, writtenOff = lineNames{Nodes: api.NodesOf(v), screen: api.Caller(ctx).Screen()}, v.WriteOffs(in.Account, &filter)
 		return api.MustHaveAccount(v, in.Account)
 	})
 	if err != nil {
@@ -148,6 +149,7 @@ type lineNames struct {
 	api.Nodes
 	assignments map[uint64]string // ids by number; a deleted assignment has none
 	people      *fsm.Names
+	screen      *api.Screen // of the reader; may be nil
 }
 
 // maxNamed bounds the assignment ids that a stream remembers.
@@ -207,6 +209,7 @@ func wireLine(l *fsm.Line, names *lineNames) client.LedgerLine {
 		w.Corrects = &l.Corrects
 	}
 	wireBill(&w, e)
+	names.screen.Line(&w)
 	return w
 }
 

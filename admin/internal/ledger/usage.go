@@ -57,10 +57,7 @@ type sumUsageInput struct {
 
 // checkShown refuses a capability that a view must not read or sort by. The screen cannot take it out of an order.
 func checkShown(ctx context.Context, capability string) error {
-	if capability == "" {
-		return nil
-	}
-	if s := api.Caller(ctx).Screen(); s.LacksLedger() && s.Hides(capability) {
+	if capability != "" && api.Caller(ctx).Screen().Hides(capability) {
 		return api.InvalidField("capability", "is %q, which this view does not show; name one of GET /v1/capabilities", api.Shown(capability))
 	}
 	return nil

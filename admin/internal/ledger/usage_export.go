@@ -137,7 +137,7 @@ func (h *Handlers) capabilityOf(ctx context.Context, id string) (capability *fsm
 		return nil, err
 	}
 	h.Machine().View(func(v *fsm.View) { capability = v.Capability(id) })
-	if capability == nil || api.Caller(ctx).Screen().Hides(id) {
+	if capability == nil {
 		return nil, api.InvalidField("capability", "is %q, which is not defined; choose one such as usd or tokens", api.Shown(id))
 	}
 	return capability, nil

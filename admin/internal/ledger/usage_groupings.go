@@ -27,7 +27,10 @@ func (h *Handlers) groupingChoices(ctx context.Context, in *groupingsInput) (*ap
 			return nil, err
 		}
 		all = append(all, levels...)
-		all = append(all, groupings(fsm.ByKey, fsm.ByMember, fsm.BySpender, fsm.ByProvider)...)
+		all = append(all, groupings(fsm.ByKey, fsm.ByMember, fsm.BySpender)...)
+		if !api.Caller(ctx).Screen().HidesCosts() {
+			all = append(all, groupings(fsm.ByProvider)...)
+		}
 	}
 	for _, name := range subjects {
 		all = append(all, client.Grouping{By: "subject:" + name})

@@ -52,6 +52,7 @@ func (h *Handlers) getUsageSubjects(ctx context.Context, in *usageSubjectsInput)
 		}
 		return nil
 	})
+	names = slices.DeleteFunc(names, api.Caller(ctx).Screen().HidesSubject)
 	slices.Sort(names)
 	return &api.Response[client.UsageSubjects]{Index: index, Body: client.UsageSubjects{Names: slices.Compact(names)}}, err
 }
@@ -66,7 +67,7 @@ func (h *Handlers) subjectNamesOf(ctx context.Context, account string, whose fsm
 			found[string(name)] = true
 		}
 	}
-	return api.OrNone(slices.Sorted(maps.Keys(found))), err
+	return api.OrNone(slices.DeleteFunc(slices.Sorted(maps.Keys(found)), api.Caller(ctx).Screen().HidesSubject)), err
 }
 
 // subjectNames reads one sum of each subject of a month, and leaps over its other values.

@@ -73,8 +73,13 @@ func (h *Handlers) listAlerts(ctx context.Context, in *listAlertsInput) (*api.Re
 			return nil, "", err
 		}
 		page, next, err := h.Machine().ListAlerts(in.Account, filter, seq, limit)
-		if s := api.Caller(ctx).Screen(); s.LacksLedger() { // other alerts have costs in their details
-			page = slices.DeleteFunc(page, func(x fsm.Alert) bool { return x.Budget == nil || s.Hides(x.Budget.Capability) })
+		if s := api.Caller(ctx).Screen(); s != nil {
+			page = slices.DeleteFunc(page, func(x fsm.Alert) bool {
+				if x.Budget == nil {
+					return s.HidesCosts() // such alerts have costs in their details
+				}
+				return s.Hides(x.Budget.Capability) || s.HidesSubject(x.Budget.Subject)
+			})
 		}
 		return page, api.SeqCursor(next), err
 	})

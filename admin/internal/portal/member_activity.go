@@ -50,7 +50,8 @@ func (h *Handlers) getActivity(ctx context.Context, in *api.ObjectInput) (*api.R
 	var index uint64
 	index, found, out.Home, err = h.readHome(ctx, in.Account, func(v *fsm.View) *home {
 		m := people.Of(v).Member(in.Account, in.ID)
-		if m == nil || m.Removed || !own && !seesActivity(ctx, v, m) {
+		sight := api.SightOf(ctx, v, in.Account)
+		if m == nil || m.Removed || !own && !sight.MemberSpend(m) {
 			return nil
 		}
 		if own {
@@ -58,7 +59,7 @@ func (h *Handlers) getActivity(ctx context.Context, in *api.ObjectInput) (*api.R
 		}
 		places = ledgerPlaces(ctx, v, in.Account)
 		found := homeWith(v, rightsSeen(ctx, v, m), api.Sees(ctx, v, in.Account, "key:read"))
-		if found.spentAt = places; !showsLimits(v, places, m) {
+		if found.spentAt = places; !sight.MemberBudgets(m) {
 			found.lists = found.lists[:len(found.keys)]
 		}
 		return found
@@ -148,38 +149,6 @@ func ledgerPlaces(ctx context.Context, v *fsm.View, account string) []string {
 		}
 	}
 	return highest
-}
-
-// showsLimits reports whether a reader of some places sees a member's budgets, which may count calls elsewhere. A member
-// has to join first, or have a key in one of the places.
-func showsLimits(v *fsm.View, places []string, m *people.Member) bool {
-	if places == nil || m.Joined {
-		return true
-	}
-	for k := range access.Of(v).Owned(m.Account, m.ID) {
-		if slices.ContainsFunc(places, func(place string) bool { return v.Within(m.Account, k.Entity, place) }) {
-			return true
-		}
-	}
-	return false
-}
-
-// seesActivity reports whether the caller may read another member's sums.
-func seesActivity(ctx context.Context, v *fsm.View, m *people.Member) bool {
-	if api.Caller(ctx).Actor().Type == fsm.ActorEmbed {
-		return false
-	}
-	for _, needs := range []people.Permission{"member:read", "ledger:read", "assignment:read"} {
-		may := api.Sees(ctx, v, m.Account, needs)
-		if may == nil {
-			continue
-		}
-		roles := m.ProtectingRoles(v.Version())
-		if len(roles) == 0 || slices.ContainsFunc(roles, func(g people.Grant) bool { return !may(g.Entity) }) {
-			return false
-		}
-	}
-	return true
 }
 
 func (h *Handlers) recentCalls(ctx context.Context, account, member string, own bool) ([]client.RecentCall, error) {

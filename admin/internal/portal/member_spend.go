@@ -70,7 +70,7 @@ func (h *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput
 	if err != nil {
 		return nil, err
 	}
-	rows := h.spendRows(ctx, in, shown, places)
+	rows := h.spendRows(ctx, in, shown)
 	if in.SortBy == "limit" {
 		h.addLimits(rows)
 	}
@@ -111,12 +111,13 @@ func remainderOf(sums map[string]memberSums, rows []spendRow) *client.OtherSpend
 }
 
 // spendRows returns the members that the caller may see and that match the search.
-func (h *Handlers) spendRows(ctx context.Context, in *listMemberSpendInput, sums map[string]memberSums, places []string) (rows []spendRow) {
+func (h *Handlers) spendRows(ctx context.Context, in *listMemberSpendInput, sums map[string]memberSums) (rows []spendRow) {
 	var ids []string
 	h.Machine().View(func(v *fsm.View) { ids = people.Of(v).MemberIDs(in.Account) })
 	who, search := api.Caller(ctx), strings.ToLower(in.Search)
 	for some := range slices.Chunk(ids, membersPerView) {
 		h.Machine().View(func(v *fsm.View) {
+			sight := api.SightOf(ctx, v, in.Account)
 			for _, id := range some {
 				m := people.Of(v).Member(in.Account, id)
 				if m == nil || m.Removed {
@@ -127,10 +128,10 @@ func (h *Handlers) spendRows(ctx context.Context, in *listMemberSpendInput, sums
 					continue
 				}
 				r := spendRow{MemberSpend: client.MemberSpend{Member: x}, stored: m, name: strings.ToLower(cmp.Or(x.Name, x.Email))}
-				if seesActivity(ctx, v, m) || who.Is(id) && mayReadHome(&who) == nil {
+				if sight.MemberSpend(m) || who.Is(id) && mayReadHome(&who) == nil {
 					s := sums[strings.ToLower(cmp.Or(x.LedgerEmail, x.Email))]
 					r.Today, r.Month, r.last = &s.today, &s.month, s.last
-					r.showsLimit = showsLimits(v, places, m)
+					r.showsLimit = sight.MemberBudgets(m)
 					if r.LastUsedAt = api.MomentOrNull(s.last); s.isRecent {
 						r.LastCall = r.LastUsedAt
 					}

@@ -18,6 +18,7 @@ import (
 type memberTerms struct {
 	limits      map[string]memberLimit // the tightest hard one of each kind, by its words, such as daily budget
 	isTheirTeam bool                   // the place is
+	isHidden    bool                   // the caller may not read the member's terms, so the others are empty
 	spent       string                 // the name of an entity whose shared budget refuses the calls; may be empty
 	blocked     []string               // models
 	allowed     []string               // each allowlist of models, in words
@@ -35,7 +36,7 @@ func (p *run) termsAt(ctx context.Context, field string) (t *memberTerms) {
 	if !p.movesMember() {
 		return nil
 	}
-	place, readsAll := change.Text(change.Decode(p.Body)[field]), p.readsAll(ctx, "ledger:read")
+	place := change.Text(change.Decode(p.Body)[field])
 	p.box.View(func(v *fsm.View) {
 		m := people.Of(v).Member(p.account, p.id)
 		may := api.Sees(ctx, v, p.account, "assignment:read")
@@ -44,11 +45,16 @@ func (p *run) termsAt(ctx context.Context, field string) (t *memberTerms) {
 			return
 		}
 		t = &memberTerms{limits: map[string]memberLimit{}, isTheirTeam: m.Place() == place}
+		sight := api.SightOf(ctx, v, p.account)
+		if !sight.Member(m, "member:read", "assignment:read") {
+			t.isHidden = true
+			return
+		}
 		if own := v.Entity(p.account, people.Of(v).Email(p.account, m.ID)); own != nil && own.Parent == place {
 			place = own.ID
 		}
 		for _, held := range api.HeldAbove(v, p.account, place, place, m.ID) {
-			t.addBudget(v, held, m.Joined || readsAll) // an invitation must not reveal a stranger's spend
+			t.addBudget(v, held, sight.MemberBudgets(m))
 		}
 		for _, policy := range access.Of(v).EnforcedOnMember(v, p.account, m.Team(), place) {
 			if !policy.ExemptsFromModels(v, m.Team()) {
@@ -114,6 +120,9 @@ func (p *run) describeMove(before, after *memberTerms) {
 	p.box.View(func(v *fsm.View) { who = people.Of(v).Email(p.account, p.id) })
 	if !after.isTheirTeam {
 		p.warn(client.WriteWarning{Code: "no_effect"}, "This moves a second role of %s. They keep their team, with its limit and models, until they are moved from there.", who)
+	}
+	if before.isHidden || after.isHidden {
+		return
 	}
 	kinds := maps.Clone(before.limits)
 	maps.Copy(kinds, after.limits)

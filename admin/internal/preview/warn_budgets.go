@@ -23,11 +23,11 @@ const smallestLikelyUSD = 100_000
 type budgets map[fsm.Spender][]*fsm.BudgetState
 
 func (p *run) readable(ctx context.Context, all []fsm.BudgetState) budgets {
-	out, screen := budgets{}, api.Caller(ctx).Screen()
+	out := budgets{}
 	p.box.View(func(v *fsm.View) {
-		may := api.Sees(ctx, v, p.account, "assignment:read")
+		sight := api.SightOf(ctx, v, p.account)
 		for i := range all {
-			if b := &all[i]; (may == nil || may(b.Entity)) && !screen.Hides(b.Capability) {
+			if b := &all[i]; sight.Budget(&b.Assignment) {
 				out[b.Spender()] = append(out[b.Spender()], b)
 			}
 		}

@@ -37,6 +37,8 @@
 // feature_rates_test.go generates features' prices, changes them under running calls, and corrects and refunds those.
 // waits_test.go measures the manual's table of what a check waits for, on three nodes.
 // boundary_test.go gives and takes roles in two orgs, and calls with every key after each change.
+// sight_test.go plants marks in every part of an account, and looks for them in every answer to every restricted role.
+// operators_cap_test.go tries every way to lift a cap at a shared provider.
 // tightening_test.go compares what each role can obtain before and after an owner lowers a limit.
 //
 // A seed decides the script, but not the order of goroutines, raft's elections or the clients' jitter. So a failure

@@ -39,6 +39,7 @@ var bugs = slices.Concat(
 	chargeBugs,
 	burstBugs,
 	providerBudgetBugs,
+	sightBugs,
 	creditBugs,
 	allowanceBugs,
 	applicationBugs,
