@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// The seam to the gateway. The gateway is another program's package, enforcer/gateway, and reaches nodes only through
+// The seam to the gateway. The gateway is package enforcer/gateway, and reaches nodes only through
 // this one. It identifies callers, chooses providers and serves HTTP. Whatever decides what a call reserves and is
 // charged stays here, so that a call costs the same through the gateway and through a Transport:
 //

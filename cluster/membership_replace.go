@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // With Config.ReplaceAfter, a new node takes the place of one that has been dead for that long.
@@ -121,9 +122,10 @@ func (l *leadership) nextReplacement() (lost, successor string) {
 	dead := 0
 	for i := range t.nodes {
 		m := &t.nodes[i]
-		if m.Dead && m.RemovedAt == 0 {
-			dead++
+		if !l.isDead(m) {
+			continue
 		}
+		dead++
 		if l.isLost(m) {
 			candidates = append(candidates, m)
 		}
@@ -131,7 +133,7 @@ func (l *leadership) nextReplacement() (lost, successor string) {
 	if len(candidates) == 0 {
 		return "", ""
 	}
-	if dead > 1 && !l.n.serves() { // no node boots yet, so running ones count as dead too
+	if dead > 1 && t.settings.ClusterVersion().Old(replay.RemovalsAreAtOnce) { // the state cannot say that a node has replaced one
 		return "", ""
 	}
 	for _, m := range candidates {
@@ -149,7 +151,7 @@ func (l *leadership) nextReplacement() (lost, successor string) {
 	first := slices.MinFunc(candidates, func(a, b *fsm.Node) int { return cmp.Compare(rank(a), rank(b)) })
 	for _, s := range l.n.configuration().Servers {
 		m := t.named(string(s.ID))
-		isSpare := s.Suffrage == raft.Nonvoter && m != nil && !m.Dead && !m.Removing && m.Replaces == 0
+		isSpare := s.Suffrage == raft.Nonvoter && m != nil && !l.isDead(m) && !m.Removing && m.Replaces == 0
 		if isSpare && l.isFitToVote(m.Name) {
 			return first.Name, m.Name
 		}

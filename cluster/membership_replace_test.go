@@ -318,3 +318,29 @@ func TestALossIsDatedByTheNodesLastContactAlsoAfterAnOutage(t *testing.T) {
 		})
 	}
 }
+
+func TestANewNodeReplacesOneThatWasLostInAStopOfAllNodes(t *testing.T) {
+	inBubble(t, 3, func(r *rig) {
+		for _, p := range r.peers {
+			p.config.Tuning.Version = fsm.OldestServingVersion - 1
+		}
+		r.startReplacing()
+		for _, p := range r.peers {
+			p.crash()
+		}
+		for _, name := range []string{"n1", "n2"} {
+			r.peers[name].config.Tuning.Version = 0
+			r.peers[name].start()
+		}
+		time.Sleep(replaceAfter)
+		for _, x := range r.leader().node.Status().Nodes {
+			if x.Dead != (x.Name == "n3") {
+				t.Errorf("before the upgrade, %s is shown as dead: %v", x.Name, x.Dead)
+			}
+		}
+		r.startNew("n4")
+		r.eventually(2*replaceAfter, "the upgrade goes on", func() bool { return r.leader() != nil && r.leader().machine.Version() == fsm.LatestVersion })
+		r.settle(3)
+		r.wantVoters("afterwards", 3)
+	})
+}

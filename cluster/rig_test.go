@@ -176,6 +176,9 @@ func (p *machine) beat(ctx context.Context, n *Node) {
 	if err != nil {
 		return
 	}
+	for !n.serves() && ctx.Err() == nil {
+		time.Sleep(10 * time.Millisecond)
+	}
 	boot := n.nodes.Load().node(num).Boot + 1
 	if _, err := n.ProposeQuick(ctx, n.actor(), fsm.BootNode{Node: num, Boot: boot}); err != nil {
 		return

@@ -89,6 +89,7 @@ func (n *Node) Status() Status {
 		}
 		if m.Name == n.cfg.Name {
 			x.Applied, x.LastHeard = s.Applied, now
+			x.Dead = x.Dead && n.serves()
 		} else {
 			n.addOwnView(&x, s.Leader != "", now)
 		}
@@ -104,6 +105,9 @@ func (n *Node) addOwnView(x *NodeStatus, hasLeader bool, now time.Time) {
 	if r.wall != 0 {
 		offset, _ := r.offset(now, n.cfg.Wall(now))
 		x.ClockAhead = new(-offset)
+	}
+	if isRunning := answered && now.Sub(r.at) < silentAfter; isRunning && !n.serves() {
+		x.Dead = false // it cannot report that it is back before the upgrade
 	}
 	if hasLeader {
 		return

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +15,9 @@ import (
 
 // The hazard: a program marks its data directory, and the older program refuses that directory from then on. A node that
 // marked it first, and only then found its peers too old, could run neither program. So it asks them before it marks.
+//
+// A peer that does not answer may be lost for good, so its silence stops nothing. If it then turns out to be too old, the
+// node fails with ErrPeerTooOld, and takes the mark back. That is safe, because the version cannot rise beside that peer.
 
 // checkPeersTimeout bounds the wait for peers whose machines are off.
 const checkPeersTimeout = 3 * time.Second
@@ -35,7 +37,8 @@ func CheckPeers(ctx context.Context, c Config, m *fsm.Machine) error {
 	}
 	defer port.Close()
 
-	// A fresh node displaces no process, and the version of its data promises nothing.
+	// The node calls itself fresh, so that it displaces no process. It gives its data's version, and not the program's,
+	// which a leader would take for a promise.
 	self := introduction{Name: c.Name, Run: ulid.Make().String(), Addr: port.Advertise, Cluster: table.settings.ClusterID, Fresh: true, Version: m.Version()}
 	var firstRelease atomic.Pointer[string] // the name of a node that runs it
 	port.Self = func() peer.Hello {
@@ -64,18 +67,14 @@ func CheckPeers(ctx context.Context, c Config, m *fsm.Machine) error {
 			var answer introduction
 			hasAnswered := rpc.Call(ctx, peer.Target{Name: member.Name, Addr: member.Addr}, methodProbe, &self, &answer) == nil
 			if hasAnswered && answer.Version < oldest {
-				return rollingUpgradeError(member.Name)
+				return tooOldPeerError(member.Name)
 			}
 			return nil
 		})
 	}
 	err = probes.Wait()
 	if name := firstRelease.Load(); name != nil {
-		err = rollingUpgradeError(*name)
+		return tooOldPeerError(*name)
 	}
-	if err != nil {
-		return fmt.Errorf("%w. This node's data is unchanged, so it starts again with its old binary. "+
-			"To upgrade without a stop, roll all nodes to 0.11.0 first", err)
-	}
-	return nil
+	return err
 }

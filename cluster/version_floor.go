@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -25,7 +26,7 @@ func (n *Node) oldestPeer() fsm.Version {
 func (n *Node) serves() bool { return n.machine.Version() >= n.oldestPeer() }
 
 // checkRollingUpgrade returns an error if this node has found a running node of a release that is too old for a rolling
-// upgrade, and that CheckPeers could not reach. In a cluster whose version is high enough, such a node is a stray, and is itself refused when it asks to join.
+// upgrade, which CheckPeers could not reach. In a cluster whose version is high enough, such a node is a stray, and is itself refused when it asks to join.
 func (n *Node) checkRollingUpgrade(found []*introduction) error {
 	if n.machine.Version() >= fsm.OldestServingVersion {
 		return nil
@@ -34,10 +35,18 @@ func (n *Node) checkRollingUpgrade(found []*introduction) error {
 		isTooOld := other.Version < n.oldestPeer()
 		wasRemoved := n.nodes.Load().wasRemoved(other.Name)
 		if isTooOld && !wasRemoved {
-			return rollingUpgradeError(other.Name)
+			return tooOldPeerError(other.Name)
 		}
 	}
 	return nil
+}
+
+// ErrPeerTooOld is wrapped by the error of a node that cannot start, because a member runs too old a release.
+var ErrPeerTooOld = errors.New("this node starts again with its old binary")
+
+// tooOldPeerError is that error.
+func tooOldPeerError(name string) error {
+	return fmt.Errorf("%w. To upgrade without a stop, roll all nodes to 0.11.0 first; %w", rollingUpgradeError(name), ErrPeerTooOld)
 }
 
 // rollingUpgradeError says that a node runs a release that is too old for a rolling upgrade, and what to do.
@@ -65,6 +74,11 @@ func (l *leadership) explainOldVersion() {
 // its boot. The state may still call such a node dead, because only a node that has booted reports that it is back.
 func (l *leadership) awaitsUpgrade(name string) bool {
 	return !l.n.serves() && l.caughtUp(name)
+}
+
+// isDead reports whether a member was declared dead, and does not merely await the upgrade.
+func (l *leadership) isDead(m *fsm.Node) bool {
+	return m.Dead && m.RemovedAt == 0 && m.Name != l.n.cfg.Name && !l.awaitsUpgrade(m.Name)
 }
 
 // checkProtocol returns why this node cannot talk to another, or nil.

@@ -151,7 +151,7 @@ func TestARollingUpgradeFromATooOldReleaseIsRefusedAndAStopOfAllNodesWorks(t *te
 			p := r.peers["n1"]
 			p.upgrade()
 			r.eventually(10*time.Second, "the upgraded node stops", func() bool { return p.node.Err() != nil })
-			if err := p.node.Err(); !strings.Contains(err.Error(), "stop all nodes") {
+			if err := p.node.Err(); !errors.Is(err, ErrPeerTooOld) || !strings.Contains(err.Error(), "stop all nodes") {
 				t.Errorf("version %d: it stops with %v", old, err)
 			}
 			r.staysAt(old, "n2", "n3")

@@ -66,7 +66,7 @@ func versionOfLog(format byte) Version {
 }
 
 // Versioned is a command, of the core or of a module, that the previous release cannot apply. Needs may depend on the
-// command's content: one that uses no new field returns OldestServingVersion. Delete the method when that has caught up.
+// command's content: one that uses no new field returns OldestServingVersion. Delete the method once that version is the oldest that serves.
 type Versioned interface{ Needs() Version }
 
 // versionFor returns the lowest cluster version that can apply a command.
@@ -91,7 +91,8 @@ func (v Version) Require(needed Version) *Error {
 }
 
 // Admits returns why a command must not be proposed to a cluster of version v, or nil. Below oldestServing a cluster
-// only does what leads to its upgrade, so no other code need know such versions.
+// only does what leads to its upgrade, so no other code need know such versions. With oldestServing 0, only what the
+// command needs is checked.
 func (v Version) Admits(b Body, oldestServing Version) *Error {
 	switch b.(type) {
 	case Init, Upgrade: // they set the version
@@ -117,7 +118,7 @@ func (v *View) Old(rule replay.Rule) bool { return v.s.old(rule) }
 
 func (s *state) old(rule replay.Rule) bool { return s.version().Old(rule) }
 
-// old reports whether the entry is applied by an old rule.
+// old reports whether the entry is applied by an old rule. An entry of the first release follows them all.
 func (t *txn) old(rule replay.Rule) bool { return t.legacy || t.s.old(rule) }
 
 // ClusterVersion returns the cluster version that the settings stand for.

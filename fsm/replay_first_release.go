@@ -17,7 +17,7 @@ import (
 // Its log entries that a node had not applied when it stopped. Other nodes have applied them, and
 // replicas compare checksums of what they write. So such an entry writes byte for byte what that
 // release wrote, and is refused where that release refused it, in the same words. Every difference is
-// behind txn.legacy.
+// a rule that ends with version 1, and txn.old holds those only for such an entry.
 
 // Log formats of the first release.
 const (

@@ -103,5 +103,11 @@ func (s *store) format() (uint32, error) {
 // Claim does what Options.KeepFormat has left undone. Call it before the first Apply.
 func (m *Machine) Claim() error { return m.read((*store).claim) }
 
+// Unclaim gives the store the format of its cluster version, so that the program which wrote it opens it again.
+func (m *Machine) Unclaim() error {
+	format := formatValue(m.Version())
+	return m.read(func(s *store) error { return s.db.Set(keyFormat, format, pebble.Sync) })
+}
+
 // claim gives the store this program's format, durably.
 func (s *store) claim() error { return s.db.Set(keyFormat, formatValue(LatestVersion), pebble.Sync) }

@@ -151,3 +151,10 @@ func TestNewEntryFormsWaitForTheUpgradeAndTheVersionNeverFalls(t *testing.T) {
 		t.Errorf("after the upgrade: %v", err)
 	}
 }
+
+func TestAStoreThatIsUnclaimedHasTheFormatOfItsClusterVersion(t *testing.T) {
+	r := newRigAt(t, Version11)
+	if err := r.m.Unclaim(); err != nil || storedFormat(t, r.m) != formats[Version11].store {
+		t.Errorf("the store has format %d: %v", storedFormat(t, r.m), err)
+	}
+}

@@ -1,7 +1,7 @@
 package preset
 
 // FormerModels returns the patterns that release 0.6.0 stored in place of a preset; none means all models. They tell such
-// providers from others, and serve a node or a gateway of that release. The caller must not change them.
+// providers from others. The caller must not change them.
 func FormerModels(id string) []string { return formerModels[id] }
 
 var formerModels = map[string][]string{

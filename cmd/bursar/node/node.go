@@ -160,8 +160,12 @@ func (n *Node) watchCluster(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	case <-n.cluster.Failed():
-		return n.cluster.Err()
 	}
+	err := n.cluster.Err()
+	if errors.Is(err, cluster.ErrPeerTooOld) {
+		return errors.Join(err, n.Machine.Unclaim())
+	}
+	return err
 }
 
 // lowDisk closes the gate while the disk is nearly full.
