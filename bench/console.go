@@ -150,7 +150,7 @@ func (n *consoleNode) load(ctx context.Context, c *company.Company) error {
 	}
 	defer root.Close()
 	password := rand.Text()
-	setup := client.Setup{Account: c.Account, AccountName: "Acme", Name: "Owner", Email: consoleOwner, Password: password, Pseudonyms: true}
+	setup := client.Setup{Account: c.Account, AccountName: "Acme", Name: "Owner", Email: consoleOwner, Password: password, Pseudonyms: new(true)}
 	if _, err := n.post(ctx, "/v1/setup", n.Token, setup); err != nil {
 		return err
 	}

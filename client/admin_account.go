@@ -23,9 +23,9 @@ type Account struct {
 	HelpText *string `json:"help_text,omitempty" omitted:"stays" maxLength:"200" doc:"one line of plain text that says where to get help; refusals end with it, and Home shows it. Empty: none; if omitted, it stays"`
 	HelpURL  *string `json:"help_url,omitempty" omitted:"stays" maxLength:"300" label:"help link" doc:"an http or https link that follows help_text. Empty: none; if omitted, it stays"`
 
-	Pseudonymize *[]string `json:"pseudonymize,omitempty" omitted:"stays" label:"pseudonyms" doc:"subjects whose values get pseudonyms in new ledger lines, sums, alerts and audit entries, so that a person can be erased, such as member and end_user; if omitted, they stay"`
+	Pseudonymize *[]string `json:"pseudonymize,omitempty" omitted:"stays" label:"pseudonyms" doc:"subjects whose values get pseudonyms in new ledger lines, sums, alerts and audit entries, so that a person can be erased, such as member and end_user, which a new account has; if omitted, they stay"`
 
-	AlignBudgets *bool `json:"align_budgets,omitempty" omitted:"stays" unset:"false" label:"alignment of new budgets" doc:"true: a new budget takes the account's time zone, and counts its period so far if it accepts backfill, unless its write says otherwise. The setup turns it on. Absent in a response: false; if omitted, it stays"`
+	AlignBudgets *bool `json:"align_budgets,omitempty" omitted:"stays" unset:"true" label:"alignment of new budgets" doc:"always true: a new budget takes the account's time zone, and counts its period so far if it accepts backfill, unless its write says otherwise"`
 
 	RefuseUnknownEntities *bool `json:"refuse_unknown_entities,omitempty" omitted:"stays" unset:"false" label:"refusal of unknown entities" doc:"true: a check without a key that names no existing entity is refused with entity_unknown. Otherwise it is allowed with that warning. Events are always recorded. Absent in a response: false; if omitted, it stays"`
 

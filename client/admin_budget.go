@@ -64,7 +64,7 @@ type Assignment struct {
 
 	LowBalance int64 `json:"low_balance,omitempty" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"with credit grants: the alert credit.low is raised when this much or less remains"`
 
-	// DefaultBackfill has PutAssignments leave out a Backfill that is false, so that Account.AlignBudgets decides.
+	// DefaultBackfill has PutAssignments leave out a Backfill that is false, so that the budget counts its period.
 	DefaultBackfill bool `json:"-"`
 
 	CustomerManaged bool `json:"customer_managed,omitempty" readOnly:"true" doc:"an embedded view has written it last"`

@@ -116,7 +116,7 @@ type Setup struct {
 	Email       string `json:"email"`
 	Password    string `json:"password"`
 
-	Pseudonyms bool `json:"pseudonyms,omitempty" doc:"pseudonymize member and end_user, so that people can be erased later; recommended"`
+	Pseudonyms *bool `json:"pseudonyms,omitempty" doc:"pseudonymize member and end_user, so that people can be erased later; if omitted, a new account does"`
 }
 
 // Complete sets the cluster up and signs the owner in, as SignIn does. x.Token is required.

@@ -30,13 +30,15 @@ type Policy struct {
 	CreatedAt  *time.Time  `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt  *time.Time  `json:"updated_at,omitempty" readOnly:"true"`
 
-	AllowUnpriced       bool `json:"allow_unpriced,omitempty" label:"allowing calls without a price" doc:"gateways pass calls whose model, tier or speed has no price, even under a hard dollar budget; their lines are uncertain. Needs policy:write for the whole account"`
-	RefuseUnpriced      bool `json:"refuse_unpriced,omitempty" label:"refusing calls without a price" doc:"under a hard dollar budget, every check whose model, tier or speed has no price is refused, as in a gateway, unless another policy of the call has allow_unpriced"`
+	AllowUnpriced       bool `json:"allow_unpriced,omitempty" label:"allowing calls without a price" doc:"calls pass whose model, tier or speed has no price, even under a hard dollar budget; their lines are uncertain. Needs policy:write for the whole account"`
+	RefuseUnpriced      bool `json:"refuse_unpriced,omitempty" label:"refusing calls without a price" doc:"it states the default: under a hard dollar budget, a call whose model, tier or speed has no price is refused, unless another policy of the call has allow_unpriced"`
 	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty" label:"refusing tools without a price" doc:"gateways refuse requests that offer a hosted tool without a price"`
 	ForbidChildKeys     bool `json:"forbid_child_keys,omitempty" label:"ban on child keys" doc:"keys under this policy make no child keys, and those that exist are refused"`
-	ConfineObjects      bool `json:"confine_objects,omitempty" label:"confinement of objects" doc:"files, batches and stored responses can be used only by keys of the project that made them; outside any project, of the team"`
+	ConfineObjects      bool `json:"confine_objects,omitempty" label:"confinement of objects" doc:"files, batches and stored responses stay private to their project, as by default, even where another policy has share_objects"`
 
-	NamedEntities string `json:"named_entities,omitempty" since:"7" label:"limit on named entities" enum:"own" doc:"own: a call with an API key is refused if it names an entity that is neither above the key nor below the key's entity"`
+	ShareObjects *bool `json:"share_objects,omitempty" since:"13" label:"use of other projects' objects" doc:"keys may use the files, batches and stored responses of other projects. Needs policy:write for the whole account"`
+
+	NamedEntities string `json:"named_entities,omitempty" since:"7" label:"limit on named entities" enum:"own,any" doc:"what a call with an API key does with an entity that is neither above the key nor below the key's entity. By default it is served, and that entity is not charged. own: the call is refused. any: the entity is charged; this needs policy:write for the whole account"`
 
 	Unbound           bool  `json:"unbound,omitempty" readOnly:"true" doc:"in a list: it is bound to nothing and is not the default, so it applies to no call"`
 	WaitForApprovalMS int64 `json:"wait_for_approval_ms,omitempty" unit:"ms" doc:"a gateway call that a budget refuses files a request for more, or joins the pending one, and waits this long at most; up to 1800000. Of several policies the longest counts"`
@@ -56,8 +58,11 @@ type Policy struct {
 	Allowance *PlanAllowance `json:"allowance,omitempty" since:"9" doc:"credits for each customer that is put on this plan, for each seat. A binding gives none. An edit takes effect at each customer's next renewal"`
 }
 
-// NamedEntitiesOwn is the value of Policy.NamedEntities that keeps a key to its own part of the tree.
-const NamedEntitiesOwn = "own"
+// The values of Policy.NamedEntities, for a name outside a key's own part of the tree.
+const (
+	NamedEntitiesOwn = "own" // the call is refused
+	NamedEntitiesAny = "any" // the entity is charged
+)
 
 // Fallback names the model that a gateway tries in place of others.
 type Fallback struct {
@@ -129,8 +134,6 @@ type Effective struct {
 	Providers  []Contribution `json:"providers,omitempty"`
 	Guardrails []Contribution `json:"guardrails,omitempty"`
 	Warnings   []string       `json:"warnings" nullable:"false"`
-
-	CustomersNameOthers bool `json:"customers_name_others,omitempty" doc:"only for the account's root: a customer has an API key that no policy with named_entities keeps to its own part of the tree"`
 
 	RestrictedByTeam []string `json:"restricted_by_team,omitempty" doc:"for the account itself: up to 1,000 own keys outside their owner's team, which that team's lists of models or providers restrict"`
 	KeysWithoutRole  []string `json:"keys_without_role,omitempty" doc:"for the account itself: up to 1,000 own keys from before cluster version 12 that work although their owners have no role there"`

@@ -12,7 +12,7 @@ type Usage map[string]int64
 type Code string
 
 // The codes of a decision. The client gives CodeUnavailable to a decision that it made itself under
-// FailOpen. Transport refuses calls with CodeModelUnpriced; a node does so only under a policy with RefuseUnpriced.
+// FailOpen. CodeModelUnpriced comes from a node, or from Transport.
 const (
 	CodeOK              Code = "ok"
 	CodeUngoverned      Code = "ungoverned"

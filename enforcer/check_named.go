@@ -6,17 +6,18 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // The hazard: the holder of a key can name any entity. If the name were taken at its word, a header would spend another
 // customer's credits, earn their discount, or lift the key's limits.
 //
 // A key's own part of the tree is its chain and what is below its entity. Another key is not in it, because its id is no
-// secret. keepsName decides whether any other name joins the call's chain. Credits, markups and invoices follow the
+// secret. Any other name joins the call's chain only under a policy with AnyNames. Credits, markups and invoices follow the
 // chain, so they need no rule of their own. A foreign name that does join can only tighten; see mayLoosen.
 
 // foreignNameDetail explains CodeEntityBlocked. It repeats no name, and is the same whether or not the entity exists.
-const foreignNameDetail = "the call names somebody whom its key may not charge"
+const foreignNameDetail = "the call names somebody whom its key may not charge; an owner can allow that with --named-entities any in this policy"
 
 // addName adds an entity that a call or an event names, unless the call's key may not charge it.
 func (sc *scratch) addName(e *Enforcer, cat *catalog, ap *accountPlans, id []byte) {
@@ -47,7 +48,7 @@ func (sc *scratch) keepsName(e *Enforcer, from int) bool {
 	case enforced != nil:
 		sc.namesRefusedBy = enforced
 		return false
-	case ofMember:
+	case ofMember, !sc.namesAny(e):
 		return false
 	case !sc.path[from].provisioned: // a label, which has no balance and no markup
 		return true
@@ -112,6 +113,17 @@ func (sc *scratch) ownNamesPolicies() (enforced, observed *bound) {
 	return enforced, observed
 }
 
+// namesAny reports whether a policy of the key's chain lets it charge entities outside its own part.
+func (sc *scratch) namesAny(e *Enforcer) bool {
+	optsOut := func(b *bound) bool { return b != nil && b.rules.AnyNames && !b.rules.Observe }
+	for _, at := range sc.keyChain() {
+		if g := at.guard; g != nil && (slices.ContainsFunc(g.bound, optsOut) || optsOut(g.floor)) {
+			return true
+		}
+	}
+	return e.roster.Load().version.Old(replay.ProtectionsNeedPolicies)
+}
+
 // prepaidApartFrom reports whether the key pays from credit grants that the chain which begins at a level does not share.
 // It is then a customer's key and no backend's. Credits of the whole account, or of an org above both, say nothing.
 func (sc *scratch) prepaidApartFrom(e *Enforcer, from int) bool {
@@ -143,17 +155,17 @@ func (e *Enforcer) hasCredits(it *planItem) bool {
 }
 
 // exemptsEndUsers reports whether the call draws on no end user's credits; see fsm/credit_end_user.go.
-func (sc *scratch) exemptsEndUsers() bool {
+func (sc *scratch) exemptsEndUsers(e *Enforcer) bool {
 	if sc.exempt || len(sc.owner()) == 0 {
 		return sc.exempt
 	}
 	enforced, _ := sc.ownNamesPolicies()
-	return enforced != nil
+	return enforced != nil || !sc.namesAny(e)
 }
 
 // skipsEndUserBudget reports whether the call leaves out a budget of its end user.
 func (sc *scratch) skipsEndUserBudget(e *Enforcer, it *planItem) bool {
-	if !sc.exemptsEndUsers() {
+	if !sc.exemptsEndUsers(e) {
 		return false
 	}
 	s := e.slotAt(&it.meter, it.terms, e.now())

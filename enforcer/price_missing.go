@@ -5,10 +5,11 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // The hazard: a model without a price uses nothing of a budget in dollars, so a misspelled name passes any limit.
-// So under a hard budget that follows cost, the decision warns of such a call, or a policy refuses it.
+// So under a hard budget that follows cost, such a call is refused. Where a policy allows it, the decision warns.
 
 // judgeUnpriced adds that warning or refusal to the decision on a call that lacks some price. It reports whether the
 // call is refused. Errors: ErrUnavailable.
@@ -81,33 +82,50 @@ func (e *Enforcer) costBudget(sc *scratch, book *price.Book, p *CallPart, now in
 	return target{}, false
 }
 
-// refuseUnpriced lets the first policy that refuses calls without a price decide, unless another allows them.
+// refuseUnpriced refuses a call without a price of its own, unless a policy allows it. The decision names the first policy
+// that asks for the refusal, if one does. counted says that the call has a stand-in's price.
 func (e *Enforcer) refuseUnpriced(c *Call, d *Decision, sc *scratch, p *CallPart, cost price.Cost, counted bool) bool {
+	if d.AllowUnpriced {
+		return false
+	}
 	for _, b := range sc.bound {
 		refuses := b.rules.Strict || b.rules.RefuseUnpriced
 		if counted { // a stand-in's price is a guess, which only a strict limit cannot rest on
 			refuses = b.rules.Strict
 		}
-		if !refuses || d.AllowUnpriced {
+		if !refuses {
 			continue
 		}
-		why := fmt.Sprintf("the model %q has no price%s, so a hard budget cannot count the call. "+
-			"Use another model, or have an operator add the price with `bursar prices set`", p.Model, missingPrice(p, cost))
-		switch {
-		case counted && cost.MakersPrice:
-			why += ". A strict policy takes the model vendor's price at a cloud only where a published rule gives the cloud's"
-		case counted:
-			why += ". A strict policy ignores the provider's stand_in_prices"
-		case cost.Model == "" && len(c.Provider) > 0:
-			why += ". A hosted provider with stand_in_prices charges a new model as its nearest relative, if it has one"
-		}
+		why := whyUnpriced(c, d, p, cost, counted)
 		if !b.rules.Observe {
 			d.Code, d.Policy, d.BoundTo, d.Detail = CodeModelUnpriced, b.rules.ID, b.to, why
 			return true
 		}
 		e.observed(c, sc, Refusal{Code: CodeModelUnpriced, Policy: b.rules.ID, BoundTo: b.to, Detail: why})
 	}
-	return false
+	if counted || e.roster.Load().version.Old(replay.ProtectionsNeedPolicies) {
+		return false
+	}
+	d.Code, d.Detail = CodeModelUnpriced, whyUnpriced(c, d, p, cost, counted)
+	return true
+}
+
+// whyUnpriced explains that refusal, with its remedies.
+func whyUnpriced(c *Call, d *Decision, p *CallPart, cost price.Cost, counted bool) string {
+	why := fmt.Sprintf("the model %q has no price%s, so a hard budget cannot count the call. "+
+		"Use another model, or have an operator add the price with `bursar prices set`", p.Model, missingPrice(p, cost))
+	if !counted && !d.Strict {
+		why += ". An owner can allow such calls by a policy with --allow-unpriced"
+	}
+	switch {
+	case counted && cost.MakersPrice:
+		why += ". A strict policy takes the model vendor's price at a cloud only where a published rule gives the cloud's"
+	case counted:
+		why += ". A strict policy ignores the provider's stand_in_prices"
+	case cost.Model == "" && len(c.Provider) > 0:
+		why += ". A hosted provider with stand_in_prices charges a new model as its nearest relative, if it has one"
+	}
+	return why
 }
 
 // missingPrice says what has no price, if the model itself has one.

@@ -32,8 +32,10 @@ func TestAnUnpricedModelIsWarnedOfOrRefusedUnderAHardDollarBudget(t *testing.T) 
 	}
 	n := pricedNode(t, fsm.LatestVersion)
 	for more, want := range unpriced {
-		if a := n.checkOf(more); a.json["allowed"] != true || warnsOfUnpriced(a) != want {
-			t.Errorf("%s: %s, want a warning: %v", more, a.text, want)
+		a := n.checkOf(more)
+		namesRemedy := a.code() == "model_unpriced" && strings.Contains(a.text, "--allow-unpriced")
+		if namesRemedy != want || a.json["allowed"] == want {
+			t.Errorf("%s without a policy: %s, want a refusal: %v", more, a.text, want)
 		}
 	}
 	n.policies(map[string][]string{"strict": {"acme"}}, access.Policy{ID: "strict", RefuseUnpriced: true})
@@ -43,8 +45,10 @@ func TestAnUnpricedModelIsWarnedOfOrRefusedUnderAHardDollarBudget(t *testing.T) 
 		}
 	}
 	n.policies(map[string][]string{"lenient": {"alice"}}, access.Policy{ID: "lenient", AllowUnpriced: true})
-	if a := n.checkOf(`"model":"gpt4o"`); !warnsOfUnpriced(a) {
-		t.Errorf("with a policy that allows it: %s", a.text)
+	for more, want := range unpriced {
+		if a := n.checkOf(more); a.json["allowed"] != true || warnsOfUnpriced(a) != want {
+			t.Errorf("%s with a policy that allows it: %s, want a warning: %v", more, a.text, want)
+		}
 	}
 }
 
@@ -59,12 +63,12 @@ func TestAnUnpricedModelPassesWhereNoHardBudgetCountsItsCost(t *testing.T) {
 	}
 }
 
-func TestAPolicyThatObservesListsAnUnpricedCallAndAllowsIt(t *testing.T) {
+func TestAPolicyThatOnlyObservesAllowsNoUnpricedCall(t *testing.T) {
 	t.Parallel()
 	n := pricedNode(t, fsm.LatestVersion)
-	n.policies(map[string][]string{"trial": {"acme"}}, access.Policy{ID: "trial", Observe: true, RefuseUnpriced: true})
-	if a := n.checkOf(`"model":"gpt4o"`); !warnsOfUnpriced(a) || n.e.Stats().Observed.Load() != 1 {
-		t.Errorf("%s, with %d observed", a.text, n.e.Stats().Observed.Load())
+	n.policies(map[string][]string{"trial": {"acme"}}, access.Policy{ID: "trial", Observe: true, AllowUnpriced: true})
+	if a := n.checkOf(`"model":"gpt4o"`); a.code() != "model_unpriced" {
+		t.Error(a.text)
 	}
 }
 

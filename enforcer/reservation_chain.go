@@ -32,7 +32,7 @@ const (
 const chainHeadBytes = 8
 
 // pinChain returns the chain of the call that was matched. It points into sc.
-func (sc *scratch) pinChain() chain {
+func (sc *scratch) pinChain(e *Enforcer) chain {
 	var newest uint64
 	for _, levels := range [...][]*compiled{sc.values, sc.path} {
 		for _, at := range levels {
@@ -50,7 +50,7 @@ func (sc *scratch) pinChain() chain {
 		if at.isChild() {
 			flags |= chainChild
 		}
-		if i == 0 && len(sc.values) > 0 && sc.exemptsEndUsers() {
+		if i == 0 && len(sc.values) > 0 && sc.exemptsEndUsers(e) {
 			flags |= chainExempt
 		}
 		b = append(append(b, flags, byte(len(at.id))), at.id...)

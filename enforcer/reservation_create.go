@@ -67,7 +67,7 @@ func (sc *scratch) record(e *Enforcer, c *Call, id hold.ID, ap *accountPlans, no
 // keepCaller writes what a reservation keeps of the call that was matched to sc.caller.
 func (sc *scratch) keepCaller(e *Enforcer, c *Call, at int64) {
 	was := c.chain
-	c.chain = sc.pinChain()
+	c.chain = sc.pinChain(e)
 	sc.caller, c.chain = appendCaller(sc.caller[:0], c, at), was
 }
 

@@ -17,8 +17,7 @@ type Account struct {
 
 	Pseudonyms *Pseudonyms `msgpack:"pseudonyms,omitempty"` // nil: it has never had any
 
-	// AlignBudgets says that a new budget takes the account's time zone and counts its period so far, unless its write
-	// says otherwise. The control plane completes the write, so no command reads this.
+	// AlignBudgets counts only under replay.ProtectionsNeedPolicies.
 	AlignBudgets bool `msgpack:"align_budgets,omitempty"`
 
 	// RefuseUnknownEntities has nodes refuse a check that names no existing entity.

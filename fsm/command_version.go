@@ -66,7 +66,7 @@ func versionOfLog(format byte) Version {
 }
 
 // Versioned is a command, of the core or of a module, that the previous release cannot apply. Needs may depend on the
-// command's content: one that uses no new field returns OldestServingVersion. Delete the method once that version is the oldest that serves.
+// command's content: one that uses no new field returns 0. Delete the method once the version that it names is the oldest that serves.
 type Versioned interface{ Needs() Version }
 
 // versionFor returns the lowest cluster version that can apply a command.

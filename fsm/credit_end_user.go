@@ -3,7 +3,7 @@ package fsm
 import "github.com/bursar-dev/bursar/fsm/replay"
 
 // The hazard: a caller chooses its end user. A member could name a customer, and work on the credits that the customer
-// has paid for. So under a policy with named_entities, a member's own key does not match an end user's prepaid budget.
+// has paid for. So a member's own key does not match an end user's prepaid budget, unless a policy lets it name any entity.
 // Nodes decide that for checks and events. The state decides it for a correction that adds a capability to a line.
 
 // SubjectEndUser is the subject that names a call's end user.
@@ -18,7 +18,7 @@ func (t *Terms) IsPrepaid(limit int64, hasHadGrant bool) bool {
 
 // OwnKeyKeeper is a module that knows members' own keys and their policies.
 type OwnKeyKeeper interface {
-	// SparesEndUsers reports whether an entity is a member's own key under a policy with named_entities.
+	// SparesEndUsers reports whether an entity is a member's own key that no policy lets name any entity.
 	SparesEndUsers(v ModuleView, account, entity string) bool
 }
 

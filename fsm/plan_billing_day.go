@@ -38,7 +38,7 @@ func (s *state) billingDay(tn *tenant, entity string) Cadence {
 	if p := s.billingPlan(tn, entity); p != nil {
 		return withAnchorOf(Cadence{}, p.Followed)
 	}
-	if tn.AlignBudgets {
+	if tn.AlignBudgets || !s.old(replay.ProtectionsNeedPolicies) {
 		return Cadence{Timezone: tn.Zone()}
 	}
 	return Cadence{Timezone: "UTC"}

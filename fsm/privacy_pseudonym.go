@@ -31,6 +31,9 @@ type Pseudonymize struct {
 	Taken uint64 `msgpack:"t,omitempty"`
 }
 
+// PeopleSubjects returns the subjects that have pseudonyms in a new account.
+func PeopleSubjects() []string { return []string{SubjectMember, SubjectEndUser} }
+
 // MaxPseudonymized bounds the subjects in an account's Pseudonyms.
 const MaxPseudonymized = 16
 

@@ -27,18 +27,21 @@ type noObjectError struct{ param, message string }
 
 func (m *noObjectError) Error() string { return m.message }
 
+// objectsArePrivate follows every refusal for an object, so it reveals nothing of this one.
+const objectsArePrivate = " A key uses only its own project's objects, unless an owner binds a policy with --no-confine-objects to it."
+
 func notFound(ref provider.Reference) error {
 	switch {
 	case ref.Kind == provider.ObjectResponse && ref.Param != "":
-		return &noObjectError{ref.Param, "Previous response with id '" + ref.ID + "' not found."}
+		return &noObjectError{ref.Param, "Previous response with id '" + ref.ID + "' not found." + objectsArePrivate}
 	case ref.Kind == provider.ObjectResponse:
-		return &noObjectError{"", "Response with id '" + ref.ID + "' not found."}
+		return &noObjectError{"", "Response with id '" + ref.ID + "' not found." + objectsArePrivate}
 	case ref.Param == "" || ref.Kind == provider.ObjectConversation:
-		return &noObjectError{ref.Param, "No " + string(ref.Kind) + " with id '" + ref.ID + "' was found."}
+		return &noObjectError{ref.Param, "No " + string(ref.Kind) + " with id '" + ref.ID + "' was found." + objectsArePrivate}
 	}
 	const most = 256 // bytes of the id
 	return &noObjectError{ref.Param, "'" + ref.ID[:min(len(ref.ID), most)] + "' in " + ref.Param + " was not found. At a shared provider, an account can use only what it has " +
-		"created through the gateway, and a policy may confine that to one project. For other objects, add a provider to the account, or have the operator grant them with --gateway-objects."}
+		"created through the gateway. For other objects, add a provider to the account, or have the operator grant them with --gateway-objects." + objectsArePrivate}
 }
 
 // place returns the providers that a call may go to, in the order in which they are tried. It sets request.Past.

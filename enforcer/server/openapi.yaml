@@ -553,7 +553,7 @@ components:
         exceeds_limit: The amount is larger than the whole limit, so a retry will not help.
         rate_limited: A policy's rate or concurrency limit is reached. See `retry_after_ms`.
         model_blocked: A policy blocks the model.
-        model_unpriced: The model has no price, a hard limit in dollars applies, and a policy refuses such calls.
+        model_unpriced: The model has no price, a hard limit in dollars applies, and no policy allows such calls.
         tool_blocked: A policy blocks the tool.
         ip_blocked: A policy blocks the address.
         provider_blocked: A policy does not let the call be sent to this provider.

@@ -82,6 +82,7 @@ type policyDocument struct {
 	ForbidChildKeys     bool `json:"forbid_child_keys,omitempty"`
 	ForbidPremiumTiers  bool `json:"forbid_premium_tiers,omitempty"`
 	ConfineObjects      bool `json:"confine_objects,omitempty"`
+	ShareObjects        bool `json:"share_objects,omitempty"`
 
 	NamedEntities string   `json:"named_entities,omitempty"`
 	ModelsExcept  []string `json:"models_except,omitempty"`
@@ -130,10 +131,13 @@ func (p *Policy) document() any {
 		AllowUnpriced: p.AllowUnpriced, RefuseUnpriced: p.RefuseUnpriced, RefuseUnpricedTools: p.RefuseUnpricedTools, ForbidChildKeys: p.ForbidChildKeys,
 		ConfineObjects: p.ConfineObjects, WaitForApproval: p.WaitForApproval, WaitOwnKeysOnly: p.WaitOwnKeysOnly, Guardrails: p.Guardrails, Strict: p.Strict,
 		ModelsExcept: p.ModelsExcept, ForbidPremiumTiers: p.ForbidPremiumTiers, Allowance: fsm.AllowanceDocumentOf(p.Allowance),
-		MaxKeyDays: p.MaxKeyDays,
+		MaxKeyDays: p.MaxKeyDays, ShareObjects: p.ShareObjects,
 	}
 	if p.OwnNames {
 		d.NamedEntities = "own"
+	}
+	if p.AnyNames {
+		d.NamedEntities = "any"
 	}
 	if p.Providers != nil {
 		d.Providers = new(p.Providers.document())

@@ -203,10 +203,12 @@ func (s *State) SparesEndUsers(v fsm.ModuleView, account, entity string) bool {
 	if k := s.Key(account, entity); k == nil || k.Member == "" {
 		return false
 	}
+	namesAny := v.Old(replay.ProtectionsNeedPolicies)
 	for p := range s.Enforced(v, account, entity) {
 		if p.OwnNames {
 			return true
 		}
+		namesAny = namesAny || p.AnyNames
 	}
-	return false
+	return !namesAny
 }

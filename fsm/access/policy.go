@@ -22,15 +22,16 @@ type Policy struct {
 	FullHold bool `msgpack:"full_hold,omitempty"` // gateways hold all that an answer in one piece may take
 	Strict   bool `msgpack:"strict,omitempty"`    // they also lower output limits, and nothing passes without a price
 
-	AllowUnpriced       bool `msgpack:"allow_unpriced,omitempty"`  // gateways pass calls without a price under a hard dollar budget
-	RefuseUnpriced      bool `msgpack:"refuse_unpriced,omitempty"` // nodes refuse them for every caller
+	AllowUnpriced       bool `msgpack:"allow_unpriced,omitempty"`  // calls without a price pass a hard dollar budget
+	RefuseUnpriced      bool `msgpack:"refuse_unpriced,omitempty"` // it states the default
 	RefuseUnpricedTools bool `msgpack:"refuse_tools,omitempty"`    // gateways refuse requests that offer a hosted tool without a price
 	ForbidChildKeys     bool `msgpack:"no_children,omitempty"`     // keys make no child keys, and those that exist are refused
-	ConfineObjects      bool `msgpack:"confine_objects,omitempty"` // stored objects belong to a project
-	OwnNames            bool `msgpack:"own_names,omitempty"`       // a call with a key names only the key's own part of the tree
+	ConfineObjects      bool `msgpack:"confine_objects,omitempty"` // stored objects stay private, whatever ShareObjects says elsewhere
+	ShareObjects        bool `msgpack:"share_objects,omitempty"`   // keys may use other projects' stored objects
+	OwnNames            bool `msgpack:"own_names,omitempty"`       // a call that names an entity outside its key's own part is refused
+	AnyNames            bool `msgpack:"any_names,omitempty"`       // such an entity is charged, unless another policy has OwnNames
 
-	// WaitForApproval is how many milliseconds a gateway call that a budget refuses waits for a request for more. From
-	// cluster version 5 on.
+	// WaitForApproval is how many milliseconds a gateway call that a budget refuses waits for a request for more.
 	WaitForApproval int64 `msgpack:"wait_for_approval,omitempty"`
 	WaitOwnKeysOnly bool  `msgpack:"wait_own_keys_only,omitempty"` // shared keys do not wait
 
@@ -298,3 +299,7 @@ func (s *State) findBinding(account string, b Binding) (at int, found bool) {
 		return 0
 	})
 }
+
+// OptsOut reports whether a policy lifts a protection that every account has. That concerns the whole account: its
+// calls can pass the budgets above it, charge other projects, or read their objects.
+func (p *Policy) OptsOut() bool { return p.AllowUnpriced || p.AnyNames || p.ShareObjects }

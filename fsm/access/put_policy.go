@@ -28,6 +28,14 @@ type PutPolicy struct {
 
 func (PutPolicy) kind() kind { return kindPutPolicy }
 
+// Needs implements fsm.Versioned.
+func (c PutPolicy) Needs() fsm.Version {
+	if c.Policy.AnyNames || c.Policy.ShareObjects {
+		return fsm.Version13
+	}
+	return 0
+}
+
 func (c PutPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	p := &c.Policy
 	if v.Account(p.Account) == nil {
@@ -112,6 +120,9 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 	}
 	if p.RefuseUnpriced && p.AllowUnpriced {
 		f.Add("refuse_unpriced", "contradicts allow_unpriced; set one of them")
+	}
+	if p.ConfineObjects && p.ShareObjects {
+		f.Add("confine_objects", "contradicts share_objects; set one of them")
 	}
 	if p.Strict && p.AllowUnpriced {
 		f.Add("strict", "contradicts allow_unpriced; set one of them")

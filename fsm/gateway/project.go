@@ -5,9 +5,10 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
-// Each object has the project of the key that made it, whether or not a policy confines it yet. It keeps that project
+// Each object has the project of the key that made it. It keeps that project
 // when the key is moved or deleted, and when another key changes the object.
 
 // The entity types whose keys share their objects.
@@ -35,11 +36,11 @@ func projectOf(v fsm.ModuleView, account, key string) string {
 	return cmp.Or(team, account)
 }
 
-// VisibleTo returns a function that reports whether a key may use an object of its account. It may not if the object is
-// another project's, and a policy of the key or of that project confines objects. An object without a project, which
-// is older than cluster version 5, belongs to the whole account. The function is valid as long as v.
+// VisibleTo returns a function that reports whether a key may use an object of its account. Another project's object
+// needs a policy of the key that shares objects, and no policy of the key or of that project that confines them. An
+// older object without a project belongs to the whole account. The function is valid as long as v.
 func VisibleTo(v fsm.ModuleView, account, key string) func(*Response) bool {
-	keyConfined := isConfined(v, account, key)
+	keyConfined := !usesOthers(v, account, key)
 	visible := map[string]bool{"": true, projectOf(v, account, key): true} // by project
 	return func(r *Response) bool {
 		is, known := visible[r.Project]
@@ -51,9 +52,18 @@ func VisibleTo(v fsm.ModuleView, account, key string) func(*Response) bool {
 	}
 }
 
-// HidesFrom reports whether a policy may hide some of an account's objects from a key, now or once they are made.
+// HidesFrom reports whether some of an account's objects may be hidden from a key, now or once they are made.
 func HidesFrom(v fsm.ModuleView, account, key string) bool {
-	return isConfined(v, account, key) || access.Of(v).ConfinesEntities(account)
+	return !usesOthers(v, account, key) || access.Of(v).ConfinesEntities(account)
+}
+
+// usesOthers reports whether a key's own policies let it use the objects of other projects.
+func usesOthers(v fsm.ModuleView, account, key string) bool {
+	isShared := v.Old(replay.ProtectionsNeedPolicies)
+	for p := range access.Of(v).Enforced(v, account, key) {
+		isShared = isShared || p.ShareObjects
+	}
+	return isShared && !isConfined(v, account, key)
 }
 
 // isConfined reports whether a policy of an entity confines objects.

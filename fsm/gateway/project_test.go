@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -30,18 +31,25 @@ func TestAPolicyConfinesObjectsToTheirProject(t *testing.T) {
 	}
 	r.open()
 	const all = "CSORLG"
+	private := map[string]string{"c1": "CL", "c2": "CL", "s": "SL", "o": "OL", "root": "RL", "unknown": "L"}
 	for _, c := range []struct {
-		boundTo string
-		observe bool
-		want    map[string]string // by key
+		shared, confined string            // where each policy is bound
+		observed         string            // the policy that only observes
+		want             map[string]string // by key
 	}{
-		{"acme", true, map[string]string{"c1": all, "s": all, "unknown": all}},
-		{"acme", false, map[string]string{"c1": "CL", "c2": "CL", "s": "SL", "o": "OL", "root": "RL", "unknown": "L"}},
-		{"chat", false, map[string]string{"c1": "CL", "s": "SORLG", "unknown": "SORLG"}},
-		{"web", false, map[string]string{"c1": all, "c2": "CL", "s": all}},
+		{want: private},
+		{shared: "acme", observed: "share", want: private},
+		{shared: "acme", confined: "acme", want: private},
+		{shared: "acme", confined: "acme", observed: "confine", want: map[string]string{"c1": all, "s": all, "unknown": "L"}},
+		{shared: "search", want: map[string]string{"c1": "CL", "s": all}},
+		{shared: "acme", confined: "chat", want: map[string]string{"c1": "CL", "s": "SORLG"}},
+		{shared: "acme", confined: "web", want: map[string]string{"c1": all, "c2": "CL", "s": all}},
 	} {
-		must(access.Body(access.PutPolicy{Policy: access.Policy{Account: "acme", ID: "p", ConfineObjects: true, Observe: c.observe}}))
-		must(access.Body(access.BindPolicy{Account: "acme", ID: "p", Entities: []string{c.boundTo}}))
+		for id, at := range map[string]string{"share": c.shared, "confine": c.confined} {
+			p := access.Policy{Account: "acme", ID: id, ShareObjects: id == "share", ConfineObjects: id == "confine", Observe: id == c.observed}
+			must(access.Body(access.PutPolicy{Policy: p}))
+			must(access.Body(access.BindPolicy{Account: "acme", ID: id, Entities: strings.Fields(at)}))
+		}
 		r.m.View(func(v *fsm.View) {
 			for key, want := range c.want {
 				got := ""
@@ -51,7 +59,7 @@ func TestAPolicyConfinesObjectsToTheirProject(t *testing.T) {
 					got += page[0].ID
 				}
 				if got != want {
-					t.Errorf("bound to %s, observing %v: %s lists %s, want %s", c.boundTo, c.observe, key, got, want)
+					t.Errorf("shared at %q, confined at %q, observing %q: %s lists %s, want %s", c.shared, c.confined, c.observed, key, got, want)
 				}
 			}
 		})

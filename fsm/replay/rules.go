@@ -288,4 +288,7 @@ const (
 const (
 	// ProviderBudgetsAreOrdinary: Any entity takes a provider's budget, and none is the operator's.
 	ProviderBudgetsAreOrdinary Rule = 13
+	// ProtectionsNeedPolicies: Only policies keep keys to their own names and objects, and refuse checks without a price.
+	// Budgets follow the account's zone only if it has AlignBudgets.
+	ProtectionsNeedPolicies Rule = 13
 )

@@ -70,9 +70,11 @@ func (h *Handlers) putAccount(ctx context.Context, in *putAccountInput) (*api.Re
 	if err := cmp.Or(checkUserHeaders(&in.Body), checkHelp(&in.Body)); err != nil {
 		return nil, err
 	}
-	put := fsm.PutAccount{ID: in.Account, Name: in.Body.Name, Timezone: in.Body.Timezone, AlignBudgets: in.Body.AlignBudgets}
+	put := fsm.PutAccount{ID: in.Account, Name: in.Body.Name, Timezone: in.Body.Timezone}
 	put.RefuseUnknownEntities = in.Body.RefuseUnknownEntities
+	isNew := false
 	h.Machine().View(func(v *fsm.View) {
+		isNew = v.Account(in.Account) == nil
 		// An account without a time zone reads as UTC, and writing that back is no change.
 		if stored := v.Account(in.Account); stored != nil && stored.Timezone == "" && put.Timezone == stored.Zone() {
 			put.Timezone = ""
@@ -84,6 +86,9 @@ func (h *Handlers) putAccount(ctx context.Context, in *putAccountInput) (*api.Re
 	}
 	if put.Pseudonymize, err = h.pseudonymize(ctx, in.Account, in.Body.Pseudonymize); err != nil {
 		return nil, err
+	}
+	if isNew && in.Body.Pseudonymize == nil {
+		put.Pseudonymize = &fsm.Pseudonymize{Subjects: fsm.PeopleSubjects()}
 	}
 	if put.Name == "" {
 		old, err := h.readAccount(in.Account)
@@ -199,9 +204,7 @@ func wireAccount(v *fsm.View, x *fsm.Account) client.Account {
 		out.DetectSubjects = new(false)
 	}
 	out.HelpText, out.HelpURL = api.OrNull(settings.HelpText), api.OrNull(settings.HelpURL)
-	if x.AlignBudgets {
-		out.AlignBudgets = new(true)
-	}
+	out.AlignBudgets = new(true)
 	if x.RefuseUnknownEntities {
 		out.RefuseUnknownEntities = new(true)
 	}

@@ -11,8 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// In an account that aligns its budgets, a budget means the same by console, command, file and API: what a write leaves
-// out is filled in here, before it is proposed. In any other account a missing zone is UTC, and a missing backfill false.
+// A budget means the same by console, command, file and API: what a write leaves out is filled in here, before it is proposed.
 
 // Align gives each of a key's, a policy's or a default's budgets the time zone that its write leaves out. given are the
 // budgets as they were sent. stored are those that they may replace, in groups: the first group that has a budget's kind
@@ -24,7 +23,7 @@ func Align(v *fsm.View, account string, budgets []fsm.Assignment, given []client
 }
 
 func alignCadence(account *fsm.Account, a *fsm.Assignment, given client.Cadence, stored [][]*fsm.Assignment) {
-	if account == nil || !account.AlignBudgets || given.Timezone != "" || a.Cadence.Every == fsm.EveryNever {
+	if account == nil || given.Timezone != "" || a.Cadence.Every == fsm.EveryNever {
 		return
 	}
 	InferCadence(account, a, given, stored...)
@@ -73,8 +72,7 @@ func FollowBillingPeriod(ctx context.Context, v *fsm.View, place fsm.EntityID, a
 
 // backfillsByDefault reports whether a budget counts its period so far, if its write does not say.
 func backfillsByDefault(v *fsm.View, a *fsm.Assignment) bool {
-	account := v.Account(a.Account)
-	if account == nil || !account.AlignBudgets || a.Cadence.Every == fsm.EveryNever {
+	if v.Account(a.Account) == nil || a.Cadence.Every == fsm.EveryNever {
 		return false
 	}
 	stored := findAssignment(v, a)
@@ -83,7 +81,7 @@ func backfillsByDefault(v *fsm.View, a *fsm.Assignment) bool {
 }
 
 // defaultBackfills reports whether a default's new budgets count their period so far. old and given may be nil.
-func defaultBackfills(v *fsm.View, d, old *fsm.Default, given *bool) bool {
+func defaultBackfills(d, old *fsm.Default, given *bool) bool {
 	switch {
 	case given != nil:
 		return *given
@@ -92,6 +90,5 @@ func defaultBackfills(v *fsm.View, d, old *fsm.Default, given *bool) bool {
 	case old != nil:
 		return old.Backfill
 	}
-	account := v.Account(d.Account)
-	return account != nil && account.AlignBudgets
+	return true
 }

@@ -129,7 +129,7 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 		return nil, err
 	}
 	h.Machine().View(func(v *fsm.View) {
-		d.Backfill = defaultBackfills(v, &d, old, x.Backfill)
+		d.Backfill = defaultBackfills(&d, old, x.Backfill)
 		v.DropDefaultZones(&d)
 		own := fsm.Pointers(cmp.Or(old, new(fsm.Default)).Budgets)
 		Align(v, in.Account, d.Budgets, x.Budgets, own, v.DefaultBudgetsFor(in.Account, d.Under, d.Type, d.Subject))

@@ -14,7 +14,6 @@
 //	trust.go              issuers whose tokens act as keys; package trusted verifies those
 //	policy.go, policy_rights.go, policy_effective.go   policies, who may change them, and which apply
 //	policy_plan.go        all policies of one entity, replaced in one step
-//	policy_named.go       whether customers' keys lack named_entities
 //	plan*.go              customers' plans: who may set them, their conversions, warnings, and what was paid
 //	check_*.go            dry runs of a check, replays of the ledger, and recent refusals
 package keys

@@ -308,6 +308,12 @@ func wirePolicy(p *access.Policy) client.Policy {
 	if p.OwnNames {
 		x.NamedEntities = client.NamedEntitiesOwn
 	}
+	if p.AnyNames {
+		x.NamedEntities = client.NamedEntitiesAny
+	}
+	if p.ShareObjects {
+		x.ShareObjects = new(true)
+	}
 	if p.FullHold {
 		x.Holds = client.HoldsFull
 	}
@@ -340,6 +346,7 @@ func domainPolicy(account, id string, x *client.Policy) (*access.Policy, error) 
 		Members: access.Lists{Allow: x.Members.Allow, Block: x.Members.Deny}, Budgets: budgets.DomainBudgets(x.Budgets), ConfineObjects: x.ConfineObjects,
 		WaitForApproval: x.WaitForApprovalMS, WaitOwnKeysOnly: x.WaitOwnKeysOnly, Guardrails: x.Guardrails, Strict: x.Strict, OwnNames: x.NamedEntities == client.NamedEntitiesOwn,
 		ModelsExcept: x.ModelsExcept, ForbidPremiumTiers: x.ForbidPremiumTiers != nil && *x.ForbidPremiumTiers,
+		AnyNames: x.NamedEntities == client.NamedEntitiesAny, ShareObjects: isOn(x.ShareObjects),
 	}
 	if x.MaxKeyDays != nil {
 		p.MaxKeyDays = *x.MaxKeyDays

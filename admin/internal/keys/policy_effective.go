@@ -64,11 +64,6 @@ func (h *Handlers) effective(ctx context.Context, in *effectiveInput) (*api.Resp
 	out := client.Effective{Warnings: []string{}}
 	out.RestrictedByTeam = restricted[:min(len(restricted), api.PageMax)]
 	out.KeysWithoutRole = withoutRole[:min(len(withoutRole), api.PageMax)]
-	if in.Entity == in.Account {
-		if out.CustomersNameOthers, err = h.customersNameOthers(in.Account); err != nil {
-			return nil, err
-		}
-	}
 	for _, p := range all {
 		for _, w := range policy.Advise(p.Policy, book) {
 			if w = fmt.Sprintf("%s: %s", p.ID, w); !slices.Contains(out.Warnings, w) { // it may be met more than once

@@ -53,9 +53,8 @@ func mayBorrow(v *fsm.View, rights *people.Rights, p *access.Policy) bool {
 	return policyMeets(v, rights, "policy:write", p) || p.IsPlan() && policyMeets(v, rights, "assignment:write", p)
 }
 
-// concernsAccount reports whether a policy reaches beyond the places that it is bound to. One that allows
-// unpriced calls does: they pass every dollar budget above it.
-func concernsAccount(p *access.Policy) bool { return p != nil && (p.Default || p.AllowUnpriced) }
+// concernsAccount reports whether a policy reaches beyond the places that it is bound to.
+func concernsAccount(p *access.Policy) bool { return p != nil && (p.Default || p.OptsOut()) }
 
 // isReadOnly reports whether allowPolicy would refuse the caller. An owner and a mere reader need no look at a plan's
 // many bindings.
@@ -223,7 +222,7 @@ func (h *Handlers) author(ctx context.Context, account string) (a *access.Author
 
 // borrowed returns those of some policies that the caller may bind but not change. It refuses a policy of
 // another project: a binding would show it to him, and keep that project from changing it. It also refuses
-// one that allows unpriced calls, which would take the caller past the budgets above.
+// one that opts out of a protection, which would take the caller beyond their part.
 func (h *Handlers) borrowed(ctx context.Context, account string, policies ...string) (borrowed []string, err error) {
 	who := api.Caller(ctx)
 	for _, id := range policies[:min(len(policies), access.MaxBound)] { // the command refuses more
@@ -232,7 +231,7 @@ func (h *Handlers) borrowed(ctx context.Context, account string, policies ...str
 		}
 		borrowed = append(borrowed, id)
 		h.Machine().View(func(v *fsm.View) {
-			if p := access.Of(v).Policy(account, id); p != nil && (p.AllowUnpriced || len(p.Home) > 0 && !mayBorrow(v, who.In(account), p)) {
+			if p := access.Of(v).Policy(account, id); p != nil && (p.OptsOut() || len(p.Home) > 0 && !mayBorrow(v, who.In(account), p)) {
 				err = api.MayNot("policy:write", id)
 			}
 			if p := access.Of(v).Policy(account, id); p != nil && who.IsView() && !policyMeets(v, who.In(account), "policy:write", p) {

@@ -262,11 +262,9 @@ func (p *run) restrictions(r *rulesInEffect, c *caller) (all []restriction) {
 		}
 		for field, isOn := range map[string]bool{
 			"strict":                b.Strict,
-			"refuse_unpriced":       b.RefuseUnpriced,
 			"refuse_unpriced_tools": b.RefuseUnpricedTools,
 			"forbid_child_keys":     b.ForbidChildKeys,
 			"forbid_premium_tiers":  b.ForbidPremiumTiers,
-			"confine_objects":       b.ConfineObjects,
 			"named_entities":        b.OwnNames,
 		} {
 			if isOn {
@@ -274,6 +272,32 @@ func (p *run) restrictions(r *rulesInEffect, c *caller) (all []restriction) {
 			}
 		}
 	}
+	return append(all, protections(c)...)
+}
+
+// protections returns those of every account's protections that a caller's policies do not lift.
+func protections(c *caller) (all []restriction) {
+	var lifted access.Policy
+	var stated access.Policy
+	for _, b := range c.policies {
+		if b.Observe {
+			continue
+		}
+		lifted.AllowUnpriced = lifted.AllowUnpriced || b.AllowUnpriced
+		lifted.ShareObjects = lifted.ShareObjects || b.ShareObjects
+		lifted.AnyNames = lifted.AnyNames || b.AnyNames
+		stated.Strict = stated.Strict || b.Strict
+		stated.ConfineObjects = stated.ConfineObjects || b.ConfineObjects
+		stated.OwnNames = stated.OwnNames || b.OwnNames
+	}
+	add := func(holds bool, words string) {
+		if holds {
+			all = append(all, restriction{kind: words, words: words})
+		}
+	}
+	add(stated.Strict || !lifted.AllowUnpriced, "refusal of calls without a price")
+	add(stated.ConfineObjects || !lifted.ShareObjects, "confinement of objects")
+	add(stated.OwnNames || !lifted.AnyNames, "rule that a key charges only its own")
 	return all
 }
 

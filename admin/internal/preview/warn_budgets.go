@@ -213,9 +213,6 @@ func (p *run) backfillAdvice(b *fsm.BudgetState) (advice string) {
 			return
 		}
 		advice = " To count them, create it with backfill."
-		if !v.Account(p.account).AlignBudgets {
-			advice += " To do so for every new budget, run: bursar account set " + p.account + " --align-budgets"
-		}
 	})
 	return advice
 }
@@ -270,7 +267,7 @@ func (p *run) warnOfTerms(ctx context.Context, before, after, given object) {
 		inOtherZone := byCalendar && b.Cadence.Timezone != p.scope.Zone.String()
 		followsCustomer := b.Cadence.Anchor != nil && change.At(sent, "cadence.anchor") == nil
 		if isNew && inOtherZone && !followsCustomer && change.At(sent, "cadence.timezone") == nil {
-			p.warn(client.WriteWarning{Code: "other_zone"}, "The new %s resets in %s, but the account's reports are in %s. %s", name, b.Cadence.Timezone, p.scope.Zone, p.zoneAdvice())
+			p.warn(client.WriteWarning{Code: "other_zone"}, "The new %s resets in %s, but the account's reports are in %s. It follows its pool, or the default that it replaces.", name, b.Cadence.Timezone, p.scope.Zone)
 		}
 		if isNew && p.kind == kindDefault && b.Cadence.Every != string(fsm.EveryNever) {
 			p.warnOfDefaultsStart(ctx, name, b, after)
@@ -279,16 +276,6 @@ func (p *run) warnOfTerms(ctx context.Context, before, after, given object) {
 			p.warn(client.WriteWarning{Code: "small_amount"}, "The limit of the %s is %s. The API takes nano-dollars: $%d is %d000000000.", name, p.scope.Amount(fsm.CapUSD, n), n, n)
 		}
 	}
-}
-
-// zoneAdvice says why a new budget is in another zone than its account, or what to do about that.
-func (p *run) zoneAdvice() string {
-	aligns := false
-	p.box.View(func(v *fsm.View) { aligns = v.Account(p.account).AlignBudgets })
-	if aligns {
-		return "It follows its pool, or the default that it replaces."
-	}
-	return "Create it with that time zone, or have all new budgets take it: bursar account set " + p.account + " --align-budgets"
 }
 
 // warnOfDefaultsStart is the warning starts_at_zero for a new budget of a default, whose spenders may not be known yet.

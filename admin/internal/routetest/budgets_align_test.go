@@ -11,9 +11,9 @@ import (
 )
 
 // sydney returns a plane whose account is in Sydney, and in which team-a has used 400 tokens.
-func sydney(t *testing.T, aligned bool) plane {
+func sydney(t *testing.T) plane {
 	p := newPlane(t)
-	p.Must("PUT", "/v1/accounts/acme", fmt.Sprintf(`{"name":"Acme","timezone":"Australia/Sydney","align_budgets":%v}`, aligned))
+	p.Must("PUT", "/v1/accounts/acme", `{"name":"Acme","timezone":"Australia/Sydney"}`)
 	p.Settle("e", p.Assignment("team-a", "tokens"), 400)
 	return p
 }
@@ -25,19 +25,17 @@ func TestANewBudgetTakesTheAccountsZoneAndItsPeriodSoFar(t *testing.T) {
 		atZero = "starts_at_zero: The new "
 	)
 	for _, c := range []struct {
-		aligned     bool
 		more, name  string
 		used        int64
 		wantWarning string
 	}{
-		{true, `"cadence":"year"`, "tokens/year" + zone, 400, "stops_callers: Calls of team-a are refused at once"},
-		{true, `"cadence":{"every":"year","timezone":"UTC"}`, "tokens/year", 400, "stops_callers"},
-		{true, `"cadence":"year","backfill":false`, "tokens/year" + zone, 0, atZero + "yearly tokens budget of team-a starts at zero, so earlier calls of this period do not count. To count them, create it with backfill."},
-		{true, `"cadence":"year","scope":["carol"]`, "tokens/year" + zone, 0, atZero},
-		{true, `"cadence":"never"`, "tokens/never", 0, ""},
-		{false, `"cadence":"year"`, "tokens/year", 0, "To do so for every new budget, run: bursar account set acme --align-budgets"},
+		{`"cadence":"year"`, "tokens/year" + zone, 400, "stops_callers: Calls of team-a are refused at once"},
+		{`"cadence":{"every":"year","timezone":"UTC"}`, "tokens/year", 400, "stops_callers"},
+		{`"cadence":"year","backfill":false`, "tokens/year" + zone, 0, atZero + "yearly tokens budget of team-a starts at zero, so earlier calls of this period do not count. To count them, create it with backfill."},
+		{`"cadence":"year","scope":["carol"]`, "tokens/year" + zone, 0, atZero},
+		{`"cadence":"never"`, "tokens/never", 0, ""},
 	} {
-		p := sydney(t, c.aligned)
+		p := sydney(t)
 		body := budget("team-a", 300, c.more)
 		said := warnings(p.preview(t, "PUT", "accounts/acme/assignments", body))
 		if !strings.Contains(said, c.wantWarning) || c.wantWarning == "" && said != "" {
@@ -56,9 +54,9 @@ func TestANewBudgetTakesTheAccountsZoneAndItsPeriodSoFar(t *testing.T) {
 	}
 }
 
-func TestAligningAnAccountMakesNoSecondBudget(t *testing.T) {
+func TestAWriteWithoutAZoneFindsItsStoredBudgetInUTC(t *testing.T) {
 	t.Parallel()
-	p := sydney(t, false)
+	p := sydney(t)
 	const day, week = `{"capability":"tokens","limit":900,"cadence":"day"%s}`, `{"capability":"tokens","limit":900,"cadence":"week"%s}`
 	writes := [][3]string{
 		{"assignments", `{"assignments":[%s]}`, `,"entity":"team-b"`},
@@ -77,9 +75,8 @@ func TestAligningAnAccountMakesNoSecondBudget(t *testing.T) {
 		return all
 	}
 	for _, w := range writes {
-		zones(w, day)
+		zones(w, strings.Replace(day, `"day"`, `{"every":"day","timezone":"UTC"}`, 1))
 	}
-	p.Must("PUT", "/v1/accounts/acme", `{"align_budgets":true}`)
 	// An exception is of its default's periods, and an allocation of its pool's.
 	writes = append(writes, [3]string{"assignments", `{"assignments":[%s]}`, `,"entity":"acme","subject":"member:ada@acme.test"`})
 	for _, w := range writes {
@@ -94,7 +91,7 @@ func TestAligningAnAccountMakesNoSecondBudget(t *testing.T) {
 
 func TestBudgetsWithoutBackfillSayThatTheyStartAtZero(t *testing.T) {
 	t.Parallel()
-	p := sydney(t, true)
+	p := sydney(t)
 	const budgets = `"budgets":[{"capability":"tokens","limit":900,"cadence":"year"}]`
 	p.Must("PUT", "/v1/accounts/acme/policies/careful/bindings", `{"entities":["team-a","team-b"]}`)
 	for path, c := range map[string][2]string{
@@ -110,7 +107,7 @@ func TestBudgetsWithoutBackfillSayThatTheyStartAtZero(t *testing.T) {
 
 func TestARepeatedWriteMeansItsOwnBudgetBesideATwinInUTC(t *testing.T) {
 	t.Parallel()
-	p := sydney(t, true)
+	p := sydney(t)
 	put := func(cadence string) any {
 		body := p.Must("PUT", "/v1/accounts/acme/assignments", budget("team-b", 90, `"cadence":`+cadence)).Body
 		return change.Objects(change.Decode(body)["assignments"])[0]["id"]

@@ -112,27 +112,6 @@ func TestReturningToAPlanKeepsItsUsage(t *testing.T) {
 	}
 }
 
-func TestAnAccountIsToldOfCustomersKeysThatMayNameOthers(t *testing.T) {
-	t.Parallel()
-	p := admintest.NewPlane(t)
-	p.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"customer"}]}`)
-	p.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"globex","type":"customer"}]}`)
-	for _, c := range []struct {
-		method, path, body string
-		told               bool
-	}{
-		{"POST", "/keys", `{"name":"backend","entity":"acme"}`, false},
-		{"POST", "/keys", `{"name":"theirs","entity":"globex"}`, true},
-		{"PUT", "/policies/own", `{"default":true,"named_entities":"own","mode":"observe"}`, true},
-		{"PUT", "/policies/own", `{"default":true,"named_entities":"own"}`, false},
-	} {
-		p.Must(c.method, "/v1/accounts/acme"+c.path, c.body)
-		if r := p.Must("GET", "/v1/accounts/acme/policies/effective?entity=acme", ""); (r.JSON["customers_name_others"] == true) != c.told {
-			t.Errorf("after %s: %s", c.body, r.Body)
-		}
-	}
-}
-
 func TestTheKeyOfAMemberWhoWasSuspendedFromAboveIsNotHandedOver(t *testing.T) {
 	t.Parallel()
 	w := admintest.NewWalk(t)

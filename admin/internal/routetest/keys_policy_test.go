@@ -152,6 +152,12 @@ func TestAPolicyThatIsBoundNowhereBelongsWhereItWasMade(t *testing.T) {
 
 		// Unpriced calls pass the budgets above, so only the account allows them.
 		{search, "PUT", "policies/lax", `{"allow_unpriced":true}`, 403},
+		{search, "PUT", "policies/lax", `{"named_entities":"any"}`, 403},
+		{search, "PUT", "policies/lax", `{"share_objects":true}`, 403},
+		{w.Root, "PUT", "policies/names", `{"named_entities":"any"}`, 200},
+		{w.Root, "PUT", "policies/objects", `{"share_objects":true}`, 200},
+		{search, "PUT", "policies/names/bindings", `{"entities":["search"]}`, 403},
+		{search, "PUT", "policies/objects/bindings", `{"entities":["search"]}`, 403},
 		{search, "PUT", "policies/strict", `{"refuse_unpriced_tools":true}`, 200},
 		{w.Root, "PUT", "policies/lax", `{"allow_unpriced":true}`, 200},
 		{search, "PUT", "policies/lax/bindings", `{"entities":["search"]}`, 403},

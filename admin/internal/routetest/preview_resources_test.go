@@ -77,7 +77,7 @@ var samples = map[string]sample{
 	"put-mcp-server":         {path: "mcp-servers/x", full: mcpServer, only: "timeout_ms", one: `{"url":"https://mcp.example/mcp","timeout_ms":8000}`},
 	"put-account-mcp-server": {path: "accounts/acme/mcp-servers/x", full: mcpServer, only: "timeout_ms", one: `{"url":"https://mcp.example/mcp","timeout_ms":8000}`},
 	"put-member-roles":       {path: "accounts/acme/members/$member/roles", full: `{"roles":[{"role":"auditor","entity":"acme"}]}`, only: "roles", one: `{"roles":[{"role":"owner","entity":"acme"}]}`},
-	"put-policy": {path: "accounts/acme/policies/x", only: "models.block", one: `{"models":{"block":["o3*"]}}`, except: "allow_unpriced",
+	"put-policy": {path: "accounts/acme/policies/x", only: "models.block", one: `{"models":{"block":["o3*"]}}`, except: "allow_unpriced share_objects",
 		full: `{"name":"X","budgets":` + budgets + `,"concurrent":3,"fallbacks":[{"from":"a","to":"b"}],"guardrails":["pii"],"ips":{"allow":["10.0.0.0/8"],"block":["10.1.0.0/16"]},
 			"members":{"allow":["*@acme.test"],"deny":["a@acme.test"]},"models":{"allow":["gpt-*"],"block":["o1*"]},"tools":{"allow":["a/*"],"block":["a/b"]},"providers":{"allow":["x*"],"block":["xy"]},
 			"rate_limits":[{"capability":"requests","limit":60,"every":"minute","burst":9,"per":"member"}],"wait_for_approval_ms":60000,"models_except":["team-a"],"max_key_days":90,

@@ -53,7 +53,7 @@ func TestAPreviewNamesTheConsequences(t *testing.T) {
 		{"assignments", budget("carol", 9, month), "frees_callers: The monthly tokens budget (UTC) no longer refuses the calls of carol."},
 		{"assignments", budget("bob", 20000, `"cadence":{"every":"month","timezone":"UTC"}`), "other_limit_applies: The lower limit of the monthly tokens budget (UTC) of team-a, 10,000 tokens, still applies to bob."},
 		{"assignments", budget("team-b", 5, `"cadence":"hour","scope":["serch"]`), `matches_nothing: scope: "serch" is not an entity of the account, so the budget counts only calls that name it.`},
-		{"assignments", budget("team-b", 5, month), "other_zone: The new monthly tokens budget resets in UTC, but the account's reports are in Europe/Berlin. Create it with that time zone, or have all new budgets take it: bursar account set acme --align-budgets"},
+		{"assignments", budget("team-b", 5, month), ""}, // it takes the account's zone
 		{"assignments", budget("alice", 2000, `"cadence":"day"`), "cleared: The daily tokens budget (UTC) of alice changes its enforcement from soft to hard because it was left out. Calls are now refused at the limit."},
 		{"assignments", budget("acme", 9, `"cadence":{"every":"day","timezone":"UTC"},"subject":"member:ada*"`), "second_budget: The daily tokens budget (UTC) is a second budget for ada*: the daily tokens budget from default all, "},
 		{"assignments", `{"assignments":[{"entity":"team-b","capability":"usd","limit":20,"cadence":"hour"}]}`, "small_amount: The limit of the hourly budget is $0.00000002. The API takes nano-dollars: $20 is 20000000000."},

@@ -97,28 +97,6 @@ func TestASetupThatIsRefusedCreatesNothing(t *testing.T) {
 	}
 }
 
-func TestTheSetupHasUnpricedModelsRefused(t *testing.T) {
-	t.Parallel()
-	f := admintest.NewFront(t)
-	f.Must("POST", "/v1/setup", admintest.SetupOf("", "ada@initech.test"))
-	const path = "/v1/accounts/initech/policies/priced-models"
-	policy, bindings := f.Must("GET", path, ""), f.Must("GET", path+"/bindings", "")
-	if policy.JSON["refuse_unpriced"] != true || !strings.Contains(string(bindings.Body), `"entities":["initech"]`) {
-		t.Errorf("the policy is %s, and bound to %s", policy.Body, bindings.Body)
-	}
-}
-
-func TestTheSetupKeepsKeysToTheirOwnEntities(t *testing.T) {
-	t.Parallel()
-	f := admintest.NewFront(t)
-	f.Must("POST", "/v1/setup", admintest.SetupOf("", "ada@initech.test"))
-	const path = "/v1/accounts/initech/policies/own-entities"
-	policy, bindings := f.Must("GET", path, ""), f.Must("GET", path+"/bindings", "")
-	if policy.JSON["named_entities"] != "own" || !strings.Contains(string(bindings.Body), `"entities":["initech"]`) {
-		t.Errorf("the policy is %s, and bound to %s", policy.Body, bindings.Body)
-	}
-}
-
 func TestOnlyOwnersOfTheFirstAccountOperateTheCluster(t *testing.T) {
 	t.Parallel()
 	f := admintest.NewFront(t)
@@ -188,21 +166,32 @@ func TestASetupDoesNotHandTheClusterToATenant(t *testing.T) {
 	admintest.WantStatus(t, "with her own invitation alone", f.Call("", "POST", "/v1/setup", setup), 200)
 }
 
-func TestSetupConfinesObjectsUnlessTheAccountHasKeys(t *testing.T) {
+func TestANewAccountHasPseudonymsAndNeedsNoPolicy(t *testing.T) {
 	t.Parallel()
-	for _, inUse := range []bool{false, true} {
+	setup := admintest.SetupOf("", "ada@initech.test")
+	declined := strings.Replace(setup, "{", `{"pseudonyms":false,`, 1)
+	const both = "[end_user member]"
+	for name, c := range map[string]struct{ put, setup, want string }{
+		"by the setup":               {setup: setup, want: both},
+		"by the setup, declined":     {setup: declined, want: "<nil>"},
+		"by the API":                 {put: `{"name":"I"}`, want: both},
+		"by the API, declined":       {put: `{"name":"I","pseudonymize":[]}`, want: "<nil>"},
+		"declined before the setup":  {put: `{"name":"I","pseudonymize":[]}`, setup: setup, want: "<nil>"},
+		"declined only by the setup": {put: `{"name":"I"}`, setup: declined, want: "<nil>"},
+	} {
 		f := admintest.NewFront(t)
-		if inUse {
-			f.Must("PUT", "/v1/accounts/initech", `{"name":"Initech"}`)
-			f.Must("POST", "/v1/accounts/initech/keys", `{"name":"k","entity":"initech"}`)
+		if c.put != "" {
+			f.Must("PUT", "/v1/accounts/initech", c.put)
 		}
-		f.Must("POST", "/v1/setup", admintest.SetupOf("", "ada@initech.test"))
-		for path, want := range map[string]string{
-			"/policies/private-objects": `"confine_objects":true`, "/policies/private-objects/bindings": `"entities":["initech"]`, "/audit": `"confine_objects":true`,
-		} {
-			if body := f.Call(f.Root, "GET", "/v1/accounts/initech"+path, "").Body; strings.Contains(string(body), want) == inUse {
-				t.Errorf("with keys: %v: %s has %s", inUse, path, body)
-			}
+		if c.setup != "" {
+			f.Must("POST", "/v1/setup", c.setup)
+		}
+		account := f.Must("PUT", "/v1/accounts/initech", `{"name":"Renamed"}`)
+		if got := fmt.Sprint(account.JSON["pseudonymize"]); got != c.want {
+			t.Errorf("%s: pseudonyms for %s, want %s", name, got, c.want)
+		}
+		if policies := f.Must("GET", "/v1/accounts/initech/policies", ""); len(policies.Items()) > 0 {
+			t.Errorf("%s: the account has the policies %s", name, policies.Body)
 		}
 	}
 }

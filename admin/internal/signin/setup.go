@@ -14,7 +14,6 @@ import (
 	"github.com/bursar-dev/bursar/admin/password"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
@@ -47,25 +46,6 @@ var usualTypes = []fsm.EntityType{
 // firstProject is where a new account's members can be invited: the role member is held at a project.
 const firstProject = members.FirstProject
 
-// refuseUnpriced returns the commands for a new account's first policy. It is bound to the account and is not its
-// default, which a later default would replace.
-func refuseUnpriced(account string) []fsm.Body {
-	const id = "priced-models"
-	return []fsm.Body{
-		access.Body(access.PutPolicy{Policy: access.Policy{Account: account, ID: id, Name: "Priced models only", RefuseUnpriced: true}, Seed: api.NewKeySeed()}),
-		access.Body(access.BindPolicy{Account: account, ID: id, Entities: []string{account}, Seed: api.NewKeySeed()}),
-	}
-}
-
-// ownEntities returns the commands that keep each key of a new account to its own part of the tree.
-func ownEntities(account string) []fsm.Body {
-	const id = "own-entities"
-	return []fsm.Body{
-		access.Body(access.PutPolicy{Policy: access.Policy{Account: account, ID: id, Name: "Keys spend only their own", OwnNames: true}, Seed: api.NewKeySeed()}),
-		access.Body(access.BindPolicy{Account: account, ID: id, Entities: []string{account}, Seed: api.NewKeySeed()}),
-	}
-}
-
 // mailMembers returns the command for a new account's first channel. It warns those concerned of budgets, spikes and expiries, and
 // tells approvers of requests.
 func mailMembers(account string) fsm.Body {
@@ -74,9 +54,6 @@ func mailMembers(account string) fsm.Body {
 	events = append(events, fsm.EventKeyExpiring, fsm.EventSoftExceeded) // the latter is also a customer's overage
 	return notice.Body(notice.Command{Put: &notice.Channel{Account: account, ID: "members", Type: notice.Email, Concerned: true, Events: events}})
 }
-
-// privateObjects is the policy that confines a new account's stored objects to their projects.
-const privateObjects = "private-objects"
 
 func (h *Handlers) setupRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/setup", ID: "complete-setup", Tag: "signing in",
@@ -138,10 +115,6 @@ func (h *Handlers) beforeFirstOwner(ctx context.Context, first *people.FirstOwne
 	if err != nil {
 		return nil, err
 	}
-	keys, _, err := access.List(h.Machine(), x.Account, "", "", 1, api.Now())
-	if err != nil {
-		return nil, err
-	}
 	hasLines, err := h.hasLedgerLines(ctx, x.Account)
 	if err != nil {
 		return nil, err
@@ -161,16 +134,9 @@ func (h *Handlers) beforeFirstOwner(ctx context.Context, first *people.FirstOwne
 		if err != nil {
 			return err
 		}
-		if v.Account(x.Account) == nil {
-			put.AlignBudgets = new(true)
-		}
 		steps = append(steps, put)
-		if v.Account(x.Account) == nil {
-			steps = append(steps, refuseUnpriced(x.Account)...)
-			steps = append(steps, ownEntities(x.Account)...)
-			if h.Outside().Mail.Delivers() {
-				steps = append(steps, mailMembers(x.Account))
-			}
+		if v.Account(x.Account) == nil && h.Outside().Mail.Delivers() {
+			steps = append(steps, mailMembers(x.Account))
 		}
 		missing := slices.DeleteFunc(slices.Clone(usualTypes), func(t fsm.EntityType) bool { return v.EntityType(t.ID) != nil })
 		if len(missing) > 0 {
@@ -180,9 +146,6 @@ func (h *Handlers) beforeFirstOwner(ctx context.Context, first *people.FirstOwne
 		fits := project == nil || len(project.Parents) == 0 || slices.Contains(project.Parents, fsm.TypeAccount)
 		if fits && x.Account != firstProject && v.Entity(x.Account, firstProject) == nil {
 			steps = append(steps, fsm.PutEntities{Account: x.Account, Items: []fsm.Entity{{ID: firstProject, Type: people.TierProject, Name: "General"}}})
-		}
-		if len(keys) == 0 { // keys that are in use may share objects between projects
-			steps = append(steps, confineObjects(v, x.Account)...)
 		}
 		return nil
 	})
@@ -202,8 +165,16 @@ func accountOfSetup(x *client.Setup, old *fsm.Account, hasLines bool) (fsm.PutAc
 			return put, api.InvalidField("timezone", "is %q, but account %q has usage that is summed in %s; enter that zone", x.Timezone, x.Account, old.Zone())
 		}
 	}
-	missing := slices.DeleteFunc([]string{fsm.SubjectMember, client.SubjectEndUser}, func(s string) bool { return slices.Contains(covered, s) })
-	if !x.Pseudonyms || len(missing) == 0 {
+	wantsPseudonyms := old == nil
+	if x.Pseudonyms != nil {
+		wantsPseudonyms = *x.Pseudonyms
+	}
+	isDeclined := x.Pseudonyms != nil && !wantsPseudonyms
+	if isDeclined && len(covered) > 0 && !hasLines {
+		put.Pseudonymize = &fsm.Pseudonymize{}
+	}
+	missing := slices.DeleteFunc(fsm.PeopleSubjects(), func(s string) bool { return slices.Contains(covered, s) })
+	if !wantsPseudonyms || len(missing) == 0 {
 		return put, nil
 	}
 	if hasLines {
@@ -222,20 +193,6 @@ func (h *Handlers) hasLedgerLines(ctx context.Context, account string) (bool, er
 	}
 	lines, _, err := h.Machine().ListLedger(ctx, account, fsm.LedgerFilter{SkipWrittenOff: true}, 0, 1)
 	return len(lines) > 0, err
-}
-
-// confineObjects returns the commands that create and bind privateObjects, as far as they are missing.
-func confineObjects(v *fsm.View, account string) (steps []fsm.Body) {
-	s := access.Of(v)
-	p := s.Policy(account, privateObjects)
-	if p == nil {
-		p = &access.Policy{ID: privateObjects, Account: account, Name: "Private objects", ConfineObjects: true}
-		steps = append(steps, access.Body(access.PutPolicy{Policy: *p, Seed: api.NewKeySeed()}))
-	}
-	if p.ConfineObjects && len(s.Bindings(account, p.ID)) == 0 {
-		steps = append(steps, access.Body(access.BindPolicy{Account: account, ID: p.ID, Entities: []string{account}, Seed: api.NewKeySeed()}))
-	}
-	return steps
 }
 
 // otherHeir names something that already leads to the role owner in the account of a setup, or returns "". On an

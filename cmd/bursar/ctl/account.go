@@ -133,7 +133,7 @@ type accountSetCmd struct {
 	HelpText *string `env:"-" help:"Where to get help, in one line. Refusals end with it, and Home shows it; '' for none." placeholder:"TEXT"`
 	HelpURL  *string `env:"-" help:"A link that follows the help text; '' for none." placeholder:"URL"`
 
-	AlignBudgets *bool `negatable:"" env:"-" help:"Have a new budget take the account's time zone, and count its period so far. On for an account that the setup has created."`
+	AlignBudgets *bool `negatable:"" env:"-" help:"Always on: a new budget takes the account's time zone, and counts its period so far."`
 
 	RefuseUnknownEntities *bool `negatable:"" env:"-" help:"Refuse a check without a key that names no existing entity. Otherwise it is allowed with a warning."`
 
@@ -144,7 +144,7 @@ type accountSetCmd struct {
 
 func (c *accountSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	if len(namedFields(k)) == 0 {
-		return UsageError{errors.New("nothing to change: give --detect-subjects or --no-detect-subjects, --end-user-header, --member-header, --help-text, --help-url, --align-budgets, --refuse-unknown-entities, or --pseudonymize")}
+		return UsageError{errors.New("nothing to change: give --detect-subjects or --no-detect-subjects, --end-user-header, --member-header, --help-text, --help-url, --refuse-unknown-entities, or --pseudonymize")}
 	}
 	return c.With(k, func(s *Conn) error {
 		stored, err := s.Account(ctx, c.Account)
@@ -164,15 +164,15 @@ func (c *accountSetCmd) Run(ctx context.Context, k *kong.Context) error {
 				column[client.Account]{title: "HELP TEXT", cell: func(a client.Account) string { return orDash(a.HelpText) }},
 				column[client.Account]{title: "HELP URL", cell: func(a client.Account) string { return orDash(a.HelpURL) }})
 		}
-		if c.AlignBudgets != nil {
-			columns = append(columns, column[client.Account]{title: "ALIGN BUDGETS", cell: func(a client.Account) string { return yes(a.AlignBudgets != nil) }})
+		if c.AlignBudgets != nil && !*c.AlignBudgets {
+			s.printWarnings("New budgets always follow the account. Give a budget --timezone UTC or --no-backfill instead.")
 		}
 		if c.RefuseUnknownEntities != nil {
 			columns = append(columns, column[client.Account]{title: "REFUSE UNKNOWN ENTITIES", cell: func(a client.Account) string { return yes(a.RefuseUnknownEntities != nil) }})
 		}
 		return table(s, columns).one(s.PutAccount(ctx, client.Account{
 			ID: c.Account, Name: stored.Name, DetectSubjects: c.DetectSubjects, Pseudonymize: pseudonymized(c.Pseudonymize), EndUserHeader: c.EndUserHeader, MemberHeader: c.MemberHeader,
-			AlignBudgets: c.AlignBudgets, HelpText: c.HelpText, HelpURL: c.HelpURL, RefuseUnknownEntities: c.RefuseUnknownEntities,
+			HelpText: c.HelpText, HelpURL: c.HelpURL, RefuseUnknownEntities: c.RefuseUnknownEntities,
 		}))
 	})
 }

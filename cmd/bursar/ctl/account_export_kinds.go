@@ -53,7 +53,7 @@ func (b *specBuilder) has(entity string) bool {
 
 // budgets returns those that no policy, default or key brings along. A pool comes before its allocations.
 func (b *specBuilder) budgets(ctx context.Context, stored []any) any {
-	setting, aligned := change.Of[client.Assignment](), b.s.alignedZone(ctx, b.Account) != ""
+	setting := change.Of[client.Assignment]()
 	members, err := b.s.membersByAddress(ctx, b.Account)
 	b.fail(err)
 	type budget struct {
@@ -77,9 +77,7 @@ func (b *specBuilder) budgets(ctx context.Context, stored []any) any {
 		}
 		entry := b.form.object(setting, o, "")
 		entry.set(createOnly, a.CustomerManaged)
-		if aligned {
-			entry["backfill"] = a.Backfill // left out, it would be on
-		}
+		entry["backfill"] = a.Backfill // left out, it would be on
 		all = append(all, budget{b.depth[a.Entity], a.Entity + " " + budgetName(o), entry})
 	}
 	slices.SortFunc(all, func(x, y budget) int { return cmp.Or(cmp.Compare(x.depth, y.depth), cmp.Compare(x.name, y.name)) })
@@ -93,7 +91,7 @@ func (b *specBuilder) defaultEntry(ctx context.Context, d *client.Default) fileO
 	b.types[d.Type] = true
 	o := objectIn(b.form, b.withSharedOptions(*d))
 	o.set(createOnly, d.CustomerManaged)
-	if d.Type != "" && d.Backfill == nil && b.s.alignedZone(ctx, b.Account) != "" {
+	if d.Type != "" && d.Backfill == nil {
 		o["backfill"] = false // left out, it would be on
 	}
 	return o

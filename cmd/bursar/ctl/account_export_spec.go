@@ -100,8 +100,8 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 		b.allCapabilities[c.ID] = c
 	}
 	e.s.noteAlignment(account)
-	aligned := e.s.alignedZone(ctx, account.ID)
-	b.form = fileForm{decimals: b.decimals, omittedZone: cmp.Or(aligned, "UTC")}
+	account.AlignBudgets = nil // it is always on
+	b.form = fileForm{decimals: b.decimals, omittedZone: account.Timezone}
 	parts := b.section(ctx, sectionOf(&accountEntry{Account: account}))
 	own, services := parts[exportConfiguration], parts[exportServices]
 	maps.Copy(own, objectIn(b.form, account))

@@ -1,7 +1,6 @@
 package ctl
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -200,9 +199,9 @@ func decodeConfiguration(ctx context.Context, s *Conn, doc *yaml.Node) (*configu
 
 // putAccount writes an account. Without a name it must exist, and keeps the name that it has.
 func putAccount(ctx context.Context, s *Conn, a client.Account) error {
-	if a.AlignBudgets != nil { // a dry run does not write it, so it cannot read it back
-		stored, _ := s.Account(ctx, a.ID) // it may be new
-		s.noteAlignment(client.Account{ID: a.ID, Timezone: cmp.Or(a.Timezone, stored.Timezone), AlignBudgets: a.AlignBudgets})
+	a.AlignBudgets = nil  // it is always on
+	if a.Timezone != "" { // a dry run does not write it, so it cannot read it back
+		s.noteAlignment(a)
 	}
 	if a.Name == "" {
 		stored, err := s.Account(ctx, a.ID)

@@ -108,9 +108,7 @@ func (v *survey) keepsKey(ctx context.Context, k *client.Key) string {
 }
 
 // isOfSetup reports whether the setup makes a policy with this id.
-func (v *survey) isOfSetup(policy string) bool {
-	return slices.Contains([]string{"priced-models", "own-entities", "private-objects", "strict-" + v.account}, policy)
-}
+func (v *survey) isOfSetup(policy string) bool { return policy == "strict-"+v.account }
 
 func (v *survey) keepsPolicy(ctx context.Context, p *client.Policy) string {
 	switch {

@@ -14,7 +14,7 @@ import (
 )
 
 // A command or a file takes what it leaves out of a cadence from the budget that it changes; see change.MeantCadence.
-// The cluster does that only in an account that aligns its budgets, and it cannot read a date.
+// The cluster does that too, but it cannot read a date.
 
 // resolveCadence completes a cadence from those of the budgets that differ in nothing else.
 func (s *Conn) resolveCadence(ctx context.Context, account string, want client.Cadence, existing []client.Cadence) client.Cadence {
@@ -46,7 +46,7 @@ func (s *Conn) resolveCadence(ctx context.Context, account string, want client.C
 	return want
 }
 
-// alignedZone returns the time zone that an account gives new budgets, or "" if it gives none or cannot be read.
+// alignedZone returns the time zone that an account gives new budgets, or "" if the account cannot be read.
 func (s *Conn) alignedZone(ctx context.Context, account string) string {
 	if _, known := s.aligned[account]; !known {
 		a, _ := s.Account(ctx, account) // the write says what is wrong, if anything is
@@ -56,12 +56,7 @@ func (s *Conn) alignedZone(ctx context.Context, account string) string {
 	return s.aligned[account]
 }
 
-func (s *Conn) noteAlignment(a client.Account) {
-	s.aligned = map[string]string{a.ID: ""}
-	if a.AlignBudgets != nil && *a.AlignBudgets {
-		s.aligned[a.ID] = cmp.Or(a.Timezone, "UTC")
-	}
-}
+func (s *Conn) noteAlignment(a client.Account) { s.aligned = map[string]string{a.ID: a.Timezone} }
 
 func identityOf(a *client.Assignment) change.Budget {
 	return change.Budget{

@@ -118,13 +118,6 @@ func (s *Conn) putDefault(ctx context.Context, account string, d client.Default)
 			return was, fmt.Errorf("reading the default's time zone, since none is given: %w", err)
 		}
 	}
-	for i, b := range d.Budgets {
-		isNew := len(cadencesLike(b, was.Budgets)) == 0
-		beside := slices.IndexFunc(was.Budgets, func(o client.Budget) bool { return o.Cadence.Every != "never" })
-		if isNew && beside >= 0 && b.Cadence.Timezone == "" && b.Cadence.Every != "never" && s.alignedZone(ctx, account) == "" {
-			d.Budgets[i].Cadence.Timezone = was.Budgets[beside].Cadence.Timezone
-		}
-	}
 	s.inheritCadences(ctx, account, d.Budgets, was.Budgets)
 	for i, l := range d.TeamLimits { // so that a dry run finds the stored ones
 		like := cadencesLike(client.Budget{Capability: l.Capability, Cadence: l.Cadence, Models: l.Models}, d.Budgets)

@@ -74,6 +74,7 @@ func namedFields(k *kong.Context) []string {
 	for _, f := range k.Selected().Flags {
 		if isGiven(k, f.Name) {
 			fields = append(fields, fieldsOf(k.Selected(), f)...)
+			fields = append(fields, strings.Fields(f.Tag.Get("undoes"))...) // named without a value, so cleared
 		}
 	}
 	return fields

@@ -128,14 +128,15 @@ type policySetCmd struct {
 	FullHolds     bool     `sets:"holds=full" help:"Reserve the maximum cost of AI calls, streams included: the whole output limit and all input at the uncached price, instead of their usual cost."`
 	Default       bool     `help:"Make it the account's default policy, which applies to every call after all other policies. The whole account shares its budgets; for a budget each, see bursar default."`
 
-	AllowUnpriced       bool `help:"Let the gateway pass calls whose model, tier or speed has no price, even under a hard dollar budget."`
-	RefuseUnpriced      bool `help:"Under a hard dollar budget, refuse every check whose model, tier or speed has no price, as the gateway does. Otherwise the decision only warns."`
+	AllowUnpriced       bool `undoes:"refuse_unpriced" help:"Allow calls whose model, tier or speed has no price, even under a hard dollar budget."`
+	RefuseUnpriced      bool `undoes:"allow_unpriced" help:"Refuse such calls, which is the default. It undoes --allow-unpriced."`
 	RefuseUnpricedTools bool `help:"Have the gateway refuse requests that offer a hosted tool without a price."`
 	ForbidPremiumTiers  bool `help:"Refuse calls that ask for an expensive service tier: priority, ultrafast or fast mode."`
 	ForbidChildKeys     bool `help:"Forbid child keys, and refuse existing ones."`
-	ConfineObjects      bool `help:"Confine files, batches and stored responses to the project that made them."`
+	ConfineObjects      bool `undoes:"share_objects" help:"Keep files, batches and stored responses private to their project, as by default, even where another policy shares them."`
+	NoConfineObjects    bool `sets:"share_objects" undoes:"confine_objects" help:"Let keys use the files, batches and stored responses of other projects."`
 
-	NamedEntities string `help:"With own, refuse a call that names an entity outside its key's chain and subtree." placeholder:"own"`
+	NamedEntities string `help:"For a name outside a key's own part of the tree: own refuses the call, and any charges that entity. By default the call is served, and the entity is not charged." placeholder:"own|any"`
 
 	MaxKeyDays int `help:"New keys and rotated secrets expire after at most so many days. To find older keys: bursar key list --outliving." placeholder:"DAYS"`
 

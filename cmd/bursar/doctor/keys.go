@@ -35,17 +35,13 @@ func accountsToCheck(ctx context.Context, r *Report, admin *client.Admin, named 
 	return accounts
 }
 
-// checkCustomerKeys warns of each account in which a customer's key may name other entities. It also names the
+// checkCustomerKeys names the
 // keys that releases up to 0.7.0 did not hold to their owner's team, and those that have had no role behind them since an upgrade.
 func checkCustomerKeys(ctx context.Context, r *Report, admin *client.Admin, accounts []string) {
 	for _, id := range accounts {
 		effective, err := within(ctx, func(ctx context.Context) (client.Effective, error) { return admin.EffectivePolicies(ctx, id, "", id) })
-		switch c := r.Check("keys", id); {
-		case err != nil && statusOf(err) != 404: // the account has just been deleted
+		if c := r.Check("keys", id); err != nil && statusOf(err) != 404 { // with 404, the account has just been deleted
 			c.unread(err)
-		case effective.CustomersNameOthers:
-			c.Warn("named_entities is off, so a customer's key can charge other entities by naming them",
-				fmt.Sprintf("give backends a key at the root, then run `bursar policy set %s own-entities --named-entities own` and `bursar policy bind %[1]s own-entities %[1]s`", id))
 		}
 		if keys := effective.KeysWithoutRole; len(keys) > 0 {
 			r.Check("keys", id).Warn("these personal keys spend where their owners have no role: "+strings.Join(keys, ", "),

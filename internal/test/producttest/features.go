@@ -249,6 +249,8 @@ var features = []feature{
 		}},
 	{name: "names that a policy refuses", percent: 10, setUp: func(g *generator) { g.add(newStep("own_names")) },
 		verbs: callVerbs, vary: sometimes(40, "also", anyNames...)},
+	{name: "keys that charge other teams", percent: 35, setUp: func(g *generator) { g.add(newStep("any_names")) },
+		verbs: callVerbs, vary: sometimes(30, "also", anyNames...)},
 	{name: "prepaid customers who name each other", percent: 10, setUp: (*generator).prepayCustomers,
 		verbs: callVerbs, vary: sometimes(40, "also", "app", "max", "web", "lee")},
 

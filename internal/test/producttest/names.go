@@ -11,13 +11,11 @@ import (
 // unpricedModel has no price. Only compare asks for it.
 const unpricedModel = "mystery"
 
-// bindLenient lets the calls of one entity use models without a price, and has the account refuse all others.
+// bindLenient lets the calls of one entity use models without a price.
 func (t *tenant) bindLenient(s step) {
 	if !t.exists(s.args[0]) {
 		return
 	}
-	t.insist(http.MethodPut, t.path("/policies/priced"), object{"refuse_unpriced": true}, nil)
-	t.insist(http.MethodPut, t.path("/policies/priced/bindings"), object{"entities": []string{t.name}}, nil)
 	t.insist(http.MethodPut, t.path("/policies/lenient"), object{"allow_unpriced": true}, nil)
 	t.insist(http.MethodPut, t.path("/policies/lenient/bindings"), object{"entities": []string{t.id(s.args[0])}}, nil)
 }
@@ -29,6 +27,16 @@ func (t *tenant) keepToOwnNames(step) {
 	next.OwnNames = true
 	t.Account.Write(next, t.timed(func() {
 		t.insist(http.MethodPut, t.path("/policies/own/bindings"), object{"entities": []string{t.name}}, nil)
+	}))
+}
+
+// chargeAnyNames lets the account's keys charge the entities that they name outside their own part of the tree.
+func (t *tenant) chargeAnyNames(step) {
+	t.insist(http.MethodPut, t.path("/policies/any"), object{"named_entities": client.NamedEntitiesAny}, nil)
+	next := t.Setup().Clone()
+	next.AnyNames = true
+	t.Account.Write(next, t.timed(func() {
+		t.insist(http.MethodPut, t.path("/policies/any/bindings"), object{"entities": []string{t.name}}, nil)
 	}))
 }
 

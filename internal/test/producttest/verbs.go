@@ -54,6 +54,7 @@ var verbs = map[string]verb{
 	"trespass":  {"ENTITY", "as", acting((*tenant).trespass)},
 	"lenient":   {"ENTITY|KEY", "", (*tenant).bindLenient},
 	"own_names": {"", "", (*tenant).keepToOwnNames},
+	"any_names": {"", "", (*tenant).chargeAnyNames},
 	"compare":   {"KEY ENTITY", "model output member end_user node", (*tenant).compare},
 
 	// erase.go

@@ -21,6 +21,23 @@ var authorityBugs = []bug{
 		in:     "internal/test/producttest",
 	},
 	{
+		name:   "authority: a key charges any name without an opt-out",
+		breaks: "one project spends another's budget",
+		file:   "enforcer/check_named.go",
+		old:    "case ofMember, !sc.namesAny(e):",
+		new:    "case ofMember:",
+		test:   "TestScripts",
+		in:     "internal/test/producttest",
+	},
+	{
+		name:   "authority: a model without a price needs a policy to be refused",
+		breaks: "a misspelt model passes a hard budget",
+		file:   "enforcer/price_missing.go",
+		old:    "if counted || e.roster",
+		new:    "if true || e.roster",
+		test:   "TestAnUnpricedModelIsWarnedOfOrRefusedUnderAHardDollarBudget",
+	},
+	{
 		name:   "authority: named_entities refuses nothing",
 		breaks: "a call that names a stranger passes",
 		file:   "enforcer/check_named.go",

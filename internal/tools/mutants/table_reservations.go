@@ -14,7 +14,7 @@ var reservationBugs = []bug{
 		name:   "reservation: it keeps no chain",
 		breaks: "a move charges budgets on which nothing was reserved",
 		file:   "enforcer/reservation_create.go",
-		old:    "c.chain = sc.pinChain()",
+		old:    "c.chain = sc.pinChain(e)",
 		new:    "c.chain = nil",
 		test:   "TestAGrowthAndAnEventKeepTheChainOfTheirReservation",
 	},

@@ -67,12 +67,9 @@ test("a form that stays open can undo what it has saved", async ({ open }) => {
   }
 });
 
-test("an account switches to aligned budgets, and the audit trail words their changes", async ({ open }) => {
+test("a new budget takes the account's zone, and the audit trail words its changes", async ({ open }) => {
   const account = await newAccount("aligned");
   const page = await open(`/${account.id}/settings`);
-  await page.getByRole("switch", { name: /^Align new budgets/ }).click();
-  await expect(page.getByRole("switch", { name: /^Align new budgets/ })).toBeChecked();
-
   await ask(`${account.path}/entities`, "PUT", { entities: [{ id: "web", type: "project", name: "Web shop" }] });
   for (const limit of [20e9, 35.5e9]) {
     const assignments = [{ entity: "web", capability: "usd", limit, cadence: "month" }];

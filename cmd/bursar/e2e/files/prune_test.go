@@ -35,7 +35,7 @@ accounts:
   - {id: theirs, subject: end_user, under: etl, budgets: [usd=5/day], customer_managed: true}
   - {id: packs, subject: session, under: data, budgets: [usd=0/never]}
   policies:
-  - {id: own-entities, named_entities: own, bind: [acme, data]}
+  - {id: strict-acme, named_entities: own, bind: [acme, data]}
   - {id: old, budgets: [requests=9/hour], bind: [data, web]}
   - {id: first, rates: [requests=1/minute], bind: [data]}
   - {id: pro, allowance: credits=100/month}
@@ -109,7 +109,7 @@ func TestPruneRemovesOnlyWhatIsTheFiles(t *testing.T) {
 	s.apply(0, after, "--dry-run", "--exit-code")
 	contains(t, fmt.Sprint(s.must("GET /policies/old/bindings")), "entities:[web]")
 	s.prunes(after, "--prune=channels,policies", "channels old")
-	s.must(`PUT /policies/old/bindings {"keys":[],"entities":[]}`, `PUT /policies/own-entities/bindings {"keys":[],"entities":[]}`)
+	s.must(`PUT /policies/old/bindings {"keys":[],"entities":[]}`, `PUT /policies/strict-acme/bindings {"keys":[],"entities":[]}`)
 	s.prunes(after, "--prune=policies", "policies old")
 	for _, kind := range []string{"accounts", "entities", "members", "retention", "identity_providers", "scim"} {
 		contains(t, s.apply(2, after, "--prune="+kind, "--yes"), "cannot be pruned")

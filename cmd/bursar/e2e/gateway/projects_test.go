@@ -40,7 +40,7 @@ func textOf(object []byte, name string) string {
 	return text
 }
 
-func TestAPolicyKeepsAProjectsObjectsFromItsNeighbours(t *testing.T) {
+func TestAProjectsObjectsAreKeptFromItsNeighbours(t *testing.T) {
 	t.Parallel()
 	e2e.NotShort(t)
 	g := startBatchGateways(t)
@@ -66,10 +66,11 @@ func TestAPolicyKeepsAProjectsObjectsFromItsNeighbours(t *testing.T) {
 	order := `{"input_file_id":"` + file + `","endpoint":"/v1/chat/completions","completion_window":"24h"}`
 	batch := made("/v1/batches", order)
 	g.mock.End()
-	output := textOf(g.get("neighbour", g.inside+"/v1/batches/"+batch, http.StatusOK, "completed", true), "output_file_id") // there is no policy yet
+	g.MustBursar(0, "policy", "set", "acme", "readers", "--no-confine-objects")
+	g.MustBursar(0, "policy", "bind", "acme", "readers", "search")
+	output := textOf(g.get("neighbour", g.inside+"/v1/batches/"+batch, http.StatusOK, "completed", true), "output_file_id")
 
-	g.MustBursar(0, "policy", "set", "acme", "private-objects", "--confine-objects")
-	g.MustBursar(0, "policy", "bind", "acme", "private-objects", "acme")
+	g.MustBursar(0, "policy", "delete", "acme", "readers", "--yes")
 	for key, status := range map[string]int{"colleague": http.StatusOK, "neighbour": http.StatusNotFound} {
 		for _, path := range []string{"/v1/batches/" + batch, "/v1/files/" + output + "/content"} {
 			g.get(key, g.inside+path, status, "", true)

@@ -50,7 +50,7 @@ func (r *reader) setUpAndLogIn(s step) error {
 	}
 
 	secret := setupSecret.FindStringSubmatch(r.node.Stdout.String())[1] // serve has seen it
-	setup := client.Setup{Token: secret, Account: "acme", AccountName: "Acme", Email: "olga@acme.test", Password: "correct horse battery staple", Pseudonyms: true}
+	setup := client.Setup{Token: secret, Account: "acme", AccountName: "Acme", Email: "olga@acme.test", Password: "correct horse battery staple", Pseudonyms: new(true)}
 	if err := e2e.Retry(r.t.Context(), e2e.CommandWithin, func() error { return post("/v1/setup", setup) }); err != nil {
 		return err
 	}

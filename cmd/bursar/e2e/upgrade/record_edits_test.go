@@ -43,3 +43,9 @@ func (r *recorder) fillPeriods() {
 	r.run("default", "set", "east", "buyers", "--type", "buyer_seat", "--under", "buyer", "--budget", "requests=30/year", "--backfill")
 	r.paths = append(r.paths, "/v1/accounts/east/defaults/buyers")
 }
+
+// fillOptOuts writes a policy that lifts an account's protections.
+func (r *recorder) fillOptOuts() {
+	r.run("policy", "set", "north", "backends", "--named-entities", "any", "--no-confine-objects")
+	r.paths = append(r.paths, "/v1/accounts/north/policies/backends")
+}

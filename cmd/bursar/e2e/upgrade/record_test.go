@@ -181,6 +181,9 @@ func (r *recorder) fill() {
 	if strings.Contains(r.help("account", "set"), "align-budgets") {
 		r.fillEdits()
 	}
+	if strings.Contains(r.help("policy", "set"), "no-confine-objects") {
+		r.fillOptOuts()
+	}
 	if strings.Contains(r.help("account", "set"), "refuse-unknown-entities") {
 		r.fillUnknownEntities()
 	}

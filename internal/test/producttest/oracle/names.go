@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// A key spends only its own. No call lowers a balance outside the reach of a prepaid key, and under OwnNames none charges
+// A key spends only its own. No call lowers a balance outside the reach of a prepaid key, and without AnyNames none charges
 // anything outside its key's own part of the tree. The ledger is judged by chargedNames, so such a charge is a wrong one.
 
 // isOwn reports whether a named entity is above a caller's key, or below the key's entity. A caller without a key may name all.
@@ -18,6 +18,9 @@ func (s Setup) isOwn(caller, named string) bool {
 	}
 	return slices.Contains(s.Chain(caller), named) || s.Loosens(caller, named)
 }
+
+// keepsToOwn reports whether keys charge nothing outside their own part.
+func (s Setup) keepsToOwn() bool { return s.OwnNames || !s.AnyNames }
 
 // blocks reports whether a policy refuses the call for what it names.
 func (v version) blocks(c *Call) bool {
@@ -35,18 +38,18 @@ func (v version) chargedNames(c *Call) []string {
 		prepaidApart := slices.ContainsFunc(v.Prepaid, func(b Budget) bool {
 			return v.has(b) && b.Subject == "" && slices.Contains(v.Chain(caller), b.Entity) && !slices.Contains(v.Chain(named), b.Entity)
 		})
-		return !v.isOwn(caller, named) && (v.OwnNames || exists && prepaidApart)
+		return !v.isOwn(caller, named) && (v.keepsToOwn() || exists && prepaidApart)
 	})
 }
 
-// spares reports whether a call leaves out a budget: under OwnNames, a member's own key draws on no end user's credits.
+// spares reports whether a call leaves out a budget: without AnyNames, a member's own key draws on no end user's credits.
 func (v version) spares(c *Call, b Budget) bool {
 	awaitsGrant := v.has(b) && v.budgets[b].Limit == 0
 	isPrepaid := awaitsGrant || slices.Contains(v.Prepaid, b)
 	if c.Booked { // the other periods are shorter than its day
 		return c.Exempt || b.Metric != "usd" || b.Every != "never" || isPrepaid
 	}
-	return v.OwnNames && c.ByOwner && strings.HasPrefix(b.Subject, "end_user:") && b.Every == "never" && isPrepaid
+	return v.keepsToOwn() && c.ByOwner && strings.HasPrefix(b.Subject, "end_user:") && b.Every == "never" && isPrepaid
 }
 
 // MayBlock reports whether a policy may have refused a call for what it names, at some instant of a span.

@@ -55,6 +55,7 @@ type Setup struct {
 	Defaults map[Default]Terms
 	Prepaid  []Budget // that have had a credit grant
 	OwnNames bool     // a policy refuses names outside a key's own part of the tree
+	AnyNames bool     // a policy has such names charged
 
 	Teams      map[string]string // by a member's subject
 	TeamLimits map[TeamLimit]int64
@@ -62,7 +63,7 @@ type Setup struct {
 
 // Clone returns a copy that can be changed.
 func (s Setup) Clone() Setup {
-	return Setup{maps.Clone(s.Entities), maps.Clone(s.Written), maps.Clone(s.Defaults), slices.Clone(s.Prepaid), s.OwnNames, maps.Clone(s.Teams), maps.Clone(s.TeamLimits)}
+	return Setup{maps.Clone(s.Entities), maps.Clone(s.Written), maps.Clone(s.Defaults), slices.Clone(s.Prepaid), s.OwnNames, s.AnyNames, maps.Clone(s.Teams), maps.Clone(s.TeamLimits)}
 }
 
 // Chain returns the entities and all their ancestors. For one entity, the nearest comes first.

@@ -92,7 +92,6 @@ export function useAccount() {
     name: found?.name ?? account,
     zone: found?.timezone ?? "UTC",
     frozen: found?.frozen ?? false,
-    alignsBudgets: found?.align_budgets ?? false,
     help: { text: found?.help_text ?? "", url: found?.help_url ?? "" },
     missing: further ? isRefused : isUnlisted,
     pending: all.isPending || isLookingFurther,

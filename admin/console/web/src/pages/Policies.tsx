@@ -29,9 +29,8 @@ import { Failure, Loading, Note, Warnings } from "../parts/Say";
 import { useWarnedEdit } from "../parts/useWarnedEdit";
 import { usePaged } from "../parts/usePaged";
 import { Guardrails } from "./policies/Guardrails";
-import { NamesWarning } from "./policies/NamesWarning";
 import { OnePot, PolicyForm } from "./policies/PolicyForm";
-import { bindingOf, isFromSetup, noBindings, rules, type Policy } from "./policies/rules";
+import { bindingOf, noBindings, optsOut, rules, type Policy } from "./policies/rules";
 
 export function Policies() {
   const { query, set } = useAddress();
@@ -39,11 +38,6 @@ export function Policies() {
   const { data, error } = usePolicies(me.can("policy:read"));
   const open = data?.items.find((p) => p.id === query.policy);
   const policies = data?.items.filter((p) => !isKeyRules(p.id!));
-  const listed = policies?.filter((p) => query.show === "all" || p === open || !isFromSetup(p));
-  const unlisted = (policies?.length ?? 0) - (listed?.length ?? 0);
-  const setupLink = unlisted > 0 && (
-    <To page="policies" q={{ ...query, show: "all" }}>Show {unlisted} from the setup</To>
-  );
   const views = me.holds("content:read") && me.can("policy:read") && (
     <SegmentedControl size="xs" aria-label="View" value={query.view ?? "policies"} onChange={(v) => set({ view: v === "policies" ? undefined : v, policy: undefined })} data={[{ value: "policies", label: "Policies" }, { value: "guardrails", label: "Guardrails" }]} />
   );
@@ -57,18 +51,17 @@ export function Policies() {
   }
   return (
     <div className="page fill">
-      <Head title="Policies" note={setupLink}>
+      <Head title="Policies">
         <EntityFilter />
         {views}
         {writes && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: "policy" })}>New policy</Button>}
       </Head>
-      {me.holds("policy:read") && <NamesWarning />}
       {query.entity && <EffectiveFor id={query.entity} />}
       <div className={open ? "split open" : "split"}>
-        <Grid label="Policies" rows={listed} error={error} columns={columns} id={(p) => p.id!} selected={(p) => p.id === query.policy} onSelect={(p) => set({ policy: p?.id }, { replace: !!query.policy })}
+        <Grid label="Policies" rows={policies} error={error} columns={columns} id={(p) => p.id!} selected={(p) => p.id === query.policy} onSelect={(p) => set({ policy: p?.id }, { replace: !!query.policy })}
           empty={(
             <div className="empty">
-              <b>{unlisted ? "No policies of your own yet" : "No policies yet"}</b>
+              <b>No policies yet</b>
               <span>
                 A policy limits models, IP addresses, members, rates and concurrency. It applies to everybody, or to
                 the keys and teams that you choose.
@@ -122,7 +115,7 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
   const isAccountWide = p.default || entities.includes(account);
   const says = rules({ ...p, default: isAccountWide });
   const edits = me.can("policy:write") && !p.read_only;
-  const binds = edits || (me.can("policy:write") && !p.default && !p.allow_unpriced);
+  const binds = edits || (me.can("policy:write") && !p.default && !optsOut(p));
   return (
     <Beside title={<>{p.name || p.id}<Mode of={p} /></>} sub={<code>{p.id}</code>} close={close}>
       <ul className="says">{says.map((s) => <li key={s}>{s}</li>)}{!says.length && <li className="dim">No rules.</li>}</ul>

@@ -34,7 +34,7 @@ function kindOf({ type, subject = "" }: Default): string {
 
 /** close gets the id of the default that was saved. */
 export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: string) => void }) {
-  const { id: account, alignsBudgets } = useAccount();
+  const { id: account } = useAccount();
   const me = useMe();
   const whole = me.holds("assignment:write");
   // Under their own project, its admin may only write a default for a type.
@@ -71,8 +71,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
     under: under || undefined,
     ...who,
     budgets,
-    // Where it is the default, leave it out: a cluster that is being upgraded refuses the field.
-    backfill: backfill && alignsBudgets ? undefined : backfill,
+    backfill: backfill ? undefined : backfill, // it is the default
     approval_limits: limits.length ? Object.fromEntries(limits) : undefined,
   };
   const form = useEdit(!!was, body);

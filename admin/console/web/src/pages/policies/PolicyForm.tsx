@@ -132,7 +132,18 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
             {tags("Blocked IPs", "e.g. 203.0.113.7", p.ips?.block, (block) => ({ ips: { ...p.ips, block } }))}
           </Pair>
           {box("Forbid child keys", "Keys cannot create keys for sub-agents.", p.forbid_child_keys, (on) => ({ forbid_child_keys: on || undefined }))}
-          {box("Keys spend only their own", "Refuse a call that names a place outside its key’s part of the tree.", !!p.named_entities, (on) => ({ named_entities: on ? "own" : undefined }))}
+          {box(
+            "Refuse calls that name other teams",
+            "Otherwise such a call is served, and a place outside its key’s part of the tree is not charged.",
+            p.named_entities === "own",
+            (on) => ({ named_entities: on ? "own" : undefined }),
+          )}
+          {whole && box(
+            "Let keys charge any team that they name",
+            "For a backend that calls for other teams, or names a label.",
+            p.named_entities === "any",
+            (on) => ({ named_entities: on ? "any" : undefined }),
+          )}
         </RuleGroup>
         <RuleGroup id="keys" title="Key expiry" hint="Keys may last forever" of={{ max_key_days: p.max_key_days }}>
           <NumberInput
@@ -175,15 +186,26 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
           </Pair>
           <Fallbacks value={p.fallbacks} onChange={(fallbacks) => change({ fallbacks })} />
         </RuleGroup>
-        <RuleGroup id="content" title="Content" hint="No guardrails, and stored objects are shared" of={{ guardrails: p.guardrails, confine_objects: p.confine_objects }}>
+        <RuleGroup id="content" title="Content" hint="No guardrails, and stored objects are private"
+          of={{ guardrails: p.guardrails, confine_objects: p.confine_objects, share_objects: p.share_objects }}>
           <GuardrailField value={p.guardrails ?? []} onChange={(ids) => change({ guardrails: ids })} />
-          {box("Keep stored objects private", "Only the team that made a file, batch or stored response can use it.", p.confine_objects, (on) => ({ confine_objects: on || undefined }))}
+          {whole && box(
+            "Let keys use other teams’ stored objects",
+            "Otherwise only the team that made a file, batch or stored response can use it.",
+            p.share_objects,
+            (on) => ({ share_objects: on || undefined, confine_objects: undefined }),
+          )}
+          {box(
+            "Keep stored objects private",
+            "Even from keys that another policy lets use them.",
+            p.confine_objects,
+            (on) => ({ confine_objects: on || undefined, share_objects: undefined }),
+          )}
         </RuleGroup>
-        <RuleGroup id="unpriced" title="Calls without a price" hint="The gateway refuses them where a dollar budget can refuse calls"
-          of={{ refuse_unpriced: p.refuse_unpriced, refuse_unpriced_tools: p.refuse_unpriced_tools, allow_unpriced: p.allow_unpriced }}>
-          {box("Refuse models without a price", "Where a dollar budget can refuse calls, for every caller. Otherwise only the gateway does.", p.refuse_unpriced, (on) => ({ refuse_unpriced: on || undefined }))}
+        <RuleGroup id="unpriced" title="Calls without a price" hint="Refused where a dollar budget can refuse calls"
+          of={{ refuse_unpriced_tools: p.refuse_unpriced_tools, allow_unpriced: p.allow_unpriced }}>
           {box("Refuse hosted tools without a price", "Otherwise they pass, and the cost is marked uncertain.", p.refuse_unpriced_tools, (on) => ({ refuse_unpriced_tools: on || undefined }))}
-          {whole && box("Allow calls without a price", "They pass even where a dollar budget can refuse calls, marked uncertain.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined }))}
+          {whole && box("Allow calls without a price", "They pass even where a dollar budget can refuse calls, marked uncertain.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined, refuse_unpriced: undefined }))}
         </RuleGroup>
         {showsPlan && (
           <RuleGroup id="plan" title="Plan" hint="No allowance of credits" of={{ allowance: plan.allowance }}>
@@ -233,6 +255,7 @@ function command(account: string, id: string, p: Policy): string | undefined {
     rate, ...budget,
     ...(p.allowance && allowanceFlags(p.allowance)),
     concurrent: p.concurrent, observe: p.mode === "observe", strict: p.strict, "full-holds": !!p.holds, default: p.default, "forbid-child-keys": p.forbid_child_keys, "confine-objects": p.confine_objects, "named-entities": p.named_entities,
+    "no-confine-objects": p.share_objects,
     "forbid-premium-tiers": p.forbid_premium_tiers,
     "max-key-days": p.max_key_days,
     "models-except": p.models_except, guardrail: p.guardrails, "wait-for-approval": p.wait_for_approval_ms && `${p.wait_for_approval_ms / 1000}s`, "wait-own-keys-only": p.wait_own_keys_only,

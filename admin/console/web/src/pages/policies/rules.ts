@@ -10,19 +10,8 @@ export type Rate = Schemas["RateLimit"];
 export const noBindings = { keys: [] as string[], entities: [] as string[] };
 export const bindingOf = (id: string) => ({ ...noBindings, [id.startsWith("key_") ? "keys" : "entities"]: [id] });
 
-/** The policies that a new account gets, each with its one rule. */
-const setupRules = new Map<string | undefined, keyof Policy>([
-  ["priced-models", "refuse_unpriced"],
-  ["own-entities", "named_entities"],
-  ["private-objects", "confine_objects"],
-]);
-
-/** Whether a policy is one of the setup's, and does just what it did then. */
-export function isFromSetup(p: Policy): boolean {
-  const rule = setupRules.get(p.id);
-  const hasOnlyThatRule = !!rule && !!p[rule] && rules(p).length === 1;
-  return hasOnlyThatRule && !p.unbound && p.mode !== "observe";
-}
+/** Whether a policy lifts a protection of every account. Setting or binding it needs rights for the whole account. */
+export const optsOut = (p: Policy): boolean => !!p.allow_unpriced || !!p.share_objects || p.named_entities === "any";
 
 const list = (name: string, items?: string[]) => (items?.length ? `${name}: ${items.join(", ")}` : "");
 
@@ -54,7 +43,9 @@ export const rules = (p: Policy): string[] => [
   p.strict ? "Strict limits" : "", p.holds ? "Reserves the maximum cost" : "", p.forbid_child_keys ? "No child keys" : "", p.confine_objects ? "Stored objects are private to their team" : "",
   ...(p.fallbacks ?? []).map((f) => `${f.from} falls back to ${f.to}`),
   p.wait_for_approval_ms ? `${p.wait_own_keys_only ? "Members’ refused" : "Refused"} calls wait ${Math.round(p.wait_for_approval_ms / 6_000) / 10} min for approval` : "",
-  p.named_entities ? "Keys spend only their own" : "",
+  p.share_objects ? "Keys use other teams’ stored objects" : "",
+  p.named_entities === "own" ? "Refuses calls that name other teams" : "",
+  p.named_entities === "any" ? "Keys charge any team that they name" : "",
   p.max_key_days ? `New secrets expire after ${count(p.max_key_days, "day")}` : "",
   p.refuse_unpriced ? "Refuses models without a price" : "",
   p.allow_unpriced ? "Allows calls without a price" : "", p.refuse_unpriced_tools ? "Refuses hosted tools without a price" : "",

@@ -11,18 +11,13 @@ export function AccountSwitches() {
   const read = (account: string) => get("/v1/accounts/{account}", { account });
   const { data, error } = useAsk(["account"], read, { refetchInterval: false });
   const save = useChange((body: object, account) => send({ method: "PUT", path: `/v1/accounts/${account}`, body }));
-  const setting = (field: "align_budgets" | "refuse_unknown_entities") => ({
+  const setting = (field: "refuse_unknown_entities") => ({
     checked: !!data?.[field],
     disabled: !data || save.isPending || !me.can("account:write"),
     onChange: () => save.mutate({ [field]: !data?.[field] }),
   });
   return (
     <Stack gap="lg" mt="lg">
-      <Switch
-        label="Align new budgets with the account"
-        description="Budgets from commands, files and the API reset in the account’s time zone and count usage so far, as those from the console do. Existing budgets do not change."
-        {...setting("align_budgets")}
-      />
       <Switch
         label="Refuse calls for unknown teams or customers"
         description="A call without a key that names no existing team or customer is charged to none. It is allowed with a warning, unless this is on. Events are always recorded."

@@ -9,13 +9,12 @@ export function SameAccount() {
   const read = (account: string) => get("/v1/accounts/{account}", { account });
   const { data } = useAsk(["account"], read, { refetchInterval: false });
   if (!data) return null;
-  const { help_text, help_url, align_budgets = false, detect_subjects = true, pseudonymize } = data;
+  const { help_text, help_url, detect_subjects = true, pseudonymize } = data;
   const { refuse_unknown_entities } = data;
-  const body = { name, help_text, help_url, align_budgets, refuse_unknown_entities, detect_subjects, pseudonymize };
+  const body = { name, help_text, help_url, refuse_unknown_entities, detect_subjects, pseudonymize };
   const options = flags({
     "help-text": help_text,
     "help-url": help_url,
-    [align_budgets ? "align-budgets" : "no-align-budgets"]: true,
     "refuse-unknown-entities": refuse_unknown_entities,
     [detect_subjects ? "detect-subjects" : "no-detect-subjects"]: true,
     pseudonymize: pseudonymize?.join() || "none",

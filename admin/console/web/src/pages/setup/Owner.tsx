@@ -23,7 +23,7 @@ export function Owner({ link, leave }: { link?: string; leave?: () => void }) {
   const [pseudonyms, setPseudonyms] = useState(true);
   const account = typedID ?? idOf(company);
   const create = useMutation<unknown, Problem>({
-    mutationFn: () => session.setUp({ token: link, account, account_name: company.trim(), timezone: zone.trim() || undefined, name: name.trim(), email: email.trim(), password, pseudonyms: pseudonyms || undefined }),
+    mutationFn: () => session.setUp({ token: link, account, account_name: company.trim(), timezone: zone.trim() || undefined, name: name.trim(), email: email.trim(), password, pseudonyms }),
     onSuccess: () => { // a fresh page has only the owner's cookie, and nothing of an operator's token
       history.replaceState(null, "", `#/${encodeURIComponent(account)}/setup`);
       location.reload();
