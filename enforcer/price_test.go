@@ -74,7 +74,7 @@ func TestCheckWithAModelIsPriced(t *testing.T) {
 		{"the tier is standard when nothing is said", `"usage":{"output_tokens":601},"model":"gpt","service_tier":"standard"`, "exceeds_limit", -1},
 		{"usd that is given counts", `"usage":{"output_tokens":601,"usd":5},"model":"gpt"`, "ok", 6_000_000},
 		{"without a model nothing is derived", tokens, "ok", -1},
-		{"an unknown model costs nothing", tokens + `,"model":"unheard-of"`, "ok", -1},
+		{"an unknown model is refused", tokens + `,"model":"unheard-of"`, "model_unpriced", -1},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			a := check(tc.more)

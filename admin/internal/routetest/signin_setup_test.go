@@ -190,7 +190,7 @@ func TestANewAccountHasPseudonymsAndNeedsNoPolicy(t *testing.T) {
 		if got := fmt.Sprint(account.JSON["pseudonymize"]); got != c.want {
 			t.Errorf("%s: pseudonyms for %s, want %s", name, got, c.want)
 		}
-		if policies := f.Must("GET", "/v1/accounts/initech/policies", ""); len(policies.Items()) > 0 {
+		if policies := f.Must("GET", "/v1/accounts/initech/policies", ""); len(policies.Items("id")) > 0 {
 			t.Errorf("%s: the account has the policies %s", name, policies.Body)
 		}
 	}

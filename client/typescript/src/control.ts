@@ -834,7 +834,6 @@ export type EarlierSum = {
 export type Effective = {
   "budgets": Array<Contribution>;
   "concurrent": Array<Contribution>;
-  "customers_name_others"?: boolean;
   "guardrails"?: Array<Contribution> | null;
   "ips": Array<Contribution>;
   "keys_without_role"?: Array<string> | null;
@@ -2226,12 +2225,13 @@ export type Policy = {
   "models"?: ModelLists;
   "models_except"?: Array<string>;
   "name"?: string;
-  "named_entities"?: "own";
+  "named_entities"?: "own" | "any";
   "providers"?: ProviderLists;
   "rate_limits"?: Array<RateLimit>;
   "read_only"?: boolean;
   "refuse_unpriced"?: boolean;
   "refuse_unpriced_tools"?: boolean;
+  "share_objects"?: boolean;
   "strict"?: boolean;
   "tools"?: ToolLists;
   "unbound"?: boolean;
