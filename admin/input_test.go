@@ -317,12 +317,12 @@ func TestAConflictSaysItsNumbersAndTheWayOut(t *testing.T) {
 		assignments = "/v1/accounts/acme/assignments"
 	)
 	allocate := func(entity string, limit int) string {
-		return fmt.Sprintf(`{"assignments":[{"entity":%q,"capability":"usd","limit":%d,"cadence":"month","mode":"allocated"}]}`, entity, limit)
+		return fmt.Sprintf(`{"assignments":[{"entity":%q,"capability":"usd","limit":%d,"cadence":{"every":"month","timezone":"UTC"},"mode":"allocated"}]}`, entity, limit)
 	}
 	pool := func(limit string) string {
 		return `{"assignments":[{"entity":"team-a","capability":"usd","limit":` + limit + `,"cadence":"month"}]}`
 	}
-	p.Must("PUT", assignments, pool("100"))
+	p.Must("PUT", assignments, strings.Replace(pool("100"), `"month"`, `"month","backfill":false`, 1))
 	p.Must("PUT", assignments, allocate("alice", 60))
 	p.Must("PUT", assignments, allocate("bob", 40))
 	p.Must("POST", entities+"/bob/archive", "")

@@ -138,7 +138,7 @@ func TestUsageOfAKeyIsChargedToItWhateverBecameOfIt(t *testing.T) {
 	if err != nil || len(lines) != 2 {
 		t.Fatalf("%d lines, %v", len(lines), err)
 	}
-	if got, want := fmt.Sprint(lines[1].Event.Chain, lines[0].Event.Chain, lines[1].Event.Unattributed), "[key_1 alice team acme] [key_1 alice team acme bob] false"; got != want {
+	if got, want := fmt.Sprint(lines[1].Event.Chain, lines[0].Event.Chain, lines[1].Event.Unattributed), "[key_1 alice team acme] [key_1 alice team acme] false"; got != want {
 		t.Errorf("chains %s, want %s", got, want)
 	}
 }

@@ -114,9 +114,14 @@ func TestCachedAudioHasItsPriceAndLinesOfTheFormerRuleVerify(t *testing.T) {
 	if got := usd(today); got != 100 {
 		t.Errorf("cached audio costs %d", got)
 	}
+	book, err := n.e.PriceBook()
+	mustDo(t, err)
 	former := today.Event
-	former.ID, former.Usage = "former", slices.Clone(former.Usage)
-	former.Usage[slices.IndexFunc(former.Usage, func(q fsm.Quantity) bool { return q.Capability == fsm.CapUSD })].Amount = 1000
+	former.ID, former.Pricing = "former", nil
+	former.Usage = slices.DeleteFunc(slices.Clone(former.Usage), func(q fsm.Quantity) bool { return q.Capability == fsm.CapUSD })
+	priced := today.Event.Pricing
+	pricer := fsm.Pricer{Book: book, Version: priced.Version, Revision: priced.Revision, Decimals: func(string) uint8 { return 0 }, Former: true}
+	mustDo(t, pricer.Price(&former))
 	n.commit(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: n.e.boot.Load(), Events: []fsm.Event{former}}}})
 	n.verified()
 	if r, err := n.m.Reprice("acme", "former", 0); err != nil || r.From != 1000 || r.To != 100 {

@@ -30,8 +30,6 @@ func TestAnUnknownAmountNeedsSomethingLeft(t *testing.T) {
 		`"model":"small"`:                                         "usd tokens listed",
 		`"model":"small","usage":{"requests":1}`:                  "usd tokens listed",
 		`"model":"small","usage":{"tokens":1}`:                    "usd tokens listed",
-		`"model":"small","usage":{"output_images":1}`:             "usd listed",
-		`"model":"new","usage":{"input_tokens":1}`:                "usd tokens",
 		`"model":"free","alternatives":[{"model":"small"}]`:       "usd tokens listed",
 		`"model":"free"`:                                          "tokens",
 		`"model":"free","usage":{"tokens":1}`:                     "tokens",
@@ -50,6 +48,14 @@ func TestAnUnknownAmountNeedsSomethingLeft(t *testing.T) {
 		for check := range refusedBy {
 			if a := n.checkOf(check); a.json["allowed"] != true {
 				t.Errorf("with 1 left of %s, %s: %s", budget, check, a.text)
+			}
+		}
+		for check, by := range map[string]string{
+			`"model":"small","usage":{"output_images":1}`: "usd listed",
+			`"model":"new","usage":{"input_tokens":1}`:    "usd",
+		} {
+			if a := n.checkOf(check); (a.code() == "model_unpriced") != strings.Contains(by, budget) {
+				t.Errorf("without a price, under %s, %s: %s", budget, check, a.text)
 			}
 		}
 		n.record("rest", `"model":"small","usage":{"usd":1,"tokens":1}`)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/fsm/replay"
 )
@@ -43,6 +44,13 @@ func (e *Enforcer) judgeUnpriced(c *Call, d *Decision, sc *scratch, now int64) (
 			continue
 		}
 		row := t.row(e)
+		// Another provider may have no budget, so a gateway decides about a provider's.
+		isLeftToGateway := len(c.Provider) > 0 && row.Assignment.Spender().SubjectName() == fsm.SubjectProvider
+		isAllowed := d.AllowUnpriced || e.roster.Load().version.Old(replay.ProtectionsNeedPolicies)
+		if !isAllowed && !isLeftToGateway {
+			d.Code, d.Detail = CodeModelUnpriced, whyUnpriced(c, d, &p, cost, counted)
+			return true, nil
+		}
 		row.Unpriced = true
 		d.Warnings = append(d.Warnings, row)
 		break
@@ -82,8 +90,8 @@ func (e *Enforcer) costBudget(sc *scratch, book *price.Book, p *CallPart, now in
 	return target{}, false
 }
 
-// refuseUnpriced refuses a call without a price of its own, unless a policy allows it. The decision names the first policy
-// that asks for the refusal, if one does. counted says that the call has a stand-in's price.
+// refuseUnpriced lets the first policy that refuses calls without a price decide, unless another allows them.
+// counted says that the call has a stand-in's price.
 func (e *Enforcer) refuseUnpriced(c *Call, d *Decision, sc *scratch, p *CallPart, cost price.Cost, counted bool) bool {
 	if d.AllowUnpriced {
 		return false
@@ -103,11 +111,7 @@ func (e *Enforcer) refuseUnpriced(c *Call, d *Decision, sc *scratch, p *CallPart
 		}
 		e.observed(c, sc, Refusal{Code: CodeModelUnpriced, Policy: b.rules.ID, BoundTo: b.to, Detail: why})
 	}
-	if counted || e.roster.Load().version.Old(replay.ProtectionsNeedPolicies) {
-		return false
-	}
-	d.Code, d.Detail = CodeModelUnpriced, whyUnpriced(c, d, p, cost, counted)
-	return true
+	return false
 }
 
 // whyUnpriced explains that refusal, with its remedies.

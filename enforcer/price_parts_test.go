@@ -321,13 +321,14 @@ func TestAReservationCoversItsEventAtEitherVersion(t *testing.T) {
 	}
 }
 
-func TestOnlyARecordWithANewFormTakesTheNewVersion(t *testing.T) {
-	old, parted := &fsm.Event{ID: "a"}, &fsm.Event{ID: "b", Billing: &fsm.Billing{Stated: true}}
-	for want, entries := range map[byte][]*outboxEntry{1: {{ev: old}}, 4: {{ev: old}, {ev: parted}}, 5: {{ev: &fsm.Event{ID: "c", Subjects: fsm.Subjects("a:1\n")}}, {ev: parted}}} {
-		value := appendOutboxEvents(nil, entries)
+func TestOutboxRecordsOfEveryReleaseAreRead(t *testing.T) {
+	entries := []*outboxEntry{{ev: &fsm.Event{ID: "c", Subjects: fsm.Subjects("a:1\n")}}, {ev: &fsm.Event{ID: "b", Billing: &fsm.Billing{Stated: true}}}}
+	value := appendOutboxEvents(nil, entries)
+	for version, isRead := range map[byte]bool{0: false, 1: true, 2: true, 3: false, 4: true, 5: true, 6: true, value[0]: true, value[0] + 1: false} {
+		value[0] = version
 		got, err := decodeOutboxEvents(value)
-		if err != nil || value[0] != want || !cmp.Equal(&got[len(got)-1], entries[len(entries)-1].ev) {
-			t.Errorf("version %d, want %d: %+v, %v", value[0], want, got, err)
+		if (err == nil) != isRead || isRead && !cmp.Equal(&got[1], entries[1].ev) {
+			t.Errorf("version %d: %+v, %v", version, got, err)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
@@ -308,6 +309,7 @@ func TestPricedCallsAllocateNothing(t *testing.T) {
 	defer s.close()
 	s.deep(3, fsm.CapTokens, fsm.CapUSD)
 	s.commit(prices(t, gpt, 0))
+	s.commit(access.Body(access.PutPolicy{Policy: access.Policy{Account: simAccount, ID: "lenient", Default: true, AllowUnpriced: true}}))
 	s.settle()
 	e := s.node(1).e
 	var d Decision

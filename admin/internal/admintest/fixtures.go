@@ -17,7 +17,7 @@ func (p *Plane) Company() {
 		{"id":"alice","type":"user","parent":"team-a","name":"Alice"},{"id":"bob","type":"user","parent":"team-a"},
 		{"id":"carol","type":"user","parent":"team-b"}]}`)
 	p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[
-		{"entity":"team-a","capability":"tokens","limit":10000,"cadence":"month"},
+		{"entity":"team-a","capability":"tokens","limit":10000,"cadence":"month","backfill":false},
 		{"entity":"alice","capability":"tokens","limit":1000,"cadence":"day","enforcement":"soft"},
 		{"entity":"bob","capability":"usd","limit":null,"cadence":{"every":"month","timezone":"Europe/Berlin"}},
 		{"entity":"team-b","capability":"tokens","limit":500,"cadence":"never","scope":["carol"]}]}`)

@@ -37,7 +37,7 @@ func TestARowSaysThatItsBudgetHasBegunLate(t *testing.T) {
 	x.record(x.call(1400, "c0", "u9")) // who does not exist yet
 	x.record(x.call(300, "u0"))
 	x.record(x.call(70, "t2"))
-	x.Must("PUT", "/v1/accounts/acme/defaults/each", `{"type":"user","budgets":[
+	x.Must("PUT", "/v1/accounts/acme/defaults/each", `{"type":"user","backfill":false,"budgets":[
 		{"capability":"tokens","limit":1500,"cadence":"month"},{"capability":"tokens","limit":9000,"cadence":"never"}]}`)
 	x.add("u9", "t0")
 	x.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -327,6 +328,7 @@ func TestAnOlderProgramKeepsWhatItCannotKnow(t *testing.T) {
 		{"max_key_days", "8", "policies/e", `{"name":"E"%s}`, `,"max_key_days":90`},
 		{"customer_managed", "8", "defaults/seats", `{"type":"user","budgets":[{"capability":"requests","limit":1,"cadence":"day"}]%s}`,
 			`,"customer_managed":true`},
+		{"share_objects", "12", "policies/f", `{"name":"F"%s}`, `,"share_objects":true`},
 		{"providers", "6", "policies/c", `{"name":"C"%s}`, `,"providers":{"block":["x"]}`},
 	}
 	p := newPlane(t)
@@ -334,7 +336,8 @@ func TestAnOlderProgramKeepsWhatItCannotKnow(t *testing.T) {
 	for _, c := range cases {
 		tested[c.field] = true
 		// Without the header a program is of 0.6.0, which clears what it knows by leaving it out.
-		for knows, kept := range map[string]bool{c.knows: true, "": c.knows >= "7", max("8", string(c.knows[0]+1)): false} {
+		version, _ := strconv.Atoi(c.knows)
+		for knows, kept := range map[string]bool{c.knows: true, "": version >= 7, strconv.Itoa(max(8, version+1)): false} {
 			path := p.ids.Replace("/v1/accounts/acme/" + c.path)
 			p.Must("PUT", path, fmt.Sprintf(c.body, c.value))
 			r := p.CallWith(p.Root, "PUT", path, fmt.Sprintf(c.body, ""), map[string]string{api.HeaderKnownVersion: knows})

@@ -50,7 +50,7 @@ func TestAPreviewNamesTheConsequences(t *testing.T) {
 		{"policies/new", `{"tools":{"block":["gihub/delete"]}}`, `matches_nothing: tools.block: "gihub/delete" matches no MCP server. Write it as SERVER/TOOL, such as github/delete_repo.`},
 		{"assignments", budget("team-a", 400, month), "stops_callers: Calls of team-a are refused at once: nothing remains of the monthly tokens budget (UTC), whose limit is 400 tokens."},
 		{"assignments", budget("team-a", 401, month), ""},
-		{"assignments", budget("carol", 9, month), "frees_callers: The monthly tokens budget (UTC) no longer refuses the calls of carol."},
+		{"assignments", budget("carol", 9, month), "frees_callers: The monthly tokens budget no longer refuses the calls of carol."},
 		{"assignments", budget("bob", 20000, `"cadence":{"every":"month","timezone":"UTC"}`), "other_limit_applies: The lower limit of the monthly tokens budget (UTC) of team-a, 10,000 tokens, still applies to bob."},
 		{"assignments", budget("team-b", 5, `"cadence":"hour","scope":["serch"]`), `matches_nothing: scope: "serch" is not an entity of the account, so the budget counts only calls that name it.`},
 		{"assignments", budget("team-b", 5, month), ""}, // it takes the account's zone

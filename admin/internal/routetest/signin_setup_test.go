@@ -210,7 +210,7 @@ func TestTheSetupOfAnExistingAccountAppliesEachChoiceOrRefusesIt(t *testing.T) {
 	}
 
 	f = admintest.NewFront(t)
-	f.Must("PUT", "/v1/accounts/initech", `{"name":"Old"}`)
+	f.Must("PUT", "/v1/accounts/initech", `{"name":"Old","pseudonymize":[]}`)
 	f.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
 		Account: "initech", ID: "call", Chain: []string{"initech"}, Usage: []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 7}}, At: api.Now(), ReceivedAt: api.Now(), Node: 1,
 	}}}}})

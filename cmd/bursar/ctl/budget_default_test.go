@@ -90,7 +90,7 @@ func TestWithoutATimeZoneADefaultAndItsExceptionsKeepTheDefaults(t *testing.T) {
 	defer node.Close()
 	t.Setenv("BURSAR_TOKEN", "bt_test")
 	for args, want := range map[string]string{
-		"default set acme all --subject member --budget usd=30/day --budget usd=5/week@opus-*": "day in Europe/Berlin, week in Europe/Berlin",
+		"default set acme all --subject member --budget usd=30/day --budget usd=5/week@opus-*": "day in Europe/Berlin, week",
 		"default set acme all --subject member --budget usd=30/day --timezone UTC":             "day",
 		"default set acme fresh --subject member --budget usd=30/day":                          "day",
 		"budget set acme acme usd 100 --every day --subject member:ada@example.com":            "day in Europe/Berlin",

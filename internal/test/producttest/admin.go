@@ -65,6 +65,7 @@ func (t *tenant) putBudget(s step) {
 	}
 	body := budgetBody(b, terms)
 	body["entity"] = t.id(b.Entity)
+	body["backfill"] = false // the oracle counts from the write on
 	if b.Subject != "" {
 		body["subject"] = b.Subject
 	}
@@ -128,7 +129,7 @@ func (t *tenant) postRaise(path string, body object, raise oracle.Raise) {
 func (t *tenant) putDefault(s step) {
 	b, terms := budgetOf("", s.args[1], s), termsOf(s.args[2], s)
 	d := oracle.Default{Under: s.text("under", oracle.Root), Metric: b.Metric, Every: b.Every, Model: b.Model}
-	body := object{"under": t.id(d.Under), "budgets": []object{budgetBody(b, terms)}}
+	body := object{"under": t.id(d.Under), "budgets": []object{budgetBody(b, terms)}, "backfill": false}
 	if oracle.Subjects[s.args[0]] != nil {
 		d.Subject, body["subject"] = s.args[0], s.args[0]
 	} else {

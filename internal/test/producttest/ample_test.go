@@ -278,7 +278,7 @@ func TestAReservationAheadRefusesNobody(t *testing.T) {
 }
 
 func TestARefusalShowsAKeyNothingOfAStranger(t *testing.T) {
-	within(t, "key k0 root\nkey k1 kim\nbudget app requests 0", func(a *tenant) {
+	within(t, "any_names\nkey k0 root\nkey k1 kim\nbudget app requests 0", func(a *tenant) {
 		namesMax := func(key string) *httptest.ResponseRecorder {
 			body := object{"model": "large", "max_tokens": 1, "messages": messages("")}
 			request := a.gatewayRequest(newStep("chat", "c", key).set("also", "max"), http.MethodPost, "/v1/chat/completions", body)

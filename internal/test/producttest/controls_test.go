@@ -140,8 +140,10 @@ var controls = []control{
 		c.budget("web", 0.01)
 		c.stopsAt(0.01, longAnswer)
 	}},
-	{name: "a named entity's budget", holds: func(c *cell) {
+	{name: "a named entity's budget", fields: "named_entities", holds: func(c *cell) {
 		c.budget("max", 0.0001)
+		c.passes(naming("Bursar-Entities", "max"))
+		c.setPolicy(object{"named_entities": "any"})
 		c.refuses(naming("Bursar-Entities", "max"), client.CodeExceedsLimit)
 		c.passes(modelCall{})
 	}},
@@ -189,7 +191,7 @@ var controls = []control{
 		c.refuses(naming("Bursar-Entities", "max"), client.CodeEntityBlocked)
 		c.passes(naming("Bursar-Entities", "web"))
 	}},
-	{name: "an end user's credits, with a member's key", ownKey: true, policy: object{"named_entities": "own"}, holds: func(c *cell) {
+	{name: "an end user's credits, with a member's key", ownKey: true, holds: func(c *cell) {
 		c.useOwnKey()
 		c.insist(http.MethodPut, c.path("/defaults/users"), object{"subject": "end_user", "budgets": dollars(0)}, nil)
 		c.passes(naming("Bursar-Subjects", "end_user=u1"))
@@ -221,7 +223,12 @@ var controls = []control{
 			c.expect(o.code() == client.CodeGuardrailUnsupported, "a stored response is read unscanned: %d %s", o.status, o.text)
 		}
 	}},
-	{name: "confined objects", fields: "confine_objects", policy: object{"confine_objects": true}, holds: (*cell).confinesObjects},
+	{name: "private objects", holds: (*cell).confinesObjects},
+	{name: "objects that stay confined beside an opt-out", fields: "confine_objects share_objects", policy: object{"share_objects": true}, holds: func(c *cell) {
+		c.insist(http.MethodPut, c.path("/policies/private"), object{"confine_objects": true}, nil)
+		c.insist(http.MethodPut, c.path("/policies/private/bindings"), object{"entities": []string{"web"}}, nil)
+		c.confinesObjects()
+	}},
 	{name: "a revoked key", holds: func(c *cell) {
 		c.keepsSocket = true
 		c.passes(modelCall{})
@@ -535,7 +542,7 @@ func (c *cell) confinesObjects() {
 		for _, path := range []string{"/v1/files", "/v1/batches", "/eu/v1/files", "/v1/vector_stores/vs_1/files", "/v1/responses/%72esp_1"} {
 			c.expect(get(path).status == http.StatusForbidden, "%s passes", path)
 		}
-		c.expect(!strings.Contains(get("/v1/models").text, "confines"), "the list of models is refused")
+		c.expect(!strings.Contains(get("/v1/models").text, "private"), "the list of models is refused")
 		fallthrough
 	default:
 		c.refuses(modelCall{previous: id}, "")
