@@ -183,7 +183,7 @@ func (x *sightRun) questions(a asker, r *route) []question {
 	about := func(p *markedPart) object { return aimed(r.usualRequest(), "", x.aims(p)).(object) }
 	usual := about(own)
 	if r.String() == "POST ~/members/{id}/move" {
-		usual["body"] = object{"from": x.team.id, "to": x.parts[slices.Index(x.parts, x.team)+1].id}
+		usual["body"] = object{"from": x.team.id, "to": x.nextTeam.id}
 	}
 	extreme := aimed(usual, "", object{"amount": extremeAmount, "limit": extremeAmount}).(object)
 	isTrial := r.String() == "POST ~/check"

@@ -53,7 +53,7 @@ type markedWorld struct {
 	parts  []*markedPart
 	askers []asker
 
-	root, team, otherTeam, customer *markedPart
+	root, team, nextTeam, otherTeam, customer *markedPart
 
 	provider string // the id of a shared provider
 	guest    string // a member of otherTeam who also has a role in team
@@ -146,7 +146,7 @@ func (w *markedWorld) grow() {
 	org := add("org", w.root)
 	project := add("project", org)
 	w.team = add("team", project)
-	add("team", project)
+	w.nextTeam = add("team", project)
 	w.otherTeam = add("team", add("project", add("org", w.root)))
 	w.customer = add("customer", w.root)
 	add("user", w.customer)
@@ -200,6 +200,8 @@ func (w *markedWorld) plantGuest() {
 	w.guest = "guest@example.test"
 	w.guestID, _ = w.join(w.guest, "member", w.otherTeam.id)
 	w.make("/members", object{"email": w.guest, "roles": []object{{"role": "member", "entity": w.team.id}}})
+	both := []string{w.team.id, w.nextTeam.id} // or the policy would keep a project's admin from moving anybody
+	w.put("/policies/"+w.team.ids["policies"]+"/bindings", object{"entities": both})
 }
 
 // plantProviderBudgetsOfCustomer writes what only a cluster of version 12 takes.
