@@ -75,9 +75,20 @@ func MailExposed(m *fsm.Machine, o Outside, log *slog.Logger) func(account, key 
 // Metrics registers the collectors for the state of Raft, the nodes, backups and segments.
 func Metrics(reg prometheus.Registerer, m *fsm.Machine, c Cluster) { ops.Metrics(reg, m, c) }
 
-// SpendMetrics returns a collector of what the ledger adds up to. It names accounts only with byAccount.
-func SpendMetrics(m *fsm.Machine, byAccount bool, log *slog.Logger) prometheus.Collector {
-	return ops.SpendMetrics(m, byAccount, log)
+// The values of --spend-metrics that a node acts on by itself.
+const (
+	SpendOff      = ops.SpendOff
+	SpendAccounts = ops.SpendAccounts
+)
+
+// WithoutSpend returns what a caller without a token gets of all metrics. shown is the value of --spend-metrics.
+func WithoutSpend(all prometheus.Gatherer, shown string) prometheus.Gatherer {
+	return ops.WithoutSpend(all, shown)
+}
+
+// SpendMetrics returns a collector of what the ledger adds up to.
+func SpendMetrics(m *fsm.Machine, log *slog.Logger) prometheus.Collector {
+	return ops.SpendMetrics(m, log)
 }
 
 // Verification converts the result of a ledger's verification for the wire.

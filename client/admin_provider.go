@@ -43,6 +43,8 @@ type Provider struct {
 	GPTAPI        string   `json:"gpt_api,omitempty" omitted:"stays" label:"API for GPT" enum:"openai,converse" doc:"bedrock with translate: openai forwards GPT's calls to Bedrock's OpenAI API, and converse translates them. Omit it to keep the stored one; a new provider gets openai"`
 	Warnings      []string `json:"warnings,omitempty" readOnly:"true" doc:"what is unclear about the models that it serves"`
 
+	FromEnvironment bool `json:"from_environment,omitempty" readOnly:"true" doc:"it is not stored, but stands for a vendor's key in the environment of the node that responds. A shared provider of that vendor replaces it"`
+
 	AliasesWithoutSpare []AliasWithoutSpare `json:"aliases_without_spare,omitempty" readOnly:"true" doc:"up to 20 of its aliases that cannot fail over, although another provider serves their model"`
 }
 
@@ -65,7 +67,7 @@ type Sink struct {
 	HeaderNames []string          `json:"header_names" label:"headers" required:"false" nullable:"false" readOnly:"true"`
 	Entity      *string           `json:"entity" entity:"entity" cleared:"The sink now gets the calls of the whole account." required:"false" doc:"only calls of this entity and its descendants; null: all"`
 	Sample      *float64          `json:"sample" unset:"1" label:"sample rate" required:"false" minimum:"0" maximum:"1" doc:"sample rate, from 0 to 1; null: all calls"`
-	Privacy     *bool             `json:"privacy" unset:"true" required:"false" doc:"true, the default: prompts and responses are not exported"`
+	Privacy     *bool             `json:"privacy" unset:"true" required:"false" doc:"true, the default: prompts and responses are not exported, nor the names for which the ledger has pseudonyms"`
 	CreatedAt   *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt   *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
 }

@@ -58,7 +58,7 @@ type CheckRequest struct {
 	Provider     string   `json:"provider,omitempty"`     // id of the provider that the call is sent to, for policies
 	Tool         string   `json:"tool,omitempty"`         // SERVER/TOOL, which policies judge in place of Model; SERVER/ asks for CheckResponse.ToolLists
 	ServiceTier  string   `json:"service_tier,omitempty"` // of the model: "batch", "flex" or "priority"; empty: standard
-	IP           string   `json:"ip,omitempty"`
+	IP           string   `json:"ip,omitempty"`           // the caller's; several, with commas between them, must each pass a policy
 	Member       string   `json:"member,omitempty"`
 	Subjects     Subjects `json:"subjects,omitempty"`
 	ReserveTTLMS int64    `json:"reserve_ttl_ms,omitempty"` // 0: decide without holding the amounts; else 1,000 to 172,800,000

@@ -25,6 +25,7 @@ type Call struct {
 	Tool       []byte     // SERVER/TOOL, which policies judge in place of the models; SERVER/ asks for their lists of tools
 	Tier       price.Tier // service tier of the model
 	IP         netip.Addr // unmapped; the zero Addr: none was given
+	Forwarded  []byte     // see policy.Facts
 	Member     []byte
 	Subjects   fsm.Subjects
 	ReserveTTL int64 // milliseconds; 0: decide without reserving

@@ -248,7 +248,7 @@ var partCodes = map[policy.Parts]Code{
 // facts fills in the facts that policies look at, with one of the call's models.
 func (e *Enforcer) facts(c *Call, p CallPart, sc *scratch, now int64) error {
 	sc.text = policy.FoldInto(sc.text[:0], c.Member)
-	sc.facts = policy.Facts{IP: c.IP, Tool: view(c.Tool), Member: view(sc.text), Addresses: sc.addresses, Provider: view(c.Provider)}
+	sc.facts = policy.Facts{IP: c.IP, Forwarded: view(c.Forwarded), Tool: view(c.Tool), Member: view(sc.text), Addresses: sc.addresses, Provider: view(c.Provider)}
 	if len(p.Model) == 0 {
 		return nil
 	}

@@ -61,6 +61,7 @@ func (x *Exporter) deliver(q *queue) {
 			return
 		}
 		x.addCosts(batch)
+		x.withholdNames(&sink, batch)
 		began := time.Now()
 		err := x.send(&sink, batch)
 		x.sendingBytes.Add(-int64(bytesOf(batch)))

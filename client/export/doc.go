@@ -22,4 +22,5 @@ package export
 //	text.go      the question and the answer, without their API's framing
 //	queue.go     the queue of each sink, within one bound for all
 //	deliver.go, cost.go   requests and retries; the costs of a request's records
+//	names.go     the names that a sink without content does not get
 //	otlp.go, trace.go   records as OpenTelemetry spans, in the caller's trace

@@ -30,6 +30,8 @@ type Exporter struct {
 	Sinks     func(account string) []Sink                             // as they are now
 	Delivered func(Delivery)
 
+	Pseudonymized func(ctx context.Context, account string) ([]string, error) // as the function Pseudonymized
+
 	http http.RoundTripper
 	log  *slog.Logger
 	lost func(why string, calls int)

@@ -6,6 +6,8 @@ import (
 	"math"
 	"net/url"
 	"slices"
+
+	"github.com/bursar-dev/bursar/internal/modelcall/header"
 )
 
 // The types of sinks.
@@ -34,6 +36,9 @@ func (s *Sink) Validate() error {
 	}
 	if u, err := url.Parse(s.URL); err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" {
 		errs = append(errs, fmt.Errorf("sink %s: url: give a URL like https://example.com/calls", s.ID))
+	}
+	if err := header.Check(s.Headers); err != nil {
+		errs = append(errs, fmt.Errorf("sink %s: headers: %w", s.ID, err))
 	}
 	if s.Sample < 0 || s.Sample > 1 || math.IsNaN(s.Sample) {
 		errs = append(errs, fmt.Errorf("sink %s: sample: give a sample rate from 0 to 1", s.ID))

@@ -25,6 +25,7 @@ type Watcher struct {
 }
 
 // NewWatcher returns a value for client.Transport.Watcher. The error says what is wrong with a sink.
+// A sink without Content gets the member and the subjects only of calls that name their Account.
 func NewWatcher(log *slog.Logger, sinks ...Sink) (*Watcher, error) {
 	for i := range sinks {
 		if err := sinks[i].Validate(); err != nil {
@@ -34,6 +35,9 @@ func NewWatcher(log *slog.Logger, sinks ...Sink) (*Watcher, error) {
 	w := &Watcher{sinks: slices.Clone(sinks), exporter: New(http.DefaultTransport, log, func(string, int) {})}
 	w.exporter.Costs = func(ctx context.Context, events []client.Event) ([]*int64, error) {
 		return Costs(ctx, w.cluster.Load(), events)
+	}
+	w.exporter.Pseudonymized = func(ctx context.Context, account string) ([]string, error) {
+		return Pseudonymized(ctx, w.cluster.Load(), account)
 	}
 	return w, nil
 }

@@ -28,7 +28,9 @@ const (
 type edgeFlags struct {
 	HTTPSCert      string   `name:"https-cert" help:"Certificate chain for TLS on every public port. Reloaded when it changes. Default: plain HTTP." placeholder:"FILE" type:"path"`
 	HTTPSKey       string   `name:"https-key" help:"Key of --https-cert." placeholder:"FILE" type:"path"`
-	TrustedProxies []string `help:"Network of load balancers whose X-Forwarded-For names the client, such as 10.0.0.0/24; repeatable." placeholder:"CIDR"`
+	TrustedProxies []string `help:"Network of load balancers whose X-Forwarded-For and X-Forwarded-Proto are believed, such as 10.0.0.0/24; repeatable." placeholder:"CIDR"`
+
+	SpendMetrics string `help:"Show spend at /metrics without a token: by models, or by accounts as well. off hides it even from tokens. Default: only nodes show it, to a token for all accounts." enum:",off,models,accounts" default:""`
 
 	DrainTimeout time.Duration `help:"At shutdown, how long the gateway's running responses may take to finish. Streams that take longer get an error event." default:"10m"`
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"net/http"
 	"net/netip"
@@ -18,12 +19,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/bursar-dev/bursar/admin"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/internal/connlimit"
 	"github.com/bursar-dev/bursar/internal/outbound"
+	"github.com/bursar-dev/bursar/internal/preset"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
 
@@ -190,24 +193,25 @@ func (c *gatewayCmd) options(log *slog.Logger) (o gateway.Options, err error) {
 	return o, err
 }
 
-// usualProviders are the companies whose keys are in the environment, and the demo. own is the gateway's address.
+// usualProviders returns the demo, and the presets of the vendors whose keys are in the environment. own is the gateway's address.
 func usualProviders(own string, log *slog.Logger) gateway.Fixed {
-	all := gateway.Fixed{{ID: "demo", Kind: gateway.KindDemo, Models: []string{"demo"}}}
-	for _, p := range []struct{ kind, name, url string }{
-		{gateway.KindOpenAI, "OPENAI", "https://api.openai.com/v1"},
-		{gateway.KindAnthropic, "ANTHROPIC", "https://api.anthropic.com"},
-	} {
-		key, base := os.Getenv(p.name+"_API_KEY"), os.Getenv(p.name+"_BASE_URL")
+	all := gateway.Fixed{{ID: "demo", Kind: gateway.KindDemo, Models: []string{"demo"}, Priority: math.MaxInt}} // nobody has chosen it
+	for _, vendor := range []preset.Preset{preset.Find("openai"), preset.Find("anthropic")} {
+		name := strings.ToUpper(vendor.ID)
+		key, base := os.Getenv(name+"_API_KEY"), os.Getenv(name+"_BASE_URL")
 		if strings.HasPrefix(key, "bk_") {
-			log.Warn(p.name + "_API_KEY holds a Bursar key, which is for the gateway's clients. It is ignored")
+			log.Warn(name + "_API_KEY holds a Bursar key, which is for the gateway's clients. It is ignored")
 			continue
 		}
 		if isAt(base, own) {
-			log.Warn(p.name+"_BASE_URL points at the gateway itself. The provider's default URL is used", "url", p.url)
+			log.Warn(name+"_BASE_URL points at the gateway itself. The provider's default URL is used", "url", vendor.BaseURL)
 			base = ""
 		}
 		if key != "" {
-			all = append(all, gateway.Provider{ID: p.kind, Kind: p.kind, BaseURL: cmp.Or(base, p.url), Credential: key})
+			all = append(all, gateway.Provider{
+				ID: vendor.ID, Kind: vendor.Kind, BaseURL: cmp.Or(base, vendor.BaseURL), Credential: key,
+				Preset: vendor.ID, StandInPrices: new(true), FromEnvironment: true,
+			})
 		}
 	}
 	for _, p := range all {
@@ -239,7 +243,7 @@ func (c *gatewayCmd) serveMetrics(from *prometheus.Registry, edge node.Edge, log
 		return err
 	}
 	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(from, promhttp.HandlerOpts{}))
+	mux.Handle("GET /metrics", promhttp.HandlerFor(admin.WithoutSpend(from, c.SpendMetrics), promhttp.HandlerOpts{}))
 	s := connlimit.Watch(&http.Server{
 		Handler: mux, ReadHeaderTimeout: node.GatewayHeaderTimeout, IdleTimeout: connlimit.IdleTimeout, ErrorLog: node.QuietLog(log),
 	})

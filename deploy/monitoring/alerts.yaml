@@ -147,6 +147,14 @@ groups:
           summary: 'The last hour cost ${{ $value | printf "%.2f" }}, over twice the busiest hour of the week before.'
           runbook_url: docs/runbook.md#bursarspendspike
 
+      - alert: BursarSpendAbsent
+        expr: group by (namespace, job) (bursar_node_info) unless group by (namespace, job) (bursar_spend_usd)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Prometheus gets no spend from the nodes, so no alert about spend can fire."
+          runbook_url: docs/runbook.md#bursarspendabsent
+
       - alert: BursarAlertsUndelivered
         expr: max by (namespace, job) (bursar_deliveries_oldest_pending_seconds) > 900
         for: 5m

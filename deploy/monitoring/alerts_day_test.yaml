@@ -24,6 +24,22 @@ tests:
               summary: The last hour cost $330.00, over twice the busiest hour of the week before.
               runbook_url: docs/runbook.md#bursarspendspike
 
+  - name: the scrape's token expires, while another cluster's works
+    interval: 1m
+    input_series:
+      - {series: 'bursar_raft_has_leader{job="bursar", instance="a"}', values: 1x90}
+      - {series: 'bursar_node_info{job="bursar", instance="a"}', values: 1x90}
+      - {series: 'bursar_spend_usd{job="bursar", instance="a"}', values: 5x35 stale}
+      - {series: 'bursar_node_info{job="bursar-other", instance="b"}', values: 1x90}
+      - {series: 'bursar_spend_usd{job="bursar-other", instance="b"}', values: 5x90}
+    promql_expr_test:
+      - eval_time: 40m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 70m
+        expr: *firing
+        exp_samples: [{labels: '{alertname="BursarSpendAbsent"}', value: 1}]
+
   - name: backups stop and an upgrade is left unfinished
     interval: 1m
     input_series:

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/headroom"
+	"github.com/bursar-dev/bursar/internal/origin"
 )
 
 // Codex shows a usage limit from these headers or, on a WebSocket, from this event:
@@ -30,7 +31,7 @@ var periodMinutes = map[string]int{
 // learnBudget has the balance read while the provider works, so that it is usually there for showBudget.
 func (g *Gateway) learnBudget(c *call) {
 	if isCodex(c.r.Header) {
-		g.balances.refresh(keyOf(c.r), addressOf(c.r))
+		g.balances.refresh(keyOf(c.r), origin.Addresses(c.r))
 	}
 }
 

@@ -6,12 +6,16 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
+	"github.com/bursar-dev/bursar/internal/seller"
 )
 
+// A prompt goes only to a provider that somebody chose for its model. So a shared provider without a list of models gets no
+// name that another provider lists exactly or as an alias, unless it comes first by priority.
+//
 // A provider with AliasesOnly claims the names that its aliases match. A claimed name reaches only the providers
-// that match it most closely, also if they are down or speak another API. Otherwise a prompt for an in-house model
-// could go to whichever vendor serves all models.
+// that match it most closely, also if they are down or speak another API.
 
 // closeness says how closely a provider matches a name: the length of an alias pattern's prefix, or one of these.
 type closeness int
@@ -29,7 +33,7 @@ func (p *Provider) resolve(name string) (model string, match closeness) {
 	}
 	if !p.AliasesOnly {
 		switch model = p.plainName(name); {
-		case slices.Contains(p.Models, model):
+		case slices.Contains(p.Models, model), p.isDemoOf(model) && p.has(model):
 			return model, exactly
 		case p.has(model):
 			return model, byModelList
@@ -45,6 +49,9 @@ func (p *Provider) resolve(name string) (model string, match closeness) {
 	return p.plainName(model), match
 }
 
+// isDemoOf reports whether p is a demo, and model is the demo's own.
+func (p *Provider) isDemoOf(model string) bool { return p.Kind == KindDemo && model == demo.Model }
+
 func (p *Provider) plainName(model string) string {
 	if n, ok := p.kind().(namer); ok {
 		return n.plainName(model)
@@ -55,7 +62,51 @@ func (p *Provider) plainName(model string) string {
 // candidates returns the providers that a name may reach, whatever their API, in the order that counts at equal
 // priority. e is the call's endpoint, or nil.
 func candidates(all []Provider, e *provider.Endpoint, name string) []route {
-	return chooseSellers(matching(all, name), e, name)
+	found := matching(all, name)
+	lister, isListed := firstLister(found)
+	isBlocked := slices.ContainsFunc(found, func(r route) bool { return r.Sellers.Blocked && r.Kind != KindDemo })
+	found = chooseSellers(found, e, name)
+	if isListed {
+		found = slices.DeleteFunc(found, func(r route) bool { return r.isUnchosenBeside(lister) })
+	}
+	if isBlocked || slices.ContainsFunc(found, func(r route) bool { return r.displacesDemo(e) }) {
+		found = slices.DeleteFunc(found, func(r route) bool { return r.Kind == KindDemo })
+	}
+	return found
+}
+
+// firstLister returns the first by priority of the providers that list a name exactly or as an alias. A demo counts only
+// for its own model.
+func firstLister(found []route) (first route, ok bool) {
+	for _, r := range found {
+		lists := r.match == exactly && (r.Kind != KindDemo || r.isDemoOf(r.model))
+		if lists && (!ok || compareRoutes(r, first) < 0) {
+			first, ok = r, true
+		}
+	}
+	return first, ok
+}
+
+// isUnchosenBeside reports whether nobody has chosen r for a name that lister lists. The list of a known seller is what the
+// price book has for that seller.
+func (r route) isUnchosenBeside(lister route) bool {
+	hasList := r.match != byModelList || len(r.Models) > 0
+	if hasList || r.Own || compareRoutes(r, lister) < 0 {
+		return false
+	}
+	id := r.identity()
+	isSold := id.FollowsBook() && r.Sellers.Directory != nil && r.Sellers.Lists(id.Seller.ID, r.model)
+	return !isSold
+}
+
+// displacesDemo reports whether r keeps a call from the demo, whose made-up answer must not stand in for a real one. A provider
+// that takes every name does so only in the APIs that it serves. e may be nil.
+func (r route) displacesDemo(e *provider.Endpoint) bool {
+	if r.Kind == KindDemo {
+		return false
+	}
+	takesEveryName := r.match == byModelList && r.identity().Scope == seller.AnyModel
+	return !takesEveryName || e == nil || r.Translate || r.serves(e, r.model)
 }
 
 // matching returns the providers whose aliases and lists of models admit a name, in the order of all.

@@ -1,11 +1,17 @@
 package gateway
 
 import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
+	"github.com/bursar-dev/bursar/internal/preset"
+	"github.com/bursar-dev/bursar/internal/seller"
 )
 
 func TestAClaimedNameReachesOnlyItsClosestProviders(t *testing.T) {
@@ -36,7 +42,7 @@ func TestAClaimedNameReachesOnlyItsClosestProviders(t *testing.T) {
 		{[]Provider{vendor, inhouse, spare}, "retired", "spare=retired"},
 		{[]Provider{vendor, claude}, "writer", ""},
 		{[]Provider{spare, sharedClaim, {ID: "any", Kind: KindOpenAI}}, "private", "spare=private inhouse=llama"},
-		{[]Provider{spare, shared, {ID: "any", Kind: KindOpenAI}}, "private", "spare=private shared=gpt-4o any=private"}, // no claim
+		{[]Provider{spare, shared, {ID: "any", Kind: KindOpenAI}}, "private", "spare=private shared=gpt-4o"}, // no claim
 	} {
 		var got []string
 		for _, r := range routes(c.providers, provider.Find("/v1/chat/completions"), c.name) {
@@ -48,6 +54,95 @@ func TestAClaimedNameReachesOnlyItsClosestProviders(t *testing.T) {
 		if strings.Join(got, " ") != c.want {
 			t.Errorf("%s goes to %q, want %q", c.name, got, c.want)
 		}
+	}
+}
+
+func idsOf(all []route) (ids []string) {
+	for _, r := range all {
+		ids = append(ids, r.ID)
+	}
+	return ids
+}
+
+// soldModels is the price book of randomProviders, by seller.
+var soldModels = map[string][]string{"openai": {"gpt-4o", "gpt-5"}, "anthropic": {"claude-opus-5"}, "groq": {"llama-3.3-70b"}, "openrouter": {"meta/llama-4"}}
+
+// randomProviders returns an account's own providers and then shared ones, which list some of the names.
+func randomProviders(random *rand.Rand, names []string, directory *seller.Directory) (all []Provider) {
+	pick := func(from ...string) string { return from[random.IntN(len(from))] }
+	own := random.IntN(4) - 2
+	for i := range 1 + random.IntN(5) {
+		p := Provider{ID: fmt.Sprint("p", i), Own: i <= own, Priority: random.IntN(3) - 1, Kind: pick(KindOpenAI, KindOpenAI, KindAnthropic, KindDemo)}
+		if p.Kind != KindDemo && random.IntN(2) == 0 {
+			p.Preset = pick("openai", "anthropic", "groq", "openrouter", "ollama")
+			p.Kind = preset.Find(p.Preset).Kind
+		}
+		switch random.IntN(7) {
+		case 0:
+			p.Models = []string{pick(names...), pick(names...)}
+		case 1:
+			p.Models = []string{pick("gpt-*", "llama*", "*")}
+		case 2:
+			p.Aliases = map[string]string{pick(names...): "target"}
+		case 3:
+			p.Aliases, p.AliasesOnly = map[string]string{pick(pick(names...), "gpt-*"): "target"}, true
+		}
+		p.Sellers.Directory = directory
+		all = append(all, p)
+	}
+	return all
+}
+
+// Release 0.11.0 sent a call to every provider that matches its name and may sell its model. Now a call loses only the
+// providers that nobody has chosen, and the demo. The others keep their order, so no other first route has changed.
+func TestACallLosesOnlyTheProvidersThatNobodyHasChosen(t *testing.T) {
+	t.Parallel()
+	var listing seller.Listing
+	for _, id := range slices.Sorted(maps.Keys(soldModels)) {
+		for _, name := range soldModels[id] {
+			listing.Models = append(listing.Models, seller.Model{Seller: id, Name: name})
+		}
+	}
+	directory, random := seller.NewDirectory(listing), rand.New(rand.NewPCG(1, 2))
+	names := []string{"gpt-4o", "gpt-6", "claude-opus-5", "llama-3.3-70b", "meta/llama-4", "acme/private", "smart"}
+	isDemo := func(r route) bool { return r.Kind == KindDemo }
+	moved, stayed := 0, 0
+	for range 5_000 {
+		all := randomProviders(random, names, directory)
+		name := names[random.IntN(len(names))]
+		e := provider.Find([]string{"/v1/chat/completions", "/v1/messages", "/v1/embeddings"}[random.IntN(3)])
+
+		former := slices.DeleteFunc(chooseSellers(matching(all, name), e, name), func(r route) bool { return !r.serves(e, r.model) })
+		slices.SortStableFunc(former, compareRoutes)
+		isUnchosen := func(r route) bool {
+			hasList := len(r.Models) > 0 || r.AliasesOnly || r.Aliases[name] != "" || slices.Contains(soldModels[r.Preset], name)
+			return !hasList && !r.Own && slices.ContainsFunc(all, func(other Provider) bool {
+				lists := other.Kind != KindDemo && (slices.Contains(other.Models, name) || other.Aliases[name] != "")
+				return lists && (other.Own || other.Priority <= r.Priority)
+			})
+		}
+		want := slices.DeleteFunc(slices.Clone(former), func(r route) bool { return isDemo(r) || isUnchosen(r) })
+		got := routes(all, e, name)
+		if len(want) == 0 {
+			isAlone := !slices.ContainsFunc(matching(all, name), func(r route) bool { return !isDemo(r) })
+			if isAlone {
+				want = former
+			} else {
+				got = slices.DeleteFunc(got, isDemo) // it may serve another API than theirs
+			}
+		}
+		if !slices.Equal(idsOf(got), idsOf(want)) {
+			t.Fatalf("%s at %s goes to %v, want %v, among\n%+v", name, e.Path, idsOf(got), idsOf(want), all)
+		}
+		switch {
+		case len(former) > 0 && isUnchosen(former[0]):
+			moved++
+		case len(want) > 0 && want[0].ID == former[0].ID:
+			stayed++
+		}
+	}
+	if moved < 20 || stayed < 1_000 {
+		t.Errorf("only %d first routes have moved, and %d have stayed", moved, stayed)
 	}
 }
 

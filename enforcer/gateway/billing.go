@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/modelcall/header"
 )
 
 // Limits of a provider's settings.
@@ -17,8 +18,6 @@ const (
 	maxPriceAs     = 1_000 // entries
 	maxPriceName   = 256   // bytes
 	maxPricePrefix = 64    // bytes
-	maxHeaders     = 32
-	maxHeaderBytes = 8 << 10 // of names and values together
 )
 
 // billing returns how the provider names and bills the model.
@@ -39,10 +38,7 @@ func (r route) billing() client.Route {
 	return to
 }
 
-var (
-	factorForm = regexp.MustCompile(`^(1000(\.0{1,9})?|(0|[1-9][0-9]{0,2})(\.[0-9]{1,9})?)$`)
-	headerName = regexp.MustCompile("^[-!#$%&'*+.^_`|~0-9A-Za-z]+$")
-)
+var factorForm = regexp.MustCompile(`^(1000(\.0{1,9})?|(0|[1-9][0-9]{0,2})(\.[0-9]{1,9})?)$`)
 
 // ownHeaders belong to the connection or to the body, which the gateway must be able to read.
 var ownHeaders = []string{
@@ -70,31 +66,16 @@ func (p *Provider) validatePrices(bad func(field, format string, a ...any)) {
 }
 
 // CheckHeaders returns the first thing that is wrong with headers that a gateway is to add to its requests.
-func CheckHeaders(headers map[string]string) (err error) {
-	(&Provider{Headers: headers}).validateHeaders(func(_, format string, a ...any) { err = cmp.Or(err, fmt.Errorf(format, a...)) })
-	return err
-}
-
-// validateHeaders reports what is wrong with the headers, without their values.
-func (p *Provider) validateHeaders(bad func(field, format string, a ...any)) {
-	size, seen := 0, map[string]bool{}
-	for _, name := range slices.Sorted(maps.Keys(p.Headers)) {
-		canonical := http.CanonicalHeaderKey(name)
-		switch {
-		case !headerName.MatchString(name): // it may be a name and a value in one, so it is not shown
-			bad("headers", "a name has characters that a header's name cannot have; give it as X-Name")
-		case slices.Contains(ownHeaders, canonical):
-			bad("headers", "%s is set by the gateway; leave it out", canonical)
-		case seen[canonical]:
-			bad("headers", "%s is listed twice", canonical)
-		case strings.ContainsFunc(p.Headers[name], isControl):
-			bad("headers", "the value of %s has a line break or a control character in it", canonical)
+func CheckHeaders(headers map[string]string) error {
+	if err := header.Check(headers); err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(headers)) {
+		if canonical := http.CanonicalHeaderKey(name); slices.Contains(ownHeaders, canonical) {
+			return fmt.Errorf("%s is set by the gateway; leave it out", canonical)
 		}
-		size, seen[canonical] = size+len(name)+len(p.Headers[name]), true
 	}
-	if len(p.Headers) > maxHeaders || size > maxHeaderBytes {
-		bad("headers", "give at most %d, of %d bytes together", maxHeaders, maxHeaderBytes)
-	}
+	return nil
 }
 
 func isControl(r rune) bool { return r < ' ' || r == 0x7f }

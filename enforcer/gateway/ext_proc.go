@@ -56,7 +56,7 @@ func (g *Gateway) serveExtProc(w http.ResponseWriter, grpc *http.Request) {
 	e := &envoyCall{g: g, ctx: grpc.Context(), stream: s, token: lastWord(grpc.Header.Get("Authorization")), providerID: grpc.Header.Get(metadataProviderID)}
 	why = e.serve()
 	if misconfigured, ok := errors.AsType[*extproc.Error](why); ok {
-		g.log.Warn("a request from Envoy is refused", "from", addressOf(grpc), "reason", misconfigured.Message)
+		g.log.Warn("a request from Envoy is refused", "from", grpc.RemoteAddr, "reason", misconfigured.Message)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client/export"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/modelcall/header"
 	"github.com/bursar-dev/bursar/internal/preset"
 )
 
@@ -133,14 +134,25 @@ func fromEnvironment(s *string) (err error) {
 	return err
 }
 
-func headersFromEnvironment(whose string, headers map[string]string) (failed error) {
-	for name, value := range headers {
-		if err := fromEnvironment(&value); err != nil {
-			failed = errors.Join(failed, fmt.Errorf("%s: headers: %s: %w", whose, name, err))
-		}
-		headers[name] = value
+// HeadersFromEnvironment checks headers, and replaces each value of $NAME in place.
+func HeadersFromEnvironment(headers map[string]string) (err error) {
+	if err := header.Check(headers); err != nil { // first, because the next error has a header's name
+		return err
 	}
-	return failed
+	for name, value := range headers {
+		if headers[name], err = input.FromEnvironment(value); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+// validate replaces the variables in the headers of a provider or a sink, and then checks the whole of it.
+func validate(whose string, headers map[string]string, check func() error) error {
+	if err := HeadersFromEnvironment(headers); err != nil {
+		return fmt.Errorf("%s: headers: %w", whose, err)
+	}
+	return check()
 }
 
 func parseFile(text []byte) (*content, error) {
@@ -164,7 +176,7 @@ func parseFile(text []byte) (*content, error) {
 			Preset: &p.Preset, Kind: &p.Kind, BaseURL: &p.BaseURL, PricePrefix: &p.PricePrefix, OnHangup: &p.OnHangup,
 			APIs: &p.APIs, StandInPrices: &p.StandInPrices,
 		})
-		errs = append(errs, headersFromEnvironment("provider "+p.ID, p.Headers), p.Validate())
+		errs = append(errs, validate("provider "+p.ID, p.Headers, p.Validate))
 		if seen[p.ID] {
 			errs = append(errs, fmt.Errorf("provider %s: is listed twice", p.ID))
 		}
@@ -174,7 +186,7 @@ func parseFile(text []byte) (*content, error) {
 		s := export.Sink{ID: x.ID, Account: x.Account, Type: x.Type, URL: x.URL, Headers: x.Headers, Entity: x.Entity}
 		s.Content = x.Privacy != nil && !*x.Privacy
 		s.Sample = *cmp.Or(x.Sample, new(1.0))
-		errs = append(errs, s.Validate(), headersFromEnvironment("sink "+s.ID, s.Headers))
+		errs = append(errs, validate("sink "+s.ID, s.Headers, s.Validate))
 		if s.Sample > 0 { // a Sink takes 0 for all
 			c.sinks = append(c.sinks, s)
 		}

@@ -77,7 +77,7 @@ func TestRoutesFollowPriorityPatternsAndAliases(t *testing.T) {
 		model, want string
 	}{
 		{provider.OpenAI, "gpt-4o", "gpt:gpt-4o last:gpt-4o"},
-		{provider.OpenAI, "fast", "gpt:gpt-4o-mini last:fast"},
+		{provider.OpenAI, "fast", "gpt:gpt-4o-mini"},
 		{provider.OpenAI, "meta/llama/4", "hub:meta/llama/4 last:meta/llama/4"},
 		{provider.Anthropic, "gpt-4o", "claude:gpt-4o"},
 	} {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
+	"github.com/bursar-dev/bursar/internal/origin"
 )
 
 const (
@@ -34,7 +35,7 @@ func (g *Gateway) holder(w http.ResponseWriter, r *http.Request) {
 		target = oauthTarget(r)
 	}
 	out, err := g.cluster.ForHolder(r.Context(), nodeapi.HolderRequest{
-		Key: key[:min(len(key), client.MaxTrustedTokenBytes+1)], IP: addressOf(r), Agent: cut(r.UserAgent()), Method: r.Method, Target: cut(target), Body: body,
+		Key: key[:min(len(key), client.MaxTrustedTokenBytes+1)], IP: origin.Addresses(r), Agent: cut(r.UserAgent()), Method: r.Method, Target: cut(target), Body: body,
 	})
 	switch {
 	case err != nil:

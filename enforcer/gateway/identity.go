@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/origin"
 )
 
 // maxIdentities bounds the keys whose account is remembered.
@@ -52,7 +53,7 @@ func (i *identities) keep(secret string, id identity) {
 // identify returns who makes a call: the owner of the key, and what the request adds. It returns
 // the errors of client.Transport.AdmitTo.
 func (g *Gateway) identify(r *http.Request) (client.CheckRequest, error) {
-	who := client.CheckRequest{Key: keyOf(r), Entities: list(r.Header.Get(headerEntities)), Member: r.Header.Get(headerMember), IP: addressOf(r)}
+	who := client.CheckRequest{Key: keyOf(r), Entities: list(r.Header.Get(headerEntities)), Member: r.Header.Get(headerMember), IP: origin.Addresses(r)}
 	if who.Key == "" {
 		return who, &client.DeniedError{Decision: &client.CheckResponse{Code: client.CodeKeyUnknown}}
 	}

@@ -3,7 +3,6 @@ package gateway
 import (
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"strings"
 
@@ -122,15 +121,6 @@ func metadata(r *http.Request) (map[string]string, error) {
 	delete(m, estimate.Metadata)
 	delete(m, client.MetadataOverrun) // only the gateway measures that
 	return m, nil
-}
-
-// addressOf returns the caller's address.
-func addressOf(r *http.Request) string {
-	host, _, err := net.SplitHostPort(r.RemoteAddr)
-	if err != nil {
-		return ""
-	}
-	return host
 }
 
 // list splits a header with commas; empty parts are left out.

@@ -285,8 +285,8 @@ func claudeEverywhere(url string) Fixed {
 	return Fixed{
 		{ID: "first", Kind: KindAnthropic, BaseURL: url + "/anthropics", Credential: "k"},
 		{ID: "aws", Kind: KindBedrock, BaseURL: url, Credential: awsKeys, Region: "us-east-1", Aliases: map[string]string{"claude-9": awsClaude}, Priority: 1},
-		{ID: "gcp", Kind: KindVertex, BaseURL: url, Credential: "k", Project: "payer", Priority: 2},
-		{ID: "az", Kind: KindAzure, BaseURL: url, Credential: entraAt(url), Priority: 3},
+		{ID: "gcp", Kind: KindVertex, BaseURL: url, Credential: "k", Project: "payer", Models: []string{"*"}, Priority: 2},
+		{ID: "az", Kind: KindAzure, BaseURL: url, Credential: entraAt(url), Models: []string{"*"}, Priority: 3},
 	}
 }
 

@@ -53,6 +53,9 @@ type Provider struct {
 	Region  string `json:"region" yaml:"region"`   // Bedrock's region, Vertex's location, or Azure's data zone
 	Project string `json:"project" yaml:"project"` // Vertex's project, or the name of Azure's resource
 
+	// FromEnvironment: it stands for a vendor's key in the process's environment. See IsReplacedAmong.
+	FromEnvironment bool `json:"-" yaml:"-"`
+
 	// AliasesOnly: it serves only its aliases, which may be patterns, and claims those names. See aliases.go.
 	AliasesOnly bool `json:"aliases_only" yaml:"aliases_only"`
 
@@ -172,7 +175,9 @@ func (p *Provider) Validate() error {
 	p.validateQuirks(bad)
 	p.validateWebSockets(bad)
 	p.validatePrices(bad)
-	p.validateHeaders(bad)
+	if err := CheckHeaders(p.Headers); err != nil {
+		bad("headers", "%v", err)
+	}
 	return errors.Join(errs...)
 }
 
@@ -213,9 +218,6 @@ func routes(all []Provider, e *provider.Endpoint, model string) []route {
 		found[i].endpoint = e
 	}
 	slices.SortStableFunc(found, compareRoutes)
-	if len(found) > 0 && found[0].Kind != KindDemo { // a made-up answer must not stand in for a real one
-		found = slices.DeleteFunc(found, func(r route) bool { return r.Kind == KindDemo })
-	}
 	return found
 }
 

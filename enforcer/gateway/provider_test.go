@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
@@ -27,10 +28,48 @@ func TestOwnProvidersAreAskedFirstThenByPriority(t *testing.T) {
 
 func TestDemoDoesNotStandInForARealProvider(t *testing.T) {
 	t.Parallel()
-	all := []Provider{{ID: "demo", Kind: KindDemo}, {ID: "real", Kind: KindOpenAI, Models: []string{"gpt-*"}, Priority: -1}}
-	for model, want := range map[string]string{"gpt-4o": "real", "other": "demo"} {
-		if to := routes(all, provider.Find("/v1/chat/completions"), model); len(to) != 1 || to[0].ID != want {
-			t.Errorf("%s goes to %+v, want %s alone", model, to, want)
+	demo := Provider{ID: "demo", Kind: KindDemo, Priority: -1}
+	gpt := Provider{ID: "gpt", Kind: KindOpenAI, Models: []string{"gpt-*"}}
+	every := Provider{ID: "every", Kind: KindOpenAI}
+	blocked := gpt
+	blocked.Sellers.Blocked = true
+	listing := Provider{ID: "demo", Kind: KindDemo, Models: []string{"gpt-4o"}}
+	for _, c := range []struct {
+		all               []Provider
+		path, model, want string
+	}{
+		{[]Provider{demo, gpt}, "/v1/chat/completions", "gpt-4o", "gpt"},
+		{[]Provider{demo, gpt}, "/v1/chat/completions", "other", "demo"},
+		{[]Provider{demo, gpt}, "/v1/messages", "gpt-4o", ""},
+		{[]Provider{demo, blocked}, "/v1/chat/completions", "gpt-4o", ""},
+		{[]Provider{demo, every}, "/v1/chat/completions", "other", "every"},
+		{[]Provider{demo, every}, "/v1/chat/completions", "demo", "demo"},
+		{[]Provider{demo, every}, "/v1/messages", "claude-opus-5", "demo"},
+		{[]Provider{listing, every}, "/v1/chat/completions", "gpt-4o", "every"},
+	} {
+		if got := idsOf(routes(c.all, provider.Find(c.path), c.model)); strings.Join(got, " ") != c.want {
+			t.Errorf("%s at %s goes to %q, want %q", c.model, c.path, got, c.want)
+		}
+	}
+}
+
+func TestOnlyAUsableSharedProviderOfItsVendorReplacesAKeyInTheEnvironment(t *testing.T) {
+	t.Parallel()
+	key := Provider{ID: "openai", Kind: KindOpenAI, Preset: "openai", FromEnvironment: true}
+	for _, c := range []struct {
+		stored Provider
+		want   bool
+	}{
+		{Provider{ID: "main", Kind: KindOpenAI, Preset: "openai"}, true},
+		{Provider{ID: "main", Kind: KindOpenAI, BaseURL: "https://api.openai.com/v1"}, true},
+		{Provider{ID: "openai", Kind: KindOpenAI, BaseURL: "https://proxy.example.com/v1"}, true},
+		{Provider{ID: "local", Kind: KindOpenAI, BaseURL: "https://llm.example.com/v1"}, false},
+		{Provider{ID: "groq", Kind: KindOpenAI, Preset: "groq"}, false},
+		{Provider{ID: "openai", Kind: KindOpenAI, Preset: "openai", Own: true}, false},
+		{Provider{ID: "openai", Kind: KindOpenAI, Preset: "openai", Discarded: true}, false},
+	} {
+		if got := key.IsReplacedAmong([]Provider{c.stored}); got != c.want {
+			t.Errorf("%+v replaces it: %v", c.stored, got)
 		}
 	}
 }

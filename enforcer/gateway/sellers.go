@@ -19,6 +19,18 @@ func (p *Provider) identity() seller.Identity {
 	})
 }
 
+// IsReplacedAmong reports whether p is from the environment, and one of the stored providers takes its place. That is a
+// shared provider of the same vendor whose credential can be read.
+func (p *Provider) IsReplacedAmong(stored []Provider) bool {
+	return p.FromEnvironment && slices.ContainsFunc(stored, func(other Provider) bool {
+		if other.Own || other.Discarded || other.Kind != p.Kind {
+			return false
+		}
+		vendor := other.identity().Seller
+		return other.ID == p.ID || vendor != nil && vendor.ID == p.Preset
+	})
+}
+
 func followsBook(p Provider) bool { return p.identity().FollowsBook() }
 
 func (p *Provider) hasStandIns() bool { return p.StandInPrices != nil && *p.StandInPrices }

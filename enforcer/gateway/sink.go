@@ -29,6 +29,9 @@ func (g *Gateway) newExporter() *export.Exporter {
 	x.Costs = func(ctx context.Context, events []client.Event) ([]*int64, error) {
 		return export.Costs(ctx, g.opts.Client, events)
 	}
+	x.Pseudonymized = func(ctx context.Context, account string) ([]string, error) {
+		return export.Pseudonymized(ctx, g.opts.Client, account)
+	}
 	x.Sinks = func(account string) []export.Sink { return g.opts.Sinks.Sinks(account) }
 	x.Delivered = g.reportDelivery
 	return x

@@ -198,9 +198,6 @@ func allRoutes(all []Provider, e *provider.Endpoint, model string, request *prov
 		}
 	}
 	slices.SortStableFunc(translated, compareRoutes)
-	if len(translated) > 0 { // a made-up answer must not stand in for a real one
-		native = slices.DeleteFunc(native, func(r route) bool { return r.Kind == KindDemo && compareRoutes(r, translated[0]) >= 0 })
-	}
 	return native, translated
 }
 

@@ -57,6 +57,8 @@ type Facts struct {
 	Member string     // empty: the call names none
 	Tool   string     // SERVER/TOOL, not folded; with it, the lists of tools count and those of models do not
 
+	Forwarded string // the addresses that IP claims to forward for, with commas between them; each must pass, too
+
 	Addresses []string // all that Member has had, if they have changed theirs; a list may have any of them
 
 	Provider string // id of the provider that the call is sent to; empty: it names none
@@ -187,13 +189,8 @@ func (p *Policy) Judge(f *Facts) Verdict {
 		}
 	}
 	if p.Parts&IPs != 0 {
-		switch {
-		case p.block != nil && f.IP.IsValid() && p.block.Contains(f.IP):
-			return IPBlocked
-		case p.allow != nil && !f.IP.IsValid():
-			return IPMissing
-		case p.allow != nil && !p.allow.Contains(f.IP):
-			return IPNotAllowed
+		if v := p.judgeAddresses(f); v != Passes {
+			return v
 		}
 	}
 	if p.Parts&Members != 0 {
@@ -288,9 +285,9 @@ func (v Verdict) Detail(f *Facts) string {
 	case ModelMissing:
 		return "the call names no model, and only some are allowed"
 	case IPBlocked:
-		return fmt.Sprintf("address %s is blocked", f.IP)
+		return fmt.Sprintf("%s is blocked", f.address())
 	case IPNotAllowed:
-		return fmt.Sprintf("address %s is not among those allowed", f.IP)
+		return fmt.Sprintf("%s is not among those allowed", f.address())
 	case IPMissing:
 		return "the call names no ip, and only some are allowed"
 	case MemberBlocked:
@@ -312,4 +309,39 @@ func describeTool(tool string) string {
 		return "an MCP server that the provider calls (" + tool + ")"
 	}
 	return fmt.Sprintf("tool %q", tool)
+}
+
+// judgeAddresses judges the caller's address, and each that it forwards for.
+func (p *Policy) judgeAddresses(f *Facts) Verdict {
+	verdict := p.judgeAddress(f.IP)
+	for rest := f.Forwarded; rest != "" && verdict == Passes; {
+		var text string
+		text, rest, _ = strings.Cut(rest, ",")
+		hop, err := netip.ParseAddr(text)
+		if err != nil || hop.IsUnspecified() { // it stands for addresses that are not known
+			return IPNotAllowed
+		}
+		verdict = p.judgeAddress(hop.Unmap())
+	}
+	return verdict
+}
+
+func (p *Policy) judgeAddress(a netip.Addr) Verdict {
+	switch {
+	case p.block != nil && a.IsValid() && p.block.Contains(a):
+		return IPBlocked
+	case p.allow != nil && !a.IsValid():
+		return IPMissing
+	case p.allow != nil && !p.allow.Contains(a):
+		return IPNotAllowed
+	}
+	return Passes
+}
+
+// address names the call's addresses in a refusal.
+func (f *Facts) address() string {
+	if f.Forwarded == "" {
+		return "address " + f.IP.String()
+	}
+	return fmt.Sprintf("address %s, or one that it forwards for (%s),", f.IP, f.Forwarded)
 }

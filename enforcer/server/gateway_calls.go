@@ -28,6 +28,7 @@ func (s *server) settings(r *request) *problem {
 			NewEndUser: len(q.IDs) == 1 && !v.HasValue(q.Account, fsm.SubjectEndUser, q.IDs[0]),
 
 			LimitsProviders: slices.Contains(v.SubjectNames(q.Account, q.Account), fsm.SubjectProvider),
+			Pseudonymized:   v.Account(q.Account).Pseudonyms.Covered(),
 			GatewayURL:      s.gatewayURL,
 		}
 	})

@@ -375,7 +375,7 @@ components:
           enum: [standard, batch, flex, priority, fast, ultrafast]
           default: standard
           description: The provider's service tier. `fast` means `priority`.
-        ip: {type: string, description: 'The user''s IPv4 or IPv6 address, for policies.'}
+        ip: {type: string, description: 'The user''s IPv4 or IPv6 address, for policies. Of up to 16 with commas between them, each must pass.'}
         member: &member {type: string, minLength: 1, maxLength: ${memberBytes}, description: 'The person who makes the call, usually an email address.'}
         subjects: {$ref: '#/components/schemas/Subjects'}
         reserve_ttl_ms:

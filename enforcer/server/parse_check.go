@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/internal/origin"
 )
 
 // The fields of a check.
@@ -147,7 +148,7 @@ func (p *requestParser) callField(c *enforcer.Call, bit fieldSet, f value) {
 	case checkTool:
 		c.Tool = p.text("tool", f, maxModelBytes)
 	case checkIP:
-		c.IP = p.ip(f)
+		c.IP, c.Forwarded = p.ip(f)
 	case checkMember:
 		c.Member = p.text("member", f, maxMemberBytes)
 	case checkSubjects:
@@ -254,24 +255,36 @@ func (p *requestParser) text(field string, f value, limit int) []byte {
 	return s
 }
 
-// ip reads the caller's address.
-func (p *requestParser) ip(f value) netip.Addr {
-	s, wrong := f.text(maxIPBytes)
-	var a netip.Addr
+// ip reads the caller's address, and those that it forwards for.
+func (p *requestParser) ip(f value) (a netip.Addr, forwarded []byte) {
+	s, wrong := f.text(maxIPListBytes)
 	if wrong == "" {
 		var ok bool
-		if a, ok = parseIP(s); !ok {
+		if a, forwarded, ok = parseIPList(s); !ok {
 			wrong = "must be an IPv4 or IPv6 address"
 		}
 	}
 	if wrong != "" {
 		p.problem("ip", "%s", wrong)
 	}
-	return a
+	return a, forwarded
 }
 
-// maxIPBytes is the longest text of an address: IPv6 with an embedded IPv4.
-const maxIPBytes = 45
+const (
+	maxIPBytes     = 45 // the longest text of an address: IPv6 with an embedded IPv4
+	maxIPListBytes = origin.MaxAddresses * (maxIPBytes + 1)
+)
+
+// parseIPList reads addresses with commas between them. It returns the first, and the text of the others.
+func parseIPList(s []byte) (first netip.Addr, others []byte, ok bool) {
+	text, others, hasMore := bytes.Cut(s, []byte(","))
+	first, ok = parseIP(text)
+	for rest := others; hasMore && ok; {
+		text, rest, hasMore = bytes.Cut(rest, []byte(","))
+		_, ok = parseIP(text)
+	}
+	return first, others, ok
+}
 
 // parseIP reads an address. One of IPv4 that is written as IPv6 is the same address, for policies too.
 func parseIP(s []byte) (a netip.Addr, ok bool) {

@@ -72,8 +72,8 @@ func (p *requestParser) plainField(s *plainScanner, c *enforcer.Call, bit fieldS
 		c.Subjects, ok = p.plainSubjects(s)
 		return ok
 	case checkIP:
-		text := s.text(maxIPBytes)
-		c.IP, ok = parseIP(text)
+		text := s.text(maxIPListBytes)
+		c.IP, c.Forwarded, ok = parseIPList(text)
 		return text != nil && ok
 	case checkTier:
 		text := s.text(maxTierBytes)

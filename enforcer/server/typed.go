@@ -107,7 +107,7 @@ func (t *typedRequest) readCheck(r *client.CheckRequest) {
 	t.require(c.ReserveTTL == 0 || c.ReserveTTL >= fsm.MinReserveTTL.Milliseconds() && c.ReserveTTL <= fsm.MaxReserveTTL.Milliseconds())
 	var ok bool
 	if r.IP != "" {
-		c.IP, ok = parseIP(t.required(r.IP, maxIPBytes))
+		c.IP, c.Forwarded, ok = parseIPList(t.required(r.IP, maxIPListBytes))
 		t.require(ok)
 	}
 	if r.WaitMS != nil {

@@ -11,6 +11,7 @@
 //	failover      whether another provider may take a call over
 //	attempt       how one attempt at a provider has ended
 //	secretscan    Bursar's own keys and tokens in a text
+//	header        the form of the headers that users add to requests
 //	resend        calls that a client sends again
 //	bodies, fair  memory for bodies, and its division among accounts
 //

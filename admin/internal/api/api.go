@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/cluster/guess"
 	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price/listing"
 	"github.com/bursar-dev/bursar/fsm/report"
@@ -46,7 +47,9 @@ type Config struct {
 	Refusals func(ctx context.Context, q enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []fsm.NodeNum)
 	// Providers returns how requests to providers have gone lately, by what gateways told the live nodes; nil: nothing is known.
 	Providers func(ctx context.Context, account string) []enforcer.ProviderStats
-	Outside   Outside
+	// Environment has the providers that this node's gateway makes of keys in its environment, without those keys.
+	Environment []gateway.Provider
+	Outside     Outside
 	// Ask decides a call that nobody makes.
 	Ask      func(ctx context.Context, c *enforcer.Call) (*enforcer.Decision, error)
 	Vault    *Vault              // for secrets that are read back later; nil: none can be stored
@@ -54,10 +57,12 @@ type Config struct {
 	Ready    func() error        // returns why this node may not decide now, or nil
 	Checks   func() uint64       // counts the checks that this node has decided from memory; nil: hashing does not give way to them
 	Gatherer prometheus.Gatherer // nil: no metrics
-	Engine   report.Engine       // for usage queries that would read too many lines; nil: they are refused
-	Cache    *insight.Cache      // nil: no call is judged for cache misses
-	NodeName string
-	Logger   *slog.Logger // nil: slog.Default()
+	// SpendMetrics says what /metrics shows of spend without a token. See ops.WithoutSpend.
+	SpendMetrics string
+	Engine       report.Engine  // for usage queries that would read too many lines; nil: they are refused
+	Cache        *insight.Cache // nil: no call is judged for cache misses
+	NodeName     string
+	Logger       *slog.Logger // nil: slog.Default()
 
 	PurgeAfter time.Duration // for which a deleted account can be undeleted; 0: fsm.DefaultPurgeAfter
 }

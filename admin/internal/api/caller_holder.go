@@ -27,7 +27,8 @@ func (a *API) HolderHandler() func(ctx context.Context, within string, in nodeap
 		} else if r, err = a.admitHolder(r, within, &in); err != nil {
 			ProblemOf(err).Write(w)
 		} else {
-			r.RemoteAddr = net.JoinHostPort(in.IP, "0")
+			peer, _, _ := strings.Cut(in.IP, ",")
+			r.RemoteAddr = net.JoinHostPort(peer, "0")
 			r.Header.Set("Authorization", "Bearer "+in.Key)
 			r.Header.Set("User-Agent", in.Agent)
 			routes.ServeHTTP(w, r)
@@ -65,8 +66,9 @@ func (a *API) admitHolder(r *http.Request, within string, in *nodeapi.HolderRequ
 			policies = append(policies, p)
 		}
 	})
-	ip, _ := netip.ParseAddr(in.IP) // the zero address passes no list of allowed ones
-	facts := policy.Facts{IP: ip.Unmap().WithZone("")}
+	peer, forwarded, _ := strings.Cut(in.IP, ",")
+	ip, _ := netip.ParseAddr(peer) // the zero address passes no list of allowed ones
+	facts := policy.Facts{IP: ip.Unmap().WithZone(""), Forwarded: forwarded}
 	for _, p := range policies {
 		if verdict := policy.Compile(&access.Policy{IPs: p.IPs}).Judge(&facts); verdict != policy.Passes {
 			return nil, Forbidden("policy %q refuses this key: %s", p.ID, verdict.Detail(&facts))

@@ -35,6 +35,7 @@ func ProvidersOf(v *fsm.View, account string) []*stored.Provider {
 func Routable(v *fsm.View, account string, sellers *seller.Directory) (all []gateway.Provider) {
 	for _, p := range ProvidersOf(v, account) {
 		x := togateway.Provider(p.Account, wire.Provider(p))
+		x.Discarded = fsm.IsDiscarded(p.Sealed) || fsm.IsDiscarded(p.SealedHeaders)
 		x.Sellers = seller.View{Directory: sellers}
 		all = append(all, x)
 	}

@@ -60,11 +60,10 @@ func (s *SpareSearch) provider(id string, own bool) *gateway.Provider {
 	return nil
 }
 
-// routesBeside returns where else than to p a name may go. No call fails over to a demo.
+// routesBeside returns where else than to p a name may go.
 func (s *SpareSearch) routesBeside(p *gateway.Provider, name string) []client.Route {
 	return slices.DeleteFunc(gateway.Candidates(s.Providers, name), func(to client.Route) bool {
-		other := s.provider(to.ProviderID, to.Own)
-		return other == p || other.Kind == gateway.KindDemo
+		return s.provider(to.ProviderID, to.Own) == p
 	})
 }
 

@@ -7,10 +7,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/fsm"
 )
 
-// probeRoutes serves load balancers and monitoring. These paths need no token and say nothing about
-// accounts.
+// probeRoutes serves load balancers and monitoring. These paths need no token.
 func (h *Handlers) probeRoutes(mux *http.ServeMux, g prometheus.Gatherer) {
 	h.DescribePlain("/healthz", "get-healthz", "200 while the process is up", api.TypeJSON)
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, r *http.Request) { ok(w) })
@@ -24,18 +24,35 @@ func (h *Handlers) probeRoutes(mux *http.ServeMux, g prometheus.Gatherer) {
 		ok(w)
 	})
 
-	h.DescribePlain("/metrics", "get-metrics", "Prometheus metrics of this node", "text/plain")
+	h.DescribePlain("/metrics", "get-metrics", "Prometheus metrics of this node; spend only with a token for all accounts", "text/plain")
 	if g == nil {
 		g = prometheus.NewRegistry()
 	}
-	metrics := promhttp.HandlerFor(g, promhttp.HandlerOpts{})
+	all := promhttp.HandlerFor(g, promhttp.HandlerOpts{})
+	public := promhttp.HandlerFor(WithoutSpend(g, h.spendMetrics), promhttp.HandlerOpts{})
 	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.RawPath != "" { // /%6detrics passes a load balancer that blocks the path without decoding it
 			http.NotFound(w, r)
 			return
 		}
-		metrics.ServeHTTP(w, r)
+		if h.seesSpend(r) {
+			all.ServeHTTP(w, r)
+		} else {
+			public.ServeHTTP(w, r)
+		}
 	})
+}
+
+// seesSpend reports whether a scrape has a token that reads all accounts. Any other token counts as none, because a 401
+// would blind all monitoring on the day that a token expires.
+func (h *Handlers) seesSpend(r *http.Request) (sees bool) {
+	if r.Header.Get("Authorization") == "" {
+		return false
+	}
+	if who, err := h.Identify(r); err == nil && who.Confined() == nil {
+		h.Machine().View(func(v *fsm.View) { sees = who.Operates(v) })
+	}
+	return sees
 }
 
 func ok(w http.ResponseWriter) {

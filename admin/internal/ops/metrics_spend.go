@@ -5,9 +5,11 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"regexp"
 	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
@@ -29,10 +31,36 @@ var (
 	descAccountSpend = prometheus.NewDesc("bursar_account_spend_usd", "bursar_spend_usd by account, for the 100 accounts that have spent most.", []string{"account"}, nil)
 )
 
+// The values of --spend-metrics. Without one, only a token sees spend.
+const (
+	SpendOff      = "off"      // no token sees the ledger's sums either
+	SpendModels   = "models"   // anybody sees spend, but not by account
+	SpendAccounts = "accounts" // anybody sees all
+)
+
+// spendName matches the names of the metrics that have amounts of money.
+var spendName = regexp.MustCompile(`_(usd|dollars|overspent)(_|$)`)
+
+// WithoutSpend returns what a caller without a token gets of all metrics. shown is the value of --spend-metrics.
+func WithoutSpend(all prometheus.Gatherer, shown string) prometheus.Gatherer {
+	isHidden := func(family *dto.MetricFamily) bool {
+		switch shown {
+		case SpendAccounts:
+			return false
+		case SpendModels:
+			return family.GetName() == "bursar_account_spend_usd"
+		}
+		return spendName.MatchString(family.GetName())
+	}
+	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
+		families, err := all.Gather()
+		return slices.DeleteFunc(families, isHidden), err
+	})
+}
+
 // SpendMetrics returns a collector of what the ledger adds up to. It reads the replicated sums, so no restart or
-// retention changes its values. /metrics needs no token: accounts are named only with byAccount, and a model only
-// if the price book lists it, because a tenant can choose any other name.
-func SpendMetrics(m *fsm.Machine, byAccount bool, log *slog.Logger) prometheus.Collector {
+// retention changes its values. It names a model only if the price book lists it, because a tenant can choose any other name.
+func SpendMetrics(m *fsm.Machine, log *slog.Logger) prometheus.Collector {
 	read := func() *spend {
 		s, err := readSpend(m)
 		if err != nil {
@@ -40,13 +68,10 @@ func SpendMetrics(m *fsm.Machine, byAccount bool, log *slog.Logger) prometheus.C
 		}
 		return s
 	}
-	return &spendCollector{paced: paced[spend]{read: read, rest: spendRest}, byAccount: byAccount}
+	return &spendCollector{paced: paced[spend]{read: read, rest: spendRest}}
 }
 
-type spendCollector struct {
-	paced[spend]
-	byAccount bool
-}
+type spendCollector struct{ paced[spend] }
 
 // spend has sums in nano-dollars. They are floats as in Prometheus, which keeps the sum of all accounts from overflowing.
 type spend struct {
@@ -74,10 +99,8 @@ func (c *spendCollector) Collect(to chan<- prometheus.Metric) {
 	for model, nano := range s.models {
 		gauge(descModelSpend, nano, model)
 	}
-	if c.byAccount {
-		for account, nano := range s.accounts {
-			gauge(descAccountSpend, nano, account)
-		}
+	for account, nano := range s.accounts {
+		gauge(descAccountSpend, nano, account)
 	}
 }
 

@@ -9,13 +9,14 @@ import (
 // Handlers serve this package's routes on one node.
 type Handlers struct {
 	*api.API
-	gatherer prometheus.Gatherer // nil: no metrics
-	backups  chan struct{}       // has a place for each backup in progress
+	gatherer     prometheus.Gatherer // nil: no metrics
+	spendMetrics string              // see api.Config
+	backups      chan struct{}       // has a place for each backup in progress
 }
 
 // New returns the handlers. They serve nothing before Register.
 func New(a *api.API, c api.Config) *Handlers {
-	return &Handlers{API: a, gatherer: c.Gatherer, backups: make(chan struct{}, maxBackups)}
+	return &Handlers{API: a, gatherer: c.Gatherer, spendMetrics: c.SpendMetrics, backups: make(chan struct{}, maxBackups)}
 }
 
 // Register adds the routes to the API.

@@ -86,6 +86,11 @@ func (h *Handlers) listProviders(ctx context.Context, account string) (*api.Resp
 		for _, p := range stored.Of(v).Providers(account) {
 			out.Body.Items = append(out.Body.Items, withWarnings(v, p))
 		}
+		if account == "" {
+			for _, p := range h.fromEnvironment(v, nil) {
+				out.Body.Items = append(out.Body.Items, wireFromEnvironment(p))
+			}
+		}
 		return api.MustHaveAccountOrNone(v, account)
 	})
 	out.Index = index

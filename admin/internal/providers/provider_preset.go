@@ -44,6 +44,24 @@ func withWarnings(v *fsm.View, p *stored.Provider) client.Provider {
 	return x
 }
 
+// fromEnvironment returns the providers of this node's environment that no stored provider replaces. sellers may be nil.
+func (h *Handlers) fromEnvironment(v *fsm.View, sellers *seller.Directory) (all []gateway.Provider) {
+	for _, p := range h.environment {
+		if !p.IsReplacedAmong(api.Routable(v, "", nil)) {
+			p.Sellers.Directory = sellers
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+func wireFromEnvironment(p gateway.Provider) client.Provider {
+	return client.Provider{
+		ID: p.ID, Kind: p.Kind, Preset: p.Preset, BaseURL: p.BaseURL, OnHangup: p.Hangup(), StandInPrices: p.StandInPrices,
+		Models: []string{}, Aliases: map[string]string{}, CredentialSet: true, FromEnvironment: true,
+	}
+}
+
 // spareSearch returns the search among an account's providers. It must not be called within View.
 func (h *Handlers) spareSearch(ctx context.Context, account string) *api.SpareSearch {
 	search := &api.SpareSearch{Account: account}
@@ -86,7 +104,7 @@ func (h *Handlers) listModelRoutes(ctx context.Context, in *modelRoutesInput) (*
 	var providers []gateway.Provider
 	var operates bool
 	index, err := h.View(func(v *fsm.View) error {
-		providers = api.Routable(v, in.Account, sellers)
+		providers = append(api.Routable(v, in.Account, sellers), h.fromEnvironment(v, sellers)...)
 		operates = api.Caller(ctx).Operates(v)
 		return api.MustHaveAccount(v, in.Account)
 	})

@@ -96,15 +96,15 @@ func (h *Handlers) putSink(ctx context.Context, in *putSinkInput) (*api.Response
 	if x.Sample != nil {
 		s.Sample = int64(math.Round(*x.Sample * million))
 	}
-	check := export.Sink{ID: in.ID, Type: x.Type, URL: x.URL}
+	if err := secretsOfSink(old, x).fillHeaders(h.Vault(), x.Headers); err != nil {
+		return nil, err
+	}
+	check := export.Sink{ID: in.ID, Type: x.Type, URL: x.URL, Headers: x.Headers}
 	if err := check.Validate(); err != nil {
 		return nil, fieldsOf(err)
 	}
 	if x.Headers != nil {
-		err := secretsOfSink(old, x).fillHeaders(h.Vault(), x.Headers)
-		if err != nil {
-			return nil, err
-		}
+		var err error
 		if s.Sealed, s.Headers, err = h.sealHeaders(ctx, x.Headers, in.Account, stored.HeadersField(in.ID)); err != nil {
 			return nil, err
 		}

@@ -2396,6 +2396,7 @@ export type Provider = {
   "credential"?: string;
   "credential_set"?: boolean;
   "first_byte_timeout_ms"?: Integer;
+  "from_environment"?: boolean;
   "gpt_api"?: "openai" | "converse";
   "header_names"?: Array<string> | null;
   "headers"?: Record<string, string>;

@@ -570,7 +570,7 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/members/{id}/activity", ids: { "account": account, "id": id }, query });
   }
 
-  /** Prometheus metrics of this node. */
+  /** Prometheus metrics of this node; spend only with a token for all accounts. */
   getMetrics(): Promise<string> {
     return this._text({ method: "GET", path: "/metrics" });
   }

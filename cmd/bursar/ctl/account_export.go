@@ -23,6 +23,7 @@ const (
 	exportLedger        = "ledger.ndjson"
 	exportAudit         = "audit.ndjson"
 	exportConfiguration = "account.yaml"
+	exportGuardrails    = "guardrails.yaml"
 	exportServices      = "services.yaml"
 	exportMembers       = "members.yaml"
 	exportCluster       = "cluster.yaml"

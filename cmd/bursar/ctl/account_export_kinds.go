@@ -232,14 +232,6 @@ func (b *specBuilder) buyers(ctx context.Context, _ []any) any {
 	return out
 }
 
-// guardedPolicies returns the policies that a restore completes, once services has created their guardrails.
-func guardedPolicies(own, services fileObject) []fileObject {
-	return slices.DeleteFunc(slices.Clone(own.list("policies")), func(p fileObject) bool {
-		used, _ := p["guardrails"].([]any)
-		return !slices.ContainsFunc(services.list("guardrails"), func(g fileObject) bool { return slices.Contains(used, g["id"]) })
-	})
-}
-
 // usedTypes returns the entity types that the file refers to, and those that they allow as parents.
 func (b *specBuilder) usedTypes(_ context.Context, stored []any) any {
 	var out []fileObject

@@ -105,7 +105,6 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 	parts := b.section(ctx, sectionOf(&accountEntry{Account: account}))
 	own, services := parts[exportConfiguration], parts[exportServices]
 	maps.Copy(own, objectIn(b.form, account))
-	services.set("policies", guardedPolicies(own, services))
 	b.creditGrants(ctx)
 	file := b.section(ctx, sectionOf(new(configuration)))[exportConfiguration]
 	file["accounts"] = []fileObject{own}
@@ -126,6 +125,10 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 		}))
 		e.notApplied("entities and budgets, which are too many: apply %s first", exportTree)
 	}
+	if guardrails := parts[exportGuardrails]; len(guardrails) > 0 {
+		guardrails["name"], guardrails["timezone"] = account.Name, account.Timezone // it creates the account
+		b.writePart(exportGuardrails, guardrails, "the guardrails that have secrets: set the variables of %s, and apply it first")
+	}
 	apart := strings.Join(slices.Sorted(maps.Keys(services)), ", ")
 	b.writePart(exportServices, services, "what %s has ("+apart+"): set its variables, and apply it too")
 	b.writePart(exportMembers, parts[exportMembers], "members and their roles: %s invites them")
@@ -143,7 +146,7 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 	return cmp.Or(b.err, e.noteDifferences(ctx, text.Bytes()))
 }
 
-// writePart writes a file that is applied after account.yaml, unless it is empty. advice has a %s for its name.
+// writePart writes a file that is applied beside account.yaml, unless it is empty. advice has a %s for its name.
 func (b *specBuilder) writePart(name string, part fileObject, advice string) {
 	if len(part) > 0 {
 		part["id"] = b.Account
@@ -154,7 +157,7 @@ func (b *specBuilder) writePart(name string, part fileObject, advice string) {
 
 // section returns the lists of the account or of the cluster, by the file that they go into.
 func (b *specBuilder) section(ctx context.Context, part section) map[string]fileObject {
-	files := map[string]fileObject{exportConfiguration: {}, exportServices: {}, exportMembers: {}}
+	files := map[string]fileObject{exportConfiguration: {}, exportGuardrails: {}, exportServices: {}, exportMembers: {}}
 	for _, k := range kinds() {
 		// Of the cluster's, a customer gets only the types and metrics that arrange finds in use.
 		isOperators := part.entry == nil && k.arrange == nil
@@ -223,12 +226,12 @@ func (b *specBuilder) entries(ctx context.Context, k *kind, stored any) map[stri
 	case b.isOfCluster:
 		return map[string]fileObject{exportConfiguration: complete}
 	case hasMask(stored) && k.file == "": // the file for git keeps the stored secrets, and a restore gives them
-		return map[string]fileObject{exportConfiguration: out, exportServices: complete}
+		return map[string]fileObject{exportConfiguration: out, k.fileOfSecrets(): complete}
 	case hasSecrets && markFor(stored) == updateOnly:
 		out[updateOnly] = true
-		return map[string]fileObject{exportConfiguration: out, exportServices: complete}
+		return map[string]fileObject{exportConfiguration: out, k.fileOfSecrets(): complete}
 	case hasSecrets:
-		return map[string]fileObject{exportServices: complete}
+		return map[string]fileObject{k.fileOfSecrets(): complete}
 	}
 	return map[string]fileObject{cmp.Or(k.file, exportConfiguration): out}
 }

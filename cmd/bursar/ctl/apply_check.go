@@ -29,12 +29,13 @@ type fileCheck struct {
 	part     section                   // that is being checked
 	ids      map[[2]string]*references // by account and kind; an account may be listed twice
 	accounts map[string]bool           // that have been checked
+	marks    entryMarks
 	problems []string
 }
 
 // check returns everything that is wrong with the file, as one UsageError.
 func (f *configuration) check(ctx context.Context, s *Conn) error {
-	c := &fileCheck{Conn: s.quiet(), ids: map[[2]string]*references{}, accounts: map[string]bool{}}
+	c := &fileCheck{Conn: s.quiet(), ids: map[[2]string]*references{}, accounts: map[string]bool{}, marks: f.marks}
 	c.section(ctx, sectionOf(f))
 	if len(c.problems) == 0 {
 		return nil
@@ -67,6 +68,11 @@ func (c *fileCheck) in() string {
 func (c *fileCheck) list(ctx context.Context, k *kind, entries []any) {
 	known, setting := c.references(ctx, k.key), change.OfType(reflect.TypeOf(entries[0]))
 	for _, entry := range entries { // a parent may come after its child
+		if g, ok := entry.(*client.Guardrail); ok && c.marks.cannotCreate(g) && known.lacks(g.ID) {
+			const format = "it cannot be created without its whole URL and its secrets, so calls would pass unscanned. " +
+				"Give them here, or first apply an export's %s"
+			c.add(c.in()+"guardrail "+g.ID, fmt.Errorf(format, exportGuardrails))
+		}
 		if id := idOf(entry); id != "" {
 			known.declared[id] = true
 		}

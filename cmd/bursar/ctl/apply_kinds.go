@@ -164,7 +164,7 @@ func kinds() []*kind {
 		others: (*survey).members,
 	}, {
 		key: "providers", noun: "provider", route: "providers", previewed: true, record: "providers", file: exportServices,
-		source: listOf((*Conn).Providers),
+		source: listOf((*Conn).storedProviders),
 		check:  checkBy((*fileCheck).provider),
 		put:    typed((*fileWriter).provider),
 		remove: (*Conn).DeleteProvider,

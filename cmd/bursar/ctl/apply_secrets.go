@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/preset"
 	"github.com/bursar-dev/bursar/internal/secreturl"
@@ -29,7 +30,8 @@ func (k *kind) withSecrets(entry any) (_ any, err error) {
 		case *string:
 			*value, err = input.FromEnvironment(*value)
 		case *map[string]string:
-			*value, err = headersFromEnvironment(maps.Clone(*value))
+			*value = maps.Clone(*value)
+			err = gateway.HeadersFromEnvironment(*value)
 		}
 		if err != nil {
 			return nil, UsageError{fmt.Errorf("%s: %w", f.Name, err)}
@@ -52,16 +54,6 @@ func (k *kind) literalVariables(entry any) (fields []string) {
 		}
 	}
 	return fields
-}
-
-// headersFromEnvironment replaces the values of headers in place.
-func headersFromEnvironment(headers map[string]string) (_ map[string]string, err error) {
-	for name, value := range headers {
-		if headers[name], err = input.FromEnvironment(value); err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-	}
-	return headers, nil
 }
 
 // hasUncomparedSecret reports whether an entry has a secret that the stored object, which may be nil, does not show.
@@ -92,13 +84,17 @@ func maskURLs(stored any) {
 
 // skipMasked warns of an entry that is new and lacks its secrets, as when an export is applied to an empty cluster.
 func (w *fileWriter) skipMasked(k *kind, name string) {
-	const format = "warning: %s %s is not created%s, because the file lacks its whole URL or its secrets; give them, as an export's %s does\n"
-	effect := ""
+	const format = "warning: %s %s is not created, because the file lacks its whole URL or its secrets; give them, as an export's %s does\n"
+	fmt.Fprintf(w.s.warnings, format, k.noun, visible(name), exportServices)
+}
+
+// fileOfSecrets returns the file of an export that has the kind's secrets. Guardrails have their own, because they must
+// exist before the policies that name them.
+func (k *kind) fileOfSecrets() string {
 	if k.key == "guardrails" {
-		effect = ", and no policy gets it"
-		w.skippedGuardrails = append(w.skippedGuardrails, name)
+		return exportGuardrails
 	}
-	fmt.Fprintf(w.s.warnings, format, k.noun, visible(name), effect, exportServices)
+	return exportServices
 }
 
 // addVariables gives an exported object a variable for each secret of the stored one, and reports whether it has any.

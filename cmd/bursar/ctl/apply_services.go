@@ -3,6 +3,7 @@ package ctl
 import (
 	"context"
 	"fmt"
+	"iter"
 	"net/http"
 	"net/url"
 	"slices"
@@ -14,6 +15,17 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	fsmgateway "github.com/bursar-dev/bursar/fsm/gateway"
 )
+
+// storedProviders leaves out the providers of a node's environment, which files neither have nor remove.
+func (s *Conn) storedProviders(ctx context.Context, account string) iter.Seq2[client.Provider, error] {
+	return func(yield func(client.Provider, error) bool) {
+		for p, err := range s.Providers(ctx, account) {
+			if !p.FromEnvironment && !yield(p, err) {
+				return
+			}
+		}
+	}
+}
 
 func (w *fileWriter) provider(ctx context.Context, p *client.Provider) error {
 	if err := fillFromPreset(p); err != nil {

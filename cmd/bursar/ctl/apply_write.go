@@ -17,8 +17,7 @@ type fileWriter struct {
 	done  *applied
 	marks entryMarks
 
-	skippedGuardrails []string // see skipMasked
-	accountExisted    bool     // see entriesToWrite
+	accountExisted bool // see entriesToWrite
 }
 
 // apply writes first what others refer to. The file as a whole is not all or none, and can be applied again.
@@ -61,7 +60,7 @@ func (w *fileWriter) putEach(ctx context.Context, k *kind) error {
 		}
 		if w.marks.cannotCreate(entry) && hasOtherAddress(entry, stored[name]) {
 			const format = "warning: %s %s stays as it is, because another address needs its secrets; change it where they are, as in an export's %s\n"
-			fmt.Fprintf(w.s.warnings, format, k.noun, visible(name), exportServices)
+			fmt.Fprintf(w.s.warnings, format, k.noun, visible(name), k.fileOfSecrets())
 			w.differs(k, stored[name], entry, entry)
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway"
 )
 
 type mcpServerCmd struct {
@@ -48,7 +49,7 @@ func (f *secretFlags) secrets() (credential string, headers map[string]string, e
 		headers = map[string]string{}
 		maps.Copy(headers, f.Header)
 	}
-	if headers, err = headersFromEnvironment(headers); err != nil {
+	if err := gateway.HeadersFromEnvironment(headers); err != nil {
 		return "", nil, UsageError{fmt.Errorf("--header: %w", err)}
 	}
 	return credential, headers, nil

@@ -37,7 +37,7 @@ type sinkSetCmd struct {
 	Header  map[string]string `names:"headers" help:"Header to send, such as X-Key=VALUE; repeatable. Omit it to keep the stored ones." placeholder:"NAME=VALUE"`
 	Entity  string            `help:"Only calls of this entity and its descendants." placeholder:"ID"`
 	Sample  float64           `help:"Sample rate, from 0 (no calls) to 1 (all)." default:"1"`
-	Content bool              `names:"privacy" help:"Include prompts and responses."`
+	Content bool              `names:"privacy" help:"Include prompts and responses, and the names for which the ledger has pseudonyms."`
 	AdminFlags
 	keepFlag
 }

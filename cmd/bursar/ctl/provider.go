@@ -29,11 +29,18 @@ var providerColumns = []column[client.Provider]{
 	{title: "PROVIDER", cell: func(p client.Provider) string { return p.ID }},
 	{title: "KIND", cell: func(p client.Provider) string { return p.Kind }},
 	{title: "BASE URL", cell: func(p client.Provider) string { return p.BaseURL }},
-	{title: "CREDENTIAL", cell: func(p client.Provider) string { return yes(p.CredentialSet) }},
+	{title: "CREDENTIAL", cell: credentialSource},
 	{title: "MODELS", cell: servedNames},
 	{title: "PRIORITY", number: true, cell: func(p client.Provider) string { return fmt.Sprint(p.Priority) }},
 	{title: "ON DISCONNECT", cell: func(p client.Provider) string { return p.OnHangup }},
 	{title: "TRANSLATES", cell: func(p client.Provider) string { return yes(p.Translate) }},
+}
+
+func credentialSource(p client.Provider) string {
+	if p.FromEnvironment {
+		return "environment"
+	}
+	return yes(p.CredentialSet)
 }
 
 // servedNames lists a provider's models or, if it serves only aliases, those that it does not refuse.
@@ -107,7 +114,7 @@ func (c *providerSetCmd) Run(ctx context.Context, k *kong.Context) error {
 		headers = map[string]string{}
 		maps.Copy(headers, c.Header)
 	}
-	if headers, err = headersFromEnvironment(headers); err != nil {
+	if err := gateway.HeadersFromEnvironment(headers); err != nil {
 		return UsageError{fmt.Errorf("--header: %w", err)}
 	}
 	x := copyFlags(k, client.Provider{ID: c.ID, Preset: string(c.Preset), Credential: credential, Headers: headers})

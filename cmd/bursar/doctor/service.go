@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -49,7 +50,8 @@ func checkProviders(ctx context.Context, r *Report, admin *client.Admin, account
 	before := len(r.Findings)
 	for _, account := range append([]string{""}, accounts...) {
 		all, err := within(ctx, func(ctx context.Context) ([]client.Provider, error) {
-			return client.Collect(admin.Providers(ctx, account))
+			all, err := client.Collect(admin.Providers(ctx, account))
+			return slices.DeleteFunc(all, func(p client.Provider) bool { return p.FromEnvironment }), err // only stored ones can be tested
 		})
 		if err != nil {
 			r.Check("providers", account).unread(err)

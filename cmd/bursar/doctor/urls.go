@@ -42,7 +42,7 @@ func checkPublicURL(ctx context.Context, r *Report, nodes []*nodeState) {
 		case !hasConsole(ctx, address):
 			c.Fail("it does not serve the console", fix)
 		case !isLoopback(address) && bytes.Contains(fetch(ctx, address, "/metrics").body, []byte("\nbursar_spend_usd")):
-			c.Warn("anyone who reaches it can read spend at /metrics", "block /metrics at the load balancer, or start the nodes with --spend-metrics off")
+			c.Warn("anyone who reaches it can read spend at /metrics", "start the nodes without --spend-metrics, and give Prometheus an auditor's token for all accounts")
 		default:
 			c.OK("serves the console")
 		}

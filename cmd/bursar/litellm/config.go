@@ -53,9 +53,7 @@ var advice = map[string]string{
 	"general_settings.enable_jwt_auth":   useTrust,
 	"general_settings.litellm_jwtauth":   useTrust,
 	"general_settings.store_model_in_db": "says that LiteLLM's database may have models, guardrails and MCP servers; only those in config.yaml are imported",
-	"litellm_settings.guardrails":        "is left out, so it scans no call: move its guardrails to the section guardrails",
 	"policies":                           usePolicy,
-	"policy_attachments":                 usePolicy,
 }
 
 func hasSettings[V any](top map[string]V) bool {

@@ -31,16 +31,20 @@ type namedGuardrail struct {
 
 // readGuardrails translates the section guardrails.
 func (p *planner) readGuardrails() {
+	if !p.NoProviders {
+		p.refuseOtherGuardrails()
+	}
 	for _, item := range p.listed("guardrails", "guardrail_name") {
 		if p.NoProviders {
 			p.leaveOut(Unlimited, item, " with the providers: only Bursar's gateway applies guardrails")
 			continue
 		}
 		g, ok := p.guardrail(item)
+		name := p.text(item.get("guardrail_name"))
 		if !ok {
+			p.lostGuardrails[name] = true
 			continue
 		}
-		name := p.text(item.get("guardrail_name"))
 		if g.ID = name; !fsm.ValidID(name) || len(p.guardrailIDs[name]) > 0 {
 			g.ID = hashedID(name, len(p.guardrailIDs[name]))
 		}
@@ -59,6 +63,40 @@ func (p *planner) leaveOut(c Consequence, item *setting, format string, args ...
 	dismiss(item)
 }
 
+// loseGuardrail reports a guardrail that cannot be imported. That is a problem if it scans every call.
+func (p *planner) loseGuardrail(item *setting, why string) {
+	if p.flag(item.get("litellm_params", "default_on"), false) {
+		p.problem(item.where, "cannot be imported, so calls would pass unscanned: %s. Replace it, or remove it from the file", why)
+	}
+	p.leaveOut(Unlimited, item, ", so it scans no call: %s", why)
+}
+
+// scanningCallbacks are the callbacks of LiteLLM that act as guardrails. Source: its proxy/common_utils/callback_utils.py.
+var scanningCallbacks = []string{"presidio", "llamaguard_moderations", "hide_secrets", "google_text_moderation"}
+
+// refuseOtherGuardrails makes a problem of the guardrails that config.yaml turns on outside the section guardrails.
+func (p *planner) refuseOtherGuardrails() {
+	const format = "%s cannot be imported, so calls would pass unscanned. Remove it from the file, and turn its guardrails on in the section guardrails"
+	for _, s := range []*setting{p.setting("guardrails"), p.config.top.get("policy_attachments")} {
+		if len(s.unread()) > 0 {
+			where, path := s.locate()
+			p.problem(where, format, path)
+		}
+	}
+	if callbacks := p.setting("callbacks"); callbacks != nil {
+		for _, callback := range slices.Concat(callbacks.items, []*setting{callbacks}) {
+			if name := callback.written(); slices.Contains(scanningCallbacks, name) {
+				p.problem(p.config.file, format, "the callback "+name)
+			}
+		}
+	}
+}
+
+// isImported reports whether all guardrails of a name are imported.
+func (p *planner) isImported(guardrail string) bool {
+	return len(p.guardrailIDs[guardrail]) > 0 && !p.lostGuardrails[guardrail]
+}
+
 // guardrail translates one item. ok is false if it is left out.
 func (p *planner) guardrail(item *setting) (g client.Guardrail, ok bool) {
 	params := item.get("litellm_params")
@@ -74,11 +112,11 @@ func (p *planner) guardrail(item *setting) (g client.Guardrail, ok bool) {
 			g.Credential = p.awsKeys(func(name string) *setting { return params.get(name) })
 		}
 		if g.Credential == "" || g.Region == "" || g.GuardrailID == "" || g.GuardrailVersion == "" {
-			p.leaveOut(Unlimited, item, ", so it scans no call: it needs guardrailIdentifier, guardrailVersion, aws_region_name, and access keys or an api_key")
+			p.loseGuardrail(item, "it needs guardrailIdentifier, guardrailVersion, aws_region_name, and access keys or an api_key")
 			return g, false
 		}
 	default:
-		p.leaveOut(Unlimited, item, ", so it scans no call: no counterpart for %.60q. Bursar has generic_guardrail_api and bedrock", integration)
+		p.loseGuardrail(item, fmt.Sprintf("no counterpart for %.60q. Bursar has generic_guardrail_api and bedrock", integration))
 		return g, false
 	}
 	g.TimeoutMS = p.timeoutMS(params.get("timeout"), maxGuardrailSeconds)
@@ -184,7 +222,7 @@ func (p *planner) readModelGuardrails() {
 
 // missingGuardrail returns the name of a guardrail that a deployment needs and that is not imported.
 func (p *planner) missingGuardrail(d *deployment) (name string, missing bool) {
-	i := slices.IndexFunc(d.guardrails, func(name string) bool { return len(p.guardrailIDs[name]) == 0 })
+	i := slices.IndexFunc(d.guardrails, func(name string) bool { return !p.isImported(name) })
 	if i < 0 {
 		return "", false
 	}
@@ -228,7 +266,7 @@ func (p *planner) guardrailsOf(r *row) (ids []string, all bool) {
 	names, all := r.Metadata["guardrails"].([]any)
 	for _, item := range names {
 		name, _ := item.(string)
-		all = all && len(p.guardrailIDs[name]) > 0
+		all = all && p.isImported(name)
 		for _, id := range p.guardrailIDs[name] {
 			if !slices.Contains(ids, id) {
 				ids = append(ids, id)

@@ -85,8 +85,9 @@ guardrails:
   - guardrail_name: topics
     litellm_params: {guardrail: bedrock, mode: during_call, default_on: true, guardrailIdentifier: abc, guardrailVersion: 3, aws_region_name: eu-west-1, api_key: k}
   - guardrail_name: names
-    litellm_params: {guardrail: presidio, mode: pre_call, default_on: true}
+    litellm_params: {guardrail: presidio, mode: pre_call}
 `
+	files["keys.json"] = strings.Replace(files["keys.json"], `"tags":["ci"]`, `"guardrails":["pii"]`, 1)
 	p := planOf(files)
 	if diff := cmp.Diff([]client.Guardrail{{
 		ID: "pii", Type: "http", URL: "https://scan.example.com/beta/litellm_basic_guardrail_api", Credential: "sk-provider-secret", Headers: map[string]string{"X-Team": "red"},
@@ -108,6 +109,33 @@ guardrails:
 	} {
 		if strings.Contains(notes, text) != want {
 			t.Errorf("the notes should have %q: %v\n%s", text, want, notes)
+		}
+	}
+}
+
+func TestAnImportThatWouldDropAGuardrailIsRefused(t *testing.T) {
+	const (
+		presidio = "  - {guardrail_name: pii, litellm_params: {guardrail: presidio, mode: pre_call%s}}\n"
+		generic  = "  - {guardrail_name: pii, litellm_params: {guardrail: generic_guardrail_api, mode: pre_call, api_base: 'https://h'}}\n"
+		onKey    = `"guardrails":["pii"]`
+	)
+	for _, c := range []struct{ config, metadata string }{
+		{"guardrails:\n" + fmt.Sprintf(presidio, ", default_on: true"), ""},
+		{"guardrails: [{guardrail_name: pii, litellm_params: {guardrail: bedrock, mode: pre_call, default_on: true}}]", ""},
+		{"guardrails:\n" + fmt.Sprintf(presidio, ""), onKey},
+		{"guardrails:\n" + generic + fmt.Sprintf(presidio, ""), onKey},
+		{"model_list: []", onKey},
+		{"model_list: []", `"tags":[]},"policies":["base"],"config":{`},
+		{"model_list: []\npolicy_attachments: [{policy: base, scope: '*'}]", ""},
+		{"litellm_settings: {guardrails: [{pii: {callbacks: [presidio], default_on: true}}]}", ""},
+		{"litellm_settings: {callbacks: [otel, presidio]}", ""},
+		{"litellm_settings: {callbacks: hide_secrets}", ""},
+	} {
+		files := sample(t)
+		files["config.yaml"] = c.config
+		files["keys.json"] = strings.Replace(files["keys.json"], `"tags":["ci"]`, c.metadata, 1)
+		if problems := fmt.Sprint(planOf(files).Problems); !strings.Contains(problems, "would pass unscanned") {
+			t.Errorf("%+v: %s", c, problems)
 		}
 	}
 }

@@ -100,6 +100,7 @@ type planner struct {
 	providerIDs map[string][]string // by LiteLLM's name for a provider
 
 	namedGuardrails  []namedGuardrail
+	lostGuardrails   map[string]bool            // the names of those that cannot be imported
 	guardrailIDs     map[string][]string        // by LiteLLM's name
 	guardedProviders map[string]map[string]bool // by that name, the ids of the providers whose deployments list it
 	mcpServers       []*mcpServer
@@ -114,7 +115,7 @@ func (e *Export) Plan(o Options) *Plan {
 		Plan:    &Plan{Bound: map[string]string{}, report: report{slices.Clone(e.Notes), slices.Clone(e.Problems)}},
 		Options: o, export: e, made: map[string]*node{}, bindings: map[string]int{},
 		alike: map[string][]int{}, grants: map[string]grant{}, referred: map[string]bool{}, guardrailIDs: map[string][]string{},
-		guardedProviders: map[string]map[string]bool{}, providerIDs: map[string][]string{},
+		lostGuardrails: map[string]bool{}, guardedProviders: map[string]map[string]bool{}, providerIDs: map[string][]string{},
 	}
 	if len(p.Problems) > 0 { // a row that could not be read would be reported again by all that refer to it
 		return p.Plan

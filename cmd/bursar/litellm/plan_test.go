@@ -121,7 +121,7 @@ func TestAnInstallationBecomesAPlan(t *testing.T) {
 		"config.yaml: litellm_settings.max_end_user_budget becomes a hard limit, which LiteLLM 1.114 does not enforce: " +
 			"customers who have spent more will be refused. Remove the setting to import no such limit",
 		`config.yaml, model_list item 3 ("rerank"): is left out: no counterpart for the provider of "cohere/rerank-v3.5"`,
-		`keys.json, row 2 (key "search-ci"): no counterpart for metadata.guardrails`,
+		`keys.json, row 2 (key "search-ci"): no counterpart for metadata.tags`,
 		`keys.json, row 4 (key "blocked"): stays disabled: LiteLLM has blocked it, its team or its project`,
 		`keys.json, row 5 (key "old"): is left out: it has expired, or is about to`,
 		`keys.json, row 6 (key "reader"): is left out: it may not call models (allowed_routes)`,

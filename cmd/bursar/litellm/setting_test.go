@@ -146,7 +146,7 @@ func TestTheReportNamesWhatStopsWorking(t *testing.T) {
 		"general_settings: {master_key: sk-secret}":                        "master key",
 		"environment_variables: {LITELLM_MASTER_KEY: sk-secret}":           "master key",
 		"litellm_settings: {budget_reset_time: '08:00'}":                   `"litellm_settings.budget_reset_time" has no counterpart`,
-		"model_list: []\npolicy_attachments: [{policy: p}]":                "scan no call",
+		"model_list: []\npolicy_attachments: [{policy: p}]":                "pass unscanned",
 		fmt.Sprintf(model, "openai/ranker", "mode: ocr"):                   `the mode "ocr"`,
 		fmt.Sprintf(model, "openai/gpt-4o", "blocked: perhaps"):            "model_info.blocked must be true or false",
 		fmt.Sprintf(model, "gpt-4o, litellm_credential_name: stored", ""):  "is not in credential_list",

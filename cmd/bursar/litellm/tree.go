@@ -85,6 +85,11 @@ func (p *planner) add(id string, k kind, name string, parent *node, r *row) *nod
 
 func (p *planner) noteUnused(r *row) {
 	_, imported := p.guardrailsOf(r)
+	losesGuardrail := slices.Contains(r.unused, "metadata.guardrails") && !imported
+	if !p.NoProviders && (losesGuardrail || slices.Contains(r.unused, "policies")) {
+		p.problem(r.where, "has a guardrail that is not imported, so its calls would pass unscanned. "+
+			"Give config.yaml a guardrail that can be imported, and name only such guardrails in metadata.guardrails, and no policies")
+	}
 	if unused := slices.DeleteFunc(slices.Clone(r.unused), func(name string) bool { return imported && name == "metadata.guardrails" }); len(unused) > 0 {
 		p.note(consequenceOf(unused...), r.where, "no counterpart for %s", printable(strings.Join(unused, ", ")))
 	}

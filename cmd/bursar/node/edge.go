@@ -12,13 +12,14 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/server"
 	"github.com/bursar-dev/bursar/internal/connlimit"
+	"github.com/bursar-dev/bursar/internal/origin"
 )
 
 // Edge is how the public ports of a process meet their callers. The zero value is plain HTTP, with no proxy
 // before it.
 type Edge struct {
 	TLS     *Certificate   // nil: plain HTTP
-	Proxies []netip.Prefix // whose X-Forwarded-For is believed
+	Proxies []netip.Prefix // whose X-Forwarded-For and X-Forwarded-Proto are believed
 }
 
 // Protocols that a port offers in its handshake.
@@ -69,15 +70,22 @@ func (e Edge) secure(l net.Listener, protocols []string) net.Listener {
 }
 
 // handler gives next the client's address as the request's RemoteAddr. So policies, sign-in limits, the log
-// and the audit trail all judge the same address.
+// and the audit trail all judge the same address. X-Forwarded-For keeps only what no trusted proxy vouches for, and
+// X-Forwarded-Proto stays only if a trusted proxy has sent it.
 func (e Edge) handler(next http.Handler) http.Handler {
-	if len(e.Proxies) == 0 {
-		return next
-	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if peer, err := netip.ParseAddrPort(r.RemoteAddr); err == nil && e.trusts(peer.Addr()) {
-			r = r.WithContext(r.Context()) // a copy
-			r.RemoteAddr = netip.AddrPortFrom(e.clientOf(peer.Addr(), r.Header.Values("X-Forwarded-For")), peer.Port()).String()
+		peer, err := netip.ParseAddrPort(r.RemoteAddr)
+		if err != nil || !e.trusts(peer.Addr()) {
+			r.Header.Del("X-Forwarded-Proto")
+			next.ServeHTTP(w, r)
+			return
+		}
+		client, claims := e.clientOf(peer.Addr(), r.Header.Values("X-Forwarded-For"))
+		r = r.WithContext(r.Context()) // a copy
+		r.RemoteAddr = netip.AddrPortFrom(client, peer.Port()).String()
+		r.Header.Del("X-Forwarded-For")
+		if claims != "" {
+			r.Header.Set("X-Forwarded-For", claims)
 		}
 		next.ServeHTTP(w, r)
 	})
@@ -91,27 +99,15 @@ func (e Edge) trusts(a netip.Addr) bool {
 // clientOf returns the last address in X-Forwarded-For that is no trusted proxy. Each proxy appends the address
 // that has called it, so everything before that one is the client's own claim. If a proxy has written
 // something that is no address, the proxy counts as the client.
-func (e Edge) clientOf(peer netip.Addr, forwardedFor []string) netip.Addr {
-	for rest := strings.Join(forwardedFor, ","); rest != "" && e.trusts(peer); {
+func (e Edge) clientOf(peer netip.Addr, forwardedFor []string) (client netip.Addr, claims string) {
+	rest := strings.Join(forwardedFor, ",")
+	for rest != "" && e.trusts(peer) {
 		i := strings.LastIndexByte(rest, ',')
-		hop, ok := parseHop(strings.TrimSpace(rest[i+1:]))
+		hop, ok := origin.ParseHop(rest[i+1:])
 		if !ok {
 			break
 		}
 		peer, rest = hop, rest[:max(i, 0)]
 	}
-	return peer
-}
-
-// parseHop reads an address, to which some load balancers add a port.
-func parseHop(text string) (netip.Addr, bool) {
-	a, err := netip.ParseAddr(text)
-	if err != nil {
-		withPort, err := netip.ParseAddrPort(text)
-		if err != nil {
-			return a, false
-		}
-		a = withPort.Addr()
-	}
-	return a.Unmap().WithZone(""), true
+	return peer, rest
 }

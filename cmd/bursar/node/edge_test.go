@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"testing"
 	"time"
+
+	"github.com/bursar-dev/bursar/internal/origin"
 )
 
 var behindProxies = Edge{Proxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")}}
@@ -36,6 +38,26 @@ func TestTheClientIsTheLastAddressThatIsNoTrustedProxy(t *testing.T) {
 	} {
 		if got := addressSeen(c.peer, c.headers...); got != c.want {
 			t.Errorf("%s with %q: %s, want %s", c.peer, c.headers, got, c.want)
+		}
+	}
+}
+
+func TestOnlyATrustedProxyIsBelieved(t *testing.T) {
+	for _, c := range []struct{ peer, forwardedFor, want string }{
+		{"10.0.0.1:9", "198.51.100.1, 192.0.2.7", "https 192.0.2.7"},
+		{"10.0.0.1:9", "192.0.2.7, 10.9.0.1", "https 10.9.0.1,192.0.2.7"},
+		{"10.0.0.1:9", "10.9.0.1, 10.0.0.2", "https 10.9.0.1"},
+		{"10.9.0.1:9", "192.0.2.7", " 10.9.0.1,192.0.2.7"},
+		{"192.0.2.1:9", "192.0.2.7", " 192.0.2.1"},
+	} {
+		r := httptest.NewRequest("GET", "/", nil)
+		r.RemoteAddr, r.Header = c.peer, http.Header{"X-Forwarded-For": {c.forwardedFor}, "X-Forwarded-Proto": {"https"}}
+		var got string
+		behindProxies.handler(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			got = r.Header.Get("X-Forwarded-Proto") + " " + origin.Addresses(r)
+		})).ServeHTTP(nil, r)
+		if got != c.want {
+			t.Errorf("%s for %s: the scheme and the addresses are %q, want %q", c.peer, c.forwardedFor, got, c.want)
 		}
 	}
 }

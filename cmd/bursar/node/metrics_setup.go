@@ -8,12 +8,6 @@ import (
 	"github.com/bursar-dev/bursar/admin"
 )
 
-// The values of NodeConfig.SpendMetrics besides the default, which has the total and the models.
-const (
-	SpendOff      = "off"
-	SpendAccounts = "accounts"
-)
-
 var (
 	descInfo      = prometheus.NewDesc("bursar_node_info", "Always 1; the labels have this node's id and its --public-url.", []string{"node", "public_url"}, nil)
 	descReplace   = prometheus.NewDesc("bursar_replace_after_seconds", "This node's --replace-after; 0 if it replaces no dead node.", nil, nil)
@@ -58,8 +52,8 @@ func (m setupMetrics) Collect(to chan<- prometheus.Metric) {
 
 func (n *Node) registerSetupAndSpend() {
 	n.registry.MustRegister(setupMetrics{n})
-	if n.C.SpendMetrics != SpendOff {
-		n.registry.MustRegister(admin.SpendMetrics(n.Machine, n.C.SpendMetrics == SpendAccounts, n.log))
+	if n.C.SpendMetrics != admin.SpendOff {
+		n.registry.MustRegister(admin.SpendMetrics(n.Machine, n.log))
 	}
 }
 

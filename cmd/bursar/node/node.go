@@ -57,7 +57,7 @@ type NodeConfig struct {
 	SmallStore      bool                   // see fsm.Options
 	PricesURL       *url.URL               // nil: prices are not refreshed
 	Metrics         []prometheus.Collector // of the process, served with the node's own
-	SpendMetrics    string                 // SpendOff, SpendAccounts, or else by model
+	SpendMetrics    string                 // the value of --spend-metrics
 	Logger          *slog.Logger           // without the node's name, which is added
 }
 

@@ -3,12 +3,14 @@ package node
 import (
 	"fmt"
 	"net/http"
+	"net/url"
 	"path/filepath"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/enforcer/server"
+	"github.com/bursar-dev/bursar/internal/secreturl"
 )
 
 // gatewayConfig configures a node's own gateway.
@@ -20,6 +22,24 @@ type gatewayConfig struct {
 	Drain       time.Duration // how long running responses may take at a stop
 	Origins     []string
 	Objects     []gateway.ObjectGrant
+}
+
+// environment returns the providers that stand for keys in the environment, without their secrets.
+func (c *gatewayConfig) environment() (all []gateway.Provider) {
+	if c.Providers == nil {
+		return nil
+	}
+	for _, p := range c.Providers.Providers("") {
+		if !p.FromEnvironment {
+			continue
+		}
+		p.Credential = ""
+		if u, err := url.Parse(p.BaseURL); err != nil || u.User != nil || u.RawQuery != "" {
+			p.BaseURL = secreturl.Mask(p.BaseURL)
+		}
+		all = append(all, p)
+	}
+	return all
 }
 
 // openGateway opens the node's gateway. It calls the data plane as any gateway does, but through

@@ -102,6 +102,8 @@ func (n *Node) controlPlane(e *enforcer.Enforcer, tokens *trusted.Verifier) http
 		NodeName:  n.C.Name,
 		Logger:    n.log,
 
-		PurgeAfter: n.C.Sealing.PurgeAfter,
+		PurgeAfter:   n.C.Sealing.PurgeAfter,
+		Environment:  n.C.Gateway.environment(),
+		SpendMetrics: n.C.SpendMetrics,
 	})
 }

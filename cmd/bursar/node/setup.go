@@ -102,12 +102,13 @@ func openSetup(account string, sealed nodeapi.Setup, open func(secret []byte, ac
 	return s, failed
 }
 
-// providersAnd returns the setup's providers, and after them those of the command line.
+// providersAnd returns the setup's providers, and after them those of the command line that they do not replace.
 func (s setup) providersAnd(also gateway.Providers, account string) []gateway.Provider {
 	if also == nil {
 		return s.providers
 	}
-	return slices.Concat(s.providers, also.Providers(account))
+	all := slices.Concat(s.providers, also.Providers(account))
+	return slices.DeleteFunc(all, func(p gateway.Provider) bool { return p.IsReplacedAmong(s.providers) })
 }
 
 // sinksAnd returns the setup's sinks, and after them those of the command line.

@@ -39,7 +39,7 @@ tls:
 # PEM certificates of authorities to trust besides the public ones, such as the issuer of tls.existingSecret.
 caCertificates: ""
 
-# Networks of load balancers or ingress controllers whose X-Forwarded-For names the client.
+# Networks of load balancers or ingress controllers whose X-Forwarded-For and X-Forwarded-Proto are believed.
 trustedProxies: []
 # Private networks that the cluster's providers may be in. Only operators configure those.
 providerAllow: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16]
@@ -69,7 +69,7 @@ nodes:
   # The grace period follows from these and from gateway.drainTimeoutSeconds.
   stopDelaySeconds: 5
   stopTimeoutSeconds: 30
-  # Another type also exposes /metrics, which needs no token. With the policy Cluster, IP allowlists and
+  # Another type also exposes /metrics. With the policy Cluster, IP allowlists and
   # sign-in limits see a machine of Kubernetes in place of the client.
   service: {type: ClusterIP, externalTrafficPolicy: Local, annotations: {}}
   # Further flags of `bursar serve`.
@@ -149,6 +149,8 @@ restore:
 # For the Prometheus Operator.
 monitoring:
   serviceMonitor: false
+  # A Secret whose key `token` has an auditor's token for all accounts. Without one, the nodes' metrics have no spend.
+  existingSecret: ""
   prometheusRule: false
   # The labels by which your Prometheus selects them.
   labels: {}

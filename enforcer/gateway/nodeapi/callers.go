@@ -42,7 +42,7 @@ func (c Client) VerifyToken(ctx context.Context, token, account string) error {
 // HolderRequest is a request below HolderPrefix, as a gateway hands it to a node.
 type HolderRequest struct {
 	Key    string `json:"key"`
-	IP     string `json:"ip,omitempty"`
+	IP     string `json:"ip,omitempty"` // as in a check
 	Agent  string `json:"agent,omitempty"`
 	Method string `json:"method"`
 	Target string `json:"target"` // path and query

@@ -80,6 +80,8 @@ type Settings struct {
 	EndUserHeader string `json:"end_user_header,omitempty"` // see Account.EndUserHeader
 	MemberHeader  string `json:"member_header,omitempty"`
 
+	Pseudonymized []string `json:"pseudonymized,omitempty"` // see Account.Pseudonymize; package export reads it
+
 	Help string `json:"help,omitempty"` // see CheckResponse.Help
 
 	NewEndUser bool `json:"new_end_user,omitempty"` // the query has one id, and no end user of that spelling has a budget

@@ -52,7 +52,7 @@ func Metrics(source fs.FS) (string, error) {
 	}
 	head := []string{"Metric", "Type", "Labels", "Description"}
 	p := newPage("Metrics")
-	p.block("Each node serves Prometheus metrics at `/metrics` on `--admin-addr`, without a token. " +
+	p.block("Each node serves Prometheus metrics at `/metrics` on `--admin-addr`. Amounts of money need a token for all accounts, or `--spend-metrics`. " +
 		"For alert rules and the dashboard, see [Monitoring](../runbook.md#prometheus).")
 	p.block("The Go runtime and the Raft and gossip libraries add their own metrics, which are not listed and may change.")
 	p.block("## Nodes")

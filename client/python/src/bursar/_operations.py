@@ -466,7 +466,7 @@ class Operations(ControlPlane):
         return self._json(Operation("GET", "/v1/accounts/{account}/members/{id}/activity", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
     def get_metrics(self) -> str:
-        """Prometheus metrics of this node."""
+        """Prometheus metrics of this node; spend only with a token for all accounts."""
         return self._text(Operation("GET", "/metrics"))
 
     def get_my_login_request(self, code: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.LoginRequest:
@@ -2016,7 +2016,7 @@ class AsyncOperations(AsyncControlPlane):
         return await self._json(Operation("GET", "/v1/accounts/{account}/members/{id}/activity", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
     async def get_metrics(self) -> str:
-        """Prometheus metrics of this node."""
+        """Prometheus metrics of this node; spend only with a token for all accounts."""
         return await self._text(Operation("GET", "/metrics"))
 
     async def get_my_login_request(self, code: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.LoginRequest:

@@ -2308,6 +2308,7 @@ Provider = TypedDict("Provider", {
     "credential": NotRequired[str],
     "credential_set": NotRequired[bool],
     "first_byte_timeout_ms": NotRequired[int],
+    "from_environment": NotRequired[bool],
     "gpt_api": NotRequired[Literal["openai", "converse"]],
     "header_names": NotRequired[list[str] | None],
     "headers": NotRequired[dict[str, str]],

@@ -127,7 +127,7 @@ accounts:
 	if strings.Contains(whole+fmt.Sprint(first), "hush") {
 		t.Errorf("an export has a secret:\n%s\n%s", whole, first)
 	}
-	for _, name := range []string{"cluster.yaml", "account.yaml", "services.yaml", "members.yaml"} {
+	for _, name := range []string{"cluster.yaml", "guardrails.yaml", "account.yaml", "services.yaml", "members.yaml"} {
 		if first[name] == "" {
 			continue
 		}
@@ -215,10 +215,11 @@ func TestAnExportsMasksKeepURLsAndItsVariablesRestoreThem(t *testing.T) {
 	old.hasNoDrift(files["account.yaml"])
 	old.apply(0, files["account.yaml"])
 
-	contains(t, fresh.apply(0, files["account.yaml"]), "guardrail pii is not created")
-	fresh.apply(4, files["account.yaml"], "--dry-run", "--exit-code")
-	services := os.Expand(files["services.yaml"], func(string) string { return address })
+	contains(t, fresh.apply(2, files["account.yaml"]), "guardrail pii: it cannot be created")
+	services := os.Expand(files["guardrails.yaml"], func(string) string { return address })
+	contains(t, fresh.apply(4, services, "--dry-run", "--exit-code"), "2 to create") // not even the account was written
 	fresh.apply(0, services)
+	fresh.apply(0, files["account.yaml"])
 	for _, s := range []site{old, fresh} {
 		s.hasNoDrift(services)
 		contains(t, fmt.Sprint(s.must("GET /guardrails/pii")["url"]), address)

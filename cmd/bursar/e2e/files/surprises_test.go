@@ -82,8 +82,8 @@ func TestAnOwnExportUndoesNothingOfCustomers(t *testing.T) {
 	contains(t, s.apply(0, file), "guardrail pii stays as it is")
 
 	fresh := start(t)
+	fresh.must(`PUT / {"name":"Acme"}`, fmt.Sprintf(guardrail, 1))
 	fresh.apply(0, file)
-	fresh.must(fmt.Sprintf(guardrail, 1))
 	fresh.hasNoDrift(strings.ReplaceAll(file, "create_only: true", "create_only: false"))
 }
 

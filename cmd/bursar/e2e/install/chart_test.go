@@ -67,6 +67,14 @@ func TestTheChartPassesLintAndHasTheAlertRules(t *testing.T) {
 	}
 }
 
+func TestTheChartScrapesOnlyNodesWithItsToken(t *testing.T) {
+	t.Parallel()
+	const credentials = `credentials: {name: "scrape", key: token}`
+	if text := mustHelm(t, "template", "bursar", chart, "--set", everything, "--set", "monitoring.existingSecret=scrape"); strings.Count(text, credentials) != 1 {
+		t.Errorf("not exactly one ServiceMonitor has the token:\n%s", text)
+	}
+}
+
 func TestTheChartsUserCanBeChangedOrLeftToThePlatform(t *testing.T) {
 	t.Parallel()
 	for values, want := range map[string]string{

@@ -78,7 +78,7 @@ func TestImportedKeysWorkWithTheirRemainingBudgets(t *testing.T) {
 	c.MustBursar(0, "entity-type", "set", "org", "--parents", "account")
 	c.MustBursar(0, "entity-type", "set", "team", "--parents", "account")
 
-	run(e2e.ExitDone, `no counterpart for metadata.guardrails`, append([]string{"acme", "--dry-run"}, files...)...)
+	run(e2e.ExitDone, `no counterpart for metadata.tags`, append([]string{"acme", "--dry-run"}, files...)...)
 	run(exitUsage, `row 3 (key "ada-own"): max_budget is -2`, append([]string{"acme"}, exported(t, p.url, `"max_budget":2.0`, `"max_budget":-2`)...)...)
 	if n := writes(); n != 0 {
 		t.Fatalf("a dry run and a refused one made %d writes", n)

@@ -133,21 +133,27 @@ func TestAnExportLoadsIntoAnEmptyClusterAndHasNoSecrets(t *testing.T) {
 		t.Errorf("the export has secrets: %q, error %v", found, err)
 	}
 
-	fresh.MustBursar(0, "apply", "-f", filepath.Join(first, "account.yaml"))
 	// The recording's identity provider is gone, and only one that responds can be saved.
 	exported := string(readFile(t, filepath.Join(first, "services.yaml")))
 	writeFile(t, filepath.Join(first, "services.yaml"), regexp.MustCompile(`issuer: .*`).ReplaceAllString(exported, "issuer: "+e2e.Issuer(t)))
 	// All of the recording's services are at one server.
 	origin := regexp.MustCompile(`url: (.*)/…`).FindStringSubmatch(string(readFile(t, filepath.Join(first, "account.yaml"))))[1]
-	services := os.Expand(string(readFile(t, filepath.Join(first, "services.yaml"))), func(name string) string {
+	secret := func(name string) string {
 		if strings.HasSuffix(name, "_URL") {
 			return origin + "/another-secret"
 		}
 		return "another-secret"
-	})
-	fresh.MustBursar(0, "apply", "-f", writeFile(t, filepath.Join(t.TempDir(), "services.yaml"), services))
+	}
+	files := []string{"guardrails.yaml", "account.yaml", "services.yaml"}
+	for _, name := range files {
+		text := string(readFile(t, filepath.Join(first, name)))
+		if name != "account.yaml" {
+			text = os.Expand(text, secret)
+		}
+		fresh.MustBursar(0, "apply", "-f", writeFile(t, filepath.Join(t.TempDir(), name), text))
+	}
 	fresh.MustBursar(0, "account", "export", "north", second)
-	for _, name := range []string{"account.yaml", "services.yaml"} {
+	for _, name := range files {
 		if diff := cmp.Diff(string(readFile(t, filepath.Join(first, name))), string(readFile(t, filepath.Join(second, name)))); diff != "" {
 			t.Errorf("%s differs after the round trip (-first +second):\n%s", name, diff)
 		}

@@ -22,7 +22,7 @@ spec:
     - host: {{ quote $console }}
       http:
         paths:
-          # Metrics need no token and show spend. An Ingress cannot deny a path, so this one goes where it is unknown.
+          # Metrics are for the inside. An Ingress cannot deny a path, so this one goes where it is unknown.
           - {path: /metrics, pathType: Prefix, backend: {service: {name: {{ $name }}-gateway, port: {name: gateway}}}}
           - {path: /, pathType: Prefix, backend: {service: {name: {{ $name }}, port: {name: admin}}}}
     - host: {{ quote $gateway }}

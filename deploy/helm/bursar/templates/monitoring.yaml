@@ -16,6 +16,10 @@ spec:
     # Only the headless Services have this port, so each pod is scraped once, ready or not.
     - port: metrics
       scheme: {{ include "bursar.scheme" $ }}
+      {{- if and (eq $component "node") $monitoring.existingSecret }}
+      authorization:
+        credentials: {name: {{ quote $monitoring.existingSecret }}, key: token}
+      {{- end }}
       {{- if $.Values.tls.existingSecret }}
       tlsConfig:
         serverName: {{ include "bursar.name" $ }}.{{ $.Release.Namespace }}.svc

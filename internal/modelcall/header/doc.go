@@ -1,0 +1,2 @@
+// Package header checks the headers that users have Bursar add to its requests to providers, sinks and services.
+package header
