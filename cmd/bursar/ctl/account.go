@@ -50,7 +50,7 @@ type accountCreateCmd struct {
 	Name     string `arg:"" optional:"" help:"Display name. Default: the ID."`
 	Timezone string `help:"IANA time zone for usage totals, such as Europe/Berlin. It cannot be changed once the ledger has lines." placeholder:"ZONE"`
 
-	Pseudonymize []string `env:"-" help:"Subjects that get pseudonyms in the ledger and the audit trail, so that people can be erased. Recommended: member,end_user." placeholder:"SUBJECT"`
+	Pseudonymize []string `env:"-" help:"Subjects that get pseudonyms in the ledger and the audit trail, so that people can be erased; or none. Default: member,end_user." placeholder:"SUBJECT"`
 	AdminFlags
 }
 
