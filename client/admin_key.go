@@ -32,8 +32,7 @@ type Key struct {
 	Owner  *Owner `json:"owner,omitempty" readOnly:"true" doc:"member, by name and email"`
 	Parent string `json:"parent,omitempty" readOnly:"true" doc:"of a child key: the key that made it"`
 
-	SignIn    bool `json:"sign_in,omitempty" readOnly:"true" doc:"its member's logins and trusted tokens spend through it; it has no secret"`
-	Misplaced bool `json:"misplaced,omitempty" readOnly:"true" doc:"its owner has no role that allows it at this entity, and it still works: it is from before cluster version 12, or a trust has placed it"`
+	SignIn bool `json:"sign_in,omitempty" readOnly:"true" doc:"its member's logins and trusted tokens spend through it; it has no secret"`
 
 	OwnerWithoutRole bool `json:"owner_without_role,omitempty" readOnly:"true" doc:"it is disabled because its owner no longer has a role at its entity; it works again when that role returns, or when it moves with its owner or is handed over"`
 

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"strconv"
 	"time"
 )
 
@@ -165,6 +166,10 @@ type LedgerFilter struct {
 	OldestFirst  bool
 	Uncertain    bool   // only events whose cost may be wrong
 	Subject      string // only events with this subject, as "end_user:u-17"
+
+	// ExactText keeps the texts of a CSV export as they are. Otherwise one that a spreadsheet would run as a formula gets an
+	// apostrophe before it.
+	ExactText bool
 }
 
 func (f LedgerFilter) query() url.Values {
@@ -223,7 +228,11 @@ const (
 // ExportLedger streams an account's ledger lines into w, as CSV or NDJSON. Only ctx bounds it. An
 // error after the first byte leaves w with a part, and nothing is sent twice.
 func (a *Admin) ExportLedger(ctx context.Context, account string, f LedgerFilter, format string, w io.Writer) error {
-	return a.copy(ctx, accountPath(account)+"/ledger"+a.query(f.query()), format, w)
+	q := f.query()
+	if format == CSV {
+		q.Set("spreadsheet", strconv.FormatBool(!f.ExactText))
+	}
+	return a.copy(ctx, accountPath(account)+"/ledger"+a.query(q), format, w)
 }
 
 // StreamLedger is Ledger in a single answer, for many lines. It holds one line in memory at a time.

@@ -24,7 +24,7 @@ type DirectoryGroup struct {
 	Members int    `json:"members"`
 }
 
-// Leaver is a member who was suspended or removed, and has left API keys that still work.
+// Leaver is a member who was suspended or removed, and has left API keys, channels or sinks that still work.
 type Leaver struct {
 	Member string    `json:"member"`
 	Email  string    `json:"email"`
@@ -32,6 +32,9 @@ type Leaver struct {
 	Status string    `json:"status"`
 	LeftAt time.Time `json:"left_at"`
 	Keys   []LeftKey `json:"keys" nullable:"false"`
+
+	Channels []string `json:"channels,omitempty" doc:"ids of the alert channels whose receivers they have chosen"`
+	Sinks    []string `json:"sinks,omitempty" doc:"ids of the log exports whose receivers they have chosen"`
 }
 
 // LeftKey is an API key of a Leaver.

@@ -136,7 +136,6 @@ type Effective struct {
 	Warnings   []string       `json:"warnings" nullable:"false"`
 
 	RestrictedByTeam []string `json:"restricted_by_team,omitempty" doc:"for the account itself: up to 1,000 own keys outside their owner's team, which that team's lists of models or providers restrict"`
-	KeysWithoutRole  []string `json:"keys_without_role,omitempty" doc:"for the account itself: up to 1,000 own keys from before cluster version 12 that work although their owners have no role there"`
 }
 
 // Contribution is one part of one policy.

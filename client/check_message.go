@@ -6,15 +6,18 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/bursar-dev/bursar/internal/modelcall/bidi"
 )
 
 // RefusalMessage says why a call was refused, whose budget it was and when that resets. Nodes and gateways word
 // their refusals with it. An application reads CheckResponse.Message.
 func RefusalMessage(why *CheckResponse) string {
+	message := bidi.Strip(explainRefusal(why))
 	if why.Help == "" {
-		return explainRefusal(why)
+		return message
 	}
-	return explainRefusal(why) + " " + why.Help
+	return message + " " + why.Help
 }
 
 // keyRulesPrefix begins the generated id of the policy in which the console keeps the rules of one key.

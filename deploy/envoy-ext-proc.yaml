@@ -36,7 +36,7 @@ static_resources:
               grpc_service:
                 envoy_grpc: {cluster_name: bursar}
                 initial_metadata:
-                - {key: authorization, value: "Bearer SERVICE_TOKEN"}  # bursar token create envoy --role service
+                - {key: authorization, value: "Bearer SERVICE_TOKEN"}  # bursar token create envoy --role service --all-accounts
                 # - {key: bursar-provider, value: azure-eu}  # whose prices and on_hangup apply
               failure_mode_allow: false  # with true, calls would pass unchecked while Bursar is away
               allow_content_length_header: true  # otherwise every request goes out in chunks

@@ -2,7 +2,7 @@
 #
 #   envoy -c deploy/envoy.yaml
 #
-# Change: the nodes, the service token (bursar token create envoy --role service), and what stands behind Envoy.
+# Change: the nodes, the service token (bursar token create envoy --role service --all-accounts), and what stands behind Envoy.
 # Envoy appends the request's own path to path_prefix and keeps its method: Bursar takes any.
 
 static_resources:

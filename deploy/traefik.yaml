@@ -2,7 +2,7 @@
 #
 #   traefik --entrypoints.web.address=127.0.0.1:8000 --providers.file.filename=deploy/traefik.yaml
 #
-# Change: the nodes, the service token (bursar token create traefik --role service), and what stands behind Traefik. Traefik
+# Change: the nodes, the service token (bursar token create traefik --role service --all-accounts), and what stands behind Traefik. Traefik
 # returns Bursar's own status and body to the caller: 401, 402, 403, 429 with Retry-After, 503.
 
 http:

@@ -246,6 +246,18 @@ func (x *Txn) Old(rule replay.Rule) bool { return x.t.old(rule) }
 // Now returns the log's time, in Unix milliseconds.
 func (x *Txn) Now() int64 { return x.t.s.now }
 
+// Author returns the member who has asked for the entry, in person or by a token that they have made, or "".
+func (x *Txn) Author() string {
+	actor := x.t.cmd.Actor
+	if token := x.View().Token(actor.ID); token != nil {
+		return token.Member
+	}
+	if actor.Type == ActorMember {
+		return actor.ID
+	}
+	return ""
+}
+
 // Delete deletes a key of the module's own table.
 func (x *Txn) Delete(key string) { x.t.del(x.key(key)) }
 
@@ -413,6 +425,18 @@ func (x *Txn) SignedOut(account, member string, ends func(factors []string) bool
 	notify(x.t, func(l SignOutListener, t *Txn, v ModuleView) { l.SignedOut(t, v, account, member, ends) })
 }
 
+// TrustListener is a module with something that trusted tokens have made.
+type TrustListener interface {
+	// TrustEnded is called in the entry from which on a trust accepts no tokens. key is the key that its tokens acted
+	// as, or "" if they acted as members.
+	TrustEnded(t *Txn, account, trust, key string)
+}
+
+// TrustEnded calls each TrustListener.
+func (x *Txn) TrustEnded(account, trust, key string) {
+	notify(x.t, func(l TrustListener, t *Txn, _ ModuleView) { l.TrustEnded(t, account, trust, key) })
+}
+
 // OwnKeyStopper is a module that has members' own keys.
 type OwnKeyStopper interface {
 	// RevokeOwnKeys revokes every key of which a member has a secret of their own.
@@ -423,7 +447,7 @@ type OwnKeyStopper interface {
 	JudgeOwnKeys(t *Txn, account, member string)
 	// JudgeKey is JudgeOwnKeys for one key, which may be a shared one.
 	JudgeKey(t *Txn, account, id string)
-	// PlacesWithoutRole returns the entities at which a member's own keys work although no role allows them.
+	// PlacesWithoutRole returns the entities at which a member's own keys work although no role allows them; see replay.OldKeysAreExempt.
 	PlacesWithoutRole(v ModuleView, account, member string) []string
 }
 

@@ -88,7 +88,6 @@ func Handler(frames func(account string) []string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name := r.URL.Path
 		h := w.Header()
-		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Referrer-Policy", "no-referrer")
 		h.Set("Cross-Origin-Opener-Policy", "same-origin")
 		switch name {
@@ -132,6 +131,5 @@ func servePage(w http.ResponseWriter, name string, frames []string) {
 	h := w.Header()
 	h.Set("Content-Security-Policy", strings.NewReplacer("{{nonce}}", nonce, "{{frames}}", within).Replace(policy))
 	h.Set("Content-Type", "text/html; charset=utf-8")
-	h.Set("Cache-Control", "no-store")
 	w.Write(bytes.Replace(files()[name].plain, []byte("{{nonce}}"), []byte(nonce), 1))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/internal/mail"
+	"github.com/bursar-dev/bursar/internal/modelcall/bidi"
 )
 
 // wording is an alert as a person reads it.
@@ -188,13 +189,13 @@ func accessWording(a *client.Alert, n Names) wording {
 	case fsm.EventKeyExpiring:
 		return expiryWording(a, n, target)
 	case fsm.EventKeyOwnerLeft:
-		return say(n.Entity+" has API keys that still work although their owners have left", ". The Keys page marks them: revoke them, or hand them over.")
+		return say(n.Entity+" has API keys that stopped at an upgrade", ", because their owners have left or have no role there. Hand over those that are still needed.")
 	case fsm.EventMemberInvited:
 		return say(target+" was invited to "+n.Entity, ". They can sign in once they accept.")
 	case fsm.EventMemberLocked:
 		return say(target+" is temporarily locked out", ", after too many failed attempts. Their API keys still work.")
 	case fsm.EventTrustUnsafe:
-		return say("Strangers can spend in "+n.Entity, ": the trust %s accepts tokens that anybody can get. Give it a claim that only your own tokens have.", a.Target)
+		return say("A trust of "+n.Entity+" stopped at an upgrade", ": anybody could get the tokens that %s accepted. Give it a claim that only your own tokens have.", a.Target)
 	}
 	return wording{}
 }
@@ -311,13 +312,13 @@ func slackMessage(text, link string, paragraphs ...string) map[string]any {
 	if runes := []rune(text); len(runes) > maxRunes {
 		text = string(runes[:maxRunes]) + "…"
 	}
-	text = unescaped.Replace(text)
+	text = unescaped.Replace(bidi.Strip(text))
 	section := func(text string) any {
 		return map[string]any{"type": "section", "text": map[string]any{"type": "plain_text", "text": text, "emoji": false}}
 	}
 	blocks := []any{section(text)}
 	for _, p := range paragraphs {
-		for lines := range slices.Chunk(strings.Split(p, "\n"), linesPerSection) {
+		for lines := range slices.Chunk(strings.Split(bidi.Strip(p), "\n"), linesPerSection) {
 			blocks = append(blocks, section(unescaped.Replace(strings.Join(lines, "\n"))))
 		}
 	}

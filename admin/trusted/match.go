@@ -65,8 +65,14 @@ func (v *Verifier) match(ctx context.Context, token *jwt.Token, trusts []*trust.
 		r.trusts = signed
 		return nil, r
 	}
-	if at := slices.IndexFunc(signed, func(x *trust.Trust) bool { return mismatch(x, claims) == nil }); at >= 0 {
-		return signed[at], nil
+	var version fsm.Version
+	v.c.Machine.View(func(w *fsm.View) { version = w.Version() })
+	matching := slices.DeleteFunc(slices.Clone(signed), func(x *trust.Trust) bool { return mismatch(x, claims) != nil })
+	if at := slices.IndexFunc(matching, func(x *trust.Trust) bool { return x.AcceptsTokens(version) }); at >= 0 {
+		return matching[at], nil
+	}
+	if len(matching) > 0 {
+		return nil, refuse(noMatch, matching[0]).about(claims, "the trust is unsafe: its claims %s", matching[0].Unsafe())
 	}
 	c := mismatch(signed[0], claims)
 	if unverifiedEmail(signed[0], c, claims) {

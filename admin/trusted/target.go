@@ -24,7 +24,7 @@ var keyCodes = map[access.Status]client.Code{access.Revoked: client.CodeKeyRevok
 
 // target returns as whom a token acts that matches a trust.
 func (v *Verifier) target(ctx context.Context, x *trust.Trust, claims jwt.Claims) (id *nodeapi.TokenIdentity, err error) {
-	id = &nodeapi.TokenIdentity{Code: client.CodeOK, Account: x.Account, Key: x.Key}
+	id = &nodeapi.TokenIdentity{Code: client.CodeOK, Account: x.Account, Key: x.Key, Trust: x.ID}
 	id.ExpiresAt, _ = claims.Time("exp")
 	if id.Subjects, err = subjectsOf(x, claims); err != nil {
 		return nil, err

@@ -2,10 +2,12 @@ package trusted
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -479,7 +481,7 @@ func TestAKnownTokenIsForgottenWithItsMembersRole(t *testing.T) {
 	r.refuses(token, "no role with key:own")
 }
 
-func TestAnUnsafeTrustOutlastsTheUpgradeAndRaisesAnAlert(t *testing.T) {
+func TestAnUnsafeTrustRaisesAnAlertAndStopsAtVersion13(t *testing.T) {
 	r := newRigAt(t, fsm.Version5)
 	const github = "https://token.actions.githubusercontent.com"
 	fromGitHub := func(id, sub string) fsm.Body {
@@ -499,7 +501,56 @@ func TestAnUnsafeTrustOutlastsTheUpgradeAndRaisesAnAlert(t *testing.T) {
 			t.Errorf("a new unsafe trust: %v", err)
 		}
 	}
+	strangers := r.issuer.Token(claims{"iss": github, "sub": "repo:acme-other/app"})
+	r.accepts(strangers)
+	r.must(childOf("key_old", ""), fsm.Upgrade{To: fsm.Version13})
+	r.refuses(strangers, "the trust is unsafe")
+	r.wantChildren("after the upgrade")
+	if id := r.accepts(r.issuer.Token(claims{"iss": github, "sub": "repo:acme/app"})); id.Trust != "sound" {
+		t.Errorf("a token that both trusts match is accepted by %q", id.Trust)
+	}
+	if err := r.apply(fromGitHub("open", "repo:acme*")); err == nil {
+		t.Error("the unsafe trust can be written again")
+	}
 	r.must(fromGitHub("open", "repo:acme@1/*"))
+	r.accepts(r.issuer.Token(claims{"iss": github, "sub": "repo:acme@1/app"}))
+}
+
+// childOf returns the command by which a token of a trust makes a child of key_ci. Without a trust, it is that of version 12.
+func childOf(id, trustID string) fsm.Body {
+	parent := &access.TrustedParent{Account: "acme", Key: "key_ci", Until: fsm.Forever, Token: "fingerprint", Trust: trustID}
+	return access.Body(access.MakeChild{ID: id, Name: id, Digest: sha256.Sum256([]byte(id)), Trusted: parent})
+}
+
+// wantChildren checks which keys below key_ci work.
+func (r *rig) wantChildren(when string, want ...string) {
+	r.t.Helper()
+	var got []string
+	r.m.View(func(v *fsm.View) {
+		for _, k := range access.Of(v).Children(access.Of(v).Key("acme", "key_ci"), v.Now()) {
+			got = append(got, k.ID)
+		}
+	})
+	if !slices.Equal(got, want) {
+		r.t.Errorf("%s, the child keys are %q, want %q", when, got, want)
+	}
+}
+
+func TestChildKeysEndWithTheirTrustAlone(t *testing.T) {
+	r := newRig(t)
+	below := func(id string, parent [32]byte) fsm.Body {
+		return access.Body(access.MakeChild{ID: id, Name: id, Digest: sha256.Sum256([]byte(id)), Parent: parent})
+	}
+	r.must(r.put(nil), r.put(func(x *trust.Trust) { x.ID = "other" }), childOf("key_a", "ci"), childOf("key_b", "other"))
+	r.must(below("key_aa", sha256.Sum256([]byte("key_a"))), below("key_c", [32]byte{1}))
+	r.must(r.put(func(x *trust.Trust) { x.Audience = "edited" }))
+	r.wantChildren("after an edit", "key_a", "key_aa", "key_b", "key_c")
+	r.must(trust.Body(trust.Command{Delete: &trust.Name{Account: "acme", ID: "ci"}}))
+	if err := r.apply(childOf("key_late", "ci")); err == nil {
+		t.Error("a token that was verified before the deletion makes a child key")
+	}
+	r.must(r.put(nil))
+	r.wantChildren("after the deletion", "key_b", "key_c")
 }
 
 func TestATokenWithoutAnAudienceIsForItsClient(t *testing.T) {

@@ -27,6 +27,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/connlimit"
 	"github.com/bursar-dev/bursar/internal/outbound"
 	"github.com/bursar-dev/bursar/internal/preset"
+	"github.com/bursar-dev/bursar/internal/safeheader"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
 
@@ -245,7 +246,7 @@ func (c *gatewayCmd) serveMetrics(from *prometheus.Registry, edge node.Edge, log
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(admin.WithoutSpend(from, c.SpendMetrics), promhttp.HandlerOpts{}))
 	s := connlimit.Watch(&http.Server{
-		Handler: mux, ReadHeaderTimeout: node.GatewayHeaderTimeout, IdleTimeout: connlimit.IdleTimeout, ErrorLog: node.QuietLog(log),
+		Handler: safeheader.Handler(safeheader.Sandboxed, mux), ReadHeaderTimeout: node.GatewayHeaderTimeout, IdleTimeout: connlimit.IdleTimeout, ErrorLog: node.QuietLog(log),
 	})
 	go func() {
 		if err := s.Serve(edge.MetricsListener(port, log)); err != nil && !errors.Is(err, net.ErrClosed) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/export"
+	"github.com/bursar-dev/bursar/internal/safeheader"
 )
 
 const (
@@ -32,6 +33,9 @@ var ofPayer = []string{
 func copyHeader(to, from http.Header) {
 	for name, values := range from {
 		if strings.HasPrefix(name, "Access-Control-") || name == "Vary" { // the gateway says who may read it
+			continue
+		}
+		if safeheader.Has(name) {
 			continue
 		}
 		if !slices.Contains(kept, name) && !slices.ContainsFunc(ofPayer, func(part string) bool { return strings.Contains(name, part) }) {

@@ -30,6 +30,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/modelcall/stack"
 	"github.com/bursar-dev/bursar/internal/outbound"
 	"github.com/bursar-dev/bursar/internal/quiet"
+	"github.com/bursar-dev/bursar/internal/safeheader"
 )
 
 // Options configures a Gateway.
@@ -84,6 +85,7 @@ type Gateway struct {
 
 	refusalsQueued  fair.Quota // by key; see maxResponsesQueued
 	refusalsSending chan struct{}
+	unauthenticated quiet.Tally // by address
 
 	catalog   catalog
 	sellers   sellerCache
@@ -213,6 +215,7 @@ func (g *Gateway) Close(ctx context.Context) error {
 func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	e := provider.Match(r.URL.EscapedPath())
 	w.Header().Set(client.HeaderRequestID, client.NewEventID())
+	safeheader.Set(w.Header(), safeheader.Sandboxed, r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https")
 	switch {
 	case g.crossOrigin(w, r):
 	case g.answersItself(w, r):

@@ -328,7 +328,6 @@ func (x *mcpExchange) noteGuardrails() {
 func (y *mcpRelay) relayEvents(status int, events *mcp.Events) {
 	h := y.w.Header()
 	h.Set("Content-Type", eventStream)
-	h.Set("Cache-Control", "no-cache")
 	h.Set("X-Accel-Buffering", "no") // nginx would hold events back
 	if y.tool != nil {
 		h.Set(client.HeaderEvent, y.tool.Event().ID)

@@ -6,12 +6,14 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/guardrail"
 	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
+	"github.com/bursar-dev/bursar/internal/quiet"
 )
 
 // A node that refuses a check does not know the id of the gateway's response. So the gateway reports each refusal that
@@ -39,6 +41,10 @@ func (g *Gateway) reportResponse(w http.ResponseWriter, r *http.Request, resp *h
 	}
 	x.Code, x.Detail = describeRefusal(resp, why)
 	x.Detail = oneLine(x.Detail, nodeapi.MaxRefusalDetailBytes)
+	if resp.StatusCode == http.StatusUnauthorized {
+		address, _, _ := net.SplitHostPort(r.RemoteAddr) // the listener has written it
+		g.unauthenticated.Log(g.opts.Logger, quiet.Unauthenticated, address, "port", "gateway", "code", x.Code)
+	}
 
 	// A provider's failure has its own report, and a cluster that cannot decide needs no more requests.
 	isFailure := x.Code == client.CodeProviderFailed || x.Code == client.CodeUnavailable

@@ -14,7 +14,7 @@ import (
 
 // localTo returns a Local to handler, behind the data plane's answer to a body over maxBodyBytes.
 func localTo(handler fasthttp.RequestHandler) *Local {
-	s := &server{log: quiet, metrics: newMetrics(nil)}
+	s := &server{log: discardLog, metrics: newMetrics(nil)}
 	return NewLocal(&fasthttp.Server{Handler: handler, ErrorHandler: s.handleBroken, HeaderReceived: func(*fasthttp.RequestHeader) fasthttp.RequestConfig {
 		return fasthttp.RequestConfig{MaxRequestBodySize: maxBodyBytes}
 	}})

@@ -13,9 +13,10 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/modules"
+	"github.com/bursar-dev/bursar/internal/safeheader"
 )
 
-var quiet = slog.New(slog.DiscardHandler)
+var discardLog = slog.New(slog.DiscardHandler)
 
 func mustDo(t testing.TB, errs ...error) {
 	t.Helper()
@@ -25,7 +26,7 @@ func mustDo(t testing.TB, errs ...error) {
 }
 
 func TestAPanicIsAnsweredAndDoesNotEndTheProcess(t *testing.T) {
-	s := &server{e: nil, log: quiet, metrics: newMetrics(nil)} // whatever it touches is nil
+	s := &server{e: nil, log: discardLog, metrics: newMetrics(nil)} // whatever it touches is nil
 	var ctx fasthttp.RequestCtx
 	ctx.Init(&fasthttp.Request{}, nil, nil)
 	ctx.Request.Header.SetMethod("POST")
@@ -42,12 +43,12 @@ func TestAPanicIsAnsweredAndDoesNotEndTheProcess(t *testing.T) {
 
 func TestMoreThanCanBeAnsweredIsTurnedAway(t *testing.T) {
 	fs := vfs.NewMem()
-	m, err := fsm.Open("state", fsm.Options{FS: fs, Logger: quiet, Modules: modules.All()})
+	m, err := fsm.Open("state", fsm.Options{FS: fs, Logger: discardLog, Modules: modules.All()})
 	mustDo(t, err)
-	e, err := enforcer.Open(enforcer.Config{Name: "n1", Node: 1, DataDir: "data", FS: fs, Logger: quiet}, m, struct{ enforcer.Peers }{})
+	e, err := enforcer.Open(enforcer.Config{Name: "n1", Node: 1, DataDir: "data", FS: fs, Logger: discardLog}, m, struct{ enforcer.Peers }{})
 	mustDo(t, err)
 	defer func() { mustDo(t, e.Close(), m.Close()) }()
-	s := &server{e: e, log: quiet, metrics: newMetrics(e)}
+	s := &server{e: e, log: discardLog, metrics: newMetrics(e)}
 	post := func(path string) *fasthttp.Response {
 		var ctx fasthttp.RequestCtx
 		ctx.Init(&fasthttp.Request{}, nil, nil)
@@ -84,13 +85,26 @@ func TestMoreThanCanBeAnsweredIsTurnedAway(t *testing.T) {
 }
 
 func TestAResponseRepeatsTheRequestsNumber(t *testing.T) {
-	s := &server{log: quiet, metrics: newMetrics(nil)}
+	s := &server{log: discardLog, metrics: newMetrics(nil)}
 	for sent, want := range map[string]string{"": "", "1x2": "1x2", strings.Repeat("7", maxRequestID+1): ""} {
 		var ctx fasthttp.RequestCtx
 		ctx.Request.SetRequestURI(pathHealth)
 		ctx.Request.Header.Set("bursar-request", sent)
 		if s.handle(&ctx); string(ctx.Response.Header.Peek("Bursar-Request")) != want {
 			t.Errorf("for %q: %s", sent, &ctx.Response.Header)
+		}
+	}
+}
+
+func TestARefusalHasTheSafetyHeaders(t *testing.T) {
+	s := &server{log: discardLog, metrics: newMetrics(nil)}
+	var ctx fasthttp.RequestCtx
+	ctx.Request.SetRequestURI(pathHealth)
+	ctx.Request.Header.SetMethod(fasthttp.MethodPut)
+	s.handle(&ctx)
+	for _, want := range safeheader.Sandboxed {
+		if got := string(ctx.Response.Header.Peek(want.Name)); got != want.Value {
+			t.Errorf("%s is %q, want %q", want.Name, got, want.Value)
 		}
 	}
 }

@@ -47,6 +47,15 @@ type TrustedParent struct {
 	Key     string `msgpack:"k"`
 	Until   int64  `msgpack:"u"`
 	Token   string `msgpack:"t,omitempty"` // see Key.ByToken
+	Trust   string `msgpack:"r,omitempty"` // see Key.Trust
+}
+
+// Needs implements fsm.Versioned.
+func (c MakeChild) Needs() fsm.Version {
+	if c.Trusted != nil && c.Trusted.Trust != "" {
+		return fsm.Version13
+	}
+	return 0
 }
 
 // parent returns the key that asks, or nil if it is not active.
@@ -67,6 +76,9 @@ func (c MakeChild) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	parent := c.parent(s, now)
 	if parent == nil {
 		return p, forbidden("the key is not active, so it makes no child keys")
+	}
+	if t := c.Trusted; t != nil && t.Trust != "" && !trustsOf(v).Has(t.Account, t.Trust) {
+		return p, forbidden("the token's trust was deleted, so it makes no child keys")
 	}
 	if err := cmp.Or(c.check(), s.mayHaveChild(v, parent)); err != nil {
 		return p, err
@@ -94,6 +106,7 @@ func (c MakeChild) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	}
 	if c.Trusted != nil {
 		k.ByToken = c.Trusted.Token
+		k.Trust = c.Trusted.Trust
 	}
 	return fsm.Plan{
 		Account: k.Account, List: "budgets", Remove: idsOf(swept),

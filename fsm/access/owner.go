@@ -106,6 +106,44 @@ func (s *State) Upgraded(t *fsm.Txn, v fsm.ModuleView, from fsm.Version) {
 	if from.Old(replay.KeysOutliveRoles) && !v.Old(replay.KeysOutliveRoles) {
 		s.exemptKeysWithoutRole(t, v)
 	}
+	if from.Old(replay.OldKeysAreExempt) && !v.Old(replay.OldKeysAreExempt) {
+		s.endExemptions(t, v)
+	}
+}
+
+// endExemptions stops the keys that have worked without their owner or without a role, except those that a trust has placed.
+func (s *State) endExemptions(t *fsm.Txn, v fsm.ModuleView) {
+	stopped := map[string][]string{} // ids of keys by account
+	for _, owner := range s.owners() {
+		for k := range s.Owned(owner.Account, owner.ID) {
+			next := *k
+			next.Exempt = false
+			if k.OwnerRole == RoleExempt && !isPlacedByTrust(v, k) {
+				next.OwnerRole = RoleLost
+			}
+			if next.Exempt == k.Exempt && next.OwnerRole == k.OwnerRole {
+				continue
+			}
+			s.write(t, &next)
+			if k.Status(v.Now()) == Active && next.Status(v.Now()) != Active {
+				stopped[k.Account] = append(stopped[k.Account], k.ID)
+			}
+		}
+	}
+	alertOwnersLeft(t, stopped)
+}
+
+// isPlacedByTrust reports whether a trust has chosen a key's entity. The oldest sign-in keys do not record that.
+func isPlacedByTrust(v fsm.ModuleView, k *Key) bool {
+	return k.ByTrust || k.SignIn && trustsOf(v).Places(k.Account, k.Entity)
+}
+
+// alertOwnersLeft raises one alert in each account, with the ids of some of its keys.
+func alertOwnersLeft(t *fsm.Txn, keys map[string][]string) {
+	for _, account := range slices.Sorted(maps.Keys(keys)) {
+		ids := keys[account]
+		t.Alert(fsm.Alert{Event: fsm.EventKeyOwnerLeft, Account: account}, ownerLeftDetails{len(ids), ids[:min(len(ids), maxAlertedKeys)]})
+	}
 }
 
 // owners returns the members who have own keys, in the same order on every replica.
@@ -115,8 +153,7 @@ func (s *State) owners() []fsm.EntityID {
 	})
 }
 
-// exemptKeysOfLeavers marks the keys of members who left before cluster version 5. Those keys may run a service by now, so an
-// upgrade must not stop them. Each account gets one alert.
+// exemptKeysOfLeavers marks the keys of members who left before cluster version 5. See replay.OldKeysAreExempt.
 func (s *State) exemptKeysOfLeavers(t *fsm.Txn, v fsm.ModuleView) {
 	working := map[string][]string{} // ids of keys by account
 	for _, owner := range s.owners() {
@@ -133,9 +170,8 @@ func (s *State) exemptKeysOfLeavers(t *fsm.Txn, v fsm.ModuleView) {
 			}
 		}
 	}
-	for _, account := range slices.Sorted(maps.Keys(working)) {
-		ids := working[account]
-		t.Alert(fsm.Alert{Event: fsm.EventKeyOwnerLeft, Account: account}, ownerLeftDetails{len(ids), ids[:min(len(ids), maxAlertedKeys)]})
+	if v.Old(replay.OldKeysAreExempt) { // otherwise endExemptions follows, and raises the alert
+		alertOwnersLeft(t, working)
 	}
 }
 

@@ -20,7 +20,7 @@ type OwnerRole string
 // The ways in which a key can lack a role. Both end when a role allows the key.
 const (
 	RoleLost   OwnerRole = "lost"   // the key is refused
-	RoleExempt OwnerRole = "exempt" // the key works: it had no role at the upgrade, or a trust has placed it there
+	RoleExempt OwnerRole = "exempt" // the key works, because a trust has placed it there; see also replay.OldKeysAreExempt
 )
 
 // JudgeOwnKeys implements fsm.OwnKeyStopper.
@@ -69,8 +69,8 @@ func firstOwnerRole(v fsm.ModuleView, k *Key) OwnerRole {
 	return RoleLost
 }
 
-// exemptKeysWithoutRole marks the keys that have no role behind them when the cluster reaches version 12. Such a key may run a
-// service by now, so an upgrade must not stop it. One that has stopped with its owner waits for a role.
+// exemptKeysWithoutRole marks the keys that have no role behind them when the cluster reaches version 12.
+// A key that has stopped with its owner waits for a role. See replay.OldKeysAreExempt.
 func (s *State) exemptKeysWithoutRole(t *fsm.Txn, v fsm.ModuleView) {
 	for _, owner := range s.owners() {
 		for k := range s.Owned(owner.Account, owner.ID) {
@@ -92,21 +92,11 @@ func worksWithoutRole(v fsm.ModuleView, k *Key, now int64) bool {
 	return k.Status(now) == Active && !k.ByTrust && LacksRole(v, k)
 }
 
-// WorkingWithoutRole returns the ids of an account's keys that work although their owners have no role there, ascending.
-func (s *State) WorkingWithoutRole(v fsm.ModuleView, account string, now int64) (ids []string) {
-	for _, member := range people.Of(v).MemberIDs(account) {
-		for k := range s.Owned(account, member) {
-			if worksWithoutRole(v, k, now) {
-				ids = append(ids, k.ID)
-			}
-		}
-	}
-	slices.Sort(ids)
-	return ids
-}
-
 // PlacesWithoutRole implements fsm.OwnKeyStopper.
 func (s *State) PlacesWithoutRole(v fsm.ModuleView, account, member string) (places []string) {
+	if !v.Old(replay.OldKeysAreExempt) {
+		return nil
+	}
 	for k := range s.Owned(account, member) {
 		if k.OwnerRole == RoleExempt && worksWithoutRole(v, k, v.Now()) {
 			places = append(places, k.Entity)

@@ -157,3 +157,20 @@ func TestAKeyThatIsHandedOverWorksWithoutItsFormerOwner(t *testing.T) {
 		}
 	}
 }
+
+func TestALeaversOldKeysStopAtVersion13(t *testing.T) {
+	for name, upgrades := range map[string][]fsm.Version{"in steps": {fsm.Version12, fsm.Version13}, "at once": {fsm.Version13}} {
+		r := newEvesKeys(t, fsm.Version4)
+		r.must(suspendEve)
+		for _, to := range upgrades {
+			r.must(fsm.Upgrade{To: to})
+			r.wantWorking(name, to < fsm.Version13)
+		}
+		alerts, _, err := r.m.ListAlerts("acme", fsm.AlertFilter{Event: fsm.EventKeyOwnerLeft}, 0, 10)
+		if err != nil || len(alerts) != len(upgrades) || string(alerts[0].Details) != `{"count":1,"keys":["key_1"]}` {
+			t.Errorf("%s: alerts %+v, %v", name, alerts, err)
+		}
+		r.must(Body(HandOverKey{Account: "acme", ID: "key_1", By: "mem_boss"}))
+		r.wantWorking(name+", and handed over", true)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // Limits, of one account or of the whole cluster's own.
@@ -60,20 +61,7 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 			p.keepSecrets(old, f)
 		}, p, s, rowProvider, "provider")
 	case c.PutSink != nil:
-		k := c.PutSink
-		return plan(v, s.sinks, place{k.Account, k.ID}, MaxSinks, func(old *Sink, f *fsm.Faults) {
-			k.CreatedAt, k.UpdatedAt = v.Now(), v.Now()
-			if old == nil {
-				return
-			}
-			k.CreatedAt = old.CreatedAt
-			if k.Sealed == nil {
-				if len(old.Headers) > 0 && old.Moved(k.URL) {
-					f.Add("headers", "the stored ones are not sent to another server; give them again, or {} for none")
-				}
-				k.Sealed, k.Headers = old.Sealed, old.Headers
-			}
-		}, k, s, rowSink, "sink")
+		return s.putSink(v, c.PutSink)
 	case c.PutMCPServer != nil:
 		return s.putMCPServer(v, c.PutMCPServer)
 	case c.DeleteMCPServer != nil:
@@ -94,6 +82,35 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 		return remove(s.sinks, place{c.DeleteSink.Account, c.DeleteSink.ID}, s, rowSink, "sink")
 	}
 	return fsm.Plan{}, &fsm.Error{Code: fsm.CodeCorrupt, Message: "the command is empty"}
+}
+
+func (s *State) putSink(v fsm.ModuleView, k *Sink) (fsm.Plan, *fsm.Error) {
+	stored := s.Sink(k.Account, k.ID)
+	// At a hosted service, the headers say whose project gets the records.
+	keepsReceiver := stored != nil && stored.URL == k.URL && k.Sealed == nil
+	p, err := plan(v, s.sinks, place{k.Account, k.ID}, MaxSinks, func(old *Sink, f *fsm.Faults) {
+		k.CreatedAt, k.UpdatedAt = v.Now(), v.Now()
+		if old == nil {
+			return
+		}
+		k.CreatedAt = old.CreatedAt
+		if k.Sealed == nil {
+			if len(old.Headers) > 0 && old.Moved(k.URL) {
+				f.Add("headers", "the stored ones are not sent to another server; give them again, or {} for none")
+			}
+			k.Sealed, k.Headers = old.Sealed, old.Headers
+		}
+	}, k, s, rowSink, "sink")
+	if err != nil || v.Old(replay.AlertsOutliveAccess) {
+		return p, err
+	}
+	return fsm.Plan{Do: func(t *fsm.Txn) {
+		k.By = t.Author()
+		if keepsReceiver {
+			k.By = stored.By
+		}
+		p.Do(t)
+	}}, nil
 }
 
 // keepSecrets takes over the secrets that p leaves out. They never follow a provider to another server.

@@ -63,6 +63,8 @@ type Sink struct {
 	Content   bool     `msgpack:"b"` // prompts and answers, too
 	CreatedAt int64    `msgpack:"t"`
 	UpdatedAt int64    `msgpack:"d"`
+
+	By string `msgpack:"by,omitempty"` // the member who has chosen its receiver; may be empty
 }
 
 // CredentialField and HeadersField are the places that secrets are sealed for.

@@ -17,7 +17,13 @@ const (
 
 // Limits of channels.
 const (
-	MaxChannels = 100                 // of an account
+	MaxChannels = 100 // of an account
+
+	// Somebody who manages only a part of an account may fill that part to MaxChannelsOfPart, and may not take the
+	// account's last ReservedChannels.
+	MaxChannelsOfPart = 20
+	ReservedChannels  = 20
+
 	MaxPeople   = 20                  // to whom one channel sends mail
 	MaxEvents   = 32                  // patterns of one channel
 	MaxSecrets  = 8                   // with which one webhook is signed at once
@@ -41,6 +47,10 @@ type Channel struct {
 	UpdatedAt int64    `msgpack:"m"`
 
 	Concerned bool `msgpack:"p,omitempty"` // with Email: it also writes to the members whom an alert is for
+
+	// The state machine sets these two; see leavers.go.
+	By      string   `msgpack:"b,omitempty"` // the member who has chosen its receiver; may be empty
+	Readers []string `msgpack:"r,omitempty"` // the members in To who could read its alerts when they were listed
 }
 
 // Secret signs the calls of a webhook.

@@ -13,7 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// Command changes the module. Exactly one field is set.
+// Command changes the module. Exactly one of its pointers is set.
 type Command struct {
 	Put    *Channel  `msgpack:"p,omitempty"`
 	Delete *Name     `msgpack:"d,omitempty"`
@@ -22,6 +22,17 @@ type Command struct {
 	Replay *Delivery `msgpack:"y,omitempty"` // as it is in the store, which a plan cannot read
 	Record *Record   `msgpack:"o,omitempty"`
 	Report *Report   `msgpack:"e,omitempty"`
+
+	// Part goes with Put, if its author manages only the channels at and below this entity.
+	Part string `msgpack:"a,omitempty"`
+}
+
+// Needs implements fsm.Versioned.
+func (c Command) Needs() fsm.Version {
+	if c.Part != "" {
+		return fsm.Version13
+	}
+	return 0
 }
 
 // Name names a channel.
@@ -69,7 +80,7 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 	}
 	switch {
 	case c.Put != nil:
-		return s.put(v, c.Put)
+		return s.put(v, c.Put, c.Part)
 	case c.Delete != nil:
 		return s.delete(c.Delete)
 	case c.Rotate != nil:

@@ -13,7 +13,7 @@ import (
 
 // recipients returns the addresses that get an alert by an email channel.
 func (c *Channel) recipients(v fsm.ModuleView, a *fsm.Alert) []string {
-	to := slices.Clone(c.To)
+	to := c.Listed(v)
 	if !c.Concerned {
 		return to
 	}

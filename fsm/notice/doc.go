@@ -15,6 +15,7 @@
 //
 //	channels                    channel.go, put.go
 //	whom an alert is for        concerned.go, operators.go
+//	who gets no more alerts     leavers.go
 //	what expires soon           expiry.go
 //	deliveries                  delivery.go, outcome.go, backlog.go, reset_time.go
 //	erasing a person            erase.go

@@ -47,11 +47,5 @@ func redact(d *Delivery, x *fsm.Erasure) (changed bool) {
 			a.Answer, changed = x.Redact(a.Answer), true
 		}
 	}
-	if slices.ContainsFunc(d.Left, x.Is) {
-		d.Left, changed = slices.DeleteFunc(d.Left, x.Is), true
-		if len(d.Left) == 0 && d.State == Pending {
-			d.State, d.NextAt = Dead, 0
-		}
-	}
-	return changed
+	return d.dropAddresses(x.Is) || changed
 }

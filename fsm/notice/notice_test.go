@@ -11,6 +11,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 // rig applies commands to a state machine with this module.
@@ -36,7 +37,7 @@ func newRig(t *testing.T) *rig {
 func (r *rig) open() {
 	r.t.Helper()
 	var err error
-	if r.m, err = fsm.Open("state", fsm.Options{FS: r.fs, Logger: slog.New(slog.DiscardHandler), Modules: map[uint8]fsm.Module{ID: New(), burstID: burst{}}}); err != nil {
+	if r.m, err = fsm.Open("state", fsm.Options{FS: r.fs, Logger: slog.New(slog.DiscardHandler), Modules: map[uint8]fsm.Module{ID: New(), people.ID: people.New(), burstID: burst{}}}); err != nil {
 		r.t.Fatal(err)
 	}
 }

@@ -139,9 +139,13 @@ func (s *State) test(v fsm.ModuleView, x *Test) (fsm.Plan, *fsm.Error) {
 	if l.channel.Type == Email && len(l.channel.To) == 0 {
 		return fsm.Plan{}, conflict("channel %q writes only to the members whom an alert is for; test one that lists an address", x.ID)
 	}
+	to := l.channel.Listed(v)
+	if l.channel.Type == Email && len(to) == 0 {
+		return fsm.Plan{}, conflict("channel %q mails nobody: %s", x.ID, NobodyListed)
+	}
 	a := &fsm.Alert{Event: EventTest, At: v.Now(), Account: x.Account, Entity: x.Account, Target: x.ID}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
-		l.deliver(t, x.Delivery, a, l.channel.To)
+		l.deliver(t, x.Delivery, a, to)
 		t.Audit("channel.test", x.Account, x.ID, nil, nil)
 	}}, nil
 }

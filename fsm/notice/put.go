@@ -4,11 +4,12 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // put makes or replaces a channel. A webhook keeps its secrets, and a channel the URL of which people
 // see only a part.
-func (s *State) put(v fsm.ModuleView, c *Channel) (fsm.Plan, *fsm.Error) {
+func (s *State) put(v fsm.ModuleView, c *Channel, part string) (fsm.Plan, *fsm.Error) {
 	if v.Account(c.Account) == nil {
 		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeNotFound, Message: "there is no account " + c.Account}
 	}
@@ -37,7 +38,16 @@ func (s *State) put(v fsm.ModuleView, c *Channel) (fsm.Plan, *fsm.Error) {
 		err.Numbers = map[string]int64{"limit": MaxChannels}
 		return fsm.Plan{}, err
 	}
+	if old == nil && part != "" {
+		if err := s.roomInPart(v, c.Account, part); err != nil {
+			return fsm.Plan{}, err
+		}
+	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
+		if !t.Old(replay.AlertsOutliveAccess) {
+			c.noteAuthor(t, old)
+			c.noteReaders(v, old)
+		}
 		if l == nil {
 			at, _ := s.find(c.Account, c.ID)
 			l = newLine(c)
@@ -48,6 +58,24 @@ func (s *State) put(v fsm.ModuleView, c *Channel) (fsm.Plan, *fsm.Error) {
 			l.giveUp(t)
 		}
 	}}, nil
+}
+
+// roomInPart refuses a new channel with which a part of an account would crowd out the others.
+func (s *State) roomInPart(v fsm.ModuleView, account, part string) *fsm.Error {
+	const advice = "Delete one, or ask an admin of the whole account to add this one."
+	inPart := 0
+	for _, l := range s.accounts[account] {
+		if v.Within(account, l.channel.place(), part) {
+			inPart++
+		}
+	}
+	switch {
+	case inPart >= MaxChannelsOfPart:
+		return conflict("%q has %d channels, and its admins may fill it to %d. %s", part, inPart, MaxChannelsOfPart, advice)
+	case len(s.accounts[account]) >= MaxChannels-ReservedChannels:
+		return conflict("The account's last %d channels are reserved. %s", ReservedChannels, advice)
+	}
+	return nil
 }
 
 // store replaces a channel. old is nil if it is new.

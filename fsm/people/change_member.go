@@ -177,7 +177,7 @@ func (c RemoveMember) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Err
 }
 
 // OutlastsRemoval reports whether a member has access that somebody may not take, and so stays a member if they remove them.
-// That is a role, or a key that has worked without one since before cluster version 12.
+// That is a role, or a key under replay.OldKeysAreExempt.
 func (s *State) OutlastsRemoval(v fsm.ModuleView, by *Rights, m *Member) bool {
 	if v.Old(replay.RemovalTakesAllRoles) {
 		return false

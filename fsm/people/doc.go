@@ -38,5 +38,5 @@
 //	what a company's directory says    scim.go, scim_command.go
 //	a new address or name              address.go
 //	erasing a removed member           erase.go
-//	the first owner, and operators     setup.go
+//	the first owner, and operators     setup.go, operators.go
 package people

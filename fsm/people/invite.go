@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
@@ -83,6 +84,9 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 		if next.Invitation, err = s.invitation(v, by, &next, &c); err != nil {
 			return p, err
 		}
+		if err := next.paceInvitations(v, &c); err != nil {
+			return p, err
+		}
 		if repeats := c.Person.Name == "" && old != nil && !old.Removed; !v.Old(replay.InvitationsKeepNoName) && !repeats {
 			next.InvitedAs = new(c.Person.Name)
 		}
@@ -121,6 +125,28 @@ func (s *State) invitation(v fsm.ModuleView, by *Rights, m *Member, c *Invite) (
 	inv.By = c.By.ID
 	inv.Unmailed = !v.Old(replay.InvitationsAreNotTracked) && !inv.Shown
 	return &inv, nil
+}
+
+// An account mails an address InvitationBurst invitations at once, and after that one in each InvitationInterval.
+const (
+	InvitationBurst    = 5
+	InvitationInterval = time.Hour
+)
+
+// paceInvitations counts an invitation's mail, or refuses it. A token for all accounts can always invite.
+func (m *Member) paceInvitations(v fsm.ModuleView, c *Invite) *fsm.Error {
+	token := v.Token(c.By.ID)
+	isClusters := c.By.ID == Cluster.ID || token != nil && token.Account == ""
+	if c.Invitation.Shown || isClusters || v.Old(replay.InvitationsAreNotPaced) {
+		return nil
+	}
+	restAt := max(m.InvitationsRestAt, v.Now()) + InvitationInterval.Milliseconds()
+	if allowedAt := restAt - InvitationBurst*InvitationInterval.Milliseconds(); allowedAt > v.Now() {
+		const format = "%s has had too many invitations lately. Use the latest one, or invite them again after %s."
+		return conflict(format, c.Person.Email, time.UnixMilli(allowedAt).UTC().Format(time.RFC3339))
+	}
+	m.InvitationsRestAt = restAt
+	return nil
 }
 
 // NoteMailed records that a mail server has taken an invitation. Successes are recorded and not failures, because a node

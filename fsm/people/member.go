@@ -57,6 +57,8 @@ type Member struct {
 	SignedInAt    int64 `msgpack:"si,omitempty"` // when they last began a session that opens the account
 	KeysRevokedAt int64 `msgpack:"kr,omitempty"` // trusted tokens that are not newer do not act as them
 
+	InvitationsRestAt int64 `msgpack:"ir,omitempty"` // when they may get InvitationBurst mails again
+
 	FormerTeams []FormerTeam `msgpack:"ft,omitempty"` // oldest first; read them with PlaceAt
 
 	// Unconfirmed are roles from an identity provider's groups that have ended, although the member may still be in a group
@@ -260,6 +262,12 @@ func (s *State) acceptLink(v fsm.ModuleView, m *Member) (*Member, *fsm.Error) {
 		return nil, conflict("the invitation has roles that the one who sent it may not give; ask for another")
 	}
 	next.Unproven = !s.Rules(v, by)
+	if s.isInvitedByBackend(v, m) {
+		if next.holdsOwner() {
+			return nil, conflict("this invitation would make an operator, and a token of one account has seen its link; ask an owner for another")
+		}
+		next.Unproven = true
+	}
 	return next, nil
 }
 
@@ -270,7 +278,7 @@ func (m *Member) needsProof(next *Member) bool {
 
 // owns reports whether the member is one of those whom an account always has one of.
 func (m *Member) owns() bool {
-	return m != nil && m.Status == Active && !m.Removed && slices.ContainsFunc(m.Grants, func(g Grant) bool { return g.Role == Owner })
+	return m != nil && m.Status == Active && !m.Removed && m.holdsOwner()
 }
 
 // checkOwner refuses to take the last active owner from an account.
@@ -320,7 +328,7 @@ func (s *State) storeMember(t *fsm.Txn, m *Member, action string) {
 		t.TouchAccount(m.Account) // see ChangedAddresses
 		t.TouchTokens()
 	}
-	if old.isStopped() != m.isStopped() {
+	if old.HasLeft() != m.HasLeft() {
 		t.TouchAccount(m.Account) // see StoppedNames
 	}
 	if old != nil && (old.Status != m.Status || old.Removed != m.Removed) {

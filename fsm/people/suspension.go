@@ -96,7 +96,7 @@ func (s *State) raisedRemoval(v fsm.ModuleView, by *Rights, m *Member) *Member {
 	default:
 		next.RemovedFrom = at
 	}
-	if next.RemovedFrom == m.RemovedFrom && next.isStopped() == m.isStopped() {
+	if next.RemovedFrom == m.RemovedFrom && next.HasLeft() == m.HasLeft() {
 		return nil
 	}
 	next.UpdatedAt = v.Now()
@@ -109,7 +109,7 @@ func (s *State) MayEndRemoval(v fsm.ModuleView, by *Rights, m *Member) *fsm.Erro
 	if v.Old(replay.AnybodyEndsRemovals) || m == nil || !m.Removed {
 		return nil
 	}
-	if !m.isStopped() && m.RemovedFrom == "" { // an invitation was canceled, and no end date has passed
+	if !m.HasLeft() && m.RemovedFrom == "" { // an invitation was canceled, and no end date has passed
 		return nil
 	}
 	from := pathOrRoot(v, m.Account, m.RemovedFrom)
@@ -124,8 +124,8 @@ func (s *State) MayEndRemoval(v fsm.ModuleView, by *Rights, m *Member) *fsm.Erro
 	return forbidden("this person was removed from above, by an admin of the %s; ask an admin who stands as high to invite them again", from[0].Type)
 }
 
-// isStopped reports whether a member is suspended or removed. m may be nil.
-func (m *Member) isStopped() bool {
+// HasLeft reports whether a member is suspended or removed. m may be nil.
+func (m *Member) HasLeft() bool {
 	if m == nil {
 		return false
 	}
@@ -144,7 +144,7 @@ func (m *Member) mayBeStranger() bool { return m.InvitedAs != nil && !m.Confirme
 func (s *State) StoppedNames(account string) map[string]bool {
 	stopped := map[string]bool{}
 	for _, m := range s.in(account).members {
-		if m.isStopped() {
+		if m.HasLeft() {
 			for _, address := range s.AddressesOf(m) {
 				stopped[strings.ToLower(address)] = true
 			}

@@ -116,7 +116,7 @@ func (s *State) settleTeam(v fsm.ModuleView, old, m *Member) {
 	placing := slices.DeleteFunc(slices.Clone(m.Grants), func(g Grant) bool {
 		return !anyRoleCounts && g.Source == "" && !s.Manages(v, s.rights(v, m.Account, By{ID: g.By}), m.TeamID)
 	})
-	m.Confirmed = m.Confirmed || len(placing) > 0 || old.isStopped()
+	m.Confirmed = m.Confirmed || len(placing) > 0 || old.HasLeft()
 	place := placeOf(placing)
 	hasTeam := place != "" && place != m.Account // a role at the account may come before that in a team
 	hasBegun := m.Joined && len(m.Grants) > 0

@@ -291,4 +291,16 @@ const (
 	// ProtectionsNeedPolicies: Only policies keep keys to their own names and objects, and refuse checks without a price.
 	// Budgets follow the account's zone only if it has AlignBudgets.
 	ProtectionsNeedPolicies Rule = 13
+	// AlertsOutliveAccess: A channel mails its addresses whatever has become of their members, and no channel or sink records its author.
+	AlertsOutliveAccess Rule = 13
+	// ChildKeysOutliveTrusts: The child keys of a trust's tokens work after the trust is deleted.
+	ChildKeysOutliveTrusts Rule = 13
+	// InvitationsAreNotPaced: An address gets any number of invitations.
+	InvitationsAreNotPaced Rule = 13
+	// OldKeysAreExempt: A key keeps working if its owner left before cluster version 5, or had no role before version 12.
+	OldKeysAreExempt Rule = 13
+	// TokensVouchForOperators: In the operators' account, a link that an account's token has seen counts as an owner's.
+	TokensVouchForOperators Rule = 13
+	// UnsafeTrustsWork: A stored trust accepts tokens although strangers can get them.
+	UnsafeTrustsWork Rule = 13
 )

@@ -188,7 +188,7 @@ func chosen(v fsm.ModuleView, k *access.Key) bool {
 		return true
 	}
 	// An older key does not say who has placed it.
-	placed := k.ByTrust || slices.ContainsFunc(trust.Of(v).Trusts(k.Account), func(x *trust.Trust) bool { return x.Entity == k.Entity })
+	placed := k.ByTrust || trust.Of(v).Places(k.Account, k.Entity)
 	return !placed || slices.ContainsFunc(access.Of(v).Children(k, v.Now()), func(child *access.Key) bool { return child.Login != "" })
 }
 

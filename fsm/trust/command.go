@@ -56,8 +56,9 @@ func (s *State) put(v fsm.ModuleView, x *Trust) (p fsm.Plan, err *fsm.Error) {
 	var f fsm.Faults
 	old := s.Trust(x.Account, x.ID)
 	x.checkForm(&f, v.Version())
-	if !v.Old(replay.TrustsNeedNoOwner) {
-		x.CheckOwner(&f, old)
+	isExempt := v.Old(replay.UnsafeTrustsWork) && x.sameAs(old)
+	if !v.Old(replay.TrustsNeedNoOwner) && !isExempt {
+		x.CheckOwner(&f)
 	}
 	x.checkTarget(&f, v)
 	if len(x.JWKS) > 0 && !json.Valid(x.JWKS) {
@@ -99,6 +100,9 @@ func (s *State) delete(n Name) (p fsm.Plan, err *fsm.Error) {
 		t.Delete(row(rowTrust, n.Account, n.ID))
 		s.changed(t, old)
 		t.Audit("trust.delete", n.Account, n.ID, old.document(), nil)
+		if !t.Old(replay.ChildKeysOutliveTrusts) {
+			t.TrustEnded(n.Account, n.ID, old.Key)
+		}
 	}
 	return p, nil
 }

@@ -107,26 +107,36 @@ func (x *Trust) Unsafe() string {
 		issuer.example, x.Issuer, strings.Join(slices.Sorted(maps.Keys(issuer.owners)), ", "))
 }
 
-// CheckOwner refuses an unsafe trust, unless it is stored just so. A configuration that has one can then still be
-// applied. stored may be nil.
-func (x *Trust) CheckOwner(f *fsm.Faults, stored *Trust) {
-	if why := x.Unsafe(); why != "" && !x.sameAs(stored) {
+// CheckOwner refuses an unsafe trust.
+func (x *Trust) CheckOwner(f *fsm.Faults) {
+	if why := x.Unsafe(); why != "" {
 		f.Add("claims", "%s", why)
 	}
 }
 
 func (x *Trust) sameAs(other *Trust) bool { return reflect.DeepEqual(x.document(), other.document()) }
 
-// Upgraded implements fsm.UpgradeListener. Jobs may depend on an unsafe trust from before cluster version 6, so it
-// keeps working, and raises an alert.
+// AcceptsTokens reports whether a stored trust is in force. An unsafe one is not, until it is given an owner.
+func (x *Trust) AcceptsTokens(version fsm.Version) bool {
+	return version.Old(replay.UnsafeTrustsWork) || x.Unsafe() == ""
+}
+
+// Upgraded implements fsm.UpgradeListener. It raises an alert for each unsafe trust when that is found, and when it stops.
 func (s *State) Upgraded(t *fsm.Txn, v fsm.ModuleView, from fsm.Version) {
-	if !from.Old(replay.TrustsNeedNoOwner) || v.Old(replay.TrustsNeedNoOwner) {
+	areFound := from.Old(replay.TrustsNeedNoOwner) && !v.Old(replay.TrustsNeedNoOwner)
+	areStopped := from.Old(replay.UnsafeTrustsWork) && !v.Old(replay.UnsafeTrustsWork)
+	if !areFound && !areStopped {
 		return
 	}
 	for _, account := range slices.Sorted(maps.Keys(s.byAccount)) {
 		for _, x := range s.byAccount[account] {
-			if x.Unsafe() != "" {
-				t.Alert(fsm.Alert{Event: fsm.EventTrustUnsafe, Account: account, Target: x.ID}, unsafeDetails{x.Issuer, Map(x.Claims)})
+			if x.Unsafe() == "" {
+				continue
+			}
+			t.Alert(fsm.Alert{Event: fsm.EventTrustUnsafe, Account: account, Target: x.ID}, unsafeDetails{x.Issuer, Map(x.Claims)})
+			if areStopped {
+				t.TrustEnded(account, x.ID, x.Key)
+				t.TouchTokens()
 			}
 		}
 	}

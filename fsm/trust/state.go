@@ -6,10 +6,11 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
 )
 
 // ID is the module's number in the replicated state.
-const ID = 9
+const ID = access.TrustsModule
 
 // State is the module. Read it only inside fsm.Machine.View. What it returns is never changed in place.
 type State struct {
@@ -52,6 +53,16 @@ func (s *State) Trust(account, id string) *Trust {
 		return all[at]
 	}
 	return nil
+}
+
+var _ access.Trusts = (*State)(nil)
+
+// Has implements access.Trusts.
+func (s *State) Has(account, id string) bool { return s.Trust(account, id) != nil }
+
+// Places implements access.Trusts.
+func (s *State) Places(account, entity string) bool {
+	return slices.ContainsFunc(s.byAccount[account], func(x *Trust) bool { return x.Entity == entity })
 }
 
 // OfIssuer returns the trusts of all accounts in an issuer, ascending by account and id.

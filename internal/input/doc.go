@@ -11,7 +11,7 @@
 //	secret.go  files that hold one secret, and references to the environment
 //	json_node.go JSON where YAML may stand
 //	help.go    an account's help text and link
-//	shell.go   a text in a command that people paste
+//	shell.go   commands that people paste
 //	null.go    null among numbers
 //	header.go, url.go the names of headers and the addresses that people give
 package input

@@ -11,6 +11,8 @@ import (
 
 	"github.com/oklog/ulid/v2"
 	"github.com/wneessen/go-mail"
+
+	"github.com/bursar-dev/bursar/internal/modelcall/bidi"
 )
 
 // Bounds of a mail. An address longer than maxAddressBytes cannot be delivered (RFC 5321, 4.5.3.1).
@@ -102,7 +104,8 @@ func (s *Sender) Send(ctx context.Context, m Message) error {
 	if len(m.To) > maxAddressBytes || len(m.Text) > maxTextBytes {
 		return fmt.Errorf("the mail is too large: the address may have %d bytes, the text %d", maxAddressBytes, maxTextBytes)
 	}
-	m.Subject = subject(m.Subject)
+	m.Subject = subject(bidi.Strip(m.Subject))
+	m.Text = bidi.Strip(m.Text)
 	if s.print != nil {
 		s.mu.Lock()
 		defer s.mu.Unlock()

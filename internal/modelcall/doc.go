@@ -12,6 +12,7 @@
 //	attempt       how one attempt at a provider has ended
 //	secretscan    Bursar's own keys and tokens in a text
 //	header        the form of the headers that users add to requests
+//	bidi          direction overrides in the names that refusals and other sentences have
 //	resend        calls that a client sends again
 //	bodies, fair  memory for bodies, and its division among accounts
 //

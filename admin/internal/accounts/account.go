@@ -238,5 +238,5 @@ func (h *Handlers) signInRule(ctx context.Context, account string, x *client.Sig
 	case set.Require.Loosens(old) && !isOperatorsToken:
 		return nil, api.Forbidden("a token that a member has created cannot loosen the sign-in requirement; sign in to the console as an owner, or use the root token")
 	}
-	return set, nil
+	return set, h.AllowForOperators(ctx, people.Body(*set)) // before the request writes anything else
 }

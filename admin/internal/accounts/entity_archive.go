@@ -37,8 +37,8 @@ func (h *Handlers) warningsOfLivePlans(account, top string) (warnings []string) 
 			warnings = append(warnings, "More plans below "+top+" go on.")
 			return false
 		}
-		const format = "Plan %s of %s goes on, and each renewal counts as sold. To end that, cancel the plan: bursar entity plan %s %s --cancel"
-		warnings = append(warnings, fmt.Sprintf(format, plan, e.ID, input.ShellWord(account), input.ShellWord(e.ID)))
+		const format = "Plan %s of %s goes on, and each renewal counts as sold. To end that, cancel the plan: %s"
+		warnings = append(warnings, fmt.Sprintf(format, plan, e.ID, input.Command("entity plan %s %s --cancel", account, e.ID)))
 		return true
 	})
 	return warnings

@@ -20,6 +20,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price/listing"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/internal/quiet"
 )
 
 // Cluster is what the control plane needs from *cluster.Node.
@@ -83,8 +84,12 @@ type API struct {
 	withResponses bool // see DescribeResponses
 	borrowed      bool // openapi is complete, and other APIs read it: see NewLike
 
-	cross   http.CrossOriginProtection
-	denied  denials       // writes that were refused, on their way to the audit trail
+	cross  http.CrossOriginProtection
+	denied denials // writes that were refused, on their way to the audit trail
+
+	unauthenticated quiet.Tally // by address
+	refusedReads    quiet.Tally // by caller
+
 	streams chan struct{} // has a place for each long list that is being sent
 
 	listing listing.Cache

@@ -132,11 +132,23 @@ func cut(s string, bytes int) string {
 	return strings.ToValidUTF8(s[:bytes], "")
 }
 
+// refused records a refusal: that of a write on the audit trail, and that of a read in the log.
+func (a *API) refused(ctx context.Context, rt *Route, who Identity, p *Problem) {
+	if rt.Writes() {
+		a.refusedWrite(ctx, rt, who, p)
+		return
+	}
+	isOthersAccount := p.Status == http.StatusNotFound && who.account != "" && who.In(who.account) == nil
+	if who.actor.ID != "" && (p.Status == http.StatusForbidden || isOthersAccount) {
+		a.refusedReads.Log(a.log, "a read was refused", who.actor.ID, "operation", rt.ID)
+	}
+}
+
 // refusedWrite puts a write on the audit trail that its caller may not make, or that the state forbids.
 // It waits for the entry, so that a caller who has the refusal finds it on the trail, unless there are
 // too many of them.
 func (a *API) refusedWrite(ctx context.Context, rt *Route, who Identity, p *Problem) {
-	if a.origin != nil || rt.Forwards || !rt.Writes() || who.actor.ID == "" || p.Status != http.StatusForbidden && p.Status != http.StatusConflict && p.Status != http.StatusNotFound {
+	if a.origin != nil || rt.Forwards || who.actor.ID == "" || p.Status != http.StatusForbidden && p.Status != http.StatusConflict && p.Status != http.StatusNotFound {
 		return
 	}
 	if IsStale(p) { // the edit retries

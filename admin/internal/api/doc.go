@@ -36,6 +36,7 @@
 //	sandbox.go            the same routes over a copy of the state, and requests that a handler makes as its caller
 //	providers.go          an account's providers, as a gateway routes by them
 //	providers_spare.go    their aliases that cannot fail over
+//	receivers.go          the channels and sinks that a member has pointed somewhere
 //	secret.go, vault.go   new secrets; secrets that are read back later
 //	secret_url.go         URLs that may hold a token: masks in responses and in writes
 //	wire*.go              times, cadences and names on the wire

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,10 +17,15 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/jsonescape"
+	"github.com/bursar-dev/bursar/internal/modelcall/bidi"
 )
 
 // maxJSONDepth bounds the nesting of a request body. The deepest that we need is 4.
 const maxJSONDepth = 16
+
+// typedField matches the paths of texts that people type for others to read. Secrets, files, and what callers have sent, such as
+// a subject's value, must pass as they are.
+var typedField = regexp.MustCompile(`(^|\.)(name|account_name|reason|text|unit|vendor|team|address|contact|tax_id|tax_note|prefix|number|aliases\..*)(\[\d+\])?$`)
 
 // checkDocument reads a JSON document and returns every field that does not fit the schema:
 // unknown, repeated, missing, of the wrong type, out of range. It uses the schema of the OpenAPI
@@ -115,6 +121,9 @@ func (c *checker) token(s *huma.Schema, tok json.Token, path string, depth int) 
 	if s != nil {
 		if m := checkScalar(s, tok); m != "" {
 			c.wrong(path, "%s", m)
+		}
+		if text, _ := tok.(string); !s.ReadOnly && bidi.Strip(text) != text && typedField.MatchString(path) {
+			c.wrong(path, "has a character that overrides the direction of text (U+202A to U+202E, or U+2066 to U+2069); remove it")
 		}
 	}
 	return nil

@@ -324,3 +324,14 @@ func (a *API) AccountsSeen(ctx context.Context, search string) []string {
 	})
 	return ids
 }
+
+// AllowForOperators refuses a command that opens the cluster to somebody, unless the caller operates it. Propose asks it.
+func (a *API) AllowForOperators(ctx context.Context, body fsm.Body) (err error) {
+	a.machine.View(func(v *fsm.View) {
+		if people.Of(v).OpensCluster(body) && !Caller(ctx).Operates(v) {
+			err = Forbidden("The owners of this account operate the cluster, so only an operator may make an owner or change SSO, SCIM or the sign-in rule. " +
+				"Use an owner's login or the root token.")
+		}
+	})
+	return err
+}

@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/internal/modelcall/bidi"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
 
@@ -59,8 +60,9 @@ const maxFieldErrors = 20
 // maxShownBytes bounds a text in an answer, which may repeat what the caller sent.
 const maxShownBytes = 1 << 10
 
-// Shown returns a text as an answer has it. A long one is cut off and ends in an ellipsis.
+// Shown returns a text as a sentence has it: without direction overrides. A long one is cut off and ends in an ellipsis.
 func Shown(text string) string {
+	text = bidi.Strip(text)
 	if len(text) <= maxShownBytes {
 		return text
 	}

@@ -81,9 +81,9 @@ func (s *SpareSearch) describe(p *gateway.Provider, alias string, spare client.R
 	if isHidden := p.Own && !spare.Own && !s.Operates; isHidden {
 		return client.AliasWithoutSpare{Alias: alias, Model: model, Detail: fmt.Sprintf(detail, alias, p.ID, "the cluster", model)}
 	}
-	command := fmt.Sprintf("bursar provider set %s --alias %s --keep", input.ShellWord(spare.ProviderID), input.ShellWord(alias+"="+spare.Model))
+	command := input.Command("provider set %s --alias %s --keep", spare.ProviderID, alias+"="+spare.Model)
 	if spare.Own {
-		command += " --account " + input.ShellWord(s.Account)
+		command = input.Command("provider set %s --alias %s --keep --account %s", spare.ProviderID, alias+"="+spare.Model, s.Account)
 	}
 	return client.AliasWithoutSpare{
 		Alias:    alias,

@@ -19,8 +19,8 @@ const (
 
 // StreamPages answers with a long list, page by page, for as long as the reader takes it. open returns the
 // function that writes one page to w and says whether there are more. If the stream breaks after its first byte, it is cut off,
-// so that its reader does not take the part for the whole.
-func (a *API) StreamPages(contentType string, index uint64, open func(w io.Writer) func() (more bool, err error)) (*Stream, error) {
+// so that its reader does not take the part for the whole. name is that of the download, without its extension.
+func (a *API) StreamPages(name, contentType string, index uint64, open func(w io.Writer) func() (more bool, err error)) (*Stream, error) {
 	select {
 	case a.streams <- struct{}{}:
 	default:
@@ -28,7 +28,7 @@ func (a *API) StreamPages(contentType string, index uint64, open func(w io.Write
 	}
 	return NewStream(func(w http.ResponseWriter, r *http.Request) {
 		defer func() { <-a.streams }()
-		w.Header().Set("Content-Type", contentType)
+		describeDownload(w.Header(), name, contentType)
 		w.Header().Set(HeaderIndex, strconv.FormatUint(index, 10))
 		rc := http.NewResponseController(w)
 		body := NewPacedWriter(w)
@@ -40,6 +40,7 @@ func (a *API) StreamPages(contentType string, index uint64, open func(w io.Write
 				err = r.Context().Err()
 			}
 			if err != nil && !body.begun && r.Context().Err() == nil {
+				w.Header().Del("Content-Disposition")
 				a.Refuse(w, r, err)
 				return
 			}
@@ -49,6 +50,17 @@ func (a *API) StreamPages(contentType string, index uint64, open func(w io.Write
 			}
 		}
 	}), nil
+}
+
+// describeDownload sets the type and the file name of a CSV file, or of JSON lines.
+func describeDownload(h http.Header, name, contentType string) {
+	extension := ".ndjson"
+	if contentType == TypeCSV {
+		extension = ".csv"
+		contentType += "; charset=utf-8"
+	}
+	h.Set("Content-Type", contentType)
+	h.Set("Content-Disposition", `attachment; filename="`+name+extension+`"`)
 }
 
 // StreamPage is how many lines a stream holds in memory at once.

@@ -36,7 +36,7 @@ func (a *API) guard(rt *Route, op *huma.Operation, w http.ResponseWriter, r *htt
 		err = cluster.screenRequest(&who, rt, r.URL.Query(), body)
 	}
 	if err != nil {
-		a.refusedWrite(r.Context(), rt, who, ProblemOf(err))
+		a.refused(r.Context(), rt, who, ProblemOf(err))
 		return nil, nil, err
 	}
 	who.request, who.stale, who.sent, who.body = w.Header().Get(HeaderRequestID), stale, r, body

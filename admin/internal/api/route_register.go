@@ -70,7 +70,7 @@ func (a *API) register(rt *Route, op *huma.Operation, in, out reflect.Type, f fu
 		if err == nil {
 			a.useFirstAddresses(r.PathValue("account"), given)
 			if made, err = f(ctx, given); err != nil {
-				a.refusedWrite(ctx, rt, Caller(ctx), ProblemOf(err))
+				a.refused(ctx, rt, Caller(ctx), ProblemOf(err))
 				err = a.screenError(Caller(ctx).screen, err)
 			}
 		}

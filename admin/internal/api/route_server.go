@@ -9,9 +9,12 @@ import (
 	"net/http"
 	"runtime/debug"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/internal/connlimit"
+	"github.com/bursar-dev/bursar/internal/quiet"
+	"github.com/bursar-dev/bursar/internal/safeheader"
 )
 
 // Limits of the HTTP server.
@@ -55,11 +58,11 @@ func NewServer(h http.Handler) *http.Server {
 // handler panics.
 func (a *API) harden(next http.Handler) http.Handler {
 	places := make(chan struct{}, maxRequests)
+	overHTTPS := strings.HasPrefix(a.Outside().PublicURL, "https:")
 	return http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		w := &answerWriter{ResponseWriter: rw, applied: a.Applied}
 		w.Header().Set(HeaderRequestID, newRequestID())
-		w.Header().Set("X-Content-Type-Options", "nosniff")
-		w.Header().Set("Cache-Control", "no-store")
+		safeheader.Set(w.Header(), safeheader.Own, overHTTPS || r.TLS != nil)
 		if len(r.TransferEncoding) > 0 {
 			// A Content-Length may have come with it, and net/http does not tell. A proxy in front
 			// may have used that, so what follows may not be a request (RFC 9112, 6.1).
@@ -100,11 +103,20 @@ func (a *API) finish(w *answerWriter, r *http.Request, began time.Time) {
 			p = http.ErrAbortHandler
 		}
 	}
+	if w.status == http.StatusUnauthorized && triesToSignIn(r) {
+		address, _ := SenderOf(r)
+		a.unauthenticated.Log(a.log, quiet.Unauthenticated, address, "port", "admin", "route", r.Pattern)
+	}
 	log.LogAttrs(r.Context(), slog.LevelDebug, "request",
 		slog.Int("status", w.status), slog.Duration("took", time.Since(began)), slog.String("remote", r.RemoteAddr))
 	if p != nil {
 		panic(p)
 	}
+}
+
+// triesToSignIn reports whether a request has credentials, or may have them in its body. The console begins without any.
+func triesToSignIn(r *http.Request) bool {
+	return r.Method != http.MethodGet || r.Header.Get("Authorization") != "" || r.Header.Get("Cookie") != ""
 }
 
 func newRequestID() string {

@@ -35,6 +35,9 @@ func (a *API) Propose(ctx context.Context, body fsm.Body) error {
 	if !who.judged.Load() {
 		panic(fmt.Sprintf("admin: %T is proposed for %s before the caller's permissions are checked", body, who.actor.ID))
 	}
+	if err := a.AllowForOperators(ctx, body); err != nil {
+		return err
+	}
 	cmp.Or(a.origin, a).machine.View(func(v *fsm.View) {
 		who.actor.Operates = v.Version() >= fsm.Version13 && who.Operates(v)
 	})

@@ -291,7 +291,7 @@ func (h *Handlers) wireKey(k *access.Key) client.Key {
 	}
 	h.Machine().View(func(v *fsm.View) {
 		x.Status, x.Owner = string(access.Of(v).Standing(k, api.Now())), api.WireOwner(v, k.Account, k.Member)
-		x.Misplaced, x.OwnerStatus = misplaced(v, k), ownerStatus(v, k)
+		x.OwnerStatus = ownerStatus(v, k)
 		x.OwnerWithoutRole = hasLostRole(v, k)
 		x.OutlivesPolicy = access.Of(v).OutlivesPolicy(v, k, api.Now())
 		for _, b := range access.Of(v).Bound(k.Account, k.ID) {

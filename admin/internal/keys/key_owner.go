@@ -33,14 +33,6 @@ func (h *Handlers) ownerOfNew(ctx context.Context, account string, x *client.Key
 	return who.Actor().ID, err
 }
 
-// misplaced reports whether an active member has a key that works without a role behind it, as one from before cluster
-// version 12 may.
-func misplaced(v *fsm.View, k *access.Key) bool {
-	m := people.Of(v).Member(k.Account, k.Member)
-	isActive := m != nil && m.Status == people.Active && !m.Removed
-	return isActive && k.OwnerRole != access.RoleLost && access.LacksRole(v, k)
-}
-
 // hasLostRole reports whether a key is refused only because its owner has no role at its place.
 func hasLostRole(v *fsm.View, k *access.Key) bool {
 	top := access.Of(v).Key(k.Account, k.TopID())

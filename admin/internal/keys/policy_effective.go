@@ -30,7 +30,7 @@ func (h *Handlers) effective(ctx context.Context, in *effectiveInput) (*api.Resp
 		return nil, api.InvalidField("entity", "or key: name one of the two, and not both")
 	}
 	var all, limitingModels []met
-	var restricted, withoutRole []string
+	var restricted []string
 	index, err := h.View(func(v *fsm.View) (err error) {
 		if err := api.MustHaveAccount(v, in.Account); err != nil {
 			return err
@@ -45,7 +45,6 @@ func (h *Handlers) effective(ctx context.Context, in *effectiveInput) (*api.Resp
 		}
 		if id == in.Account && api.Sees(ctx, v, in.Account, "key:read") == nil {
 			restricted = access.Of(v).RestrictedElsewhere(v, in.Account, api.Now())
-			withoutRole = access.Of(v).WorkingWithoutRole(v, in.Account, api.Now())
 		}
 		limitingModels = slices.DeleteFunc(slices.Clone(all), func(p met) bool { return p.ExemptsFromModels(v, team) })
 		sight := api.SightOf(ctx, v, in.Account)
@@ -63,7 +62,6 @@ func (h *Handlers) effective(ctx context.Context, in *effectiveInput) (*api.Resp
 	}
 	out := client.Effective{Warnings: []string{}}
 	out.RestrictedByTeam = restricted[:min(len(restricted), api.PageMax)]
-	out.KeysWithoutRole = withoutRole[:min(len(withoutRole), api.PageMax)]
 	for _, p := range all {
 		for _, w := range policy.Advise(p.Policy, book) {
 			if w = fmt.Sprintf("%s: %s", p.ID, w); !slices.Contains(out.Warnings, w) { // it may be met more than once

@@ -78,10 +78,6 @@ func (h *Handlers) putTrust(ctx context.Context, in *putTrustInput) (*api.Respon
 	if err != nil {
 		return nil, err
 	}
-	// The command checks this, too, but only once the cluster has been upgraded.
-	if h.Machine().View(func(v *fsm.View) { x.CheckOwner(&f, trust.Of(v).Trust(x.Account, x.ID)) }); f.Err() != nil {
-		return nil, f.Err()
-	}
 	if err := h.Propose(ctx, trust.Body(trust.Command{Put: x})); err != nil {
 		return nil, err
 	}

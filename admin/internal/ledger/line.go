@@ -60,7 +60,7 @@ type listLedgerInput struct {
 	Order        string    `query:"order" enum:"asc,desc" default:"desc" doc:"by seq; desc: newest first"`
 	Limit        int       `query:"limit" minimum:"1" maximum:"1000" default:"100" doc:"not for streams"`
 	After        string    `query:"after" doc:"the next cursor of the previous page; a page may be short, or empty, and have a next"`
-	Spreadsheet  bool      `query:"spreadsheet" doc:"for CSV; true: a text that begins like a formula gets an apostrophe before it"`
+	Spreadsheet  bool      `query:"spreadsheet" default:"true" doc:"for CSV: a text that begins like a formula gets an apostrophe before it; false keeps every text exact"`
 }
 
 // filter converts the parameters for the store.

@@ -23,7 +23,7 @@ type lineWriter interface {
 
 // streamLedger answers with every matching line.
 func (h *Handlers) streamLedger(ctx context.Context, in *listLedgerInput, filter fsm.LedgerFilter, after uint64, names lineNames, contentType string, index uint64) (*api.Stream, error) {
-	return h.StreamPages(contentType, index, func(w io.Writer) func() (bool, error) {
+	return h.StreamPages("ledger", contentType, index, func(w io.Writer) func() (bool, error) {
 		var out lineWriter = &ndjsonWriter{json.NewEncoder(w)}
 		if contentType == api.TypeCSV {
 			c := newCSVWriter(w, names.people.Used())
@@ -61,7 +61,7 @@ var csvUsage = []string{fsm.CapRequests, fsm.CapInputTokens, fsm.CapOutputTokens
 type csvWriter struct {
 	csv   *csv.Writer
 	row   []string
-	inert bool // see statement.Inert; programs need texts unchanged
+	inert bool // see statement.Inert; a program can ask for exact texts
 	names bool // the account has pseudonyms, so a last column has the names
 }
 

@@ -153,7 +153,7 @@ func (h *Handlers) exportRevenue(ctx context.Context, in *RevenueInput) (*api.St
 		return nil, err
 	}
 	decimals := h.ScopeOf(in.Account).Decimals
-	return h.StreamPages(api.TypeCSV, r.index, func(w io.Writer) func() (bool, error) {
+	return h.StreamPages("revenue", api.TypeCSV, r.index, func(w io.Writer) func() (bool, error) {
 		sheet, written := csv.NewWriter(w), 0
 		lines := [][]string{revenue.Header(r.By)}
 		return func() (more bool, err error) {

@@ -21,6 +21,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/internal/safeheader"
 )
 
 const (
@@ -136,7 +137,7 @@ func (h *Handlers) state(ctx context.Context, w http.ResponseWriter, places chan
 	header := w.Header()
 	header.Set("Content-Type", format.contentType)
 	header.Set("Content-Disposition", `inline; filename="`+statementName(s.Statement)+"."+extension(s.format)+`"`)
-	header.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; sandbox")
+	header.Set("Content-Security-Policy", safeheader.SandboxPolicy+"; style-src 'unsafe-inline'")
 	header.Set(api.HeaderIndex, strconv.FormatUint(s.index, 10))
 	wire := h.wireStatement(s.Statement)
 	if s.vendors || s.format == "html" || s.format == "pdf" {

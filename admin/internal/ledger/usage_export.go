@@ -115,7 +115,7 @@ func (h *Handlers) exportUsage(ctx context.Context, in *exportUsageInput) (*api.
 	if err != nil {
 		return nil, err
 	}
-	return h.StreamPages(api.TypeCSV, index, func(w io.Writer) func() (bool, error) {
+	return h.StreamPages("usage", api.TypeCSV, index, func(w io.Writer) func() (bool, error) {
 		x.csv = csv.NewWriter(w)
 		x.write(x.header())
 		return func() (bool, error) {

@@ -161,7 +161,10 @@ func (h *Handlers) rehearse(ctx context.Context, p *importPlan) error {
 		return err
 	}
 	defer box.Discard()
-	try := func(_ context.Context, body fsm.Body) error {
+	try := func(ctx context.Context, body fsm.Body) error {
+		if err := h.AllowForOperators(ctx, body); err != nil {
+			return err
+		}
 		_, err := box.Try(who.Actor(), body, api.Now())
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/bill"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/modelcall/bidi"
 )
 
 // Bounds of a spreadsheet.
@@ -186,7 +187,7 @@ func (s *sheet) add(line int, x client.MemberRow) {
 // tidy removes what nobody sees in a cell, so that cells which look alike are equal.
 func tidy(cell string) string {
 	isInvisible := func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) }
-	return norm.NFC.String(strings.Join(strings.Fields(strings.TrimFunc(cell, isInvisible)), " "))
+	return norm.NFC.String(strings.Join(strings.Fields(strings.TrimFunc(bidi.Strip(cell), isInvisible)), " "))
 }
 
 // addressIn returns the address in a cell, which may be a link, or have a name before it as mail programs write it.

@@ -24,7 +24,7 @@ func (h *Handlers) directoryRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/rotate", ID: "rotate-directory", Tag: "members",
 		Summary: "Rotate the directory's token; the previous one is revoked when the call returns", Reach: api.OfAccount, Needs: "member:write"}, h.rotateDirectory)
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/leavers", ID: "list-leavers", Tag: "members",
-		Summary: "List suspended or removed members whose API keys still work", Reach: api.OfAccount, Needs: "member:read"}, h.listLeavers)
+		Summary: "List suspended or removed members whose API keys, alert channels or log exports still work", Reach: api.OfAccount, Needs: "member:read"}, h.listLeavers)
 }
 
 type putDirectoryInput struct {
@@ -94,8 +94,8 @@ func (h *Handlers) getDirectory(_ context.Context, in *api.AccountInput) (*api.R
 	return out, err
 }
 
-// listLeavers lists those who are gone and know the secrets of keys that have not stopped with them: shared
-// keys that they made, and their own if they left before cluster version 5.
+// listLeavers lists those who are gone and have left something that has not stopped with them: shared keys whose secrets
+// they know, and channels and sinks whose receivers they have chosen.
 func (h *Handlers) listLeavers(ctx context.Context, in *api.AccountInput) (*api.Response[client.List[client.Leaver]], error) {
 	if err := h.Allow(ctx, in.Account, "key:read", in.Account); err != nil {
 		return nil, err
@@ -103,7 +103,8 @@ func (h *Handlers) listLeavers(ctx context.Context, in *api.AccountInput) (*api.
 	gone := map[string]*client.Leaver{}
 	index, err := h.View(func(v *fsm.View) error {
 		for _, m := range people.Of(v).Gone(in.Account) {
-			x := &client.Leaver{Member: m.ID, Status: string(m.Status), LeftAt: api.Moment(m.UpdatedAt)}
+			x := &client.Leaver{Member: m.ID, Status: string(m.Status), LeftAt: api.Moment(m.UpdatedAt), Keys: []client.LeftKey{}}
+			x.Channels, x.Sinks = api.ReceiversSetBy(ctx, v, in.Account, m.ID)
 			if p := people.Of(v).Person(m.Person); p != nil {
 				x.Email, x.Name = people.Of(v).Address(m), p.Name
 			}
@@ -128,7 +129,7 @@ func (h *Handlers) listLeavers(ctx context.Context, in *api.AccountInput) (*api.
 	}
 	out := &api.Response[client.List[client.Leaver]]{Index: index, Body: client.List[client.Leaver]{Items: []client.Leaver{}}}
 	for _, x := range gone {
-		if len(x.Keys) > 0 {
+		if len(x.Keys)+len(x.Channels)+len(x.Sinks) > 0 {
 			out.Body.Items = append(out.Body.Items, *x)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/scim"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/modelcall/bidi"
 )
 
 // scimGroups are the groups of the calling directory. It implements scim.Handler.
@@ -45,7 +46,7 @@ func (h scimGroups) List(r *http.Request, q scim.Query) (page scim.Page, err err
 		name, text := q.Equality()
 		groups := slices.DeleteFunc(slices.Clone(people.Of(v).Groups(directory(r).account)), func(g *people.Group) bool {
 			if name == "displayName" {
-				return !strings.EqualFold(g.Name, text)
+				return !strings.EqualFold(bidi.Strip(g.Name), bidi.Strip(text))
 			}
 			return q.Filter != nil && !q.Matches(scimGroup(v, g, true))
 		})

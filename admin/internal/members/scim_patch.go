@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/scim"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/modelcall/bidi"
 )
 
 // userSet returns what a whole user changes of a member.
@@ -50,6 +51,9 @@ func setUser(c *people.ListedSet, name string, value any) {
 		return
 	}
 	text, _ := value.(string)
+	if name == "displayName" || strings.HasPrefix(name, "name.") { // a directory could not correct a refusal
+		text = bidi.Strip(text)
+	}
 	switch name {
 	case "userName":
 		c.UserName = &text
@@ -123,7 +127,7 @@ func nameGroup(c *people.PutGroup, name string, value any) {
 	text, _ := value.(string)
 	switch name {
 	case "displayName":
-		c.Name = &text
+		c.Name = new(bidi.Strip(text))
 	case "externalId":
 		c.ExternalID = &text
 	}

@@ -74,15 +74,19 @@ func (h *Handlers) getChannel(ctx context.Context, in *api.ObjectInput) (*api.Re
 func (h *Handlers) noteFailing(account string, c *client.Channel) (err error) {
 	var health notice.Health
 	var stored *notice.Channel
+	var listed []string
 	h.Machine().View(func(v *fsm.View) {
 		health, c.Pending = notice.Of(v).Health(account, c.ID)
 		stored = cmp.Or(notice.Of(v).Channel(account, c.ID), new(notice.Channel))
+		listed = stored.Listed(v)
 	})
 	c.Dropped, c.DroppedAt = health.Dropped, api.MomentOrNull(health.DroppedAt)
 	switch {
 	case c.Status != "active":
 	case c.Type == notice.Email && h.Outside().Mail == nil:
 		c.Failing = mailer.ErrNoServer.Error()
+	case c.Type == notice.Email && !stored.Concerned && len(listed) == 0:
+		c.Failing = notice.NobodyListed
 	default:
 		c.Failing, err = notice.Failure(h.Machine(), account, c.ID)
 		c.Failing = secreturl.Scrub(c.Failing, h.wholeURL(stored))
@@ -153,10 +157,22 @@ func (h *Handlers) putChannel(ctx context.Context, in *putChannelInput) (*api.Re
 			return nil, err
 		}
 	}
-	if err := h.Propose(ctx, notice.Body(notice.Command{Put: c})); err != nil {
+	if err := h.Propose(ctx, notice.Body(notice.Command{Put: c, Part: h.managedPart(ctx, c)})); err != nil {
 		return nil, err
 	}
 	return h.withSecret(ctx, c.Account, c.ID, secret, c.Secrets)
+}
+
+// managedPart returns the entity at which the caller may manage a channel, or "" if they manage those of the whole account.
+func (h *Handlers) managedPart(ctx context.Context, c *notice.Channel) (part string) {
+	h.Machine().View(func(v *fsm.View) {
+		rights := api.Caller(ctx).In(c.Account)
+		whole := people.Of(v).Judge(v, rights, "alert:write", c.Account)
+		if !whole.Allowed() && v.Version() >= fsm.Version13 {
+			part = cmp.Or(rights.Within, people.Of(v).Judge(v, rights, "alert:write", placeOf(c)).At)
+		}
+	})
+	return part
 }
 
 // withSecret answers with a channel, and with the secret that was made for it if the channel has it. A

@@ -178,7 +178,7 @@ func (h *Handlers) streamAudit(ctx context.Context, filter fsm.AuditFilter, afte
 	if err := h.NoteExport(ctx, "audit.export", filter.Account, contentType); err != nil {
 		return nil, err
 	}
-	return h.StreamPages(contentType, h.Applied(), func(w io.Writer) func() (bool, error) {
+	return h.StreamPages("audit", contentType, h.Applied(), func(w io.Writer) func() (bool, error) {
 		enc := auditEncoder(w)
 		return func() (bool, error) {
 			items, next, err := read(filter, after, api.StreamPage)

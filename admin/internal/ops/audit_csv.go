@@ -22,7 +22,7 @@ func (h *Handlers) streamAuditTable(ctx context.Context, filter fsm.AuditFilter,
 	h.Machine().View(func(v *fsm.View) {
 		zone = change.Location(cmp.Or(v.Account(filter.Account), new(fsm.Account)).Timezone)
 	})
-	return h.StreamPages(api.TypeCSV, h.Applied(), func(w io.Writer) func() (bool, error) {
+	return h.StreamPages("audit", api.TypeCSV, h.Applied(), func(w io.Writer) func() (bool, error) {
 		rows := [][]string{{"Time (" + zone.String() + ")", "What happened"}}
 		return func() (bool, error) {
 			items, next, err := read(filter, after, api.StreamPage)

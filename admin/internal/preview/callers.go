@@ -39,7 +39,6 @@ type caller struct {
 	key      *access.Key // nil: it is none
 	status   access.Status
 	owner    string // of an own key
-	isPlaced bool   // the owner's roles allow a key there
 	lostRole bool   // it has stopped because its owner, who is still a member, has no role there
 }
 
@@ -99,7 +98,6 @@ func readCaller(v *fsm.View, e fsm.Entity, now int64) *caller {
 	c.status = s.Standing(c.key, now)
 	if m := people.Of(v).Member(e.Account, c.key.Member); m != nil {
 		c.owner = people.Of(v).Email(e.Account, m.ID)
-		c.isPlaced = people.Of(v).MaySpendAt(v, m, c.key.Entity)
 		top := s.Key(e.Account, c.key.TopID())
 		c.lostRole = top != nil && top.OwnerRole == access.RoleLost && !top.Stopped()
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
@@ -12,6 +13,8 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/trust"
 	"github.com/bursar-dev/bursar/internal/input"
 )
 
@@ -36,7 +39,10 @@ func (p *run) compareEntities(ctx context.Context, before, after *rulesInEffect)
 		}
 		if is.Archived && !was.Archived && is.plan != "" && readsPlan[id] {
 			plans++
-			command := p.command("entity plan", id, plans) + " --cancel"
+			command := input.Command("entity plan %s %s --cancel", p.account, id)
+			if plans > maxCommands { // the rest share a command, and so a warning
+				command = input.Command("entity plan %s ID --cancel", p.account)
+			}
 			detail := "Plan " + is.plan + " of " + whoMark + " goes on, and each renewal counts as sold. To end that, cancel the plan: " + command
 			p.note(found("goes_on", detail), fsm.Spender{Entity: id})
 		}
@@ -44,17 +50,8 @@ func (p *run) compareEntities(ctx context.Context, before, after *rulesInEffect)
 	p.noteTopmost(after, byEntity)
 }
 
-// command returns the command of the nth warning of a kind. Later ones share a command, and so a warning.
-func (p *run) command(words, id string, n int) string {
-	if n > maxCommands {
-		id = "ID"
-	}
-	return fmt.Sprintf("bursar %s %s %s", words, input.ShellWord(p.account), input.ShellWord(id))
-}
-
-// compareKeys notes the keys that stop, work again, lose their expiry or outlast their owner's role.
+// compareKeys notes the keys that stop, work again or lose their expiry.
 func (p *run) compareKeys(ctx context.Context, before, after *rulesInEffect) {
-	misplaced := 0
 	for _, id := range p.visible(ctx, after, "key:read") {
 		was, is, key := before.callers[id], after.callers[id], fsm.Spender{Entity: id}
 		if was == nil || was.key == nil || is.key == nil {
@@ -73,11 +70,6 @@ func (p *run) compareKeys(ctx context.Context, before, after *rulesInEffect) {
 		}
 		if was.key.ExpiresAt != 0 && is.key.ExpiresAt == 0 {
 			p.note(found("cleared", "The expiry of "+whoMark+" is removed."), key)
-		}
-		if is.canCall() && was.isPlaced && !is.isPlaced && is.owner != "" { // only before cluster version 12
-			misplaced++
-			const format = "%s has no role in %s any more, but their %s can still spend there. To stop that, disable the key: %s"
-			p.note(found("goes_on", fmt.Sprintf(format, is.owner, is.key.Entity, whoMark, p.command("key disable", id, misplaced))), key)
 		}
 	}
 	p.countHiddenKeys(ctx, before, after)
@@ -136,15 +128,49 @@ func (p *run) warnOfLostRoles(ctx context.Context) {
 }
 
 // warnOfLostAccess names the callers that a deletion stops, and that are no entities.
-func (p *run) warnOfLostAccess() {
+func (p *run) warnOfLostAccess(ctx context.Context) {
 	stops := client.WriteWarning{Code: "stops_callers", Expected: true, OfCallers: true}
 	for _, t := range p.all {
 		switch {
 		case t.Method != http.MethodDelete:
 		case t.kind == "trust":
 			p.warn(stops, "Calls with the tokens of trust %s are refused at once.", t.id)
+			if keys := p.childKeysOf(t.id); len(keys) > 0 {
+				p.warn(stops, "Child keys that its tokens have created are revoked: %s.", countAndNames(keys, p.readsAll(ctx, "key:read")))
+			}
 		case t.kind == "mcp_server":
 			p.warn(stops, "Calls of the tools of MCP server %s are refused at once.", t.id)
 		}
+	}
+}
+
+// childKeysOf returns the names of the child keys that end with a trust.
+func (p *run) childKeysOf(id string) (names []string) {
+	p.real.Machine().View(func(v *fsm.View) {
+		x := trust.Of(v).Trust(p.account, id)
+		if x == nil || v.Old(replay.ChildKeysOutliveTrusts) {
+			return
+		}
+		for _, k := range access.Of(v).MadeByTrust(p.account, id, x.Key, api.Now()) {
+			names = append(names, k.Name)
+		}
+	})
+	return names
+}
+
+// warnOfReceivers names the channels and sinks that go on sending where a member who loses access has pointed them.
+func (p *run) warnOfReceivers(ctx context.Context) {
+	losesAccess := p.Method == http.MethodDelete || strings.HasSuffix(p.Path, "/suspend")
+	if p.kind != "member" || !losesAccess {
+		return
+	}
+	var channels, sinks []string
+	p.real.Machine().View(func(v *fsm.View) { channels, sinks = api.ReceiversSetBy(ctx, v, p.account, p.id) })
+	const format = "%s go on sending to receivers that this member has chosen: %s. Change or delete those that they control."
+	if len(channels) > 0 {
+		p.warn(client.WriteWarning{Code: "goes_on"}, format, "Alert channels", strings.Join(channels, ", "))
+	}
+	if len(sinks) > 0 {
+		p.warn(client.WriteWarning{Code: "goes_on"}, format, "Log exports", strings.Join(sinks, ", "))
 	}
 }

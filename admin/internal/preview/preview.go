@@ -190,7 +190,8 @@ func (p *run) try(ctx context.Context) error {
 		p.out.Warnings = nil
 	}
 	p.warnOfFindings()
-	p.warnOfLostAccess()
+	p.warnOfLostAccess(ctx)
+	p.warnOfReceivers(ctx)
 	p.warnOfOtherAccess(response)
 	p.warnOfSignInRule(ctx)
 	p.warnOfProviderWithoutDomain()

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/preset"
 )
 
@@ -107,8 +108,9 @@ func (p *run) warnOfSelfHosted(provider object) {
 			return
 		}
 	}
-	p.warn(client.WriteWarning{Code: "needs_price"}, "A server that you host needs a price: `bursar prices set '%s/*' --in 0 --out 0`, or what it costs you. "+
-		"Until then a model with a vendor's name is charged that vendor's price, and one without a price is refused under a hard budget.", prefix)
+	p.warn(client.WriteWarning{Code: "needs_price"}, "A server that you host needs a price: `%s`, or what it costs you. "+
+		"Until then a model with a vendor's name is charged that vendor's price, and one without a price is refused under a hard budget.",
+		input.Command("prices set %s --in 0 --out 0", prefix+"/*"))
 }
 
 func isDiscounted(book *price.Book, model string) bool {

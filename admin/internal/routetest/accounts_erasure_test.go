@@ -209,7 +209,7 @@ func TestAnErasedAddressIsInNoRowOfTheState(t *testing.T) {
 	if diff := cmp.Diff(dry, done); diff != "" {
 		t.Errorf("(-dry run +erasure):\n%s", diff)
 	}
-	want := map[string]int64{"members": 1, "keys": 2, "tokens": 1, "entities": 3, "policies": 2, "channels": 1, "deliveries": done.Removed["deliveries"], "budgets": 1, "raises": 1, "requests": 1, "pseudonyms": 2, "embed_user_names": 1}
+	want := map[string]int64{"members": 1, "keys": 2, "tokens": 1, "entities": 3, "policies": 2, "channels": 1, "budgets": 1, "raises": 1, "requests": 1, "pseudonyms": 2, "embed_user_names": 1}
 	if diff := cmp.Diff(want, done.Removed); diff != "" || done.ClearLines+done.ClearEntries != 0 || !strings.Contains(done.Remaining[0], "subject end_user") {
 		t.Errorf("%+v; removed (-want +got):\n%s", done, diff)
 	}

@@ -102,7 +102,7 @@ func TestLedgerStreamsEveryLineOnce(t *testing.T) {
 	}
 
 	r = p.CallWith(p.Root, "GET", path, "", map[string]string{"Accept": "text/csv;q=1, */*;q=0.1"})
-	if r.Status != 200 || r.Header.Get("Content-Type") != "text/csv" {
+	if r.Status != 200 || r.Header.Get("Content-Type") != "text/csv; charset=utf-8" {
 		t.Fatalf("csv: %d %v", r.Status, r.Header)
 	}
 	records, err := csv.NewReader(bytes.NewReader(r.Body)).ReadAll()

@@ -170,13 +170,13 @@ func TestFOCUSAddsUpToTheAmountDueAndReconciles(t *testing.T) {
 	}
 }
 
-func TestTheLedgersCSVIsExactUnlessItIsForASpreadsheet(t *testing.T) {
+func TestTheLedgersCSVKeepsAmountsWhetherItsTextIsExactOrNot(t *testing.T) {
 	t.Parallel()
 	p := chargedBack(t)
 	p.Must("POST", "/v1/accounts/acme/adjustments", `{"event_id":"evt-1","kind":"void","reason":"=1+2"}`)
 	for query, cells := range map[string][]string{
-		"":                  {",@cf/llama,", ",=1+2,", ",-1004000000,"},
-		"?spreadsheet=true": {",'@cf/llama,", ",'=1+2,", ",-1004000000,"},
+		"?spreadsheet=false": {",@cf/llama,", ",=1+2,", ",-1004000000,"},
+		"?spreadsheet=true":  {",'@cf/llama,", ",'=1+2,", ",-1004000000,"},
 	} {
 		body := string(p.CallWith(p.Root, "GET", "/v1/accounts/acme/ledger"+query, "", map[string]string{"Accept": api.TypeCSV}).Body)
 		for _, want := range cells {

@@ -2,12 +2,15 @@ package routetest
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
+	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 func TestOnlyTheOperatorsAccountHearsAboutTheCluster(t *testing.T) {
@@ -42,4 +45,51 @@ func TestOnlyTheOperatorsAccountHearsAboutTheCluster(t *testing.T) {
 			t.Errorf("the auditor of %s reads %q", account, actions)
 		}
 	}
+}
+
+func TestOnlyAnOperatorMakesAnOperator(t *testing.T) {
+	t.Parallel()
+	f := admintest.NewFront(t)
+	ada := f.NewBrowser()
+	ada.Must(0, "POST", "/v1/setup", admintest.SetupOf(setupLink(f, "n1"), "ada@initech.test"))
+	const account, owner = "/v1/accounts/initech", `"roles":[{"role":"owner","entity":"initech"}]`
+	const directory = `{"roles":[{"group":"Finance","role":"auditor","entity":"initech"}]}`
+	sso := `{"issuer":"` + newIdentityProvider(t, "http://localhost:7080/").Issuer() + `","client_id":"c","client_secret":"s","domains":["initech.test"]}`
+	ownership := people.Grant{Role: people.Owner, Entity: "initech"}
+	plain, present, suspended := f.NewMember("initech"), f.NewMember("initech", ownership), f.NewMember("initech", ownership)
+	f.Must("POST", account+"/members/"+suspended+"/suspend", "")
+	f.Must("POST", account+"/members", `{"email":"invited@initech.test",`+owner+`}`)
+	f.Must("PUT", account+"/scim", directory)
+	f.Must("PUT", account+"/identity-providers/sso", sso)
+
+	changes := [][3]string{
+		{"POST", "/members", `{"email":"new@initech.test",` + owner + `}`},
+		{"POST", "/members", `{"email":"Invited@initech.test"}`},
+		{"POST", "/member-imports", `{"members":[{"email":"row@initech.test","role":"owner"}]}`},
+		{"PUT", "/members/" + plain + "/roles", `{` + owner + `}`},
+		{"POST", "/members/" + suspended + "/resume", ""},
+		{"PUT", "/identity-providers/other", sso},
+		{"PUT", "/identity-providers/sso", strings.Replace(sso, `"s"`, `"another"`, 1)},
+		{"DELETE", "/identity-providers/sso", ""},
+		{"PUT", "/scim", `{"roles":[]}`},
+		{"POST", "/scim/rotate", ""},
+		{"DELETE", "/scim", ""},
+		{"PUT", "", `{"sign_in":{"require":"oidc"}}`},
+	}
+	for _, token := range []string{f.Token(fsm.RoleAdmin, "initech"), f.TokenOf("initech", present)} {
+		for _, c := range changes {
+			if r := f.Call(token, c[0], account+c[1], c[2]); r.Status < http.StatusBadRequest {
+				t.Errorf("%v passes: %s", c, r.Body)
+			}
+		}
+		for path, body := range map[string]string{"/scim": directory, "/identity-providers/sso": sso, "/members/" + present + "/roles": `{` + owner + `}`} {
+			admintest.WantStatus(t, "repeating "+path, f.Call(token, "PUT", account+path, body), http.StatusOK)
+		}
+	}
+	ada.Must(0, "POST", account+"/members", `{"email":"second@initech.test",`+owner+`}`)
+	for _, c := range changes {
+		f.Must(c[0], account+c[1], c[2])
+	}
+	tenants := f.Call(f.Token(fsm.RoleAdmin, "acme"), "POST", "/v1/accounts/acme/members", `{"email":"o@acme.test","roles":[{"role":"owner","entity":"acme"}]}`)
+	admintest.WantStatus(t, "an owner of another account", tenants, http.StatusOK)
 }

@@ -66,7 +66,6 @@ func (h *Handlers) serveSignInOptions(w http.ResponseWriter, _ *http.Request) {
 		}
 	})
 	w.Header().Set("Content-Type", api.TypeJSON)
-	w.Header().Set("Cache-Control", "no-store")
 	json.NewEncoder(w).Encode(options) // fails only if the caller has gone
 }
 

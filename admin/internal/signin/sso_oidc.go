@@ -24,6 +24,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/internal/jwt"
+	"github.com/bursar-dev/bursar/internal/modelcall/bidi"
 	"github.com/bursar-dev/bursar/internal/outbound"
 )
 
@@ -68,7 +69,6 @@ const messagePage = `<!doctype html><html lang="en"><meta charset="utf-8"><meta 
 
 func showMessage(w http.ResponseWriter, status int, title, text, link string) {
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.Header().Set("Content-Security-Policy", "default-src 'none'")
 	w.WriteHeader(status)
 	fmt.Fprintf(w, messagePage, title, html.EscapeString(text), html.EscapeString(link))
 }
@@ -273,7 +273,7 @@ func (h *Handlers) finishOIDC(ctx context.Context, b *api.Browser) (string, erro
 	}
 	in, cookies := h.newSignIn(ctx, people.Proof{})
 	c := people.SignInOIDC{
-		Account: v.Account, Provider: v.Provider, Identity: people.Identity{Issuer: p.Issuer, Subject: who.Subject}, Email: who.email(), Name: who.Name,
+		Account: v.Account, Provider: v.Provider, Identity: people.Identity{Issuer: p.Issuer, Subject: who.Subject}, Email: who.email(), Name: bidi.Strip(who.Name),
 		Ceremony: *spent, Session: in.Session, Person: "per_" + ulid.Make().String(), Member: "mem_" + ulid.Make().String(),
 		Groups: who.groups(p.GroupsClaim), Told: true, // a role that the provider does not confirm is taken away
 	}

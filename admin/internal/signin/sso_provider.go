@@ -3,6 +3,7 @@ package signin
 import (
 	"cmp"
 	"context"
+	"crypto/subtle"
 	"errors"
 	"net"
 	"net/http"
@@ -87,6 +88,8 @@ func (h *Handlers) putIdentityProvider(ctx context.Context, in *putIdentityProvi
 	}
 	old := h.identityProvider(in.Account, in.ID)
 	switch {
+	case h.isStoredSecret(old, x.ClientSecret): // sealed anew, it would count as a change
+		p.Sealed = old.Sealed
 	case x.ClientSecret != "":
 		var err error
 		if p.Sealed, err = h.Seal(ctx, x.ClientSecret, in.Account, clientSecretField(in.ID)); err != nil {
@@ -186,4 +189,13 @@ func (h *Handlers) wireIdentityProvider(p *people.Provider) client.IdentityProvi
 		x.Roles = append(x.Roles, client.GroupRole(r))
 	}
 	return x
+}
+
+// isStoredSecret reports whether a provider, which may be nil, has a client secret already.
+func (h *Handlers) isStoredSecret(p *people.Provider, secret string) bool {
+	if p == nil || secret == "" || !h.Vault().HasMasterKey() {
+		return false
+	}
+	stored, err := h.Vault().Open(p.Sealed, p.Account, clientSecretField(p.ID))
+	return err == nil && subtle.ConstantTimeCompare([]byte(stored), []byte(secret)) == 1
 }

@@ -93,8 +93,8 @@ func printRemovals(w, warnings io.Writer, all []unlisted) {
 	for _, u := range all {
 		fmt.Fprintf(w, "- %s %s in %s\n", change.Singular(change.Noun(u.Kind)), visible(u.Name), cmp.Or(u.Account, "the cluster"))
 		if u.Disabled {
-			const format = "warning: key %s last called on %s, so --prune only disables and renames it; to revoke it, run: bursar key revoke %s %s\n"
-			fmt.Fprintf(warnings, format, visible(u.Name), at(u.key.LastUsedAt), input.ShellWord(u.Account), u.ID)
+			const format = "warning: key %s last called on %s, so --prune only disables and renames it; to revoke it, run: %s\n"
+			fmt.Fprintf(warnings, format, visible(u.Name), at(u.key.LastUsedAt), input.Command("key revoke %s %s", u.Account, u.ID))
 		}
 	}
 }

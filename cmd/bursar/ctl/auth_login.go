@@ -14,6 +14,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/login"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 type loginCmd struct {
@@ -345,7 +346,7 @@ func (c *contextDeleteCmd) Run(ctx context.Context) error {
 		}
 		if x.Login != nil {
 			if err := x.Login.Revoke(ctx); err != nil {
-				return fmt.Errorf("its login could not be ended; retry, or run bursar logout --force --context %s first: %w", c.Name, err)
+				return fmt.Errorf("its login could not be ended; retry, or run %s first: %w", input.Command("logout --force --context %s", c.Name), err)
 			}
 		}
 		if delete(all.Contexts, c.Name); all.Current == c.Name {

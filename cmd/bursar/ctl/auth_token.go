@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -46,11 +47,12 @@ var tokenColumns = []column[client.Token]{
 var secretColumn = column[client.Token]{title: "SECRET (shown once)", cell: func(t client.Token) string { return t.Token }}
 
 type tokenCreateCmd struct {
-	Name      string        `arg:"" help:"What it is for."`
-	Role      string        `required:"" enum:"root,admin,auditor,service,backup" help:"root: everything; admin: the control plane; auditor: the same, read-only; service: the data plane; backup: backups only." placeholder:"ROLE"`
-	Account   string        `help:"The one account it covers; all if omitted."`
-	ExpiresAt moment        `xor:"expiry" help:"Expiry time. Default: never." placeholder:"TIME"`
-	ExpiresIn time.Duration `xor:"expiry" help:"How long it lasts, such as 720h." placeholder:"DURATION"`
+	Name        string        `arg:"" help:"What it is for."`
+	Role        string        `required:"" enum:"root,admin,auditor,service,backup" help:"root: everything; admin: the control plane; auditor: the same, read-only; service: the data plane; backup: backups only." placeholder:"ROLE"`
+	Account     string        `xor:"scope" help:"The one account it covers."`
+	AllAccounts bool          `xor:"scope" env:"-" help:"It covers all accounts. In a context, this or --account is required, except for the role backup."`
+	ExpiresAt   moment        `xor:"expiry" help:"Expiry time. Default: never." placeholder:"TIME"`
+	ExpiresIn   time.Duration `xor:"expiry" help:"How long it lasts, such as 720h." placeholder:"DURATION"`
 	AdminFlags
 }
 
@@ -63,10 +65,26 @@ func (c *tokenCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 		t := time.Now().Add(c.ExpiresIn).UTC().Truncate(time.Second)
 		expires = &t
 	}
+	if err := c.checkScope(k); err != nil {
+		return err
+	}
 	return c.With(k, func(s *Conn) error {
 		columns := append([]column[client.Token]{secretColumn}, tokenColumns...)
 		return table(s, columns).one(s.CreateToken(ctx, client.Token{Name: c.Name, Role: c.Role, Account: nonEmpty(c.Account), ExpiresAt: expires}))
 	})
+}
+
+// checkScope refuses to guess in a context, where every other command is about one account. Taking that account would
+// silently confine a gateway.
+func (c *tokenCreateCmd) checkScope(k *kong.Context) error {
+	if c.Account != "" || c.AllAccounts || c.Role == "backup" {
+		return nil
+	}
+	applying, err := lineOf(k).contextFor(c.Admin, &c.TokenFlags)
+	if applying != nil {
+		return UsageError{errors.New("say what the token covers: give --account ID, or --all-accounts")}
+	}
+	return err
 }
 
 type tokenListCmd struct{ AdminFlags }

@@ -12,7 +12,6 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/trust"
 	"github.com/bursar-dev/bursar/internal/input"
@@ -104,13 +103,13 @@ func putTrust(ctx context.Context, s *Conn, account string, t client.Trust) (cli
 	if err == nil && t.CreatedAt != nil && len(t.SigningKeys) == 0 {
 		fmt.Fprintf(s.warnings, "bursar: warning: trust %s: the nodes could not fetch the issuer's keys. They retry with each token; bursar refusals then shows why they fail.\n", visible(t.ID))
 	}
-	return warnIfUnsafe(s, t), err
+	return t, err
 }
 
-// warnIfUnsafe prints why strangers can use a trust, if they can, and returns it.
+// warnIfUnsafe prints why a stored trust accepts no tokens, if that is so, and returns the trust.
 func warnIfUnsafe(s *Conn, t client.Trust) client.Trust {
 	if t.Unsafe != "" {
-		fmt.Fprintf(s.warnings, "bursar: warning: trust %s is unsafe: %s\n", visible(t.ID), visible(t.Unsafe))
+		fmt.Fprintf(s.warnings, "bursar: warning: trust %s is unsafe, and accepts no tokens: %s\n", visible(t.ID), visible(t.Unsafe))
 	}
 	return t
 }
@@ -174,26 +173,14 @@ func (t *trustEntry) wire() (x client.Trust, err error) {
 func (c *fileCheck) trust(ctx context.Context, where string, t *trustEntry) {
 	a := c.part.entry
 	x := trust.Trust{ID: t.ID, Issuer: t.Issuer, Audience: t.Audience, Claims: trust.Pairs(t.Claims), Key: t.Key, MemberClaim: t.MemberClaim, Entity: t.Entity, Subjects: trust.Pairs(t.Subjects)}
-	c.fields(where, func(f *fsm.Faults) { x.CheckForm(f) })
-	if x.Unsafe() != "" && !c.mayBeStored(ctx, a.ID, t) {
-		c.fields(where, func(f *fsm.Faults) { x.CheckOwner(f, nil) })
-	}
+	c.fields(where, x.CheckForm)
+	c.fields(where, x.CheckOwner)
 	_, err := t.wire()
 	c.add(where, err)
 	if !slices.ContainsFunc(a.Keys, func(k client.Key) bool { return k.Entity+"/"+k.Name == t.Key }) {
 		_, err = keyNamed(ctx, c.Conn, a.ID, t.Key)
 		c.addUsage(where, err)
 	}
-}
-
-// mayBeStored reports whether the cluster may have a trust as a file has it. The write compares its key and signing keys.
-func (c *fileCheck) mayBeStored(ctx context.Context, account string, t *trustEntry) bool {
-	stored, err := c.Conn.Trust(ctx, account, t.ID)
-	if err != nil {
-		return !errors.Is(err, client.ErrNotFound)
-	}
-	sameTokens := stored.Issuer == t.Issuer && stored.Audience == t.Audience && maps.Equal(stored.Claims, t.Claims)
-	return sameTokens && stored.MemberClaim == t.MemberClaim && stored.Entity == t.Entity && maps.Equal(stored.Subjects, t.Subjects)
 }
 
 // keyNamed returns the id of the key ENTITY/NAME. An id, or nothing, is returned as it is.

@@ -33,21 +33,13 @@ func withUnsafeTrust(t *testing.T, warnings *strings.Builder) *Conn {
 	return &Conn{Admin: a, warnings: warnings}
 }
 
-func TestWritingAnUnsafeTrustAgainWarns(t *testing.T) {
-	var warnings strings.Builder
-	_, err := putTrust(t.Context(), withUnsafeTrust(t, &warnings), "acme", client.Trust{ID: "old"})
-	if want := "bursar: warning: trust old is unsafe: claims leave the owner open\n"; err != nil || warnings.String() != want {
-		t.Errorf("%v, and the warnings %q; want %q", err, warnings.String(), want)
-	}
-}
-
-func TestAFileMayHaveAnUnsafeTrustOnlyAsItIsStored(t *testing.T) {
+func TestAFileMayNotHaveAnUnsafeTrust(t *testing.T) {
 	s := withUnsafeTrust(t, new(strings.Builder))
 	for _, c := range []struct {
 		id, claim, pattern string
 		refused            bool
 	}{
-		{"old", "ref", "refs/heads/main", false},
+		{"old", "ref", "refs/heads/main", true},
 		{"old", "ref", "refs/heads/*", true},
 		{"new", "ref", "refs/heads/main", true},
 		{"new", "repository_owner_id", "123", false},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // budgetRef names a budget in a command: by its id, or by who has it.
@@ -47,9 +48,9 @@ func (ref *budgetRef) find(ctx context.Context, s *Conn, use budgetUse) (client.
 	}
 	switch {
 	case len(all) == 0 && use.credits:
-		return client.Capability{}, fmt.Errorf("%s has no such budget that never resets, which credits need; see bursar budget list %s", visible(ref.Assignment), ref.Account)
+		return client.Capability{}, fmt.Errorf("%s has no such budget that never resets, which credits need; see %s", visible(ref.Assignment), input.Command("budget list %s", ref.Account))
 	case len(all) == 0:
-		return client.Capability{}, fmt.Errorf("%s has no such budget that you may read; see bursar budget list %s", visible(ref.Assignment), ref.Account)
+		return client.Capability{}, fmt.Errorf("%s has no such budget that you may read; see %s", visible(ref.Assignment), input.Command("budget list %s", ref.Account))
 	case len(all) > 1:
 		names := mapped(all, func(b client.Assignment) string {
 			name := identityOf(&b).Name()
@@ -126,7 +127,7 @@ func (s *Conn) admitToOnlyDefault(ctx context.Context, account, subject string) 
 		return nil
 	}
 	if slices.ContainsFunc(defaults, func(d client.Default) bool { return d.Under != defaults[0].Under }) {
-		return fmt.Errorf("%s has no budget yet, and several defaults could give one; choose with: bursar default admit %s DEFAULT %[1]s", visible(value), account)
+		return fmt.Errorf("%s has no budget yet, and several defaults could give one; choose with: %s", visible(value), input.Command("default admit %s DEFAULT %s", account, value))
 	}
 	if _, err := s.PutSubjectValue(ctx, account, defaults[0].ID, value); err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 type requestCmd struct {
@@ -136,7 +137,7 @@ func (c *requestCreateCmd) budget(ctx context.Context, s *Conn) (client.Capabili
 		}
 	}
 	if least == nil {
-		return client.Capability{}, UsageError{fmt.Errorf("you have no %s budget of your own; name one of those that bursar member home %s lists", c.Capability, c.Account)}
+		return client.Capability{}, UsageError{fmt.Errorf("you have no %s budget of your own; name one of those that %s lists", c.Capability, input.Command("member home %s", c.Account))}
 	}
 	return s.capability(ctx, c.Capability)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/login"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // A context supplies what a command is not told. A token or an address that is given sets it aside, so scripts
@@ -150,7 +151,7 @@ func (c *namedContext) explain(err error) error {
 	if c == nil || c.Login == nil || !errors.Is(err, client.ErrUnauthorized) {
 		return err
 	}
-	return fmt.Errorf("%w: it was ended, or your membership is suspended\nRun: bursar login %s", login.ErrEnded, c.Login.URL)
+	return fmt.Errorf("%w: it was ended, or your membership is suspended\nRun: %s", login.ErrEnded, input.Command("login %s", c.Login.URL))
 }
 
 // WithDefaultAccount returns a command line with the context's account in its place, if it lacks one. A login

@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/secreturl"
 )
 
@@ -133,7 +134,7 @@ func (m *migration) compareKeys(ctx context.Context) error {
 			m.problem(k.Where, "is key %s of account %s already; a secret belongs to one account", match.Key, match.Account)
 		default:
 			if m.keys[k.SHA256] = have[match.Key]; k.Disabled && have[match.Key].Status == string(access.Active) {
-				m.note(litellm.Unlimited, k.Where, "is blocked in LiteLLM, but active here: run `bursar key disable %s %s`", Quoted(m.account), match.Key)
+				m.note(litellm.Unlimited, k.Where, "is blocked in LiteLLM, but active here: run `%s`", input.Command("key disable %s %s", m.account, match.Key))
 			}
 		}
 	}

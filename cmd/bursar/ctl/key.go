@@ -57,9 +57,6 @@ var keyColumns = []column[client.Key]{
 		if k.OwnerWithoutRole {
 			return k.Owner.Email + " (no role there)"
 		}
-		if k.Misplaced {
-			return k.Owner.Email + " (misplaced)"
-		}
 		return k.Owner.Email
 	}},
 	{title: "PARENT", cell: func(k client.Key) string { return k.Parent }},

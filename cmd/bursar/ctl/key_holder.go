@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // envKey has the secret of an API key. No flag takes it, because other users can read a command line.
@@ -79,7 +80,7 @@ func (f *holderFlags) useLogin(ctx context.Context, line *commandLine) (string, 
 	given := line.has("gateway-url") || !line.has("context") && (f.GatewayURL != defaultGateway || os.Getenv("BURSAR_GATEWAY_URL") != "")
 	switch {
 	case c.Gateway == "":
-		return "", UsageError{fmt.Errorf("the cluster has named no gateway; run bursar context set %s --gateway-url URL", c.name)}
+		return "", UsageError{fmt.Errorf("the cluster has named no gateway; run %s", input.Command("context set %s --gateway-url URL", c.name))}
 	case given && f.gateway() != known:
 		return "", UsageError{fmt.Errorf("your login is for the gateway %s, not %s; unset BURSAR_GATEWAY_URL, or log in there", known, f.gateway())}
 	}

@@ -47,6 +47,7 @@ type ledgerListCmd struct {
 	Uncertain    bool    `help:"Only events whose cost may be wrong."`
 	Basis        string  `help:"Only events with this basis: told (reported by the provider), counted (estimated) or held (the reserved amount)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
 	OldestFirst  bool    `help:"Oldest first."`
+	ExactText    bool    `env:"-" help:"In CSV, keep every text exact. Otherwise one that a spreadsheet would run as a formula gets an apostrophe before it."`
 	Parts        bool    `help:"In a table, show the usage of each part of a call after the sum."`
 	rangeFlags
 
@@ -136,6 +137,7 @@ func (c *ledgerListCmd) Run(ctx context.Context, k *kong.Context) error {
 		f := client.LedgerFilter{
 			Entity: c.Entity, Key: keyID(c.Key), Model: c.Model, Capability: c.Capability, EventID: c.EventID,
 			Member: c.Member, Subject: string(c.Subject), From: c.From.Time, To: c.To.Time, Unattributed: c.Unattributed, Unpriced: c.Unpriced, Uncertain: c.Uncertain, Basis: c.Basis, OldestFirst: c.OldestFirst,
+			ExactText: c.ExactText,
 		}
 		noteWriteOffs(ctx, s, k.Stderr, c.Account, f)
 		switch c.Output {

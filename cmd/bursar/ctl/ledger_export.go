@@ -40,6 +40,7 @@ type ledgerExportCmd struct {
 	Basis        string  `help:"Only events with this basis: told (reported by the provider), counted (estimated) or held (the reserved amount)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
 	From         moment  `help:"Only at or after this time." placeholder:"TIME"`
 	To           moment  `help:"Only before this time." placeholder:"TIME"`
+	ExactText    bool    `env:"-" help:"In CSV, keep every text exact. Otherwise one that a spreadsheet would run as a formula gets an apostrophe before it."`
 	Force        bool    `env:"-" help:"Overwrite the file if it exists."`
 	AdminFlags
 }
@@ -96,6 +97,7 @@ func (c *ledgerExportCmd) filter() client.LedgerFilter {
 	return client.LedgerFilter{
 		Entity: c.Entity, Key: keyID(c.Key), Model: c.Model, Member: c.Member, Subject: string(c.Subject), Capability: c.Capability, From: c.From.Time, To: c.To.Time,
 		Unattributed: c.Unattributed, Unpriced: c.Unpriced, Uncertain: c.Uncertain, Basis: c.Basis, OldestFirst: true,
+		ExactText: c.ExactText,
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 type retentionCmd struct {
@@ -98,7 +99,7 @@ func (c *retentionExportedCmd) Run(ctx context.Context, k *kong.Context) error {
 	shown.Done()
 	switch {
 	case !found.Valid:
-		return fmt.Errorf("%s failed verification: %d faults; bursar ledger verify --export %s lists them", c.File, found.FaultCount, c.File)
+		return fmt.Errorf("%s failed verification: %d faults; %s lists them", c.File, found.FaultCount, input.Command("ledger verify --export %s", c.File))
 	case found.Lines == 0:
 		return fmt.Errorf("%s has no lines", c.File)
 	case found.Account != c.Account:

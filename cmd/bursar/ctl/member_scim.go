@@ -16,7 +16,7 @@ type scimCmd struct {
 	Show       scimShowCmd       `cmd:"" help:"Show the directory's groups and their roles."`
 	Rotate     scimRotateCmd     `cmd:"" help:"Rotate the directory's token."`
 	Disconnect scimDisconnectCmd `cmd:"" help:"Disconnect the directory. Members are kept."`
-	Leavers    scimLeaversCmd    `cmd:"" help:"List suspended or removed members whose API keys still work."`
+	Leavers    scimLeaversCmd    `cmd:"" help:"List suspended or removed members whose API keys, alert channels or log exports still work."`
 }
 
 type scimConnectCmd struct {
@@ -116,6 +116,8 @@ var leaverColumns = []column[client.Leaver]{
 		}
 		return strings.Join(keys, ", ")
 	}},
+	{title: "CHANNELS", optional: true, cell: func(l client.Leaver) string { return strings.Join(l.Channels, ", ") }},
+	{title: "SINKS", optional: true, cell: func(l client.Leaver) string { return strings.Join(l.Sinks, ", ") }},
 }
 
 func (c *scimLeaversCmd) Run(ctx context.Context, k *kong.Context) error {

@@ -14,6 +14,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 type policyCmd struct {
@@ -389,7 +390,7 @@ func (c *refusalsCmd) Run(ctx context.Context, k *kong.Context) error {
 			found, err := s.Refusals(ctx, c.Account, client.RefusalFilter{Entity: c.Entity, Key: keyID(c.Key), Code: c.Code, RequestID: c.RequestID, Limit: limit})
 			if err == nil && len(found) == 0 && c.RequestID != "" {
 				fmt.Fprintln(s.warnings, "warning: no node remembers a refusal with this id; the call was served, or is too old")
-				fmt.Fprintf(s.warnings, "To find a served call: bursar ledger list %s --event-id %s\n", c.Account, visible(c.RequestID))
+				fmt.Fprintf(s.warnings, "To find a served call: %s\n", input.Command("ledger list %s --event-id %s", c.Account, c.RequestID))
 			}
 			return found, err
 		}))

@@ -8,14 +8,13 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/bursar-dev/bursar/admin/bill"
 	"github.com/bursar-dev/bursar/admin/statement"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/amount"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // ComparedDoc is the command's JSON. Amounts are exact decimals in the capability's unit, as text.
@@ -196,53 +195,18 @@ func decimalsOf(capability string) int {
 // ledgerCommand returns a command that lists the lines of a model in a span of time. There is no
 // filter for lines without a model; for those it lists all lines of the span.
 func (rc *comparison) ledgerCommand(model string, from, to time.Time) string {
-	words := []string{"bursar", "ledger", "list", Quoted(rc.cmd.Account), "--from", from.Format(time.RFC3339), "--to", to.Format(time.RFC3339)}
+	pattern := "ledger list %s --from %s --to %s"
+	values := []string{rc.cmd.Account, from.Format(time.RFC3339), to.Format(time.RFC3339)}
 	if model != "" {
-		words = append(words, flagWithValue("--model", model))
+		pattern += " --model %s"
+		values = append(values, model)
 	}
 	if rc.cmd.Entity != "" {
-		words = append(words, flagWithValue("--entity", rc.cmd.Entity))
+		pattern += " --entity %s"
+		values = append(values, rc.cmd.Entity)
 	}
-	return strings.Join(append(words, "--oldest-first", "--limit", "0"), " ")
+	return input.Command(pattern+" --oldest-first --limit 0", values...)
 }
-
-// flagWithValue writes a flag for a shell. A value that begins with a dash is attached, or it would be read as a flag.
-func flagWithValue(flag, value string) string {
-	if strings.HasPrefix(value, "-") {
-		return flag + "=" + Quoted(value)
-	}
-	return flag + " " + Quoted(value)
-}
-
-// Quoted quotes a word for a shell. Characters that could control the terminal are escaped, in the
-// form $'…', which bash, zsh and ksh read.
-func Quoted(s string) string {
-	if s != "" && strings.Trim(s, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:@") == "" && s[0] != '-' {
-		return s
-	}
-	if utf8.ValidString(s) && strings.IndexFunc(s, notPrintable) < 0 {
-		return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-	}
-	var out strings.Builder
-	out.WriteString("$'")
-	for len(s) > 0 {
-		r, size := utf8.DecodeRuneInString(s)
-		switch {
-		case r == '\'' || r == '\\':
-			out.WriteString(`\` + s[:size])
-		case notPrintable(r) || r == utf8.RuneError && size == 1:
-			for _, b := range []byte(s[:size]) {
-				fmt.Fprintf(&out, `\x%02x`, b)
-			}
-		default:
-			out.WriteString(s[:size])
-		}
-		s = s[size:]
-	}
-	return out.String() + "'"
-}
-
-func notPrintable(r rune) bool { return !unicode.IsPrint(r) }
 
 // behind reads the first lines of ours behind a difference.
 func (rc *comparison) behind(ctx context.Context, l *bill.Line) (lines []client.LedgerLine, err error) {
@@ -270,7 +234,7 @@ func writeComparedCSV(w io.Writer, lines []comparedLine) error {
 	out := csv.NewWriter(w)
 	out.Write([]string{"day", "model", "capability", "ours", "theirs", "difference", "note", "guessed"})
 	for _, l := range lines {
-		out.Write([]string{l.Day, statement.Inert(text(l.Model)), l.Capability, l.Ours, l.Theirs, l.Difference, l.Note, l.Guessed})
+		out.Write([]string{l.Day, statement.Inert(text(l.Model)), statement.Inert(l.Capability), l.Ours, l.Theirs, l.Difference, statement.Inert(l.Note), statement.Inert(l.Guessed)})
 	}
 	out.Flush()
 	return out.Error()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // maxOffDayNamed bounds the findings of one account. Each has its own command.
@@ -79,7 +80,7 @@ func planFinder(ctx context.Context, admin *client.Admin, account string, lifeti
 }
 
 func alignment(account string, b *client.Balance) string {
-	remove := fmt.Sprintf("to align it, run `bursar budget delete %s %s`", account, b.Assignment)
+	remove := fmt.Sprintf("to align it, run `%s`", input.Command("budget delete %s %s", account, b.Assignment))
 	switch {
 	case b.Default != "" || b.Policy != "":
 		return remove + "; its default or policy gives it again on the billing day, with its usage"

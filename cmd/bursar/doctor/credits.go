@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // Bounds of the search for twins in one account.
@@ -112,10 +113,10 @@ func (x twin) String() string {
 
 func (x twin) fix(account string) string {
 	if x.other.Default == "" {
-		return fmt.Sprintf("move any credits of the twin by a void and a grant, then run `bursar budget delete %s %s`", account, x.other.Assignment)
+		return fmt.Sprintf("move any credits of the twin by a void and a grant, then run `%s`", input.Command("budget delete %s %s", account, x.other.Assignment))
 	}
 	if x.credited.Entity != x.other.Entity {
-		return fmt.Sprintf("repeat `bursar default set %s %s` with `--under %s`", account, x.other.Default, x.credited.Entity)
+		return fmt.Sprintf("run `%s`", input.Command("default set %s %s --under %s --keep", account, x.other.Default, x.credited.Entity))
 	}
 	return fmt.Sprintf("write default %s again with the time zone %s for its budget that never resets; or move the credits to the twin by a void and a grant, and delete budget %s",
 		x.other.Default, cmp.Or(x.credited.Cadence.Timezone, "UTC"), x.credited.Assignment)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // Bounds of the search for debts in one account.
@@ -23,7 +24,7 @@ func checkFinalDebts(ctx context.Context, c Check, admin *client.Admin, account 
 			continue
 		}
 		if checked == maxDebtsChecked || named == maxDebtsNamed {
-			c.Warn("more customers may owe credits", fmt.Sprintf("see `bursar entity summary %s --type customer --capability %s --sort-by balance`", account, b.Capability))
+			c.Warn("more customers may owe credits", fmt.Sprintf("see `%s`", input.Command("entity summary %s --type customer --capability %s --sort-by balance", account, b.Capability)))
 			return
 		}
 		checked++
@@ -43,6 +44,6 @@ func checkFinalDebts(ctx context.Context, c Check, admin *client.Admin, account 
 		}
 		owed := ctl.AmountArgument(*b.Overdraft, decimals[b.Capability])
 		c.Warn(fmt.Sprintf("%s owes %s %s after its last period, and no closed period has them as overage", b.Entity, owed, b.Capability),
-			fmt.Sprintf("invoice or waive them, then run `bursar credit grant %s %s %s --id INVOICE --price PRICE`", account, b.Assignment, owed))
+			fmt.Sprintf("invoice or waive them, then run `%s`", input.Command("credit grant %s %s %s --id INVOICE --price PRICE", account, b.Assignment, owed)))
 	}
 }

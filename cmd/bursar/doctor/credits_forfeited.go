@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -47,10 +48,13 @@ func checkForfeited(ctx context.Context, c Check, admin *client.Admin, account s
 			return
 		}
 		amount := ctl.AmountArgument(owed.amount, decimals[b.Capability])
-		command := fmt.Sprintf("bursar credit grant %s %s %s --id %s-%d", account, b.Assignment, amount, returnPrefix, owed.amount)
+		pattern := "credit grant %s %s %s --id %s"
+		values := []string{account, b.Assignment, amount, fmt.Sprintf("%s-%d", returnPrefix, owed.amount)}
 		if owed.until != nil {
-			command += " --until " + owed.until.UTC().Format(time.RFC3339)
+			pattern += " --until %s"
+			values = append(values, owed.until.UTC().Format(time.RFC3339))
 		}
+		command := input.Command(pattern, values...)
 		c.Warn(fmt.Sprintf("a forfeit has taken %s %s of the credits of %s, which no ledger line explains", amount, b.Capability, cmp.Or(b.Subject, b.Entity)),
 			"return them with `"+command+"`")
 	}

@@ -35,17 +35,12 @@ func accountsToCheck(ctx context.Context, r *Report, admin *client.Admin, named 
 	return accounts
 }
 
-// checkCustomerKeys names the
-// keys that releases up to 0.7.0 did not hold to their owner's team, and those that have had no role behind them since an upgrade.
+// checkCustomerKeys names the keys that releases up to 0.7.0 did not hold to their owner's team.
 func checkCustomerKeys(ctx context.Context, r *Report, admin *client.Admin, accounts []string) {
 	for _, id := range accounts {
 		effective, err := within(ctx, func(ctx context.Context) (client.Effective, error) { return admin.EffectivePolicies(ctx, id, "", id) })
 		if c := r.Check("keys", id); err != nil && statusOf(err) != 404 { // with 404, the account has just been deleted
 			c.unread(err)
-		}
-		if keys := effective.KeysWithoutRole; len(keys) > 0 {
-			r.Check("keys", id).Warn("these personal keys spend where their owners have no role: "+strings.Join(keys, ", "),
-				fmt.Sprintf("give the owner a role there, or run `bursar key hand-over %s KEY` or `bursar key revoke %[1]s KEY`", id))
 		}
 		if keys := effective.RestrictedByTeam; len(keys) > 0 {
 			const format = "outside their owners' teams, these keys have those teams' restrictions on models and providers: %s"

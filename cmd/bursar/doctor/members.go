@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 const setReplaceAfter = "set replace-after: 1m on every node"
@@ -102,13 +103,13 @@ func entriesMissing(state client.Cluster, m client.ClusterNode, answers bool) ui
 func checkMember(c Check, m client.ClusterNode, replaces bool) {
 	switch {
 	case m.Status == "dead" && !m.Voter:
-		c.Fail("dead, and without a vote", fmt.Sprintf("start it again, or run `bursar cluster remove %s`", m.ID))
+		c.Fail("dead, and without a vote", fmt.Sprintf("start it again, or run `%s`", input.Command("cluster remove %s", m.ID)))
 	case m.Status == "dead" && replaces:
 		c.Fail("dead", "start it again; if its disk is lost, start a node with an empty data directory, which takes its place")
 	case m.Status == "dead":
-		c.Fail("dead", fmt.Sprintf("start it again; if its disk is lost, run `bursar cluster remove %s`, and start a node with an empty data directory", m.ID))
+		c.Fail("dead", fmt.Sprintf("start it again; if its disk is lost, run `%s`, and start a node with an empty data directory", input.Command("cluster remove %s", m.ID)))
 	case m.Status == "drained":
-		c.Warn("stopped", fmt.Sprintf("start it again, or run `bursar cluster remove %s`", m.ID))
+		c.Warn("stopped", fmt.Sprintf("start it again, or run `%s`", input.Command("cluster remove %s", m.ID)))
 	case m.Removing:
 		c.OK("it lets its calls end, and is removed then")
 	case m.Status == "live" && !m.Voter:

@@ -93,7 +93,7 @@ func (c lateCalls) costDiffers(ctx context.Context, lines client.LedgerFilter) (
 }
 
 func repriceCommand(account, model string, change client.LatePriceChange) string {
-	return fmt.Sprintf("bursar ledger reprice %s --model %s --from %s", input.ShellWord(account), input.ShellWord(model), change.EffectiveAt.UTC().Format(time.RFC3339))
+	return input.Command("ledger reprice %s --model %s --from %s", account, model, change.EffectiveAt.UTC().Format(time.RFC3339))
 }
 
 // markedLinesAge is how far back checkMarkedLines looks: this month and the last.
@@ -129,7 +129,7 @@ func checkMarkedLines(ctx context.Context, c Check, admin *client.Admin, account
 				return
 			}
 			if differs {
-				command := fmt.Sprintf("bursar ledger reprice %s --model %s", input.ShellWord(account), input.ShellWord(sum.Model))
+				command := input.Command("ledger reprice %s --model %s", account, sum.Model)
 				c.Warn(fmt.Sprintf("calls of %q in %s lack a fee, a premium or a discount that is now known", sum.Model, account),
 					"run `"+command+"`; budgets and credits follow, and --dry-run shows the amounts")
 			}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 const (
@@ -59,9 +60,9 @@ func checkProviders(ctx context.Context, r *Report, admin *client.Admin, account
 		for _, p := range all {
 			c := r.Check("providers", strings.TrimPrefix(account+"/"+p.ID, "/"))
 			checkProvider(ctx, c, admin, account, p.ID)
-			listModels := "bursar provider set " + p.ID + " --models NAMES --keep"
+			listModels := input.Command("provider set %s --models NAMES --keep", p.ID)
 			if account != "" {
-				listModels += " --account " + account
+				listModels = input.Command("provider set %s --models NAMES --keep --account %s", p.ID, account)
 			}
 			for _, warning := range p.Warnings {
 				c.Warn(warning, "run `"+listModels+"`")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // Bounds of the search for unattributed calls in one account.
@@ -27,13 +28,13 @@ func checkUnattributed(ctx context.Context, r *Report, admin *client.Admin, acco
 		if err != nil && statusOf(err) != 404 { // the account has just been deleted
 			c.unread(err)
 		} else if found.calls > 0 {
-			const fix = "see `bursar ledger unattributed %s`; name the customer beside the user in each call, or run `bursar account set %[1]s --refuse-unknown-entities`"
-			c.Warn(found.String(), fmt.Sprintf(fix, id))
+			const fix = "see `%s`; name the customer beside the user in each call, or run `%s`"
+			c.Warn(found.String(), fmt.Sprintf(fix, input.Command("ledger unattributed %s", id), input.Command("account set %s --refuse-unknown-entities", id)))
 		}
 		if len(found.besideKnown) > 0 {
 			const format = "calls in the last %d days named entities that do not exist, such as %s, so no limit meant for those applied"
-			const fix = "create them, or correct the ids in your calls; `bursar ledger list %s --entity NAME` lists the calls"
-			c.Warn(fmt.Sprintf(format, unattributedDays, strings.Join(found.besideKnown, ", ")), fmt.Sprintf(fix, id))
+			const fix = "create them, or correct the ids in your calls; `%s` lists the calls"
+			c.Warn(fmt.Sprintf(format, unattributedDays, strings.Join(found.besideKnown, ", ")), fmt.Sprintf(fix, input.Command("ledger list %s --entity NAME", id)))
 		}
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/oauth2"
+
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 const (
@@ -213,7 +215,7 @@ func (s Store) Tokens(ctx context.Context, name string, l *Login) (*Login, error
 	case err == nil:
 		return fresh, nil
 	case errors.Is(err, ErrEnded): // it stays in the file, because a suspension may end
-		return nil, fmt.Errorf("%w\nRun: bursar login %s", err, l.URL)
+		return nil, fmt.Errorf("%w\nRun: %s", err, input.Command("login %s", l.URL))
 	case time.Now().Before(l.ExpiresAt):
 		return l, nil
 	}

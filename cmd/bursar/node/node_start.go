@@ -20,6 +20,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/modules"
 	"github.com/bursar-dev/bursar/internal/connlimit"
 	"github.com/bursar-dev/bursar/internal/pause"
+	"github.com/bursar-dev/bursar/internal/safeheader"
 )
 
 // Start opens the node and returns once it listens. To join the cluster may take longer (see
@@ -143,10 +144,10 @@ func (n *Node) openPorts() (err error) {
 // serveStarting answers probes on both planes until join takes over.
 func (n *Node) serveStarting() {
 	n.answering.set(n.gate.startingHandler())
-	n.admin = connlimit.Watch(admin.NewServer(n.C.Edge.handler(n.unlessHeldUp(&n.answering))))
+	n.admin = connlimit.Watch(admin.NewServer(n.C.Edge.handler(safeheader.Handler(safeheader.Own, n.unlessHeldUp(&n.answering)))))
 	n.admin.ErrorLog = QuietLog(n.log)
 	n.serve("--admin-addr", func() error { return n.admin.Serve(n.C.Edge.listener(n.adminPort, portAdmin, n.log)) })
-	n.starting = connlimit.Watch(admin.NewServer(n.gate.startingHandler()))
+	n.starting = connlimit.Watch(admin.NewServer(safeheader.Handler(safeheader.Sandboxed, n.gate.startingHandler())))
 	n.starting.ErrorLog = n.admin.ErrorLog
 }
 

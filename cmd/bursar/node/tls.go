@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/bursar-dev/bursar/fsm/notice"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // Certificate has a certificate from files. It checks them for every handshake, so a renewed one is used
@@ -51,7 +52,7 @@ func NewPeerTLS(ca, cert, key, name string, log *slog.Logger) (*Certificate, err
 	}
 	leaf := config.Certificates[0].Leaf
 	if err := leaf.VerifyHostname(name); err != nil {
-		return nil, fmt.Errorf("--tls-cert %s is for %v, not for --node-id %s: make one with: bursar certs %s", cert, leaf.DNSNames, name, name)
+		return nil, fmt.Errorf("--tls-cert %s is for %v, not for --node-id %s: make one with: %s", cert, leaf.DNSNames, name, input.Command("certs %s", name))
 	}
 	return c, nil
 }

@@ -18,6 +18,8 @@ type TokenIdentity struct {
 	Owner     string          `json:"owner,omitempty"` // email of the member whose own key it is
 	Subjects  client.Subjects `json:"subjects,omitempty"`
 	ExpiresAt time.Time       `json:"expires_at,omitzero"`
+
+	Trust string `json:"-"` // that has accepted the token; only the node knows it
 }
 
 // identifyTryTimeout leaves a node the time to fetch an issuer's new keys.

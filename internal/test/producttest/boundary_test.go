@@ -359,7 +359,7 @@ func TestAKeySpendsExactlyWhereItsOwnerHasARole(t *testing.T) {
 	}
 }
 
-func TestAKeyWithoutARoleAtTheUpgradeKeepsWorking(t *testing.T) {
+func TestAKeyWithoutARoleStopsAtTheUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := &office{install: newInstall(t, time.Date(2027, 3, 2, 1, 0, 0, 0, time.UTC), fsm.Version11)}
 		o.do("PUT "+officePath, object{"name": "Office"})
@@ -370,21 +370,17 @@ func TestAKeyWithoutARoleAtTheUpgradeKeepsWorking(t *testing.T) {
 		holdAt := func(team string) {
 			o.put("/members/"+ada.id+"/roles", object{"roles": []object{{"role": "member", "entity": team}}})
 		}
-		named := func() []string {
-			return decoded[client.Effective](o.do("GET "+officePath+"/policies/effective?entity=office", nil)).KeysWithoutRole
-		}
 		holdAt("data")
+		o.version = fsm.Version12
+		o.restartAt(time.Now(), true)
+		o.wantCode("at version 12", key, "")
 		o.version = fsm.LatestVersion
 		o.restartAt(time.Now(), true)
-		o.put("/members/"+ada.id+"/roles", object{"roles": []object{}})
-		if o.wantCode("after the upgrade", key, ""); !slices.Equal(named(), []string{key.ID}) {
-			t.Errorf("doctor is told of %q", named())
-		}
+		o.wantCode("after the upgrade", key, client.CodeKeyDisabled)
 		holdAt("web")
+		o.wantCode("with the role again", key, "")
 		o.put("/members/"+ada.id+"/roles", object{"roles": []object{}})
-		if o.wantCode("after a role has come and gone", key, client.CodeKeyDisabled); len(named()) > 0 {
-			t.Errorf("doctor is still told of %q", named())
-		}
+		o.wantCode("after the role has gone", key, client.CodeKeyDisabled)
 		listed := decoded[client.List[client.Key]](o.as(ada, "GET /keys", nil)).Items
 		if len(listed) != 1 || o.as(ada, "POST /keys/"+key.ID+"/rotate", object{}).ok() || !o.as(ada, "DELETE /keys/"+key.ID, nil).ok() {
 			t.Errorf("without a role she should list and revoke her key, and not rotate it; she lists %+v", listed)
@@ -400,7 +396,7 @@ func TestALeadsRemovalSparesAKeyThatWorksElsewhereWithoutARole(t *testing.T) {
 		o.put("/entities", object{"entities": []object{{"id": "web", "type": "team"}, {"id": "data", "type": "team"}}})
 		ada, lead := o.hire("member", "web"), o.hire("project_admin", "data")
 		o.put("/members/"+ada.id+"/roles", object{"roles": []object{{"role": "member", "entity": "data"}}})
-		o.version = fsm.LatestVersion
+		o.version = fsm.Version12
 		o.restartAt(time.Now(), true)
 		if r := o.as(lead, "DELETE /members/"+ada.id, nil); !strings.Contains(string(r.body), "Other access remains") {
 			t.Errorf("the removal gets %d %s", r.status, r.body)

@@ -6,7 +6,7 @@ var authorityBugs = []bug{
 		name:   "authority: nodes do not hear of a suspension",
 		breaks: "a suspended member goes on spending through an application",
 		file:   "fsm/people/member.go",
-		old:    "if old.isStopped() != m.isStopped() {",
+		old:    "if old.HasLeft() != m.HasLeft() {",
 		new:    "if false {",
 		test:   "TestACallThatNamesASuspendedOrRemovedMemberIsRefused",
 		in:     "enforcer",

@@ -218,6 +218,10 @@ func commandsUseTheLogin(r *rig) {
 	s.prints(0, "", "context use ops")
 	s.prints(0, "nightly", "BURSAR_TOKEN="+r.Token+" key list")
 	s.prints(2, "expected", "BURSAR_TOKEN="+r.Token+" account freeze")
+	s.prints(2, "--all-accounts", "BURSAR_TOKEN="+r.Token+" token create gateway --role service")
+	for _, scope := range []string{"service --all-accounts", "service --account acme", "backup"} {
+		s.prints(0, "tok_", "BURSAR_TOKEN="+r.Token+" token create job --role "+scope)
+	}
 	if err := os.Chmod(s.store.Path(), 0o644); err != nil {
 		t.Fatal(err)
 	}

@@ -32,9 +32,23 @@ func (r *recorder) fillLeads() {
 		r.run("member", "invite", "north", "tam@north.test", "--role", "project_admin=led", "--role", "bookkeeper")
 		r.fillKeyWithoutRole()
 	}
+	if strings.Contains(r.help("token", "create"), "--all-accounts") {
+		r.fillReceivers()
+	}
 	_, notPaused := lead.DisableKey(ctx, "north", key.ID)
 	_, notRaised := lead.Raise(ctx, "north", key.Budgets[0].Assignment, client.Raise{Amount: 1, Until: new(key.CreatedAt.AddDate(70, 0, 0))})
 	if err := errors.Join(notPaused, notRaised, lead.RemoveMember(ctx, "north", leaver)); err != nil {
+		r.T.Fatal(err)
+	}
+}
+
+// fillReceivers leaves a channel and a sink that record their author, who is also the channel's reader.
+func (r *recorder) fillReceivers() {
+	ota, _ := r.join("ota@north.test", "owner")
+	channel := client.Channel{ID: "authored", Type: "email", To: []string{"ota@north.test"}, Status: "disabled"}
+	_, noChannel := ota.PutChannel(r.T.Context(), "north", channel)
+	_, noSink := ota.PutSink(r.T.Context(), "north", client.Sink{ID: "authored", Type: "http", URL: "https://logs.test/", Entity: new("led")})
+	if err := errors.Join(noChannel, noSink); err != nil {
 		r.T.Fatal(err)
 	}
 }

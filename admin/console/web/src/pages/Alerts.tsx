@@ -83,7 +83,7 @@ const spenderOf = (a: Alert) => (a.event === "cache.failing" ? a.target_name : s
 function Who({ of: a }: { of: Alert }) {
   const namesEntity = a.customer === a.entity && !a.subject;
   const namesCustomer = !!a.customer && !namesEntity && !place.root;
-  return <>{spenderOf(a) ?? <Holder of={a} />}{namesCustomer && ` (${a.customer_name || a.customer})`}</>;
+  return <><bdi dir="ltr">{spenderOf(a) ?? <Holder of={a} />}</bdi>{namesCustomer && ` (${a.customer_name || a.customer})`}</>;
 }
 
 const columnsOf = (zone: string): Column<Alert>[] => [

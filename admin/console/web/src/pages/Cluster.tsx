@@ -15,7 +15,7 @@ import { Card, Head } from "../parts/Card";
 import { Check } from "../parts/controls";
 import { Deletions } from "../parts/Deletions";
 import { Failure, Loading, Note } from "../parts/Say";
-import { Same } from "../parts/Same";
+import { quote, Same } from "../parts/Same";
 
 type Member = Schemas["ClusterNode"];
 const colours: Record<string, string> = { live: "teal", dead: "red", drained: "orange", removed: "gray" };
@@ -157,7 +157,7 @@ function Act({ what, of: m, close }: { what: Doing; of: Member; close: () => voi
     remove: ["Remove", m.status === "live" ? `${m.id} gives its leases back, lets its calls end, and stops.` : `${m.id} leaves the cluster. What it has leased stays in doubt until the budgets reset.`],
     forfeit: ["Forfeit", "Do this only if the node's disk is gone, and a budget cannot wait until it resets. Amounts are summed over all budgets."],
   }[what] as [string, string];
-  const cli = what === "remove" ? `cluster remove ${m.id}${acceptLoss ? " --accept-loss" : ""}` : what === "lead" ? `cluster transfer ${m.id}` : `cluster forfeit ${m.id}${charge === "true" ? " --charge" : " --free"}`;
+  const cli = what === "remove" ? `cluster remove ${quote(m.id)}${acceptLoss ? " --accept-loss" : ""}` : what === "lead" ? `cluster transfer ${quote(m.id)}` : `cluster forfeit ${quote(m.id)}${charge === "true" ? " --charge" : " --free"}`;
   const call = what === "lead" ? { method: "POST", path: "/v1/cluster/transfer-leadership", body: { to: m.id } } : { method: "POST", path: `/v1/cluster/nodes/${m.id}/${what}${acceptLoss ? "?accept_loss=true" : ""}`, body: what === "forfeit" ? { charge: charge === "true" } : undefined };
   return (
     <Modal opened onClose={close} title={`${says[0]}: ${m.id}`}>

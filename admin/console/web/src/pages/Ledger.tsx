@@ -26,6 +26,7 @@ import { RangePicker, useSpan } from "../parts/RangePicker";
 import { Failure } from "../parts/Say";
 import { SubjectFilter } from "../parts/SubjectFilter";
 import { WriteOffOffer, WrittenOffBetween } from "../parts/WrittenOff";
+import { quote } from "../parts/Same";
 
 const kinds: Record<string, string> = { uncertain: "Uncertain cost", unpriced: "Without a price", unattributed: "Unattributed" };
 
@@ -132,7 +133,7 @@ function Export({ account, zone, filter }: { account: string; zone: string; filt
           <Menu.Item onClick={asShown}>CSV as shown, in dollars</Menu.Item>
           <Menu.Item onClick={allFields}>CSV for programs, in nano-dollars</Menu.Item>
           <Menu.Item onClick={asJSON}>NDJSON</Menu.Item>
-          <Menu.Label>Millions of lines, or Parquet: bursar ledger export {account} FILE</Menu.Label>
+          <Menu.Label>Millions of lines, or Parquet: bursar ledger export {quote(account)} FILE</Menu.Label>
         </Menu.Dropdown>
       </Menu>
       <Failure error={error} />

@@ -177,7 +177,7 @@ function Now({ refusal: r, children }: { refusal: Refused; children: ReactNode }
           ))}
         </ul>
       )}
-      <Same cli={r.denied_by?.subject ? undefined : `check ${quote(account)} ${body.entities.map(quote).join(" ")}${Object.entries(r.requested).map(([c, n]) => ` -u ${c}=${typed(c, n)}`).join("")}${r.model ? ` --model ${quote(r.model)}` : ""} --explain`} call={{ method: "POST", path: `/v1/accounts/${account}/check`, body }} />
+      <Same cli={r.denied_by?.subject ? undefined : `check ${quote(account)} ${body.entities.map(quote).join(" ")}${Object.entries(r.requested).map(([c, n]) => ` -u ${quote(c)}=${typed(c, n)}`).join("")}${r.model ? ` --model ${quote(r.model)}` : ""} --explain`} call={{ method: "POST", path: `/v1/accounts/${account}/check`, body }} />
     </div>
   );
 }

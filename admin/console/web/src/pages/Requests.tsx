@@ -140,7 +140,7 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
             <Field size="xs" label="Reason for denying" value={why} onChange={setWhy} flex={1} />
             <Button variant="light" color="red" loading={deny.isPending} onClick={() => deny.mutate(undefined)}>Deny</Button>
           </Group>
-          <Same cli={amount === BigInt(r.amount ?? 0) ? `request approve ${quote(account)} ${r.id}` : undefined} call={{ method: "POST", path: `/v1/accounts/${account}/requests/${r.id}/approve`, body: { amount, until: r.until } }} />
+          <Same cli={amount === BigInt(r.amount ?? 0) ? `request approve ${quote(account)} ${quote(r.id!)}` : undefined} call={{ method: "POST", path: `/v1/accounts/${account}/requests/${r.id}/approve`, body: { amount, until: r.until } }} />
         </>
       )}
       {review && !review.may_decide && <Text size="sm">{review.may_raise && !review.approvers.length ? "Nobody else can decide this, and you can change the limit yourself." : `Waiting for ${approversOf(r)} to decide.`}</Text>}

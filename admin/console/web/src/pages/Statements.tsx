@@ -195,7 +195,7 @@ function Finalize({ of: s, settings, month, close }: { of: Statement; settings?:
         <InvoiceWarnings of={settings} />
         <Failure error={save.error} />
         <Group justify="end"><Button variant="default" onClick={close} data-autofocus>Cancel</Button><Button loading={save.isPending} onClick={() => save.mutate()}>Finalize</Button></Group>
-        <Same cli={`statement finalize ${quote(account)} ${month}${flags({ "group-by": group_by, "entity-type": entity_type, depth: depth?.toString(), "merge-models": merge_models })}`} call={{ method: "POST", path: `/v1/accounts/${account}/statements`, body }} />
+        <Same cli={`statement finalize ${quote(account)} ${quote(month)}${flags({ "group-by": group_by, "entity-type": entity_type, depth: depth?.toString(), "merge-models": merge_models })}`} call={{ method: "POST", path: `/v1/accounts/${account}/statements`, body }} />
       </Stack>
     </Modal>
   );

@@ -9,7 +9,7 @@ import { useProviders } from "../api/providers";
 import { useAccount, useChange } from "../api/queries";
 import { Check, Field } from "./controls";
 import { FormDialog, SaveButtons } from "./Form";
-import { quote, Same } from "./Same";
+import { flags, quote, Same } from "./Same";
 
 export function CostReportForm({ of: r, close }: { of?: CostReport; close: () => void }) {
   const me = useMe();
@@ -26,8 +26,8 @@ export function CostReportForm({ of: r, close }: { of?: CostReport; close: () =>
   const body: Schemas["CostReport"] = { kind, admin_key: key.trim() || undefined, base_url: url || undefined, providers, models, tolerance };
   const form = useEdit(!!r, body);
   const save = useChange((_: void, a) => form.save([...(own ? ["accounts", a] : []), "cost-reports", id]), close);
-  const flags = Object.entries({ kind, "admin-key-file": key && "FILE", "base-url": url, providers: providers.join(","), models: models.join(","), tolerance });
-  const cli = `cost-report set ${quote(id || "ID")}${accountFlag(own, account)}${flags.map(([name, value]) => (value ? ` --${name} ${quote(value)}` : "")).join("")}`;
+  const options = flags({ kind, "admin-key-file": key && "FILE", "base-url": url, providers: providers.join(","), models: models.join(","), tolerance });
+  const cli = `cost-report set ${quote(id || "ID")}${accountFlag(own, account)}${options}`;
   return (
     <FormDialog title={r ? `Edit “${r.id}”` : "New cost report"} size="lg" close={close} submit={() => save.mutate()}>
       <Text size="sm">

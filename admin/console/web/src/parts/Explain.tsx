@@ -36,7 +36,7 @@ export function Explain({ member, name }: { member: string; name: string }) {
           )}
         </Alert>
       )}
-      {data && <Same cli={`member explain ${quote(account)} ${member} ${action} ${quote(asked)}`} call={{ method: "POST", path: `/v1/accounts/${account}/explain`, body }} />}
+      {data && <Same cli={`member explain ${quote(account)} ${quote(member)} ${quote(action)} ${quote(asked)}`} call={{ method: "POST", path: `/v1/accounts/${account}/explain`, body }} />}
     </div>
   );
 }

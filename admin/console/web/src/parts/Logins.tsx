@@ -6,6 +6,7 @@ import { useAsk, useChange } from "../api/queries";
 import { fromNow } from "../api/time";
 import { Card } from "./Card";
 import { Failure, Note } from "./Say";
+import { quote } from "./Same";
 
 export function Logins() {
   const me = useMe();
@@ -14,7 +15,7 @@ export function Logins() {
   return (
     <Card title="Logins" note="terminals and agents that act as you">
       <Failure error={error ?? end.error} />
-      {data?.items.length === 0 && <Note>None. Run <Code>bursar login {me.gateway || node}</Code> to use the CLI and coding agents without a key.</Note>}
+      {data?.items.length === 0 && <Note>None. Run <Code>bursar login {quote(me.gateway || node)}</Code> to use the CLI and coding agents without a key.</Note>}
       {!!data?.items.length && (
         <div className="table-scroll" tabIndex={0}><table aria-label="Logins">
           <thead><tr><th scope="col">Program</th><th scope="col" className="text">Address</th><th scope="col" className="text">Access</th><th scope="col" className="text">Refreshed</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>

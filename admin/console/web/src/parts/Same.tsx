@@ -9,7 +9,7 @@ import type { Call } from "../api/edit";
 import { FormPreview } from "./FormPreview";
 
 /** A word as a shell takes it. */
-export const quote = (word: string) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replace(/'/g, `'\\''`)}'`);
+export const quote = (word: string) => (/^(?!=)[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replace(/'/g, `'\\''`)}'`);
 
 /** A command's last argument, which others may have chosen: one that begins with a dash must not be read as a flag. */
 export const lastArgument = (word: string) => `${word.startsWith("-") ? "-- " : ""}${quote(word)}`;

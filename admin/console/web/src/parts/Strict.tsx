@@ -16,7 +16,8 @@ const strictPolicyOf = (entity: string) => `strict-${entity}`.slice(0, 128);
 /** What makeStrict does for an entity that has no such policy yet, for a shell. cli continues a command. */
 export function strictCommands(account: string, entity: string): { cli: string; calls: Call[] } {
   const id = strictPolicyOf(entity);
-  const [policy, path, isKey] = [`${quote(account)} ${quote(id)}`, `/v1/accounts/${account}/policies/${id}`, entity.startsWith("key_")];
+  const policy = `${quote(account)} ${quote(id)}`;
+  const [path, isKey] = [`/v1/accounts/${account}/policies/${id}`, entity.startsWith("key_")];
   return {
     cli: ` && bursar policy set ${policy} --name 'Strict limits' --strict && bursar policy bind ${policy} ${isKey ? "--key " : ""}${quote(entity)}`,
     calls: [

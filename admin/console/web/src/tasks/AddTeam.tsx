@@ -21,7 +21,7 @@ import { useTeamLimit } from "./teamLimit";
 import { usualThresholds } from "../api/thresholds";
 
 const typeStep = (id: Kind) =>
-  put(`entity-type set ${id} --name ${kinds[id].name}`, "/v1/entity-types", { entity_types: [{ id, name: kinds[id].name }] });
+  put(`entity-type set ${id} --name ${quote(kinds[id].name)}`, "/v1/entity-types", { entity_types: [{ id, name: kinds[id].name }] });
 
 function budgetStep(account: string, zone: string, entity: string, limit: number): Step {
   const budget: Schemas["Assignment"] = { entity, capability: "usd", limit, cadence: cadenceIn(zone, "month"), alert_thresholds: usualThresholds };

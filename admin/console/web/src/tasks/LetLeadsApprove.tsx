@@ -26,7 +26,8 @@ function useWaiting() {
   const was = !!old?.wait_for_approval_ms && !!bound?.entities?.includes(account);
   const [chosen, setOn] = useState<boolean>();
   const on = chosen ?? (!old || was);
-  const [path, name] = [pathOf(account, "policies", policyID), `${quote(account)} ${policyID}`];
+  const path = pathOf(account, "policies", policyID);
+  const name = `${quote(account)} ${policyID}`;
   const policy: Schemas["Policy"] = { name: "Wait for approval", ...old, wait_for_approval_ms: old?.wait_for_approval_ms || waitMinutes * 60_000, wait_own_keys_only: true };
   const entities = [...(bound?.entities ?? []).filter((id) => id !== account), ...(on ? [account] : [])];
   const write = put(old ? undefined : `policy set ${name} --name 'Wait for approval' --wait-for-approval ${waitMinutes}m --wait-own-keys-only`, path, policy, old);

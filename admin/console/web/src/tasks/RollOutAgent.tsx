@@ -35,7 +35,7 @@ function useAgentProvider(agent: Agent) {
   if (serving.length) return { valid: true, steps: [], field: <Text size="sm">Its calls go to <To page="providers">{serving.join(", ")}</To>.</Text> };
   const key = keys[preset]?.trim(), id = items?.some((p) => p.own && p.id === preset) ? `${preset}-agents` : preset;
   const provider: Schemas["Provider"] = { preset, kind, base_url: url, on_hangup: hangup, credential: key };
-  const cli = `provider set ${id}${flags({ preset, account, "credential-file": "-" })}`;
+  const cli = `provider set ${quote(id)}${flags({ preset, account, "credential-file": "-" })}`;
   return {
     valid: !!routes && (!!key || mayBeMore), steps: key ? [put(cli, pathOf(account, "providers", id), provider)] : [],
     check: key ? async () => objectionOf(await testConnection({ account, id, provider })) : undefined,

@@ -22,7 +22,7 @@ export async function run(steps: Step[]) {
 export const pathOf = (account: string, ...parts: string[]) => `/v1/accounts/${[account, ...parts].map(encodeURIComponent).join("/")}`;
 
 export const entityStep = (account: string, e: { id: string; type: string; parent: string; name: string }) =>
-  put(`entity set ${quote(account)} ${quote(e.id)} ${e.type}${flags({ parent: e.parent, name: e.name })}`, pathOf(account, "entities"), { entities: [e] } satisfies Schemas["Entities"]);
+  put(`entity set ${quote(account)} ${quote(e.id)} ${quote(e.type)}${flags({ parent: e.parent, name: e.name })}`, pathOf(account, "entities"), { entities: [e] } satisfies Schemas["Entities"]);
 
 export const moveStep = (account: string, member: Schemas["Member"], from: string, to: string): Step => ({
   cli: `member move ${[account, member.email!, from, to].map(quote).join(" ")}`,

@@ -34,7 +34,7 @@ export function useTeamLimit(team: string, above: string[], suggested = "") {
   /** The step that gives the team a limit, or everybody's again. */
   function stepTo(limit: number | undefined): Step {
     const limits = limit ? [{ entity: team, capability: "usd", cadence: budget.cadence, limit }] : [];
-    const amount = limit ? `usd=${typed("usd", limit)}/${periodOf(budget.cadence)}` : "--remove";
+    const amount = limit ? quote(`usd=${typed("usd", limit)}/${periodOf(budget.cadence)}`) : "--remove";
     return put(
       `default team ${[account, everybody.id!, team].map(quote).join(" ")} ${amount}`,
       pathOf(account, "defaults", everybody.id!),

@@ -57,7 +57,7 @@ export function EditKey({ of: k, close }: { of: Key; close: () => void }) {
       action="Save"
       disabled={!name || expiry === undefined}
       close={close}
-      same={{ cli: `key set ${quote(account)} ${k.id}${given}`, call: write }}
+      same={{ cli: `key set ${quote(account)} ${quote(k.id!)}${given}`, call: write }}
     >
       <Field label="Name" mb="sm" value={name} onChange={setName} />
       <ExpiryField day={day} onChange={setDay} />
@@ -135,7 +135,7 @@ export function MoveKey({ of: k, close }: { of: Key; close: () => void }) {
     place.budgets.some((b) => b.enforcement !== "soft" && !b.subject && b.available === 0),
   );
   const same = {
-    cli: `key move ${quote(account)} ${k.id} ${quote(body.entity || "ENTITY")}`,
+    cli: `key move ${quote(account)} ${quote(k.id!)} ${quote(body.entity || "ENTITY")}`,
     call: { method: "POST", path: `/v1/accounts/${account}/keys/${k.id}/move`, body },
   };
   return (

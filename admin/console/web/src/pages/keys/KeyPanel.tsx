@@ -86,7 +86,6 @@ export function KeyPanel({ of: k, limit, close }: { of: Key; limit?: KeyLimit; c
       <Failure error={disable.error} />
       <Warnings of={[
         ...(k.owner_status && k.status === "active" ? ["Its owner has left, but the key still works, because that was before keys stopped with their owners. Revoke it, or hand it over."] : []),
-        ...(k.misplaced && k.status === "active" && !k.sign_in ? ["Its owner has no role here, but the key still works, because that was before keys stopped with their owners' roles. Give them a role, hand it over, or revoke it."] : []),
         ...(k.outlives_policy ? ["Its secret lasts longer than a policy now allows. Rotate it to get one that expires in time."] : []),
       ]} />
       <Group gap="lg" className="facts">
@@ -131,7 +130,7 @@ function HandOver({ of: k, close }: { of: Key; close: () => void }) {
   const { id: account } = useAccount();
   const owner = k.owner?.name || k.owner?.email;
   return (
-    <Confirm calm title={`Hand over “${k.name}”?`} action="Hand over" close={close} same={{ cli: `key hand-over ${quote(account)} ${k.id}`, call: { method: "POST", path: `/v1/accounts/${account}/keys/${k.id}/hand-over` } }}>
+    <Confirm calm title={`Hand over “${k.name}”?`} action="Hand over" close={close} same={{ cli: `key hand-over ${quote(account)} ${quote(k.id!)}`, call: { method: "POST", path: `/v1/accounts/${account}/keys/${k.id}/hand-over` } }}>
       It becomes a shared key of <b><Name id={k.entity} /></b>, permanently.
       <ul className="says">
         <li>It works without {owner}, and no longer counts toward their budgets.</li>
@@ -156,7 +155,7 @@ function Rotate({ of: k, close }: { of: Key; close: () => void }) {
           <Text size="sm">The key gets a new secret, and keeps its budgets and spend. Its child keys stop working.{k.rotation_renews && " It also gets a new expiry."}</Text>
           <Select label="Current secret expires" value={hours} onChange={(v) => v && setHours(v)} data={overlaps} data-autofocus />
           <SaveButtons save={rotate} label="Rotate" close={close} />
-          <Same cli={`key rotate ${quote(account)} ${k.id}${hours === "0" ? "" : ` --overlap ${hours}h`}`} call={{ method: "POST", path: `/v1/accounts/${account}/keys/${k.id}/rotate`, body }} />
+          <Same cli={`key rotate ${quote(account)} ${quote(k.id!)}${hours === "0" ? "" : ` --overlap ${quote(`${hours}h`)}`}`} call={{ method: "POST", path: `/v1/accounts/${account}/keys/${k.id}/rotate`, body }} />
         </Form>
       )}
     </Modal>
@@ -183,7 +182,7 @@ function Revoke({ of: k, calls, close }: { of: Key; calls?: number; close: () =>
             </Text>
             <Failure error={revoke.error} />
             <Group justify="end"><Button variant="default" onClick={close} data-autofocus>Cancel</Button><Button color="red" loading={revoke.isPending} onClick={() => revoke.mutate()}>Revoke</Button></Group>
-            <Same cli={`key revoke ${quote(account)} ${k.id}`} call={{ method: "DELETE", path: `/v1/accounts/${account}/keys/${k.id}` }} />
+            <Same cli={`key revoke ${quote(account)} ${quote(k.id!)}`} call={{ method: "DELETE", path: `/v1/accounts/${account}/keys/${k.id}` }} />
           </>
         )}
       </Stack>

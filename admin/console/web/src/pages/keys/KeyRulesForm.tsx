@@ -56,7 +56,7 @@ function Fields({ of: k, close, id, stored }: Props & OwnPolicy) {
   const body: Policy = { name: k.name, models: { allow, block }, rate_limits: rates.limits };
   const { from } = useEdit(!!stored, body);
   const options = flags({ name: k.name, "allow-model": allow, "block-model": block, rate: rateFlags(rates.limits) });
-  const cli = stored ? undefined : `policy set ${quote(account)} ${id}${options}`;
+  const cli = stored ? undefined : `policy set ${quote(account)} ${quote(id)}${options}`;
   // A binding that is sent again becomes its sender's, so a project's admin cannot undo what an owner saves here.
   const steps = [put(cli, pathOf(account, "policies", id), body, from), bindStep(account, id, k.id!)];
 

@@ -145,7 +145,7 @@ export function MemberActions({ of: m }: { of: Member }) {
   const name = nameOfMember(m);
   const roles = m.roles?.length ?? 0;
   const same = (what: string) => ({
-    cli: `member ${what} ${quote(account)} ${m.id}`,
+    cli: `member ${quote(what)} ${quote(account)} ${quote(m.id!)}`,
     call: { method: "POST", path: `${path}/${what}` },
   });
   return (

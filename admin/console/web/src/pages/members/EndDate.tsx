@@ -37,7 +37,7 @@ function EndDateForm({ of: m, close }: { of: Member; close: () => void }) {
   const isUnfinished = end === undefined;
   const body = { ends_at: end ?? null };
   const same = {
-    cli: `member end-date ${quote(account)} ${m.id} ${day ? `--at ${day}` : "--never"}`,
+    cli: `member end-date ${quote(account)} ${quote(m.id!)} ${day ? `--at ${quote(day)}` : "--never"}`,
     call: { method: "POST", path: `/v1/accounts/${account}/members/${m.id}/end-date`, body },
   };
   return (

@@ -38,7 +38,7 @@ export function DiscountForm({ close }: { close: () => void }) {
   const hasPercent = Number(percent) > 0 && Number(percent) < 100;
   const valid = isLoaded && hasName && hasPercent;
   const save = useCheckedSave({ of: discount, save: (a) => saveDiscount(discount, a), then: close });
-  const cli = discount.provider ? undefined : `prices discount ${quote(name)} ${percent}`;
+  const cli = discount.provider ? undefined : `prices discount ${quote(name)} ${quote(percent)}`;
   return (
     <FormDialog title="Discounts" size="lg" close={close} submit={save.submit}>
       <Failure error={error ?? layers.error ?? asFactor.error} />

@@ -52,7 +52,7 @@ const opens: Record<string, string> = { backup: "Backup jobs that use it", servi
 
 function Revoke({ of: t, close }: { of: Token; close: () => void }) {
   return (
-    <Confirm title={`Revoke “${t.name}”?`} action="Revoke" close={close} same={{ cli: `token delete ${t.id}`, call: { method: "DELETE", path: `/v1/tokens/${t.id}` } }}>
+    <Confirm title={`Revoke “${t.name}”?`} action="Revoke" close={close} same={{ cli: `token delete ${quote(t.id!)}`, call: { method: "DELETE", path: `/v1/tokens/${t.id}` } }}>
       {opens[t.role] ?? "Clients that use it"} will be refused on every node, {t.account ? `in ${t.account}` : "in every account"}, permanently. {t.role === "service" && "Calls in progress cannot be settled with it: have the application use another one first."}
     </Confirm>
   );
@@ -77,7 +77,7 @@ function NewToken({ close }: { close: () => void }) {
           <Select label="Role" value={role} onChange={(v) => setRole(v as typeof role)} data={Object.entries(roles).filter(([r]) => (r === "backup" ? me.role === "root" && me.everywhere : r !== "root" || me.role === "root")).map(([value, label]) => ({ value, label }))} />
           {me.everywhere && role !== "backup" && <Check label={`Only for ${account}`} checked={own} onChange={setOwn} />}
           <SaveButtons save={create} label="Create" disabled={!name} close={close} />
-          <Same cli={`token create ${quote(name || "NAME")} --role ${role}${own ? ` --account ${quote(account)}` : ""}`} call={{ method: "POST", path: "/v1/tokens", body }} />
+          <Same cli={`token create ${quote(name || "NAME")} --role ${role}${own ? ` --account ${quote(account)}` : " --all-accounts"}`} call={{ method: "POST", path: "/v1/tokens", body }} />
         </Form>
       )}
     </Modal>

@@ -126,7 +126,7 @@ function Reverse({ of: x, close }: { of: Entry; close: () => void }) {
       action="Reverse"
       close={close}
       same={{
-        cli: `ledger reverse ${quote(account)} ${x.id}`,
+        cli: `ledger reverse ${quote(account)} ${quote(x.id)}`,
         call: { method: "POST", path: `/v1/accounts/${account}/manual-entries/${x.id}/reverse` },
       }}
     >

@@ -80,7 +80,7 @@ function Restrict({ team, policies, close }: { team: Kin; policies: Policy[]; cl
       <SaveButtons save={save} label="Restrict" disabled={!model} close={close} />
       <Same
         previewed
-        cli={`policy restrict ${quote(account)} ${quote(model || "MODEL")} --to ${quote(team.id)} --id ${id}`}
+        cli={`policy restrict ${quote(account)} ${quote(model || "MODEL")} --to ${quote(team.id)} --id ${quote(id)}`}
         call={write.call}
         further={[bind.call]}
       />
