@@ -31,7 +31,7 @@ export function Providers() {
   const health = useHealth();
   const [editing, setEditing] = useState<Provider>();
   const [deleting, setDeleting] = useState<Provider>();
-  const mayChange = (p: Provider) => (p.own ? me.can("provider:write") : me.operates);
+  const mayChange = (p: Provider) => (p.own ? me.can("provider:write") : me.operates && !p.from_environment);
   const close = () => { setEditing(undefined); set({ new: undefined }, { replace: true }); };
   const add = me.can("provider:write") && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: "provider" })}>New provider</Button>;
   const unlisted = items ? health.filter((h) => !h.own && !items.some((p) => isOf(p, h))) : [];
@@ -108,7 +108,8 @@ function served(p: Provider): string[] {
 /** Where a provider is and whom it serves, below its name. */
 function Details({ of: p }: { of: Provider }) {
   const where = [p.base_url?.replace(/^https:\/\//, ""), p.project, p.region].filter(Boolean).join(", ");
-  const credential = p.kind !== "demo" && (p.credential_set ? "credential encrypted" : "no credential");
+  const stored = p.credential_set ? "credential encrypted" : "no credential";
+  const credential = p.kind !== "demo" && (p.from_environment ? "key in the node’s environment" : stored);
   return (
     <>
       {where && <Text size="xs" c="dimmed" fw={400}>{where}</Text>}

@@ -111,7 +111,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
   const badAlias = !pairs.every(isAlias);
   const ready = !!id && located && credential.valid && options.valid && budget.valid && !badAlias && !incomplete(quirkPairs) && (!aliasesOnly || pairs.length > 0);
   // A preset knows its name and its URL. A name that is taken must be seen, because saving replaces that provider.
-  const taken = useProviders().items?.some((x) => x.id === preset);
+  const taken = useProviders().items?.some((x) => x.id === preset && !x.from_environment);
   const asksAddress = !!p || !!taken || preset === "other" || (!start.url && !isCloud(kind) && kind !== "demo") || !!start.url?.startsWith("http:");
   // The operator chooses these providers' names, so no price list says which prompts are theirs.
   const asksModels = kind === "azure" || !!seller?.selfHosted;

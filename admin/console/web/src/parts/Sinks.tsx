@@ -55,7 +55,11 @@ export function Sinks() {
   );
 }
 
-const headerOf = (text: string) => [text.slice(0, text.indexOf(":")).trim(), text.slice(text.indexOf(":") + 1).trim()] as const;
+const headerOf = (text: string) => [text.slice(0, Math.max(0, text.indexOf(":"))).trim(), text.slice(text.indexOf(":") + 1).trim()] as const;
+
+const withoutContent =
+  "Otherwise it gets each request’s time, key, entities, provider, model, status, latency, usage, cost, metadata and trace headers. " +
+  "It gets the member and tags such as the end user only if the ledger has no pseudonyms for them.";
 
 function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
   const { id: account } = useAccount();
@@ -67,6 +71,7 @@ function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
   const [percent, setPercent] = useState((s?.sample ?? 1) * 100);
   const [content, setContent] = useState(s?.privacy === false);
   const body: Sink = { type, url, headers: headers.length ? Object.fromEntries(headers.map(headerOf)) : undefined, entity: entity || null, sample: percent / 100, privacy: !content };
+  const headersValid = headers.every((h) => headerOf(h).every(Boolean));
   const form = useEdit(!!s, body);
   const save = useChange((_: void, a) => form.save(["accounts", a, "sinks", id]), close);
   const cli = `sink set ${quote(account)} ${quote(id || "ID")} --type ${type} --url ${quote(url || "URL")}${headers.map((h) => ` --header ${quote(headerOf(h).join("="))}`).join("")}${entity ? ` --entity ${quote(entity)}` : ""}${percent < 100 ? ` --sample ${percent / 100}` : ""}${content ? " --content" : ""}`;
@@ -78,12 +83,12 @@ function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
         <Field label="URL" placeholder={type === "otlp" ? "https://cloud.langfuse.com/api/public/otel/v1/traces" : "https://example.com/calls"} value={url} onChange={setURL} required />
       </Group>
       <TagsInput label="Headers" placeholder={headers.length ? "" : s?.header_names?.length ? `Leave empty to keep: ${s.header_names.join(", ")}` : "Authorization: Basic …"} value={headers} onChange={setHeaders} splitChars={[]}
-        description="Encrypted at rest, and never shown again." error={headers.some((h) => !headerOf(h)[0] || !headerOf(h)[1]) ? "Write a name, a colon and the value" : undefined} />
+        description="Encrypted at rest, and never shown again." error={!headersValid && "Write a name, a colon and the value"} />
       <EntityField label="Only requests of" placeholder="Everyone" value={entity} onChange={setEntity} />
       <div><Text size="sm" fw={500} id="part">Sample rate: {percent} %</Text><Slider mt={6} mb={4} aria-labelledby="part" thumbLabel="Sample rate" min={0} max={100} value={percent} onChange={setPercent} label={(v) => `${v} %`} /></div>
-      <Check label="Include prompts and responses" description={content ? `Every prompt and response goes to ${url || "that URL"}. The audit trail records that you chose this.` : "Otherwise only time, tokens, cost, model, key and latency."} checked={content} onChange={setContent} color="orange" />
+      <Check label="Include prompts and responses" description={content ? `Every prompt and response goes to ${url || "that URL"}, with the member’s and the end user’s names. The audit trail records that you chose this.` : withoutContent} checked={content} onChange={setContent} color="orange" />
       <Failure error={save.error} />
-      <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" color={content ? "orange" : undefined} loading={save.isPending} disabled={!id || !url}>{s ? "Save" : "Create"}</Button></Group>
+      <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" color={content ? "orange" : undefined} loading={save.isPending} disabled={!id || !url || !headersValid}>{s ? "Save" : "Create"}</Button></Group>
       <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/sinks/${id || "ID"}`, from: form.from, body: { ...body, headers: headers.length ? Object.fromEntries(headers.map((h) => [headerOf(h)[0], "…"])) : undefined } }} />
     </FormDialog>
   );
