@@ -44,6 +44,10 @@ type NodeStatus struct {
 
 	// Silent: no leader can declare it dead, and it does not answer this node.
 	Silent bool
+
+	// AwaitsUpgrade: it runs, in a cluster whose version is too low to serve. So it cannot report that it is back, and may be Dead.
+	AwaitsUpgrade bool
+
 	// ClockAhead is how far its clock is ahead of this node's; nil: unknown, or it is this node.
 	ClockAhead *time.Duration
 	// RoundTrip is how far it is from this node; 0: unknown, or it is this node.
@@ -89,7 +93,7 @@ func (n *Node) Status() Status {
 		}
 		if m.Name == n.cfg.Name {
 			x.Applied, x.LastHeard = s.Applied, now
-			x.Dead = x.Dead && n.serves()
+			x.AwaitsUpgrade = !n.serves()
 		} else {
 			n.addOwnView(&x, s.Leader != "", now)
 		}
@@ -106,9 +110,8 @@ func (n *Node) addOwnView(x *NodeStatus, hasLeader bool, now time.Time) {
 		offset, _ := r.offset(now, n.cfg.Wall(now))
 		x.ClockAhead = new(-offset)
 	}
-	if isRunning := answered && now.Sub(r.at) < silentAfter; isRunning && !n.serves() {
-		x.Dead = false // it cannot report that it is back before the upgrade
-	}
+	isRunning := answered && now.Sub(r.at) < silentAfter
+	x.AwaitsUpgrade = isRunning && !n.serves()
 	if hasLeader {
 		return
 	}

@@ -204,14 +204,14 @@ func (h *Handlers) nodeStates() []client.ClusterNode {
 
 // nodeStatus goes by the replica, and without a leader by who answers this node.
 func nodeStatus(n *fsm.Node, s *cluster.Status) string {
-	isDead := n.Dead
+	var seen cluster.NodeStatus
 	if i := slices.IndexFunc(s.Nodes, func(x cluster.NodeStatus) bool { return x.Num == n.Num }); i >= 0 {
-		isDead = s.Nodes[i].Dead || s.Nodes[i].Silent
+		seen = s.Nodes[i]
 	}
 	switch {
 	case n.RemovedAt != 0:
 		return "removed"
-	case isDead:
+	case n.Dead && !seen.AwaitsUpgrade, seen.Silent:
 		return "dead"
 	case n.Drained:
 		return "drained"
