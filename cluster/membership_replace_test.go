@@ -334,8 +334,8 @@ func TestANewNodeReplacesOneThatWasLostInAStopOfAllNodes(t *testing.T) {
 		}
 		time.Sleep(replaceAfter)
 		for _, x := range r.leader().node.Status().Nodes {
-			if x.Dead != (x.Name == "n3") {
-				t.Errorf("before the upgrade, %s is shown as dead: %v", x.Name, x.Dead)
+			if isDead := x.Dead && !x.AwaitsUpgrade; isDead != (x.Name == "n3") {
+				t.Errorf("before the upgrade, %s is shown as dead: %v", x.Name, isDead)
 			}
 		}
 		r.startNew("n4")

@@ -836,7 +836,6 @@ export type Effective = {
   "concurrent": Array<Contribution>;
   "guardrails"?: Array<Contribution> | null;
   "ips": Array<Contribution>;
-  "keys_without_role"?: Array<string> | null;
   "members": Array<Contribution>;
   "models": Array<Contribution>;
   "providers"?: Array<Contribution> | null;
@@ -1245,7 +1244,6 @@ export type Key = {
   "leads_may_raise"?: Array<string> | null;
   "leads_may_rotate"?: boolean;
   "member"?: string | null;
-  "misplaced"?: boolean;
   "name"?: string;
   "old_secrets_until"?: string | null;
   "old_secrets_used_at"?: string;
@@ -1331,11 +1329,13 @@ export type LatePriceChange = {
 };
 
 export type Leaver = {
+  "channels"?: Array<string> | null;
   "email": string;
   "keys": Array<LeftKey>;
   "left_at": string;
   "member": string;
   "name": string;
+  "sinks"?: Array<string> | null;
   "status": string;
 };
 

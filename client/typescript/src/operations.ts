@@ -895,7 +895,7 @@ export class Operations extends ControlPlane {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/keys", ids: { "account": account }, query });
   }
 
-  /** Iterates over the items of all pages. List suspended or removed members whose API keys still work. */
+  /** Iterates over the items of all pages. List suspended or removed members whose API keys, alert channels or log exports still work. */
   iterLeavers(account: string, query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.Leaver, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/leavers", ids: { "account": account }, query });
   }
@@ -1255,7 +1255,7 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/keys", ids: { "account": account }, query });
   }
 
-  /** List suspended or removed members whose API keys still work. */
+  /** List suspended or removed members whose API keys, alert channels or log exports still work. */
   listLeavers(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListLeaver> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/leavers", ids: { "account": account }, query });
   }

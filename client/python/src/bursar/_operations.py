@@ -726,7 +726,7 @@ class Operations(ControlPlane):
         return self._iterate(Operation("GET", "/v1/accounts/{account}/keys", ids={"account": account}, query={"consistency": consistency, "entity": entity, "limit": limit, "after": after}))
 
     def iter_leavers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.Leaver]:
-        """Iterates over the items of all pages. List suspended or removed members whose API keys still work."""
+        """Iterates over the items of all pages. List suspended or removed members whose API keys, alert channels or log exports still work."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/leavers", ids={"account": account}, query={"consistency": consistency}))
 
     def iter_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None, spreadsheet: bool | None = None) -> Iterator[c.LedgerLine]:
@@ -1014,7 +1014,7 @@ class Operations(ControlPlane):
         return self._json(Operation("GET", "/v1/accounts/{account}/keys", ids={"account": account}, query={"consistency": consistency, "entity": entity, "limit": limit, "after": after}))
 
     def list_leavers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListLeaver:
-        """List suspended or removed members whose API keys still work."""
+        """List suspended or removed members whose API keys, alert channels or log exports still work."""
         return self._json(Operation("GET", "/v1/accounts/{account}/leavers", ids={"account": account}, query={"consistency": consistency}))
 
     def list_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None, spreadsheet: bool | None = None) -> c.ListLedgerLine:
@@ -2276,7 +2276,7 @@ class AsyncOperations(AsyncControlPlane):
         return self._iterate(Operation("GET", "/v1/accounts/{account}/keys", ids={"account": account}, query={"consistency": consistency, "entity": entity, "limit": limit, "after": after}))
 
     def iter_leavers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.Leaver]:
-        """Iterates over the items of all pages. List suspended or removed members whose API keys still work."""
+        """Iterates over the items of all pages. List suspended or removed members whose API keys, alert channels or log exports still work."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/leavers", ids={"account": account}, query={"consistency": consistency}))
 
     def iter_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None, spreadsheet: bool | None = None) -> AsyncIterator[c.LedgerLine]:
@@ -2564,7 +2564,7 @@ class AsyncOperations(AsyncControlPlane):
         return await self._json(Operation("GET", "/v1/accounts/{account}/keys", ids={"account": account}, query={"consistency": consistency, "entity": entity, "limit": limit, "after": after}))
 
     async def list_leavers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListLeaver:
-        """List suspended or removed members whose API keys still work."""
+        """List suspended or removed members whose API keys, alert channels or log exports still work."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/leavers", ids={"account": account}, query={"consistency": consistency}))
 
     async def list_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None, spreadsheet: bool | None = None) -> c.ListLedgerLine:

@@ -144,7 +144,6 @@ Key = TypedDict("Key", {
     "leads_may_raise": NotRequired[list[str] | None],
     "leads_may_rotate": NotRequired[bool],
     "member": NotRequired[str | None],
-    "misplaced": NotRequired[bool],
     "name": NotRequired[str],
     "old_secrets_until": NotRequired[str | None],
     "old_secrets_used_at": NotRequired[str],
@@ -1182,7 +1181,6 @@ Effective = TypedDict("Effective", {
     "concurrent": list[Contribution],
     "guardrails": NotRequired[list[Contribution] | None],
     "ips": list[Contribution],
-    "keys_without_role": NotRequired[list[str] | None],
     "members": list[Contribution],
     "models": list[Contribution],
     "providers": NotRequired[list[Contribution] | None],
@@ -1735,11 +1733,13 @@ LeftKey = TypedDict("LeftKey", {
 })
 
 Leaver = TypedDict("Leaver", {
+    "channels": NotRequired[list[str] | None],
     "email": str,
     "keys": list[LeftKey],
     "left_at": str,
     "member": str,
     "name": str,
+    "sinks": NotRequired[list[str] | None],
     "status": str,
 })
 
