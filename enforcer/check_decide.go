@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/enforcer/room"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // maxLocalTTL is the longest life of a reservation on a lease, in milliseconds. After a crash of its machine,
@@ -113,6 +114,10 @@ func (e *Enforcer) decideLater(
 			p = proof{}
 		}
 		refusedByRows := v == refused && p.needsCatchUp
+		var byExpired, nodeIsDown bool
+		if refusedByRows && caughtUp {
+			byExpired, nodeIsDown = e.refusedByExpired(sc.targets, via)
+		}
 		var err error
 		switch {
 		case p.needsCatchUp && !caughtUp:
@@ -121,9 +126,15 @@ func (e *Enforcer) decideLater(
 			caughtUp = true
 		case v == inDoubt:
 			return errInDoubt
-		case refusedByRows && e.refusedByExpired(sc.targets, via):
+		case byExpired && nodeIsDown:
 			// The rows have expired on a node that is down, so nobody knows whether they were spent.
 			return errInDoubt
+		case byExpired:
+			// Their node ends them within a tick, unless it has just stopped.
+			c.needs(neededAnswer)
+			if time.Now().After(lastTrip) || !pause.For(ctx, askSoon) {
+				return errUndecided
+			}
 		case refusedByRows && !settled && e.mayLackSettlements(c, sc.targets, via):
 			c.needs(neededAnswer)
 			settled, err = e.awaitSettlements(ctx, sc, via, arrived.Add(-c.Queued), lastTrip)

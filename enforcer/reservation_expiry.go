@@ -85,7 +85,6 @@ func (e *Enforcer) expireAbandoned(ctx context.Context, now int64) {
 	var rows []*fsm.Reservation
 	orphans := false
 	e.m.View(func(v *fsm.View) { rows, orphans = v.Abandoned(now), v.HasOrphans(now) })
-	e.noteExpiredHolds(rows)
 	if live := e.roster.Load().Live; len(live) == 0 || live[0] != e.c.Node || e.Ready() != nil || !e.hasLeaderContact() {
 		return
 	}
@@ -111,28 +110,27 @@ func (e *Enforcer) expireAbandoned(ctx context.Context, now int64) {
 	}
 }
 
-// noteExpiredHolds keeps what the expired rows of nodes that are not live hold of each budget.
-func (e *Enforcer) noteExpiredHolds(rows []*fsm.Reservation) {
-	if len(rows) == 0 {
-		e.expiredHolds.Store(nil)
-		return
+// refusedByExpired reports whether a call would have room but for rows that are past their time. nodeIsDown says that the
+// node of such a row is not live. Otherwise the rows are about to end.
+func (e *Enforcer) refusedByExpired(targets []target, via route) (byExpired, nodeIsDown bool) {
+	now, live := e.now(), e.roster.Load().Live
+	isExpired := func(row *fsm.Reservation) bool {
+		expired := row.Expires <= now && row.Caller != ""
+		nodeIsDown = nodeIsDown || expired && !slices.Contains(live, row.Node)
+		return expired
 	}
-	held := map[fsm.BudgetKey]int64{}
-	for _, row := range rows {
-		for _, h := range row.Holds {
-			held[h.Budget] = saturate.Add(held[h.Budget], h.Amount)
+	for i := range targets {
+		t := &targets[i]
+		if v, _ := t.slot.judgeNow(t.amount, via); v < refused {
+			continue
+		}
+		held := e.heldOn(t.slot.key, isExpired)
+		v, p := t.slot.judgeNow(t.amount, via) // again, since a row may have ended meanwhile
+		if v == tooLarge || v == refused && t.amount > saturate.Add(p.unheld, held) {
+			return false, false
 		}
 	}
-	e.expiredHolds.Store(&held)
-}
-
-// refusedByExpired reports whether a call would have room but for the expired rows of nodes that are not live.
-func (e *Enforcer) refusedByExpired(targets []target, via route) bool {
-	held := e.expiredHolds.Load()
-	return held != nil && !slices.ContainsFunc(targets, func(t target) bool {
-		v, p := t.slot.judgeNow(t.amount, via)
-		return v == tooLarge || v == refused && t.amount > saturate.Add(p.unheld, (*held)[t.slot.key])
-	})
+	return true, nodeIsDown
 }
 
 // The room of a reservation that expires on a lease is free once an entry says so (rule N5). Each entry costs every

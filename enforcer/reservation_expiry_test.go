@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -87,4 +88,43 @@ func TestThePermitOfAnExpiredReservationIsFreeWhenItsReleaseIsAnswered(t *testin
 			t.Errorf("the next call: %s", next.Detail)
 		}
 	}, access.Policy{Concurrent: 1})
+}
+
+func TestAnExpiredRowOfASilentNodeProvesNoRefusalAndCanBeReleased(t *testing.T) {
+	for _, isKnownDead := range []bool{false, true} {
+		for _, late := range []time.Duration{0, 300 * time.Millisecond, 3 * time.Second} {
+			onSim(t, 9, func(t *testing.T, s *sim, _ uint64) {
+				id, expires := s.node(2).reserveFor(8, 5*time.Second)
+				s.node(2).kill()
+				if isKnownDead {
+					s.commit(fsm.DeadNode{Node: 2})
+				}
+				time.Sleep(time.Until(expires) + late)
+				if d, err := s.node(1).check(8, 1000); !errors.Is(err, ErrUnavailable) {
+					t.Errorf("%v late, before the release: %v, %v", late, d.Code, err)
+				}
+				if d, err := s.node(1).check(10, 1000); err != nil || d.Allowed {
+					t.Errorf("%v late, more than the limit: %v, %v", late, d.Code, err)
+				}
+				for range 2 {
+					if reply, err := s.node(3).now().Release(t.Context(), id, ""); err != nil || reply.Code != CodeReservationExpired {
+						t.Fatalf("%v late: %+v, %v", late, reply, err)
+					}
+				}
+				if d, err := s.node(1).check(8, 1000); err != nil || !d.Allowed {
+					t.Errorf("%v late, after the release: %v, %v", late, d.Code, err)
+				}
+			})
+		}
+	}
+}
+
+func TestACheckWaitsForTheEndOfARowThatHasJustExpired(t *testing.T) {
+	onSim(t, 9, func(t *testing.T, s *sim, _ uint64) {
+		_, expires := s.node(2).reserveFor(8, 5*time.Second+10*time.Millisecond)
+		time.Sleep(time.Until(expires))
+		if d, err := s.node(1).check(8, 1000); err != nil || !d.Allowed {
+			t.Errorf("%v, %v", d.Code, err)
+		}
+	})
 }

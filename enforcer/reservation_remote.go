@@ -22,9 +22,9 @@ func (e *Enforcer) extendForeign(ctx context.Context, id hold.ID, req *ExtendReq
 		return reply, nil
 	}
 	return untilCurrent(e, req, func() (ExtendReply, error) {
-		row, code, err := e.liveRow(ctx, id, req.Account, silent)
+		row, code, err := e.currentRow(ctx, id, req.Account, silent)
 		switch {
-		case row == nil:
+		case row == nil || code != "":
 			return ExtendReply{Code: code}, err
 		case row.Caller == "":
 			return ExtendReply{}, silent
@@ -48,11 +48,13 @@ func (e *Enforcer) releaseForeign(ctx context.Context, id hold.ID, account strin
 	if silent == nil {
 		return reply, nil
 	}
-	row, code, err := e.liveRow(ctx, id, account, silent)
-	if code == CodeReservationExpired { // an earlier try may have ended it
-		e.awaitStopped(ctx, id.Node)
-	}
-	if row == nil {
+	row, code, err := e.currentRow(ctx, id, account, silent)
+	// An expired row counts until the log has ended it. With an event on expiry it is charged instead, as at its origin.
+	awaitsCharge := row != nil && code != "" && len(caller(row.Caller).event()) > 0
+	if row == nil || awaitsCharge {
+		if code == CodeReservationExpired { // an earlier try may have ended it
+			e.awaitStopped(ctx, id.Node)
+		}
 		return ReleaseReply{Code: code}, err
 	}
 	end := e.endOf(id, row.Account)
@@ -70,7 +72,10 @@ func (e *Enforcer) releaseForeign(ctx context.Context, id hold.ID, account strin
 	}
 	e.awaitStopped(ctx, id.Node)
 	// The log's marker would not answer a repeat by a token for all accounts, because it is filed by account.
-	how := ending{account: row.Account, released: e.quantities(recordOf(id, row).Holds)}
+	how := ending{account: row.Account, code: code}
+	if code == "" {
+		how.released = e.quantities(recordOf(id, row).Holds)
+	}
 	e.table.with(id, func(sh *tableShard, _ *reservation, _ *ending) { sh.remember(id, how) })
 	return how.reply(), nil
 }
@@ -89,9 +94,9 @@ func (e *Enforcer) askOrigin(ctx context.Context, id hold.ID, wait time.Duration
 	return fmt.Errorf("%w: ask the node that made the reservation: %w", ErrUnavailable, err)
 }
 
-// liveRow returns the row of a reservation whose origin is silent, as of now. If there is none, it returns the
-// code for the caller, or silent if only the origin could tell.
-func (e *Enforcer) liveRow(ctx context.Context, id hold.ID, account string, silent error) (row *fsm.Reservation, code string, err error) {
+// currentRow returns the row of a reservation whose origin is silent, as of now. If there is none, or it has expired,
+// it returns the code for the caller, or silent if only the origin could tell.
+func (e *Enforcer) currentRow(ctx context.Context, id hold.ID, account string, silent error) (row *fsm.Reservation, code string, err error) {
 	now := time.Now()
 	if e.Ready() != nil || e.awaitLog(ctx, now, now.Add(endWait)) != nil {
 		if !e.hasLeaderContact() && e.row(id) != nil { // the next leader can change it
@@ -110,7 +115,7 @@ func (e *Enforcer) liveRow(ctx context.Context, id hold.ID, account string, sile
 	case !covers(account, row.Account):
 		return nil, CodeReservationUnknown, nil
 	case row.Lapsed || row.Expires <= e.now():
-		return nil, CodeReservationExpired, nil
+		return row, CodeReservationExpired, nil
 	}
 	return row, "", nil
 }

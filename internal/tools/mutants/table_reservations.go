@@ -3,6 +3,22 @@ package main
 // reservationBugs break the rule that a reservation decides what its call is charged.
 var reservationBugs = []bug{
 	{
+		name:   "the release of a silent node's expired row frees nothing",
+		breaks: "the caller's next call fails for half a minute",
+		file:   "enforcer/reservation_remote.go",
+		old:    `row == nil || awaitsCharge`,
+		new:    `row == nil || awaitsCharge || code != ""`,
+		test:   "TestAnExpiredRowOfASilentNodeProvesNoRefusalAndCanBeReleased",
+	},
+	{
+		name:   "an expired row of a live node proves a refusal",
+		breaks: "a call is told to come back next month",
+		file:   "enforcer/check_decide.go",
+		old:    `case byExpired:`,
+		new:    `case byExpired && false:`,
+		test:   "TestAnExpiredRowOfASilentNodeProvesNoRefusalAndCanBeReleased",
+	},
+	{
 		name:   "reservation: its event charges the period of its own time",
 		breaks: "a limit is passed at a period's end",
 		file:   "enforcer/ingest_resolve.go",
