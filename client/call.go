@@ -172,6 +172,7 @@ func (c *caller) do(ctx context.Context, r *request) error {
 		tried |= e.bit
 		if r.safety == holding && c.local == nil {
 			r.checkID = newCheckID()
+			noteTry(ctx, r.checkID)
 		}
 		f := c.try(ctx, deadline, e, r)
 		if f == nil {
@@ -192,7 +193,7 @@ func (c *caller) do(ctx context.Context, r *request) error {
 		if !f.unsent && !f.turned {
 			lost++
 			if r.safety == holding {
-				noteLostTry(ctx)
+				noteLostTry(ctx, r.checkID)
 			}
 		}
 		retried := ctx.Err() == nil && retryable(r.safety, f, lost)

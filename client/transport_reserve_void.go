@@ -16,19 +16,25 @@ import (
 
 // crashJournal is a Journal that keeps more of a call for the next process.
 type crashJournal interface {
-	// Unsent has e, which has no amounts, recorded if this process ends before Begin or Drop.
-	Unsent(e Event)
+	// Unsent has e, which has no amounts, recorded if this process ends before Begin or Drop. check is the id of a check that
+	// may reserve for the call, or empty.
+	Unsent(e Event, check string)
 	// Reserved gives an unsent call its reservation.
 	Reserved(id, reservation string)
+	// Stored says that the provider keeps the response of a call that has begun.
+	Stored(id string)
 	// Estimate replaces the estimate of a call that has begun.
 	Estimate(id, text string)
 }
 
 // journalUnsent notes that a call has cost nothing so far, and reports whether the journal keeps such calls.
-func (t *Transport) journalUnsent(e Event) bool {
+func (t *Transport) journalUnsent(e Event) bool { return t.journalCheck(e, "") }
+
+// journalCheck is journalUnsent for a call that a check with that id is about to reserve for.
+func (t *Transport) journalCheck(e Event, check string) bool {
 	j, keeps := t.Journal.(crashJournal)
 	if keeps {
-		j.Unsent(withoutAmounts(e))
+		j.Unsent(withoutAmounts(e), check)
 	}
 	return keeps
 }
@@ -47,10 +53,11 @@ func (t *Transport) dropUnsent(id string) {
 	}
 }
 
+func (g *Governed) isTentative() bool { return g.request != nil && g.request.Tentative }
+
 // mayExpire reports whether a node may have a reservation that names the call's event.
 func (g *Governed) mayExpire() bool {
-	isTentative := g.request != nil && g.request.Tentative
-	isReserved := g.event.Reservation != "" && !isTentative
+	isReserved := g.event.Reservation != "" && !g.isTentative()
 	return isReserved || g.orphaned.Load()
 }
 
@@ -91,22 +98,37 @@ func withoutAmounts(e Event) Event {
 	return e
 }
 
-type lostTryKey struct{}
+type triesKey struct{}
 
-// reserving returns the context for the checks that name the call's event on expiry. A try whose response is lost may
-// leave a reservation even if the next try is answered, because a node that crashes forgets the ids of checks.
-// The journal then gets the event without amounts, in case this process ends before the call goes out.
-func (g *Governed) reserving(ctx context.Context, event func() Event) context.Context {
-	return context.WithValue(ctx, lostTryKey{}, func() {
-		g.orphaned.Store(true)
-		if !g.t.journalUnsent(event()) {
-			_ = g.t.journal().Begin(withoutAmounts(event())) // if that fails, so does the call
-		}
-	})
+// tries is told of each try of a check that reserves.
+type tries struct {
+	g     *Governed
+	event func() Event
 }
 
-func noteLostTry(ctx context.Context) {
-	if note, ok := ctx.Value(lostTryKey{}).(func()); ok {
-		note()
+// reserving returns the context for the checks that name the call's event on expiry.
+func (g *Governed) reserving(ctx context.Context, event func() Event) context.Context {
+	return context.WithValue(ctx, triesKey{}, &tries{g, event})
+}
+
+// noteTry gives the journal the id of a check before that goes out. If this process ends, the next one releases that id.
+func noteTry(ctx context.Context, check string) {
+	t, isOfCall := ctx.Value(triesKey{}).(*tries)
+	if isOfCall && !t.g.isTentative() {
+		t.g.t.journalCheck(t.event(), check)
+	}
+}
+
+// noteLostTry is for a try whose response is lost. It may leave a reservation even if the next try is answered, because a
+// node that crashes forgets the ids of checks. The journal then gets the event without amounts, in case this process ends
+// before the call goes out.
+func noteLostTry(ctx context.Context, check string) {
+	t, isOfCall := ctx.Value(triesKey{}).(*tries)
+	if !isOfCall {
+		return
+	}
+	t.g.orphaned.Store(true)
+	if !t.g.t.journalCheck(t.event(), check) {
+		_ = t.g.t.journal().Begin(withoutAmounts(t.event())) // if that fails, so does the call
 	}
 }

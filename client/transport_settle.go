@@ -43,7 +43,7 @@ func (g *Governed) finish(otherwise meter.Ending) *Event {
 		return nil
 	case !a.HasFinalUsage() && answerID(a) != "" && g.again != nil:
 		g.journalEstimate(a)
-		g.t.journal().Progress(g.event.ID, g.meter.IfCrashed(a), a.ID)
+		g.journalAnswer(a)
 		g.forget() // that may take hours
 		go g.settleLater(a, g.await(a.ID))
 		return nil
@@ -241,7 +241,15 @@ func (g *Governed) journalProgress(now time.Time) {
 	g.noted = now
 	g.journalServed(g.answer)
 	g.journalEstimate(g.answer)
-	g.t.journal().Progress(g.event.ID, g.meter.IfCrashed(g.answer), answerID(g.answer))
+	g.journalAnswer(g.answer)
+}
+
+// journalAnswer tells the journal what has come of the response, and whether the next process could ask for the rest.
+func (g *Governed) journalAnswer(a *provider.Answer) {
+	if j, keeps := g.t.Journal.(crashJournal); keeps && g.again != nil {
+		j.Stored(g.event.ID)
+	}
+	g.t.journal().Progress(g.event.ID, g.meter.IfCrashed(a), answerID(a))
 }
 
 // journalPause has the journal write a pause that has just begun to count. That is already a second old, which is all that

@@ -19,7 +19,7 @@ import (
 // the true usage instead of an estimate.
 const (
 	laterFirst = 50 * time.Millisecond // until the response is asked for the first time
-	laterMost  = 10 * time.Second      // between two questions that are answered, at most
+	laterMost  = 10 * time.Second      // between two questions that are answered, at most, unless the response is queued
 	laterBusy  = time.Minute           // between two that are not
 	laterGone  = 5                     // failures in a row after which a response counts as lost
 	laterGiven = 24 * time.Hour        // how long a response may take to end
@@ -85,6 +85,11 @@ type awaited struct {
 	g     *Governed
 	shown chan *provider.Answer // the response with its usage, as a client has fetched it
 
+	// These belong to the one who asks the provider.
+	queuedAt     time.Time // when a question last found the response in the provider's queue
+	isQueued     bool      // by the provider's latest word before the end
+	endedInQueue bool
+
 	mu     sync.Mutex
 	booked *Event // the estimate, after the asking was given up
 }
@@ -128,8 +133,13 @@ func (w *awaited) ask(id string) (*provider.Answer, error) {
 		case a != nil && (a.Told || g.request.Background && a.Unbilled()):
 			return a, nil
 		case a != nil && !a.Pending:
+			w.endedInQueue = w.isQueued && a.Withdrawn
 			return nil, nil
+		case a != nil && a.Queued: // it may wait there for hours
+			w.isQueued, w.queuedAt = true, time.Now()
+			wait, failures = min(max(laterMost, g.Age()/10), laterBusy), 0
 		case a != nil:
+			w.isQueued = false
 			wait, failures = laterMost, 0
 		case status == http.StatusNotFound, status == http.StatusGone, !g.request.Background && status != http.StatusTooManyRequests:
 			failures++
@@ -141,8 +151,15 @@ func (w *awaited) ask(id string) (*provider.Answer, error) {
 // settleLater records what a response reports after its end. If it reports nothing, it records an
 // estimate from what had come.
 func (g *Governed) settleLater(sofar *provider.Answer, w *awaited) {
+	w.isQueued = sofar.Queued
 	w.settle(sofar.ID, func() *Event {
-		if g.request.Background { // it has gone on all the time
+		if !w.queuedAt.IsZero() {
+			g.meter.WasQueuedAt(w.queuedAt)
+		}
+		if w.endedInQueue {
+			g.meter.EndedInQueue()
+		}
+		if g.request.Background { // it has gone on without a listener
 			g.meter.WentOnUntil(time.Now())
 			sofar.Uncertain = append(sofar.Uncertain[:min(len(sofar.Uncertain), MaxUncertain-1)], markNoUsage)
 		}
@@ -197,8 +214,12 @@ func (t *Transport) ResumeAt(to Route, e Event, answer string, base http.RoundTr
 		_, _ = t.Client.ExtendReservation(context.Background(), e.Reservation, aiHoldTTL)
 		g.keepAlive(e.Reservation)
 	}
-	g.await(answer).settle(answer, func() *Event {
+	w := g.await(answer)
+	w.settle(answer, func() *Event {
 		g.end()
+		if w.endedInQueue {
+			e.Usage, e.Parts = Usage{"requests": 1, "input_tokens": e.Usage["input_tokens"]}, nil
+		}
 		e.Metadata = g.with(map[string]string{"answer": answer})
 		estimate.MakeRoom(e.Metadata)
 		t.journal().Settle(e)

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -93,4 +94,99 @@ func TestBackgroundResponseIsChargedByItsEnd(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestTimeInAProvidersQueueCostsNothing(t *testing.T) {
+	t.Parallel()
+	const (
+		running   = `{"id":"resp_1","status":"in_progress","usage":null}`
+		cancelled = `{"id":"resp_1","status":"cancelled","output":[],"usage":null}`
+	)
+	for name, c := range map[string]struct {
+		stream, restart, strict bool
+		runs                    time.Duration // after five minutes in the queue
+		least, most             int64         // output tokens, at 100 a second
+	}{
+		"cancelled there":   {},
+		"as a stream":       {stream: true},
+		"after a crash":     {restart: true},
+		"under strict":      {strict: true},
+		"cancelled later":   {runs: time.Minute, least: 6000, most: 10_000},
+		"a stream that ran": {stream: true, runs: time.Minute, least: 6000, most: 8000},
+	} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			began := time.Now()
+			r := newScripted(t, on, 20*dollar, func(w http.ResponseWriter, q *http.Request, _ string) {
+				switch age := time.Since(began); {
+				case q.Method == http.MethodPost && c.stream:
+					send(w, `{"type":"response.created","response":`+queued+`}`)
+					if lasts(q, 5*time.Minute); c.runs > 0 {
+						send(w, `{"type":"response.in_progress","response":`+running+`}`)
+					}
+				case age < 5*time.Minute:
+					io.WriteString(w, queued)
+				case age < 5*time.Minute+c.runs:
+					io.WriteString(w, running)
+				default:
+					io.WriteString(w, cancelled)
+				}
+			})
+			r.node.with(func() { r.node.strict = c.strict })
+			r.giveUp("/v1/responses", strings.Replace(inBackground, "{", fmt.Sprintf(`{"stream":%t,`, c.stream), 1), time.Hour)
+			if c.restart {
+				r.restart()
+			}
+			time.Sleep(10 * time.Minute)
+			if output := r.node.lines(t, 1)[0].Usage["output_tokens"]; output < c.least || output > c.most {
+				t.Errorf("%s: %d output tokens are charged, want %d to %d", name, output, c.least, c.most)
+			}
+		})
+	}
+}
+
+func TestAResponseIsResumedWhateverItsIDIs(t *testing.T) {
+	t.Parallel()
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newScripted(t, on, 20*dollar, says("%s", strings.Replace(queued, "resp_1", "7f3a", 1)))
+		r.post("/v1/responses", inBackground)
+		r.restart()
+		r.restart() // from the file that the second process has written
+		r.follow(says("%s", strings.Replace(completed, "resp_1", "7f3a", 1)))
+		time.Sleep(time.Minute)
+		line := r.node.lines(t, 1)[0]
+		if r.node.spent() != backgroundUSD || strings.Contains(fmt.Sprint(line.Metadata), "bursar.stored") {
+			t.Errorf("%d are charged: %+v", r.node.spent(), line)
+		}
+	})
+}
+
+// lateProviders is a replica that has no providers until it has caught up.
+type lateProviders struct {
+	all     Providers
+	current time.Time
+}
+
+func (p lateProviders) Providers(account string) []Provider {
+	if time.Now().Before(p.current) {
+		return nil
+	}
+	return p.all.Providers(account)
+}
+
+func TestNoResponseIsGivenUpByAReplicaThatIsBehind(t *testing.T) {
+	t.Parallel()
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newScripted(t, on, 20*dollar, says(queued))
+		r.post("/v1/responses", inBackground)
+		r.node.with(func() { r.node.away = true })
+		r.gateway.opts.Providers = lateProviders{r.gateway.opts.Providers, time.Now().Add(5 * time.Second)}
+		r.restart()
+		r.follow(says(completed))
+		time.Sleep(5 * time.Second)
+		r.node.with(func() { r.node.away = false })
+		time.Sleep(time.Minute)
+		if lines := r.node.lines(t, 1); r.node.spent() != backgroundUSD {
+			t.Errorf("%d are charged: %+v", r.node.spent(), lines)
+		}
+	})
 }

@@ -167,17 +167,19 @@ func newOver(over *http.Transport, o Options) (*Gateway, error) {
 	return g, nil
 }
 
-// resume asks a provider what a call of an earlier process has cost. It returns false if that
-// provider keeps no answers.
+// resume asks a provider what a call of an earlier process has cost. It returns false if the gateway cannot
+// reach that provider itself.
 func (g *Gateway) resume(e client.Event, answer string) bool {
-	if !strings.HasPrefix(answer, "resp_") || e.Metadata[metadataTransport] == transportExtProc {
+	if e.Metadata[metadataTransport] == transportExtProc {
 		return false
 	}
 	go func() {
 		isOfCall := func(p Provider) bool { return p.is(e.Metadata[metadataProvider], e.Metadata[metadataScope]) }
 		lacksSecrets := func(p Provider) bool { return isOfCall(p) && p.Discarded }
+		// Until a node is ready, its replica may lack the provider, or have its former address.
+		knowsProviders := func() bool { return g.nodes.health().Ready && g.refresh(context.Background(), e.Account) == nil }
 		// The cluster may still be starting, or wait for the provider's credential.
-		for g.refresh(context.Background(), e.Account) != nil || slices.ContainsFunc(g.opts.Providers.Providers(e.Account), lacksSecrets) {
+		for !knowsProviders() || slices.ContainsFunc(g.opts.Providers.Providers(e.Account), lacksSecrets) {
 			select {
 			case <-g.journal.Closed():
 				return

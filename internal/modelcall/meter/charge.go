@@ -13,17 +13,18 @@ type Ending int
 
 // The endings of a call.
 const (
-	Completed       Ending = iota // the response has come to its end
-	ClientLeft                    // the gateway has disconnected, because the client has
-	BudgetRefused                 // a budget has refused a growth
-	NoDecision                    // no node has decided on a growth
-	GatewayStopping               // this process ends, or crashes
-	ProviderFailed                // the provider has sent an error, or has broken a stream off
-	ConnectionLost                // the connection has broken before a stream began, or within a response in one piece
-	Unanswered                    // the gateway or a proxy has given up on a silent provider
-	TooLarge                      // the gateway has no room for a response in one piece
-	PromptRefused                 // the provider has refused the prompt, and bills it
-	LeftInSilence                 // the client has given up on a stream that had no byte of body for HangsAfter
+	Completed        Ending = iota // the response has come to its end
+	ClientLeft                     // the gateway has disconnected, because the client has
+	BudgetRefused                  // a budget has refused a growth
+	NoDecision                     // no node has decided on a growth
+	GatewayStopping                // this process ends, or crashes
+	ProviderFailed                 // the provider has sent an error, or has broken a stream off
+	ConnectionLost                 // the connection has broken before a stream began, or within a response in one piece
+	Unanswered                     // the gateway or a proxy has given up on a silent provider
+	TooLarge                       // the gateway has no room for a response in one piece
+	PromptRefused                  // the provider has refused the prompt, and bills it
+	LeftInSilence                  // the client has given up on a stream that had no byte of body for HangsAfter
+	CancelledInQueue               // a background response was cancelled before its provider began it
 )
 
 // ErrUnanswered is the cause of a request's context that has ended because its provider was silent.
@@ -82,7 +83,8 @@ func (c *Call) Charge(a *provider.Answer) Charge { return c.charge(a, a.Counted(
 
 // charge is the table of docs/reference/charges.md. text is the tokens that have shown.
 func (c *Call) charge(a *provider.Answer, text int64, ending Ending) Charge {
-	if c.Full() && ending != PromptRefused {
+	madeNothing := ending == PromptRefused || ending == CancelledInQueue
+	if c.Full() && !madeNothing {
 		return c.worstCase(a, text, ending)
 	}
 
@@ -90,7 +92,7 @@ func (c *Call) charge(a *provider.Answer, text int64, ending Ending) Charge {
 	var hidden int64
 	goesOn := c.Hangup != Cancels || c.Request.Background
 	switch ending {
-	case PromptRefused:
+	case PromptRefused, CancelledInQueue:
 		goesOn = false
 	case Completed: // without a sign of reasoning, it may just have been slow
 		hidden, goesOn = c.hiddenIf(c.silence.sure || a.Broken), false

@@ -44,6 +44,9 @@ func (s *silence) sample(now time.Time, made int64, open bool) {
 	s.at, s.made, s.open = now, made, open
 }
 
+// beginAt forgets all time before t.
+func (s *silence) beginAt(t time.Time) { *s = silence{sure: s.sure, at: t} }
+
 func (s *silence) add(d time.Duration) { s.took, s.unreported = s.took+d, max(0, s.unreported+d) }
 
 func (s *silence) paused() bool { return s.pause >= usualLatency }
@@ -70,7 +73,7 @@ func (c *Call) silent(a *provider.Answer) bool {
 	r := c.Request
 	anotherChoiceMayReason := r.Choices > 1 && c.expectsHiddenOutput()
 	switch {
-	case r.Endpoint.Media() || r.Endpoint.InputOnly() || a.Final || a.Ended:
+	case r.Endpoint.Media() || r.Endpoint.InputOnly() || a.Final || a.Ended || a.Queued:
 		return false
 	case a.Thinking || !r.Stream:
 		return true
@@ -100,7 +103,7 @@ func (c *Call) DoubtsReasoning() bool {
 func (c *Call) mayResumeReasoning(a *provider.Answer) bool {
 	assumesReasoning := c.Full() && !c.cannotReason()
 	mayReason := c.expectsHiddenOutput() || assumesReasoning
-	return mayReason && c.Request.ReasonsUnannounced() && !a.Finished
+	return mayReason && c.Request.ReasonsUnannounced() && !a.Finished && !a.Queued
 }
 
 // NeedsTicks reports whether the call must be observed every TickEvery, even if no event comes.
@@ -132,6 +135,9 @@ func (c *Call) sample(a *provider.Answer, now time.Time) {
 
 func (c *Call) sampleInMode(a *provider.Answer, now time.Time) {
 	s := &c.silence
+	if a.Queued {
+		s.beginAt(now)
+	}
 	if a.Thinking || a.ShownReasoning+a.Usage.Reasoning > 0 {
 		s.sure = true
 	}
@@ -144,7 +150,13 @@ func (c *Call) sampleInMode(a *provider.Answer, now time.Time) {
 	}
 }
 
-// WentOnUntil says that a background response, which is lost, has been made all the time.
+// WasQueuedAt says that a background response still waited in its provider's queue at a time.
+func (c *Call) WasQueuedAt(t time.Time) { c.inBothModes(func() { c.silence.beginAt(t) }) }
+
+// EndedInQueue says that a background response was cancelled before its provider began it.
+func (c *Call) EndedInQueue() { c.ending = CancelledInQueue }
+
+// WentOnUntil says that a background response, which is lost, has been made ever since it left the queue.
 func (c *Call) WentOnUntil(now time.Time) {
 	c.inBothModes(func() {
 		c.silence.sure = true

@@ -24,6 +24,10 @@ type Answer struct {
 	Failed  bool // it ended with an error
 	// Pending: the response is still being made, and its usage can be asked for by its ID.
 	Pending bool
+	// Queued: the provider has last said that the response waits in its queue, so nothing is being made.
+	Queued bool
+	// Withdrawn: the response was cancelled, and has no output.
+	Withdrawn bool
 
 	Speed, Region string // as reported; empty: not reported
 	Size, Quality string // of images, likewise
@@ -266,6 +270,8 @@ func ReadAnswer(r *Request, body []byte) *Answer {
 		a.countOutput(r, e, body)
 	}
 	a.Pending = (r.Background || a.report.tokens() == 0) && (string(e.status) == `"queued"` || string(e.status) == `"in_progress"`)
+	a.Queued = a.Pending && string(e.status) == `"queued"`
+	a.Withdrawn = string(e.status) == `"cancelled"` && !a.hasOutput
 	a.Told = a.Told || a.believable(r) && !a.Pending
 	a.compose(r)
 	return a

@@ -151,6 +151,7 @@ func (s *Stream) choice(choice []byte) (delta, usage []byte) {
 func (s *Stream) response(d []byte) {
 	r, kind := s.request, typeOf(d)
 	if bytes.HasSuffix(kind, []byte(".delta")) {
+		s.Queued = false
 		s.hasOutput = s.hasOutput || string(member(d, "delta")) != `""`
 		if !bytes.Contains(kind, []byte("audio")) {
 			s.Thinking = bytes.Contains(kind, []byte("reasoning"))
@@ -163,11 +164,13 @@ func (s *Stream) response(d []byte) {
 		s.Failed = s.Failed || len(kind) > 0 || isError(member(d, "error"))
 		return
 	case "response.output_item.added", "response.output_item.done":
+		s.Queued = false
 		s.item(member(d, "item"), string(kind) == "response.output_item.done")
 	case "response.completed", "response.incomplete", "response.failed", "response.cancelled":
 		e, err := s.open(member(d, "response"))
 		s.Ended, s.Broken, s.Thinking = true, err != nil, false
 		s.Failed = string(kind) == "response.failed"
+		s.Queued = s.Queued && string(kind) == "response.cancelled"
 		s.readOutput(r, e)
 		s.readUsage(r, e)
 		if s.made == 0 && (s.report.n[slotOutput] == 0 || !s.believable(r)) {
@@ -175,7 +178,8 @@ func (s *Stream) response(d []byte) {
 		}
 		s.Told = s.believable(r)
 	case "response.created", "response.queued", "response.in_progress":
-		_, _ = s.open(member(d, "response")) // what is malformed names nothing
+		e, _ := s.open(member(d, "response")) // what is malformed names nothing
+		s.Queued = string(e.status) == `"queued"`
 	default:
 		return
 	}

@@ -28,6 +28,8 @@ const ownGateway = "own"
 
 // gatewayProcess is one run of a gateway.
 type gatewayProcess struct {
+	losesDecisions atomic.Bool // its checks reserve, and are never answered
+
 	*gateway.Gateway
 	dir     string
 	sending sync.Map      // the bodies of the requests to the provider that were begun before any crash
@@ -77,6 +79,11 @@ func (r *run) startGateway(name string, after *gatewayProcess) {
 			return doomed.withhold(request)
 		}
 		r.noteCheck(request)
+		if g.losesDecisions.Load() && request.Header.Get(client.HeaderCheck) != "" {
+			defer func() { <-request.Context().Done() }()
+			_, _ = r.nodes[request.URL.Host].Load().RoundTrip(request)
+			return nil, io.ErrUnexpectedEOF
+		}
 		return r.nodes[request.URL.Host].Load().RoundTrip(request)
 	}, nodeNames...)
 	if name == ownGateway {

@@ -168,7 +168,7 @@ var productBugs = []bug{
 		name:   "product: a lost check is forgotten once its retry is answered",
 		breaks: "a call that cost nothing is charged",
 		file:   "client/transport_reserve_void.go",
-		old:    "g.orphaned.Store(true)",
+		old:    "t.g.orphaned.Store(true)",
 		new:    "",
 		test:   "TestScripts",
 		in:     "internal/test/producttest",

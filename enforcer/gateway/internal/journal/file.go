@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -29,6 +30,9 @@ const (
 	FileName       = "calls"
 	usualLineBytes = 64 << 10 // bytes, of a usual event at most
 )
+
+// metadataStored marks, in the file alone, the event of a call whose response the provider keeps.
+const metadataStored = "bursar.stored=response"
 
 // line is one line of the file.
 type line struct {
@@ -60,7 +64,12 @@ func appendEntry(to []byte, e *entry) []byte {
 	if e.Settled {
 		return appendLine(to, line{Settle: &e.Event})
 	}
-	to = appendLine(to, line{Begin: &e.Event})
+	begun := e.Event
+	if e.Stored {
+		begun.Metadata = map[string]string{metadataStored: "true"}
+		maps.Copy(begun.Metadata, e.Event.Metadata)
+	}
+	to = appendLine(to, line{Begin: &begun})
 	if e.Used != nil {
 		to = appendLine(to, line{Progress: e.Event.ID, Usage: e.Used, Answer: e.Answer})
 	}
@@ -205,7 +214,9 @@ func (j *Journal) apply(text []byte) error {
 	case err != nil:
 		return fmt.Errorf("the record has an unknown form (%w)", err)
 	case l.Begin != nil:
-		j.calls[l.Begin.ID] = &entry{Event: *l.Begin}
+		_, stored := l.Begin.Metadata[metadataStored]
+		delete(l.Begin.Metadata, metadataStored)
+		j.calls[l.Begin.ID] = &entry{Event: *l.Begin, Stored: stored}
 	case l.Settle != nil:
 		j.calls[l.Settle.ID] = &entry{Event: *l.Settle, Settled: true}
 	case l.Progress != "":

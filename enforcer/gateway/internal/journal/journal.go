@@ -56,7 +56,8 @@ type Journal struct {
 	lastEnd    time.Time      // likewise
 	latest     string         // the id of the call that has last begun or been settled
 
-	finishing chan struct{} // closed when the calls of the process before are handed to the recorder
+	finishing  chan struct{} // closed when the calls of the process before are handed to the recorder
+	lostChecks []string      // of that process; see unsent.go
 }
 
 // entry is a call that has begun and not ended.
@@ -65,6 +66,7 @@ type entry struct {
 	Used    client.Usage // of the answer until now; nil: nothing is known
 	Answer  string
 	Settled bool
+	Stored  bool // the provider keeps the response, so the next process can ask for it by Answer
 	noted   bool // Used has changed since it was written
 	queued  bool // it counts in backlog
 	waits   bool // it could not be sent without its time, and is not on its way
@@ -110,15 +112,24 @@ func (j *Journal) Finish(ask func(e client.Event, answer string) bool) {
 	if len(left) > 0 {
 		j.log.Info("finishing calls left over from the gateway's previous run", "calls", len(left))
 	}
+	if len(j.lostChecks) > 0 {
+		j.stopped.Go(j.releaseLost)
+	}
 	j.finishing = make(chan struct{})
 	j.stopped.Go(func() {
 		defer close(j.finishing)
 		for _, e := range left {
-			if e.Settled || e.Answer == "" || !ask(e.last(), e.Answer) {
+			if e.Settled || !e.canBeResumed() || !ask(e.last(), e.Answer) {
 				j.Settle(e.last())
 			}
 		}
 	})
+}
+
+// canBeResumed reports whether the provider can be asked what has become of a call. A journal of 0.11.0 does not say which
+// responses are stored, and only their ids tell.
+func (e *entry) canBeResumed() bool {
+	return e.Stored && e.Answer != "" || strings.HasPrefix(e.Answer, "resp_")
 }
 
 // last returns the event of a call that this process will hear no more of.
@@ -197,6 +208,16 @@ func (j *Journal) Estimate(id, text string) {
 	}
 }
 
+// Stored says that the provider keeps the response of a call that has begun. The file gets it with the next progress.
+func (j *Journal) Stored(id string) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if e := j.calls[id]; e != nil && !e.Stored {
+		e.Stored = true
+		e.changed = true
+	}
+}
+
 // Progress implements client.Journal.
 func (j *Journal) Progress(id string, used client.Usage, answer string) {
 	j.mu.Lock()
@@ -205,10 +226,11 @@ func (j *Journal) Progress(id string, used client.Usage, answer string) {
 	if e == nil {
 		return
 	}
-	stored := e.Answer == "" && strings.HasPrefix(answer, "resp_")
-	e.Used, e.Answer, e.noted = used, answer, !stored
-	if stored { // the next process can ask for it, if it has the id
-		_ = j.write(line{Progress: id, Usage: used, Answer: answer}) // a failure has the file written anew
+	hadID := e.Answer != ""
+	e.Used, e.Answer, e.noted = used, answer, true
+	if !hadID && e.canBeResumed() { // the next process can ask for it, if it has the id
+		j.appendNews(id, e)
+		_ = j.flush() // a failure has the file written anew
 	}
 }
 
