@@ -70,7 +70,8 @@ type CheckRequest struct {
 	// Its tries share the name. See Denial.Standing and ExtendRequest.Begun.
 	Standing string `json:"standing,omitempty"`
 	// OutputLimit is the most output tokens of a call that cannot be stopped halfway. Budgets near their limits reserve that
-	// many, while rate limits and OnExpiry count Usage.
+	// many, while rate limits and OnExpiry count Usage. A check that reserves nothing only asks whether the budgets could pay for
+	// that many if no other call ran.
 	OutputLimit int64 `json:"output_limit,omitempty"`
 	// OnExpiry has the usage recorded if the reservation expires because its caller is lost.
 	OnExpiry *OnExpiry `json:"on_expiry,omitempty"`

@@ -240,7 +240,7 @@ const (
 	HeaderFallback = "Bursar-Fallback"  // the model that a gateway has called in place of the requested one
 	HeaderWarnings = "Bursar-Warnings"  // soft limits that are exceeded
 
-	HeaderOutputLimit = "Bursar-Output-Limit" // the output limit that a strict policy has lowered or added
+	HeaderOutputLimit = "Bursar-Output-Limit" // the output limit that has been lowered or added to fit the budgets
 
 	HeaderTranslated = "Bursar-Translated" // the provider's API, if a gateway has translated the call
 	HeaderDropped    = "Bursar-Dropped"    // the fields of a request that were left out or limited

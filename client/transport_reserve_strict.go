@@ -29,7 +29,7 @@ const (
 	metadataLimitReached = "bursar.output_limit_reached"
 )
 
-// OutputLimit returns the output limit of each choice that a strict policy has lowered or added; 0: the request's own
+// OutputLimit returns the output limit of each choice that has been lowered or added to fit the budgets; 0: the request's own
 // applies. It is for the gateway alone.
 func (g *Governed) OutputLimit() int64 { return g.meter.ChangedLimit() }
 
@@ -44,11 +44,16 @@ func modeOf(d *CheckResponse) meter.Mode {
 	return meter.Probable
 }
 
-// askLimit makes the call a strict one that wants its request's output limit, or else its model's default.
+// askLimit makes the call a strict one.
 func (g *Governed) askLimit(ctx context.Context) error {
-	r := g.request
 	g.meter.Mode = meter.Strict
-	r.LimitTools(addedToolCalls)
+	g.request.LimitTools(addedToolCalls)
+	return g.askOwnLimit(ctx)
+}
+
+// askOwnLimit has the call want its request's output limit, or else its model's default.
+func (g *Governed) askOwnLimit(ctx context.Context) error {
+	r := g.request
 	if err := r.CheckLimitNames(); err != nil {
 		return err
 	}
@@ -138,7 +143,7 @@ func (g *Governed) grantStrictly(ctx context.Context, event string) (*Reservatio
 	if err := g.askLimit(ctx); err != nil {
 		return nil, err
 	}
-	ctx = g.reserving(ctx, func() Event { return g.held(event) })
+	ctx = g.reserving(ctx, func() Event { return g.callerEvent(event) })
 	descent := meter.Descent{Least: g.meter.LeastLimit()}
 	limit, until := g.meter.FairLimit(descent.Least), g.waitsSince(time.Now()).Add(longestWait)
 	for try := 0; ; try++ {

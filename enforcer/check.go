@@ -117,7 +117,7 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 	if len(c.key) == 0 {
 		sc.warnOfUnprovisioned(d)
 	}
-	if c.identifiesKey() {
+	if c.identifiesKey() || c.asksAboutLimit() {
 		c.asked = true
 	}
 	refused := sc.refusesMember(c, d, ap) || e.refusesNames(c, d, sc)
@@ -174,6 +174,9 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 	}
 
 	// 5. Ask the rate limits, and then the budgets (check_decide.go).
+	if c.asksAboutLimit() {
+		return e.judgeLimit(ctx, c, d, sc, at)
+	}
 	if len(sc.bound) > 0 && !c.onlyAsks() {
 		if err := e.countLimits(c, sc); err != nil {
 			return err

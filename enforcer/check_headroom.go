@@ -29,6 +29,11 @@ func (sc *scratch) headroom(now int64) int64 {
 			}
 		}
 	}
+	return sc.budgetHeadroom(now)
+}
+
+// budgetHeadroom is headroom without the rate limits.
+func (sc *scratch) budgetHeadroom(now int64) int64 {
 	calls := int64(maxHeadroomCalls)
 	for i := range sc.targets {
 		t := &sc.targets[i]

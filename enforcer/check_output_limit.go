@@ -1,6 +1,9 @@
 package enforcer
 
 import (
+	"context"
+	"time"
+
 	"github.com/bursar-dev/bursar/enforcer/room"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/saturate"
@@ -62,6 +65,11 @@ func (e *Enforcer) padOutput(c *Call, d *Decision, sc *scratch, now int64) error
 	if estimate >= c.OutputLimit {
 		return nil
 	}
+	return e.matchAtLimit(c, sc)
+}
+
+// matchAtLimit pads a call that has been matched at its estimate, and matches it again.
+func (e *Enforcer) matchAtLimit(c *Call, sc *scratch) error {
 	c.padTo(c.OutputLimit)
 	sc.usage, sc.targets = sc.usage[:0], sc.targets[:0]
 	clear(sc.seen)
@@ -69,6 +77,33 @@ func (e *Enforcer) padOutput(c *Call, d *Decision, sc *scratch, now int64) error
 		return err
 	}
 	return sc.match(e)
+}
+
+// asksAboutLimit reports whether a check is no call, and only asks whether the budgets could pay for an output limit.
+func (c *Call) asksAboutLimit() bool { return c.OutputLimit > 0 && c.ReserveTTL == 0 }
+
+// judgeLimit answers such a check. Reservations do not count, so it is refused only if a hard budget has too little unspent.
+// Errors: as padOutput.
+func (e *Enforcer) judgeLimit(ctx context.Context, c *Call, d *Decision, sc *scratch, at time.Time) error {
+	if err := e.matchAtLimit(c, sc); err != nil {
+		return err
+	}
+	sc.place(e, e.now())
+	if d.Headroom = sc.budgetHeadroom(e.now()); d.Headroom == 0 {
+		// The caller's last call may have been settled at another node. Without a leader, the replica is the best answer.
+		_ = e.awaitLog(ctx, at, at.Add(e.tripWait(c)))
+		sc.place(e, e.now())
+	}
+	for i := range sc.targets {
+		t := &sc.targets[i]
+		v, p := t.slot.judgeNow(t.amount, viaNothing)
+		if v >= refused && t.amount > saturate.Sub(p.limit, p.used) {
+			e.deny(c, d, sc, t, p, v, e.now())
+			return nil
+		}
+	}
+	d.Allowed = true
+	return nil
 }
 
 // unpadded is what a call asks of a budget by its estimate.

@@ -393,7 +393,7 @@ components:
           default: ${defaultWait}
           description: How long the decision may take when it needs another node, which happens near a limit. After that the response is a 503. Below 350, a call at the very end of a budget may get that 503 in place of a refusal.
         explain: {type: boolean, default: false, description: 'Add `chain` to the response, with every matching budget.'}
-        output_limit: {type: integer, format: int64, minimum: 0, maximum: 4294967296, description: 'The most output tokens of a call that cannot be stopped halfway. Unless its budgets are far from their limits, they reserve this many in place of `usage.output_tokens`. Rate limits and `on_expiry` count `usage`, and so does a growth until it exceeds this limit. It needs `reserve_ttl_ms`, and does nothing under a strict policy or full reservations.'}
+        output_limit: {type: integer, format: int64, minimum: 0, maximum: 4294967296, description: 'The most output tokens of a call that cannot be stopped halfway. Unless its budgets are far from their limits, they reserve this many in place of `usage.output_tokens`. Rate limits and `on_expiry` count `usage`, and so does a growth until it exceeds this limit. It reserves nothing more under a strict policy or full reservations. Without `reserve_ttl_ms`, the check only asks whether the budgets could pay for this many if no other call ran: no rate limit counts it, and its refusal is not recorded.'}
         repeated: {type: boolean, default: false, description: 'An earlier check has allowed this call, and you have released its reservation. Rate limits do not count the call again; concurrency limits and budgets do.'}
         standing:
           type: string
@@ -504,7 +504,7 @@ components:
         fallback: {type: string, description: A model that a policy names to try instead.}
         holds: {type: string, enum: [full], description: A policy asks you to reserve the whole output limit.}
         strict: {type: boolean, description: "A strict policy applies: reserve the whole output limit, and lower it to what the budgets can pay. A refusal has it, too."}
-        headroom: {type: integer, format: int64, description: 'If allowed with `on_expiry` and no limit is near: how many more such calls the budgets have left, up to 1,000. If the call ends within a minute, its event may be sent up to 200 ms later: a check that needs its amount waits for it, within its `wait_ms`.'}
+        headroom: {type: integer, format: int64, description: 'If allowed with `on_expiry` or `output_limit`, and no limit is near: how many more such calls the budgets have left, up to 1,000. If the call ends within a minute, its event may be sent up to 200 ms later: a check that needs its amount waits for it, within its `wait_ms`.'}
         ample: {type: boolean, description: 'If allowed with `on_expiry`, the budgets have 1,000 such calls left: a larger reservation would refuse nobody.'}
         foreign: {type: boolean, description: 'The budget or policy that has refused belongs to a named entity outside the key''s own part of the tree. Show the key''s holder nothing of it.'}
         above_customer: {type: boolean, description: 'The budget or policy that has refused is above the call''s customer, so `message` does not name it. Show the customer nothing of it.'}

@@ -115,8 +115,8 @@ func (p *requestParser) call(v value, c *enforcer.Call) {
 	if len(c.Standing) > 0 && c.ReserveTTL == 0 {
 		p.problem("standing", "needs reserve_ttl_ms: only a reservation can stand")
 	}
-	if c.OutputLimit > 0 && (c.ReserveTTL == 0 || !c.EstimatesOutput()) {
-		p.problem("output_limit", "needs reserve_ttl_ms, and an estimate as usage.output_tokens from which usd and tokens follow")
+	if c.OutputLimit > 0 && !c.EstimatesOutput() {
+		p.problem("output_limit", "needs an estimate as usage.output_tokens from which usd and tokens follow")
 	}
 	switch {
 	case len(c.Key) > 0: // a key has an account and an entity

@@ -125,7 +125,7 @@ func (t *typedRequest) readCheck(r *client.CheckRequest) {
 	c.OutputLimit = r.OutputLimit
 	if c.OutputLimit != 0 {
 		t.require(c.OutputLimit > 0 && c.OutputLimit <= enforcer.MaxOutputLimit)
-		t.require(c.ReserveTTL != 0 && c.EstimatesOutput())
+		t.require(c.EstimatesOutput())
 	}
 	t.subject = t.subject[:0]
 	for name, value := range r.Subjects {

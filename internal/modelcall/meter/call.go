@@ -55,7 +55,7 @@ type Call struct {
 	// Budgeted: a budget applies, so the call has a reservation.
 	Budgeted bool
 
-	limit outputLimit // of a strict call
+	limit outputLimit // of a strict call, or of a budget's last one
 	hold  holdRequest
 	run
 

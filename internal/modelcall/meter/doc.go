@@ -21,7 +21,7 @@
 //	preamble.go   what a provider adds to each prompt
 //	tools.go      the fees and the input of hosted tools, and what has no worst case
 //	hold.go       the output that budgets hold beyond that: a slow start
-//	limit.go      output limits, and those that a provider may pass
+//	limit.go      output limits: those that a provider may pass, and that of a budget's last call
 //	strict.go     the output limit that a strict call can pay for
 //	defaults.go   the output limit of a request that sets none
 //	rejection.go  the output limit that a provider takes, and the errors that are charged

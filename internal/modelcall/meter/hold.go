@@ -75,7 +75,7 @@ type holdRequest struct {
 // be cut and still be of use, but a response in one piece is lost as a whole.
 func (c *Call) KeepsLimit() bool {
 	r := c.Request
-	return !r.Stream && !r.LimitAdded && c.SentLimit() > 0
+	return !r.Stream && !r.LimitAdded && StatedLimit(r) > 0
 }
 
 // AskHold returns the output tokens that the budgets should hold before the call goes out, or 0 if Reserved is enough. The call

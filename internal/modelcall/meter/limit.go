@@ -58,3 +58,25 @@ func (c *Call) liftLimit(a *provider.Answer) {
 		c.Guess.passesLimit, c.Reserved.limit = true, 0
 	}
 }
+
+// MayOutrunBudget reports whether a budget may learn too late that the call makes more output than it has reserved.
+func (c *Call) MayOutrunBudget() bool {
+	r := c.Request
+	statesZero := func() bool { stated, _ := r.ZeroLimit(); return stated } // which is never edited
+	isInOnePiece := !r.Stream && !r.Tentative && c.Reserved.output > 0
+	return c.Budgeted && c.Mode != Strict && isInOnePiece && !statesZero()
+}
+
+// LimitOutput has a call that is not strict go out with a lower limit than it has asked for. Its reservation grows no further.
+func (c *Call) LimitOutput(tokens int64) {
+	c.SetLimit(tokens)
+	c.Reserved.limit = c.trustedLimit()
+}
+
+// ForgetLimit has such a call go out with its request's own limit.
+func (c *Call) ForgetLimit() {
+	if c.limit != (outputLimit{}) {
+		c.limit = outputLimit{}
+		c.Reserved.limit = c.trustedLimit()
+	}
+}

@@ -13,7 +13,7 @@ import "math/bits"
 // All limits here are those of one choice.
 const fairLimit = usualLimit
 
-// outputLimit is the output limit of a strict call.
+// outputLimit is the output limit of a call that the gateway may lower.
 type outputLimit struct {
 	asked int64 // by the request, or else the model's maximum; 0: the call has none
 	sent  int64

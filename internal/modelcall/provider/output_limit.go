@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Under a strict policy the gateway lowers a request's output limit, or adds one. It edits only those numbers.
+// Under a strict policy, and at a budget's end, the gateway lowers a request's output limit, or adds one. It edits only those numbers.
 
 const (
 	leastLimit        = 16 // the Responses API refuses a lower one
@@ -150,6 +150,9 @@ func (r *Request) LeastLimit() int64 {
 	})
 	return least
 }
+
+// HasThinkingBudget reports whether that budget decides LeastLimit.
+func (r *Request) HasThinkingBudget() bool { return r.LeastLimit() > leastLimit }
 
 // Limited returns a copy of the request whose Body has at most that output limit for each choice. field is the server's
 // name for the limit of a chat that has none; if it is empty, the model's name decides.

@@ -262,6 +262,90 @@ func TestWhatABurstIsBilledBuysAnswers(t *testing.T) {
 	}
 }
 
+// lastCents is a lone caller without streams, who calls until a budget refuses.
+type lastCents struct {
+	limit     int64 // 0: the calls have none
+	usd       int64 // of the key's budget
+	firstUSD  int64 // of the first provider's; 0: it has none
+	failsFrom int   // the call from which the first provider is down
+	short     int   // calls that write little, before those that write all they may
+	takes     time.Duration
+}
+
+func drawLastCents(random *rand.Rand) lastCents {
+	c := lastCents{
+		limit: oneOf[int64](random, 0, 10_000, 64_000), usd: mostCostOf(1100 + random.Int64N(oneOf[int64](random, 9000, 60_000))),
+		failsFrom: oneOf(random, 0, 1, 2, 100), short: oneOf(random, 0, 1, 5), takes: oneOf(random, 0, 0, 3*time.Minute/2),
+	}
+	c.firstUSD = oneOf(random, 0, 0, c.usd/2, mostCostOf(20_000))
+	return c
+}
+
+func (c lastCents) play(t *testing.T, r *trio, random *rand.Rand) {
+	if c.firstUSD > 0 {
+		r.limit(c.firstUSD)
+	}
+	for i := 0; ; i++ {
+		r.fails = func(id string) bool { return id == trioIDs[0] && i >= c.failsFrom }
+		o, body := order{takes: c.takes, pace: 2_000_000, length: cmp.Or(c.limit, 16_384)}, object{}
+		if i < c.short {
+			o.length = 20 + random.Int64N(200)
+		}
+		if c.limit > 0 {
+			body["max_tokens"] = c.limit
+		}
+		call := r.call("k1", random.IntN(2), o, body)
+		if call.response.Code != http.StatusOK {
+			if i == 0 || r.billOf(call) > 0 {
+				t.Errorf("%+v: call %d is billed %d, and gets %s", c, i, r.billOf(call), call.response.Body)
+			}
+			break
+		}
+		written, said := r.provider.books(call.prompts[0], nil).output, call.response.Header().Get(client.HeaderOutputLimit)
+		if written < o.length && said != strconv.FormatInt(written, 10) {
+			t.Errorf("%+v: call %d has %d of %d tokens, and its response names the limit %q", c, i, written, o.length, said)
+		}
+		if written < o.length && c.firstUSD == 0 && c.usd-r.bill() >= mostCostOf(1) {
+			t.Errorf("%+v: call %d is cut short, and only %d are spent", c, i, r.bill())
+		}
+		time.Sleep(oneOf(random, 0, time.Second))
+	}
+	time.Sleep(3 * time.Second)
+	first, _ := r.billAt(trioIDs[0])
+	if r.bill() > c.usd || c.firstUSD > 0 && first > c.firstUSD {
+		t.Errorf("%+v: the bill is %d, of which %d at the first provider", c, r.bill(), first)
+	}
+}
+
+// bill sums the bills of all three providers.
+func (r *trio) bill() (usd int64) {
+	for _, id := range trioIDs {
+		one, _ := r.billAt(id)
+		usd += one
+	}
+	return usd
+}
+
+func TestABudgetsLastCentsBuyAnAnswerAndNoMore(t *testing.T) {
+	t.Parallel()
+	cases := map[string]lastCents{
+		"at the first provider": {limit: 10_000, usd: mostCostOf(3000), failsFrom: 100},
+		"after a failure":       {usd: mostCostOf(3000)},
+		"at a spare":            {limit: 10_000, usd: mostCostOf(3000), firstUSD: costOf(100), failsFrom: 100},
+		"beyond the hold":       {limit: 64_000, usd: mostCostOf(40_000), failsFrom: 100, short: 3},
+	}
+	for seed := *firstSeed; seed < *firstSeed+uint64(cmp.Or(*seeds, suite.Size(3, 40))); seed++ {
+		cases[fmt.Sprint(seed)] = drawLastCents(rand.New(rand.NewPCG(seed, 2)))
+	}
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			within(t, fmt.Sprintf("key k1 kim\nbudget k1 usd %d", c.usd), func(a *tenant) {
+				c.play(t, newTrio(a, burst{}), rand.New(rand.NewPCG(uint64(c.usd), 0)))
+			})
+		})
+	}
+}
+
 // slowCall makes a call without a stream that reaches 600 tokens, at the pace that a gateway assumes.
 func (t *tenant) slowCall(gateway string, first time.Duration, limit int) *httptest.ResponseRecorder {
 	return t.ask(context.Background(), t.gateways[gateway], clientAPIs["chat"], &order{takes: first, pace: 100, length: 600}, object{"max_tokens": limit})
@@ -362,7 +446,8 @@ func TestACallWhoseLimitAloneIsTooHighGoesByItsEstimate(t *testing.T) {
 		if w := a.slowCall("g1", 0, 64_000); w.Code != http.StatusOK {
 			t.Errorf("a response that fits: %d %s", w.Code, w.Body)
 		}
-		w := a.slowCall("g1", time.Minute, 64_000)
+		thinking := object{"max_tokens": 64_000, "reasoning": object{"max_tokens": 8000}} // so the limit cannot be lowered enough
+		w := a.ask(context.Background(), a.gateways["g1"], clientAPIs["chat"], &order{takes: time.Minute, pace: 100, length: 600}, thinking)
 		isFinal, isCharged := w.Header().Get("X-Should-Retry") == "false", w.Header().Get(client.HeaderEvent) != ""
 		if !strings.Contains(w.Body.String(), "Set a lower output limit") || !isFinal || !isCharged {
 			t.Errorf("a response that does not: %d %v %s", w.Code, w.Header(), w.Body)

@@ -69,7 +69,9 @@ type providerRequest struct {
 	Model     string
 	MaxTokens int64 `json:"max_tokens"`
 	Stream    bool
-	Messages  []struct{ Content string }
+	// MaxCompletionTokens is the limit that a gateway adds for OpenAI.
+	MaxCompletionTokens int64 `json:"max_completion_tokens"`
+	Messages            []struct{ Content string }
 }
 
 // expect registers an order, and returns a prompt for it.
@@ -222,7 +224,10 @@ func (p *provider) reasonToTheLimit(w http.ResponseWriter, prompt string, q prov
 // what it has made is billed.
 func (p *provider) writeAtPace(w http.ResponseWriter, r *http.Request, prompt string, q providerRequest) {
 	const every = 50 * time.Millisecond
-	o := p.books(prompt, nil)
+	o, finish := p.books(prompt, nil), "stop"
+	if limit := cmp.Or(q.MaxTokens, q.MaxCompletionTokens); !q.Stream && 0 < limit && limit < o.length {
+		o, finish = p.books(prompt, func(o *order) { o.length = limit }), "length"
+	}
 	send := func(format string, a ...any) {
 		fmt.Fprintf(w, "data: "+format+"\n\n", a...)
 		w.(http.Flusher).Flush()
@@ -249,7 +254,7 @@ func (p *provider) writeAtPace(w http.ResponseWriter, r *http.Request, prompt st
 	usage := fmt.Sprintf(`"usage":{"prompt_tokens":%d,"completion_tokens":%d}`, promptTokens, o.length)
 	if !q.Stream {
 		text := strings.Repeat(" the", int(o.length))
-		fmt.Fprintf(w, `{"model":%q,"choices":[{"index":0,"message":{"role":"assistant","content":%q},"finish_reason":"stop"}],%s}`, q.Model, text, usage)
+		fmt.Fprintf(w, `{"model":%q,"choices":[{"index":0,"message":{"role":"assistant","content":%q},"finish_reason":%q}],%s}`, q.Model, text, finish, usage)
 		return
 	}
 	send(`{"model":%q,"choices":[{"index":0,"delta":{},"finish_reason":"stop"}],%s}`, q.Model, usage)

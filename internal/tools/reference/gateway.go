@@ -26,7 +26,7 @@ var responseHeaders = map[string]string{
 	"Bursar-Resets-At":    "When the budget that has refused the call resets, in RFC 3339.",
 	"Bursar-Warnings":     "The soft limits that are exceeded.",
 	"Bursar-Fallback":     "The model that was [called in place of the requested one](../keys-and-policies.md#fallbacks).",
-	"Bursar-Output-Limit": "The output limit that a [strict policy](../gateway.md#strict-limits) has lowered or added.",
+	"Bursar-Output-Limit": "The output limit that was lowered or added, under a [strict policy](../gateway.md#strict-limits) or for [a budget's last call](charges.md#a-budgets-last-call).",
 	"Bursar-Translated":   "The provider's API, if the call was [translated](translation.md).",
 	"Bursar-Dropped":      "The fields of the request that the provider did not get as they were sent.",
 	"Bursar-Guardrails":   "The results of the call's [scans](guardrails.md#what-is-charged), unless all have passed.",
