@@ -63,12 +63,15 @@ func TestAnExpiredPermitIsNotGathered(t *testing.T) {
 func TestTheRoomOfAnExpiredReservationIsFreeWhenItsReleaseIsAnswered(t *testing.T) {
 	const ttl = 70_000 // of a row
 	for _, late := range []time.Duration{0, 10 * time.Millisecond, 90 * time.Millisecond, 150 * time.Millisecond} {
-		onSim(t, 100, func(t *testing.T, s *sim, _ uint64) {
+		onSim(t, 100, func(t *testing.T, s *sim, num uint64) {
 			first, err := s.node(2).check(90, ttl)
 			mustDo(t, err)
 			time.Sleep(time.Until(time.UnixMilli(first.ExpiresAt)) + late)
 			if reply, err := s.node(3).now().Release(t.Context(), mustResID(t, first.reservation()), ""); err != nil || reply.Code != CodeReservationExpired {
 				t.Fatalf("%v late: %+v, %v", late, reply, err)
+			}
+			if held := s.budget(num).Held; held != 0 {
+				t.Errorf("%v late, %d are still held", late, held)
 			}
 			if next, err := s.node(1).check(90, ttl); err != nil || !next.Allowed {
 				t.Errorf("%v late, the next call: %v, %v", late, next.Code, err)
@@ -120,11 +123,13 @@ func TestAnExpiredRowOfASilentNodeProvesNoRefusalAndCanBeReleased(t *testing.T) 
 }
 
 func TestACheckWaitsForTheEndOfARowThatHasJustExpired(t *testing.T) {
-	onSim(t, 9, func(t *testing.T, s *sim, _ uint64) {
-		_, expires := s.node(2).reserveFor(8, 5*time.Second+10*time.Millisecond)
-		time.Sleep(time.Until(expires))
-		if d, err := s.node(1).check(8, 1000); err != nil || !d.Allowed {
-			t.Errorf("%v, %v", d.Code, err)
-		}
-	})
+	for _, ttl := range []time.Duration{5010 * time.Millisecond, 5040 * time.Millisecond, 5070 * time.Millisecond} {
+		onSim(t, 9, func(t *testing.T, s *sim, _ uint64) {
+			_, expires := s.node(2).reserveFor(8, ttl)
+			time.Sleep(time.Until(expires))
+			if d, err := s.node(1).check(8, 1000); err != nil || !d.Allowed {
+				t.Errorf("after %v: %v, %v", ttl, d.Code, err)
+			}
+		})
+	}
 }

@@ -16,7 +16,7 @@ var reservationBugs = []bug{
 		file:   "enforcer/check_decide.go",
 		old:    `case byExpired:`,
 		new:    `case byExpired && false:`,
-		test:   "TestAnExpiredRowOfASilentNodeProvesNoRefusalAndCanBeReleased",
+		test:   "TestACheckWaitsForTheEndOfARowThatHasJustExpired",
 	},
 	{
 		name:   "reservation: its event charges the period of its own time",
