@@ -161,6 +161,7 @@ package client
 //	transport_model_facts.go                  what the price book knows of its model
 //	transport_provider_budget.go              the subject by which a provider has a budget
 //	transport_send*.go, transport_stream*.go  its request and response
+//	transport_large_response.go               a response that is passed on in pieces
 //	transport_reserve*.go                     its reservation, which grows and is renewed while it runs
 //	transport_settle.go                       its event
 //	transport_estimate.go                     what it has probably used, if it is charged a worst case

@@ -14,7 +14,7 @@ import (
 //
 //	its own questions   Client.AskForGateway with a GatewayRequest; package nodeapi of the gateway has their types
 //	admitting a call    Transport.AdmitTo, Unreserved and FactsAt; Governed.RerouteWith, CountsOnCache, OutputLimit; MayPassSoon
-//	running it          Governed.Send, BeforeCut, Forget, Stopped and RequestWasRejected; ErrNothingDone
+//	running it          Governed.Send, Describe, BeforeCut, Forget, Stopped and RequestWasRejected; ErrNothingDone
 //	ending it           Governed.Release and ReleaseNow; Transport.Watch and ResumeAt, for a response that its provider stores
 //	a tool call         Transport.AdmitTool; Governed.SendTool and ChargeTool
 //	a batch             Transport.BatchNeeds, OpenBatchHold and BatchEvent

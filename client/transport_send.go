@@ -65,12 +65,7 @@ func (g *Governed) Send(base http.RoundTripper, out *http.Request, model string,
 	resp.Header.Del(HeaderEvent) // a provider's own must not pass for ours
 	resp.Header.Del(HeaderCost)
 	resp.Header.Del(HeaderOutputLimit)
-	if limit := g.OutputLimit(); limit > 0 {
-		resp.Header.Set(HeaderOutputLimit, strconv.FormatInt(limit, 10))
-	}
-	if w := warnings(g.decision); w != "" {
-		resp.Header.Set(HeaderWarnings, w)
-	}
+	g.describeAdmission(resp.Header)
 	var failure vendorerror.Reading
 	if billed && resp.StatusCode >= http.StatusBadRequest {
 		failure = vendorerror.Read(errorResponse(resp, vendorOf(&g.route, g.request.Endpoint, out)))
@@ -98,6 +93,25 @@ func (g *Governed) Send(base http.RoundTripper, out *http.Request, model string,
 	}
 	resp.Header.Set(HeaderEvent, g.event.ID)
 	return resp, g.receive(ctx, resp)
+}
+
+// Describe sets the headers of a response with success that are known before it comes. It is for the gateway alone.
+func (g *Governed) Describe(h http.Header) {
+	g.lock()
+	defer g.unlock()
+	g.describeAdmission(h)
+	if g.event.ID != "" {
+		h.Set(HeaderEvent, g.event.ID)
+	}
+}
+
+func (g *Governed) describeAdmission(h http.Header) {
+	if limit := g.OutputLimit(); limit > 0 {
+		h.Set(HeaderOutputLimit, strconv.FormatInt(limit, 10))
+	}
+	if w := warnings(g.decision); w != "" {
+		h.Set(HeaderWarnings, w)
+	}
 }
 
 // vendorOf returns whose rules say what an error of the request out costs.
@@ -210,8 +224,13 @@ func (g *Governed) receive(ctx context.Context, resp *http.Response) error {
 		g.finishWith(new(provider.Answer), resp)
 		return nil
 	}
-	defer resp.Body.Close()
 	whole, err := g.memory.ReadAll(resp.Body, resp.ContentLength, maxWholeAnswer)
+	lacksRoom := errors.Is(err, bodies.ErrTooLarge) || errors.Is(err, bodies.ErrFull)
+	if lacksRoom && g.request.MayPassInPieces() {
+		resp.Body = newLargeResponse(ctx, g, whole, resp)
+		return nil
+	}
+	defer resp.Body.Close()
 	a := provider.ReadAnswer(g.request, whole)
 	a.ReadHeader(g.request, resp.Header.Get)
 	if err != nil && !a.HasFinalUsage() {

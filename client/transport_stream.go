@@ -21,6 +21,8 @@ const (
 	maxEvent   = 32 << 20 // bytes of one event; the last event of a response has all of its text
 )
 
+var errLongEvent = errors.New("an event of the provider's stream is over 32 MiB")
+
 // streamBuffer is what a stream borrows while it has bytes to pass on.
 type streamBuffer struct {
 	in  [streamRead]byte
@@ -174,6 +176,7 @@ func (s *governedStream) fill(more []byte, err error) {
 		s.last, err = provider.ErrorEvent(g.request, provider.NoDecision, "The response ends here: "+err.Error()+"."), io.EOF
 	case err != nil && err != io.EOF && !s.stream.Ended:
 		g.fail(breakCause(err))
+		s.last = s.breakEvent(err)
 	}
 	if s.err = err; err != nil {
 		ending := s.ending() // before Close ends the context
@@ -197,9 +200,22 @@ func (s *governedStream) observe() (malformed error) {
 // coverEvent counts the memory of the event that is incomplete, and of those that the reader has yet to take.
 func (s *governedStream) coverEvent() error {
 	if s.stream.Held() > maxEvent {
-		return errors.New("an event of the stream is too long")
+		return errLongEvent
 	}
 	return s.g.memory.Resize(int64(2*s.stream.Held() + len(s.ready))) // its buffer grows by doubling
+}
+
+// breakEvent returns the error that a client gets before its stream breaks off as the provider's has, or nil. A translation
+// or a WebSocket words its own, and a stream without events has failed as a whole.
+func (s *governedStream) breakEvent(why error) []byte {
+	r := s.g.request
+	if !r.Endpoint.HasPlainEvents() || r.Translated || !s.g.meter.Begun() || s.ending() != meter.ProviderFailed {
+		return nil
+	}
+	if why == errLongEvent {
+		return provider.ErrorEvent(r, provider.BadProvider, "The response ends here: "+why.Error()+".")
+	}
+	return provider.ErrorEvent(r, provider.BadProvider, "The provider's response broke off. Retry the request.")
 }
 
 // refusal returns the provider's own form of an error, which says why the stream was stopped.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/export"
+	"github.com/bursar-dev/bursar/internal/modelcall/vendorerror"
 	"github.com/bursar-dev/bursar/internal/safeheader"
 )
 
@@ -18,6 +19,9 @@ const (
 	copyBuffer = 20 << 10         // for all the events of one read from the provider
 	writeWait  = 30 * time.Second // until a client that takes nothing of a piece counts as one that has left
 )
+
+// headerBuffering keeps nginx from holding events back.
+const headerBuffering = "X-Accel-Buffering"
 
 var copyBuffers = sync.Pool{New: func() any { return new([copyBuffer]byte) }}
 
@@ -52,6 +56,16 @@ func relay(w http.ResponseWriter, resp *http.Response) {
 	}
 }
 
+// relayFrom is relay for a provider's response. A 401 would seem to blame the caller's key, so the gateway words its own.
+func (g *Gateway) relayFrom(at route, w http.ResponseWriter, r *http.Request, resp *http.Response) {
+	if resp.StatusCode/100 != 4 || readError(resp, vendorerror.AnyVendor).Cause != vendorerror.KeyRejected {
+		relay(w, resp)
+		return
+	}
+	resp.Body.Close()
+	g.deny(w, r, dialectOf(r), credentialRejected(at, nil))
+}
+
 // relaying is the body of an answer that is being passed on.
 type relaying struct {
 	body    io.ReadCloser
@@ -70,7 +84,7 @@ type relaying struct {
 func beginRelay(w http.ResponseWriter, resp *http.Response) relaying {
 	copyHeader(w.Header(), resp.Header)
 	if resp.ContentLength < 0 {
-		w.Header().Set("X-Accel-Buffering", "no") // nginx would hold events back
+		w.Header().Set(headerBuffering, "no")
 	}
 	w.WriteHeader(resp.StatusCode)
 	return relaying{body: resp.Body, streams: resp.ContentLength < 0}

@@ -60,6 +60,12 @@ func (a *providerAttempt) close() {
 // failedEarly reports whether the response has the status of success, and only an error. The call still has its reservation.
 func (a *providerAttempt) failedEarly() bool { return a.Succeeded() && a.reading != nil }
 
+// hasRejectedCredential reports whether the provider's error is about the gateway's credential. A proxy has its own.
+func (a *providerAttempt) hasRejectedCredential() bool {
+	isError := a.response != nil && !a.Succeeded() && !a.external
+	return isError && a.reading != nil && a.reading.Cause == vendorerror.KeyRejected
+}
+
 // attempt sends the call to one provider, and waits until the response begins. spare: another provider may follow.
 func (g *Gateway) attempt(c *call, to route, spare bool) *providerAttempt {
 	if !c.recorded { // only now, so that no sink gets what a guardrail masks or blocks
@@ -86,6 +92,13 @@ func (g *Gateway) attempt(c *call, to route, spare bool) *providerAttempt {
 	ctx, a.watchdog = newWatchdog(c.r.Context(), c.buffer.Watching(g.baseFor(c, to)), firstByte, to.silenceAfterLeaving(c.request.Stream))
 	a.watchdog.givenUp = givenUp
 	a.watchdog.amongOthers = spare || !to.isFirstChoice
+	if c.isPinged() {
+		a.watchdog.sending = func() { g.expectResponse(c, a) }
+	}
+	if c.isPinged() && to.FirstByteTimeoutMS == 0 { // pings keep the client's own timeout from finding a provider that hangs
+		a.watchdog.expectsHeaders = true
+		a.watchdog.mayLeave = to.hasSpare && !c.request.Background
+	}
 	defer context.AfterFunc(c.r.Context(), a.watchdog.clientLeft)()
 	g.metrics.running.Inc()
 
@@ -129,7 +142,8 @@ func (a *providerAttempt) send(ctx context.Context, c *call, to route, spare boo
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", client.ErrNothingDone, err)
 	}
-	a.dropBetaFields(h)
+	a.dropUnsupported(h)
+	c.request.NeedsWhole = a.reply != nil || a.external || a.scansResponse(c.request.Endpoint)
 	c.governed.Note(map[string]string{metadataProvider: to.ID, metadataScope: cmp.Or(to.billScope, to.scope())})
 	c.noteGuardrails()
 	c.request.CostInDollars = provider.StatesDollars(out.URL.Hostname(), to.ID, to.PricePrefix)

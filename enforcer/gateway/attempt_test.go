@@ -115,7 +115,7 @@ func TestAWithheldStreamArrivesWhole(t *testing.T) {
 				}
 			}, nil)
 			_, _, body := r.post(messagesPath, messageStream)
-			if pause > keepAliveEvery {
+			if pause > defaultPings.every {
 				body = strings.ReplaceAll(body, messagesPing, "")
 			}
 			if e := r.node.lines(t, 1)[0]; body != "data: "+strings.Join(events, "\n\ndata: ")+"\n\n" || e.Basis != client.BasisTold {
@@ -137,7 +137,8 @@ func TestASilentProviderFailsAtItsFirstByteTimeout(t *testing.T) {
 		{messageCall, hangs, 3000, 3 * time.Second},
 		{messageStream, hangs, 3000, 3 * time.Second},
 		{messageStream, onlyHeader, 3000, 3 * time.Second},
-		{messageStream, hangs, 0, 15 * time.Minute},
+		{messageStream, hangs, 0, headersWithin},
+		{messageStream, onlyHeader, 0, 15 * time.Minute},
 	} {
 		inVirtualTime(t, func(t *testing.T, on network) {
 			r, _ := withSpare(t, on, c.first, func(p *Provider) { p.FirstByteTimeoutMS = c.timeoutMS })
@@ -150,7 +151,12 @@ func TestASilentProviderFailsAtItsFirstByteTimeout(t *testing.T) {
 			}
 
 			r.open(t.TempDir(), r.gateway.opts.Providers.(Fixed)[:1])
-			if status, _, body := r.post(messagesPath, c.body); status != 502 || !strings.Contains(body, "did not respond in time") {
+			status, _, body = r.post(messagesPath, c.body)
+			hasFailed := status == 502
+			if c.want > defaultPings.first {
+				hasFailed = status == 200 && strings.Contains(body, commentPing+"event: error\n")
+			}
+			if !hasFailed || !strings.Contains(body, "did not respond in time") {
 				t.Errorf("without a spare provider: %d %s", status, body)
 			}
 		})

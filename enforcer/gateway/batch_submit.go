@@ -58,7 +58,7 @@ func (g *Gateway) submitFile(c *objectCall) error {
 		return nil
 	}
 	if resp.StatusCode != http.StatusOK {
-		relay(c.w, resp)
+		g.relayFrom(at, c.w, c.r, resp)
 		return nil
 	}
 	content, err := c.memory.ReadAll(resp.Body, min(resp.ContentLength, maxUpload), maxUpload)
@@ -277,7 +277,7 @@ func (g *Gateway) sendBatch(ctx context.Context, c *objectCall, b *batch, at rou
 	}
 	if err == nil && refusesBatch(resp) {
 		g.abandon(ctx, b)
-		relay(c.w, resp)
+		g.relayFrom(at, c.w, c.r, resp)
 		return
 	}
 	if err == nil {

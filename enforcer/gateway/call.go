@@ -25,6 +25,9 @@ type received struct {
 	buffer     *bodies.Buffer // that sent is read into; nil: its memory is not reused
 	waitsUntil time.Time      // for approval; zero: it has not waited
 
+	isDirect bool         // w is the client's own response in HTTP
+	early    *earlyStream // is w, once a request for a stream has gone to a provider
+
 	refusedModel string // whose refusal the client gets; may be empty
 }
 
@@ -116,6 +119,7 @@ func (g *Gateway) tryProviders(c *call, kept *keptFailure) (last *providerAttemp
 	var failedRequest *provider.Request
 	var refusal error // of a further provider, other than by a policy's lists
 	var outage bool   // some provider has failed by its own fault
+	var retry ownRetry
 	var search issuerSearch
 	defer search.close(g)
 	for len(routes) > 0 {
@@ -123,6 +127,8 @@ func (g *Gateway) tryProviders(c *call, kept *keptFailure) (last *providerAttemp
 		c.request = to.request
 		precedesFirstChoice := slices.ContainsFunc(routes[1:], func(r route) bool { return r.isFirstChoice })
 		to.isSubstitute = precedesFirstChoice || kept.rank >= rankRetryable
+		mayRetry := retry.isDue() && !search.begun()
+		to.hasSpare = len(routes) > 1 || mayRetry
 		routes[0] = to
 		g.beginTurn(c, routes)
 		if err = g.reserve(c, to); err == nil { // first, because a policy may keep the call from this provider anyway
@@ -185,7 +191,7 @@ func (g *Gateway) tryProviders(c *call, kept *keptFailure) (last *providerAttemp
 		if !goesOn {
 			return last, nil
 		}
-		routes = g.routesAfter(c, routes, &search)
+		routes = g.routesAfter(c, retry.follow(c, last, rank, routes), &search)
 		if len(routes) == 0 && !search.begun() { // the provider's error says more than a refused translation
 			return last, nil
 		}
@@ -339,8 +345,14 @@ func (g *Gateway) giveUp(c *call, last *providerAttempt, why error) {
 
 // respond answers a call. It returns the rest of a successful response, so that a stream does not wait below the
 // frames that refer to the request.
-func (g *Gateway) respond(w http.ResponseWriter, r *http.Request, e *provider.Endpoint) *passing {
-	c := &call{received: received{w: w, r: r}}
+func (g *Gateway) respond(w http.ResponseWriter, r *http.Request, e *provider.Endpoint) (rest *passing) {
+	c := &call{received: received{w: w, r: r, isDirect: true}}
+	defer func() {
+		if c.early != nil {
+			c.early.stop()
+			rest = c.early.end(rest)
+		}
+	}()
 	if r.Header.Get("Content-Encoding") == "" {
 		c.buffer = bodies.NewBuffer(r.ContentLength)
 		defer c.buffer.Release() // by then the call has forgotten its request, or has ended
@@ -350,18 +362,23 @@ func (g *Gateway) respond(w http.ResponseWriter, r *http.Request, e *provider.En
 		a, err = nil, g.embedInParts(c, e, refused.batch)
 	}
 	if err != nil {
-		g.denyModel(w, r, e.Dialect, c.refusedModel, err)
+		g.denyModel(c.w, r, e.Dialect, c.refusedModel, err)
 	}
 	if err != nil || a == nil {
 		return nil
 	}
-	return g.respondWith(w, r, e, a)
+	return g.respondWith(c.w, r, e, a)
 }
 
 // respondWith is respond once a call has had its last attempt.
 func (g *Gateway) respondWith(w http.ResponseWriter, r *http.Request, e *provider.Endpoint, a *providerAttempt) *passing {
 	if a.failedEarly() {
 		a.governed.Release()
+	}
+	if a.hasRejectedCredential() {
+		a.response.Body.Close()
+		a.response = nil
+		a.refusal = credentialRejected(route{Provider: &Provider{ID: a.Provider}}, a.governed.Decision())
 	}
 	g.translateResponse(a)
 	if a.screenResponse(w, r, e); a.response != nil && a.Succeeded() {

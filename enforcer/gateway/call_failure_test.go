@@ -144,9 +144,9 @@ func TestNoHeaderOfAnErrorRepeatsTheCredential(t *testing.T) {
 	t.Parallel()
 	r := newScripted(t, ports{}, dollar, func(w http.ResponseWriter, q *http.Request, _ string) {
 		w.Header().Set("X-Request-Id", q.Header.Get("Authorization"))
-		w.WriteHeader(http.StatusUnauthorized)
+		w.WriteHeader(http.StatusForbidden)
 	}, func(p *Provider) { p.Credential = companyKey })
-	if status, h, _ := r.post(chatPath, `{"model":"m",`+hello+`}`); status != 401 || h.Get("X-Request-Id") != "" {
+	if status, h, _ := r.post(chatPath, `{"model":"m",`+hello+`}`); status != 403 || h.Get("X-Request-Id") != "" {
 		t.Errorf("%d %v", status, h)
 	}
 }

@@ -202,6 +202,11 @@ func (g *Gateway) endSearch(
 		kept.yields = !namesAWait
 		return first, errIssuerFailed
 	}
+	if spent := c.rounds.refusal; spent != nil && s.NeedsIssuer() { // a budget has kept a possible issuer out
+		kept.yields = true
+		decisionOf(spent).Detail = "No other provider can read this conversation's encrypted content, such as a compaction."
+		return first, spent
+	}
 	s.first = nil
 	clientRepairs := s.ClientRepairs && s.Reasoning
 	noIssuerCouldHelp := kept.ofSearch && s.RequestIsWrong()

@@ -93,6 +93,7 @@
 //	provider_budget.go     the next provider takes over at a provider's budget
 //	replace.go             files that outlive a crash of the machine
 //	keep_alive.go          pings in a silent stream
+//	early_stream.go        pings before a stream's first event, and a failure after them
 //	count.go               token counts of streams that broke off
 //	journal_check.go       whether this version can read a directory
 //	metrics.go             counters of calls

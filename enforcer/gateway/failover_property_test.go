@@ -115,6 +115,8 @@ func (c retryingClient) call(r *rig, p *sealingProviders, url, body string) (res
 			break
 		}
 		retries := map[int]bool{0: true, 200: c.retriesStreams, 408: true, 429: c.retriesLimits}[status] || status >= 500
+		lostItsStatus := strings.HasPrefix(text, commentPing) // so the SDK raises the error, and its caller sends the request again
+		retries = retries || lostItsStatus
 		if !retries || header.Get("X-Should-Retry") == "false" {
 			break
 		}

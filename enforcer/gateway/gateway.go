@@ -74,6 +74,7 @@ type Gateway struct {
 	outbound  http.RoundTripper
 	shared    http.RoundTripper // to providers of all accounts; no connection is shared with outbound
 	demo      *demo.Provider
+	pings     pingTimes
 	journal   *journal.Journal
 	responses *responses
 	batches   *batches
@@ -129,6 +130,7 @@ func newOver(over *http.Transport, o Options) (*Gateway, error) {
 	if g.shared = out; len(o.AllowShared) > 0 {
 		g.shared = staleconn.Detecting(outbound.Transport(o.Allow.And(o.AllowShared)))
 	}
+	g.pings = defaultPings
 	g.sources = newSources()
 	g.sockets.draining, g.sockets.drain = context.WithCancel(context.Background())
 	g.exposed.client, g.exposed.log = o.Client, o.Logger

@@ -208,6 +208,11 @@ func (c *call) noteGuardrails() {
 	}
 }
 
+func (a *providerAttempt) scansResponse(e *provider.Endpoint) bool {
+	hasText := !e.Free && !e.InputOnly() && !e.AnswersWithSound()
+	return hasText && a.screen != nil && a.screen.Scans(guardrail.Response)
+}
+
 // screenResponse has the guardrails scan the response of an attempt, in the client's API. If they refuse one that is
 // whole, the attempt has a refusal instead.
 func (a *providerAttempt) screenResponse(w http.ResponseWriter, r *http.Request, e *provider.Endpoint) {
@@ -216,7 +221,7 @@ func (a *providerAttempt) screenResponse(w http.ResponseWriter, r *http.Request,
 		return
 	}
 	switch {
-	case !a.screen.Scans(guardrail.Response) || e.Free || e.InputOnly() || e.AnswersWithSound():
+	case !a.scansResponse(e):
 	case resp.ContentLength < 0:
 		a.scanned = a.screen.Stream(resp.Body, e)
 		resp.Body, a.scanned.EndedByGateway = a.scanned, a.endedByGateway

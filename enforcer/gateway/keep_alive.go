@@ -16,9 +16,17 @@ import (
 //
 // Invariants:
 //   - A ping is written only between two events, while the relay waits. No meter, watchdog or sink sees it.
-//   - None is written before the provider's first bytes, nor once the provider seems dead. The client's timeout ends such a call.
+//   - None is written once the provider seems dead. The client's timeout ends such a call.
+//
+// The pings before a response begins are in early_stream.go.
 
-const keepAliveEvery = 10 * time.Second
+// pingTimes says how long a stream's client goes without a byte.
+type pingTimes struct {
+	first time.Duration // from the request to a provider. Until then a failure keeps its status, also after failover.InSearch
+	every time.Duration
+}
+
+var defaultPings = pingTimes{first: 22 * time.Second, every: 10 * time.Second}
 
 // Pings that clients skip. OpenAI's event "keepalive" is none: it breaks openai-node 6.45 (its issue 1964).
 const (
@@ -33,6 +41,7 @@ type keepAlive struct {
 	dialect    provider.Dialect
 	translated *translatedStream // nil: the client's events do not come straight from a translation
 	watchdog   *watchdog
+	every      time.Duration
 	deadAfter  time.Duration // of the provider's silence
 
 	mu      sync.Mutex
@@ -44,18 +53,17 @@ type keepAlive struct {
 	heard   time.Time // when they had last changed
 }
 
-// newKeepAlive returns nil unless a response has server-sent events whose clients skip a ping. Google's SDKs do not.
-func newKeepAlive(a *providerAttempt, resp *http.Response, dialect provider.Dialect) *keepAlive {
+// newKeepAlive returns nil unless a response has server-sent events whose clients skip a ping.
+func newKeepAlive(a *providerAttempt, resp *http.Response, dialect provider.Dialect, every time.Duration) *keepAlive {
 	hasEvents := resp.ContentLength < 0 && strings.HasPrefix(resp.Header.Get("Content-Type"), translate.TypeEvents)
-	skipsPings := dialect == provider.OpenAI || dialect == provider.Anthropic
-	if !hasEvents || !skipsPings {
+	if !hasEvents || !takesPings(dialect) {
 		return nil
 	}
-	k := &keepAlive{dialect: dialect, watchdog: a.watchdog, deadAfter: max(defaultFirstByte, a.watchdog.patience)}
+	k := &keepAlive{dialect: dialect, watchdog: a.watchdog, every: every, deadAfter: a.watchdog.deadAfter()}
 	k.translated, _ = resp.Body.(*translatedStream)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.timer = time.AfterFunc(keepAliveEvery, k.look)
+	k.timer = time.AfterFunc(every, k.look)
 	return k
 }
 
@@ -105,9 +113,9 @@ func (k *keepAlive) look() {
 		k.reads, k.heard = reads, now
 	}
 	isAlive := k.reads > 0 && now.Sub(k.heard) < k.deadAfter
-	wait := keepAliveEvery - now.Sub(k.written)
+	wait := k.every - now.Sub(k.written)
 	if wait <= 0 {
-		wait = keepAliveEvery
+		wait = k.every
 		if isAlive && k.to != nil {
 			_, _ = k.to.Write(k.ping()) // the relay learns by itself that the client has left
 		}

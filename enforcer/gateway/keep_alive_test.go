@@ -103,8 +103,8 @@ func TestPingsKeepNoDeadProvidersCallAlive(t *testing.T) {
 			send(w)
 			lasts(q, time.Hour)
 		})
-		if got, _, _ := r.listen("/v1/messages", silentMessages, time.Minute); got != "" {
-			t.Errorf("before the first event, the client got %q", got)
+		if _, _, last := r.listen("/v1/messages", silentMessages, time.Hour); last < 14*time.Minute || last > 16*time.Minute {
+			t.Errorf("without a first event, the last byte came after %v", last)
 		}
 	})
 }

@@ -102,22 +102,35 @@ func (h hop) filterBetas(out http.Header) {
 	}
 }
 
-// dropBetaFields has a request for Claude at Bedrock or Vertex go out without the fields whose betas do not.
-func (a *providerAttempt) dropBetaFields(h hop) {
+// dropUnsupported has a request that a cloud adapts go out without what the cloud lacks: in OpenAI's API at Bedrock, and of
+// Claude's betas at Bedrock or Vertex.
+func (a *providerAttempt) dropUnsupported(h hop) {
 	forCloud, earlier := h.request.Rewrite, a.dropped
-	if forCloud == nil || h.request.Translated {
+	var without func(body []byte) (plain []byte, dropped []string)
+	switch {
+	case forCloud == nil:
 		return
-	}
-	betas := list(h.to.header(headerBetas))
-	if len(betas) == 0 {
-		betas = provider.BetasFor(h.to.Kind, list(strings.Join(h.in.Header.Values(headerBetas), ",")))
+	case h.to.isAtAWS() && h.toOpenAI():
+		at := translate.BedrockTarget{IsMantle: h.to.Kind == KindBedrockMantle, Region: h.to.Region, IsGPT: isGPT(h.to.model)}
+		without = func(body []byte) ([]byte, []string) { return translate.ForBedrock(body, at) }
+	case h.request.Translated:
+		return
+	default:
+		betas := list(h.to.header(headerBetas))
+		if len(betas) == 0 {
+			betas = provider.BetasFor(h.to.Kind, list(strings.Join(h.in.Header.Values(headerBetas), ",")))
+		}
+		without = func(body []byte) ([]byte, []string) { return translate.WithoutBetaFields(body, betas) }
 	}
 	h.request.Rewrite = func(body []byte) []byte {
-		plain, dropped := translate.WithoutBetaFields(body, betas)
+		plain, dropped := without(body)
 		a.dropped = slices.Concat(earlier, dropped)
 		return forCloud(plain)
 	}
 }
+
+// unchanged is the Rewrite of a request that only dropUnsupported changes.
+func unchanged(body []byte) []byte { return body }
 
 // header returns the value that p's settings give a header.
 func (p *Provider) header(name string) string {

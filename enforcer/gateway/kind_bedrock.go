@@ -136,6 +136,9 @@ func takesLaterVersions(family string) bool {
 }
 
 func (bedrockKind) adapt(h hop, out http.Header) {
+	if h.request.Endpoint.TakesInputItems() {
+		h.request.Rewrite = unchanged
+	}
 	if h.toOpenAI() {
 		return
 	}

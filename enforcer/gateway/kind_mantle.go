@@ -51,7 +51,9 @@ func (mantleKind) address(h hop) (string, string) {
 func (mantleKind) adapt(h hop, out http.Header) {
 	if !h.toOpenAI() {
 		h.filterBetas(out)
-		h.request.Rewrite = func(body []byte) []byte { return body } // dropBetaFields adds its step to this one
+	}
+	if !h.toOpenAI() || h.request.Endpoint.TakesInputItems() {
+		h.request.Rewrite = unchanged
 	}
 }
 

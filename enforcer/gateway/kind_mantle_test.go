@@ -121,3 +121,20 @@ func TestAStoredResponseIsAskedForWhereItWasMade(t *testing.T) {
 		}
 	}
 }
+
+func TestCodexsRequestIsFittedToBedrock(t *testing.T) {
+	t.Parallel()
+	const body = `{"model":"openai.gpt-9","context_management":[],"tools":[{"type":"web_search"}],` +
+		`"input":[{"type":"agent_message","content":[{"type":"input_text","text":"PROMPT"}]}]}`
+	for kind, want := range map[string]string{KindBedrock: "input.agent_message, tools.web_search", KindBedrockMantle: "input.agent_message"} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newCloudRig(t, on, 0, atAWS(Provider{Kind: kind}))
+			status, h, _ := r.post("/v1/responses", body)
+			got := r.cloud.heard()[0].Body
+			isFitted := !strings.Contains(got, "agent_message") && strings.Contains(got, "PROMPT") && strings.Contains(got, "context_management")
+			if status != http.StatusOK || h.Get("Bursar-Dropped") != want || !isFitted {
+				t.Errorf("%s: %d %v after %s", kind, status, h, got)
+			}
+		})
+	}
+}

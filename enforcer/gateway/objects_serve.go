@@ -48,7 +48,7 @@ func (g *Gateway) passThen(ctx context.Context, c *objectCall, then func(*http.R
 	if err := c.screenStored(resp); err != nil {
 		return err
 	}
-	relay(c.w, resp)
+	g.relayFrom(c.to[0], c.w, c.r, resp)
 	return nil
 }
 
@@ -110,7 +110,7 @@ func (g *Gateway) deleteResponse(c *objectCall) error {
 		return nil
 	}
 	if resp.StatusCode != http.StatusOK {
-		relay(c.w, resp)
+		g.relayFrom(c.to[0], c.w, c.r, resp)
 		return nil
 	}
 	resp.Body = g.transport.Watch(c.who.Account, c.object.ID, resp.Body)
@@ -164,7 +164,7 @@ func (g *Gateway) create(c *objectCall) error {
 			}
 			g.keep(ctx, object)
 		}
-		relay(c.w, resp)
+		g.relayFrom(at, c.w, c.r, resp)
 		return nil
 	}
 	return &noProviderError{"", "No provider is configured that stores " + string(c.kind) + "s."}

@@ -23,7 +23,7 @@ type passing struct {
 func (g *Gateway) beginPassing(w http.ResponseWriter, a *providerAttempt, dialect provider.Dialect) *passing {
 	p := &passing{relaying: beginRelay(w, a.response), gateway: g, attempt: a}
 	p.finish, p.record = a.drains, a.record
-	p.keepAlive = newKeepAlive(a, a.response, dialect)
+	p.keepAlive = newKeepAlive(a, a.response, dialect, g.pings.every)
 	a.response.Header, a.response.Request = nil, nil // the body refers to them
 	a.governed.Forget()
 	return p

@@ -148,7 +148,7 @@ func (s *session) open(w http.ResponseWriter) bool {
 	}
 	switch noneLeft := len(s.failed) > 0 && (err == errNoOtherProvider || isBlocked(err)); {
 	case noneLeft && refusal != nil:
-		relay(w, refusal)
+		s.g.relayFrom(s.failed[len(s.failed)-1], w, s.calls, refusal)
 	case noneLeft:
 		s.g.deny(w, s.calls, s.endpoint.Dialect, unreached)
 	default:

@@ -44,12 +44,19 @@ func journalError(why error) *gatewayError {
 // badProviderError refuses a call whose provider gave no response that can be passed on.
 type badProviderError struct {
 	message string
-	final   bool // a retry would be billed, and end alike
+	final   bool        // a retry would end alike
+	code    client.Code // may be empty
 }
 
 func (e *badProviderError) Error() string { return e.message }
 
-var errLargeResponse = &badProviderError{"The provider's response is over 64 MiB, the most that the gateway passes on in one piece. Ask for less in one request, or for a stream.", true}
+var errLargeResponse = &badProviderError{final: true, message: "The provider's response is over 64 MiB, the most that the gateway reads in one piece. Ask for less in one request."}
+
+// credentialRejected is the refusal for a provider that does not accept the operator's credential.
+func credentialRejected(at route, d *client.CheckResponse) error {
+	message := "The provider " + at.ID + " has rejected the credential that Bursar has for it. Your own key is valid. Ask an admin to replace that credential."
+	return &badProviderError{final: true, code: client.CodeProviderFailed, message: at.worded(message, d)}
+}
 
 // Bounds of a refused body that is read and thrown away.
 const (
@@ -144,6 +151,9 @@ func refusalOf(r *http.Request, d provider.Dialect, err error) *http.Response {
 		resp := client.Refusal(r, d, provider.BadProvider, "", e.message)
 		if e.final {
 			resp.Header.Set("X-Should-Retry", "false")
+		}
+		if e.code != "" {
+			resp.Header.Set(client.HeaderCode, string(e.code))
 		}
 		return resp
 	}

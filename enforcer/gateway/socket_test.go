@@ -449,7 +449,7 @@ func TestHandshakesThatAreRefused(t *testing.T) {
 
 		providers := r.gateway.opts.Providers.(Fixed)
 		providers[0].Credential = companyKey + "-old"
-		r.refusesHandshake(401, "Incorrect API key", "/v1/realtime?model=voice")
+		r.refusesHandshake(502, "has rejected the credential", "/v1/realtime?model=voice")
 		providers[0].WebSockets = []string{APIRealtime}
 		r.refusesHandshake(426, "set websockets", "/v1/responses")
 		r.node.lines(t, 0)

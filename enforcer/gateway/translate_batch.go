@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"fmt"
 	"maps"
 	"math"
 	"net/http"
@@ -21,6 +22,10 @@ func (g *Gateway) embedInParts(whole *call, e *provider.Endpoint, size int) erro
 	memory := g.bodies.Lease(whole.who.Account, responsePatience)
 	defer memory.Release()
 	if err := memory.Grow(3 * whole.bodyBytes); err != nil { // the body, its index, and a part
+		return err
+	}
+	texts, leastBytes := translate.BatchSize(whole.sent)
+	if err := g.refuseUnjoinable(texts, leastBytes); err != nil {
 		return err
 	}
 	var batch translate.Batch
@@ -44,6 +49,9 @@ func (g *Gateway) embedInParts(whole *call, e *provider.Endpoint, size int) erro
 		if err := batch.Add(part.body); err != nil {
 			return &badProviderError{message: "The batch cannot be used: " + err.Error() + "."}
 		}
+		if err := g.refuseUnjoinable(texts, batch.BytesPerVector()); err != nil { // before more parts are billed
+			return err
+		}
 		dollars, err := strconv.ParseFloat(part.header.Get(client.HeaderCost), 64)
 		cost, priced = cost+int64(math.Round(dollars*1e9)), priced && err == nil
 		maps.Copy(header, part.header)
@@ -53,6 +61,16 @@ func (g *Gateway) embedInParts(whole *call, e *provider.Endpoint, size int) erro
 	}
 	(&heldResponse{header: header, status: http.StatusOK, body: batch.End()}).sendTo(whole.w)
 	return nil
+}
+
+// refuseUnjoinable returns an error if so many vectors of that size can never be in an account's memory together.
+func (g *Gateway) refuseUnjoinable(texts, vectorBytes int64) error {
+	most := g.bodies.LargestLease() / (2 * vectorBytes) // as heldResponse counts them
+	if texts <= most {
+		return nil
+	}
+	return &provider.BodyError{Param: "input", TooLarge: true, Message: fmt.Sprintf(
+		"The embeddings of %d texts do not fit into this gateway's memory. Send at most %d texts in a request.", texts, most)}
 }
 
 // heldResponse is an http.ResponseWriter that keeps the response in an account's memory.

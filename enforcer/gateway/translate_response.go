@@ -3,6 +3,7 @@ package gateway
 import (
 	"bytes"
 	"io"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -27,20 +28,30 @@ func beginReply(c *call, to route) *translate.Reply {
 	return to.translation.Reply(eventOrNew(c.governed), time.Now().Unix(), c.request.Input)
 }
 
+// describeChanges sets the headers that say how the provider's request differs from the client's.
+func (a *providerAttempt) describeChanges(h http.Header) {
+	dropped := a.dropped
+	if a.reply != nil {
+		h.Set(client.HeaderTranslated, string(a.reply.To))
+		h.Del(client.HeaderDropped)
+		dropped = slices.Concat(a.reply.Dropped, a.dropped)
+		slices.Sort(dropped)
+		dropped = slices.Compact(dropped)
+	}
+	if len(dropped) > 0 {
+		h.Set(client.HeaderDropped, strings.Join(dropped, ", "))
+	}
+}
+
 // translateResponse puts the response of an attempt into the client's API.
 func (g *Gateway) translateResponse(a *providerAttempt) {
 	resp, reply := a.response, a.reply
-	if resp != nil && len(a.dropped) > 0 {
-		resp.Header.Set(client.HeaderDropped, strings.Join(a.dropped, ", "))
-	}
-	if resp == nil || reply == nil {
+	if resp == nil {
 		return
 	}
-	resp.Header.Set(client.HeaderTranslated, string(reply.To))
-	resp.Header.Del(client.HeaderDropped)
-	if dropped := slices.Concat(reply.Dropped, a.dropped); len(dropped) > 0 {
-		slices.Sort(dropped)
-		resp.Header.Set(client.HeaderDropped, strings.Join(slices.Compact(dropped), ", "))
+	a.describeChanges(resp.Header)
+	if reply == nil {
+		return
 	}
 	memory := g.bodies.Lease(a.Account, responsePatience)
 	if a.Succeeded() && reply.Streams() && resp.ContentLength < 0 {

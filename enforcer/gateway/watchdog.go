@@ -18,6 +18,7 @@ import (
 const (
 	maxCall            = 2 * time.Hour
 	defaultFirstByte   = 15 * time.Minute // a response in one piece sends nothing while the model works
+	headersWithin      = 2 * time.Minute  // of a stream
 	abandonedSilence   = 30 * time.Second // once the client has left
 	drainedSilence     = 2 * time.Minute  // the same, at a provider that bills what nobody reads
 	silenceInError     = 3 * time.Second  // within the body of an error, for which a failover may be waiting
@@ -77,9 +78,13 @@ type watchdog struct {
 	reads        atomic.Int64  // that have had bytes of the response
 	patience     time.Duration // for the first of them
 	silence      *failover.Silence
-	givenUp      func(waited time.Duration) // is told at once of a silence after which the client has left
+	givenUp      func(waited time.Duration) // is told at once of a provider that seems to hang
 	wasSilent    atomic.Bool                // the client has left after a long silence
 	amongOthers  bool                       // the call has other providers, so an error that stalls is not waited for
+
+	sending        func() // is called when the request first goes out; may be nil
+	expectsHeaders bool   // a provider that sends none within headersWithin seems to hang
+	mayLeave       bool   // the request then ends, because another provider can take the call
 
 	mu        sync.Mutex
 	timer     *time.Timer
@@ -103,12 +108,34 @@ func newWatchdog(client context.Context, base http.RoundTripper, firstByte, afte
 
 // RoundTrip implements http.RoundTripper.
 func (w *watchdog) RoundTrip(r *http.Request) (*http.Response, error) {
+	if sending := w.sending; sending != nil {
+		w.sending = nil
+		sending()
+	}
+	if w.expectsHeaders {
+		defer time.AfterFunc(headersWithin, w.missHeaders).Stop()
+	}
 	resp, err := w.base.RoundTrip(r)
 	if err == nil {
 		resp.Body = &watchedResponse{resp.Body, w, w.amongOthers && resp.StatusCode >= http.StatusBadRequest}
 	}
 	return resp, err
 }
+
+func (w *watchdog) missHeaders() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case w.stopped, w.left:
+	case w.mayLeave:
+		w.end(noFirstByte)
+	default:
+		w.givenUp(headersWithin)
+	}
+}
+
+// deadAfter returns the provider's silence after which its client gets no more pings.
+func (w *watchdog) deadAfter() time.Duration { return max(defaultFirstByte, w.patience) }
 
 type watchedResponse struct {
 	io.ReadCloser

@@ -35,6 +35,9 @@ type Pool struct {
 // Used returns the bytes that are counted.
 func (p *Pool) Used() int64 { return p.quota.Used() }
 
+// LargestLease returns the bytes that one account can have while no other has any.
+func (p *Pool) LargestLease() int64 { return fair.LargestShare(p.Bytes) + freeBytes }
+
 // discard notes a buffer that is no longer used. The collector would let the heap grow to twice the pool first.
 func (p *Pool) discard(bytes int64) {
 	if bytes >= largeBytes && p.garbage.Add(bytes) > p.Bytes/4 && p.garbage.Swap(0) > 0 {

@@ -24,7 +24,7 @@ func (l *Lease) ReadAll(r io.Reader, declared, limit int64) (body []byte, err er
 		n, err := r.Read(body[len(body):cap(body)])
 		switch body = body[:len(body)+n]; {
 		case int64(len(body)) > limit:
-			return body[:limit], ErrTooLarge
+			return body, ErrTooLarge
 		case err == io.EOF:
 			return body, nil
 		case err != nil:

@@ -34,6 +34,9 @@ func (q *Quota) Take(account string, n, total int64) bool {
 	return true
 }
 
+// LargestShare returns what one account can take of total while no other holds any.
+func LargestShare(total int64) int64 { return total * shareOfFree / (shareOfFree + 1) }
+
 // Give returns an amount that the account has taken.
 func (q *Quota) Give(account string, n int64) {
 	if n == 0 {

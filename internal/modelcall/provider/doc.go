@@ -53,6 +53,8 @@
 //
 // WebSockets: socket.go (messages, and turns of the Responses API) · realtime.go.
 //
+// outline.go keeps what is read of a response that is too large for memory.
+//
 // Stored objects: references.go (those that a request names) · made.go (those that a response has made).
 //
 // Batches: batch.go (their requests) · batch_results.go (their state and results).

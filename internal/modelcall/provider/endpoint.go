@@ -74,6 +74,14 @@ func Find(path string) *Endpoint {
 // InputOnly reports whether a call is billed for its input alone.
 func (e *Endpoint) InputOnly() bool { return e.kind == embeddings }
 
+// HasPlainEvents reports whether a stream is server-sent events of OpenAI's or Anthropic's API, in an HTTP response.
+func (e *Endpoint) HasPlainEvents() bool {
+	return !e.socket && (e.Dialect == OpenAI || e.Dialect == Anthropic)
+}
+
+// TakesInputItems reports whether a call is one of the Responses API.
+func (e *Endpoint) TakesInputItems() bool { return e.kind == responses }
+
 // converses reports whether a request is a conversation that a model continues.
 func (e *Endpoint) converses() bool {
 	return e.kind == chat || e.kind == responses || e.kind == messages || e.kind == conversation

@@ -52,6 +52,8 @@ type Request struct {
 	HideCost bool
 	// Rewrite makes the changes to the body that the next provider needs, such as ForBedrock's. The caller sets it.
 	Rewrite func(body []byte) []byte
+	// NeedsWhole: the caller reads all of a response that is no stream before it passes any on. The caller sets it.
+	NeedsWhole bool
 	// Translated: the gateway has made it from a request of another API. See ReadTranslation.
 	Translated bool
 	// LimitAdded: Limit is the model's own, which the translation has added because the provider requires one.
@@ -96,8 +98,9 @@ type Request struct {
 	hasMaxTokens bool
 	thinkingOff  bool // by Alibaba Cloud's switch, which only its hybrid models are known to heed
 
-	searches int64 // see RankingSearches
-	hasTools bool
+	searches    int64 // see RankingSearches
+	hasTools    bool
+	hasLogprobs bool
 }
 
 // Reasoning is what a request says about reasoning.
@@ -330,6 +333,8 @@ func (r *Request) readTerm(name string, value []byte) error {
 		r.readToolChoice(value)
 	case "max_tool_calls":
 		r.toolLimits.all = integer(value)
+	case "logprobs":
+		r.hasLogprobs = !isNull(value) && string(value) != "false"
 	case "svg":
 		return r.readExtraModel(name, value)
 	case "thread":

@@ -23,6 +23,9 @@ import (
 
 var trioIDs = []string{"first", "second", "third"}
 
+// sealedByFirst is encrypted content that only the first provider can read.
+const sealedByFirst = "gAAAA-first"
+
 // trio is three providers of one model, in the order of trioIDs, each with its own bill.
 type trio struct {
 	*burstRun
@@ -57,11 +60,16 @@ func (r *trio) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		fmt.Fprintf(w, `{"id":"file-%s-%d"}`, id, time.Now().UnixNano())
 		return
 	}
+	body, _ := io.ReadAll(request.Body)
+	request.Body = io.NopCloser(bytes.NewReader(body))
+	if id != trioIDs[0] && bytes.Contains(body, []byte(sealedByFirst)) {
+		http.Error(w, `{"error":{"message":"It could not be verified.","code":"invalid_encrypted_content"}}`, http.StatusBadRequest)
+		return
+	}
 	if path != "v1/chat/completions" {
 		r.provider.ServeHTTP(w, request)
 		return
 	}
-	body, _ := io.ReadAll(request.Body)
 	var q providerRequest
 	if json.Unmarshal(body, &q) != nil {
 		w.WriteHeader(http.StatusBadRequest)
@@ -77,7 +85,6 @@ func (r *trio) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 		return
 	}
-	request.Body = io.NopCloser(bytes.NewReader(body))
 	r.provider.ServeHTTP(w, request)
 }
 
@@ -383,4 +390,19 @@ func (c *cell) passesOverAFullProvider() {
 	}
 	limit(usual.ID, 0)
 	c.refuses(modelCall{}, client.CodeExceedsLimit)
+}
+
+func TestACompactedConversationLearnsThatItsProvidersBudgetIsSpent(t *testing.T) {
+	within(t, "key k1 kim", func(a *tenant) {
+		r := newTrio(a, burst{})
+		r.limit(0)
+		body := object{"model": plainModel, "input": []object{{"type": "compaction", "encrypted_content": sealedByFirst}}}
+		w := httptest.NewRecorder()
+		r.running[0].Load().ServeHTTP(w, newRequest(http.MethodPost, "/v1/responses", r.keys["k1"].Secret, body))
+		namesCause := w.Header().Get(client.HeaderCode) == string(client.CodeBudgetExhausted) && strings.Contains(w.Body.String(), "encrypted content")
+		if w.Code != http.StatusTooManyRequests || !namesCause {
+			t.Errorf("%d %s", w.Code, w.Body)
+		}
+		r.wantCalls(t, 0, 0, 0)
+	})
 }

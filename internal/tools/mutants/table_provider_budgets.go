@@ -3,6 +3,15 @@ package main
 // providerBudgetBugs charge the wrong provider, or keep a call from one that has room.
 var providerBudgetBugs = []bug{
 	{
+		name:   "provider budget: a spare's refusal hides it",
+		breaks: "a compacted conversation ends with an error that blames its content",
+		file:   "enforcer/gateway/conversation_search.go",
+		old:    `spent != nil && s.NeedsIssuer()`,
+		new:    `spent != nil && false`,
+		test:   "TestACompactedConversationLearnsThatItsProvidersBudgetIsSpent",
+		in:     "internal/test/producttest",
+	},
+	{
 		name:   "provider budget: a call keeps its reservation at the next provider",
 		breaks: "a provider is charged for what another bills",
 		file:   "client/transport_admission.go",

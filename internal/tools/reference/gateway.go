@@ -21,7 +21,7 @@ var requestHeaders = map[string]string{
 var responseHeaders = map[string]string{
 	"Bursar-Request-Id":   "Is on every response. `bursar refusals ACCOUNT --request-id ID` finds a refused or failed call by it.",
 	"Bursar-Event":        "The id of the call's line in the ledger.",
-	"Bursar-Cost-Usd":     "The cost in dollars, if the response is not streamed.",
+	"Bursar-Cost-Usd":     "The cost in dollars, if the response is neither streamed nor too large for memory.",
 	"Bursar-Code":         "The [reason](data-api.md#decisioncode-values) of a refusal.",
 	"Bursar-Resets-At":    "When the budget that has refused the call resets, in RFC 3339.",
 	"Bursar-Warnings":     "The soft limits that are exceeded.",

@@ -29,6 +29,24 @@ func SplitBatch(body []byte, size int) iter.Seq[[]byte] {
 	}
 }
 
+// BatchSize returns how many texts a request for embeddings has, and the least bytes that the vector of each takes in JSON.
+func BatchSize(body []byte) (texts, vectorBytes int64) {
+	const (
+		usualDimensions = 384     // the fewest that a model has unasked
+		mostDimensions  = 1 << 16 // a provider refuses more
+		numberBytes     = 5       // in base64, which is shortest
+	)
+	root, _ := parse(body) // Request has read it
+	for range root.get("input").elements() {
+		texts++
+	}
+	dimensions := root.get("dimensions").count()
+	if dimensions <= 0 || dimensions > mostDimensions {
+		dimensions = usualDimensions
+	}
+	return texts, dimensions * numberBytes
+}
+
 // Batch joins the responses to the parts of a request for embeddings.
 type Batch struct {
 	w               writer
@@ -56,6 +74,9 @@ func (b *Batch) Add(response []byte) error {
 	b.tokens += v.get("usage", "prompt_tokens").count()
 	return nil
 }
+
+// BytesPerVector returns the mean size of the vectors that have been added.
+func (b *Batch) BytesPerVector() int64 { return max(1, int64(len(b.w.b))/max(1, b.vectors)) }
 
 // End returns the response to the whole request.
 func (b *Batch) End() []byte {

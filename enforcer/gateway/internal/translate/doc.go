@@ -25,7 +25,7 @@
 // What servers and models need: quirks.go · quirks_known.go.
 //
 // What the gateway does in the provider's place: stops.go · instruct.go (JSON, forced tools) · unions.go ·
-// references.go · litellm.go (fields for the proxy) · betas.go (fields that a cloud refuses) · batches.go (of embeddings).
+// references.go · litellm.go (fields for the proxy) · betas.go, bedrock_gaps.go (what a cloud refuses) · batches.go (of embeddings).
 //
 // Conversations among several providers: conversation.go (what names one) · foreign.go (another provider's reasoning).
 //

@@ -87,6 +87,30 @@ func (c *Call) failureOf(status int, v value, body []byte) failure {
 	return f
 }
 
+// lineEnds puts valid JSON on one line.
+var lineEnds = strings.NewReplacer("\r", "", "\n", "")
+
+// ErrorEvents returns the events that end a stream without other events, for a client that would have got an error response.
+// id and created are as for Call.Reply.
+func ErrorEvents(api API, id string, created int64, status int, body []byte) []byte {
+	r := (&Call{From: api, stream: true}).Reply(id, created, 0)
+	v, _ := parse(body) // then it is read as text
+	isAnthropics := string(v.get("type").word()) == "error" && v.get("error", "type").isString()
+	switch {
+	case api == Messages && isAnthropics: // its type and details stay
+		r.out.event("error")
+		r.out.put(`%`, raw(lineEnds.Replace(string(v.raw()))))
+		r.out.endEvent()
+	case status/100 != 2:
+		r.fail(r.failureOf(status, v, body))
+	case isError(v):
+		r.fail(r.failureOf(0, v, nil))
+	default:
+		r.malformed("it is not a stream")
+	}
+	return r.out.b
+}
+
 // causeOf returns the error that a router has wrapped in e, or e. OpenRouter has it in metadata.raw, as text or JSON:
 // https://github.com/diegosouzapw/OmniRoute/issues/3044
 func causeOf(e value) value {
