@@ -1,0 +1,10 @@
+<project>
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>dev.bursar</groupId>
+  <artifactId>streams</artifactId>
+  <version>0</version>
+  <dependencies>
+    <dependency><groupId>com.anthropic</groupId><artifactId>anthropic-java</artifactId><version>3.27.0</version></dependency>
+    <dependency><groupId>com.openai</groupId><artifactId>openai-java</artifactId><version>4.111.0</version></dependency>
+  </dependencies>
+</project>
