@@ -399,7 +399,7 @@ func TestACompactedConversationLearnsThatItsProvidersBudgetIsSpent(t *testing.T)
 		body := object{"model": plainModel, "input": []object{{"type": "compaction", "encrypted_content": sealedByFirst}}}
 		w := httptest.NewRecorder()
 		r.running[0].Load().ServeHTTP(w, newRequest(http.MethodPost, "/v1/responses", r.keys["k1"].Secret, body))
-		namesCause := w.Header().Get(client.HeaderCode) == string(client.CodeBudgetExhausted) && strings.Contains(w.Body.String(), "encrypted content")
+		namesCause := strings.Contains(w.Body.String(), "Budget exceeded for provider first") && strings.Contains(w.Body.String(), "encrypted content")
 		if w.Code != http.StatusTooManyRequests || !namesCause {
 			t.Errorf("%d %s", w.Code, w.Body)
 		}

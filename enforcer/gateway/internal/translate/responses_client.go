@@ -441,6 +441,7 @@ func (s *responsesStream) fail(w *writer, f failure) {
 	}
 	kind, code := f.openAINames()
 	code = cmp.Or(code, kind)
+	f.code = code // @ai-sdk/openai 3.0.4 skips an error whose code is null
 	s.beginEvent(w, "error")
 	w.put(`"code":%,"message":%,"param":null`, code, f.message)
 	f.writeOpenAIObject(w)
