@@ -39,6 +39,9 @@ func (c SetRoles) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) 
 	if next.Grants, err = s.add(v, by, old, next.Grants, givenBy(c.Grants, c.By, c.Source)); err != nil {
 		return p, err
 	}
+	if c.Source == "" && s.makesUnprovenOperator(v, old, &next) {
+		return p, conflict("this would make an operator, and somebody other than an owner has seen this member's link; invite them as an owner, which gives them a new link")
+	}
 	return s.change(v, old, &next, "member.roles")
 }
 

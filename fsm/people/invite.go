@@ -80,6 +80,9 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 			return p, err
 		}
 	}
+	if s.makesUnprovenOperator(v, old, &next) {
+		next.joinAnew(v.Now())
+	}
 	if next.Status == Invited {
 		if next.Invitation, err = s.invitation(v, by, &next, &c); err != nil {
 			return p, err

@@ -276,6 +276,14 @@ func (m *Member) needsProof(next *Member) bool {
 	return m.Unproven && !m.owns() && slices.ContainsFunc(next.Grants, func(g Grant) bool { return !slices.ContainsFunc(m.Grants, g.same) })
 }
 
+// joinAnew shuts a member out until they come by an identity provider, or by the link of somebody who may give their roles.
+func (m *Member) joinAnew(now int64) {
+	m.Joined, m.Unproven, m.SignedOutAt = false, false, now
+	if m.Status == Active {
+		m.Status = Invited
+	}
+}
+
 // owns reports whether the member is one of those whom an account always has one of.
 func (m *Member) owns() bool {
 	return m != nil && m.Status == Active && !m.Removed && m.holdsOwner()

@@ -25,9 +25,13 @@ func (s *State) OpensCluster(body fsm.Body) bool {
 	case Invite:
 		m := s.MemberByAnyAddress(account, strings.ToLower(c.Person.Email))
 		renewsOwnersLink := m.holdsOwner() && m.Status == Invited
-		return c.Account == account && (renewsOwnersLink || givesOwner(c.Grants) && !m.holdsOwner())
-	case SetRoles:
+		prolongsOwner := c.EndsAt != 0 && m.holdsOwner() && endsLater(c.EndsAt, m.EndsAt)
+		return c.Account == account && (renewsOwnersLink || prolongsOwner || m.gainsOwner(c.Grants))
+	case SetRoles: // it leaves the end of a role that the member has
 		return c.Account == account && givesOwner(c.Grants) && !s.Member(account, c.Member).holdsOwner()
+	case SetEndDate:
+		m := s.Member(account, c.Member)
+		return c.Account == account && m.holdsOwner() && endsLater(c.EndsAt, m.EndsAt)
 	case SetStatus:
 		m := s.Member(account, c.Member)
 		return c.Account == account && !c.Suspended && m.holdsOwner() && m.Status == Suspended
@@ -53,6 +57,25 @@ func givesOwner(grants []Grant) bool {
 
 // holdsOwner reports whether a member has the role owner, whatever their status is. m may be nil.
 func (m *Member) holdsOwner() bool { return m != nil && givesOwner(m.Grants) }
+
+// gainsOwner reports whether grants give a member the role owner, or give it for longer. m may be nil.
+func (m *Member) gainsOwner(grants []Grant) bool {
+	return slices.ContainsFunc(grants, func(given Grant) bool {
+		covers := func(held Grant) bool { return held.Role == Owner && !endsLater(given.EndsAt, held.EndsAt) }
+		return given.Role == Owner && (m == nil || !slices.ContainsFunc(m.Grants, covers))
+	})
+}
+
+// endsLater compares two ends, of which 0 is never.
+func endsLater(a, b int64) bool { return b != 0 && (a == 0 || a > b) }
+
+// makesUnprovenOperator reports whether a change makes an operator of a member in whose place somebody else may have
+// accepted. old may be nil.
+func (s *State) makesUnprovenOperator(v fsm.ModuleView, old, next *Member) bool {
+	isPromoted := !old.holdsOwner() && next.holdsOwner()
+	isUnproven := old != nil && old.Unproven && old.Joined
+	return isPromoted && isUnproven && next.Account == s.Operators() && !v.Old(replay.TokensVouchForOperators)
+}
 
 // repeats reports whether a put of the provider changes nothing. stored may be nil.
 func (p *Provider) repeats(stored *Provider) bool {

@@ -277,11 +277,8 @@ func (s *State) comply(t *fsm.Txn, v fsm.ModuleView, account, id string, back bo
 			next.Status = Invited // that he has a password proves nothing: another account may have chosen it
 		}
 	}
-	if old.needsProof(next) { // he joins anew: by an identity provider, or by the link of somebody who may give the role
-		next.Joined, next.Unproven, next.SignedOutAt = false, false, v.Now()
-		if next.Status == Active {
-			next.Status = Invited
-		}
+	if old.needsProof(next) {
+		next.joinAnew(v.Now())
 	}
 	if s.checkOwner(old, next) != nil {
 		next.Status, next.Invitation, next.SignedOutAt, kept = old.Status, old.Invitation, old.SignedOutAt, true

@@ -93,3 +93,51 @@ func TestOnlyAnOperatorMakesAnOperator(t *testing.T) {
 	tenants := f.Call(f.Token(fsm.RoleAdmin, "acme"), "POST", "/v1/accounts/acme/members", `{"email":"o@acme.test","roles":[{"role":"owner","entity":"acme"}]}`)
 	admintest.WantStatus(t, "an owner of another account", tenants, http.StatusOK)
 }
+
+func TestAnAccountsTokenDoesNotProlongAnOperator(t *testing.T) {
+	t.Parallel()
+	f := admintest.NewFront(t)
+	f.NewBrowser().Must(0, "POST", "/v1/setup", admintest.SetupOf(setupLink(f, "n1"), "ada@initech.test"))
+	const members = "/v1/accounts/initech/members"
+	token := f.Token(fsm.RoleAdmin, "initech")
+	until := func(year int) string { return fmt.Sprintf(`"ends_at":"%d-01-01T00:00:00Z"`, year) }
+
+	endDate := members + "/" + f.NewMember("initech", people.Grant{Role: people.Owner, Entity: "initech"}) + "/end-date"
+	f.Must("POST", endDate, "{"+until(2090)+"}")
+	admintest.WantStatus(t, "no end", f.Call(token, "POST", endDate, `{"ends_at":null}`), http.StatusForbidden)
+	admintest.WantStatus(t, "a later end", f.Call(token, "POST", endDate, "{"+until(2091)+"}"), http.StatusForbidden)
+	admintest.WantStatus(t, "an earlier end", f.Call(token, "POST", endDate, "{"+until(2089)+"}"), http.StatusOK)
+
+	link := linkOf(f.Must("POST", members, `{"email":"deputy@initech.test","roles":[{"role":"auditor","entity":"initech"}]}`).JSON)
+	f.NewBrowser().Must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, link, admintest.GoodPassword))
+	ownerUntil := func(year int) string {
+		return `{"email":"deputy@initech.test","roles":[{"role":"owner","entity":"initech",` + until(year) + `}]}`
+	}
+	f.Must("POST", members, ownerUntil(2090))
+	admintest.WantStatus(t, "the role for longer", f.Call(token, "POST", members, ownerUntil(2091)), http.StatusForbidden)
+	admintest.WantStatus(t, "the role for less long", f.Call(token, "POST", members, ownerUntil(2089)), http.StatusOK)
+}
+
+func TestWhoeverTookAnAddressWithATokensLinkBecomesNoOperator(t *testing.T) {
+	t.Parallel()
+	f := admintest.NewFront(t)
+	f.NewBrowser().Must(0, "POST", "/v1/setup", admintest.SetupOf(setupLink(f, "n1"), "ada@initech.test"))
+	const members, owner = "/v1/accounts/initech/members", `"roles":[{"role":"owner","entity":"initech"}]`
+	invited := f.Call(f.Token(fsm.RoleAdmin, "initech"), "POST", members, `{"email":"cto@initech.test","roles":[{"role":"auditor","entity":"initech"}]}`)
+	holder := f.NewBrowser()
+	holder.Must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, linkOf(invited.JSON), admintest.GoodPassword))
+
+	roles := fmt.Sprint(members, "/", invited.JSON["id"], "/roles")
+	admintest.WantStatus(t, "the role without a new link", f.Call(f.Root, "PUT", roles, "{"+owner+"}"), http.StatusConflict)
+	again := f.Must("POST", members, `{"email":"cto@initech.test",`+owner+`}`)
+	if again.JSON["status"] != "invited" || linkOf(again.JSON) == "" {
+		t.Errorf("the member need not join again: %s", again.Body)
+	}
+}
+
+// linkOf returns the secret of an invited member's link.
+func linkOf(member map[string]any) string {
+	invitation, _ := member["invitation"].(map[string]any)
+	link, _ := invitation["link"].(string)
+	return link[strings.LastIndexByte(link, '/')+1:]
+}
