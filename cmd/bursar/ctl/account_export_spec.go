@@ -100,11 +100,13 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 		b.allCapabilities[c.ID] = c
 	}
 	e.s.noteAlignment(account)
-	account.AlignBudgets = nil // it is always on
+	account.AlignBudgets = nil                                       // it is always on
+	account.Pseudonymize = cmp.Or(account.Pseudonymize, &[]string{}) // left out, a new account would get pseudonyms
 	b.form = fileForm{decimals: b.decimals, omittedZone: account.Timezone}
 	parts := b.section(ctx, sectionOf(&accountEntry{Account: account}))
 	own, services := parts[exportConfiguration], parts[exportServices]
 	maps.Copy(own, objectIn(b.form, account))
+	own["pseudonymize"] = *account.Pseudonymize
 	b.creditGrants(ctx)
 	file := b.section(ctx, sectionOf(new(configuration)))[exportConfiguration]
 	file["accounts"] = []fileObject{own}
@@ -118,7 +120,7 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 		own.set("assignments", slices.DeleteFunc(slices.Clone(budgets), func(o fileObject) bool { return !isMarked(o) }))
 		budgets = slices.DeleteFunc(budgets, isMarked)
 		types, capabilities := file.list("entity_types"), file.list("capabilities")
-		head := []fileObject{{"id": account.ID, "name": account.Name, "timezone": account.Timezone}}
+		head := []fileObject{{"id": account.ID, "name": account.Name, "timezone": account.Timezone, "pseudonymize": own["pseudonymize"]}}
 		b.fail(e.write(exportTree, func(w io.Writer) error {
 			return errors.Join(writeJSONLines(w, "entity_type", types), writeJSONLines(w, "capability", capabilities), writeJSONLines(w, "account", head),
 				writeJSONLines(w, "entity", entities), writeJSONLines(w, "assignment", budgets))
@@ -127,6 +129,7 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 	}
 	if guardrails := parts[exportGuardrails]; len(guardrails) > 0 {
 		guardrails["name"], guardrails["timezone"] = account.Name, account.Timezone // it creates the account
+		guardrails["pseudonymize"] = own["pseudonymize"]
 		b.writePart(exportGuardrails, guardrails, "the guardrails that have secrets: set the variables of %s, and apply it first")
 	}
 	apart := strings.Join(slices.Sorted(maps.Keys(services)), ", ")

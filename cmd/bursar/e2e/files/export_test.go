@@ -268,3 +268,12 @@ func TestAnExportKeepsAPriceOfZero(t *testing.T) {
 	s.apply(0, s.export()["account.yaml"])
 	contains(t, fmt.Sprint(s.must("GET /policies/free")["allowance"]), "price:0")
 }
+
+func TestAnExportSaysThatAnAccountHasNoPseudonyms(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	s.must(`PUT / {"name":"Acme"}`, `PUT / {"name":"Acme","pseudonymize":[]}`)
+	file := s.export()["account.yaml"]
+	contains(t, file, "pseudonymize: []")
+	s.apply(0, file)
+}
