@@ -11,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/guardrail"
+	"github.com/bursar-dev/bursar/internal/modelcall/bidi"
 	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
@@ -91,7 +92,7 @@ func (g *Gateway) withHelp(r *http.Request, refusal error) error {
 	switch e := refusal.(type) {
 	case *noProviderError:
 		helped := *e
-		helped.message = strings.TrimSpace(e.message + " " + g.helpFor(r))
+		helped.message = strings.TrimSpace(bidi.Strip(e.message) + " " + g.helpFor(r))
 		return &helped
 	case *guardrail.Error:
 		helped := *e
