@@ -267,7 +267,7 @@ func TestTheLedgerIsExportedAsItComes(t *testing.T) {
 	if want := "text/csv\nseq,event_id\n1,evt-1\n"; out.String() != want {
 		t.Errorf("got %q", out.String())
 	}
-	if want := "GET /v1/accounts/acme/ledger?model=m"; p.asked()[1] != want {
+	if want := "GET /v1/accounts/acme/ledger?model=m&spreadsheet=true"; p.asked()[1] != want {
 		t.Errorf("asked %q", p.asked())
 	}
 	refused, _ := newAdmin(t, answering(403, `{"status":403,"code":"forbidden"}`))

@@ -134,7 +134,7 @@ func (l *longLedger) readPrices() {
 // makeTree gives the account teams of users, and each level budgets that are only metered.
 func (l *longLedger) makeTree() {
 	l.T.Helper()
-	l.Must("PUT", "/v1/accounts/"+longAccount, `{"name":"Trace","timezone":"`+longZone+`"}`)
+	l.Must("PUT", "/v1/accounts/"+longAccount, `{"name":"Trace","pseudonymize":[],"timezone":"`+longZone+`"}`)
 	l.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"team"},{"id":"user"}]}`)
 	var entities []client.Entity
 	assign := func(entity, capability, every string) client.Assignment {

@@ -110,7 +110,7 @@ func (r *run) startGateway(name string, after *gatewayProcess) {
 			ID: "finishing", Kind: gateway.KindOpenAI, BaseURL: "http://provider/v1", Credential: providerKey, Translate: true, APIs: []string{gateway.APIChat},
 			Models: []string{finisher}, OnHangup: gateway.OnHangupFinish,
 		},
-		{ID: "anthropic", Kind: gateway.KindAnthropic, BaseURL: "http://provider", Credential: providerKey, Aliases: aliases},
+		{ID: "anthropic", Kind: gateway.KindAnthropic, BaseURL: "http://provider", Credential: providerKey, Aliases: aliases, Models: []string{"*"}},
 	}
 	if r.otherProviders != nil {
 		providers = r.otherProviders
