@@ -111,7 +111,7 @@ func TestAnAccountsTokenDoesNotProlongAnOperator(t *testing.T) {
 	link := linkOf(f.Must("POST", members, `{"email":"deputy@initech.test","roles":[{"role":"auditor","entity":"initech"}]}`).JSON)
 	f.NewBrowser().Must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, link, admintest.GoodPassword))
 	ownerUntil := func(year int) string {
-		return `{"email":"deputy@initech.test","roles":[{"role":"owner","entity":"initech",` + until(year) + `}]}`
+		return `{"email":"deputy@initech.test","roles":[{"role":"owner","entity":"initech"}],` + until(year) + `}`
 	}
 	f.Must("POST", members, ownerUntil(2090))
 	admintest.WantStatus(t, "the role for longer", f.Call(token, "POST", members, ownerUntil(2091)), http.StatusForbidden)
