@@ -30,12 +30,12 @@ var boundaryBugs = []bug{
 		in:     "internal/test/producttest",
 	},
 	{
-		name:   "roles: the upgrade stops keys without a role",
-		breaks: "a service that runs on such a key stops",
-		file:   "fsm/access/owner_role.go",
-		old:    "\t\t\tif k.Stopped() {",
-		new:    "\t\t\tif true {",
-		test:   "TestAKeyWithoutARoleAtTheUpgradeKeepsWorking",
+		name:   "roles: the upgrade leaves keys without a role working",
+		breaks: "somebody spends a team's budget after their role there has ended",
+		file:   "fsm/access/owner.go",
+		old:    "k.OwnerRole == RoleExempt && !isPlacedByTrust(v, k)",
+		new:    "false && !isPlacedByTrust(v, k)",
+		test:   "TestAKeyWithoutARoleStopsAtTheUpgrade",
 		in:     "internal/test/producttest",
 	},
 	{
