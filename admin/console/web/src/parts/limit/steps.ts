@@ -64,7 +64,10 @@ const capInView = () => (place.root ? "cap" : undefined);
 /** A default would give a deleted budget again, so such a budget becomes an exception without a limit. */
 export function endStep(account: string, l: Limit, hasDefault: boolean): LimitStep {
   if (hasDefault) return setStep(account, l, { limit: null, soft: l.soft, mode: capInView() });
-  return { cli: `budget delete ${quote(account)} ${quote(l.id)}`, write: { method: "DELETE", path: pathOf(account, l) } };
+  return {
+    cli: `budget delete ${quote(account)} ${quote(l.id)}`,
+    write: { method: "DELETE", path: pathOf(account, l) },
+  };
 }
 
 type Raise = { amount: bigint; until?: string; reason?: string };
