@@ -114,6 +114,7 @@ func TestScenarios(t *testing.T) {
 	}
 	drivers := startDrivers(t)
 	c := e2e.StartCluster(t, 3, nil)
+	c.Put(0, "/v1/accounts/"+e2e.Account, client.Account{Name: "Acme", Pseudonymize: &[]string{}}) // lines are compared with what was sent
 	c.MakeTeam("unused", 1)
 	var token client.Token
 	create(c, "/v1/tokens", client.Token{Name: "app", Role: "service", Account: new(e2e.Account)}, &token)

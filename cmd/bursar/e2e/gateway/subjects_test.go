@@ -61,7 +61,7 @@ func TestEachEndUserFallsBackAndIsThenRefusedInWords(t *testing.T) {
 			t.Errorf("the last call of %s: %d %s", user, a.StatusCode, body)
 		}
 	}
-	g.prints(`"subjects":{"end_user":"u-1"}`, "ledger", "list", "acme", "--subject", "end_user:u-1", "-o", "ndjson")
+	g.prints(`"subjects":{"end_user":"~`, "ledger", "list", "acme", "--subject", "end_user:u-1", "-o", "ndjson")
 	g.MustBursar(0, "ledger", "verify", "acme")
 
 	if a, body := g.chatFor(g.addr, "u-2", "unheard-of"); a.Header.Get(client.HeaderCode) != "model_unpriced" || !strings.Contains(body, "unheard-of") {

@@ -51,7 +51,7 @@ func start(t *testing.T, nodes int, logLevel string) *rig {
 	r.Put(0, "/v1/providers/company", map[string]any{"kind": "openai", "base_url": provider.URL + "/v1", "credential": "sk-company"})
 	r.Put(0, "/v1/prices", json.RawMessage(`{"m":{"input_cost_per_token":1e-06,"output_cost_per_token":1e-06}}`))
 	r.Put(0, "/v1/entity-types", client.EntityTypes{EntityTypes: []client.EntityType{{ID: "project"}}})
-	r.Put(0, "/v1/accounts/acme", client.Account{Name: "Acme"})
+	r.Put(0, "/v1/accounts/acme", client.Account{Name: "Acme", Pseudonymize: &[]string{}})
 	r.Put(0, "/v1/accounts/acme/entities", client.Entities{Entities: []client.Entity{{ID: "search", Type: "project"}}})
 	t.Cleanup(func() {
 		for _, n := range r.Nodes {

@@ -243,7 +243,7 @@ func signInAsEveryRole(t *testing.T, welcome string, port int) {
 	policies, err2 := client.Collect(as["auditor"].Policies(ctx, "acme"))
 	pending, err3 := client.Collect(as["member"].Requests(ctx, "acme", "pending"))
 	closed, err4 := client.Collect(as["auditor"].Statements(ctx, "acme"))
-	if err := errors.Join(err1, err2, err3, err4); err != nil || len(defaults) != 3 || len(policies) != 7 || len(pending) != 1 || len(closed) != 1 {
+	if err := errors.Join(err1, err2, err3, err4); err != nil || len(defaults) != 3 || len(policies) != 4 || len(pending) != 1 || len(closed) != 1 {
 		t.Errorf("%d defaults, %d policies, %d pending requests, %d statements: %v", len(defaults), len(policies), len(pending), len(closed), err)
 	}
 	if theirs, err := client.Collect(as["team_lead"].Requests(ctx, "acme", "pending")); err != nil || len(theirs) != 1 {
