@@ -25,7 +25,7 @@ type Account struct {
 
 	Pseudonymize *[]string `json:"pseudonymize,omitempty" omitted:"stays" label:"pseudonyms" doc:"subjects whose values get pseudonyms in new ledger lines, sums, alerts and audit entries, so that a person can be erased, such as member and end_user, which a new account has; if omitted, they stay"`
 
-	AlignBudgets *bool `json:"align_budgets,omitempty" omitted:"stays" unset:"true" label:"alignment of new budgets" doc:"always true: a new budget takes the account's time zone, and counts its period so far if it accepts backfill, unless its write says otherwise"`
+	AlignBudgets *bool `json:"align_budgets,omitempty" omitted:"stays" unset:"false" label:"alignment of new budgets" doc:"always true: a new budget takes the account's time zone, and counts its period so far if it accepts backfill, unless its write says otherwise"`
 
 	RefuseUnknownEntities *bool `json:"refuse_unknown_entities,omitempty" omitted:"stays" unset:"false" label:"refusal of unknown entities" doc:"true: a check without a key that names no existing entity is refused with entity_unknown. Otherwise it is allowed with that warning. Events are always recorded. Absent in a response: false; if omitted, it stays"`
 
