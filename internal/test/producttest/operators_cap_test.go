@@ -2,7 +2,6 @@ package producttest
 
 import (
 	"encoding/json"
-	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"strings"
@@ -156,7 +155,7 @@ func TestACustomersTrialsDoNotFindTheVendorsAmountByHalving(t *testing.T) {
 		answer := func(usd int) string {
 			d := decoded[client.CheckResponse](x.as(view, "POST /check", object{"entities": []string{"hooli"}, "usage": object{"usd": usd}}))
 			d.Index = 0
-			return fmt.Sprintf("%s", must(json.Marshal(d)))
+			return string(must(json.Marshal(d)))
 		}
 		if within, beyond := answer(limit), answer(limit+1); within != beyond || !strings.Contains(within, `"allowed":true`) {
 			t.Errorf("at the vendor's limit the answer is %s, and beyond it %s", within, beyond)
