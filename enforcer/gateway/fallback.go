@@ -80,7 +80,7 @@ func isAboutModel(err error) bool {
 func (g *Gateway) reportUnseen(who *client.CheckRequest, model string, err error) {
 	if missing, ok := errors.AsType[*noProviderError](err); ok {
 		g.report(*who, model, client.CodeNoProvider, missing.message)
-	} else if d := decisionOf(err); d.Code == client.CodeModelUnpriced && d.Account == "" { // a node names the account, and lists its own
+	} else if d := decisionOf(err); d.Code == client.CodeModelUnpriced && d.Message == "" { // a node words its own refusals, and lists them
 		g.report(*who, model, d.Code, d.Detail)
 	} else if d.Code == client.CodeProviderBlocked {
 		g.report(*who, model, d.Code, fmt.Sprintf("no provider of the model is left; policy %q says: %s", d.Policy, d.Detail))
