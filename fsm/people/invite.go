@@ -139,7 +139,8 @@ const (
 // paceInvitations counts an invitation's mail, or refuses it. A token for all accounts can always invite.
 func (m *Member) paceInvitations(v fsm.ModuleView, c *Invite) *fsm.Error {
 	token := v.Token(c.By.ID)
-	isClusters := c.By.ID == Cluster.ID || token != nil && token.Account == ""
+	isForAllAccounts := token != nil && token.Account == ""
+	isClusters := c.By.ID == Cluster.ID || isForAllAccounts
 	if c.Invitation.Shown || isClusters || v.Old(replay.InvitationsAreNotPaced) {
 		return nil
 	}

@@ -26,7 +26,8 @@ func (s *State) OpensCluster(body fsm.Body) bool {
 		m := s.MemberByAnyAddress(account, strings.ToLower(c.Person.Email))
 		renewsOwnersLink := m.holdsOwner() && m.Status == Invited
 		prolongsOwner := c.EndsAt != 0 && m.holdsOwner() && endsLater(c.EndsAt, m.EndsAt)
-		return c.Account == account && (renewsOwnersLink || prolongsOwner || m.gainsOwner(c.Grants))
+		makesOwner := renewsOwnersLink || prolongsOwner || m.gainsOwner(c.Grants)
+		return c.Account == account && makesOwner
 	case SetRoles: // it leaves the end of a role that the member has
 		return c.Account == account && givesOwner(c.Grants) && !s.Member(account, c.Member).holdsOwner()
 	case SetEndDate:
@@ -62,7 +63,8 @@ func (m *Member) holdsOwner() bool { return m != nil && givesOwner(m.Grants) }
 func (m *Member) gainsOwner(grants []Grant) bool {
 	return slices.ContainsFunc(grants, func(given Grant) bool {
 		covers := func(held Grant) bool { return held.Role == Owner && !endsLater(given.EndsAt, held.EndsAt) }
-		return given.Role == Owner && (m == nil || !slices.ContainsFunc(m.Grants, covers))
+		isHeld := m != nil && slices.ContainsFunc(m.Grants, covers)
+		return given.Role == Owner && !isHeld
 	})
 }
 

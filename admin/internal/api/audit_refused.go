@@ -139,7 +139,8 @@ func (a *API) refused(ctx context.Context, rt *Route, who Identity, p *Problem) 
 		return
 	}
 	isOthersAccount := p.Status == http.StatusNotFound && who.account != "" && who.In(who.account) == nil
-	if who.actor.ID != "" && (p.Status == http.StatusForbidden || isOthersAccount) {
+	isRefused := p.Status == http.StatusForbidden || isOthersAccount
+	if isRefused && who.actor.ID != "" {
 		a.refusedReads.Log(a.log, "a read was refused", who.actor.ID, "operation", rt.ID)
 	}
 }
@@ -148,7 +149,8 @@ func (a *API) refused(ctx context.Context, rt *Route, who Identity, p *Problem) 
 // It waits for the entry, so that a caller who has the refusal finds it on the trail, unless there are
 // too many of them.
 func (a *API) refusedWrite(ctx context.Context, rt *Route, who Identity, p *Problem) {
-	if a.origin != nil || rt.Forwards || who.actor.ID == "" || p.Status != http.StatusForbidden && p.Status != http.StatusConflict && p.Status != http.StatusNotFound {
+	isRefused := p.Status == http.StatusForbidden || p.Status == http.StatusConflict || p.Status == http.StatusNotFound
+	if !isRefused || a.origin != nil || rt.Forwards || who.actor.ID == "" {
 		return
 	}
 	if IsStale(p) { // the edit retries

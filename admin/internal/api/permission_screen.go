@@ -32,7 +32,8 @@ type Screen struct {
 
 func screenOf(v *fsm.View, t *embed.Token) *Screen {
 	s := &Screen{named: t.Capabilities, calls: slices.Contains(t.Only, "ledger:read")}
-	s.costs = s.calls && (len(s.named) == 0 || slices.Contains(s.named, fsm.CapUSD))
+	showsDollars := len(s.named) == 0 || slices.Contains(s.named, fsm.CapUSD)
+	s.costs = s.calls && showsDollars
 	s.usage, s.creatorOnly = people.UsageRead.IsAmong(t.Only), creatorOnly(v, t)
 	if s.costs && len(s.named) == 0 {
 		return nil
@@ -247,7 +248,8 @@ func (s *Screen) prune(doc any) (hidden bool) {
 				delete(object, key)
 			}
 		default:
-			if s.Hides(fsm.CapUSD) && (key == fsm.CapUSD || strings.HasSuffix(key, "_usd")) {
+			isDollars := key == fsm.CapUSD || strings.HasSuffix(key, "_usd")
+			if isDollars && s.Hides(fsm.CapUSD) {
 				delete(object, key)
 			}
 		}
@@ -265,24 +267,25 @@ func (s *Screen) Line(l *client.LedgerLine) {
 	for _, part := range l.Parts {
 		maps.DeleteFunc(part.Usage, isHidden)
 	}
-	shown := client.LedgerLine{
+	l.Charges = []client.LedgerCharge{} // they do not say their capability
+	if !s.HidesCosts() {
+		return
+	}
+	delete(l.Subjects, fsm.SubjectProvider)
+	*l = client.LedgerLine{
 		Seq: l.Seq, EventID: l.EventID, Kind: l.Kind, Account: l.Account, Entities: l.Entities, Chain: l.Chain,
 		Key: l.Key, Member: l.Member, Subjects: l.Subjects, Names: l.Names, Model: l.Model, ServiceTier: l.ServiceTier,
 		Usage: l.Usage, Basis: l.Basis, At: l.At, ReceivedAt: l.ReceivedAt, SettledAt: l.SettledAt,
 		Overage: l.Overage, Late: l.Late, Corrects: l.Corrects, Correction: l.Correction,
-		PriceTerms: []client.PriceTerm{}, Metadata: map[string]string{},
+		Charges: l.Charges, PriceTerms: []client.PriceTerm{}, Metadata: map[string]string{},
 	}
-	if s.HidesCosts() {
-		delete(shown.Subjects, fsm.SubjectProvider)
-		*l = shown
-	}
-	l.Charges = []client.LedgerCharge{} // they do not say their capability
 }
 
 // Detail returns why a call was refused, or nothing if that would tell what is hidden.
 func (s *Screen) Detail(v *fsm.View, code client.Code, detail string) string {
 	isAboutProvider := code == client.CodeProviderBlocked || code == client.CodeProviderFailed || code == client.CodeNoProvider
-	if isAboutProvider && s.HidesCosts() || s.hidesText(v, detail) {
+	tellsOfProvider := isAboutProvider && s.HidesCosts()
+	if tellsOfProvider || s.hidesText(v, detail) {
 		return ""
 	}
 	return detail

@@ -116,8 +116,8 @@ func decisionSeen(ctx context.Context, v *fsm.View, account string, d *enforcer.
 		}
 	}
 	d.Chain = shown
-	isByBudget := d.Denied.Assignment != nil
-	if len(hidden) == 0 || !d.Allowed && !isByBudget {
+	isByRule := !d.Allowed && d.Denied.Assignment == nil
+	if len(hidden) == 0 || isByRule {
 		return wireDecision(d)
 	}
 
@@ -141,7 +141,10 @@ func decisionSeen(ctx context.Context, v *fsm.View, account string, d *enforcer.
 	out := wireDecision(seen)
 	out.Remaining = client.Usage{}
 	for _, r := range out.Chain {
-		if least, found := out.Remaining[r.Capability]; r.Remaining != nil && (!found || *r.Remaining < least) {
+		if r.Remaining == nil {
+			continue
+		}
+		if least, found := out.Remaining[r.Capability]; !found || *r.Remaining < least {
 			out.Remaining[r.Capability] = *r.Remaining
 		}
 	}

@@ -48,9 +48,17 @@ func policyMeets(v *fsm.View, rights *people.Rights, needs people.Permission, p 
 	return meetsHome && access.Of(v).AtHome(p)
 }
 
-// mayBorrow reports whether a policy counts for a part of the account in which rights bind it.
-func mayBorrow(v *fsm.View, rights *people.Rights, p *access.Policy) bool {
-	return policyMeets(v, rights, "policy:write", p) || p.IsPlan() && policyMeets(v, rights, "assignment:write", p)
+// mayBorrow reports whether a caller may bind a policy that they cannot change. A binding shows its policy, so they must
+// see it already. One that opts out of a protection would take them beyond their part.
+func mayBorrow(v *fsm.View, who *api.Identity, p *access.Policy) bool {
+	rights := who.In(p.Account)
+	if p.OptsOut() {
+		return false
+	}
+	if policyMeets(v, rights, "policy:write", p) {
+		return true
+	}
+	return p.IsPlan() && !who.IsView() && policyMeets(v, rights, "assignment:write", p)
 }
 
 // concernsAccount reports whether a policy reaches beyond the places that it is bound to.
@@ -220,9 +228,7 @@ func (h *Handlers) author(ctx context.Context, account string) (a *access.Author
 	return a
 }
 
-// borrowed returns those of some policies that the caller may bind but not change. It refuses a policy of
-// another project: a binding would show it to him, and keep that project from changing it. It also refuses
-// one that opts out of a protection, which would take the caller beyond their part.
+// borrowed returns those of some policies that the caller may bind but not change, and refuses any other.
 func (h *Handlers) borrowed(ctx context.Context, account string, policies ...string) (borrowed []string, err error) {
 	who := api.Caller(ctx)
 	for _, id := range policies[:min(len(policies), access.MaxBound)] { // the command refuses more
@@ -231,13 +237,11 @@ func (h *Handlers) borrowed(ctx context.Context, account string, policies ...str
 		}
 		borrowed = append(borrowed, id)
 		h.Machine().View(func(v *fsm.View) {
-			if p := access.Of(v).Policy(account, id); p != nil && (p.OptsOut() || len(p.Home) > 0 && !mayBorrow(v, who.In(account), p)) {
+			if p := access.Of(v).Policy(account, id); p != nil && !mayBorrow(v, &who, p) {
 				err = api.MayNot("policy:write", id)
-			}
-			if p := access.Of(v).Policy(account, id); p != nil && who.IsView() && !policyMeets(v, who.In(account), "policy:write", p) {
-				err = api.MayNot("policy:write", id) // the vendor has made it for others
 			}
 		})
 	}
 	return borrowed, err
 }
+

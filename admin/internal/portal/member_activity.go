@@ -51,15 +51,19 @@ func (h *Handlers) getActivity(ctx context.Context, in *api.ObjectInput) (*api.R
 	index, found, out.Home, err = h.readHome(ctx, in.Account, func(v *fsm.View) *home {
 		m := people.Of(v).Member(in.Account, in.ID)
 		sight := api.SightOf(ctx, v, in.Account)
-		if m == nil || m.Removed || !own && !sight.MemberSpend(m) {
+		if m == nil || m.Removed {
 			return nil
 		}
 		if own {
 			return homeOf(v, &who, in.Account)
 		}
+		if !sight.MemberSpend(m) {
+			return nil
+		}
 		places = ledgerPlaces(ctx, v, in.Account)
 		found := homeWith(v, rightsSeen(ctx, v, m), api.Sees(ctx, v, in.Account, "key:read"))
-		if found.spentAt = places; !sight.MemberBudgets(m) {
+		found.spentAt = places
+		if !sight.MemberBudgets(m) {
 			found.lists = found.lists[:len(found.keys)]
 		}
 		return found

@@ -128,7 +128,8 @@ func (h *Handlers) spendRows(ctx context.Context, in *listMemberSpendInput, sums
 					continue
 				}
 				r := spendRow{MemberSpend: client.MemberSpend{Member: x}, stored: m, name: strings.ToLower(cmp.Or(x.Name, x.Email))}
-				if sight.MemberSpend(m) || who.Is(id) && mayReadHome(&who) == nil {
+				readsOwn := who.Is(id) && mayReadHome(&who) == nil
+				if readsOwn || sight.MemberSpend(m) {
 					s := sums[strings.ToLower(cmp.Or(x.LedgerEmail, x.Email))]
 					r.Today, r.Month, r.last = &s.today, &s.month, s.last
 					r.showsLimit = sight.MemberBudgets(m)

@@ -203,6 +203,21 @@ func TestAnAdminLearnsNothingOfWhatIsAboveOrBesideThem(t *testing.T) {
 	}
 }
 
+func TestAnAdminBindsOnlyPoliciesThatTheySeeAlready(t *testing.T) {
+	t.Parallel()
+	w := newLedTeams(t)
+	w.wants(200, w.Root, "PUT", "/policies/spare", `{"budgets":[{"capability":"usd","limit":7,"cadence":"month"}]}`)
+	w.wants(200, w.Root, "PUT", "/policies/zebra-rules", `{"models":{"block":["quagga"]}}`)
+	w.wants(200, w.Root, "PUT", "/policies/zebra-rules/bindings", `{"entities":["zebra"]}`)
+	for policy, want := range map[string]int{"spare": 200, "zebra-policy": 403, "zebra-rules": 403} {
+		w.wants(want, w.admin.token, "POST", "/keys", `{"name":"k","entity":"web","policies":["`+policy+`"]}`)
+		w.wants(want, w.admin.token, "PUT", "/entities/ops/policies", `{"policies":["`+policy+`"]}`)
+		if r := w.Call(w.admin.token, "GET", "/v1/accounts/acme/policies/"+policy, ""); (r.Status == 200) != (want == 200) {
+			t.Errorf("%s is read with %d: %s", policy, r.Status, r.Body)
+		}
+	}
+}
+
 func TestASharedKeysBudgetConcernsThoseInChargeOfItsTeam(t *testing.T) {
 	t.Parallel()
 	w := newLedTeams(t)
