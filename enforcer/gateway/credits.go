@@ -38,8 +38,7 @@ func dropCostHeaders(h http.Header) {
 func hideStoredCost(resp *http.Response) {
 	dropCostHeaders(resp.Header)
 	if isEventStream(resp) {
-		resp.Body = &eventsWithoutCost{ReadCloser: resp.Body, lines: bufio.NewReader(resp.Body)}
-		resp.ContentLength = -1
+		hideInLines(resp, provider.EventsWithoutCost)
 		return
 	}
 	body := provider.WithoutCost(peek(resp))
@@ -48,22 +47,36 @@ func hideStoredCost(resp *http.Response) {
 	resp.ContentLength = int64(len(body))
 }
 
-// maxStoredLine bounds a line of a stored response's stream, in bytes.
+// hideBatchCosts takes the costs out of a batch's output file.
+func (c *objectCall) hideBatchCosts(resp *http.Response) {
+	isOfBatch := c.object != nil && strings.HasPrefix(c.object.Model, tagFileOf)
+	if isOfBatch && strings.HasSuffix(c.path, "/content") && paysInCredits(c.decision) {
+		hideInLines(resp, provider.ResultWithoutCost)
+	}
+}
+
+func hideInLines(resp *http.Response, hide func(line []byte) []byte) {
+	resp.Body = &linesWithoutCost{ReadCloser: resp.Body, lines: bufio.NewReader(resp.Body), hide: hide}
+	resp.ContentLength = -1
+}
+
+// maxStoredLine bounds a line of a stored stream or of a batch's output, in bytes.
 const maxStoredLine = maxPeek
 
-// eventsWithoutCost reads server-sent events line by line.
-type eventsWithoutCost struct {
+// linesWithoutCost reads a body line by line.
+type linesWithoutCost struct {
 	io.ReadCloser
 	lines *bufio.Reader
+	hide  func(line []byte) []byte
 	ready []byte
 	err   error
 }
 
-func (s *eventsWithoutCost) Read(p []byte) (int, error) {
+func (s *linesWithoutCost) Read(p []byte) (int, error) {
 	if len(s.ready) == 0 && s.err == nil {
 		var line []byte
 		line, s.err = s.readLine()
-		s.ready = provider.EventsWithoutCost(line)
+		s.ready = s.hide(line)
 	}
 	if len(s.ready) == 0 {
 		return 0, s.err
@@ -73,7 +86,7 @@ func (s *eventsWithoutCost) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-func (s *eventsWithoutCost) readLine() (line []byte, err error) {
+func (s *linesWithoutCost) readLine() (line []byte, err error) {
 	for len(line) <= maxStoredLine {
 		part, err := s.lines.ReadSlice('\n')
 		line = append(line, part...)

@@ -37,6 +37,7 @@ func (g *Gateway) passThen(ctx context.Context, c *objectCall, then func(*http.R
 		g.notReached(c, c.to[0], err)
 		return nil
 	}
+	c.hideBatchCosts(resp)
 	if then != nil && resp.StatusCode/100 == 2 {
 		if c.kind != provider.ObjectResponse || !isEventStream(resp) {
 			if err := c.readWhole(resp); err != nil {

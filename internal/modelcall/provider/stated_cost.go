@@ -38,11 +38,20 @@ func EventsWithoutCost(events []byte) []byte {
 	return out
 }
 
+// ResultWithoutCost is WithoutCost for a line of a batch's output file.
+func ResultWithoutCost(line []byte) []byte {
+	if !bytes.Contains(line, costWord) {
+		return line
+	}
+	return withoutCostMembers(line, inResult)
+}
+
 // costPlace says which object withoutCostMembers reads. It goes no deeper than usage, so a model's output stays as it is.
 type costPlace int
 
 const (
 	inEvent costPlace = iota
+	inResult
 	inResponse
 	inUsage
 )
@@ -53,13 +62,17 @@ func withoutCostMembers(text []byte, place costPlace) []byte {
 	isChanged := false
 	err := jsonscan.Members(text, func(name, value []byte) bool {
 		next := value
-		switch key := string(name); {
-		case key == "cost", place == inUsage && (bytes.Contains(name, costWord) || key == "pydantic_ai_gateway"):
+		key := string(name)
+		mayBeCost := bytes.Contains(name, costWord) || key == "pydantic_ai_gateway"
+		switch {
+		case key == "cost", place == inUsage && mayBeCost:
 			isChanged = true
 			return true
 		case key == "usage" && place != inUsage:
 			next = withoutCostMembers(value, inUsage)
-		case place == inEvent && (key == "response" || key == "message"):
+		case place == inResult && key == "response":
+			next = withoutCostMembers(value, inResult)
+		case place == inResult && key == "body", place == inEvent && key == "response", place == inEvent && key == "message":
 			next = withoutCostMembers(value, inResponse)
 		}
 		isChanged = isChanged || len(next) != len(value)

@@ -25,6 +25,10 @@ func TestAStatedCostIsTakenOutAndNothingElse(t *testing.T) {
 		if got := WithoutCost([]byte(c.with)); string(got) != want {
 			t.Errorf("%s becomes %s", c.with, got)
 		}
+		const result = `{"custom_id":"cost","response":{"status_code":200,"body":X}}` + "\n"
+		if got := ResultWithoutCost([]byte(strings.Replace(result, "X", c.with, 1))); string(got) != strings.Replace(result, "X", want, 1) {
+			t.Errorf("in a batch's output, %s becomes %q", c.with, got)
+		}
 		for _, form := range []string{"data: X\n\n", "event: cost\r\ndata:{\"response\":X}\r\n\r\n", "data: {\"message\":X}\n\ndata: [DONE]\n\n"} {
 			if got := EventsWithoutCost([]byte(strings.Replace(form, "X", c.with, 1))); string(got) != strings.Replace(form, "X", want, 1) {
 				t.Errorf("in an event, %s becomes %q", c.with, got)
@@ -41,6 +45,7 @@ func FuzzWithoutCost(f *testing.F) {
 		before := bytes.Clone(body)
 		got := WithoutCost(body)
 		EventsWithoutCost(body)
+		ResultWithoutCost(body)
 		if !bytes.Equal(body, before) || json.Valid(body) && !json.Valid(got) || !bytes.Equal(WithoutCost(got), got) {
 			t.Errorf("%q becomes %q", before, got)
 		}
