@@ -47,10 +47,14 @@ func hideStoredCost(resp *http.Response) {
 	resp.ContentLength = int64(len(body))
 }
 
+// readsBatchFile reports whether a call asks for the content of a file that a batch has made.
+func (c *objectCall) readsBatchFile() bool {
+	return c.object != nil && strings.HasPrefix(c.object.Model, tagFileOf) && strings.HasSuffix(c.path, "/content")
+}
+
 // hideBatchCosts takes the costs out of a batch's output file.
 func (c *objectCall) hideBatchCosts(resp *http.Response) {
-	isOfBatch := c.object != nil && strings.HasPrefix(c.object.Model, tagFileOf)
-	if isOfBatch && strings.HasSuffix(c.path, "/content") && paysInCredits(c.decision) {
+	if c.readsBatchFile() && paysInCredits(c.decision) {
 		hideInLines(resp, provider.ResultWithoutCost)
 	}
 }

@@ -268,7 +268,7 @@ func (g *Gateway) mayRead(c *objectCall, model string) error {
 		who.Provider, who.PriceAs = to.ProviderID, to.PriceNames(model)
 	}
 	asked := who
-	if c.kind == provider.ObjectResponse { // which may state its cost: the decision says whether the key pays in credits
+	if c.kind == provider.ObjectResponse || c.readsBatchFile() { // which may state costs: the decision says whether the key pays in credits
 		asked.Usage = client.Usage{"requests": 0, "usd": 0}
 		asked.Explain = true
 	}

@@ -2,12 +2,14 @@ package gateway
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/bursar-dev/bursar/client"
@@ -103,6 +105,52 @@ func TestAKeyThatPaysInCreditsLearnsNeitherAStatedCostNorTheProvider(t *testing.
 		_, answer := g.post(account, g.inside+"/v1/chat/completions", strings.Replace(chat, "routed", "down", 1)+`}`, http.StatusBadGateway)
 		if strings.Contains(string(answer), "company") != sees {
 			t.Errorf("%s gets %s", account, answer)
+		}
+	}
+}
+
+const batchLine = `{"custom_id":"x","method":"POST","url":"/v1/chat/completions",` +
+	`"body":{"model":"routed","max_tokens":5,"messages":[{"role":"user","content":"Hello"}]}}`
+
+// statesBatchCosts has one batch for each account, which has ended.
+func statesBatchCosts() http.HandlerFunc {
+	var uploads atomic.Int32
+	return func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		switch {
+		case r.URL.Path == "/v1/files":
+			fmt.Fprintf(w, `{"id":"file-in%d","object":"file"}`, uploads.Add(1))
+		case strings.Contains(r.URL.Path, "file-in"):
+			fmt.Fprintln(w, batchLine)
+		case strings.Contains(r.URL.Path, "file-out"):
+			fmt.Fprintln(w, `{"custom_id":"x","response":{"status_code":200,"body":{"usage":{"prompt_tokens":5,"cost":0.4321}}}}`)
+		default:
+			const ended = `{"id":"batch_%d","status":"completed","output_file_id":"file-out%[1]d","request_counts":{"total":1,"completed":1}}`
+			fmt.Fprintf(w, ended, uploads.Load())
+		}
+	}
+}
+
+func TestAKeyThatPaysInCreditsFindsNoCostInABatchsOutput(t *testing.T) {
+	t.Parallel()
+	e2e.NotShort(t)
+	g := startTwoGateways(t)
+	router := httptest.NewServer(statesBatchCosts())
+	t.Cleanup(router.Close)
+	g.MustBursar(0, "provider", "delete", "company")
+	g.Put(0, "/v1/providers/company", client.Provider{Kind: "openai", BaseURL: router.URL + "/v1", Models: []string{"routed"}, Priority: -1})
+	g.Put(0, "/v1/prices", json.RawMessage(`{"routed": {"input_cost_per_token": 1e-6, "output_cost_per_token": 1e-6,
+		"input_cost_per_token_batches": 1e-6, "output_cost_per_token_batches": 1e-6}}`))
+	g.MustBursar(0, "capability", "set", "credits", "--unit", "credit", "--per-usd", "100")
+	g.MustBursar(0, "budget", "set", "acme", "acme", "credits", "100000", "--every", "month")
+	const form = "--B\r\nContent-Disposition: form-data; name=\"file\"; filename=\"f\"\r\n\r\n" + batchLine + "\r\n--B--\r\n"
+	for i, account := range []string{"acme", "globex"} {
+		g.post(account, g.inside+"/v1/files", form, http.StatusOK)
+		batch := fmt.Sprintf(`{"input_file_id":"file-in%d","endpoint":"/v1/chat/completions","completion_window":"24h"}`, i+1)
+		g.post(account, g.inside+"/v1/batches", batch, http.StatusOK)
+		output := g.get(account, fmt.Sprint(g.inside, "/v1/files/file-out", i+1, "/content"), http.StatusOK, "0.4321", account == "globex")
+		if !strings.Contains(string(output), "prompt_tokens") {
+			t.Errorf("%s gets %s", account, output)
 		}
 	}
 }
