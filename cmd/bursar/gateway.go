@@ -38,7 +38,7 @@ type gatewayCmd struct {
 	ExtProcAddr   string        `help:"Address that serves Envoy's ext_proc filter, with the gateway's TLS settings. Default: off." placeholder:"HOST:PORT"`
 	MetricsAddr   string        `help:"Address to serve /metrics on. Default: off." placeholder:"HOST:PORT"`
 	PprofAddr     string        `help:"Serve the runtime's profiles below /debug/pprof/; only on loopback. Default: off." name:"gateway-pprof-addr" placeholder:"HOST:PORT"`
-	DataDir       string        `help:"Directory for the journal of calls in progress, so that a crash neither loses nor doubles one. Each gateway needs its own. Default: bursar/gateway in the user's cache directory." placeholder:"DIR" type:"path"`
+	DataDir       string        `help:"Required. Directory for the journal of calls in progress, so that a crash neither loses nor doubles one. Each gateway needs its own." placeholder:"DIR" type:"path"`
 	StopDelay     time.Duration `help:"At shutdown, how long to keep serving while /readyz fails, so that load balancers stop sending traffic." default:"0s"`
 	MasterKeyFile string        `help:"The nodes' master key. With it the gateway also uses the providers, sinks, MCP servers and guardrails that the cluster keeps; its token must be for all accounts." placeholder:"FILE" type:"path"`
 	edgeFlags
@@ -167,6 +167,10 @@ func (c *gatewayCmd) Run(ctx context.Context, root *cli) error {
 
 // options returns the gateway's options according to the flags.
 func (c *gatewayCmd) options(log *slog.Logger) (o gateway.Options, err error) {
+	if c.DataDir == "" {
+		return o, ctl.UsageError{Err: missingDataDir()}
+	}
+	o.Dir = c.DataDir
 	token, err := c.Secret()
 	if err != nil {
 		return o, ctl.UsageError{Err: err}
@@ -177,13 +181,6 @@ func (c *gatewayCmd) options(log *slog.Logger) (o gateway.Options, err error) {
 	if err != nil {
 		return o, ctl.UsageError{Err: fmt.Errorf("--endpoint: %w", err)}
 	}
-	if o.Dir = c.DataDir; o.Dir == "" {
-		cache, err := os.UserCacheDir()
-		if err != nil {
-			return o, ctl.UsageError{Err: fmt.Errorf("--data-dir: this user has no cache directory, so name one: %w", err)}
-		}
-		o.Dir = filepath.Join(cache, "bursar", "gateway")
-	}
 	o.Logger, o.Registerer = log, prometheus.NewRegistry()
 	if o.Allow, o.AllowShared, err = c.allowed(); err != nil {
 		return o, ctl.UsageError{Err: err}
@@ -192,6 +189,17 @@ func (c *gatewayCmd) options(log *slog.Logger) (o gateway.Options, err error) {
 	o.Origins, o.Objects = c.GatewayOrigins, c.grants()
 	o.Sinks, _ = o.Providers.(gateway.Sinks)
 	return o, err
+}
+
+// missingDataDir asks for --data-dir. It names the journal that a gateway has left in the user's cache directory.
+func missingDataDir() error {
+	const ask = "give --data-dir, a persistent directory for the gateway's journal of calls in progress"
+	cache, err := os.UserCacheDir()
+	journal := filepath.Join(cache, "bursar", "gateway")
+	if files, _ := os.ReadDir(journal); err != nil || len(files) == 0 {
+		return errors.New(ask)
+	}
+	return fmt.Errorf("%s. Its present journal is in %s: move that directory there first, so that no call in it is lost", ask, journal)
 }
 
 // usualProviders returns the demo, and the presets of the vendors whose keys are in the environment. own is the gateway's address.
