@@ -45,6 +45,11 @@ func (r *run) call(c *notice.Channel, d *notice.Delivery) (o notice.Outcome, ok 
 		o.State = notice.Delivered
 	case status == http.StatusGone:
 		o.State, o.Disable = notice.Dead, "its receiver responded with 410 Gone"
+	case status == notice.StatusRateLimited:
+		o.State = notice.Dead
+		if at, again := r.pauseChannel(c, d, retryAfter); again {
+			o.State, o.NextAt = notice.Pending, at
+		}
 	default:
 		o.State = notice.Dead
 		if at, again := next(r.Schedule, d, time.Now().UnixMilli(), retryAfter); again {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"maps"
 	"net/http"
 	"slices"
 	"sync"
@@ -86,8 +87,9 @@ type run struct {
 	dropsSeen   map[place]int64
 
 	mu      sync.Mutex
-	busy    map[place]int      // calls under way
-	failing map[place]bool     // the last call has failed
+	busy    map[place]int  // calls under way
+	failing map[place]bool // the last call has failed
+	paused  map[place]channelPause
 	out     map[ulid.ULID]bool // deliveries under way, until their outcome is applied
 	writing map[string]bool    // people to whom a mail is under way, the same
 }
@@ -105,6 +107,7 @@ func (d *Deliverer) Run(ctx context.Context, propose func(context.Context, fsm.B
 	r := &run{
 		Deliverer: d, ctx: ctx, propose: propose, outcomes: make(chan result, maxOutcomes), freed: make(chan struct{}, 1),
 		busy: map[place]int{}, failing: map[place]bool{}, out: map[ulid.ULID]bool{}, writing: map[string]bool{},
+		paused: map[place]channelPause{},
 	}
 	r.work.Go(r.record)
 	defer r.work.Wait()
@@ -158,6 +161,7 @@ func (r *run) look() {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	maps.DeleteFunc(r.paused, func(_ place, p channelPause) bool { return time.Now().After(p.until) })
 	r.Machine.View(func(v *fsm.View) {
 		state := notice.Of(v)
 		now := max(time.Now().UnixMilli(), v.Now()) // the clock of the last leader may have been ahead
@@ -169,6 +173,9 @@ func (r *run) look() {
 				return
 			}
 			at := place{c.Account, c.ID}
+			if r.paused[at].channel == c {
+				return
+			}
 			for _, d := range due {
 				switch {
 				case r.out[d.ID]:

@@ -244,6 +244,50 @@ func TestDeliveriesFollowTheScheduleAndThenAreKeptForReplay(t *testing.T) {
 	}
 }
 
+func TestARateLimitPausesTheChannelAndUsesNoAttempt(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	limited := receive(t, func(_ int, w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Retry-After", "3600")
+		w.WriteHeader(http.StatusTooManyRequests)
+	})
+	other := receive(t, fine)
+	r.channel(notice.Channel{ID: "hook", Type: notice.Webhook, URL: limited.URL})
+	r.channel(notice.Channel{ID: "other", Type: notice.Webhook, URL: other.URL})
+	r.lead(nil, 0, time.Hour)
+	r.alert("first")
+	r.eventually("an attempt", func() bool { return len(r.deliveries("hook")[0].Attempts) > 0 })
+	const alerts = 20
+	for i := range alerts {
+		r.alert(fmt.Sprint("key_", i))
+	}
+	r.eventually("the other channel has all", func() bool { return other.count() == 1+alerts })
+	if d := r.deliveries("hook")[0]; limited.count() != 1 || d.Failed != 0 || d.State != notice.Pending || d.NextAt-d.Since < time.Hour.Milliseconds() {
+		t.Errorf("%d calls, and the delivery is %+v", limited.count(), d)
+	}
+	repaired := receive(t, fine)
+	r.channel(notice.Channel{ID: "hook", Type: notice.Webhook, URL: repaired.URL})
+	r.eventually("a new URL ends the pause", func() bool { return repaired.count() >= alerts })
+}
+
+func TestARateLimitLosesADeliveryOnlyIfNothingPassesForTheWholeSchedule(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	limits := func(passes func(n int) bool) string {
+		return receive(t, func(n int, w http.ResponseWriter, _ *http.Request) {
+			if !passes(n) {
+				w.WriteHeader(http.StatusTooManyRequests)
+			}
+		}).URL
+	}
+	r.channel(notice.Channel{ID: "slow", Type: notice.Webhook, URL: limits(func(n int) bool { return n > 1 })})
+	r.channel(notice.Channel{ID: "shut", Type: notice.Webhook, URL: limits(func(int) bool { return false })})
+	r.alert("key_1")
+	r.lead(nil, time.Millisecond) // one attempt
+	r.eventually("it arrives", func() bool { return r.deliveries("slow")[0].State == notice.Delivered })
+	r.eventually("it is dead", func() bool { return r.deliveries("shut")[0].State == notice.Dead })
+}
+
 func TestGoneDisablesAChannel(t *testing.T) {
 	r := newRig(t)
 	x := receive(t, func(_ int, w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusGone) })

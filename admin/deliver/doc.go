@@ -9,6 +9,7 @@
 //     next one to repeat it, under the same id.
 //   - A receiver that is slow or fails holds up only its own channel. Each channel has a few places for
 //     calls under way, and only one while its last call has failed.
+//   - A receiver's rate limit loses nothing. A 429 pauses the whole channel, and uses no attempt.
 //   - A person gets at most one mail a minute, with all that has happened meanwhile.
 //
 // Files:
@@ -16,7 +17,7 @@
 //	deliver.go     the duty: what is due, and what came of it
 //	call.go        one call of a webhook or of Slack
 //	post.go        mails, grouped by person
-//	schedule.go    when a delivery is tried again
+//	schedule.go    when a delivery is tried again, and how long a channel pauses
 //	dropped.go     logging what a full backlog has lost
 //	link.go        the page of the console that an alert leads to
 //	names.go       what people call the things in an alert

@@ -7,10 +7,14 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // MailEvery is the least time between two mails to one person.
 const MailEvery = time.Minute
+
+// StatusRateLimited is the status of an attempt that does not count in Delivery.Failed, unless the delivery ends with it.
+const StatusRateLimited = 429
 
 // Record says how attempts ended.
 type Record struct {
@@ -94,7 +98,8 @@ func (s *State) end(t *fsm.Txn, now int64, o *Outcome) {
 	d.Attempts = append(slices.Clone(d.Attempts[max(0, len(d.Attempts)+1-maxAttempts):]), o.Attempt)
 	d.State, d.NextAt = o.State, o.NextAt
 	succeeded := o.State == Delivered || len(o.Done) > 0
-	if !succeeded {
+	isFree := o.Attempt.Status == StatusRateLimited && o.State == Pending && !t.Old(replay.RateLimitsUseAttempts)
+	if !succeeded && !isFree {
 		d.Failed++
 	}
 	d.Left = slices.DeleteFunc(slices.Clone(d.Left), func(to string) bool { return slices.Contains(o.Done, to) })

@@ -299,6 +299,8 @@ const (
 	InvitationsAreNotPaced Rule = 13
 	// OldKeysAreExempt: A key keeps working if its owner left before cluster version 5, or had no role before version 12.
 	OldKeysAreExempt Rule = 13
+	// RateLimitsUseAttempts: A receiver's 429 uses one of a delivery's attempts.
+	RateLimitsUseAttempts Rule = 13
 	// TokensVouchForOperators: In the operators' account, a link that an account's token has seen counts as an owner's.
 	TokensVouchForOperators Rule = 13
 	// UnsafeTrustsWork: A stored trust accepts tokens although strangers can get them.
