@@ -3,13 +3,15 @@ package credential
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
 	"strings"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
+	"github.com/aws/aws-sdk-go-v2/credentials/endpointcreds"
 	"github.com/aws/smithy-go/aws-http-auth/credentials"
 	"github.com/aws/smithy-go/aws-http-auth/sigv4"
 	v4 "github.com/aws/smithy-go/aws-http-auth/v4"
@@ -19,6 +21,9 @@ import (
 const SessionHeader = "X-Amz-Security-Token"
 
 const containerHost = "http://169.254.170.2" // ECS's
+
+// instanceKeysExtension is how much longer an instance's keys are used each time that no newer ones can be had.
+const instanceKeysExtension = time.Minute
 
 var errNoRegion = &Error{Reason: "AWS signatures need the provider's region"}
 
@@ -98,8 +103,10 @@ func newAWSKeys(text []byte, o Options) (Source, error) {
 	return newSigner(func(context.Context) (credentials.Credentials, error) { return keys, nil }, k.role, o)
 }
 
-// keyFetch asks a service for keys.
-type keyFetch func(x *exchange, o Options) (temporaryKeys, error)
+// keyFetch asks a service for keys, with one of the providers of AWS's library. Each is given all its settings and x as its
+// client, and none comes from the library's package config, which would read the machine's files and environment.
+// None retries by itself: renewed does.
+type keyFetch func(x *exchange, o Options) (aws.Credentials, error)
 
 // newAWSIdentity returns what reads a credential whose keys the machine fetches.
 func newAWSIdentity(fetch keyFetch) func(text []byte, o Options) (Source, error) {
@@ -118,34 +125,38 @@ func newAWSIdentity(fetch keyFetch) func(text []byte, o Options) (Source, error)
 // renewedKeys keeps the keys that fetch returns, and renews them before they expire.
 func renewedKeys(o Options, fetch keyFetch) keySource {
 	keys := &renewed[credentials.Credentials]{over: o.Machine}
+	var last aws.Credentials // one fetch runs at a time
 	keys.fetch = func(x *exchange) (credentials.Credentials, time.Time, error) {
 		k, err := fetch(x, o)
-		isWhole := isToken(k.ID) && isToken(k.Secret) && isToken(k.Session)
-		if err == nil && !isWhole {
+		// While EC2's metadata service is down or has only expired keys, AWS goes on accepting those that it has given out.
+		isDown := x.status == 0 || x.status >= http.StatusInternalServerError
+		if err != nil && isDown && last.Source == ec2rolecreds.ProviderName {
+			k, err = last, nil
+		}
+		if k.Source == ec2rolecreds.ProviderName && time.Until(k.Expires) < instanceKeysExtension {
+			k.Expires = time.Now().Add(instanceKeysExtension)
+		}
+		isWhole := isToken(k.AccessKeyID) && isToken(k.SecretAccessKey) && isToken(k.SessionToken)
+		switch {
+		case err == nil && isWhole:
+			last = k
+		case err == nil, x.status/100 == 2: // the library's error may quote the response
 			err = errNoToken
 		}
-		return credentials.Credentials{AccessKeyID: k.ID, SecretAccessKey: k.Secret, SessionToken: k.Session}, k.Expiration, err
+		return credentials.Credentials{AccessKeyID: k.AccessKeyID, SecretAccessKey: k.SecretAccessKey, SessionToken: k.SessionToken}, k.Expires, err
 	}
 	return keys.get
 }
 
 // workloadKeys uses a role for the pod's service account (IRSA), else the keys of EKS Pod Identity or of an ECS task.
-func workloadKeys(x *exchange, o Options) (temporaryKeys, error) {
+func workloadKeys(x *exchange, o Options) (aws.Credentials, error) {
 	if o.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "" {
 		return webIdentityKeys(x, o)
 	}
 	return containerKeys(x, o)
 }
 
-// temporaryKeys are as STS gives them in XML, and a container's agent in JSON.
-type temporaryKeys struct {
-	ID         string    `xml:"AccessKeyId" json:"AccessKeyId"`
-	Secret     string    `xml:"SecretAccessKey" json:"SecretAccessKey"`
-	Session    string    `xml:"SessionToken" json:"Token"`
-	Expiration time.Time `xml:"Expiration" json:"Expiration"`
-}
-
-func containerKeys(x *exchange, o Options) (k temporaryKeys, err error) {
+func containerKeys(x *exchange, o Options) (k aws.Credentials, err error) {
 	address := o.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI")
 	if path := o.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"); path != "" {
 		address = containerHost + path
@@ -159,13 +170,9 @@ func containerKeys(x *exchange, o Options) (k temporaryKeys, err error) {
 			return k, err
 		}
 	}
-	var header []string
-	if token != "" {
-		header = []string{"Authorization", token}
-	}
-	body, err := x.do(http.MethodGet, address, "", header...)
-	if err == nil && json.Unmarshal(body, &k) != nil {
-		err = errNoToken
-	}
-	return k, err
+	return endpointcreds.New(address, func(e *endpointcreds.Options) {
+		e.HTTPClient = x
+		e.Retryer = aws.NopRetryer{}
+		e.AuthorizationToken = token
+	}).Retrieve(x.deadline)
 }

@@ -2,12 +2,14 @@ package credential
 
 import (
 	"cmp"
-	"encoding/xml"
 	"errors"
-	"net/http"
-	"net/url"
 	"regexp"
-	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
 )
 
 // variableSTS names an address of STS in place of the region's.
@@ -40,28 +42,28 @@ func (r role) check(region string) error {
 	return nil
 }
 
-// assumedWith returns what fetches the role's keys. It asks for no duration: STS refuses a chained role more than an hour.
+// assumedWith returns what fetches the role's keys.
 func (r role) assumedWith(keys keySource) keyFetch {
-	return func(x *exchange, o Options) (temporaryKeys, error) {
-		form := url.Values{"Action": {"AssumeRole"}, "RoleArn": {r.ARN}}
-		if r.ExternalID != "" {
-			form.Set("ExternalId", r.ExternalID)
-		}
-		request, err := requestToSTS(o, form)
-		if err == nil {
-			err = signer{"sts", o.Region, keys}.Authorize(x.deadline, request)
-		}
+	return func(x *exchange, o Options) (aws.Credentials, error) {
+		own, err := keys(x.deadline)
 		if err != nil {
-			return temporaryKeys{}, err
+			return aws.Credentials{}, err
 		}
 		x.service = "the role was not assumed, because STS"
 		x.advice = "check role_arn, external_id, the role's trust policy, and the route to STS"
-		return keysOfSTS(x, request)
+		client := newSTS(x, o, credentials.NewStaticCredentialsProvider(own.AccessKeyID, own.SecretAccessKey, own.SessionToken))
+		return stscreds.NewAssumeRoleProvider(client, r.ARN, func(a *stscreds.AssumeRoleOptions) {
+			a.RoleSessionName = sessionName(o)
+			a.Duration = time.Hour // STS refuses a chained role more
+			if r.ExternalID != "" {
+				a.ExternalID = &r.ExternalID
+			}
+		}).Retrieve(x.deadline)
 	}
 }
 
 // webIdentityKeys exchanges the token of the pod's service account.
-func webIdentityKeys(x *exchange, o Options) (k temporaryKeys, err error) {
+func webIdentityKeys(x *exchange, o Options) (k aws.Credentials, err error) {
 	arn := o.Getenv("AWS_ROLE_ARN")
 	if arn == "" {
 		return k, unset("AWS_ROLE_ARN")
@@ -70,36 +72,24 @@ func webIdentityKeys(x *exchange, o Options) (k temporaryKeys, err error) {
 	if err != nil {
 		return k, err
 	}
-	request, err := requestToSTS(o, url.Values{"Action": {"AssumeRoleWithWebIdentity"}, "RoleArn": {arn}, "WebIdentityToken": {token}})
-	if err != nil {
-		return k, err
-	}
-	return keysOfSTS(x, request)
+	return stscreds.NewWebIdentityRoleProvider(newSTS(x, o, nil), arn, podToken(token), func(w *stscreds.WebIdentityRoleOptions) {
+		w.RoleSessionName = sessionName(o)
+	}).Retrieve(x.deadline)
 }
 
-func requestToSTS(o Options, form url.Values) (*http.Request, error) {
-	form.Set("Version", "2011-06-15")
-	form.Set("RoleSessionName", cmp.Or(o.Getenv("AWS_ROLE_SESSION_NAME"), "bursar"))
-	address := cmp.Or(o.Getenv(variableSTS), "https://sts."+o.Region+".amazonaws.com")
-	request, err := http.NewRequest(http.MethodPost, strings.TrimRight(address, "/")+"/", strings.NewReader(form.Encode()))
-	if err != nil {
-		return nil, unconfigured("%s: %w", variableSTS, err)
-	}
-	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	return request, nil
-}
+// podToken is the token of a pod's service account.
+type podToken string
 
-func keysOfSTS(x *exchange, request *http.Request) (temporaryKeys, error) {
-	body, err := x.send(request)
-	if err != nil {
-		return temporaryKeys{}, err
+// GetIdentityToken implements stscreds.IdentityTokenRetriever.
+func (t podToken) GetIdentityToken() ([]byte, error) { return []byte(t), nil }
+
+func sessionName(o Options) string { return cmp.Or(o.Getenv("AWS_ROLE_SESSION_NAME"), "bursar") }
+
+// newSTS returns a client of the STS of o's region, in that region's partition. Without keys it signs nothing.
+func newSTS(x *exchange, o Options, keys aws.CredentialsProvider) *sts.Client {
+	settings := sts.Options{Region: o.Region, Credentials: keys, HTTPClient: x, Retryer: aws.NopRetryer{}}
+	if address := o.Getenv(variableSTS); address != "" {
+		settings.BaseEndpoint = &address
 	}
-	var response struct {
-		OfRole        temporaryKeys `xml:"AssumeRoleResult>Credentials"`
-		OfWebIdentity temporaryKeys `xml:"AssumeRoleWithWebIdentityResult>Credentials"`
-	}
-	if xml.Unmarshal(body, &response) != nil {
-		return temporaryKeys{}, errNoToken
-	}
-	return cmp.Or(response.OfRole, response.OfWebIdentity), nil
+	return sts.New(settings)
 }

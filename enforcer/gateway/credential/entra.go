@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -119,7 +120,7 @@ func azureWorkloadToken(x *exchange, o Options, scope string) (token *oauth2.Tok
 	endpoint := o.Getenv("IDENTITY_ENDPOINT")
 	proof := o.Getenv("IDENTITY_HEADER")
 	if o.Getenv(tokenFile) == "" && endpoint != "" && proof != "" {
-		return managedToken(x, o, scope, endpoint+"?api-version=2019-08-01", "X-Identity-Header", proof)
+		return managedToken(x, o, exchangeTimeout, scope, endpoint+"?api-version=2019-08-01", "X-Identity-Header", proof)
 	}
 	a := entraApp{Tenant: o.Getenv("AZURE_TENANT_ID"), Client: o.Getenv("AZURE_CLIENT_ID"), Authority: o.Getenv("AZURE_AUTHORITY_HOST")}
 	if a.Tenant == "" || a.Client == "" {
@@ -133,14 +134,14 @@ func azureWorkloadToken(x *exchange, o Options, scope string) (token *oauth2.Tok
 }
 
 // managedToken asks for a managed identity's token at an address that has a query. AZURE_CLIENT_ID chooses a user-assigned one.
-func managedToken(x *exchange, o Options, scope, address string, header ...string) (*oauth2.Token, error) {
+func managedToken(x *exchange, o Options, timeout time.Duration, scope, address string, header ...string) (*oauth2.Token, error) {
 	query := url.Values{"resource": {strings.TrimSuffix(scope, "/.default")}}
 	if id := o.Getenv("AZURE_CLIENT_ID"); id != "" {
 		query.Set("client_id", id)
 	}
 	x.service = "Azure's identity service"
 	x.advice = "check that the server has a managed identity, and that AZURE_CLIENT_ID names a user-assigned one"
-	body, err := x.do(http.MethodGet, address+"&"+query.Encode(), "", header...)
+	body, err := askAzure(x, timeout, address+"&"+query.Encode(), header)
 	if err != nil {
 		return nil, err
 	}
@@ -156,4 +157,28 @@ func managedToken(x *exchange, o Options, scope, address string, header ...strin
 		token.Expiry = time.Unix(seconds, 0)
 	}
 	return token, nil
+}
+
+// Azure's SDKs ask its identity service again after 404, 410, 429 and 5xx, with a pause that doubles:
+// https://learn.microsoft.com/entra/identity/managed-identities-azure-resources/how-to-use-vm-token#error-handling
+const (
+	azureRetries    = 5
+	azureFirstPause = 800 * time.Millisecond
+)
+
+var azureRetriedStatuses = []int{http.StatusNotFound, http.StatusGone, http.StatusTooManyRequests}
+
+// askAzure returns the body of the identity service's response. The retries outlast x's deadline, so each has its own timeout.
+func askAzure(x *exchange, timeout time.Duration, address string, header []string) ([]byte, error) {
+	for retry := 0; ; retry++ {
+		deadline, cancel := context.WithTimeout(context.Background(), timeout)
+		x.deadline = deadline
+		body, err := x.do(http.MethodGet, address, "", header...)
+		cancel()
+		isPassing := x.status >= http.StatusInternalServerError || slices.Contains(azureRetriedStatuses, x.status)
+		if !isPassing || retry == azureRetries {
+			return body, err
+		}
+		time.Sleep(azureFirstPause << retry)
+	}
 }

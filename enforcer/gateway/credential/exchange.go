@@ -32,6 +32,7 @@ type exchange struct {
 	over     http.RoundTripper
 	deadline context.Context // some libraries make their requests without one
 	failure  *Error          // of the last request
+	status   int             // of the last request; 0: there was no response
 
 	// service names what is asked, in a failure. Empty: the token service.
 	service string
@@ -45,10 +46,12 @@ var errorCode = regexp.MustCompile(`"(?:error|status)" *: *"([A-Za-z_]{1,48})"|<
 // RoundTrip implements http.RoundTripper.
 func (x *exchange) RoundTrip(r *http.Request) (*http.Response, error) {
 	x.failure = nil
+	x.status = 0
 	resp, err := x.over.RoundTrip(r.WithContext(x.deadline))
 	var body []byte
 	if err == nil {
 		defer resp.Body.Close()
+		x.status = resp.StatusCode
 		body, err = io.ReadAll(io.LimitReader(resp.Body, maxResponse))
 	}
 	service := cmp.Or(x.service, "the token service")
@@ -69,6 +72,15 @@ func (x *exchange) RoundTrip(r *http.Request) (*http.Response, error) {
 	return nil, x.failure
 }
 
+// Do implements the HTTP client of AWS's library. That library fills two headers, which no signature covers, from the
+// process's environment. They would show in the logs of an account's AWS account.
+func (x *exchange) Do(r *http.Request) (*http.Response, error) {
+	r.Method = cmp.Or(r.Method, http.MethodGet)
+	r.Header.Set("User-Agent", "Bursar")
+	r.Header.Del("X-Amzn-Trace-Id")
+	return x.RoundTrip(r)
+}
+
 // context returns a context in which package oauth2 makes its requests through x.
 func (x *exchange) context() context.Context {
 	return context.WithValue(x.deadline, oauth2.HTTPClient, &http.Client{Transport: x})
@@ -83,11 +95,6 @@ func (x *exchange) do(method, url, body string, header ...string) ([]byte, error
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
-	return x.send(r)
-}
-
-// send returns the body of the response to r.
-func (x *exchange) send(r *http.Request) ([]byte, error) {
 	resp, err := x.RoundTrip(r)
 	if err != nil {
 		return nil, err

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -26,6 +27,7 @@ func withRole(credential, externalID string) string {
 type identityServices struct {
 	assumed atomic.Int64 // requests to STS
 	stsDown atomic.Bool
+	age     time.Duration // of the keys that it gives out, which last an hour
 }
 
 var addresses = map[string]string{
@@ -48,12 +50,13 @@ func (s *identityServices) options(t *testing.T, cloud string, variables ...stri
 func (s *identityServices) serve(w http.ResponseWriter, r *http.Request) {
 	const roles = "GET ec2.test/latest/meta-data/iam/security-credentials/"
 	r.ParseForm()
-	expires := time.Now().Add(time.Hour).UTC()
-	keys := fmt.Sprintf(`{"AccessKeyId":"OWN","SecretAccessKey":"s","Token":"t","Expiration":%q}`, expires.Format(time.RFC3339))
+	expires := time.Now().Add(time.Hour - s.age).UTC()
+	keys := fmt.Sprintf(`{"Code":"Success","AccessKeyId":"OWN","SecretAccessKey":"s","Token":"t","Expiration":%q}`, expires.Format(time.RFC3339))
 	token := fmt.Sprintf(`{"access_token":"%s,%s","expires_on":"%d"}`, r.Form.Get("resource"), r.Form.Get("client_id"), expires.Unix())
 	hasSession := r.Header.Get("X-Aws-Ec2-Metadata-Token") == "session"
 	switch request := r.Method + " " + r.URL.Host + r.URL.Path; {
 	case request == "PUT ec2.test/latest/api/token" && r.Header.Get("X-Aws-Ec2-Metadata-Token-Ttl-Seconds") != "":
+		w.Header().Set("X-Aws-Ec2-Metadata-Token-Ttl-Seconds", r.Header.Get("X-Aws-Ec2-Metadata-Token-Ttl-Seconds"))
 		reply(w, "session")
 	case request == roles && hasSession:
 		reply(w, "gateway\n")
@@ -74,7 +77,8 @@ func (s *identityServices) assume(w http.ResponseWriter, r *http.Request, expire
 	signature := r.Header.Get("Authorization")
 	isSigned := strings.Contains(signature, "Credential=OWN/") && strings.Contains(signature, "/eu-west-1/sts/")
 	isTrusted := r.Form.Get("RoleArn") == modelsRole && r.Form.Get("ExternalId") == "acme"
-	isValid := r.Form.Get("Action") == "AssumeRole" && r.Form.Has("RoleSessionName") && !r.Form.Has("DurationSeconds")
+	seconds, _ := strconv.Atoi(r.Form.Get("DurationSeconds"))
+	isValid := r.Form.Get("Action") == "AssumeRole" && r.Form.Has("RoleSessionName") && seconds <= 3600
 	if !isSigned || !isTrusted || !isValid || s.stsDown.Load() {
 		http.Error(w, "<Error><Code>AccessDenied</Code><Message>invented-secret</Message></Error>", http.StatusForbidden)
 		return
@@ -189,4 +193,118 @@ func TestRoleIsRenewedOnceUnderLoadAndOutlastsAnOutage(t *testing.T) {
 		services.stsDown.Store(false)
 		burst(time.Hour, 4)
 	})
+}
+
+func TestAWSIsAskedAtTheAddressOfItsPartitionAndMode(t *testing.T) {
+	ipv6 := []string{"AWS_EC2_METADATA_SERVICE_ENDPOINT", "", "AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE", "IPv6"}
+	for _, c := range []struct{ text, region, want string }{
+		{withRole(ownKeys, "acme"), "eusc-de-east-1", "sts.eusc-de-east-1.amazonaws.eu"},
+		{withRole(ownKeys, "acme"), "cn-north-1", "sts.cn-north-1.amazonaws.com.cn"},
+		{instance, "eu-west-1", "[fd00:ec2::254]"},
+	} {
+		var asked []string
+		o := new(identityServices).options(t, "bedrock", ipv6...)
+		o.Region = c.region
+		o.Machine = service(func(w http.ResponseWriter, r *http.Request) {
+			asked = append(asked, r.URL.Host)
+			w.WriteHeader(http.StatusForbidden) // after which the library's default is IMDSv1
+		})
+		s, _ := Parse(c.text, o)
+		if _, err := authorize(s, "/"); err == nil || len(asked) != 1 || asked[0] != c.want {
+			t.Errorf("%v were asked, want %s once: %v", asked, c.want, err)
+		}
+	}
+}
+
+func TestAWSsLibraryTakesNothingFromTheProcess(t *testing.T) {
+	for _, name := range strings.Fields(`AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_PROFILE AWS_REGION AWS_ENDPOINT_URL AWS_ENDPOINT_URL_STS
+		AWS_EC2_METADATA_SERVICE_ENDPOINT AWS_EXECUTION_ENV AWS_LAMBDA_FUNCTION_NAME _X_AMZN_TRACE_ID`) {
+		t.Setenv(name, "unasked")
+	}
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	for _, text := range []string{ownKeys, instance, workload} {
+		services := new(identityServices)
+		o := services.options(t, "bedrock")
+		o.Machine = service(func(w http.ResponseWriter, r *http.Request) {
+			if sent := fmt.Sprint(r.URL, r.Header); strings.Contains(sent, "unasked") {
+				t.Errorf("%s sends %s", text, sent)
+			}
+			services.serve(w, r)
+		})
+		s, _ := Parse(withRole(text, "acme"), o)
+		if _, err := authorize(s, "/"); err != nil {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
+func TestOnlyAnInstancesKeysOutliveTheirExpiry(t *testing.T) {
+	for _, c := range []struct {
+		text   string
+		status int // of the service, two hours later; 200: it has only expired keys
+		works  bool
+	}{
+		{instance, 503, true}, {instance, 200, true}, {instance, 404, false}, {workload, 503, false}, {workload, 200, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			services, status := new(identityServices), http.StatusOK
+			o := services.options(t, "bedrock")
+			o.Machine = service(func(w http.ResponseWriter, r *http.Request) {
+				if status != http.StatusOK {
+					w.WriteHeader(status)
+					return
+				}
+				services.serve(w, r)
+			})
+			s, _ := Parse(c.text, o)
+			if _, err := authorize(s, "/"); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(2 * time.Hour)
+			services.age, status = 2*time.Hour, c.status
+			if _, err := authorize(s, "/"); (err == nil) != c.works {
+				t.Errorf("%+v: %v", c, err)
+			}
+		})
+	}
+}
+
+func TestAnUnreadableResponseOfAWSIsNotQuoted(t *testing.T) {
+	for _, body := range []string{
+		"", "<invented-secret>", `{"Expiration":"invented-secret"}`, "<AssumeRoleResponse><AssumeRoleResult/></AssumeRoleResponse>",
+		"<AssumeRoleResponse><AssumeRoleResult><Credentials/></AssumeRoleResult></AssumeRoleResponse>",
+	} {
+		for _, text := range []string{withRole(ownKeys, "acme"), instance, workload} {
+			o := new(identityServices).options(t, "bedrock")
+			o.Machine = service(func(w http.ResponseWriter, _ *http.Request) { reply(w, body) })
+			s, _ := Parse(text, o)
+			if _, err := authorize(s, "/"); !errors.Is(err, errNoToken) {
+				t.Errorf("%s, %s: %v", text, body, err)
+			}
+		}
+	}
+}
+
+func TestAzuresIdentityIsAskedAgainAfterAPassingFailure(t *testing.T) {
+	for _, c := range []struct{ status, failures, requests int }{
+		{404, 1, 2}, {410, 5, 6}, {429, 2, 3}, {500, 3, 4}, {503, 9, 6}, {400, 9, 1}, {403, 9, 1},
+	} {
+		for _, text := range []string{instance, workload} {
+			synctest.Test(t, func(t *testing.T) {
+				services, requests := new(identityServices), 0
+				o := services.options(t, "azure")
+				o.Machine = service(func(w http.ResponseWriter, r *http.Request) {
+					if requests++; requests <= c.failures || r.Context().Err() != nil {
+						w.WriteHeader(c.status)
+						return
+					}
+					services.serve(w, r)
+				})
+				s, _ := Parse(text, o)
+				if _, err := authorize(s, "/"); requests != c.requests || (err == nil) != (c.failures < c.requests) {
+					t.Errorf("%s, %+v: %d requests: %v", text, c, requests, err)
+				}
+			})
+		}
+	}
 }
