@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"math/rand/v2"
 	"net/http"
@@ -63,9 +62,18 @@ func (x *Exporter) deliver(q *queue) {
 		x.addCosts(batch)
 		x.withholdNames(&sink, batch)
 		began := time.Now()
-		err := x.send(&sink, batch)
+		batch, body, err := x.fit(q, &sink, batch)
+		if err == nil {
+			err = x.send(&sink, body, len(batch))
+		}
 		x.sendingBytes.Add(-int64(bytesOf(batch)))
 		refusal, responded := errors.AsType[*Refusal](err)
+		if responded && refusal.Status == http.StatusRequestEntityTooLarge && len(batch) > 1 {
+			q.maxBodyBytes = len(body) / 2
+			q.wasSplit = true
+			x.putBack(q, batch)
+			continue
+		}
 		rejected, wait := 0, backoff/2+rand.N(backoff/2)
 		if responded {
 			rejected = refusal.rejected
@@ -136,7 +144,7 @@ func (x *Exporter) followSettings(q *queue, tried *Sink, account string) (hasCha
 	x.mu.Lock()
 	at := slices.IndexFunc(sinks, func(s Sink) bool { return s.destination() == tried.destination() })
 	if at >= 0 {
-		hasChanged = !maps.Equal(tried.Headers, sinks[at].Headers) || tried.Sample != sinks[at].Sample
+		hasChanged = !maps.Equal(tried.Headers, sinks[at].Headers) || tried.Sample != sinks[at].Sample || tried.Encoding != sinks[at].Encoding
 		q.sink = sinks[at]
 	}
 	x.mu.Unlock()
@@ -170,27 +178,33 @@ func (x *Exporter) addCosts(batch []*queued) {
 	}
 }
 
-// send makes one request. Errors: *Refusal, and those of the connection.
-func (x *Exporter) send(s *Sink, batch []*queued) error {
-	records := make([]*Record, len(batch))
-	for i, r := range batch {
-		records[i] = &r.Record
+// fit encodes the first records of a batch, as many as fit the queue's bound or else one. The others wait again.
+func (x *Exporter) fit(q *queue, s *Sink, batch []*queued) (fitting []*queued, body []byte, err error) {
+	for {
+		body, err = s.encode(batch)
+		if err != nil {
+			return batch, nil, &Refusal{Status: http.StatusBadRequest, rejected: len(batch)}
+		}
+		if len(body) <= q.maxBodyBytes || len(batch) == 1 {
+			return batch, body, nil
+		}
+		n := max(1, len(batch)*q.maxBodyBytes/len(body))
+		x.sendingBytes.Add(-int64(bytesOf(batch[n:])))
+		x.putBack(q, batch[n:])
+		q.wasSplit = true
+		batch = batch[:n]
 	}
-	var v any = records
-	if s.Type == SinkOTLP {
-		v = spans(records)
-	}
-	body, err := json.Marshal(v)
-	if err != nil {
-		return &Refusal{Status: http.StatusBadRequest, rejected: len(batch)}
-	}
+}
+
+// send makes one request, which has so many records. Errors: *Refusal, and those of the connection.
+func (x *Exporter) send(s *Sink, body []byte, records int) error {
 	ctx, cancel := context.WithTimeout(x.ctx, sendTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.URL, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
-	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("Content-Type", s.contentType())
 	for name, value := range s.Headers {
 		req.Header.Set(name, value)
 	}
@@ -204,22 +218,12 @@ func (x *Exporter) send(s *Sink, batch []*queued) error {
 	case slices.Contains(retryableStatuses, resp.StatusCode):
 		refusal.retryAfter, _ = attempt.RetryAfter(resp.Header)
 	case resp.StatusCode/100 != 2:
-		refusal.rejected = len(batch)
+		refusal.rejected = records
 	default:
-		refusal.rejected = min(rejectedSpans(resp.Body), len(batch))
+		refusal.rejected = min(rejectedSpans(resp), records)
 		if refusal.rejected <= 0 {
 			return nil
 		}
 	}
 	return refusal
-}
-
-// rejectedSpans reads OTLP's response to a request that has succeeded in part. Any other response rejects none.
-func rejectedSpans(body io.Reader) int {
-	var response struct {
-		PartialSuccess struct{ RejectedSpans json.Number }
-	}
-	_ = json.NewDecoder(io.LimitReader(body, maxResponseBytes)).Decode(&response)
-	n, _ := response.PartialSuccess.RejectedSpans.Int64()
-	return int(n)
 }

@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -23,16 +25,20 @@ type receivers struct {
 	*Exporter
 	respond func(host string) (status int, retryAfter, body string) // 0: the connection fails
 
+	letter  string // of prompts
+	maxBody int64  // beyond which they respond with 413; 0: none
+
 	mu       sync.Mutex
 	sinks    []Sink
 	requests map[string]int
 	got      map[string][]string
 	dropped  map[string]int
 	calls    int
+	tooLarge int
 }
 
 func newReceivers(respond func(string) (int, string, string), hosts ...string) *receivers {
-	r := &receivers{respond: respond, requests: map[string]int{}, got: map[string][]string{}, dropped: map[string]int{}}
+	r := &receivers{respond: respond, letter: "x", requests: map[string]int{}, got: map[string][]string{}, dropped: map[string]int{}}
 	for _, host := range hosts {
 		r.sinks = append(r.sinks, Sink{ID: host, URL: "http://" + host, Content: true})
 	}
@@ -56,6 +62,10 @@ func (r *receivers) RoundTrip(q *http.Request) (*http.Response, error) {
 	defer r.mu.Unlock()
 	r.requests[q.Host]++
 	status, retryAfter, body := r.respond(q.Host)
+	if r.maxBody > 0 && q.ContentLength > r.maxBody {
+		status = http.StatusRequestEntityTooLarge
+		r.tooLarge++
+	}
 	if status == 0 {
 		return nil, errors.New("connection refused")
 	}
@@ -73,7 +83,7 @@ func (r *receivers) RoundTrip(q *http.Request) (*http.Response, error) {
 
 func (r *receivers) call(promptBytes int) {
 	r.calls++
-	prompt := func() []byte { return []byte(strings.Repeat("x", promptBytes)) }
+	prompt := func() []byte { return []byte(strings.Repeat(r.letter, promptBytes)) }
 	r.Begin(r.Sinks(""), client.Event{ID: fmt.Sprint(r.calls)}, nil, "", false, prompt).End(&attempt.Outcome{})
 }
 
@@ -180,6 +190,49 @@ func TestADeadSinkDoesNotHoldUpTheEnd(t *testing.T) {
 		began := time.Now()
 		if r.stop(); time.Since(began) > 0 || r.dropped["a"] != r.calls {
 			t.Errorf("closing took %v, and dropped %d of %d", time.Since(began), r.dropped["a"], r.calls)
+		}
+	})
+}
+
+// JSON writes each byte of these prompts as six.
+func TestALimitOnTheSizeLosesOnlyARecordThatIsTooLargeAlone(t *testing.T) {
+	for seed := range uint64(8) {
+		synctest.Test(t, func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			r := newReceivers(func(string) (int, string, string) { return http.StatusOK, "", "" }, "a")
+			r.letter = "<"
+			r.maxBody = 20_000 + random.Int64N(200_000)
+			var fitting []string
+			for range 100 {
+				if random.IntN(30) == 0 {
+					r.call(int(r.maxBody) / 5)
+					continue
+				}
+				r.call(random.IntN(int(r.maxBody) / 8))
+				fitting = append(fitting, fmt.Sprint(r.calls))
+			}
+			time.Sleep(time.Duration(seed%2) * time.Minute) // or the exporter closes at once
+			r.stop()
+			lost := r.calls - len(fitting)
+			if !slices.Equal(r.got["a"], fitting) || r.dropped["a"] != lost || r.tooLarge > lost+8 || r.sendingBytes.Load() != 0 {
+				t.Errorf("seed %d: %d of %d arrived and %d were dropped, after %d refusals", seed, len(r.got["a"]), len(fitting), r.dropped["a"], r.tooLarge)
+			}
+		})
+	}
+}
+
+func TestABatchIsBoundedByItsEncodedSize(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newReceivers(func(string) (int, string, string) { return http.StatusOK, "", "" }, "a")
+		defer r.stop()
+		r.letter = "<"
+		r.maxBody = maxBatchBytes
+		for range 20 {
+			r.call(maxContent)
+		}
+		time.Sleep(SendEvery)
+		if synctest.Wait(); r.tooLarge > 0 || len(r.got["a"]) != r.calls {
+			t.Errorf("%d requests were too large, and %d of %d records arrived", r.tooLarge, len(r.got["a"]), r.calls)
 		}
 	})
 }

@@ -24,3 +24,4 @@ package export
 //	deliver.go, cost.go   requests and retries; the costs of a request's records
 //	names.go     the names that a sink without content does not get
 //	otlp.go, trace.go   records as OpenTelemetry spans, in the caller's trace
+//	encoding.go  the body of a request, and of OTLP's response

@@ -3,6 +3,7 @@ package export
 import (
 	"bytes"
 	"context"
+	"encoding/hex"
 	"encoding/json"
 	"log/slog"
 	"net/http"
@@ -10,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/modelcall/attempt"
@@ -33,8 +36,8 @@ func TestSinksHearOfSubjects(t *testing.T) {
 	heard := x.Begin([]Sink{{ID: "s"}}, e, nil, "", false, nil)
 	for want, sent := range map[string]any{
 		`"subjects":{"end_user":"u-1","session":"s-1"}`:                   heard.record,
-		`{"key":"bursar.subject.end_user","value":{"stringValue":"u-1"}}`: spans([]*Record{&heard.record}),
-		`{"key":"gen_ai.conversation.id","value":{"stringValue":"s-1"}}`:  spans([]*Record{&heard.record}),
+		`{"key":"bursar.subject.end_user","value":{"stringValue":"u-1"}}`: spanJSON(t, heard.record),
+		`{"key":"gen_ai.conversation.id","value":{"stringValue":"s-1"}}`:  spanJSON(t, heard.record),
 	} {
 		if got, err := json.Marshal(sent); err != nil || !strings.Contains(string(got), want) {
 			t.Errorf("%s lacks %s: %v", got, want, err)
@@ -64,7 +67,7 @@ func TestSlowSinkDoesNotHoldUpTheEnd(t *testing.T) {
 }
 
 func TestSpansNameProvidersByTheConventions(t *testing.T) {
-	b, _ := json.Marshal(spans([]*Record{{Provider: "aws-east", Kind: provider.CloudBedrock, Usage: client.Usage{"cache_creation_tokens": 3, "reasoning_tokens": 4}}}))
+	b := spanJSON(t, Record{Provider: "aws-east", Kind: provider.CloudBedrock, Usage: client.Usage{"cache_creation_tokens": 3, "reasoning_tokens": 4}})
 	for _, want := range []string{
 		`"gen_ai.provider.name","value":{"stringValue":"aws.bedrock"}`, `"bursar.provider","value":{"stringValue":"aws-east"}`,
 		`cache_creation.input_tokens","value":{"intValue":"3"}`, `reasoning.output_tokens","value":{"intValue":"4"}`,
@@ -77,8 +80,8 @@ func TestSpansNameProvidersByTheConventions(t *testing.T) {
 
 func TestTraceInTheMetadataTakesPrecedence(t *testing.T) {
 	other := strings.Repeat("a", 32)
-	var s otlpSpan
-	if s.place(&Record{TraceID: someTrace, ParentSpanID: someSpan, Metadata: map[string]string{"trace": other}}); s.TraceID != other || s.Parent != "" {
+	s := otlpSpan{new(tracepb.Span)}
+	if s.place(&Record{TraceID: someTrace, ParentSpanID: someSpan, Metadata: map[string]string{"trace": other}}); hex.EncodeToString(s.TraceId) != other || s.ParentSpanId != nil {
 		t.Errorf("%+v", s)
 	}
 }
@@ -88,8 +91,8 @@ func FuzzTraceparent(f *testing.F) {
 	f.Fuzz(func(t *testing.T, parent, state string) {
 		var c Call
 		c.ContinueTrace(parent, state)
-		var s otlpSpan
-		if s.place(&c.record); !isTraceID(s.TraceID) || len(s.Parent) != 0 && len(s.Parent) != 16 || len(s.State) > maxTraceState {
+		s := otlpSpan{new(tracepb.Span)}
+		if s.place(&c.record); len(s.TraceId) != 16 || len(s.ParentSpanId) != 0 && len(s.ParentSpanId) != 8 || len(c.record.TraceState) > maxTraceState {
 			t.Errorf("%+v", s)
 		}
 	})

@@ -178,7 +178,7 @@ func (x *Exporter) complete(event string, change func(*Call)) {
 	delete(x.calls, event)
 	x.places.Give(c.record.Account, 1)
 	for _, s := range c.sinks {
-		r := &queued{Record: c.record, unpriced: c.unpriced}
+		r := &queued{Record: c.record, unpriced: c.unpriced, finish: c.answer.finish}
 		if c.unpriced == nil {
 			r.CostUSD = json.Number(client.Dollars(0))
 		}

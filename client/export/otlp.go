@@ -4,69 +4,60 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	commonpb "go.opentelemetry.io/proto/otlp/common/v1"
+	resourcepb "go.opentelemetry.io/proto/otlp/resource/v1"
+	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
+
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
-// The JSON of OpenTelemetry's protocol, as far as a span of a call needs it. Names of attributes are those of the GenAI
-// semantic conventions.
-type (
-	otlpTraces struct {
-		ResourceSpans []otlpResource `json:"resourceSpans"`
-	}
-	otlpResource struct {
-		Resource   otlpAttributes `json:"resource"`
-		ScopeSpans []otlpScope    `json:"scopeSpans"`
-	}
-	otlpScope struct {
-		Scope struct {
-			Name string `json:"name"`
-		} `json:"scope"`
-		Spans []otlpSpan `json:"spans"`
-	}
-	otlpSpan struct {
-		TraceID string     `json:"traceId"`
-		SpanID  string     `json:"spanId"`
-		Parent  string     `json:"parentSpanId,omitempty"`
-		State   string     `json:"traceState,omitempty"`
-		Status  otlpStatus `json:"status,omitzero"`
-		Name    string     `json:"name"`
-		Kind    int        `json:"kind"`
-		Start   string     `json:"startTimeUnixNano"`
-		End     string     `json:"endTimeUnixNano"`
-		otlpAttributes
-	}
-	otlpStatus struct {
-		Code int `json:"code"`
-	}
-	otlpAttributes struct {
-		Attributes []otlpAttribute `json:"attributes"`
-	}
-	otlpAttribute struct {
-		Key   string         `json:"key"`
-		Value map[string]any `json:"value"`
-	}
-)
+// otlpSpan is the span of a call. Names of attributes are those of OpenTelemetry's GenAI semantic conventions.
+type otlpSpan struct{ *tracepb.Span }
 
-const (
-	otlpClient = 3 // the kind of a span that calls another system
-	otlpError  = 2 // the status of one that failed; that of others stays unset
-)
+// validText returns a string that protobuf takes. A body may be cut within a character, or be no text at all.
+func validText(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
 
-func (a *otlpAttributes) text(key, value string) {
+func textValue(s string) *commonpb.AnyValue {
+	return &commonpb.AnyValue{Value: &commonpb.AnyValue_StringValue{StringValue: validText(s)}}
+}
+
+func (s otlpSpan) add(key string, value *commonpb.AnyValue) {
+	s.Attributes = append(s.Attributes, &commonpb.KeyValue{Key: validText(key), Value: value})
+}
+
+func (s otlpSpan) text(key, value string) {
 	if value != "" {
-		a.Attributes = append(a.Attributes, otlpAttribute{key, map[string]any{"stringValue": value}})
+		s.add(key, textValue(value))
 	}
 }
 
-func (a *otlpAttributes) number(key string, n int64) {
-	a.Attributes = append(a.Attributes, otlpAttribute{key, map[string]any{"intValue": strconv.FormatInt(n, 10)}})
+func (s otlpSpan) number(key string, n int64) {
+	s.add(key, &commonpb.AnyValue{Value: &commonpb.AnyValue_IntValue{IntValue: n}})
+}
+
+func (s otlpSpan) fraction(key string, f float64) {
+	s.add(key, &commonpb.AnyValue{Value: &commonpb.AnyValue_DoubleValue{DoubleValue: f}})
+}
+
+// message adds a list of one message, in the JSON that the conventions' schemas demand. Only a response has a finish reason.
+func (s otlpSpan) message(key, role, text, finishReason string) {
+	if text == "" {
+		return
+	}
+	message := map[string]any{"role": role, "parts": []any{map[string]string{"type": "text", "content": text}}}
+	if finishReason != "" {
+		message["finish_reason"] = finishReason
+	}
+	list, _ := json.Marshal([]any{message}) // strings always encode
+	s.text(key, string(list))
 }
 
 // operations are endpoints as the conventions name them.
@@ -84,7 +75,10 @@ var outputTypes = map[string]string{
 }
 
 // cloudNames are the clouds as the conventions name them.
-var cloudNames = map[string]string{provider.CloudAzure: "azure.ai.openai", provider.CloudBedrock: "aws.bedrock", provider.CloudVertex: "gcp.vertex_ai", provider.CloudGemini: "gcp.gemini"}
+var cloudNames = map[string]string{
+	provider.CloudAzure: "azure.ai.openai", provider.CloudBedrock: "aws.bedrock", "bedrock_mantle": "aws.bedrock",
+	provider.CloudVertex: "gcp.vertex_ai", provider.CloudGemini: "gcp.gemini",
+}
 
 // compatibleNames are the OpenAI-compatible services that the conventions name, by a provider's id.
 var compatibleNames = map[string]string{
@@ -95,21 +89,18 @@ func providerName(c *Record) string {
 	return cmp.Or(cloudNames[c.Kind], compatibleNames[c.Provider], c.Kind, c.Provider)
 }
 
-// spans makes a span of each call.
-func spans(calls []*Record) *otlpTraces {
-	r := otlpResource{}
-	r.Resource.text("service.name", "bursar-gateway")
-	scope := otlpScope{}
-	scope.Scope.Name = "github.com/bursar-dev/bursar/enforcer/gateway"
-	for _, c := range calls {
-		operation := operations[c.Endpoint]
-		if operation == "" {
-			operation = "chat"
-		}
-		s := otlpSpan{
-			Name: operation + " " + c.Model, Kind: otlpClient,
-			Start: nano(c.At), End: nano(c.At.Add(time.Duration(c.TookMS) * time.Millisecond)),
-		}
+// spans makes a span of each call. TracesData has the same bytes as OTLP's request, whose generated type would link gRPC.
+func spans(calls []*queued) *tracepb.TracesData {
+	scope := &tracepb.ScopeSpans{Scope: &commonpb.InstrumentationScope{Name: "github.com/bursar-dev/bursar/enforcer/gateway"}}
+	for _, call := range calls {
+		c := &call.Record
+		operation := cmp.Or(operations[c.Endpoint], "chat")
+		s := otlpSpan{&tracepb.Span{
+			Name:              validText(operation + " " + c.Model),
+			Kind:              tracepb.Span_SPAN_KIND_CLIENT,
+			StartTimeUnixNano: uint64(c.At.UnixNano()),
+			EndTimeUnixNano:   uint64(c.At.Add(time.Duration(c.TookMS) * time.Millisecond).UnixNano()),
+		}}
 		s.place(c)
 		s.outcome(c)
 		s.text("gen_ai.operation.name", operation)
@@ -130,75 +121,83 @@ func spans(calls []*Record) *otlpTraces {
 		for _, name := range slices.Sorted(maps.Keys(c.Subjects)) {
 			s.text("bursar.subject."+name, c.Subjects[name])
 		}
-		s.text("gen_ai.input.messages", c.Prompt)
-		s.text("gen_ai.output.messages", c.Answer)
+		finishReason := cmp.Or(call.finish, "stop")
+		if c.Error != "" {
+			finishReason = "error"
+		}
+		s.message("gen_ai.input.messages", "user", c.Question, "")
+		s.message("gen_ai.output.messages", "assistant", c.AnswerText, finishReason)
+		s.text("bursar.prompt", c.Prompt)
+		s.text("bursar.answer", c.Answer)
 		s.text("bursar.question", c.Question)
 		s.text("bursar.answer_text", c.AnswerText)
-		scope.Spans = append(scope.Spans, s)
+		scope.Spans = append(scope.Spans, s.Span)
 	}
-	r.ScopeSpans = []otlpScope{scope}
-	return &otlpTraces{[]otlpResource{r}}
+	resource := &resourcepb.Resource{Attributes: []*commonpb.KeyValue{{Key: "service.name", Value: textValue("bursar-gateway")}}}
+	return &tracepb.TracesData{ResourceSpans: []*tracepb.ResourceSpans{{Resource: resource, ScopeSpans: []*tracepb.ScopeSpans{scope}}}}
 }
 
 // place puts the span below its caller's. A trace that the metadata names takes precedence.
-func (s *otlpSpan) place(c *Record) {
+func (s otlpSpan) place(c *Record) {
 	ids := sha256.Sum256([]byte(c.Event)) // so that a span which is sent again is the same
-	s.SpanID = hex.EncodeToString(ids[:8])
-	s.TraceID = cmp.Or(c.TraceID, hex.EncodeToString(ids[8:24]))
-	if trace := c.Metadata["trace"]; isTraceID(trace) {
-		s.TraceID = trace
+	trace := cmp.Or(c.TraceID, hex.EncodeToString(ids[8:24]))
+	if named := c.Metadata["trace"]; isTraceID(named) {
+		trace = named
 	}
-	if s.TraceID == c.TraceID {
-		s.Parent, s.State = c.ParentSpanID, c.TraceState
+	s.SpanId = ids[:8]
+	s.TraceId, _ = hex.DecodeString(trace) // ContinueTrace has checked the ids
+	if trace == c.TraceID {
+		s.ParentSpanId, _ = hex.DecodeString(c.ParentSpanID)
+		s.TraceState = validText(c.TraceState)
 	}
 }
 
 // outcome adds how the response came, or why it did not.
-func (s *otlpSpan) outcome(c *Record) {
+func (s otlpSpan) outcome(c *Record) {
 	if c.Error != "" {
-		s.Status.Code = otlpError
+		s.Status = &tracepb.Status{Code: tracepb.Status_STATUS_CODE_ERROR}
 		s.text("error.type", c.Error)
 	}
 	if !c.Stream {
 		return
 	}
-	s.Attributes = append(s.Attributes, otlpAttribute{"gen_ai.request.stream", map[string]any{"boolValue": true}})
+	s.add("gen_ai.request.stream", &commonpb.AnyValue{Value: &commonpb.AnyValue_BoolValue{BoolValue: true}})
 	if c.Status/100 == 2 {
-		s.Attributes = append(s.Attributes, otlpAttribute{"gen_ai.response.time_to_first_chunk", map[string]any{"doubleValue": float64(c.FirstMS) / 1000}})
+		s.fraction("gen_ai.response.time_to_first_chunk", float64(c.FirstMS)/1000)
 	}
 }
 
 // bill adds what a call was billed for. The token counts are of all its parts together.
-func (a *otlpAttributes) bill(c *Record) {
+func (s otlpSpan) bill(c *Record) {
 	total := TotalUsage(c.Usage, c.Parts)
 	if c.ServedModel != "" || c.Status/100 == 2 {
-		a.text("gen_ai.response.model", cmp.Or(c.ServedModel, c.Model))
+		s.text("gen_ai.response.model", cmp.Or(c.ServedModel, c.Model))
 	}
-	a.number("gen_ai.usage.input_tokens", total["input_tokens"])
-	a.number("gen_ai.usage.output_tokens", total["output_tokens"])
-	a.number("gen_ai.usage.cache_read.input_tokens", total["cached_tokens"])
-	a.number("gen_ai.usage.cache_write.input_tokens", total["cache_creation_tokens"])
-	a.number("gen_ai.usage.cache_creation.input_tokens", total["cache_creation_tokens"]) // its former name
-	a.number("gen_ai.usage.reasoning.output_tokens", total["reasoning_tokens"])
-	a.text("bursar.service_tier", c.ServiceTier)
-	a.text("bursar.speed", c.Speed)
-	a.text("bursar.region", c.Region)
-	a.text("bursar.size", c.Size)
-	a.text("bursar.quality", c.Quality)
-	a.text("bursar.basis", c.Basis)
-	a.text("bursar.uncertain", strings.Join(c.Uncertain, ","))
-	a.text("bursar.cost_usd", c.CostUSD.String())
+	s.number("gen_ai.usage.input_tokens", total["input_tokens"])
+	s.number("gen_ai.usage.output_tokens", total["output_tokens"])
+	s.number("gen_ai.usage.cache_read.input_tokens", total["cached_tokens"])
+	s.number("gen_ai.usage.cache_write.input_tokens", total["cache_creation_tokens"])
+	s.number("gen_ai.usage.cache_creation.input_tokens", total["cache_creation_tokens"]) // its former name
+	s.number("gen_ai.usage.reasoning.output_tokens", total["reasoning_tokens"])
+	s.text("bursar.service_tier", c.ServiceTier)
+	s.text("bursar.speed", c.Speed)
+	s.text("bursar.region", c.Region)
+	s.text("bursar.size", c.Size)
+	s.text("bursar.quality", c.Quality)
+	s.text("bursar.basis", c.Basis)
+	s.text("bursar.uncertain", strings.Join(c.Uncertain, ","))
+	s.text("bursar.cost_usd", c.CostUSD.String())
 	if usd, err := c.CostUSD.Float64(); err == nil { // the conventions have no name for it yet; Langfuse reads this one
-		a.Attributes = append(a.Attributes, otlpAttribute{"gen_ai.usage.cost", map[string]any{"doubleValue": usd}})
+		s.fraction("gen_ai.usage.cost", usd)
 	}
 	if c.CostStated {
-		a.text("bursar.stated_cost_usd", client.Dollars(c.Usage["usd"]))
+		s.text("bursar.stated_cost_usd", client.Dollars(c.Usage["usd"]))
 	}
 	for i, p := range c.Parts {
 		part := "bursar.parts." + strconv.Itoa(i) + "."
-		a.text(part+"model", p.Model)
+		s.text(part+"model", p.Model)
 		for _, name := range slices.Sorted(maps.Keys(p.Usage)) {
-			a.number(part+name, p.Usage[name])
+			s.number(part+name, p.Usage[name])
 		}
 	}
 }
@@ -217,5 +216,3 @@ func TotalUsage(own client.Usage, parts []client.Part) client.Usage {
 	}
 	return total
 }
-
-func nano(t time.Time) string { return strconv.FormatInt(t.UnixNano(), 10) }

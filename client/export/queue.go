@@ -49,6 +49,11 @@ type queue struct {
 	bytes   int
 	dropped int           // since the last Delivery
 	wake    chan struct{} // a record has come
+
+	// maxBodyBytes bounds a request of several records. A 413 lowers it. Only the queue's goroutine uses it and wasSplit.
+	maxBodyBytes int
+	// wasSplit says that the last batch was too large. What is left of it does not wait again.
+	wasSplit bool
 }
 
 // queued is a record in a queue.
@@ -56,6 +61,7 @@ type queued struct {
 	Record
 	unpriced *client.Event // whose cost the record still lacks; nil: none
 	bytes    int
+	finish   string // why the response has ended, as answerText has it
 }
 
 func (r *Record) size() int {
@@ -74,7 +80,7 @@ func (x *Exporter) enqueue(s Sink, r *queued) {
 		return
 	}
 	if q == nil {
-		q = &queue{wake: make(chan struct{}, 1)}
+		q = &queue{wake: make(chan struct{}, 1), maxBodyBytes: maxBatchBytes}
 		x.queues[s.destination()] = q
 		x.ended.Go(func() { x.deliver(q) })
 	}
@@ -120,10 +126,12 @@ func (x *Exporter) takeOldest(q *queue) *queued {
 func (x *Exporter) nextBatch(q *queue) (Sink, []*queued) {
 	due := time.NewTimer(queueIdle)
 	defer due.Stop()
-	for hasRecords, isDue := false, false; ; {
+	isDue := q.wasSplit
+	q.wasSplit = false
+	for hasRecords := false; ; {
 		x.mu.Lock()
 		waiting := len(q.waiting)
-		if isDue || waiting >= BatchLength || q.bytes >= maxBatchBytes {
+		if isDue || waiting >= BatchLength || q.bytes >= q.maxBodyBytes {
 			defer x.mu.Unlock()
 			return q.sink, x.takeBatch(q)
 		}
@@ -147,9 +155,9 @@ func (x *Exporter) takeBatch(q *queue) (batch []*queued) {
 	if len(q.waiting) == 0 {
 		delete(x.queues, q.sink.destination())
 	}
-	limit := maxBatchBytes
+	limit := q.maxBodyBytes
 	if x.sendingBytes.Load() >= maxSendingBytes {
-		limit = smallBatchBytes
+		limit = min(limit, smallBatchBytes)
 	}
 	for bytes := 0; len(q.waiting) > 0 && len(batch) < BatchLength; {
 		bytes += q.waiting[0].bytes

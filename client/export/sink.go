@@ -16,6 +16,12 @@ const (
 	SinkOTLP = "otlp" // OpenTelemetry spans with the GenAI conventions
 )
 
+// The encodings of an OTLP sink.
+const (
+	EncodingProtobuf = "protobuf"
+	EncodingJSON     = "json"
+)
+
 // Sink is where an account wants to hear of its calls. Without one nothing is told to anybody.
 type Sink struct {
 	ID      string            `json:"id" yaml:"id"`
@@ -26,6 +32,8 @@ type Sink struct {
 	Entity  string            `json:"entity" yaml:"entity"` // only calls that count for it; empty: all
 	Sample  float64           `json:"sample" yaml:"sample"` // the part of the calls that it hears of; 0: all
 	Content bool              `json:"content" yaml:"-"`     // prompts and answers go along; a file says privacy: false
+
+	Encoding string `json:"encoding" yaml:"encoding"` // of an OTLP sink; empty: EncodingProtobuf
 }
 
 // Validate returns everything that is wrong with s, in terms of its fields.
@@ -33,6 +41,13 @@ func (s *Sink) Validate() error {
 	var errs []error
 	if s.Type != SinkHTTP && s.Type != SinkOTLP {
 		errs = append(errs, fmt.Errorf("sink %s: type: %q is neither http nor otlp", s.ID, s.Type))
+	}
+	switch {
+	case s.Encoding == "":
+	case s.Type != SinkOTLP:
+		errs = append(errs, fmt.Errorf("sink %s: encoding: only an otlp sink has one", s.ID))
+	case s.Encoding != EncodingProtobuf && s.Encoding != EncodingJSON:
+		errs = append(errs, fmt.Errorf("sink %s: encoding: %q is neither protobuf nor json", s.ID, s.Encoding))
 	}
 	if u, err := url.Parse(s.URL); err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" {
 		errs = append(errs, fmt.Errorf("sink %s: url: give a URL like https://example.com/calls", s.ID))

@@ -2,6 +2,7 @@ package export
 
 import (
 	"bytes"
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -148,6 +149,26 @@ type answerText struct {
 	unread  []byte // of JSON in one piece
 	events  provider.Events
 	frames  provider.Frames
+	finish  string // a value of finishReasons; empty: none of them
+}
+
+// reasonMember matches finish_reason, stopReason and their like. Within a text, the quotes would be escaped.
+var reasonMember = regexp.MustCompile(`eason"\s*:\s*"(\w+)"`)
+
+// finishReasons has OpenTelemetry's names for the APIs' reasons, in lower case, apart from those for a natural end.
+var finishReasons = map[string]string{
+	"length": "length", "max_tokens": "length", "max_output_tokens": "length",
+	"tool_calls": "tool_call", "function_call": "tool_call", "tool_use": "tool_call",
+	"content_filter": "content_filter", "content_filtered": "content_filter", "guardrail_intervened": "content_filter",
+	"refusal": "content_filter", "safety": "content_filter",
+}
+
+// read takes the text and the finish reason of a response or an event.
+func (a *answerText) read(value []byte) {
+	eachText(value, 0, a.text.add)
+	for _, member := range reasonMember.FindAllSubmatch(value, -1) {
+		a.finish = cmp.Or(a.finish, finishReasons[strings.ToLower(string(member[1]))])
+	}
 }
 
 // A frame of AWS's event stream begins with its length in four bytes, of which the first is 0 up to maxUnreadBytes.
@@ -184,7 +205,7 @@ func (a *answerText) write(piece []byte) {
 
 // end reads what is left, and frees it.
 func (a *answerText) end() {
-	eachText(a.unread, 0, a.text.add)
+	a.read(a.unread)
 	a.readEvent(a.events.Rest())
 	a.unread = nil
 	a.events = provider.Events{}
@@ -193,7 +214,7 @@ func (a *answerText) end() {
 
 func (a *answerText) readEvent(event []byte) {
 	_, data := provider.SplitEvent(event)
-	eachText(bytes.TrimSpace(data), 0, a.text.add)
+	a.read(bytes.TrimSpace(data))
 }
 
 func (a *answerText) readFrames() {
@@ -208,9 +229,9 @@ func (a *answerText) readFrames() {
 		case frame.Failed:
 		case frame.IsChunk():
 			event, _ := frame.AppendChunk(nil) // what is malformed has no more text
-			eachText(event, 0, a.text.add)
+			a.read(event)
 		default:
-			eachText(frame.Payload, 0, a.text.add)
+			a.read(frame.Payload)
 		}
 	}
 }

@@ -104,7 +104,7 @@ func TestWhatDecidesThePriceReachesTheLedgerAndTheSinks(t *testing.T) {
 		r := newScripted(t, on, 5*dollar, says("%s", strings.Replace(advisorReply, `"iterations"`, `"speed":"fast","inference_geo":"us","service_tier":"priority","novel_tokens":7,"iterations"`, 1)))
 		plain, heard := listener(t, on)
 		traces, spans := listener(t, on)
-		r.gateway.opts.Sinks = theseSinks{{ID: "a", Type: export.SinkHTTP, URL: plain}, {ID: "b", Type: export.SinkOTLP, URL: traces}}
+		r.gateway.opts.Sinks = theseSinks{{ID: "a", Type: export.SinkHTTP, URL: plain}, {ID: "b", Type: export.SinkOTLP, Encoding: export.EncodingJSON, URL: traces}}
 		r.post("/v1/messages", withAdvisor+"}")
 		e := r.node.lines(t, 1)[0]
 		if e.Speed != "fast" || e.Region != "us" || e.ServiceTier != "priority" || !slices.Equal(e.Uncertain, []string{"usage.novel_tokens"}) || e.ProviderUsage["novel_tokens"] != "7" ||

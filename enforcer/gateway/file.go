@@ -126,6 +126,8 @@ type fileSink struct {
 	Entity  string            `yaml:"entity"`
 	Sample  *float64          `yaml:"sample"`  // 0: no call; nil: all
 	Privacy *bool             `yaml:"privacy"` // false: prompts and answers go along; nil: true
+
+	Encoding string `yaml:"encoding"`
 }
 
 // fromEnvironment replaces $NAME by what the environment has.
@@ -184,6 +186,7 @@ func parseFile(text []byte) (*content, error) {
 	}
 	for _, x := range c.Sinks {
 		s := export.Sink{ID: x.ID, Account: x.Account, Type: x.Type, URL: x.URL, Headers: x.Headers, Entity: x.Entity}
+		s.Encoding = x.Encoding
 		s.Content = x.Privacy != nil && !*x.Privacy
 		s.Sample = *cmp.Or(x.Sample, new(1.0))
 		errs = append(errs, validate("sink "+s.ID, s.Headers, s.Validate))

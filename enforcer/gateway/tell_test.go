@@ -87,7 +87,7 @@ func TestSinksHearWhatTheyMay(t *testing.T) {
 		r.gateway.opts.Sinks = theseSinks{
 			{ID: "private", Type: export.SinkHTTP, URL: plain, Headers: map[string]string{"X-Token": "secret"}},
 			{ID: "content", Type: export.SinkHTTP, URL: open, Content: true},
-			{ID: "traces", Type: export.SinkOTLP, URL: traces},
+			{ID: "traces", Type: export.SinkOTLP, Encoding: export.EncodingJSON, URL: traces},
 			{ID: "other", Type: export.SinkHTTP, URL: none, Entity: "somebody-else"},
 		}
 		r.post("/v1/chat/completions", chat("out=5"))

@@ -34,7 +34,7 @@ const otlpError = 2
 func spanOf(r *rig, call func()) (otlpSpan, map[string]string) {
 	r.Helper()
 	url, heard := listener(r.T, r.on)
-	r.gateway.opts.Sinks = theseSinks{{ID: "traces", Type: export.SinkOTLP, URL: url}}
+	r.gateway.opts.Sinks = theseSinks{{ID: "traces", Type: export.SinkOTLP, Encoding: export.EncodingJSON, URL: url}}
 	call()
 	var traces struct {
 		ResourceSpans []struct{ ScopeSpans []struct{ Spans []otlpSpan } }

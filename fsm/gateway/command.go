@@ -31,6 +31,14 @@ type Command struct {
 	DeleteGuardrail *Name      `msgpack:"dg,omitempty"`
 }
 
+// Needs implements fsm.Versioned.
+func (c Command) Needs() fsm.Version {
+	if c.PutSink != nil && c.PutSink.Protobuf {
+		return fsm.Version13
+	}
+	return 0
+}
+
 // Name names a provider, a sink, an MCP server or a guardrail.
 type Name struct {
 	Account string `msgpack:"a"`
@@ -235,10 +243,25 @@ func (p *Provider) document() any {
 }
 
 func (k *Sink) document() any {
-	return map[string]any{
+	d := map[string]any{
 		"id": k.ID, "type": k.Type, "url": fsm.SecretURL{URL: k.URL}, "headers": k.Headers,
 		"entity": k.Entity, "sample": float64(k.Sample) / 1e6, "privacy": !k.Content,
 	}
+	if k.Protobuf {
+		d["encoding"] = k.Encoding()
+	}
+	return d
+}
+
+// Encoding returns an OTLP sink's encoding as the API names it, and "" for another sink.
+func (k *Sink) Encoding() string {
+	switch {
+	case k.Type != "otlp":
+		return ""
+	case k.Protobuf:
+		return "protobuf"
+	}
+	return "json"
 }
 
 // Moved reports whether a URL is of another server than the sink's, which must not get the stored headers.

@@ -56,11 +56,12 @@ type Sink struct {
 	ID        string   `msgpack:"i"`
 	Type      string   `msgpack:"k"`
 	URL       string   `msgpack:"u"`
-	Sealed    []byte   `msgpack:"c"` // the headers, as a JSON object; see HeadersField
-	Headers   []string `msgpack:"m"` // their names, ascending
-	Entity    string   `msgpack:"e"` // only calls of it and what is below it; empty: all
-	Sample    int64    `msgpack:"s"` // of a million calls
-	Content   bool     `msgpack:"b"` // prompts and answers, too
+	Sealed    []byte   `msgpack:"c"`            // the headers, as a JSON object; see HeadersField
+	Headers   []string `msgpack:"m"`            // their names, ascending
+	Entity    string   `msgpack:"e"`            // only calls of it and what is below it; empty: all
+	Sample    int64    `msgpack:"s"`            // of a million calls
+	Content   bool     `msgpack:"b"`            // prompts and answers, too
+	Protobuf  bool     `msgpack:"pb,omitempty"` // it is an OTLP sink that does not get JSON
 	CreatedAt int64    `msgpack:"t"`
 	UpdatedAt int64    `msgpack:"d"`
 

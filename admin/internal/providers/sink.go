@@ -90,6 +90,7 @@ func (h *Handlers) putSink(ctx context.Context, in *putSinkInput) (*api.Response
 		return nil, err
 	}
 	s := &stored.Sink{Account: in.Account, ID: in.ID, Type: x.Type, URL: x.URL, Sample: million, Content: x.Privacy != nil && !*x.Privacy}
+	s.Protobuf = x.Type == export.SinkOTLP && h.encodingOf(x, old) == export.EncodingProtobuf
 	if x.Entity != nil {
 		s.Entity = *x.Entity
 	}
@@ -99,7 +100,7 @@ func (h *Handlers) putSink(ctx context.Context, in *putSinkInput) (*api.Response
 	if err := secretsOfSink(old, x).fillHeaders(h.Vault(), x.Headers); err != nil {
 		return nil, err
 	}
-	check := export.Sink{ID: in.ID, Type: x.Type, URL: x.URL, Headers: x.Headers}
+	check := export.Sink{ID: in.ID, Type: x.Type, Encoding: x.Encoding, URL: x.URL, Headers: x.Headers}
 	if err := check.Validate(); err != nil {
 		return nil, fieldsOf(err)
 	}
@@ -113,6 +114,15 @@ func (h *Handlers) putSink(ctx context.Context, in *putSinkInput) (*api.Response
 		return nil, err
 	}
 	return h.getSink(in.Account, in.ID)
+}
+
+// encodingOf returns the encoding that a write gives an OTLP sink. old may be nil.
+func (h *Handlers) encodingOf(x *client.Sink, old *stored.Sink) string {
+	usual := export.EncodingProtobuf
+	if h.Machine().Version() < fsm.Version13 {
+		usual = export.EncodingJSON
+	}
+	return cmp.Or(x.Encoding, cmp.Or(old, new(stored.Sink)).Encoding(), usual)
 }
 
 // sealHeaders encrypts the headers of a sink or a provider, and returns their names.
@@ -135,7 +145,7 @@ func (h *Handlers) deleteSink(ctx context.Context, in *api.ObjectInput) (*api.Do
 func wireSink(s *stored.Sink) client.Sink {
 	sample, privacy := float64(s.Sample)/million, !s.Content
 	return client.Sink{
-		ID: s.ID, Type: s.Type, URL: s.URL, HeaderNames: api.OrNone(s.Headers), Entity: api.OrNull(s.Entity), Sample: &sample, Privacy: &privacy,
+		ID: s.ID, Type: s.Type, Encoding: s.Encoding(), URL: s.URL, HeaderNames: api.OrNone(s.Headers), Entity: api.OrNull(s.Entity), Sample: &sample, Privacy: &privacy,
 		CreatedAt: api.MomentOrNull(s.CreatedAt), UpdatedAt: api.MomentOrNull(s.UpdatedAt),
 	}
 }

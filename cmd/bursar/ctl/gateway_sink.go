@@ -21,7 +21,7 @@ type sinkCmd struct {
 
 var sinkColumns = []column[client.Sink]{
 	{title: "SINK", cell: func(s client.Sink) string { return s.ID }},
-	{title: "TYPE", cell: func(s client.Sink) string { return s.Type }},
+	{title: "TYPE", cell: func(s client.Sink) string { return strings.TrimSuffix(s.Type+"/"+s.Encoding, "/") }},
 	{title: "URL", cell: func(s client.Sink) string { return s.URL }},
 	{title: "HEADERS", cell: func(s client.Sink) string { return strings.Join(s.HeaderNames, ",") }},
 	{title: "ENTITY", cell: func(s client.Sink) string { return text(s.Entity) }},
@@ -38,6 +38,8 @@ type sinkSetCmd struct {
 	Entity  string            `help:"Only calls of this entity and its descendants." placeholder:"ID"`
 	Sample  float64           `help:"Sample rate, from 0 (no calls) to 1 (all)." default:"1"`
 	Content bool              `names:"privacy" help:"Include prompts and responses, and the names for which the ledger has pseudonyms."`
+
+	Encoding string `enum:"protobuf,json," default:"" help:"Of an otlp sink: protobuf or json. Default: the stored one, or else protobuf." placeholder:"NAME"`
 	AdminFlags
 	keepFlag
 }
@@ -47,6 +49,7 @@ func (c *sinkSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
 		return table(s, sinkColumns).one(s.PutSink(ctx, c.Account, client.Sink{
 			ID: c.ID, Type: c.Type, URL: c.URL, Headers: c.Header, Entity: nonEmpty(c.Entity), Sample: ifGiven(k, "sample", &c.Sample), Privacy: ifGiven(k, "content", &privacy),
+			Encoding: c.Encoding,
 		}))
 	})
 }

@@ -55,12 +55,13 @@ test("a sink gets no content unless somebody says so", async ({ open }) => {
   await dialog.getByRole("button", { name: "Create" }).click();
   const row = page.getByRole("table", { name: "Log exports" }).getByRole("row", { name: /^traces/ });
   await expect(row).toContainText("no content");
-  expect(await ask("/v1/accounts/acme/sinks")).toMatchObject({ items: [{ privacy: true }] });
+  expect(await ask("/v1/accounts/acme/sinks")).toMatchObject({ items: [{ privacy: true, encoding: "protobuf" }] });
   await row.getByRole("button", { name: "Edit traces" }).click();
   await dialog.getByRole("slider").press("Home");
+  await dialog.getByText("OTLP/JSON").click();
   await dialog.getByRole("button", { name: "Save" }).click();
   await expect(row).toContainText("0 %");
-  expect(await ask("/v1/accounts/acme/sinks")).toMatchObject({ items: [{ sample: 0, privacy: true, entity: null, header_names: [] }] });
+  expect(await ask("/v1/accounts/acme/sinks")).toMatchObject({ items: [{ sample: 0, encoding: "json", privacy: true, entity: null, header_names: [] }] });
   await row.getByRole("button", { name: "Delete traces" }).click();
   await dialog.getByRole("button", { name: "Delete" }).click();
   await expect(row).toHaveCount(0);

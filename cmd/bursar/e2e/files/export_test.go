@@ -49,7 +49,7 @@ var writes = [][2]string{
 	{"type: email", `PUT /channels/mail {"type":"email","to":["ops@example.com"],"entity":"TEAM"<|,"events":["budget.*"]>}`},
 	{"type: webhook", `PUT /channels/hook {"type":"webhook","url":"LOCAL/hook<|?token=hush|/123456/hush>"<|,"status":"disabled">}`},
 	{"$CHANNEL_CHAT_URL", `PUT /channels/chat {"type":"slack","url":"LOCAL/services/T/B/hush"}`},
-	{"sinks:", `PUT /sinks/<s1|s2> {"type":"http","url":"LOCAL/s","entity":"TEAM","sample":<0|0.000251|0.0079|1>,"privacy":<true|false><|,"headers":{"K":"hush"}>}`},
+	{"sinks:", `PUT /sinks/<s1|s2> {"type":<"http"|"otlp"|"otlp","encoding":"json">,"url":"LOCAL/s","entity":"TEAM","sample":<0|0.000251|0.0079|1>,"privacy":<true|false><|,"headers":{"K":"hush"}>}`},
 	{"identity_providers:", `PUT /identity-providers/sso {"issuer":"ISSUER","client_id":"c","client_secret":"hush","domains":["Example.com"],GROUPS}`},
 	{"scim:", `PUT /scim {GROUPS}`},
 	{"sign_in:", `PUT / {"sign_in":{"require":"<second_factor|oidc>"}}`},

@@ -65,8 +65,8 @@ func TestWhatLeavesANodeIsWhatWasPromised(t *testing.T) {
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { io.Copy(&heard, r.Body) }))
 	t.Cleanup(receiver.Close)
 	g.MustBursar(0, "account", "set", "acme", "--pseudonymize", "member,end_user")
-	for _, kind := range []string{"http", "otlp"} {
-		g.Put(0, "/v1/accounts/acme/sinks/"+kind, client.Sink{Type: kind, URL: receiver.URL})
+	for kind, encoding := range map[string]string{"http": "", "otlp": "json"} {
+		g.Put(0, "/v1/accounts/acme/sinks/"+kind, client.Sink{Type: kind, Encoding: encoding, URL: receiver.URL})
 	}
 	for i, gateway := range gateways {
 		task := fmt.Sprint("task-", i)

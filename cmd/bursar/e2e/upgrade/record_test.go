@@ -421,6 +421,7 @@ func (r *recorder) fillAccess(north string) {
 	}
 	r.run("channel", "set", "north", "ops", "--webhook", admin+"/healthz", "--disable")
 	r.run("sink", "set", "north", "copies", "--type", "http", "--url", admin+"/healthz", "--header", "X-Key=invented")
+	r.run("sink", "set", "north", "spans", "--type", "otlp", "--url", admin+"/healthz")
 	r.run("provider", "set", "own", "--kind", "openai", "--base-url", admin+"/v1", "--credential-file", secret)
 	r.run("provider", "set", "cloud", "--kind", "vertex", "--base-url", admin, "--region", "us-east5", "--project", "invented", "--weight", "3", "--credential-file", secret)
 	r.run("provider", "set", "named", "--kind", "openai", "--base-url", admin+"/v1", "--aliases-only", "--alias", "inhouse/*=*", "--first-byte-timeout-ms", "20000")

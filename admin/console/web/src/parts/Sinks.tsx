@@ -65,19 +65,29 @@ function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
   const { id: account } = useAccount();
   const [id, setID] = useState(s?.id ?? "");
   const [type, setType] = useState<Sink["type"]>(s?.type ?? "otlp");
+  const [encoding, setEncoding] = useState(s?.encoding);
+  const chosenEncoding = type === "otlp" ? encoding : undefined;
   const [url, setURL] = useState(s?.url ?? "");
   const [headers, setHeaders] = useState<string[]>([]);
   const [entity, setEntity] = useState(s?.entity ?? "");
   const [percent, setPercent] = useState((s?.sample ?? 1) * 100);
   const [content, setContent] = useState(s?.privacy === false);
-  const body: Sink = { type, url, headers: headers.length ? Object.fromEntries(headers.map(headerOf)) : undefined, entity: entity || null, sample: percent / 100, privacy: !content };
+  const body: Sink = { type, encoding: chosenEncoding, url, headers: headers.length ? Object.fromEntries(headers.map(headerOf)) : undefined, entity: entity || null, sample: percent / 100, privacy: !content };
   const headersValid = headers.every((h) => headerOf(h).every(Boolean));
   const form = useEdit(!!s, body);
   const save = useChange((_: void, a) => form.save(["accounts", a, "sinks", id]), close);
-  const cli = `sink set ${quote(account)} ${quote(id || "ID")} --type ${type} --url ${quote(url || "URL")}${headers.map((h) => ` --header ${quote(headerOf(h).join("="))}`).join("")}${entity ? ` --entity ${quote(entity)}` : ""}${percent < 100 ? ` --sample ${percent / 100}` : ""}${content ? " --content" : ""}`;
+  const cli = `sink set ${quote(account)} ${quote(id || "ID")} --type ${type}${chosenEncoding ? ` --encoding ${chosenEncoding}` : ""} --url ${quote(url || "URL")}${headers.map((h) => ` --header ${quote(headerOf(h).join("="))}`).join("")}${entity ? ` --entity ${quote(entity)}` : ""}${percent < 100 ? ` --sample ${percent / 100}` : ""}${content ? " --content" : ""}`;
   return (
     <FormDialog title={s ? `Edit “${s.id}”` : "New export"} size="lg" close={close} submit={() => save.mutate()}>
       <SegmentedControl aria-label="Format" value={type} onChange={(v) => setType(v as typeof type)} data={[{ value: "otlp", label: "OpenTelemetry" }, { value: "http", label: "JSON" }]} />
+      {type === "otlp" && (
+        <SegmentedControl
+          aria-label="Encoding"
+          value={encoding ?? "protobuf"}
+          onChange={(v) => setEncoding(v as typeof encoding)}
+          data={[{ value: "protobuf", label: "Protobuf" }, { value: "json", label: "OTLP/JSON" }]}
+        />
+      )}
       <Group grow align="start">
         {!s && <Field label="Name" placeholder="langfuse" value={id} onChange={setID} required data-autofocus />}
         <Field label="URL" placeholder={type === "otlp" ? "https://cloud.langfuse.com/api/public/otel/v1/traces" : "https://example.com/calls"} value={url} onChange={setURL} required />
