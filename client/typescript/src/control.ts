@@ -2857,6 +2857,7 @@ export type Simulation = {
 
 export type Sink = {
   "created_at"?: string;
+  "encoding"?: "protobuf" | "json";
   "entity"?: string | null;
   "header_names"?: Array<string>;
   "headers"?: Record<string, string>;

@@ -2467,6 +2467,7 @@ ListSession = TypedDict("ListSession", {
 
 Sink = TypedDict("Sink", {
     "created_at": NotRequired[str],
+    "encoding": NotRequired[Literal["protobuf", "json"]],
     "entity": NotRequired[str | None],
     "header_names": NotRequired[list[str]],
     "headers": NotRequired[dict[str, str]],
