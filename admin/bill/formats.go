@@ -121,6 +121,7 @@ func (m Mapping) in(h *header) *Mapping {
 	}
 	m.Date, m.End, m.Model, m.Amounts = choose(m.Date), choose(m.End), choose(m.Model), slices.Clone(m.Amounts)
 	m.Member, m.kind = choose(m.Member), choose(m.kind)
+	m.Currency = choose(m.Currency)
 	for i := range m.Amounts {
 		m.Amounts[i].Name = choose(m.Amounts[i].Name)
 	}

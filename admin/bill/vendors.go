@@ -23,8 +23,10 @@ var vendors = map[string]Mapping{
 
 	// A team's usage events, where rows that are not billed may have a cost, too:
 	// https://cursor.com/docs/account/teams/admin-api and https://github.com/preloop/preloop/pull/137
+	// The second names are those of its newer export, of which https://github.com/martinp0/martinp0-tokeny-monitor has a sample.
 	"cursor": {
-		Member: "User|Email", Date: "Date", Model: "Model?", Amounts: cost("Cost"), kind: "Kind", monthFirst: true,
+		Member: "User|User Email|Email", Date: "Date|Event Time", Model: "Model?", Amounts: cost("Cost|Pricing Contracted"),
+		Currency: "Pricing Currency?", kind: "Kind|Usage Type", monthFirst: true,
 		billed:   regexp.MustCompile(`(?i)^(on.demand|usage.based)$`),
 		unbilled: regexp.MustCompile(`(?i)included|free|api.key|no.charge|not.charged`),
 	},
@@ -59,11 +61,17 @@ func VendorOf(in io.Reader, o *Options) (vendor string, err error) {
 		}
 		return cmp.Or(checkNotPersonal(h), fmt.Errorf("has %s, and %w", listed(h.names), errUnknownVendor))
 	}
-	_, _, err = openFile(in, o, func(r *reader, text io.Reader) error {
+	err = findHeaderIn(in, o, fits)
+	return vendor, err
+}
+
+// findHeaderIn returns nil if a file has a header that fits does not refuse.
+func findHeaderIn(in io.Reader, o *Options, fits func(*header) error) error {
+	_, _, err := openFile(in, o, func(r *reader, text io.Reader) error {
 		_, err := r.openText(text, fits)
 		return err
 	})
-	return vendor, err
+	return err
 }
 
 // checkNotPersonal refuses what Cursor exports for one user.
@@ -80,15 +88,34 @@ func checkNotPersonal(h *header) error {
 // CountsCredits reports whether the cost is ChatGPT's column of credits.
 func (m *Mapping) CountsCredits() bool { return fold(m.Amounts[0].Name) == fold(creditsColumn) }
 
-// VendorMapping returns a vendor's columns, with those of pairs such as "member=Email" in their place.
-func VendorMapping(vendor string, pairs []string) (*Mapping, error) {
-	m := vendors[vendor]
-	mapsKey := func(key string) bool {
-		return slices.ContainsFunc(pairs, func(pair string) bool { return strings.HasPrefix(pair, key+"=") })
+// VendorMapping returns the columns of a vendor's file: the vendor's own, with those of pairs such as "member=Email" in
+// their place. If the pairs name the member and the cost, the file need not have the vendor's other columns.
+func VendorMapping(in io.Reader, o *Options, vendor string, pairs []string) (*Mapping, error) {
+	known := vendors[vendor]
+	m, err := known.with(vendor, pairs)
+	if err != nil || !IsVendor(vendor) {
+		return m, err
 	}
-	if vendor == "chatgpt" && mapsKey("member") && mapsKey(keyCost) { // any sheet, as before its export was known
-		m = Mapping{}
+	// Where a sheet still says which rows are billed, the others stay out.
+	anySheet := Mapping{kind: strings.TrimSuffix(known.kind, "?") + "?", billed: known.billed, unbilled: known.unbilled, units: known.units}
+	sheet, err := anySheet.with(vendor, pairs)
+	if err != nil { // the pairs lack the member or the cost
+		return m, nil
 	}
+	fits := func(h *header) error {
+		if m.in(h).missing(h) != "" {
+			return errUnknownVendor
+		}
+		return nil
+	}
+	if findHeaderIn(in, o, fits) != nil { // Read reports what is wrong with the file itself
+		return sheet, nil
+	}
+	return m, nil
+}
+
+// with returns a mapping with the columns of some pairs in place of its own.
+func (m Mapping) with(vendor string, pairs []string) (*Mapping, error) {
 	m.Format = vendor
 	var amount string
 	columns := map[string]*string{"member": &m.Member, keyDate: &m.Date, keyModel: &m.Model, keyCurrency: &m.Currency, keyCost: &amount}

@@ -6,16 +6,18 @@ import (
 	"testing"
 )
 
-func readByPerson(vendor, text string) (rows string, err error) {
+func readByPerson(vendor, text string, pairs ...string) (rows string, err error) {
 	o, _ := new(Settings).Options()
-	o.Map, _ = VendorMapping(vendor, nil)
 	o.MaxBytes, o.Units = 1<<20, func(string) (int, error) { return CostDecimals, nil }
+	if o.Map, err = VendorMapping(strings.NewReader(text), &o, vendor, pairs); err != nil {
+		return "", err
+	}
 	o.Expected = []Span{{First: 1.7e12, Last: 1.8e12}}
 	if o.Map.CountsCredits() {
 		price, _ := ParseAmount("0.04", 0)
 		o.CreditPrice = &price
 	}
-	if found, err := VendorOf(strings.NewReader(text), &o); err != nil || found != vendor {
+	if found, err := VendorOf(strings.NewReader(text), &o); pairs == nil && (err != nil || found != vendor) {
 		return "", fmt.Errorf("its vendor is %q: %w", found, err)
 	}
 	_, err = Read(strings.NewReader(text), &o, func(r *Row, _ []Column) error {
@@ -65,6 +67,35 @@ func TestABillByPersonHasOnlyWhatIsBilled(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%q: %q, want %q (%v)", c.rows, got, c.want, err)
 		}
+	}
+}
+
+const cursorsNewerHeader = "Billing Item ID,Event Time,Usage Type,Usage,Pricing Currency,Pricing Contracted,Model,User Email\n"
+
+func TestCursorsNewerExportIsReadAsItIs(t *testing.T) {
+	const rows = "1,2026-10-01T09:00:00.000Z,included,{},USD,2,m,a@x\n2,2026-10-01T09:00:00.000Z,on_demand,{},USD,1.5,,b@x\n"
+	for _, pairs := range [][]string{nil, {"member=User Email", "cost=Pricing Contracted"}} {
+		if got, err := readByPerson("cursor", cursorsNewerHeader+rows, pairs...); got != "b@x=1500000000" {
+			t.Errorf("with %q: %q, %v", pairs, got, err)
+		}
+	}
+	if got, err := readByPerson("cursor", cursorsNewerHeader+strings.ReplaceAll(rows, "USD", "EUR")); err == nil {
+		t.Errorf("euros are booked as %q", got)
+	}
+}
+
+func TestAnySheetIsReadUnderEveryVendorsName(t *testing.T) {
+	for vendor := range vendors {
+		for _, more := range [][]string{nil, {"date=When"}} {
+			pairs := append([]string{"member=Who", "cost=Paid"}, more...)
+			if got, err := readByPerson(vendor, "When,Who,Paid\n2026-01-01,a@x,2\n", pairs...); got != "a@x=2000000000" {
+				t.Errorf("%s with %q: %q, %v", vendor, pairs, got, err)
+			}
+		}
+	}
+	const sheet = "Who,Kind,Paid\na@x,Included,2\nb@x,On-Demand,3\n"
+	if got, err := readByPerson("cursor", sheet, "member=Who", "cost=Paid"); got != "b@x=3000000000" {
+		t.Errorf("a sheet that says which rows are billed gives %q, %v", got, err)
 	}
 }
 

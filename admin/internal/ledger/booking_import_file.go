@@ -114,11 +114,11 @@ func (x *billImport) readOptions() (_ bill.Options, err error) {
 	if wrong != nil {
 		return options, invalidSetting(wrong)
 	}
-	if options.Map, err = bill.VendorMapping(x.bill.Vendor, in.Map); err != nil {
-		return options, api.InvalidField("map", "is invalid: %v", err)
-	}
 	options.MaxBytes = maxImportedBytes
 	options.IfTooLarge = ifTooLarge
+	if options.Map, err = bill.VendorMapping(x.file(), &options, x.bill.Vendor, in.Map); err != nil {
+		return options, api.InvalidField("map", "is invalid: %v", err)
+	}
 	options.Expected = x.expectedDates()
 	options.Units = func(string) (int, error) { return bill.CostDecimals, nil }
 	options.CreditPrice, err = x.creditPrice(&options)
