@@ -19,9 +19,10 @@ type Directory struct {
 
 // DirectoryGroup is a group of a Directory.
 type DirectoryGroup struct {
-	ID      string `json:"id"`
-	Name    string `json:"name"`
-	Members int    `json:"members"`
+	ID         string `json:"id"`
+	Name       string `json:"name"`
+	ExternalID string `json:"external_id,omitempty" doc:"the directory's own id"`
+	Members    int    `json:"members"`
 }
 
 // Leaver is a member who was suspended or removed, and has left API keys, channels or sinks that still work.

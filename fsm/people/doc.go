@@ -35,7 +35,7 @@
 //	signing in, also from elsewhere    signin.go, reset.go, provider.go, signin_oidc.go, require.go
 //	what a sign-in must still show     lack.go
 //	whom tokens and logins stand for   trusted.go
-//	what a company's directory says    scim.go, scim_command.go
+//	what a company's directory says    scim.go, scim_command.go, scim_rename.go
 //	a new address or name              address.go
 //	erasing a removed member           erase.go
 //	the first owner, and operators     setup.go, operators.go

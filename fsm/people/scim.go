@@ -74,6 +74,9 @@ type Group struct {
 	ExternalID string `msgpack:"x"`
 	CreatedAt  int64  `msgpack:"c"`
 	UpdatedAt  int64  `msgpack:"u"`
+
+	// Former has the latest names and external ids that roles were mapped to when they changed; see scim_rename.go.
+	Former []string `msgpack:"f,omitempty"`
 }
 
 // directories is what the state knows of all accounts' directories.

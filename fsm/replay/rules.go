@@ -305,4 +305,10 @@ const (
 	TokensVouchForOperators Rule = 13
 	// UnsafeTrustsWork: A stored trust accepts tokens although strangers can get them.
 	UnsafeTrustsWork Rule = 13
+	// FewerVendorRules: Prices lack the rules of Bedrock's web search and of OpenAI's data residency.
+	FewerVendorRules Rule = 13
+	// MappingsStayWithNames: When a directory renames a group, its members lose the roles that were mapped to the old name.
+	MappingsStayWithNames Rule = 13
+	// UnpricedLinesAwaitNoPrice: A line without a price gets its dollars only from a person's correction.
+	UnpricedLinesAwaitNoPrice Rule = 13
 )

@@ -47,8 +47,8 @@ func TestJoinersMoversAndLeaversAsOktaSendsThem(t *testing.T) {
 		t.Errorf("a group's member has %q", roles)
 	}
 	d.Patch("/Groups/"+group, `{"op":"replace","value":{"id":"`+group+`","displayName":"Interns"}}`)
-	if _, roles := d.Member(id); roles != "" {
-		t.Errorf("a group that gives nothing gives %q", roles)
+	if _, roles := d.Member(id); roles != "auditor@acme" {
+		t.Errorf("a renamed group gives %q", roles)
 	}
 	d.Patch("/Groups/"+group, `{"op":"replace","value":{"displayName":"Engineers"}}`)
 	d.Patch("/Groups/"+group, `{"op":"remove","path":"members[value eq \"`+id+`\"]"}`)
@@ -263,4 +263,38 @@ func TestADirectoryBringsBackNothingThatWasTaken(t *testing.T) {
 	if _, roles := d.Member(id); roles != "" {
 		t.Errorf("removed and invited again, she has %q by a group that she has left", roles)
 	}
+}
+
+func TestAMappingStaysWithItsGroup(t *testing.T) {
+	t.Parallel()
+	const mappings = `{"group":"Web","role":"auditor","entity":"acme"},{"group":"x-1","role":"finance","entity":"acme"}`
+	const schemas = `"schemas":["urn:ietf:params:scim:schemas:core:2.0:Group"]`
+	d := admintest.NewDirectory(t, mappings)
+	ada, bob := d.Create("ada@acme.test"), d.Create("bob@acme.test")
+	with := func(member string) string { return `"members":[{"value":"` + member + `"}]` }
+	group := "/Groups/" + d.Do(201, "POST", "/Groups", `{`+schemas+`,"displayName":"Web","externalId":"x-1",`+with(ada)+`}`).JSON["id"].(string)
+	expect := func(after, member, want string) {
+		t.Helper()
+		if _, roles := d.Member(member); roles != want {
+			t.Errorf("after %s, a member has %q, want %q", after, roles, want)
+		}
+	}
+	const both = "auditor@acme finance@acme"
+	for _, operation := range []string{
+		`{"op":"replace","value":{"displayName":"Okta's"}}`,
+		`{"op":"Replace","path":"displayName","value":"Entra's"}`,
+		`{"op":"replace","path":"externalId","value":"x-2"}`,
+	} {
+		d.Patch(group, operation)
+		expect(operation, ada, both)
+	}
+	d.Do(200, "PUT", group, `{`+schemas+`,"displayName":"Put",`+with(ada)+`}`)
+	expect("a PUT without the external id", ada, both)
+	d.Must("PUT", "/v1/accounts/acme/scim", `{"roles":[`+mappings+`]}`)
+	expect("a write with the old names", ada, both)
+	d.Do(201, "POST", "/Groups", `{`+schemas+`,"displayName":"Web",`+with(bob)+`}`)
+	expect("a new group took the old name", bob, "")
+	d.Must("PUT", "/v1/accounts/acme/scim", `{"roles":[]}`)
+	d.Must("PUT", "/v1/accounts/acme/scim", `{"roles":[`+mappings+`]}`)
+	expect("the mappings were removed, and made again", ada, "")
 }

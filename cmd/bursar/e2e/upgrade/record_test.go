@@ -419,6 +419,18 @@ func (r *recorder) fillAccess(north string) {
 			r.T.Fatal(err)
 		}
 	}
+	if r.has("member", "move") { // a mapped group is renamed
+		const schemas = `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:Group"],`
+		var group struct{ ID string }
+		groups := admin + "/scim/v2/Groups"
+		err := directory.Call(http.MethodPost, groups, json.RawMessage(schemas+`"displayName":"Movers"}`), &group)
+		if err == nil {
+			err = directory.Call(http.MethodPut, groups+"/"+group.ID, json.RawMessage(schemas+`"displayName":"Moved"}`), nil)
+		}
+		if err != nil {
+			r.T.Fatal(err)
+		}
+	}
 	r.run("channel", "set", "north", "ops", "--webhook", admin+"/healthz", "--disable")
 	r.run("sink", "set", "north", "copies", "--type", "http", "--url", admin+"/healthz", "--header", "X-Key=invented")
 	r.run("sink", "set", "north", "spans", "--type", "otlp", "--url", admin+"/healthz")
