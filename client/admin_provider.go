@@ -40,6 +40,7 @@ type Provider struct {
 
 	Preset        string   `json:"preset,omitempty" since:"8" doc:"the well-known provider that it is, such as groq. It fills in what is left out. Without models, it serves what the price book lists for that seller, and new models of the same families"`
 	StandInPrices *bool    `json:"stand_in_prices,omitempty" since:"8" label:"stand-in prices" doc:"a model without a price is charged as its nearest relative, and corrected when its price arrives. Default: true with a hosted preset"`
+	OwnPrices     *bool    `json:"own_prices,omitempty" omitted:"stays" label:"own prices" doc:"a model needs a price of yours, or one by price_prefix or price_as, and is never charged as a vendor's model of the same name. Omit it to keep the stored one; a new self-hosted provider gets true"`
 	GPTAPI        string   `json:"gpt_api,omitempty" omitted:"stays" label:"API for GPT" enum:"openai,converse" doc:"bedrock with translate: openai forwards GPT's calls to Bedrock's OpenAI API, and converse translates them. Omit it to keep the stored one; a new provider gets openai"`
 	Warnings      []string `json:"warnings,omitempty" readOnly:"true" doc:"what is unclear about the models that it serves"`
 

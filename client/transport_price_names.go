@@ -5,7 +5,7 @@ import "github.com/bursar-dev/bursar/internal/modelcall/pricename"
 func (r *Route) priceRules() *pricename.Rules {
 	return &pricename.Rules{
 		PriceAs: r.PriceAs, StandIns: r.StandIns, PricePrefix: r.PricePrefix, KindPrefix: r.KindPrefix,
-		CloudPrefixes: r.CloudPrefixes, PricedAsAsked: r.PricedAsAsked, Cloud: r.Cloud, Zone: r.Zone,
+		CloudPrefixes: r.CloudPrefixes, PricedAsAsked: r.PricedAsAsked, Cloud: r.Cloud, Zone: r.Zone, OwnPrices: r.OwnPrices,
 	}
 }
 

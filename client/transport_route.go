@@ -39,6 +39,9 @@ type Route struct {
 	PriceFactor string            // a decimal that multiplies every price
 	Region      string            // unless the request or the response names one
 
+	// OwnPrices: a vendor's price counts only by PriceAs or PricePrefix, and never for a model that merely has the same name.
+	OwnPrices bool `json:",omitempty"`
+
 	// StandIns has, for each model that may lack a price, the entry of the relative whose price then counts.
 	StandIns map[string]string `json:",omitempty"`
 

@@ -49,6 +49,7 @@ func coreRules() []PurgeRule {
 		DropRows(rows(tableCorrection)),
 		DropRows(rows(tableCorrectionID)),
 		DropRows(rows(tableStandIn)),
+		DropRows(rows(tableUnpriced)),
 		DropRows(rows(tableStatement)),
 		DropRows(rows(tableRows)),
 		DropRows(rows(tableInvoice)),

@@ -45,7 +45,7 @@ func (t *txn) applyUpgrade(c Upgrade) *Error {
 	if ends(replay.AuditHasNoAccountChains) {
 		t.chainLegacyAudit()
 	}
-	if ends(replay.ImportsHideListPrices) || ends(replay.NoVendorRules) {
+	if ends(replay.ImportsHideListPrices) || ends(replay.NoVendorRules) || ends(replay.FewerVendorRules) {
 		t.putPricingRules()
 	}
 	if ends(replay.PeriodsCloseAtOnce) && !from.Old(replay.NoPlansOrRevenue) {

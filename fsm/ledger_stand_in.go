@@ -29,16 +29,28 @@ const standInBatch = 200
 type StandInGroup struct {
 	Account string
 	Names   uint64 // a hash
+
+	// Unpriced is set for lines that have no price at all. They are listed apart; see ledger_unpriced.go.
+	Unpriced bool
+}
+
+func (g StandInGroup) table() byte {
+	if g.Unpriced {
+		return tableUnpriced
+	}
+	return tableStandIn
 }
 
 func (g StandInGroup) prefix() []byte {
-	return binary.BigEndian.AppendUint64(accountPrefix(tableStandIn, g.Account), g.Names)
+	return binary.BigEndian.AppendUint64(accountPrefix(g.table(), g.Account), g.Names)
 }
 
 func (g StandInGroup) key(seq uint64) []byte { return binary.BigEndian.AppendUint64(g.prefix(), seq) }
 
 // atMakersPrice returns the group in which this one's lines wait once they have the maker's price.
-func (g StandInGroup) atMakersPrice() StandInGroup { return StandInGroup{g.Account, ^g.Names} }
+func (g StandInGroup) atMakersPrice() StandInGroup {
+	return StandInGroup{Account: g.Account, Names: ^g.Names}
+}
 
 func (p *CallPart) namesStandIn() bool {
 	return slices.ContainsFunc(p.Conditions.PriceAs, modelname.IsStandIn)
@@ -86,7 +98,7 @@ func groupOf(l *Line, mark string, waits func(*CallPart) bool) (_ StandInGroup, 
 		return StandInGroup{}, false
 	}
 	sum := sha256.Sum256(names)
-	return StandInGroup{e.Account, binary.BigEndian.Uint64(sum[:])}, true
+	return StandInGroup{Account: e.Account, Names: binary.BigEndian.Uint64(sum[:])}, true
 }
 
 // awaitRealPrice gives a new line its record, if it needs one.
@@ -96,12 +108,18 @@ func (t *txn) awaitRealPrice(l *Line) {
 	if mark != "" && !t.old(replay.StandInsAwaitNoPrice) {
 		t.put(g.key(l.Seq), l.Event.ID)
 	}
+	if mark == "" {
+		t.awaitFirstPrice(l)
+	}
 }
 
 // stopAwaitingPrice deletes the record of a line that is corrected.
 func (t *txn) stopAwaitingPrice(l *Line) {
 	g, mark, err := standInGroup(t, l)
 	t.fail(err)
+	if unpriced, lacksPrice := unpricedGroup(l); lacksPrice && !t.old(replay.UnpricedLinesAwaitNoPrice) {
+		t.del(unpriced.key(l.Seq))
+	}
 	if mark == "" || t.old(replay.StandInsAwaitNoPrice) {
 		return
 	}
@@ -124,6 +142,17 @@ type ReplaceStandIns struct {
 
 	// AtMakersPrice lists those of Lines that get the maker's price, and go on to wait for the cloud's.
 	AtMakersPrice []uint64 `msgpack:"m,omitempty"`
+
+	// Unpriced is the group's. Such corrections change only dollars.
+	Unpriced bool `msgpack:"u,omitempty"`
+}
+
+// Needs implements Versioned.
+func (c ReplaceStandIns) Needs() Version {
+	if c.Unpriced {
+		return Version13
+	}
+	return OldestServingVersion
 }
 
 func (ReplaceStandIns) kind() kind { return kindReplaceStandIns }
@@ -140,7 +169,7 @@ func (t *txn) applyReplaceStandIns(c ReplaceStandIns) *Error {
 	if err != nil {
 		return rejection(err)
 	}
-	group := StandInGroup{c.Account, c.Group}
+	group := StandInGroup{Account: c.Account, Names: c.Group, Unpriced: c.Unpriced}
 	events := make([]string, len(c.AtMakersPrice)) // empty for a line that a person has corrected meanwhile
 	for i, seq := range c.AtMakersPrice {
 		if _, err := t.get(group.key(seq), &events[i]); err != nil {
@@ -157,8 +186,12 @@ func (t *txn) applyReplaceStandIns(c ReplaceStandIns) *Error {
 			waiting.Items = append(waiting.Items, x)
 		}
 	}
+	correct := t.applyCorrect
+	if c.Unpriced {
+		correct = t.correctDollars
+	}
 	if len(waiting.Items) > 0 {
-		if err := t.applyCorrect(waiting); err != nil {
+		if err := correct(waiting); err != nil {
 			return err
 		}
 	}
@@ -197,13 +230,14 @@ func linesLeft(r lineSource, mark *ledgerMark, seqs []uint64) (lines []Line, err
 	return lines, nil
 }
 
-// NextStandInGroup returns the first group after another that has waiting lines. The zero value is before all.
+// NextStandInGroup returns the first group after another that has waiting lines. The zero value is before all
+// that have a stand-in, and with Unpriced it is before the others.
 func (m *Machine) NextStandInGroup(after StandInGroup) (next StandInGroup, found bool, err error) {
 	_, lower := prefixRange(after.prefix())
-	_, upper := tableRange(tableStandIn)
+	_, upper := tableRange(after.table())
 	err = m.scan(lower, upper, false, func(key, _ []byte) (bool, error) {
 		hashAt := len(key) - 16
-		next = StandInGroup{Account: string(key[1 : hashAt-1]), Names: binary.BigEndian.Uint64(key[hashAt:])}
+		next = StandInGroup{Account: string(key[1 : hashAt-1]), Names: binary.BigEndian.Uint64(key[hashAt:]), Unpriced: after.Unpriced}
 		found = true
 		return false, nil
 	})
@@ -213,7 +247,7 @@ func (m *Machine) NextStandInGroup(after StandInGroup) (next StandInGroup, found
 // PlanStandIns returns the command for a group's oldest lines. unpriced: it stops at one whose real price has not
 // arrived. job makes the ids of its corrections unique.
 func (m *Machine) PlanStandIns(g StandInGroup, job string) (plan ReplaceStandIns, unpriced bool, err error) {
-	plan = ReplaceStandIns{Account: g.Account, Group: g.Names}
+	plan = ReplaceStandIns{Account: g.Account, Group: g.Names, Unpriced: g.Unpriced}
 	var seqs []uint64
 	var events []string
 	lower, upper := prefixRange(g.prefix())
@@ -226,6 +260,10 @@ func (m *Machine) PlanStandIns(g StandInGroup, job string) (plan ReplaceStandIns
 	})
 	if err != nil {
 		return plan, false, err
+	}
+	if g.Unpriced {
+		unpriced, err = m.planUnpriced(&plan, seqs, events, job)
+		return plan, unpriced, err
 	}
 	repricer := m.Repricer()
 	for i, seq := range seqs {

@@ -46,6 +46,8 @@ type PriceRevision struct {
 	ExactNames bool `msgpack:"x,omitempty"`
 	// VendorRules is the same for price.Book.WithVendorRules. The rules count as part of the catalog.
 	VendorRules bool `msgpack:"v,omitempty"`
+	// AllVendorRules is false in the revisions of cluster version 12, which follow price.Book.WithFewerVendorRules.
+	AllVendorRules bool `msgpack:"w,omitempty"`
 }
 
 // PriceCatalog describes a built-in catalog. Its text stays on disk.
@@ -153,8 +155,12 @@ func (k *books) edition(get getter, version PriceVersion, revisions revisionList
 		if n := len(revisions); n > 0 && revisions[n-1].ExactNames {
 			book = book.ExactNamesFirst()
 		}
-		if builtin != nil && revisions[len(revisions)-1].VendorRules {
+		switch {
+		case builtin == nil:
+		case revisions[len(revisions)-1].AllVendorRules:
 			book = book.WithVendorRules()
+		case revisions[len(revisions)-1].VendorRules:
+			book = book.WithFewerVendorRules()
 		}
 		return book, errors.Join(err1, err2, err3, err4)
 	})

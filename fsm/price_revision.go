@@ -188,6 +188,7 @@ func (t *txn) addRevision(r *PriceRevision) {
 	r.Revision, r.CreatedAt = firstRevision+uint64(n)+1, t.s.now
 	r.ExactNames = !t.old(replay.ImportsHideListPrices)
 	r.VendorRules = !t.old(replay.NoVendorRules)
+	r.AllVendorRules = !t.old(replay.FewerVendorRules)
 	if n > 0 {
 		r.Digest = t.s.revisions[n-1].Digest
 	}

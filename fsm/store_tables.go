@@ -58,6 +58,7 @@ import (
 //	'x' account NUL seq u64, seq u64   the second of these ledger lines corrects the first
 //	'k' account NUL correction-id   correction: its hash and ledger sequence
 //	'W' account NUL group u64, seq u64   line that waits for its model's real price: its event's id (see ledger_stand_in.go)
+//	'O' account NUL group u64, seq u64   the same for a line without any price (see ledger_unpriced.go)
 //	'w' account NUL bucket u8, dimension u8, start i64, value, NUL 0x01, model   rollup (see ledger_rollup.go)
 //	'B' number u64, kind u8, position u32   usage that the rollups still lack; in no snapshot (see ledger_rollup_buffer.go)
 //	'm' account NUL from i64         head of the statement of the month that begins then
@@ -112,6 +113,7 @@ const (
 	tableCorrection   = 'x'
 	tableCorrectionID = 'k'
 	tableStandIn      = 'W'
+	tableUnpriced     = 'O'
 	tableStatement    = 'm'
 	tableRows         = 'o'
 	tableInvoice      = 'p'

@@ -18,7 +18,7 @@ const (
 	standInsPace  = 20 * time.Millisecond // between two entries, so that calls are settled meanwhile
 )
 
-// StandIns corrects the ledger lines that a stand-in has priced, once their model has its real price.
+// StandIns corrects the ledger lines that a stand-in has priced, or that lack a price, once their model has its real price.
 type StandIns struct {
 	Machine *fsm.Machine
 	Log     *slog.Logger
@@ -36,16 +36,17 @@ func (s StandIns) Run(ctx context.Context, propose func(context.Context, fsm.Bod
 			seen = now
 			clear(resting)
 		}
-		if err := s.visitGroups(ctx, propose, resting); err != nil && ctx.Err() == nil {
-			s.Log.Warn("the lines with stand-in prices cannot be listed", "error", err)
+		for _, first := range []fsm.StandInGroup{{}, {Unpriced: true}} {
+			if err := s.visitGroups(ctx, propose, resting, first); err != nil && ctx.Err() == nil {
+				s.Log.Warn("the lines that wait for a price cannot be listed", "error", err)
+			}
 		}
 	}
 }
 
 func (s StandIns) visitGroups(
-	ctx context.Context, propose func(context.Context, fsm.Body) error, resting map[fsm.StandInGroup]time.Time,
+	ctx context.Context, propose func(context.Context, fsm.Body) error, resting map[fsm.StandInGroup]time.Time, after fsm.StandInGroup,
 ) error {
-	var after fsm.StandInGroup
 	for ctx.Err() == nil {
 		group, found, err := s.Machine.NextStandInGroup(after)
 		if !found {
@@ -62,7 +63,7 @@ func (s StandIns) visitGroups(
 		switch {
 		case ctx.Err() != nil:
 		case err != nil:
-			s.Log.Warn("lines keep their stand-in prices for now", "account", group.Account, "error", err)
+			s.Log.Warn("lines go on waiting for their real price", "account", group.Account, "error", err)
 			resting[group] = time.Now().Add(standInsRetry)
 		case unpriced:
 			resting[group] = time.Now().Add(standInsIdle)

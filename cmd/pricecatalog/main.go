@@ -26,6 +26,13 @@ const toolFees = `{
 	"anthropic/web_fetch": {"litellm_provider": "anthropic", "web_fetch_cost_per_call": 0}
 }`
 
+// unlisted has models that the map lacks, with the prices of genai-prices 0.4.2. The map's own entry wins.
+const unlisted = `@openai in=40 read=2 write=50 out=200 in>272=80 read>272=4 write>272=100 out>272=300
+	gpt-6.2-cyber
+@openai in=8 read=0.4 write=10 out=40 in>272=16 read>272=0.8 write>272=20 out>272=60
+	gpt-6.3-astra-law
+`
+
 //go:embed announced.txt
 var announced string
 
@@ -100,6 +107,11 @@ func generate(priceMap []byte, source string, old catalog.Catalog) (string, erro
 	if err != nil {
 		return "", err
 	}
+	added, err := price.ParseCompact(unlisted)
+	if err != nil {
+		return "", err
+	}
+	former = price.Merge(added, former)
 	entries = price.Merge(former, entries) // the map drops models that are still called, which an upgrade must not refuse
 	price.DropFacts(entries)               // the catalog goes into the log, where older nodes read it
 	changes, err := price.ParseCompact(announced)

@@ -26,6 +26,7 @@ func (r route) billing() client.Route {
 		Provider: r.scope() + "/" + r.ID, ProviderID: r.ID, Own: r.Own, Model: r.model, Alias: r.alias, LimitField: r.Quirks[quirkLimitField],
 		Finishes: r.Hangup() == OnHangupFinish, Drains: r.Hangup() == OnHangupDrain,
 		PriceAs: r.PriceAs, PricePrefix: cmp.Or(r.PricePrefix, r.ID), PriceFactor: r.PriceFactor, SendsOnce: r.external,
+		OwnPrices: r.OwnPrices != nil && *r.OwnPrices,
 	}
 	if r.PricePrefix == "" && r.ID == r.Kind { // the kind knows where its name stands
 		to.PricePrefix = ""

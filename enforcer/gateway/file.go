@@ -178,6 +178,9 @@ func parseFile(text []byte) (*content, error) {
 			Preset: &p.Preset, Kind: &p.Kind, BaseURL: &p.BaseURL, PricePrefix: &p.PricePrefix, OnHangup: &p.OnHangup,
 			APIs: &p.APIs, StandInPrices: &p.StandInPrices,
 		})
+		if p.OwnPrices == nil && p.identity().IsSelfHosted() {
+			p.OwnPrices = new(true)
+		}
 		errs = append(errs, validate("provider "+p.ID, p.Headers, p.Validate))
 		if seen[p.ID] {
 			errs = append(errs, fmt.Errorf("provider %s: is listed twice", p.ID))

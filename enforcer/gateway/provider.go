@@ -80,6 +80,8 @@ type Provider struct {
 	Preset string `json:"-" yaml:"preset"`
 	// StandInPrices: a model without a price is charged as its nearest relative. nil: off, unless a File has a hosted preset.
 	StandInPrices *bool `json:"stand_in_prices,omitempty" yaml:"stand_in_prices"`
+	// OwnPrices: no model is charged a vendor's price for its name alone. nil: off, unless a File has a self-hosted server.
+	OwnPrices *bool `json:"own_prices,omitempty" yaml:"own_prices"`
 	// Sellers says who sells which model. A Gateway sets it itself.
 	Sellers seller.View `json:"-" yaml:"-"`
 }

@@ -35,6 +35,9 @@ func NameModel[T price.Text](n *Namer, f *Facts, book *price.Book, model T, pric
 			continue
 		}
 		name := fold(n, given)
+		if name == price.OwnOnly {
+			continue
+		}
 		if name == price.Approximate {
 			vouches = false
 			continue

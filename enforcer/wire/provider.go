@@ -9,13 +9,17 @@ import (
 
 // Provider returns the settings of a stored provider, without its secrets.
 func Provider(p *stored.Provider) client.Provider {
-	return client.Provider{
+	x := client.Provider{
 		ID: p.ID, Kind: p.Kind, Preset: p.Preset, BaseURL: p.BaseURL, Region: p.Region, Project: p.Project,
 		Models: p.Models, Aliases: p.Aliases, AliasesOnly: p.AliasesOnly, Priority: int(p.Priority), Weight: int(p.Weight),
 		OnHangup: p.OnHangup, FirstByteTimeoutMS: p.FirstByteTimeoutMS,
 		Translate: p.Translate, APIs: p.APIs, GPTAPI: p.GPTAPI, Quirks: p.Quirks, WebSockets: p.WebSockets,
 		PricePrefix: p.PricePrefix, PriceAs: p.PriceAs, PriceFactor: p.PriceFactor, StandInPrices: new(p.StandInPrices),
 	}
+	if p.OwnPrices {
+		x.OwnPrices = new(true)
+	}
+	return x
 }
 
 // StoredProvider reverses Provider, for an account or for "", the cluster. The caller seals the secrets.
@@ -28,5 +32,6 @@ func StoredProvider(account string, x *client.Provider) *stored.Provider {
 		Translate: x.Translate, APIs: x.APIs, GPTAPI: x.GPTAPI, Quirks: x.Quirks, WebSockets: x.WebSockets,
 		PricePrefix: x.PricePrefix, PriceAs: x.PriceAs, PriceFactor: x.PriceFactor,
 		StandInPrices: x.StandInPrices != nil && *x.StandInPrices,
+		OwnPrices:     x.OwnPrices != nil && *x.OwnPrices,
 	}
 }

@@ -243,6 +243,24 @@ func (s *State) revokeChildren(t *fsm.Txn, k *Key, now int64) {
 	}
 }
 
+// AllowsUnpriced implements fsm.UnpricedJudge. With a key, only the policies of the key's own part of the tree count.
+func (s *State) AllowsUnpriced(v fsm.ModuleView, e *fsm.Event) bool {
+	key := s.Key(e.Account, e.Key)
+	for _, id := range e.Chain {
+		isBesideKey := key != nil && s.Key(e.Account, id) == nil && v.Within(e.Account, id, key.Entity)
+		isOwn := key == nil || id == key.ID || isBesideKey
+		if !isOwn {
+			continue
+		}
+		for p := range s.Enforced(v, e.Account, id) {
+			if p.AllowUnpriced {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // Enforced yields the policies that decide the calls of an entity, in the order in which they are asked.
 func (s *State) Enforced(v fsm.ModuleView, account, entity string) iter.Seq[*Policy] {
 	return func(yield func(*Policy) bool) {

@@ -33,10 +33,12 @@ type Command struct {
 
 // Needs implements fsm.Versioned.
 func (c Command) Needs() fsm.Version {
-	if c.PutSink != nil && c.PutSink.Protobuf {
+	sendsProtobuf := c.PutSink != nil && c.PutSink.Protobuf
+	hasOwnPrices := c.PutProvider != nil && c.PutProvider.OwnPrices
+	if sendsProtobuf || hasOwnPrices {
 		return fsm.Version13
 	}
-	return 0
+	return fsm.OldestServingVersion
 }
 
 // Name names a provider, a sink, an MCP server or a guardrail.
@@ -232,6 +234,9 @@ func (p *Provider) document() any {
 	set("preset", p.Preset, len(p.Preset))
 	if p.StandInPrices {
 		d["stand_in_prices"] = true
+	}
+	if p.OwnPrices {
+		d["own_prices"] = true
 	}
 	if p.Translate {
 		d["translate"] = true

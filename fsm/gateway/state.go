@@ -46,6 +46,7 @@ type Provider struct {
 
 	Preset        string `msgpack:"ps,omitempty"` // whose seller's models it serves, unless it has Models
 	StandInPrices bool   `msgpack:"si,omitempty"` // a model without a price is charged as its nearest relative
+	OwnPrices     bool   `msgpack:"op,omitempty"` // no model is charged a vendor's price for its name alone
 
 	GPTAPI string `msgpack:"ga,omitempty"` // in which Bedrock's GPT is called despite Translate; empty: Converse
 }

@@ -69,8 +69,8 @@ type Book struct {
 	layers    []*layer   // the highest first
 	discounts []Discount // the longest name first
 
-	exactFirst  bool // see ExactNamesFirst
-	vendorRules bool // see WithVendorRules
+	exactFirst  bool         // see ExactNamesFirst
+	vendorRules []vendorRule // see WithVendorRules
 
 	announced map[*Model]*Model // list prices with the changes of the newest catalog; see Announced
 	at        int64             // see At; 0: before all changes

@@ -142,7 +142,7 @@ func Of[T Text](b *Book, c *Call[T], q Quantities, d *Detail) (Cost, error) {
 				as = m.billedAs(u, input, d)
 			}
 			p := m.rate(as, tier, input, d)
-			if b.vendorRules && u.webSearch() {
+			if b.HasVendorRules() && u.webSearch() {
 				p = searchFee(b, m, c, &at, u, p)
 			}
 			if p == nil && u.fee() {
@@ -231,7 +231,7 @@ func conditions[T Text](t *tally, b *Book, m *Model, c *Call[T], at *sale, tier 
 		t.speed = m.first(baseFast)
 	}
 	switch {
-	case b.vendorRules && IsCompletionWindow(c.Speed):
+	case b.HasVendorRules() && IsCompletionWindow(c.Speed):
 		t.speed = windowDiscount(b, m, c, at)
 		if t.speed == nil && d != nil {
 			d.Uncertain = append(d.Uncertain, MarkWindow)
@@ -257,7 +257,7 @@ func conditions[T Text](t *tally, b *Book, m *Model, c *Call[T], at *sale, tier 
 	default:
 		t.region = m.first(baseRegional)
 	}
-	if b.vendorRules {
+	if b.HasVendorRules() {
 		t.region = cmp.Or(regionalPremium(b, m, c, at, t.region), t.region)
 	}
 	// A model without any regional price costs the same everywhere.

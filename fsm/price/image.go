@@ -121,7 +121,7 @@ func findSized[T Text](b *Book, m *Model, c *Call[T], found int) (list []sized, 
 	for _, l := range b.stack() {
 		for i := range names {
 			sizes := l.sized[string(c.name(i))]
-			if sizes == nil {
+			if sizes == nil || !c.mayFind(i, sizes[0].model) {
 				continue
 			}
 			entry := sizes[0].model

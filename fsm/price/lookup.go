@@ -2,6 +2,7 @@ package price
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/internal/modelname"
@@ -48,6 +49,14 @@ func lookupUndated[T Text](b *Book, c *Call[T]) (m *Model, name int) {
 		}
 	}
 	return best.prices, best.name
+}
+
+// IsOverridden reports whether an override prices a call, with prices of its own or as an alias.
+func IsOverridden[T Text](b *Book, c *Call[T]) bool {
+	return slices.ContainsFunc(b.stack(), func(l *layer) bool {
+		found := firstHit(b, l, c)
+		return found.entry != nil && found.entry.layer == Override
+	})
 }
 
 // hit is what one of a call's names has found in a layer.
@@ -116,7 +125,7 @@ func standIn[T Text](b *Book, c *Call[T]) (m *Model, name int) {
 // match finds name i of a call in a layer. A loose match of "provider/name" gives way to a closer
 // one of the bare name, or "openai/*" would hide "gpt-4o".
 func match[T Text](l *layer, c *Call[T], i int) (m *Model, name int) {
-	m, score := closest(l, c.name(i))
+	m, score := closestFor(l, c, i)
 	name = i
 	for j := i + 1; m != nil && score < exact && j < c.names(); j++ {
 		long, short := c.name(i), c.name(j)
@@ -124,11 +133,30 @@ func match[T Text](l *layer, c *Call[T], i int) (m *Model, name int) {
 		if at < 1 || long[at-1] != '/' || !equal(long[at:], short) {
 			continue
 		}
-		if other, s := closest(l, short); s > score {
+		if other, s := closestFor(l, c, j); s > score {
 			m, score, name = other, s, j
 		}
 	}
 	return m, name
+}
+
+// OwnOnly is an entry of Call.PriceAs that names no model. The names after it, and Call.Model, find only the operator's own
+// prices: a vendor's price says nothing about a model of the same name that the operator hosts.
+const OwnOnly = "~!"
+
+// mayFind reports whether name i of a call may be priced by an entry.
+func (c *Call[T]) mayFind(i int, m *Model) bool {
+	earlier := c.PriceAs[:min(i+1, len(c.PriceAs))]
+	return m.isForEverySeller() || !slices.ContainsFunc(earlier, func(name T) bool { return equal(name, OwnOnly) })
+}
+
+// closestFor is closest for name i of a call.
+func closestFor[T Text](l *layer, c *Call[T], i int) (m *Model, score int) {
+	m, score = closest(l, c.name(i))
+	if m == nil || !c.mayFind(i, m) {
+		return nil, 0
+	}
+	return m, score
 }
 
 const exact = math.MaxInt

@@ -37,6 +37,9 @@ func saleOf[T Text](c *Call[T]) (at sale) {
 		if modelname.IsStandIn(name) {
 			continue
 		}
+		if equal(name, OwnOnly) { // the operator hosts it, whatever it is called
+			return sale{id: -1}
+		}
 		start := len(name) - len(lastSegment(name))
 		id, profile := name[start:], before(name[start:], '.')
 		if len(profile) > 0 && !equal(profile, "anthropic") {
@@ -146,7 +149,7 @@ func lookupAtCloud[T Text](b *Book, c *Call[T], at *sale) (m *Model, name int) {
 	}
 	at.makersPrice = true
 	if at.id >= 0 && !at.govCloud {
-		at.premium = findRule(at.cloud, m, regionalEndpoint)
+		at.premium = findRule(b, at.cloud, m, regionalEndpoint)
 	}
 	return m, name
 }

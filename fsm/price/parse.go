@@ -125,6 +125,9 @@ func ParseEntry(name string, data []byte) (Entry, error) {
 	}
 	r := reader{data: data, ignored: map[string]int{}}
 	e := r.entry(name, value{text: data})
+	if field := nullTokenPrice(value{text: data}); field != "" {
+		r.faults.add(name, field, "is null, which is no price: give a number, which may be 0")
+	}
 	for _, key := range slices.Sorted(maps.Keys(r.ignored)) {
 		if !KnownGap(key) {
 			r.faults.add(name, key, "is not a known price; the common ones are input_cost_per_token and output_cost_per_token")
@@ -201,7 +204,36 @@ func (r *reader) entry(name string, v value) Entry {
 	if e.SearchUnit == "" && e.searchesByPrompt() {
 		e.SearchUnit = perPrompt
 	}
+	if nullTokenPrice(v) != "" {
+		e.Prices = nil
+	}
 	return e
+}
+
+// textModes are the modes of the models that are billed for both input and output tokens.
+var textModes = []string{"", `"chat"`, `"completion"`, `"responses"`, `"realtime"`}
+
+// nullTokenPrice returns the field of an entry's input or output price if that is null while the other is not, or "".
+// Such an entry has no price: half of one would let the other tokens pass every budget.
+func nullTokenPrice(entry value) (field string) {
+	var mode string
+	var hasOther bool
+	entry.members(func(name string, v value) {
+		f, isPrice := ParseField(name)
+		isPlain := isPrice && f.isPlain()
+		switch {
+		case name == "mode" && !v.null():
+			mode = string(v.text)
+		case isPlain && v.null():
+			field = name
+		case isPlain:
+			hasOther = true
+		}
+	})
+	if !hasOther || !slices.Contains(textModes, mode) {
+		return ""
+	}
+	return field
 }
 
 // searchesByPrompt reports whether the map means per_prompt where it names no unit. It does for

@@ -88,7 +88,7 @@ func TestTooManyGlobsAreRefused(t *testing.T) {
 func TestWhatIsNoPriceIsPassedOver(t *testing.T) {
 	m, err := ParseMap([]byte(`{"sample_spec": {"input_cost_per_token": "the price of a token"}, "m": {
 		"max_tokens": 4096, "mode": "chat", "supports_vision": true, "supported_endpoints": ["/v1"], "source": "x", "rpm": 5,
-		"input_cost_per_token": 1e-06, "output_cost_per_token": null, "search_context_cost_per_query": null,
+		"input_cost_per_token": 1e-06, "cache_read_input_token_cost": null, "search_context_cost_per_query": null,
 		"ocr_cost_per_credit": 0.5, "input_dbu_cost_per_token": 1e-08, "tiered_pricing": [{"max_results_range": [0, 1]}],
 		"provider_specific_entry": {"slow": 0.5, "realtime_ga_only": 1}}}`))
 	if err != nil {
@@ -206,4 +206,22 @@ func FuzzParseMap(f *testing.F) {
 			t.Fatalf("written and read again: %v", err)
 		}
 	})
+}
+
+func TestAPriceThatIsNullIsNoPrice(t *testing.T) {
+	for entry, priced := range map[string]bool{
+		`{"input_cost_per_token": null, "output_cost_per_token": 1}`:                      false,
+		`{"input_cost_per_token": 1, "output_cost_per_token": null, "mode": "chat"}`:      false,
+		`{"input_cost_per_token": 0, "output_cost_per_token": 1}`:                         true,
+		`{"input_cost_per_token": 1, "output_cost_per_token": null, "mode": "embedding"}`: true,
+		`{"input_cost_per_token": null, "output_cost_per_image": 1}`:                      true,
+	} {
+		m, err := ParseMap([]byte(`{"m":` + entry + `}`))
+		if err != nil || m.Entries[0].Priced() != priced {
+			t.Errorf("%s is imported as %+v, %v", entry, m, err)
+		}
+		if _, err := ParseEntry("m", []byte(entry)); (err == nil) != priced {
+			t.Errorf("%s as an override: %v", entry, err)
+		}
+	}
 }

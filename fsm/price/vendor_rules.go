@@ -30,6 +30,7 @@ const (
 	webSearchPreview = "web_search_preview" // the Quality of a call that offers that tool
 	regionalEndpoint = "regional_endpoint"
 	inferenceInUS    = "inference_geo_us"
+	dataResidency    = "data_residency"
 )
 
 const (
@@ -49,6 +50,14 @@ var (
 		"*claude-*-4", "*claude-*-4@*", "*claude-*-4-2025*", "*claude-*-4-0", "*claude-opus-4-1*",
 	}
 	claudeBefore46 = slices.Concat(claudeBefore45, []string{"*claude-*-4-5*"})
+
+	// gptBeforeMarch2026 were released before 5 March 2026, the day of GPT-5.4.
+	gptBeforeMarch2026 = []string{
+		"gpt-3*", "gpt-4*", "gpt-5", "gpt-5-*", "gpt-5.1", "gpt-5.1-*", "gpt-5.2*", "gpt-5.3*", "gpt-oss-*", "gpt-image-1*", "*-2025-*",
+		"gpt-audio", "gpt-audio-mini", "gpt-audio-1.5", "gpt-realtime", "gpt-realtime-mini", "gpt-realtime-1.5",
+	}
+	// residencyRegions are those of OpenAI's endpoints, as openai 3.77.0 for Python lists them.
+	residencyRegions = []string{"us", "eu", "ae", "au", "in", "jp"}
 )
 
 // vendorRules has the rules of cluster version 12. The first that fits a call counts.
@@ -76,6 +85,16 @@ var vendorRules = []vendorRule{
 	{"azure/web_search", azure, webSearch, nil, nil, fixedPriceOf(baseSearchMedium, 14, 3)},
 }
 
+// allVendorRules adds those of cluster version 13.
+var allVendorRules = slices.Concat(vendorRules, []vendorRule{
+	// The fees that LiteLLM 1.116.0 lists for GPT at Mantle: https://github.com/BerriAI/litellm/pull/39610
+	{"bedrock/web_search_govcloud", bedrock, webSearch, []string{"*us-gov*gpt-*"}, nil, fixedPriceOf(baseSearchMedium, 144, 4)},
+	{"bedrock/web_search", bedrock, webSearch, []string{"*gpt-*"}, nil, fixedPriceOf(baseSearchMedium, 12, 3)},
+
+	// https://developers.openai.com/api/docs/guides/data-residency
+	{"openai/data_residency", "openai", dataResidency, []string{"gpt-*"}, gptBeforeMarch2026, fixedPriceOf(baseRegional, 11, 1)},
+})
+
 // fixedPriceOf returns the price coef / 10^scale.
 func fixedPriceOf(b base, coef uint64, scale uint8) fixedPrice {
 	p := fixedPrice{field: Field(b), value: Decimal{Coef: coef, Scale: scale}}
@@ -83,27 +102,32 @@ func fixedPriceOf(b base, coef uint64, scale uint8) fixedPrice {
 	return p
 }
 
-// WithVendorRules returns the book with the rules of cluster version 12: vendorRules, and the maker's price at a cloud.
-func (b *Book) WithVendorRules() *Book {
+// WithVendorRules returns the book with the vendors' rules, and the maker's price at a cloud.
+func (b *Book) WithVendorRules() *Book { return b.withRules(allVendorRules) }
+
+// WithFewerVendorRules is WithVendorRules as cluster version 12 had it. Its ledger lines are verified by it.
+func (b *Book) WithFewerVendorRules() *Book { return b.withRules(vendorRules) }
+
+func (b *Book) withRules(rules []vendorRule) *Book {
 	if b == nil {
 		return nil
 	}
 	ruled := *b
-	ruled.vendorRules = true
+	ruled.vendorRules = rules
 	return &ruled
 }
 
 // HasVendorRules reports whether the book is a result of WithVendorRules.
-func (b *Book) HasVendorRules() bool { return b != nil && b.vendorRules }
+func (b *Book) HasVendorRules() bool { return b != nil && b.vendorRules != nil }
 
 // IsCompletionWindow reports whether a speed is a completion window, which is slower than the standard one.
 func IsCompletionWindow[T Text](speed T) bool { return hasPrefix(speed, windowPrefix) }
 
 // findRule returns the rule that a seller has for a model under a condition, or nil.
-func findRule[S, W Text](seller S, m *Model, when W) *vendorRule {
+func findRule[S, W Text](b *Book, seller S, m *Model, when W) *vendorRule {
 	matches := func(pattern string) bool { return modelname.MatchCase(pattern, m.Name) }
-	for i := range vendorRules {
-		r := &vendorRules[i]
+	for i := range b.vendorRules {
+		r := &b.vendorRules[i]
 		if !equal(when, r.when) || !isSellers(seller, r.seller) {
 			continue
 		}
@@ -119,14 +143,14 @@ func findRule[S, W Text](seller S, m *Model, when W) *vendorRule {
 // of the call's names then do. For a discount only the first counts, since every compatible server also has openai/.
 func ruleFor[T, W Text](b *Book, m *Model, c *Call[T], at *sale, when W) *vendorRule {
 	if seller := cmp.Or(at.cloud, b.providerOf(m)); seller != "" {
-		return findRule(seller, m, when)
+		return findRule(b, seller, m, when)
 	}
 	for i := range c.names() {
 		prefix := before(c.name(i), '/')
 		if len(prefix) == 0 {
 			continue
 		}
-		if r := findRule(prefix, m, when); r != nil || IsCompletionWindow(when) {
+		if r := findRule(b, prefix, m, when); r != nil || IsCompletionWindow(when) {
 			return r
 		}
 	}
@@ -191,11 +215,19 @@ func regionalPremium[T Text](b *Book, m *Model, c *Call[T], at *sale, listed *fi
 	case m.isForEverySeller(), hasOwnMultiplier:
 		return nil
 	case isSellers(m.entry.Provider, vertex):
-		return b.multiplier(findRule(vertex, m, regionalEndpoint), c.At)
-	case equal(c.Region, "us") && at.cloud == "":
-		return b.multiplier(findRule(m.entry.Provider, m, inferenceInUS), c.At)
+		return b.multiplier(findRule(b, vertex, m, regionalEndpoint), c.At)
+	case at.cloud != "":
+		return nil
+	case m.entry.Provider == "openai" && isResidencyRegion(c.Region):
+		return b.multiplier(findRule(b, m.entry.Provider, m, dataResidency), c.At)
+	case equal(c.Region, "us"):
+		return b.multiplier(findRule(b, m.entry.Provider, m, inferenceInUS), c.At)
 	}
 	return nil
+}
+
+func isResidencyRegion[T Text](region T) bool {
+	return slices.ContainsFunc(residencyRegions, func(r string) bool { return equal(region, r) })
 }
 
 // isSellers reports whether an entry's provider is a seller, or one of its APIs such as bedrock_converse.

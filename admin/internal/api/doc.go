@@ -35,6 +35,7 @@
 //	edit.go               keeping a write from undoing a concurrent one, or what its program cannot know
 //	sandbox.go            the same routes over a copy of the state, and requests that a handler makes as its caller
 //	providers.go          an account's providers, as a gateway routes by them
+//	providers_price.go    the request for a self-hosted provider's price
 //	providers_spare.go    their aliases that cannot fail over
 //	receivers.go          the channels and sinks that a member has pointed somewhere
 //	secret.go, vault.go   new secrets; secrets that are read back later

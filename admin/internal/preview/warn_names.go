@@ -205,6 +205,7 @@ func (p *run) passOnAdvice(warnings []string) {
 		switch {
 		case strings.HasPrefix(detail, "default:") && len(p.out.Resources) > 1: // comparePolicies has said it
 		case strings.HasSuffix(detail, api.MayNotKnow): // warnOfLosses has said it
+		case strings.HasPrefix(detail, api.NeedsPrice): // warnOfSelfHosted says it
 		case strings.Contains(detail, "the price book has no model"):
 			p.warn(matchesNothing, "%s", detail)
 		default:

@@ -1,7 +1,6 @@
 package preview
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -13,8 +12,6 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
-	"github.com/bursar-dev/bursar/internal/input"
-	"github.com/bursar-dev/bursar/internal/preset"
 )
 
 // maxLostPrices bounds the models whose lost prices get a warning of their own.
@@ -92,25 +89,16 @@ func (p *run) priceSettings() object {
 	return settings
 }
 
-// warnOfSelfHosted asks for the price of a server that the operator runs. Without one, a model is refused, or has the
-// price of whoever else sells it under that name.
-func (p *run) warnOfSelfHosted(provider object) {
-	prefix := cmp.Or(change.Text(provider["price_prefix"]), change.Text(provider["id"]))
-	if provider["on_hangup"] == nil || !preset.Find(prefix).SelfHosted {
+// warnOfSelfHosted asks for the price of a server that the operator runs. It reads the real prices, which the sandbox lacks.
+func (p *run) warnOfSelfHosted(written object) {
+	var provider client.Provider
+	text, _ := json.Marshal(written) // it was decoded from JSON
+	if written["own_prices"] == nil || json.Unmarshal(text, &provider) != nil {
 		return
 	}
-	book, err := p.real.BookAt(0)
-	if err != nil {
-		return
+	if advice := p.real.AskForPrice(provider); advice != "" {
+		p.warn(client.WriteWarning{Code: "needs_price"}, "%s", advice)
 	}
-	for m := range book.Models {
-		if m.Layer() == price.Override && strings.HasPrefix(m.Name, prefix+"/") {
-			return
-		}
-	}
-	p.warn(client.WriteWarning{Code: "needs_price"}, "A server that you host needs a price: `%s`, or what it costs you. "+
-		"Until then a model with a vendor's name is charged that vendor's price, and one without a price is refused under a hard budget.",
-		input.Command("prices set %s --in 0 --out 0", prefix+"/*"))
 }
 
 func isDiscounted(book *price.Book, model string) bool {

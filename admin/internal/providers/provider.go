@@ -147,6 +147,9 @@ func (h *Handlers) putProvider(ctx context.Context, account, id string, x *clien
 	p := wire.StoredProvider(account, x)
 	p.OnHangup = check.Hangup()
 	p.GPTAPI = storedGPTAPI(p, old)
+	if x.OwnPrices == nil {
+		p.OwnPrices = h.usualOwnPrices(p, old)
+	}
 	if x.Credential != "" {
 		var err error
 		if p.Sealed, err = h.Seal(ctx, x.Credential, account, stored.CredentialField(id)); err != nil {
@@ -162,7 +165,21 @@ func (h *Handlers) putProvider(ctx context.Context, account, id string, x *clien
 	if err := h.Propose(ctx, stored.Body(stored.Command{PutProvider: p})); err != nil {
 		return nil, err
 	}
-	return h.getProvider(ctx, account, id)
+	out, err := h.getProvider(ctx, account, id)
+	if advice := h.AskForPrice(out.Body); advice != "" {
+		out.Body.Warnings = append(out.Body.Warnings, advice)
+	}
+	return out, err
+}
+
+// usualOwnPrices returns own_prices for a write that leaves it out. A stored provider keeps its setting, since calls
+// that have a vendor's price today would be refused without it. old may be nil.
+func (h *Handlers) usualOwnPrices(p, old *stored.Provider) (own bool) {
+	if old != nil && identityOf(old).Seller == identityOf(p).Seller {
+		return old.OwnPrices
+	}
+	h.Machine().View(func(v *fsm.View) { own = identityOf(p).IsSelfHosted() && v.Version() >= fsm.Version13 })
+	return own
 }
 
 // translatesAtBedrock reports whether gpt_api applies to a provider, which may be nil.
@@ -210,6 +227,9 @@ func wireProvider(p *stored.Provider) client.Provider {
 	x.CreatedAt, x.UpdatedAt = api.MomentOrNull(p.CreatedAt), api.MomentOrNull(p.UpdatedAt)
 	if !p.StandInPrices && p.Preset == "" {
 		x.StandInPrices = nil
+	}
+	if identityOf(p).IsSelfHosted() { // an export must not leave it to the default
+		x.OwnPrices = new(p.OwnPrices)
 	}
 	if translatesAtBedrock(p) {
 		x.GPTAPI = cmp.Or(p.GPTAPI, gateway.GPTAPIConverse)

@@ -137,3 +137,24 @@ func TestANewOTLPSinkSendsProtobufAndAStoredOneKeepsJSON(t *testing.T) {
 	want("stored", `"type":"http","encoding":"json"`, 400, "")
 	want("new", `"type":"otlp"`, 200, "protobuf")
 }
+
+func TestANewSelfHostedProviderAsksForItsOwnPrice(t *testing.T) {
+	t.Parallel()
+	f := admintest.NewFront(t)
+	put := func(settings string, own, asks bool) {
+		t.Helper()
+		var got client.Provider
+		r := f.Must("PUT", "/v1/providers/p", `{"kind":"openai",`+settings+`}`)
+		err := json.Unmarshal(r.Body, &got)
+		if err != nil || own != (got.OwnPrices != nil && *got.OwnPrices) || asks != strings.Contains(string(r.Body), "needs a price") {
+			t.Errorf("%s: %s, want own prices %v and a request %v", settings, r.Body, own, asks)
+		}
+	}
+	put(`"preset":"vllm"`, true, true)
+	put(`"preset":"vllm","own_prices":false`, false, true) // stored as a provider of version 12 is
+	put(`"preset":"vllm","priority":1`, false, true)
+	put(`"preset":"ollama"`, true, true)
+	f.Must("PUT", "/v1/prices/overrides/ollama/*", `{"input_cost_per_token":0,"output_cost_per_token":0}`)
+	put(`"preset":"ollama"`, true, false)
+	put(`"preset":"groq"`, false, false)
+}

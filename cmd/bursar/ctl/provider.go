@@ -84,6 +84,7 @@ type providerSetCmd struct {
 	PriceAs            map[string]string `help:"The price book's entry for a model, such as prod-chat=azure/eu/gpt-4o; repeatable." placeholder:"MODEL=ENTRY"`
 	PriceFactor        string            `help:"Multiply its prices, such as 0.85 for a discount of 15 percent." placeholder:"DECIMAL"`
 	StandInPrices      *bool             `negatable:"" help:"Charge a model without a price as its nearest relative, and correct that when its price arrives. Default: on with a hosted preset."`
+	OwnPrices          *bool             `negatable:"" help:"Never charge a model as a vendor's model of the same name. Omit it to keep the stored setting; a new self-hosted provider gets it."`
 	Header             map[string]string `names:"headers" xor:"headers" mapsep:"none" help:"Header to send with each request; repeatable. A VALUE of $NAME is read from the environment. Omit it to keep the stored ones." placeholder:"NAME=VALUE"`
 	NoHeaders          bool              `names:"headers" xor:"headers" help:"Remove the stored headers."`
 	providerBudgetFlags

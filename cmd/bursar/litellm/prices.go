@@ -49,7 +49,11 @@ func (p *planner) readOwnPrices(d *deployment) {
 // builtinEntry returns the built-in prices of a deployment's model, or nil.
 func (d *deployment) builtinEntry() *price.Entry {
 	book, _ := builtinBook() // a test of the catalog builds it
-	m, _ := price.Lookup(book, &price.Call[string]{Model: d.model, PriceAs: []string{d.baseModel, d.provider + "/" + d.model}})
+	names := []string{d.baseModel, d.provider + "/" + d.model}
+	if d.isSelfHosted() {
+		names = append(names, price.OwnOnly)
+	}
+	m, _ := price.Lookup(book, &price.Call[string]{Model: d.model, PriceAs: names})
 	if m == nil || !m.Entry().Priced() {
 		return nil
 	}

@@ -179,6 +179,9 @@ func (p *planner) server(d *deployment) (x client.Provider, ok bool) {
 	if x.Kind == gateway.KindOpenAI && d.provider != "openai" {
 		x.PricePrefix = d.provider
 	}
+	if d.isSelfHosted() {
+		x.OwnPrices = new(true)
+	}
 	check := gateway.Provider{
 		ID: x.ID, Kind: x.Kind, BaseURL: x.BaseURL, Region: x.Region, Project: x.Project,
 		Credential: x.Credential, Headers: x.Headers, Own: !IsShared(x),
@@ -229,8 +232,8 @@ func (p *planner) noteUnpriced() {
 		case p.leftOut(d) != "" || d.ownPrices != "":
 		case strings.Contains(d.model, "*"):
 			p.note(Refused, d.where, "its models without a built-in price are refused %s", fix)
-		case d.isSelfHosted() && d.builtinEntry() != nil && d.builtinEntry().Provider != d.provider:
-			p.note(Changed, d.where, "is charged the price that %s asks for a model of that name; give it input_cost_per_token and output_cost_per_token", d.builtinEntry().Provider)
+		case d.isSelfHosted() && d.builtinEntry() == nil:
+			p.note(Refused, d.where, "is self-hosted, and refused under a hard budget until it has a price; give it input_cost_per_token and output_cost_per_token, which may be 0")
 		case d.builtinEntry() == nil:
 			p.note(Refused, d.where, "has no built-in price, so it is refused %s", fix)
 		}

@@ -14,5 +14,6 @@ func Provider(account string, x client.Provider) gateway.Provider {
 		OnHangup: x.OnHangup, FirstByteTimeoutMS: x.FirstByteTimeoutMS,
 		Translate: x.Translate, APIs: x.APIs, GPTAPI: x.GPTAPI, Quirks: x.Quirks, WebSockets: x.WebSockets,
 		PricePrefix: x.PricePrefix, PriceAs: x.PriceAs, PriceFactor: x.PriceFactor, StandInPrices: x.StandInPrices,
+		OwnPrices: x.OwnPrices,
 	}
 }

@@ -52,6 +52,8 @@ func atAzure(model string) call {
 	return call{Model: model, PriceAs: []string{"azure/" + model, "azure_ai/" + model, price.Approximate, model}}
 }
 
+var gptVersion = regexp.MustCompile(`^gpt-(\d(?:\.\d)?)`)
+
 var claudeVersion = regexp.MustCompile(`claude-(?:[a-z]+-)?(\d+)(?:-(\d)\b)?`)
 
 // generation returns 45 for Claude 4.5. A preview without a number is a new model.
@@ -113,6 +115,24 @@ func TestEveryModelFollowsEachRuleOfItsVendor(t *testing.T) {
 			}
 			tokens("2h", call{Model: e.Name, Speed: "completion_window_2h"}, 70)
 			tokens("8h", call{Model: e.Name, Speed: "completion_window_8h"}, 60)
+			percent, isDated := int64(100), gptVersion.MatchString(e.Name)
+			if isDated && gptVersion.FindStringSubmatch(e.Name)[1] >= "5.4" {
+				percent = 110
+			}
+			for _, region := range []string{"us", "eu", "ae", "au", "in", "jp"} {
+				if isDated {
+					tokens("data residency", call{Model: e.Name, Region: region}, percent)
+				}
+			}
+		case strings.HasPrefix(e.Provider, "bedrock") && strings.Contains(e.Name, "openai.gpt-"):
+			want := int64(120)
+			if strings.Contains(e.Name, "us-gov") {
+				want = 144
+			}
+			crossed["search at Bedrock"]++
+			if got, marks := costOf(book, call{Model: e.Name}, price.SearchQueries, 10_000); got.Nano != want*1e9 || len(marks) > 0 {
+				t.Errorf("10,000 searches of %s cost %d with %q, want $%d", e.Name, got.Nano, marks, want)
+			}
 		case e.Provider == "azure":
 			searches("Azure's search", call{Model: e.Name}, 14)
 			tokens("no window at Azure", call{Model: e.Name, Speed: "completion_window_8h"}, 100)
@@ -144,7 +164,7 @@ func TestEveryModelFollowsEachRuleOfItsVendor(t *testing.T) {
 			}
 		}
 	}
-	if len(crossed) != 15 {
+	if len(crossed) != 17 {
 		t.Errorf("only these rules have met a model: %v", crossed)
 	}
 }
@@ -194,5 +214,17 @@ func TestTheMakersPriceHasTheCloudsDiscountAndAllocatesNothing(t *testing.T) {
 	}
 	if got, _ := costOf(book, atAzure("gpt-9"), price.InputTokens, 1000); !got.MakersPrice || !got.Guessed {
 		t.Errorf("Azure publishes no rule, but %+v", got)
+	}
+}
+
+func TestASelfHostedModelHasOnlyTheOperatorsPrice(t *testing.T) {
+	for overrides, micro := range map[string]int64{"": -1, "@ in=0\n\tvllm/*\n": 0, "@ in=2\n\tvllm/*\n": 2000, "@ in=3\n\t%s\n": 3000} {
+		for _, model := range []string{"gpt-4o", "gpt-9", "dall-e-3", "azure/gpt-4o", "us.anthropic.claude-opus-9-v1:0"} {
+			_, book := ruledBook(t, strings.ReplaceAll(overrides, "%s", model))
+			got, _ := costOf(book, call{Model: model, PriceAs: []string{"vllm/" + model, price.OwnOnly, "openai/" + model}}, price.InputTokens, 1000)
+			if hasPrice := got.Model != ""; hasPrice != (micro >= 0) || got.Nano != 1000*max(micro, 0) {
+				t.Errorf("%s with %q costs %+v, want %d micro-dollars", model, overrides, got, micro)
+			}
+		}
 	}
 }

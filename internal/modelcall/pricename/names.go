@@ -14,16 +14,17 @@ const (
 	MaxNames      = 8
 	maxNameBytes  = 256
 	Approximate   = "~"  // the names after it are less exact
+	OwnOnly       = "~!" // the names after it find only the operator's own prices
 	StandInPrefix = "~>" // begins the entry of a relative, whose price counts if no name has one
 )
 
 // Rules say under which names one provider's prices stand. client.Route explains each.
 type Rules struct {
-	PriceAs, StandIns       map[string]string
-	PricePrefix, KindPrefix string
-	CloudPrefixes           []string
-	PricedAsAsked           bool
-	Cloud, Zone             string
+	PriceAs, StandIns        map[string]string
+	PricePrefix, KindPrefix  string
+	CloudPrefixes            []string
+	PricedAsAsked, OwnPrices bool
+	Cloud, Zone              string
 }
 
 const (
@@ -102,6 +103,10 @@ func (r *Rules) Names(served, asked, said string) []string {
 	}
 	var l nameList
 	l.add(cmp.Or(r.PriceAs[served], r.PriceAs[asked], r.PriceAs[said]))
+	if r.OwnPrices {
+		l.addUnder(r.PricePrefix, served, asked)
+		l.add(OwnOnly)
+	}
 	if r.PricedAsAsked {
 		r.addID(&l, asked)
 	}

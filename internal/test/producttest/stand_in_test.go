@@ -59,6 +59,10 @@ func TestANewModelIsLimitedAndCorrectedOnEveryTransport(t *testing.T) {
 			c.setPolicy(object{"strict": true})
 			c.refuses(modelCall{model: model}, client.CodeModelUnpriced)
 		},
+		"hosted": func(c *cell, _ string) {
+			c.budget("web", 1)
+			c.refuses(modelCall{model: "oak-1"}, client.CodeModelUnpriced)
+		},
 		"allowed": func(c *cell, model string) {
 			c.setPolicy(object{"models": object{"allow": []string{"oak-1"}}})
 			c.refuses(modelCall{model: model}, client.CodeModelBlocked)
@@ -74,6 +78,7 @@ func TestANewModelIsLimitedAndCorrectedOnEveryTransport(t *testing.T) {
 				c := rig.newCell(t, len(cells), control{name: name, holds: func(c *cell) { script(c, model) }}, by)
 				p := rig.providers.Providers(c.name)[0]
 				p.Preset, p.StandInPrices = "openai", new(true)
+				p.OwnPrices = new(name == "hosted")
 				rig.providers.Store(c.name, []gateway.Provider{p})
 				cells = append(cells, c)
 			}

@@ -2,6 +2,7 @@ package upgrade
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
@@ -23,6 +24,21 @@ func (r *recorder) fillSellers() {
 	e2e.Eventually(r.T, e2e.ReadyWithin, r.hasLines("launched", 1))
 	r.run("prices", "set", "launched", "--in", "1", "--out", "1")
 	e2e.Eventually(r.T, e2e.ReadyWithin, r.hasLines("launched", 2))
+	if strings.Contains(r.help("provider", "set"), "own-prices") {
+		r.fillOwnPrices()
+	}
+}
+
+// fillOwnPrices leaves a self-hosted provider, an unpriced line that has got its dollars, and one that waits.
+func (r *recorder) fillOwnPrices() {
+	r.run("provider", "set", "house", "--preset", "vllm", "--models", "house-*")
+	for _, model := range []string{"listed", "unlisted"} {
+		event := client.Event{ID: model, Account: "north", Entities: []string{"sales"}, Model: model, Usage: client.Usage{"input_tokens": 100}}
+		r.Decided(r.via, "/v1/ingest", client.IngestRequest{Events: []client.Event{event}}, nil)
+	}
+	e2e.Eventually(r.T, e2e.ReadyWithin, r.hasLines("listed", 1))
+	r.run("prices", "import", r.input("listed.json", `{"listed":{"input_cost_per_token":1e-6}}`))
+	e2e.Eventually(r.T, e2e.ReadyWithin, r.hasLines("listed", 2))
 }
 
 func (r *recorder) hasLines(event string, want int) func() error {

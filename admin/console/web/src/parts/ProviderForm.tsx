@@ -13,6 +13,7 @@ import { Form, SaveButtons } from "./Form";
 import { useProviderBudget } from "./ProviderBudget";
 import { useCredential } from "./ProviderCredential";
 import { incomplete, pair, useProviderOptions } from "./ProviderOptions";
+import { useProviderPrice } from "./ProviderPrice";
 import { flags, quote, Same } from "./Same";
 
 /** What each cloud calls `project` and `region`. One of the required ones, or a base URL, says where it is. */
@@ -73,6 +74,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
   const credential = useCredential(kind, own, !!p?.credential_set);
   const budget = useProviderBudget(p?.id, own);
   const options = useProviderOptions(p, prefixFor(preset, id));
+  const price = useProviderPrice(start.selfHosted ? (options.body.price_prefix ?? start.prefix) : undefined);
 
   const spoken = apis || (seller?.chatOnly ? "chat,responses" : ""); // a preset fills in what is left out
   const pairs = aliases.map(aliasOf);
@@ -94,7 +96,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
   const form = useEdit(!!p, body);
   const save = useCheckedSave({
     of: [id, own, body], then: close, check: tested ? async (a) => objectionOf(await testConnection({ account: own ? a : undefined, id, provider: body })) : undefined,
-    save: (a) => form.save([...(own ? ["accounts", a] : []), "providers", id]).then(() => budget.save(id)),
+    save: (a) => form.save([...(own ? ["accounts", a] : []), "providers", id]).then(() => budget.save(id)).then(price.save),
   });
   const cli = `provider set ${quote(id || "ID")}${flags({
     kind, account: own && account, "base-url": body.base_url, project: body.project, region: body.region, "credential-file": credential.value && "-", models: body.models?.join(","), "aliases-only": aliasesOnly, translate, apis: spoken,
@@ -104,12 +106,12 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
     "no-stand-in-prices": !standIns && !!seller && isHosted,
     quirk: quirkPairs.map((q) => q.join("=")), websockets: sockets.join(","),
     alias: Object.entries(body.aliases ?? {}).map((a) => a.join("=")), weight: Number(weight), "first-byte-timeout-ms": Number(timeout), "on-hangup": (finish !== "cancel" || isCloud(kind)) && finish,
-  })}${body.priority ? ` --priority=${Number(body.priority)}` : ""}${options.cli}${budget.cli}`;
+  })}${body.priority ? ` --priority=${Number(body.priority)}` : ""}${options.cli}${budget.cli}${price.cli}`;
 
   const asked = (["project", "region"] as const).flatMap((name) => { const field = places[kind]?.[name]; return field ? [{ name, ...field }] : []; });
   const located = kind === "demo" || !!body.base_url || (isCloud(kind) && asked.every((f) => !f.required || body[f.name]));
   const badAlias = !pairs.every(isAlias);
-  const ready = !!id && located && credential.valid && options.valid && budget.valid && !badAlias && !incomplete(quirkPairs) && (!aliasesOnly || pairs.length > 0);
+  const ready = !!id && located && credential.valid && options.valid && budget.valid && price.valid && !badAlias && !incomplete(quirkPairs) && (!aliasesOnly || pairs.length > 0);
   // A preset knows its name and its URL. A name that is taken must be seen, because saving replaces that provider.
   const taken = useProviders().items?.some((x) => x.id === preset && !x.from_environment);
   const asksAddress = !!p || !!taken || preset === "other" || (!start.url && !isCloud(kind) && kind !== "demo") || !!start.url?.startsWith("http:");
@@ -143,6 +145,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
       )}
       {credential.fields}
       {asksModels && modelList}
+      {price.fields}
       <details className="proof" open={!!p}>
         <summary>More options</summary>
         <Stack gap="sm" mt={6}>
@@ -201,7 +204,6 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
         </Stack>
       </details>
       {!tested && <ConnectionTest account={own ? account : undefined} id={id} provider={body} disabled={!ready} />}
-      {start.selfHosted && <Text size="sm">Its models need a price. On the Prices page, set one for <Code>{start.prefix}/*</Code>, even if it is 0. Otherwise a model with a vendor’s name is charged that vendor’s price.</Text>}
       <SaveButtons save={save} label={tested ? "Test and save" : "Save"} disabled={!ready} close={close} />
       {asksAddress && <Text size="xs" c="dimmed">A private or loopback address works only if the operator allows its network with <Code>{own ? "--outbound-allow" : "--provider-allow"}</Code>.</Text>}
       <Same cli={cli} call={{ method: "PUT", path: `${own ? `/v1/accounts/${account}` : "/v1"}/providers/${id || "ID"}`, from: form.from, body: { ...body, ...options.shown, credential: credential.value && "…" } }} />

@@ -8,6 +8,7 @@ import { presets as known, publicPriceMap } from "../../api/presets";
 import { useChange } from "../../api/queries";
 import { testConnection, TestResult } from "../../parts/ConnectionTest";
 import { Check, Field } from "../../parts/controls";
+import { useProviderPrice } from "../../parts/ProviderPrice";
 import { Failure } from "../../parts/Say";
 import { StepForm } from "./Frame";
 
@@ -26,10 +27,14 @@ export function ProviderStep({ next }: { next: () => void }) {
   const [key, setKey] = useState("");
   const [translate, setTranslate] = useState(false);
   const [refresh, setRefresh] = useState(false);
+  const [selfHosted, setSelfHosted] = useState(false);
   const { kind, url: base_url, models } = presets[preset];
   const custom = preset === "custom", id = custom ? name.trim() : preset;
+  const ownPrices = custom && selfHosted;
+  const price = useProviderPrice(ownPrices ? id : undefined);
   const provider: Schemas["Provider"] = {
     preset: presets[preset].id,
+    ...(ownPrices && { own_prices: true, price_prefix: id }),
     kind, base_url: (custom ? url.trim() : base_url) || undefined, credential: (kind !== "demo" && key.trim()) || undefined, models: [...models],
     ...(translate && kind !== "demo" && { translate, apis: custom ? ["chat"] : undefined }), // every compatible server has Chat Completions
   };
@@ -39,14 +44,15 @@ export function ProviderStep({ next }: { next: () => void }) {
     if (result?.ok === false) return result;
     await take(me.operates ? api.PUT("/v1/providers/{id}", { params: { path: { id } }, body: provider })
       : api.PUT("/v1/accounts/{account}/providers/{id}", { params: { path: { account, id } }, body: provider }));
+    await price.save();
     if (refresh) await take(api.PUT("/v1/prices/refresh", { body: { url: publicPriceMap } }));
     if (kind === "demo" && me.operates) await take(api.PUT("/v1/prices/overrides/{model}", { params: { path: { model: "demo" } }, body: demoPrice }));
   }, (failed) => { if (!failed) next(); });
   return (
     <StepForm title="Connect a provider" about="The gateway forwards calls to it with this API key. People and applications get Bursar’s keys, and never see this one." submit={() => save.mutate(true)}
       actions={<>
-        <Button type="submit" size="sm" loading={save.isPending}>Test and save</Button>
-        {save.data && <Button size="sm" variant="default" onClick={() => save.mutate(false)}>Save anyway</Button>}
+        <Button type="submit" size="sm" loading={save.isPending} disabled={!price.valid}>Test and save</Button>
+        {save.data && <Button size="sm" variant="default" disabled={!price.valid} onClick={() => save.mutate(false)}>Save anyway</Button>}
         <Button size="sm" variant="subtle" onClick={next}>Skip</Button>
       </>}>
       <Radio.Group aria-label="Provider" value={preset} onChange={(v) => { setPreset(v); setKey(""); save.reset(); }}>
@@ -58,6 +64,15 @@ export function ProviderStep({ next }: { next: () => void }) {
           value={key} onChange={(e) => setKey(e.currentTarget.value)} />
       )}
       {custom && <Field label="Name" required withAsterisk={false} value={name} onChange={setName} />}
+      {custom && (
+        <Check
+          label="I host this server"
+          description="As with Ollama or vLLM. Its models are then never charged a vendor’s price"
+          checked={selfHosted}
+          onChange={setSelfHosted}
+        />
+      )}
+      {price.fields}
       {kind !== "demo" && (
         <Check label="Translate for clients of other APIs" checked={translate} onChange={setTranslate}
           description="OpenAI’s and Anthropic’s SDKs, Codex and Claude Code can then all call its models" />

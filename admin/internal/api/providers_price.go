@@ -1,0 +1,39 @@
+package api
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/input"
+)
+
+// NeedsPrice begins what AskForPrice returns.
+const NeedsPrice = "A server that you host needs a price"
+
+// AskForPrice returns the request for the price of a self-hosted provider, or "" if it is none or has a price.
+func (h *API) AskForPrice(p client.Provider) string {
+	if p.OwnPrices == nil {
+		return ""
+	}
+	book, err := h.BookAt(0)
+	if err != nil || len(p.PriceAs) > 0 {
+		return ""
+	}
+	prefix := cmp.Or(p.PricePrefix, p.ID)
+	for m := range book.Models {
+		isItsModel := strings.HasPrefix(m.Name, prefix+"/") || slices.Contains(p.Models, m.Name)
+		if isItsModel && m.Layer() == price.Override {
+			return ""
+		}
+	}
+	until := "a hard budget refuses its calls"
+	if !*p.OwnPrices {
+		until = "a model with a vendor's name is charged that vendor's price, and a hard budget refuses the others"
+	}
+	return fmt.Sprintf("%s, which an operator sets: `%s`, or what it costs you. Until then %s.",
+		NeedsPrice, input.Command("prices set %s --in 0 --out 0", prefix+"/*"), until)
+}
