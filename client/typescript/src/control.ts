@@ -813,6 +813,7 @@ export type Directory = {
 };
 
 export type DirectoryGroup = {
+  "external_id"?: string;
   "id": string;
   "members": Integer;
   "name": string;
@@ -2404,6 +2405,7 @@ export type Provider = {
   "kind": "anthropic" | "azure" | "bedrock" | "bedrock_mantle" | "demo" | "gemini" | "openai" | "vertex";
   "models"?: Array<string>;
   "on_hangup"?: "cancel" | "drain" | "finish";
+  "own_prices"?: boolean;
   "preset"?: string;
   "price_as"?: Record<string, string>;
   "price_factor"?: string;

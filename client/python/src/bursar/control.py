@@ -1147,6 +1147,7 @@ Denied = TypedDict("Denied", {
 })
 
 DirectoryGroup = TypedDict("DirectoryGroup", {
+    "external_id": NotRequired[str],
     "id": str,
     "members": int,
     "name": str,
@@ -2316,6 +2317,7 @@ Provider = TypedDict("Provider", {
     "kind": Literal["anthropic", "azure", "bedrock", "bedrock_mantle", "demo", "gemini", "openai", "vertex"],
     "models": NotRequired[list[str]],
     "on_hangup": NotRequired[Literal["cancel", "drain", "finish"]],
+    "own_prices": NotRequired[bool],
     "preset": NotRequired[str],
     "price_as": NotRequired[dict[str, str]],
     "price_factor": NotRequired[str],
