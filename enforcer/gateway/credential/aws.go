@@ -143,7 +143,8 @@ func renewedKeys(o Options, fetch keyFetch) keySource {
 		case err == nil, x.status/100 == 2: // the library's error may quote the response
 			err = errNoToken
 		}
-		return credentials.Credentials{AccessKeyID: k.AccessKeyID, SecretAccessKey: k.SecretAccessKey, SessionToken: k.SessionToken}, k.Expires, err
+		signing := credentials.Credentials{AccessKeyID: k.AccessKeyID, SecretAccessKey: k.SecretAccessKey, SessionToken: k.SessionToken}
+		return signing, k.Expires, err
 	}
 	return keys.get
 }

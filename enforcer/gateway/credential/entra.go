@@ -179,6 +179,7 @@ func askAzure(x *exchange, timeout time.Duration, address string, header []strin
 		if !isPassing || retry == azureRetries {
 			return body, err
 		}
+		x.onRetry(x.explain(err))
 		time.Sleep(azureFirstPause << retry)
 	}
 }

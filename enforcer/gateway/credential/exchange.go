@@ -38,6 +38,8 @@ type exchange struct {
 	service string
 	// advice ends a failure, if it is set.
 	advice string
+	// onRetry gets the failure after which a fetch pauses, and asks again.
+	onRetry func(error)
 }
 
 // errorCode finds OAuth's code in JSON, or AWS's in XML.

@@ -1,6 +1,7 @@
 package credential
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -306,5 +307,24 @@ func TestAzuresIdentityIsAskedAgainAfterAPassingFailure(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestACallerWhoseTimeEndsAmidAzuresRetriesLearnsTheCause(t *testing.T) {
+	for _, text := range []string{instance, workload} {
+		synctest.Test(t, func(t *testing.T) {
+			o := new(identityServices).options(t, "azure")
+			o.Machine = service(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNotFound) })
+			s, _ := Parse(text, o)
+			ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
+			defer cancel()
+			r, _ := http.NewRequest(http.MethodGet, "https://models.test/", nil)
+			err := s.Authorize(ctx, r)
+			failure, isNamed := errors.AsType[*Error](err)
+			if !isNamed || !strings.Contains(failure.Reason, "identity service responded with 404; check that") {
+				t.Errorf("%s: %v", text, err)
+			}
+			time.Sleep(time.Minute) // the retries end
+		})
 	}
 }

@@ -2,6 +2,7 @@ package credential
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"sync"
 	"time"
@@ -29,6 +30,7 @@ type renewed[T any] struct {
 	good     time.Time // until when it may be used
 	due      time.Time // when the next fetch is
 	err      error     // of the last fetch
+	retried  error     // the latest failure of the fetch that runs
 	fetching chan struct{}
 }
 
@@ -49,6 +51,10 @@ func (r *renewed[T]) get(ctx context.Context) (value T, err error) {
 		}
 		r.mu.Lock()
 	}
+	// Retries can outlast a caller's time, as they do a connection test's. That caller still learns the cause.
+	if errors.Is(err, context.DeadlineExceeded) && r.retried != nil {
+		err = r.retried
+	}
 	if err == nil && !now.Before(r.good) {
 		err = r.err
 	}
@@ -58,7 +64,7 @@ func (r *renewed[T]) get(ctx context.Context) (value T, err error) {
 func (r *renewed[T]) renew() {
 	ctx, cancel := context.WithTimeout(context.Background(), exchangeTimeout)
 	defer cancel()
-	x := &exchange{over: r.over, deadline: ctx}
+	x := &exchange{over: r.over, deadline: ctx, onRetry: r.noteRetry}
 	value, expires, err := r.fetch(x)
 	now := time.Now()
 	if expires.IsZero() {
@@ -75,6 +81,13 @@ func (r *renewed[T]) renew() {
 	}
 	close(r.fetching)
 	r.fetching = nil
+	r.retried = nil
+}
+
+func (r *renewed[T]) noteRetry(failure error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.retried = failure
 }
 
 // bearer is a source of OAuth tokens.
