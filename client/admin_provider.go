@@ -42,7 +42,7 @@ type Provider struct {
 	StandInPrices *bool    `json:"stand_in_prices,omitempty" since:"8" label:"stand-in prices" doc:"a model without a price is charged as its nearest relative, and corrected when its price arrives. Default: true with a hosted preset"`
 	OwnPrices     *bool    `json:"own_prices,omitempty" omitted:"stays" label:"own prices" doc:"a model needs a price of yours, or one by price_prefix or price_as, and is never charged as a vendor's model of the same name. Omit it to keep the stored one; a new self-hosted provider gets true"`
 	GPTAPI        string   `json:"gpt_api,omitempty" omitted:"stays" label:"API for GPT" enum:"openai,converse" doc:"bedrock with translate: openai forwards GPT's calls to Bedrock's OpenAI API, and converse translates them. Omit it to keep the stored one; a new provider gets openai"`
-	Warnings      []string `json:"warnings,omitempty" readOnly:"true" doc:"what is unclear about the models that it serves"`
+	Warnings      []string `json:"warnings,omitempty" readOnly:"true" doc:"what is unclear about the models that it serves, and a price that it lacks"`
 
 	FromEnvironment bool `json:"from_environment,omitempty" readOnly:"true" doc:"it is not stored, but stands for a vendor's key in the environment of the node that responds. A shared provider of that vendor replaces it"`
 

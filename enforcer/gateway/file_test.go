@@ -106,3 +106,22 @@ func TestFileOfProvidersIsReadWholeOrNotAtAll(t *testing.T) {
 		}
 	}
 }
+
+func TestASelfHostedProviderOfAFileHasItsOwnPrices(t *testing.T) {
+	for settings, want := range map[string]bool{
+		"preset: ollama":                                  true,
+		"preset: vllm":                                    true,
+		"preset: ollama, own_prices: false":               false,
+		"preset: groq, credential: c":                     false,
+		"kind: openai, base_url: 'http://models.test/v1'": false,
+		"kind: openai, base_url: 'http://models.test/v1', own_prices: true": true,
+	} {
+		c, err := parseFile([]byte("providers: [{id: p, " + settings + "}]"))
+		if err != nil {
+			t.Fatalf("%s: %v", settings, err)
+		}
+		if got := (route{Provider: &c.Providers[0]}).billing().OwnPrices; got != want {
+			t.Errorf("%s: own prices are %v, want %v", settings, got, want)
+		}
+	}
+}

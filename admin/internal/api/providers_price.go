@@ -9,10 +9,8 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/seller"
 )
-
-// NeedsPrice begins what AskForPrice returns.
-const NeedsPrice = "A server that you host needs a price"
 
 // AskForPrice returns the request for the price of a self-hosted provider, or "" if it is none or has a price.
 func (h *API) AskForPrice(p client.Provider) string {
@@ -35,5 +33,5 @@ func (h *API) AskForPrice(p client.Provider) string {
 		until = "a model with a vendor's name is charged that vendor's price, and a hard budget refuses the others"
 	}
 	return fmt.Sprintf("%s, which an operator sets: `%s`, or what it costs you. Until then %s.",
-		NeedsPrice, input.Command("prices set %s --in 0 --out 0", prefix+"/*"), until)
+		seller.NeedsPrice, input.Command("prices set %s --in 0 --out 0", prefix+"/*"), until)
 }

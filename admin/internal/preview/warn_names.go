@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/seller"
 )
 
 // A call may name a model, an entity or a member that nothing here knows, so these are warnings and no errors. A caller
@@ -205,7 +206,7 @@ func (p *run) passOnAdvice(warnings []string) {
 		switch {
 		case strings.HasPrefix(detail, "default:") && len(p.out.Resources) > 1: // comparePolicies has said it
 		case strings.HasSuffix(detail, api.MayNotKnow): // warnOfLosses has said it
-		case strings.HasPrefix(detail, api.NeedsPrice): // warnOfSelfHosted says it
+		case strings.HasPrefix(detail, seller.NeedsPrice): // warnOfSelfHosted says it
 		case strings.Contains(detail, "the price book has no model"):
 			p.warn(matchesNothing, "%s", detail)
 		default:

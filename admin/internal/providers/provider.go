@@ -98,6 +98,7 @@ func (h *Handlers) listProviders(ctx context.Context, account string) (*api.Resp
 	for i := range out.Body.Items {
 		x := &out.Body.Items[i]
 		x.AliasesWithoutSpare = search.Of(x.ID)
+		h.warnOfMissingPrice(x)
 	}
 	return out, err
 }
@@ -117,6 +118,7 @@ func (h *Handlers) getProvider(ctx context.Context, account, id string) (*api.Re
 	})
 	out.Index = index
 	out.Body.AliasesWithoutSpare = h.spareSearch(ctx, account).Of(id)
+	h.warnOfMissingPrice(&out.Body)
 	return out, err
 }
 
@@ -165,11 +167,14 @@ func (h *Handlers) putProvider(ctx context.Context, account, id string, x *clien
 	if err := h.Propose(ctx, stored.Body(stored.Command{PutProvider: p})); err != nil {
 		return nil, err
 	}
-	out, err := h.getProvider(ctx, account, id)
-	if advice := h.AskForPrice(out.Body); advice != "" {
-		out.Body.Warnings = append(out.Body.Warnings, advice)
+	return h.getProvider(ctx, account, id)
+}
+
+// warnOfMissingPrice adds the request for a self-hosted provider's price to its warnings.
+func (h *Handlers) warnOfMissingPrice(x *client.Provider) {
+	if advice := h.AskForPrice(*x); advice != "" {
+		x.Warnings = append(x.Warnings, advice)
 	}
-	return out, err
 }
 
 // usualOwnPrices returns own_prices for a write that leaves it out. A stored provider keeps its setting, since calls

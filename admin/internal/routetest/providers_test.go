@@ -124,7 +124,8 @@ func TestANewOTLPSinkSendsProtobufAndAStoredOneKeepsJSON(t *testing.T) {
 	want := func(id, fields string, status int, encoding string) {
 		t.Helper()
 		reply := p.Call(p.Root, "PUT", "/v1/accounts/acme/sinks/"+id, `{"url":"https://otel.example/v1/traces",`+fields+`}`)
-		if reply.Status != status || status == 200 && admintest.Decoded[client.Sink](t, reply.Body).Encoding != encoding {
+		hasOtherEncoding := reply.Status == 200 && admintest.Decoded[client.Sink](t, reply.Body).Encoding != encoding
+		if reply.Status != status || hasOtherEncoding {
 			t.Errorf("%s with %s: %d %s, want %d and %q", id, fields, reply.Status, reply.Body, status, encoding)
 		}
 	}
@@ -148,6 +149,10 @@ func TestANewSelfHostedProviderAsksForItsOwnPrice(t *testing.T) {
 		err := json.Unmarshal(r.Body, &got)
 		if err != nil || own != (got.OwnPrices != nil && *got.OwnPrices) || asks != strings.Contains(string(r.Body), "needs a price") {
 			t.Errorf("%s: %s, want own prices %v and a request %v", settings, r.Body, own, asks)
+		}
+		// The console and doctor read the list.
+		if list := f.Must("GET", "/v1/providers", "").Body; asks != strings.Contains(string(list), "needs a price") {
+			t.Errorf("%s is listed as %s, want a request %v", settings, list, asks)
 		}
 	}
 	put(`"preset":"vllm"`, true, true)

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/seller"
 )
 
 const (
@@ -65,7 +66,11 @@ func checkProviders(ctx context.Context, r *Report, admin *client.Admin, account
 				listModels = input.Command("provider set %s --models NAMES --keep --account %s", p.ID, account)
 			}
 			for _, warning := range p.Warnings {
-				c.Warn(warning, "run `"+listModels+"`")
+				fix := "run `" + listModels + "`"
+				if strings.HasPrefix(warning, seller.NeedsPrice) {
+					fix = "set that price, which may be 0"
+				}
+				c.Warn(warning, fix)
 			}
 			for _, alias := range p.AliasesWithoutSpare {
 				fix := "give a second provider the same alias"

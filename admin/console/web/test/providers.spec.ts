@@ -46,6 +46,27 @@ test("a provider's budget is set in its form, and the overview leads back to it"
   await expect(row).toContainText("left of $500");
 });
 
+test("a self-hosted provider is asked for its price, which may be 0", async ({ open }) => {
+  const account = await emptyAccount("hosting");
+  const page = await open(`/${account}/providers`);
+  await page.getByRole("button", { name: "New provider" }).first().click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByRole("combobox", { name: "Provider" }).click();
+  await page.getByRole("option", { name: /^vLLM/ }).click();
+  await dialog.getByLabel("Base URL").fill(`${await serveServices()}/v1`);
+  await dialog.getByText("More options").click();
+  await dialog.getByText("Only for this account").click();
+  const save = dialog.getByRole("button", { name: "Test and save" });
+  await expect(save).toBeDisabled();
+  await dialog.getByLabel("Input price").fill("0");
+  await dialog.getByLabel("Output price").fill("0");
+  await save.click();
+  await expect(dialog).toHaveCount(0);
+  const provider = await ask(`/v1/accounts/${account}/providers/vllm`);
+  expect(provider).toMatchObject({ own_prices: true });
+  expect(JSON.stringify(provider)).not.toContain("needs a price");
+});
+
 test("a sink gets no content unless somebody says so", async ({ open }) => {
   const page = await open("/acme/providers");
   await page.getByRole("button", { name: "New export" }).click();

@@ -52,7 +52,7 @@ export function Providers() {
           )}
           {items?.filter((p) => p.warnings).map((p) => (
             <Text key={`${p.own} ${p.id}`} size="sm" mb="xs">
-              <Badge component="span" size="xs" variant="light" color="yellow">Unclear</Badge> <b>{p.id}:</b> {p.warnings?.join(" ")}
+              <Badge component="span" size="xs" variant="light" color="yellow">Warning</Badge> <b>{p.id}:</b> {p.warnings?.join(" ")}
             </Text>
           ))}
           <AliasSpares providers={items ?? []} />
