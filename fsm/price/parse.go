@@ -213,7 +213,7 @@ func (r *reader) entry(name string, v value) Entry {
 // textModes are the modes of the models that are billed for both input and output tokens.
 var textModes = []string{"", `"chat"`, `"completion"`, `"responses"`, `"realtime"`}
 
-// nullTokenPrice returns the field of an entry's input or output price if that is null while the other is not, or "".
+// nullTokenPrice returns the field of an entry's input or output price if that is null while other tokens have one, or "".
 // Such an entry has no price: half of one would let the other tokens pass every budget.
 func nullTokenPrice(entry value) (field string) {
 	var mode string
@@ -221,12 +221,13 @@ func nullTokenPrice(entry value) (field string) {
 	entry.members(func(name string, v value) {
 		f, isPrice := ParseField(name)
 		isPlain := isPrice && f.isPlain()
+		isCacheRead := isPrice && f.base() == baseCacheRead
 		switch {
 		case name == "mode" && !v.null():
 			mode = string(v.text)
 		case isPlain && v.null():
 			field = name
-		case isPlain:
+		case isPlain, isCacheRead && !v.null():
 			hasOther = true
 		}
 	})

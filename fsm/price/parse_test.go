@@ -212,6 +212,7 @@ func TestAPriceThatIsNullIsNoPrice(t *testing.T) {
 	for entry, priced := range map[string]bool{
 		`{"input_cost_per_token": null, "output_cost_per_token": 1}`:                      false,
 		`{"input_cost_per_token": 1, "output_cost_per_token": null, "mode": "chat"}`:      false,
+		`{"input_cost_per_token": null, "cache_read_input_token_cost": 1}`:                false,
 		`{"input_cost_per_token": 0, "output_cost_per_token": 1}`:                         true,
 		`{"input_cost_per_token": 1, "output_cost_per_token": null, "mode": "embedding"}`: true,
 		`{"input_cost_per_token": null, "output_cost_per_image": 1}`:                      true,
