@@ -97,7 +97,8 @@ func VendorMapping(in io.Reader, o *Options, vendor string, pairs []string) (*Ma
 		return m, err
 	}
 	// Where a sheet still says which rows are billed, the others stay out.
-	anySheet := Mapping{kind: strings.TrimSuffix(known.kind, "?") + "?", billed: known.billed, unbilled: known.unbilled, units: known.units}
+	optionalKind := strings.TrimSuffix(known.kind, "?") + "?"
+	anySheet := Mapping{kind: optionalKind, billed: known.billed, unbilled: known.unbilled, units: known.units}
 	sheet, err := anySheet.with(vendor, pairs)
 	if err != nil { // the pairs lack the member or the cost
 		return m, nil

@@ -48,7 +48,8 @@ func (r *run) call(c *notice.Channel, d *notice.Delivery) (o notice.Outcome, ok 
 	case status == notice.StatusRateLimited:
 		o.State = notice.Dead
 		if at, again := r.pauseChannel(c, d, retryAfter); again {
-			o.State, o.NextAt = notice.Pending, at
+			o.State = notice.Pending
+			o.NextAt = at
 		}
 	default:
 		o.State = notice.Dead

@@ -144,8 +144,8 @@ func (x *Exporter) followSettings(q *queue, tried *Sink, account string) (hasCha
 	x.mu.Lock()
 	at := slices.IndexFunc(sinks, func(s Sink) bool { return s.destination() == tried.destination() })
 	if at >= 0 {
-		hasChanged = !maps.Equal(tried.Headers, sinks[at].Headers) || tried.Sample != sinks[at].Sample || tried.Encoding != sinks[at].Encoding
 		q.sink = sinks[at]
+		hasChanged = !maps.Equal(tried.Headers, q.sink.Headers) || tried.Sample != q.sink.Sample || tried.Encoding != q.sink.Encoding
 	}
 	x.mu.Unlock()
 	if at < 0 {

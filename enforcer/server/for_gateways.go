@@ -156,7 +156,8 @@ func GatewaySetup(v *fsm.View, account string) (out nodeapi.Setup) {
 	}
 	for _, k := range s.Sinks(account) {
 		out.Sinks = append(out.Sinks, nodeapi.SealedSink{Sealed: k.Sealed, Sink: client.Sink{
-			ID: k.ID, Type: k.Type, Encoding: k.Encoding(), URL: k.URL, Entity: new(k.Entity), Sample: new(float64(k.Sample) / 1e6), Privacy: new(!k.Content),
+			ID: k.ID, Type: k.Type, Encoding: k.Encoding(), URL: k.URL,
+			Entity: new(k.Entity), Sample: new(float64(k.Sample) / 1e6), Privacy: new(!k.Content),
 		}})
 	}
 	addServices(&out, s, account)

@@ -85,8 +85,9 @@ func (h *Handlers) getDirectory(_ context.Context, in *api.AccountInput) (*api.R
 			out.Body.Roles = append(out.Body.Roles, client.GroupRole(r))
 		}
 		for _, g := range s.Groups(in.Account) {
-			members := len(s.GroupMembers(in.Account, g.ID))
-			out.Body.Groups = append(out.Body.Groups, client.DirectoryGroup{ID: g.ID, Name: g.Name, ExternalID: g.ExternalID, Members: members})
+			out.Body.Groups = append(out.Body.Groups, client.DirectoryGroup{
+				ID: g.ID, Name: g.Name, ExternalID: g.ExternalID, Members: len(s.GroupMembers(in.Account, g.ID)),
+			})
 		}
 		out.Body.CreatedAt, out.Body.UpdatedAt = api.MomentOrNull(d.CreatedAt), api.MomentOrNull(d.UpdatedAt)
 		return nil

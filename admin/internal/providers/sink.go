@@ -145,7 +145,8 @@ func (h *Handlers) deleteSink(ctx context.Context, in *api.ObjectInput) (*api.Do
 func wireSink(s *stored.Sink) client.Sink {
 	sample, privacy := float64(s.Sample)/million, !s.Content
 	return client.Sink{
-		ID: s.ID, Type: s.Type, Encoding: s.Encoding(), URL: s.URL, HeaderNames: api.OrNone(s.Headers), Entity: api.OrNull(s.Entity), Sample: &sample, Privacy: &privacy,
+		ID: s.ID, Type: s.Type, Encoding: s.Encoding(), URL: s.URL, HeaderNames: api.OrNone(s.Headers),
+		Entity: api.OrNull(s.Entity), Sample: &sample, Privacy: &privacy,
 		CreatedAt: api.MomentOrNull(s.CreatedAt), UpdatedAt: api.MomentOrNull(s.UpdatedAt),
 	}
 }

@@ -111,7 +111,9 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
   const asked = (["project", "region"] as const).flatMap((name) => { const field = places[kind]?.[name]; return field ? [{ name, ...field }] : []; });
   const located = kind === "demo" || !!body.base_url || (isCloud(kind) && asked.every((f) => !f.required || body[f.name]));
   const badAlias = !pairs.every(isAlias);
-  const ready = !!id && located && credential.valid && options.valid && budget.valid && price.valid && !badAlias && !incomplete(quirkPairs) && (!aliasesOnly || pairs.length > 0);
+  const partsValid = credential.valid && options.valid && budget.valid && price.valid;
+  const servesModels = !aliasesOnly || pairs.length > 0;
+  const ready = !!id && located && partsValid && !badAlias && !incomplete(quirkPairs) && servesModels;
   // A preset knows its name and its URL. A name that is taken must be seen, because saving replaces that provider.
   const taken = useProviders().items?.some((x) => x.id === preset && !x.from_environment);
   const asksAddress = !!p || !!taken || preset === "other" || (!start.url && !isCloud(kind) && kind !== "demo") || !!start.url?.startsWith("http:");

@@ -19,10 +19,11 @@ export function useProviderPrice(prefix: string | undefined) {
   const output = parseDecimal(outputText);
   const lacksPrice = !!model && !stored?.own;
   const asks = lacksPrice && operates;
-  const valid = !asks || (input !== undefined && output !== undefined);
+  const hasBoth = input !== undefined && output !== undefined;
+  const valid = !asks || hasBoth;
 
   async function save() {
-    if (!asks || input === undefined || output === undefined) return;
+    if (!asks || !hasBoth) return;
     const body = {
       input_cost_per_token: exactly(shift(input, -6)),
       output_cost_per_token: exactly(shift(output, -6)),

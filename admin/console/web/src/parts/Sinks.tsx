@@ -72,7 +72,15 @@ function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
   const [entity, setEntity] = useState(s?.entity ?? "");
   const [percent, setPercent] = useState((s?.sample ?? 1) * 100);
   const [content, setContent] = useState(s?.privacy === false);
-  const body: Sink = { type, encoding: chosenEncoding, url, headers: headers.length ? Object.fromEntries(headers.map(headerOf)) : undefined, entity: entity || null, sample: percent / 100, privacy: !content };
+  const body: Sink = {
+    type,
+    encoding: chosenEncoding,
+    url,
+    headers: headers.length ? Object.fromEntries(headers.map(headerOf)) : undefined,
+    entity: entity || null,
+    sample: percent / 100,
+    privacy: !content,
+  };
   const headersValid = headers.every((h) => headerOf(h).every(Boolean));
   const form = useEdit(!!s, body);
   const save = useChange((_: void, a) => form.save(["accounts", a, "sinks", id]), close);
