@@ -63,7 +63,7 @@ type AliasWithoutSpare struct {
 type Sink struct {
 	ID          string            `json:"id,omitempty" readOnly:"true"`
 	Type        string            `json:"type" enum:"http,otlp"`
-	Encoding    string            `json:"encoding,omitempty" omitted:"stays" enum:"protobuf,json" doc:"of an otlp sink; omit it to keep the stored one, or for protobuf in a new sink"`
+	Encoding    string            `json:"encoding,omitempty" omitted:"stays" unset:"type: otlp=protobuf" enum:"protobuf,json" doc:"of an otlp sink; omit it to keep the stored one, or for protobuf in a new sink"`
 	URL         string            `json:"url" secret:"url" doc:"called as it is. Callers who cannot change it get https://HOST/…, and writing that back keeps it"`
 	Headers     map[string]string `json:"headers,omitempty" shownBy:"header_names" writeOnly:"true" doc:"encrypted at rest and never returned; omit it to keep the stored ones"`
 	HeaderNames []string          `json:"header_names" label:"headers" required:"false" nullable:"false" readOnly:"true"`

@@ -90,6 +90,10 @@ func (h *Handlers) putSink(ctx context.Context, in *putSinkInput) (*api.Response
 		return nil, err
 	}
 	s := &stored.Sink{Account: in.Account, ID: in.ID, Type: x.Type, URL: x.URL, Sample: million, Content: x.Privacy != nil && !*x.Privacy}
+	leavesOTLP := old != nil && x.Type != export.SinkOTLP
+	if leavesOTLP && x.Encoding == old.Encoding() { // a write that changes only the type repeats the stored encoding
+		x.Encoding = ""
+	}
 	s.Protobuf = x.Type == export.SinkOTLP && h.encodingOf(x, old) == export.EncodingProtobuf
 	if x.Entity != nil {
 		s.Entity = *x.Entity

@@ -137,6 +137,7 @@ func TestANewOTLPSinkSendsProtobufAndAStoredOneKeepsJSON(t *testing.T) {
 	want("stored", `"type":"http"`, 200, "")
 	want("stored", `"type":"http","encoding":"json"`, 400, "")
 	want("new", `"type":"otlp"`, 200, "protobuf")
+	want("new", `"type":"http","encoding":"protobuf"`, 200, "")
 }
 
 func TestANewSelfHostedProviderAsksForItsOwnPrice(t *testing.T) {
