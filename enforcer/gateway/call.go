@@ -27,6 +27,7 @@ type received struct {
 
 	isDirect bool         // w is the client's own response in HTTP
 	early    *earlyStream // is w, once a request for a stream has gone to a provider
+	retries  int          // that the gateway has made in place of a pinged client
 
 	refusedModel string // whose refusal the client gets; may be empty
 }
@@ -119,7 +120,6 @@ func (g *Gateway) tryProviders(c *call, kept *keptFailure) (last *providerAttemp
 	var failedRequest *provider.Request
 	var refusal error // of a further provider, other than by a policy's lists
 	var outage bool   // some provider has failed by its own fault
-	var retry ownRetry
 	var search issuerSearch
 	defer search.close(g)
 	for len(routes) > 0 {
@@ -127,7 +127,7 @@ func (g *Gateway) tryProviders(c *call, kept *keptFailure) (last *providerAttemp
 		c.request = to.request
 		precedesFirstChoice := slices.ContainsFunc(routes[1:], func(r route) bool { return r.isFirstChoice })
 		to.isSubstitute = precedesFirstChoice || kept.rank >= rankRetryable
-		mayRetry := retry.isDue() && !search.begun()
+		mayRetry := c.mayLeaveLastProvider(kept) && !search.begun()
 		to.hasSpare = len(routes) > 1 || mayRetry
 		routes[0] = to
 		g.beginTurn(c, routes)
@@ -191,7 +191,7 @@ func (g *Gateway) tryProviders(c *call, kept *keptFailure) (last *providerAttemp
 		if !goesOn {
 			return last, nil
 		}
-		routes = g.routesAfter(c, retry.follow(c, last, rank, routes), &search)
+		routes = g.routesAfter(c, routes, &search)
 		if len(routes) == 0 && !search.begun() { // the provider's error says more than a refused translation
 			return last, nil
 		}
@@ -357,17 +357,27 @@ func (g *Gateway) respond(w http.ResponseWriter, r *http.Request, e *provider.En
 		c.buffer = bodies.NewBuffer(r.ContentLength)
 		defer c.buffer.Release() // by then the call has forgotten its request, or has ended
 	}
+	for {
+		rest = g.respondOnce(c, e)
+		if !g.awaitRetry(c) {
+			return rest
+		}
+	}
+}
+
+// respondOnce is respond without the retries of a pinged stream.
+func (g *Gateway) respondOnce(c *call, e *provider.Endpoint) *passing {
 	a, err := g.serveCall(c, e)
 	if refused, ok := errors.AsType[untranslatableError](err); ok && refused.batch > 0 {
 		a, err = nil, g.embedInParts(c, e, refused.batch)
 	}
 	if err != nil {
-		g.denyModel(c.w, r, e.Dialect, c.refusedModel, err)
+		g.denyModel(c.w, c.r, e.Dialect, c.refusedModel, err)
 	}
 	if err != nil || a == nil {
 		return nil
 	}
-	return g.respondWith(c.w, r, e, a)
+	return g.respondWith(c.w, c.r, e, a)
 }
 
 // respondWith is respond once a call has had its last attempt.

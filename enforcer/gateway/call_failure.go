@@ -92,6 +92,7 @@ func (k *keptFailure) drop(g *Gateway) {
 
 // replaces reports whether the client is better off with the kept failure than with how its call has ended.
 func (k *keptFailure) replaces(last *providerAttempt, err error) bool {
+	retryMayCost := k.attempt.charged && !k.attempt.watchdog.hasLeftForSpare() // a client would have timed out there, and retried
 	switch {
 	case k.yields:
 		return false
@@ -103,7 +104,7 @@ func (k *keptFailure) replaces(last *providerAttempt, err error) bool {
 		return last.Result == attempt.Failed
 	case last.reading.MayStillRun(): // other providers are untried, and every client retries a timeout
 		return k.rank == rankRetryableAtFirstChoice
-	case k.rank <= rankDisputed, k.attempt.charged: // a retry is futile or costs money, so an error that blames the request stands
+	case k.rank <= rankDisputed, retryMayCost: // a retry is futile or costs money, so an error that blames the request stands
 		return last.Result == attempt.Failed || last.Lacks
 	case last.reading.Cause == vendorerror.RequestFault: // in a long outage, an agent must learn that its context is full
 		return !k.wasPaused

@@ -94,6 +94,7 @@
 //	replace.go             files that outlive a crash of the machine
 //	keep_alive.go          pings in a silent stream
 //	early_stream.go        pings before a stream's first event, and a failure after them
+//	early_retry.go         the retries that a pinged client no longer makes
 //	count.go               token counts of streams that broke off
 //	journal_check.go       whether this version can read a directory
 //	metrics.go             counters of calls

@@ -17,7 +17,7 @@ import (
 //
 // Invariants:
 //   - The response stays unwritten until a request has gone to a provider, so a refusal keeps its status.
-//   - Only comments go out before the call's own response, so another provider can still take over.
+//   - Only comments go out before the call's own response, so another provider or a retry can still take over.
 
 // earlyStream is the http.ResponseWriter of a streamed call. If the call's response is late, it sends the status 200 and
 // pings. A failure then becomes an error event.
@@ -58,29 +58,6 @@ func (g *Gateway) expectResponse(c *call, a *providerAttempt) {
 // isPinged reports whether the gateway itself sends the client events, and may ping before the first.
 func (c *call) isPinged() bool {
 	return c.isDirect && c.asked.Stream && takesPings(c.asked.Endpoint.Dialect) && !c.asked.Endpoint.AnswersWithSound()
-}
-
-// ownRetry is the retry that a pinged client no longer makes. If a provider has asked for one, and the last provider hangs,
-// the first is asked once more.
-type ownRetry struct {
-	at     *route // nil: no provider has asked for a retry
-	isMade bool
-}
-
-func (r *ownRetry) isDue() bool { return r.at != nil && !r.isMade }
-
-// follow takes in a failed attempt at the first of routes, and returns the routes with the retry if its turn has come.
-func (r *ownRetry) follow(c *call, a *providerAttempt, rank failureRank, routes []route) []route {
-	lastHangs := len(routes) == 1 && a.watchdog.expiry() == noFirstByte
-	switch {
-	case c.early == nil:
-	case r.isDue() && lastHangs:
-		r.isMade = true
-		return append(routes, *r.at)
-	case r.at == nil && rank >= rankRetryable && !a.charged:
-		r.at = new(routes[0])
-	}
-	return routes
 }
 
 // announce notes the header of an attempt, and for how long it is worth pings. The first starts the timer.

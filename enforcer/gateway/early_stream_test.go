@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -105,7 +106,7 @@ func TestALateFailureIsAnErrorEvent(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T, on network) {
 				r := newClaudes(t, on, after(time.Minute, fails))
 				status, h, got := r.post(path, body)
-				events, isPinged := strings.CutPrefix(got, strings.Repeat(commentPing, 4))
+				events, isPinged := strings.ReplaceAll(got, commentPing, ""), strings.HasPrefix(got, strings.Repeat(commentPing, 4))
 				if status != http.StatusOK || !isPinged || !strings.Contains(events, want) || h.Get(client.HeaderRequestID) == "" {
 					t.Errorf("%s, %q: %d %v\n%s", path, want, status, h, got)
 				}
@@ -189,24 +190,72 @@ func TestPingsHideNoProviderThatHangs(t *testing.T) {
 	}
 }
 
-func TestAProviderThatAskedForARetryGetsItWhenTheSpareHangs(t *testing.T) {
-	t.Parallel()
-	for recovers, want := range map[bool]string{true: "Done.", false: "Slow down."} {
-		inVirtualTime(t, func(t *testing.T, on network) {
-			began := time.Now()
-			r := newClaudes(t, on, func(w http.ResponseWriter, q *http.Request, body string) {
-				if recovers && time.Since(began) > time.Minute {
-					thinksFor(0)(w, q, body)
-				} else {
-					failsWith(429, "Slow down.")(w, q, body)
-				}
-			}, hangs)
-			got, _, took := r.listen(messagesPath, silentMessages, time.Hour)
-			if !strings.Contains(got, want) || took.Round(time.Second) != headersWithin || r.posts.Load() != 3 {
-				t.Errorf("after %v and %d requests, want %q:\n%s", took, r.posts.Load(), want, got)
-			}
-		})
+// inTurn is a provider that follows one script for each request, and the last from then on.
+func inTurn(scripts ...script) script {
+	var requests atomic.Int64
+	return func(w http.ResponseWriter, q *http.Request, body string) {
+		scripts[min(int(requests.Add(1)), len(scripts))-1](w, q, body)
 	}
+}
+
+func withHeader(name, value string, then script) script {
+	return func(w http.ResponseWriter, q *http.Request, body string) {
+		w.Header().Set(name, value)
+		then(w, q, body)
+	}
+}
+
+func TestTheGatewayMakesTheRetriesOfAPingedClient(t *testing.T) {
+	t.Parallel()
+	const late = 30 * time.Second
+	answers, down, busy := thinksFor(0), failsWith(503, "Down."), failsWith(429, "Slow down.")
+	for path, body := range streamedCalls {
+		for name, c := range map[string]struct {
+			providers []script
+			want      string
+			posts     int64
+			takes     time.Duration
+			lines     int
+		}{
+			"an outage":         {[]script{inTurn(after(late, down), answers)}, "Done.", 2, late + firstRetryDelay, 1},
+			"two outages":       {[]script{inTurn(after(late, down), down, answers)}, "Done.", 3, late + 3*firstRetryDelay, 1},
+			"a lasting outage":  {[]script{inTurn(after(late, down), down)}, "Down.", 3, late + 3*firstRetryDelay, 0},
+			"a named wait":      {[]script{inTurn(after(late, withHeader("Retry-After", "90", busy)), answers)}, "Done.", 2, late + 90*time.Second, 1},
+			"a wait of an hour": {[]script{after(late, withHeader("Retry-After", "3600", busy))}, "Slow down.", 1, late, 0},
+			"a final error":     {[]script{after(late, withHeader("X-Should-Retry", "false", down))}, "Down.", 1, late, 0},
+			"a wrong request":   {[]script{after(late, failsWith(400, "Wrong."))}, "Wrong.", 1, late, 0},
+			"an early outage":   {[]script{down}, "Down.", 1, 0, 0},
+			"a spare hangs":     {[]script{inTurn(busy, answers), hangs}, "Done.", 3, headersWithin + firstRetryDelay, 2},
+			"a spare is slow": {
+				[]script{busy, after(3*time.Minute, answers)}, "Done.", 4, headersWithin + firstRetryDelay + 3*time.Minute, 2,
+			},
+		} {
+			inVirtualTime(t, func(t *testing.T, on network) {
+				r := newClaudes(t, on, c.providers...)
+				got, silence, took := r.listen(path, body, time.Hour)
+				isInTime := silence <= longestSilence && (took-c.takes).Abs() < firstRetryDelay/2
+				if !strings.Contains(got, c.want) || !isInTime || r.posts.Load() != c.posts {
+					t.Errorf("%s, %s: %d requests in %v, and silent for %v:\n%s", path, name, r.posts.Load(), took, silence, got)
+				}
+				r.node.lines(t, c.lines)
+				if used := r.gateway.bodies.Used(); used != 0 {
+					t.Errorf("%s, %s: %d bytes are not given back", path, name, used)
+				}
+			})
+		}
+	}
+}
+
+func TestNoRetryIsMadeForAClientThatHasLeft(t *testing.T) {
+	t.Parallel()
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newClaudes(t, on, after(30*time.Second, withHeader("Retry-After", "60", failsWith(429, "Slow down."))))
+		r.giveUp(messagesPath, silentMessages, time.Minute)
+		time.Sleep(5 * time.Minute)
+		if r.posts.Load() != 1 {
+			t.Errorf("the provider has got %d requests", r.posts.Load())
+		}
+	})
 }
 
 func TestGooglesClientsGetNoPings(t *testing.T) {

@@ -1,10 +1,10 @@
 package gateway
 
 import (
+	"bufio"
 	"context"
 	"flag"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -96,6 +96,7 @@ type turnResult struct {
 	issuer   string // empty: nobody has served it
 	took     time.Duration
 	statuses []int
+	tries    int   // the most that the client and the gateway have made
 	requests []int // of its last try, by provider
 }
 
@@ -107,7 +108,12 @@ func (c retryingClient) call(r *rig, p *sealingProviders, url, body string) (res
 		synctest.Wait()
 		p.with(func() { result.requests = slices.Clone(p.requests) })
 		result.statuses, result.took = append(result.statuses, status), time.Since(began)
-		if slices.Max(result.requests) > 2 {
+		tries := 1
+		if strings.HasPrefix(text, commentPing) {
+			tries += maxOwnRetries
+		}
+		result.tries += tries
+		if slices.Max(result.requests) > 2*tries {
 			r.Errorf("one try has made the requests %v", result.requests)
 		}
 		if served := anySeal.FindStringSubmatch(unframed(text)); served != nil {
@@ -115,8 +121,6 @@ func (c retryingClient) call(r *rig, p *sealingProviders, url, body string) (res
 			break
 		}
 		retries := map[int]bool{0: true, 200: c.retriesStreams, 408: true, 429: c.retriesLimits}[status] || status >= 500
-		lostItsStatus := strings.HasPrefix(text, commentPing) // so the SDK raises the error, and its caller sends the request again
-		retries = retries || lostItsStatus
 		if !retries || header.Get("X-Should-Retry") == "false" {
 			break
 		}
@@ -130,8 +134,10 @@ func (c retryingClient) call(r *rig, p *sealingProviders, url, body string) (res
 }
 
 func (c retryingClient) try(r *rig, url, body string) (status int, _ http.Header, text string) {
-	ctx, cancel := context.WithTimeout(context.Background(), c.timeout)
+	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
+	timeout := time.AfterFunc(c.timeout, cancel)
+	defer timeout.Stop()
 	request, _ := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(body))
 	request.Header.Set("Authorization", "Bearer acme")
 	response, err := r.http.Transport.RoundTrip(request)
@@ -139,8 +145,15 @@ func (c retryingClient) try(r *rig, url, body string) (status int, _ http.Header
 		return 0, nil, ""
 	}
 	defer response.Body.Close()
-	all, _ := io.ReadAll(response.Body) // a stream may break off
-	return response.StatusCode, response.Header, string(all)
+	for lines := bufio.NewReader(response.Body); err == nil; { // a stream may break off
+		var line string
+		line, err = lines.ReadString('\n')
+		text += line
+		if text == strings.Repeat(commentPing, len(text)/len(commentPing)) && !c.retriesStreams {
+			timeout.Reset(c.timeout) // an SDK's timeout is for silence, and an agent's for the next event
+		}
+	}
+	return response.StatusCode, response.Header, text
 }
 
 // playHistory holds a conversation through a gateway with so many providers, or for 0 directly with the first.
@@ -200,8 +213,13 @@ func playHistory(t *testing.T, on network, api sealedAPI, c retryingClient, turn
 }
 
 // extraTime returns how much longer than directly a turn may take, as docs/reference/providers.md states it.
-func (turn faultyTurn) extraTime(c retryingClient, tries int) time.Duration {
+func (turn faultyTurn) extraTime(c retryingClient, got turnResult) time.Duration {
+	isPinged := got.tries > len(got.statuses)
 	perTry := 10 * time.Second // the client's own wait
+	timeout := c.timeout
+	if isPinged && !c.retriesStreams && turn.count(isFlawless) == 0 { // the last provider is waited for
+		timeout = defaultFirstByte
+	}
 	for _, fault := range turn.faults {
 		perTry += 2 * fault.lag
 		isOnlySearched := turn.faults[0].flaw == flawless && turn.streams
@@ -209,16 +227,26 @@ func (turn faultyTurn) extraTime(c retryingClient, tries int) time.Duration {
 		case fault.flaw == hangsAtOnce && isOnlySearched:
 			perTry += 20 * time.Second
 		case fault.flaw == hangsAtOnce, fault.flaw == hangsAfterOpening:
-			perTry += c.timeout
+			perTry += timeout
 		}
 	}
-	return time.Duration(tries) * min(perTry, c.timeout+10*time.Second)
+	return time.Duration(got.tries) * min(perTry, timeout+10*time.Second)
 }
+
+// rareHistories has, by API, one in which only a provider that was left for its silence can serve the call.
+var rareHistories = map[string]uint64{"messages": 35, "messages at Vertex": 8, "chat at a router": 20}
 
 func TestAFurtherProviderNeverMakesACallWorse(t *testing.T) {
 	t.Parallel()
 	for name, api := range sealedAPIs {
+		var histories []uint64
 		for n := range max(*failoverSeeds, suite.Size[uint64](1, 8)) {
+			histories = append(histories, n)
+		}
+		if n, isKnown := rareHistories[name]; isKnown && !slices.Contains(histories, n) {
+			histories = append(histories, n)
+		}
+		for _, n := range histories {
 			seed := n + 1001*uint64(len(name)+len(api.turn))
 			t.Run(fmt.Sprint(name, "/", n), func(t *testing.T) {
 				inVirtualTime(t, func(t *testing.T, on network) { compareThreeWays(t, on, api, seed) })
@@ -246,7 +274,7 @@ func compareThreeWays(t *testing.T, on network, api sealedAPI, seed uint64) {
 				fail("it is served only directly")
 			case got.issuer == "" && turn.count(isFlawless) > 0:
 				fail("it does not reach the sound provider")
-			case direct[i].issuer != "" && got.took > direct[i].took+turn.extraTime(c, len(got.statuses)):
+			case direct[i].issuer != "" && got.took > direct[i].took+turn.extraTime(c, got):
 				fail("it is held up")
 			case i == len(turns)-1 && requests > 2:
 				fail("the outage has not ended")

@@ -103,7 +103,8 @@ func TestPingsKeepNoDeadProvidersCallAlive(t *testing.T) {
 			send(w)
 			lasts(q, time.Hour)
 		})
-		if _, _, last := r.listen("/v1/messages", silentMessages, time.Hour); last < 14*time.Minute || last > 16*time.Minute {
+		const tries = 1 + maxOwnRetries
+		if _, _, last := r.listen("/v1/messages", silentMessages, time.Hour); last.Round(time.Minute) != tries*defaultFirstByte {
 			t.Errorf("without a first event, the last byte came after %v", last)
 		}
 	})

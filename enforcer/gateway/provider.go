@@ -203,7 +203,7 @@ type route struct {
 	path        string        // of endpoint
 	translation *translate.Call
 
-	hasSpare       bool // another route follows if this provider hangs
+	hasSpare       bool // another route or a retry follows if this provider hangs
 	isFirstChoice  bool // the call would go here first if no provider were paused
 	isSubstitute   bool // the first choice is still to come, or a provider has asked for a retry
 	isDispensable  bool // it is asked in a search that can end well without it

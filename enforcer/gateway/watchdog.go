@@ -134,6 +134,9 @@ func (w *watchdog) missHeaders() {
 	}
 }
 
+// hasLeftForSpare reports whether it has ended a silent request in place of a pinged client's timeout.
+func (w *watchdog) hasLeftForSpare() bool { return w.mayLeave && w.expiry() == noFirstByte }
+
 // deadAfter returns the provider's silence after which its client gets no more pings.
 func (w *watchdog) deadAfter() time.Duration { return max(defaultFirstByte, w.patience) }
 

@@ -228,6 +228,14 @@ var burstBugs = []bug{
 		test:   "TestPingsHideNoProviderThatHangs",
 	},
 	{
+		name:   "pings: they take a client's retries away",
+		breaks: "a passing outage ends a call that an SDK would have sent again",
+		file:   "enforcer/gateway/early_retry.go",
+		old:    `c.retries == maxOwnRetries`,
+		new:    `true`,
+		test:   "TestTheGatewayMakesTheRetriesOfAPingedClient",
+	},
+	{
 		name:   "large response: its usage is not read",
 		breaks: "thousands of embeddings are charged an estimate",
 		file:   "client/transport_large_response.go",
