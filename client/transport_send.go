@@ -50,6 +50,7 @@ func (g *Governed) Send(base http.RoundTripper, out *http.Request, model string,
 	out.Header.Del("Accept-Encoding") // the transport chooses, and undoes it
 	g.hangUp, g.again = hangUp, askAgainFor(g.request, base, out, memory)
 	if billed {
+		g.journalStored()
 		g.begin()
 		g.start()
 	}

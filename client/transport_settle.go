@@ -244,12 +244,16 @@ func (g *Governed) journalProgress(now time.Time) {
 	g.journalAnswer(g.answer)
 }
 
-// journalAnswer tells the journal what has come of the response, and whether the next process could ask for the rest.
+// journalAnswer tells the journal what has come of the response.
 func (g *Governed) journalAnswer(a *provider.Answer) {
+	g.t.journal().Progress(g.event.ID, g.meter.IfCrashed(a), answerID(a))
+}
+
+// journalStored tells the journal if the provider keeps the response, so that it can be asked for by its id.
+func (g *Governed) journalStored() {
 	if j, keeps := g.t.Journal.(crashJournal); keeps && g.again != nil {
 		j.Stored(g.event.ID)
 	}
-	g.t.journal().Progress(g.event.ID, g.meter.IfCrashed(a), answerID(a))
 }
 
 // journalPause has the journal write a pause that has just begun to count. That is already a second old, which is all that

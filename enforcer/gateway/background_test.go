@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -158,6 +159,44 @@ func TestAResponseIsResumedWhateverItsIDIs(t *testing.T) {
 			t.Errorf("%d are charged: %+v", r.node.spent(), line)
 		}
 	})
+}
+
+func TestAStoredResponseIsItsAccountsWhateverItsIDIs(t *testing.T) {
+	t.Parallel()
+	done := strings.Replace(completed, "resp_1", "7f3a", 1)
+	for name, c := range map[string]struct {
+		request  string
+		answers  script
+		restarts bool
+		status   int
+	}{
+		"whole":             {`{"model":"m","input":"a"}`, says("%s", done), false, 200},
+		"streamed":          {`{"model":"m","input":"a","stream":true}`, streams(`{"type":"response.completed","response":` + done + `}`), false, 200},
+		"in the background": {inBackground, says("%s", strings.Replace(queued, "resp_1", "7f3a", 1)), false, 200},
+		"after a restart":   {inBackground, says("%s", strings.Replace(queued, "resp_1", "7f3a", 1)), true, 200},
+		"not stored":        {`{"model":"m","input":"a","store":false}`, says("%s", done), false, 404},
+	} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, 20*dollar, c.answers)
+			r.post(responsesPath, c.request)
+			if c.restarts {
+				r.restart()
+			}
+			r.follow(says("%s", done))
+			if status, _, got := r.get(responsesPath + "/7f3a"); status != c.status {
+				t.Errorf("%s: reading it gets %d %s", name, status, got)
+			}
+			q, _ := http.NewRequest(http.MethodGet, r.url+responsesPath+"/7f3a", nil)
+			q.Header.Set("Authorization", "Bearer globex")
+			foreign := httptest.NewRecorder()
+			if r.gateway.ServeHTTP(foreign, q); foreign.Code != http.StatusNotFound {
+				t.Errorf("%s: another account gets %d %s", name, foreign.Code, foreign.Body)
+			}
+			if status, _, got := r.post(responsesPath, `{"model":"m","input":"b","previous_response_id":"7f3a"}`); (status == 200) != (c.status == 200) {
+				t.Errorf("%s: continuing it gets %d %s", name, status, got)
+			}
+		})
+	}
 }
 
 // lateProviders is a replica that has no providers until it has caught up.

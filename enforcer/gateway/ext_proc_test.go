@@ -44,7 +44,7 @@ func TestAResponseThatEnvoyNamesIsNoObjectOfASharedProvider(t *testing.T) {
 	for transport, want := range map[string]string{"": "all", transportWebSocket: "all", transportExtProc: ownScope} {
 		g := &Gateway{responses: &responses{unsent: map[responseKey]nodeapi.StoredResponse{}}}
 		line := map[string]string{metadataProvider: "company", metadataScope: "all", metadataTransport: transport}
-		g.noteStored(client.Event{Account: "acme", Metadata: line}, "resp_1", nil, false)
+		g.noteStored(client.Event{Account: "acme", Metadata: line}, "resp_1", nil, true, false)
 		if noted := g.responses.next(); len(noted) != 1 || noted[0].Scope != want {
 			t.Errorf("transport %q: %+v is noted, want the scope %s", transport, noted, want)
 		}

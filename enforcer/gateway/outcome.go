@@ -90,7 +90,7 @@ func (s settlements) Begin(e client.Event) error {
 // Progress implements client.Journal.
 func (s settlements) Progress(id string, used client.Usage, answer string) {
 	if e, ok := s.Unanswered(id); ok { // once: each report is a write of the cluster
-		s.g.noteStored(e, answer, used, true)
+		s.g.noteStored(e, answer, used, s.IsStored(id), true)
 	}
 	s.Journal.Progress(id, used, answer)
 }
@@ -102,7 +102,7 @@ func (s settlements) Settle(e client.Event) { s.settle(e, s.Journal.Settle) }
 func (s settlements) Gather(e client.Event) { s.settle(e, s.Journal.Gather) }
 
 func (s settlements) settle(e client.Event, record func(client.Event)) {
-	s.g.noteStored(e, e.Metadata["answer"], e.Usage, false)
+	s.g.noteStored(e, e.Metadata["answer"], e.Usage, s.IsStored(e.ID), false)
 	s.g.metrics.settled(e)
 	record(e)
 	s.g.exporter.Settled(e)
@@ -141,7 +141,8 @@ func threadOf(request *provider.Request) string {
 }
 
 // noteStored has the cluster keep which account has made a response that its provider stores.
-func (g *Gateway) noteStored(e client.Event, answer string, used client.Usage, unsettled bool) {
+// isKept: the request has asked the provider to keep it.
+func (g *Gateway) noteStored(e client.Event, answer string, used client.Usage, isKept, unsettled bool) {
 	r := nodeapi.StoredResponse{
 		ID: answer, Account: e.Account, Provider: e.Metadata[metadataProvider], Scope: e.Metadata[metadataScope],
 		Model: e.Model, Tokens: used["input_tokens"] + used["output_tokens"], Unsettled: unsettled, Key: e.Key,
@@ -150,7 +151,8 @@ func (g *Gateway) noteStored(e client.Event, answer string, used client.Usage, u
 		r.Scope = ownScope
 	}
 	thread := e.Metadata[metadataThread]
-	if strings.HasPrefix(answer, "resp_") || answer != "" && thread != "" {
+	isOpenAIs := strings.HasPrefix(answer, "resp_") // a WebSocket continues such a response even if it is not kept
+	if isKept || isOpenAIs || thread != "" {
 		g.responses.made(r)
 	}
 	if answer != "" && thread != "" && thread != threadStored && !unsettled { // the next call is billed for all of it again

@@ -208,6 +208,14 @@ func (j *Journal) Estimate(id, text string) {
 	}
 }
 
+// IsStored reports whether Stored was called for a call that has not been settled.
+func (j *Journal) IsStored(id string) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	e := j.calls[id]
+	return e != nil && e.Stored
+}
+
 // Stored says that the provider keeps the response of a call that has begun. The file gets it with the next progress.
 func (j *Journal) Stored(id string) {
 	j.mu.Lock()
