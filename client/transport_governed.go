@@ -22,10 +22,9 @@ import (
 
 // Bounds of a governed call.
 const (
-	aiHoldTTL      = time.Minute // of a hold; it is renewed as long as the call runs
-	aiRenewEvery   = aiHoldTTL / 3
-	quoteTimeout   = 200 * time.Millisecond
-	maxWholeAnswer = 64 << 20 // of an answer that comes in one piece
+	aiHoldTTL    = time.Minute // of a hold; it is renewed as long as the call runs
+	aiRenewEvery = aiHoldTTL / 3
+	quoteTimeout = 200 * time.Millisecond
 )
 
 // Governed is one call to a provider between its check and its event. Safe for concurrent use once it

@@ -51,7 +51,7 @@ func (r *largeResponse) keep(piece []byte) error {
 	r.outline.Add(piece)
 	size := int64(cap(r.outline.Bytes()))
 	switch {
-	case size > maxWholeAnswer:
+	case size > bodies.UsualResponseLimit:
 		return bodies.ErrTooLarge
 	case r.head != nil: // the lease covers that
 		return nil

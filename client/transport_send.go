@@ -225,7 +225,11 @@ func (g *Governed) receive(ctx context.Context, resp *http.Response) error {
 		g.finishWith(new(provider.Answer), resp)
 		return nil
 	}
-	whole, err := g.memory.ReadAll(resp.Body, resp.ContentLength, maxWholeAnswer)
+	limit := g.memory.ResponseLimit()
+	if g.request.MayPassInPieces() {
+		limit = bodies.UsualResponseLimit
+	}
+	whole, err := g.memory.ReadAll(resp.Body, resp.ContentLength, limit)
 	lacksRoom := errors.Is(err, bodies.ErrTooLarge) || errors.Is(err, bodies.ErrFull)
 	if lacksRoom && g.request.MayPassInPieces() {
 		resp.Body = newLargeResponse(ctx, g, whole, resp)

@@ -51,7 +51,7 @@ func askAgainFor(r *provider.Request, base http.RoundTripper, out *http.Request,
 		defer resp.Body.Close()
 		memory := like.Another()
 		defer memory.Release()
-		body, err := memory.ReadAll(resp.Body, resp.ContentLength, maxWholeAnswer)
+		body, err := memory.ReadAll(resp.Body, resp.ContentLength, memory.ResponseLimit())
 		switch {
 		case resp.StatusCode != http.StatusOK:
 			return nil, resp.StatusCode

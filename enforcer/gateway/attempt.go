@@ -38,6 +38,9 @@ type providerAttempt struct {
 	screen   *guardrail.Screen
 	scanned  *guardrail.Stream // the response, if it is a stream that guardrails scan
 
+	// isUnscannable says that the response may be too large for its guardrails, which only observe.
+	isUnscannable bool
+
 	response    *http.Response       // nil: there is none to pass on
 	refusal     error                // that the client gets instead
 	reading     *vendorerror.Reading // of a response without success, or with an error before any output
@@ -79,6 +82,7 @@ func (g *Gateway) attempt(c *call, to route, spare bool) *providerAttempt {
 		drains: to.Hangup() != OnHangupCancel || !c.request.Stream, reply: beginReply(c, to), dropped: to.dropped, screen: c.screen,
 		external: to.external, key: c.who.KeyID, requestID: c.requestID(),
 	}
+	a.isUnscannable = c.screen != nil && c.asked.MediaBytes() > mostScanned(c.screen)
 	if a.record != nil || a.reply != nil { // a sink or a translation outlasts the request, and may refer to its body
 		c.buffer.Keep()
 	}
@@ -143,7 +147,7 @@ func (a *providerAttempt) send(ctx context.Context, c *call, to route, spare boo
 		return nil, fmt.Errorf("%w: %w", client.ErrNothingDone, err)
 	}
 	a.dropUnsupported(h)
-	c.request.NeedsWhole = a.reply != nil || a.external || a.scansResponse(c.request.Endpoint)
+	c.request.NeedsWhole = a.reply != nil || a.scansResponse(c.request.Endpoint)
 	c.governed.Note(map[string]string{metadataProvider: to.ID, metadataScope: cmp.Or(to.billScope, to.scope())})
 	c.noteGuardrails()
 	c.request.CostInDollars = provider.StatesDollars(out.URL.Hostname(), to.ID, to.PricePrefix)

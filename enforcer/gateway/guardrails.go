@@ -172,6 +172,11 @@ func (g *Gateway) screenRequest(c *call, reserved route) (masked bool, err error
 	if len(list(c.r.Header.Get(headerMetadata))) == maxMetadataPairs { // the line needs one for metadataGuardrails
 		return false, badBody("%s has %d pairs. Under a guardrail, send fewer.", headerMetadata, maxMetadataPairs)
 	}
+	if size := c.asked.MediaBytes(); size > mostScanned(c.screen) {
+		if err := refuseUnscannable(c.screen, size); err != nil {
+			return false, err
+		}
+	}
 	contentType := c.asked.ContentType()
 	c.buffer.Keep() // a scan may outlast its call
 	body, err := c.screen.Body(c.r.Context(), guardrail.Request, contentType, c.asked.PlainBody(c.said))
@@ -210,7 +215,17 @@ func (c *call) noteGuardrails() {
 
 func (a *providerAttempt) scansResponse(e *provider.Endpoint) bool {
 	hasText := !e.Free && !e.InputOnly() && !e.AnswersWithSound()
-	return hasText && a.screen != nil && a.screen.Scans(guardrail.Response)
+	return hasText && !a.isUnscannable && a.screen.Scans(guardrail.Response)
+}
+
+// mostScanned returns the bytes of the largest response that an account's memory can hold along with its scan.
+func mostScanned(s *guardrail.Screen) int64 { return s.Memory.Largest() / (1 + guardrail.BodyCopies) }
+
+// refuseUnscannable returns the refusal of a response over mostScanned, or nil if its guardrails only observe.
+func refuseUnscannable(s *guardrail.Screen, size int64) error {
+	return s.Unsupported(guardrail.Response, fmt.Sprintf(
+		"it can have %d MiB, and this gateway scans at most %d MiB; ask for fewer images or choices, or set a lower output limit",
+		size>>20, mostScanned(s)>>20))
 }
 
 // screenResponse has the guardrails scan the response of an attempt, in the client's API. If they refuse one that is
@@ -253,7 +268,11 @@ func (a *providerAttempt) endedByGateway() bool {
 
 // screenWhole scans a response that is in memory, and masks it.
 func screenWhole(r *http.Request, s *guardrail.Screen, resp *http.Response) error {
-	masked, err := s.Body(r.Context(), guardrail.Response, "", peek(resp))
+	body := peek(resp)
+	if size := int64(len(body)); size > mostScanned(s) {
+		return refuseUnscannable(s, size)
+	}
+	masked, err := s.Body(r.Context(), guardrail.Response, "", body)
 	if masked == nil {
 		return err
 	}

@@ -75,7 +75,7 @@ func TestAResponseThatDoesNotFitNamesTheCause(t *testing.T) {
 	for _, c := range []struct {
 		length, want, retry string
 		status              int
-	}{{"70000000", "over 64 MiB", "false", 502}, {"8000000", "memory", "", 503}} {
+	}{{"70000000", "larger than this gateway can read", "false", 502}, {"8000000", "memory", "", 503}} {
 		inVirtualTime(t, func(t *testing.T, on network) {
 			r := newScripted(t, on, dollar, func(w http.ResponseWriter, _ *http.Request, _ string) {
 				w.Header().Set("Content-Length", c.length)

@@ -65,7 +65,7 @@ func isEventStream(resp *http.Response) bool {
 // readWhole moves the body of a response into the account's share of memory.
 func (c *objectCall) readWhole(resp *http.Response) error {
 	defer resp.Body.Close()
-	body, err := c.responseMemory.ReadAll(resp.Body, resp.ContentLength, maxPeek)
+	body, err := c.responseMemory.ReadAll(resp.Body, resp.ContentLength, c.responseMemory.ResponseLimit())
 	resp.Body, resp.ContentLength = wholeBody{bytes.NewBuffer(body)}, int64(len(body))
 	return err
 }

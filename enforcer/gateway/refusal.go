@@ -51,7 +51,7 @@ type badProviderError struct {
 
 func (e *badProviderError) Error() string { return e.message }
 
-var errLargeResponse = &badProviderError{final: true, message: "The provider's response is over 64 MiB, the most that the gateway reads in one piece. Ask for less in one request."}
+var errLargeResponse = &badProviderError{final: true, message: "The provider's response is larger than this gateway can read in one piece. Ask for less in one request."}
 
 // credentialRejected is the refusal for a provider that does not accept the operator's credential.
 func credentialRejected(at route, d *client.CheckResponse) error {

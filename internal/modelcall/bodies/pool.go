@@ -2,6 +2,7 @@ package bodies
 
 import (
 	"errors"
+	"math"
 	"runtime"
 	"sync/atomic"
 	"time"
@@ -65,6 +66,14 @@ func (l *Lease) Another() *Lease {
 		return nil
 	}
 	return l.pool.Lease(l.account, l.patience)
+}
+
+// Largest is Pool.LargestLease.
+func (l *Lease) Largest() int64 {
+	if l == nil {
+		return math.MaxInt64
+	}
+	return l.pool.LargestLease()
 }
 
 func counted(bytes int64) int64 { return max(0, bytes-freeBytes) }

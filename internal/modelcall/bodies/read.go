@@ -5,6 +5,17 @@ import "io"
 // firstBuffer is the capacity for a body of unknown length. It doubles as needed.
 const firstBuffer = 2 << 10
 
+// UsualResponseLimit bounds a response in one piece, unless an account's memory allows more. No text comes near it.
+const UsualResponseLimit = 64 << 20
+
+// ResponseLimit returns the bytes of the largest response in one piece. Its buffer must fit beside the one that it has outgrown.
+func (l *Lease) ResponseLimit() int64 {
+	if l == nil {
+		return UsualResponseLimit
+	}
+	return max(UsualResponseLimit, l.Largest()/2)
+}
+
 // ReadAll reads a body of at most limit bytes into the lease. declared is its length, or negative; a body that
 // declares too much is not read. After an error it returns what it has read. Errors: ErrFull, ErrTooLarge, r's.
 func (l *Lease) ReadAll(r io.Reader, declared, limit int64) (body []byte, err error) {

@@ -53,7 +53,7 @@
 //
 // WebSockets: socket.go (messages, and turns of the Responses API) · realtime.go.
 //
-// outline.go keeps what is read of a response that is too large for memory.
+// outline.go keeps what is read of a response that is too large for memory. response_size.go says how large a request lets it get.
 //
 // Stored objects: references.go (those that a request names) · made.go (those that a response has made).
 //

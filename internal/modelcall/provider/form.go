@@ -123,6 +123,8 @@ func (r *Request) readFormField(name string, file bool, value []byte) error {
 		r.Input += Estimate(value)
 	case name == "quality":
 		r.Quality = chosen(string(value))
+	case name == "output_format", name == "response_format":
+		r.media.noteFormat(string(value))
 	case name == "size":
 		r.Size = chosen(string(value))
 	case name == "svg[model]":

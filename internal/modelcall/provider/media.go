@@ -28,6 +28,8 @@ type media struct {
 	embedded   int64 // images that an embedding model bills by the piece
 	characters int64 // that are to be spoken
 	millis     int64 // of the recording that is sent
+
+	isCompact bool // its images come with lossy compression, or as links
 }
 
 // Media reports whether the endpoint makes pictures or sound, or listens to sound.

@@ -101,6 +101,7 @@ type Request struct {
 	searches    int64 // see RankingSearches
 	hasTools    bool
 	hasLogprobs bool
+	topLogprobs int64 // alternatives to each token
 }
 
 // Reasoning is what a request says about reasoning.
@@ -295,6 +296,9 @@ func (r *Request) readField(name string, value []byte) error {
 		if name == "prompt" && r.Endpoint.kind == completions {
 			r.prompts = countPrompts(value)
 		}
+		if name == "response_format" && r.Endpoint.kind == images {
+			r.media.noteFormat(unquote(value))
+		}
 		if name == "tools" {
 			r.hasTools = !isEmpty(value)
 			return eachOf(value, r.readTool)
@@ -335,6 +339,10 @@ func (r *Request) readTerm(name string, value []byte) error {
 		r.toolLimits.all = integer(value)
 	case "logprobs":
 		r.hasLogprobs = !isNull(value) && string(value) != "false"
+	case "top_logprobs":
+		r.topLogprobs = integer(value)
+	case "output_format":
+		r.media.noteFormat(unquote(value))
 	case "svg":
 		return r.readExtraModel(name, value)
 	case "thread":

@@ -82,6 +82,8 @@ func misbehaves(w http.ResponseWriter, q *http.Request) bool {
 	switch fault := q.Header.Get("X-Fault"); {
 	case fault == "reset":
 		panic(http.ErrAbortHandler)
+	case fault == "embeddings":
+		io.WriteString(w, manyEmbeddings())
 	case fault == "overloaded": // behind an Envoy of its own
 		http.Error(w, "upstream connect error or disconnect/reset before headers. reset reason: connection termination", http.StatusServiceUnavailable)
 	case fault == "no options" && asked.Options != nil:
@@ -339,4 +341,28 @@ func TestNothingPassesEnvoyUnchecked(t *testing.T) {
 	if lines := r.lines(); len(lines) != len(charged) {
 		t.Errorf("only %v have reached the provider, and the ledger has %+v", charged, lines)
 	}
+}
+
+// manyEmbeddings is the largest response that OpenAI's API allows: 2,048 vectors of 3,072 numbers.
+func manyEmbeddings() string {
+	vector := `{"embedding":[` + strings.Repeat("-0.0123456789,", 3071) + `0]}`
+	return `{"data":[` + strings.Repeat(vector+",", 2047) + vector + `],"usage":{"prompt_tokens":77,"total_tokens":77}}`
+}
+
+func TestEnvoyCarriesTheMostEmbeddingsOfARequest(t *testing.T) {
+	t.Parallel()
+	e2e.NotShort(t)
+	r := newEnvoyRig(t)
+	url := r.startEnvoy(r.extProc, r.token("acme"))
+	resp := r.open(http.MethodPost, url+"/v1/embeddings", r.key.Secret, `{"model":"m","input":"a"}`, "X-Fault", "embeddings")
+	if got := r.expect(resp, 200, `"usage"`); got != manyEmbeddings() {
+		t.Errorf("the response has changed, and has %d bytes", len(got))
+	}
+	e2e.Eventually(t, e2e.ReadyWithin, func() error {
+		line := r.lines()[resp.Header.Get(client.HeaderEvent)]
+		if line.Basis != client.BasisTold || line.Usage["input_tokens"] != 77 {
+			return fmt.Errorf("the line is %+v", line)
+		}
+		return nil
+	})
 }

@@ -140,6 +140,9 @@ func (s *Screen) Notes() string {
 	return strings.Join(s.notes, " ")
 }
 
+// BodyCopies is how many times its size the scan of a body takes: for its texts, and for a request to a service.
+const BodyCopies = 2
+
 // Body returns a body with its masks, or nil if it passes as it is. Errors: *Error, bodies.ErrFull, ctx's, Admit's.
 func (s *Screen) Body(ctx context.Context, d Direction, contentType string, body []byte) (masked []byte, _ error) {
 	if !s.Scans(d) {
@@ -147,7 +150,7 @@ func (s *Screen) Body(ctx context.Context, d Direction, contentType string, body
 	}
 	memory := s.Memory.Another()
 	defer memory.Release()
-	if err := memory.Grow(2 * int64(len(body))); err != nil { // its texts, and a request to a service
+	if err := memory.Grow(BodyCopies * int64(len(body))); err != nil {
 		return nil, err
 	}
 	doc, err := readBody(contentType, body, place{response: d == Response, memory: memory})

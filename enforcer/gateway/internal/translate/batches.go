@@ -4,6 +4,7 @@ import (
 	"errors"
 	"iter"
 	"slices"
+	"strings"
 )
 
 // maxBatchParts bounds the calls that one request for embeddings becomes. They are made one after the other.
@@ -32,9 +33,11 @@ func SplitBatch(body []byte, size int) iter.Seq[[]byte] {
 // BatchSize returns how many texts a request for embeddings has, and the least bytes that the vector of each takes in JSON.
 func BatchSize(body []byte) (texts, vectorBytes int64) {
 	const (
-		usualDimensions = 384     // the fewest that a model has unasked
-		mostDimensions  = 1 << 16 // a provider refuses more
-		numberBytes     = 5       // in base64, which is shortest
+		usualDimensions  = 384     // the fewest that a model has unasked
+		geminiDimensions = 3072    // https://ai.google.dev/gemini-api/docs/embeddings
+		mostDimensions   = 1 << 16 // a provider refuses more
+		packedBytes      = 5       // of a number in base64
+		decimalBytes     = 10      // of a float32 below 1, with its comma
 	)
 	root, _ := parse(body) // Request has read it
 	for range root.get("input").elements() {
@@ -43,8 +46,14 @@ func BatchSize(body []byte) (texts, vectorBytes int64) {
 	dimensions := root.get("dimensions").count()
 	if dimensions <= 0 || dimensions > mostDimensions {
 		dimensions = usualDimensions
+		if strings.Contains(root.get("model").str(), "gemini-embedding") {
+			dimensions = geminiDimensions
+		}
 	}
-	return texts, dimensions * numberBytes
+	if root.get("encoding_format").str() == "base64" {
+		return texts, dimensions * packedBytes
+	}
+	return texts, dimensions * decimalBytes
 }
 
 // Batch joins the responses to the parts of a request for embeddings.
