@@ -252,7 +252,7 @@ func TestEnvoyKeepsAHardBudget(t *testing.T) {
 	r.expect(r.open(http.MethodGet, url+"/v1/models", key, ""), 200, `{"data":[]}`)
 	r.expect(r.open(http.MethodGet, url+"/v1/models", r.keyWith("usd=0/never"), ""), 200, `{"data":[]}`)
 	r.MustBursar(0, "policy", "set", "acme", "lists", "--default", "--allow-model", "m", "--block-ip", "127.0.0.0/8")
-	r.expect(r.open(http.MethodGet, url+"/v1/models", key, ""), 403, "127.0.0.1 is blocked")
+	r.expect(r.open(http.MethodGet, url+"/v1/models", key, ""), 403, "refuses this call: address 127.0.0.1")
 	r.MustBursar(0, "policy", "delete", "acme", "lists", "--yes")
 	r.MustBursar(0, "policy", "set", "acme", "models", "--default", "--allow-model", "m")
 	r.expect(r.open(http.MethodGet, url+"/v1/models", key, ""), 200, `{"data":[]}`)
