@@ -26,6 +26,7 @@ var errResponseLost = fmt.Errorf("%w", ErrStopped)
 type progress struct {
 	answer    *provider.Answer // nil: the call is not running
 	noted     time.Time        // when the journal last heard of it
+	notedID   bool             // the journal has the response's id
 	journaled servedModel      // the model that it has heard of since the call began
 	clock     *time.Timer      // of the next tick; nil: none is needed
 	growing   *growth          // nil: none is under way
@@ -115,7 +116,9 @@ func (g *Governed) observe() {
 	g.followSpare()
 	g.meter.Observe(a, now)
 	hasNews := g.meter.Begun() || g.reservesMoreThanProbable() || g.meter.Hidden() > g.event.Usage["output_tokens"]
-	if hasNews && now.Sub(g.noted) > noteEvery {
+	isDue := hasNews && now.Sub(g.noted) > noteEvery
+	hasNewID := g.again != nil && a.ID != "" && !g.notedID // by which its caller cancels it, and the next process asks for it
+	if isDue || hasNewID {
 		g.journalProgress(now)
 	} else if !hasNews {
 		g.journalEstimate(a)

@@ -231,6 +231,7 @@ func (g *Governed) completeStatedCost(a *provider.Answer, e *Event) {
 func (g *Governed) journalAnew() {
 	g.event, g.journaled, g.noted = g.held(g.event.ID), servedModel{}, time.Time{}
 	_ = g.journalBegin(g.event) // it still has the call as it began
+	g.journalStored()
 	if g.answer != nil && g.meter.Begun() {
 		g.journalProgress(time.Now())
 	}
@@ -239,6 +240,7 @@ func (g *Governed) journalAnew() {
 // journalProgress tells the journal how far a running call has come. The caller has the turn.
 func (g *Governed) journalProgress(now time.Time) {
 	g.noted = now
+	g.notedID = g.answer.ID != ""
 	g.journalServed(g.answer)
 	g.journalEstimate(g.answer)
 	g.journalAnswer(g.answer)

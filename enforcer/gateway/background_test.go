@@ -145,6 +145,34 @@ func TestTimeInAProvidersQueueCostsNothing(t *testing.T) {
 	}
 }
 
+func TestAQueuedStreamCanBeReadAndResumedAtOnce(t *testing.T) {
+	t.Parallel()
+	for _, id := range []string{"resp_1", "7f3a"} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			named := strings.NewReplacer("resp_1", id).Replace
+			r := newScripted(t, on, 20*dollar, func(w http.ResponseWriter, q *http.Request, _ string) {
+				if q.Method == http.MethodGet {
+					io.WriteString(w, named(queued))
+					return
+				}
+				send(w, named(`{"type":"response.created","response":`+queued+`}`))
+				lasts(q, time.Hour)
+			})
+			go r.giveUp("/v1/responses", strings.Replace(inBackground, "{", `{"stream":true,`, 1), time.Minute)
+			time.Sleep(5 * time.Second)
+			if status, _, body := r.get("/v1/responses/" + id); status != http.StatusOK {
+				t.Errorf("%s is read with %d: %s", id, status, body)
+			}
+			r.restart()
+			r.follow(says("%s", named(completed)))
+			time.Sleep(2 * time.Minute)
+			if r.node.spent() != backgroundUSD {
+				t.Errorf("%s is charged %d", id, r.node.spent())
+			}
+		})
+	}
+}
+
 func TestAResponseIsResumedWhateverItsIDIs(t *testing.T) {
 	t.Parallel()
 	inVirtualTime(t, func(t *testing.T, on network) {

@@ -26,7 +26,7 @@ type Answer struct {
 	Pending bool
 	// Queued: the provider has last said that the response waits in its queue, so nothing is being made.
 	Queued bool
-	// Withdrawn: the response was cancelled, and has no output.
+	// Withdrawn: the response was cancelled or has failed, and has no output.
 	Withdrawn bool
 
 	Speed, Region string // as reported; empty: not reported
@@ -271,7 +271,8 @@ func ReadAnswer(r *Request, body []byte) *Answer {
 	}
 	a.Pending = (r.Background || a.report.tokens() == 0) && (string(e.status) == `"queued"` || string(e.status) == `"in_progress"`)
 	a.Queued = a.Pending && string(e.status) == `"queued"`
-	a.Withdrawn = string(e.status) == `"cancelled"` && !a.hasOutput
+	isGivenUp := string(e.status) == `"cancelled"` || string(e.status) == `"failed"`
+	a.Withdrawn = isGivenUp && !a.hasOutput
 	a.Told = a.Told || a.believable(r) && !a.Pending
 	a.compose(r)
 	return a
