@@ -70,6 +70,9 @@ func (g *Governed) askOwnLimit(ctx context.Context) error {
 		return nil
 	}
 	facts, _ := g.t.FactsAt(ctx, g.asked.Account, g.route, g.said) // a token that is not a gateway's gets none
+	if facts.MaxOutputTokens == 0 && g.meter.Mode != meter.Strict { // it gets a limit only if the budgets cannot pay for that
+		facts.MaxOutputTokens = meter.LongestOutput
+	}
 	limit, err := r.LimitToAdd(meter.DefaultLimit(r, g.main.PriceAs, facts.MaxOutputTokens))
 	if g.meter.AskLimit(limit, false); !statesZero { // a zero stays, and the server may take it for no limit
 		g.askAddedLimit(limit)

@@ -26,6 +26,9 @@ const (
 	deepSeekMaxEffortLimit = 131_072
 )
 
+// LongestOutput is what a model whose maximum is not known may write, unless it is given a limit.
+const LongestOutput = 131_072
+
 // DefaultLimit returns the output limit of one choice for a request that sets none. names are its model's in the price
 // book, and most is that model's maximum, or 0.
 func DefaultLimit(r *provider.Request, names []string, most int64) int64 {

@@ -2,6 +2,7 @@ package resend
 
 import (
 	"cmp"
+	"net/http"
 	"time"
 
 	"github.com/bursar-dev/bursar/internal/modelcall/fair"
@@ -122,7 +123,10 @@ func (e *Edits) MayCause(status int) bool { return e.hasAdditions && status/100 
 // After changes the edits after an error response. It may lower the call's output limit.
 func (e *Edits) After(resp vendorerror.Response) Step {
 	c := e.call
-	mayPass := e.MayCause(resp.Status) && e.change(resp)
+	var mayPass bool
+	if e.MayCause(resp.Status) {
+		mayPass = e.change(resp) || e.dropLimit(resp)
+	}
 	switch {
 	case mayPass && e.to.SendsOnce:
 		e.Remember()
@@ -166,6 +170,20 @@ func (e *Edits) change(resp vendorerror.Response) bool {
 	}
 	e.lowered++
 	return e.lowered <= maxLowerings && c.LowerLimit(rejection, e.lowered-1, &e.fit)
+}
+
+// dropLimit takes back the limit that a budget's last call has been given, after a rejection whose words say nothing known.
+// Without it the call might have been served. A strict call never goes out without a limit.
+func (e *Edits) dropLimit(resp vendorerror.Response) bool {
+	c := e.call
+	isDispensable := c.AddedLimit() && c.Mode != meter.Strict && !e.to.SendsOnce
+	isInvalid := resp.Status == http.StatusBadRequest || resp.Status == http.StatusUnprocessableEntity
+	if !isDispensable || !isInvalid || vendorerror.Read(resp).Billing != vendorerror.BillsNothing {
+		return false
+	}
+	c.ForgetLimit()
+	e.fit = e.known.fit
+	return true
 }
 
 // maxLowerings bounds a call whose provider states a slightly lower bound each time. Otherwise the least limit comes first.

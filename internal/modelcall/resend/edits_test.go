@@ -51,3 +51,23 @@ func TestARejectedEditIsChangedAndRemembered(t *testing.T) {
 		}
 	}
 }
+
+func TestALastCallsAddedLimitIsTakenBackAfterAnUnknownRejection(t *testing.T) {
+	for mode, want := range map[meter.Mode]Step{meter.Probable: SendAgain, meter.Strict: GiveUp} {
+		r, err := provider.Read(provider.Find("/v1/chat/completions"), []byte(`{"model":"m"}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		call := &meter.Call{Request: r, Mode: mode, Budgeted: true}
+		call.AskLimit(9000, true)
+		edits := new(Memory).Begin(call, Route{})
+		rejection := vendorerror.Response{Status: 400, Body: func() []byte { return []byte("Invalid request") }}
+		step := edits.After(rejection)
+		if isLimited := bytes.Contains(bytes.Join(edits.Body("m"), nil), []byte("9000")); step != want || isLimited != (want == GiveUp) {
+			t.Errorf("mode %v: step %d, limited: %t", mode, step, isLimited)
+		}
+		if edits.After(rejection) != GiveUp {
+			t.Errorf("mode %v: the request is sent a third time", mode)
+		}
+	}
+}

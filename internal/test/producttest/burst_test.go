@@ -287,7 +287,7 @@ func (c lastCents) play(t *testing.T, r *trio, random *rand.Rand) {
 	}
 	for i := 0; ; i++ {
 		r.fails = func(id string) bool { return id == trioIDs[0] && i >= c.failsFrom }
-		o, body := order{takes: c.takes, pace: 2_000_000, length: cmp.Or(c.limit, 16_384)}, object{}
+		o, body := order{takes: c.takes, pace: 2_000_000, length: cmp.Or(c.limit, 64_000)}, object{}
 		if i < c.short {
 			o.length = 20 + random.Int64N(200)
 		}
