@@ -167,6 +167,8 @@ type FinalizeStatement struct {
 	Month  string           `json:"month,omitempty" doc:"as 2026-10, in the account's time zone; if omitted: the next"`
 	Number string           `json:"number,omitempty" doc:"of the invoice; if omitted: the next of the sequence, if there is one"`
 	Layout *StatementLayout `json:"layout,omitempty"`
+
+	OpeningBalance bool `json:"opening_balance,omitempty" doc:"lets the account's first statement skip earlier months with usage, such as a trial. That usage becomes its opening balance, and is never invoiced"`
 }
 
 // Markup adds a percentage to the cost of some calls. The rules of a call's nearest entity go first,

@@ -18,7 +18,7 @@ type Problem struct {
 	Errors  []FieldError     `json:"errors,omitempty"`
 	Numbers map[string]int64 `json:"numbers,omitempty"`
 	Missing string           `json:"missing,omitempty" doc:"of a 503: the flag that this node was started without, such as master-key-file; the request has changed nothing"`
-	Reason  string           `json:"reason,omitempty" doc:"of some 503s of the data plane: no_leader, stale, timeout or lease_unreachable; of its 404: account_unknown; of a bill that needs its columns named: format_unknown; of a sign-in that is not enough: sso_required, password_required, second_factor_required or fresh_sign_in_required"`
+	Reason  string           `json:"reason,omitempty" doc:"of some 503s of the data plane: no_leader, stale, timeout or lease_unreachable; of its 404: account_unknown; of a bill that needs its columns named: format_unknown; of a PDF whose font lacks a character: pdf_unprintable; of a sign-in that is not enough: sso_required, password_required, second_factor_required or fresh_sign_in_required"`
 	Columns []string         `json:"columns,omitempty" doc:"with the reason format_unknown: the names in the bill's header"`
 }
 

@@ -77,6 +77,11 @@ type Invoice struct {
 	UnitPrices bool `msgpack:"p,omitempty"` // its rows are printed with them
 }
 
+// LacksExchangeRate reports whether an invoice would state dollars as another currency.
+func (s *InvoiceSettings) LacksExchangeRate() bool {
+	return s.Capability == CapUSD && s.Currency != "USD" && s.ExchangeRate == 0
+}
+
 // DraftInvoice returns the invoice fields of a draft.
 func (s *InvoiceSettings) DraftInvoice() Invoice { return s.invoice(time.Time{}) }
 

@@ -12,6 +12,8 @@ type StatementQuery struct {
 	// FinalizeAt is when the draft is to be finalized, in Unix milliseconds. If that would be
 	// refused, the error comes before the ledger is read. Zero: it is not to be finalized.
 	FinalizeAt int64
+	// OpeningBalance lets an account's first statement be finalized although earlier months have usage, which is never invoiced.
+	OpeningBalance bool
 	// ForExport: it becomes a CSV file and is not stored, so it may have MaxExportRows.
 	ForExport bool
 }

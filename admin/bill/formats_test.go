@@ -2,6 +2,7 @@ package bill
 
 import (
 	"archive/zip"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -156,12 +157,14 @@ func TestTheSameBillIsNoticedInAnyForm(t *testing.T) {
 		return s
 	}
 	bill := read("date,model,cost\n2026-03-01,a,1.5\n2026-03-02,b,2\n")
-	if !bill.Repeats(read("Cost;Date;Model\n2,00;2.3.2026;b\n1,50;1.3.2026;a\n")) {
-		t.Error("the same rows are taken for another bill")
-	}
-	later := read("date,model,cost\n2026-03-02,b,2\n2026-03-03,b,2\n")
-	if got := later.Overlap(bill, "first.csv", &utcDays); later.Repeats(bill) || !strings.Contains(got, "first.csv on 1 of its days (2026-03-02 to 2026-03-02)") {
-		t.Errorf("overlap: %q", got)
+	for other, want := range map[string]string{
+		"Cost;Date;Model\n2,00;2.3.2026;b\n1,50;1.3.2026;a\n": "first.csv on 2 of its days",
+		"date,model,cost\n2026-03-02,b,2\n2026-03-03,b,2\n":   "first.csv on 1 of its days (2026-03-02 to 2026-03-02)",
+		"date,model,cost\n2026-03-01,a,2\n2026-03-02,b,1.5\n": "<nil>", // another workspace
+	} {
+		if got := fmt.Sprint(read(other).CheckOverlap(bill, "first.csv", &utcDays)); !strings.Contains(got, want) {
+			t.Errorf("%q: %s, want %s", other, got, want)
+		}
 	}
 }
 

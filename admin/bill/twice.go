@@ -29,12 +29,9 @@ func (d digest) add(x *Row, columns []Column) {
 
 func (d digest) equal(other digest) bool { return len(d) > 0 && maps.Equal(d, other) }
 
-// Repeats reports whether two bills have the same rows.
-func (s *Summary) Repeats(other *Summary) bool { return s.days.equal(other.days) }
-
-// Overlap returns a warning if two bills have the same rows on some days, or "". That is no error:
-// two accounts may pay the same fixed price.
-func (s *Summary) Overlap(other *Summary, name string, days *Calendar) string {
+// CheckOverlap refuses a bill that has the same rows as another on some day, which would count twice. Bills that only share
+// days, as those of two workspaces do, pass.
+func (s *Summary) CheckOverlap(other *Summary, name string, days *Calendar) error {
 	var same []int64
 	for day, hash := range s.days {
 		if h, ok := other.days[day]; ok && h == hash {
@@ -42,8 +39,9 @@ func (s *Summary) Overlap(other *Summary, name string, days *Calendar) string {
 		}
 	}
 	if len(same) == 0 {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("has the same rows as %s on %d of its days (%s to %s), and both are counted: do the exports overlap?",
+	return fmt.Errorf("has the same rows as %s on %d of its days (%s to %s), which would count twice: give each day once, "+
+		"or put the rows in one file if both were billed",
 		name, len(same), days.Label(slices.Min(same)), days.Label(slices.Max(same)))
 }

@@ -1,6 +1,7 @@
 package statement
 
 import (
+	"cmp"
 	"compress/gzip"
 	_ "embed"
 	"fmt"
@@ -12,6 +13,8 @@ import (
 	"golang.org/x/image/font/sfnt"
 	"golang.org/x/text/unicode/bidi"
 	"golang.org/x/text/unicode/norm"
+
+	"github.com/bursar-dev/bursar/client"
 )
 
 // The font of the PDF: Latin, Greek, Cyrillic, Armenian, Georgian and some more, and many symbols.
@@ -84,13 +87,44 @@ func (g *glyphs) has(r rune) bool {
 	return is
 }
 
+// UnprintableError is a name with a character that the PDF's font cannot show.
+type UnprintableError struct{ Name string }
+
+func (e UnprintableError) Error() string {
+	return fmt.Sprintf("The PDF's font cannot print %.80q. Get the statement in the format html, and print that from a browser.", e.Name)
+}
+
+// checkNames refuses a statement whose parties, note, entities or groups the font cannot show. Models and reasons are
+// left to shown, because one caller's text must not cost an account its PDF.
+func checkNames(s *client.Statement) error {
+	names := []string{s.EntityName, s.Invoice.TaxNote}
+	for _, p := range []*client.Party{&s.Invoice.Seller, &s.Invoice.Buyer} {
+		names = append(names, p.Name, p.TaxID, p.Contact)
+		names = append(names, p.Address...)
+	}
+	for _, row := range s.Usage {
+		names = append(names, row.Name, *cmp.Or(row.Group, new("")))
+	}
+	for _, row := range s.Adjustments {
+		names = append(names, row.Name, *cmp.Or(row.Group, new("")))
+	}
+	var g glyphs
+	isMissing := func(r rune) bool { return !unicode.IsSpace(r) && !g.has(r) }
+	for _, name := range names {
+		if strings.ContainsFunc(norm.NFC.String(name), isMissing) {
+			return UnprintableError{name}
+		}
+	}
+	return nil
+}
+
 // shown writes a text so that the font can show it. What it cannot show is spelled in code points, so
 // that nothing is lost or looks like something else: "東京 Ltd" is "[U+6771 U+4EAC] Ltd".
 func (g *glyphs) shown(s string) string {
 	var b strings.Builder
 	open := false
 	for _, r := range norm.NFC.String(strings.ToValidUTF8(s, "\ufffd")) {
-		if r == '\n' || r == '\t' || r == '\r' || r == '\u00a0' {
+		if unicode.IsSpace(r) {
 			r = ' '
 		}
 		if g.has(r) {

@@ -11,8 +11,11 @@ import (
 	"github.com/bursar-dev/bursar/client"
 )
 
-// PDF writes a statement as a PDF document of A4 pages.
+// PDF writes a statement as a PDF document of A4 pages. After an UnprintableError it has written nothing.
 func PDF(w io.Writer, s *client.Statement, in *time.Location) error {
+	if err := checkNames(s); err != nil {
+		return err
+	}
 	if forCustomers(s) {
 		x := newInvoice(s, in)
 		sh := newSheet(x.Title, s)

@@ -150,8 +150,31 @@ func TestWhatTheFontLacksIsSpelled(t *testing.T) {
 	}
 }
 
+func TestOnlyThePDFRefusesANameThatItsFontLacks(t *testing.T) {
+	for _, name := range []string{"東京 Ltd", "🎉", "עב", "سلام"} {
+		for place, put := range map[string]func(*client.Statement){
+			"buyer":   func(s *client.Statement) { s.Invoice.Buyer.Name = name },
+			"address": func(s *client.Statement) { s.Invoice.Seller.Address = []string{name} },
+			"entity":  func(s *client.Statement) { s.Usage[0].Name = name },
+			"group":   func(s *client.Statement) { s.Adjustments[0].Group = &name },
+		} {
+			s := sample()
+			s.Invoice.Buyer.Name = "Ltd"
+			put(s)
+			var b bytes.Buffer
+			if err := PDF(&b, s, berlin); err != (UnprintableError{name}) || b.Len() > 0 {
+				t.Errorf("%q as the %s: the PDF has %d bytes, and the error %v", name, place, b.Len(), err)
+			}
+			if err := HTML(&b, s, berlin); err != nil {
+				t.Errorf("%q as the %s: %v", name, place, err)
+			}
+		}
+	}
+}
+
 func TestPDFIsTheSameEachTime(t *testing.T) {
 	s := sample()
+	s.Invoice.Buyer.Name = "Ключ Ελλάδα"
 	for i := range 400 {
 		s.Usage = append(s.Usage, client.StatementUsage{Entity: ptr(fmt.Sprint("p", i/7)), Name: strings.Repeat("long ", i%40), Model: ptr(strings.Repeat("x", i)), Events: int64(i), Usage: map[string]int64{"usd": int64(i) * 1_000_000_000}})
 	}
@@ -163,7 +186,7 @@ func TestPDFIsTheSameEachTime(t *testing.T) {
 		t.Errorf("the second time other bytes (%v)", err)
 	}
 	text := pdfText(t, first.Bytes())
-	for _, want := range []string{"Invoice INV-0007", "Bürsar <script>alert(1)</script> GmbH", "[U+6771 U+4EAC] Ключ Ελλάδα", "USD 1,234.000000001", "Reverse charge.", "=1+1 (proj)", "p57", "398.00"} {
+	for _, want := range []string{"Invoice INV-0007", "Bürsar <script>alert(1)</script> GmbH", "Ключ Ελλάδα", "[U+1F389]", "USD 1,234.000000001", "Reverse charge.", "=1+1 (proj)", "p57", "398.00"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in the text of the PDF", want)
 		}

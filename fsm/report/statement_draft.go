@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"math"
+	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/period"
@@ -76,7 +77,7 @@ func (d *draft) draft(q *fsm.StatementQuery) (*fsm.Statement, error) {
 		head.Loose, opening = head.Previous == "", nil
 	}
 	if q.FinalizeAt != 0 {
-		if err := d.mayFinalize(&head, latest, settings.CloseLagMS, q.FinalizeAt); err != nil {
+		if err := d.mayFinalize(&head, latest, &settings, q.FinalizeAt); err != nil {
 			return nil, err
 		}
 	}
@@ -101,6 +102,11 @@ func (d *draft) draft(q *fsm.StatementQuery) (*fsm.Statement, error) {
 	out, err := sum.finish(opening)
 	if err != nil {
 		return nil, err
+	}
+	if q.FinalizeAt != 0 && latest == nil && !q.OpeningBalance {
+		if err := d.checkSkipsNoUsage(&out.StatementHead); err != nil {
+			return nil, err
+		}
 	}
 	out.Centers = sum.centers.used()
 	addNames(d.m, out)
@@ -154,10 +160,15 @@ func (d *draft) span(head *fsm.StatementHead, q *fsm.StatementQuery, latest *fsm
 	return err
 }
 
-// mayFinalize refuses what applying would refuse, and a chain that would begin with empty months.
-func (d *draft) mayFinalize(head, latest *fsm.StatementHead, lag, at int64) error {
-	if err := head.MayFinalize(latest, lag, at); err != nil {
+// mayFinalize refuses what applying would refuse, an invoice without its exchange rate, and a chain that would begin with
+// empty months. Applying refuses a draft whose rate has changed since.
+func (d *draft) mayFinalize(head, latest *fsm.StatementHead, settings *fsm.InvoiceSettings, at int64) error {
+	if err := head.MayFinalize(latest, settings.CloseLagMS, at); err != nil {
 		return err
+	}
+	if settings.LacksExchangeRate() {
+		return conflict("The invoice is in %s and has no exchange rate. In the invoice settings, set exchange_rate to the %[1]s that 1 USD is worth, "+
+			"or to 1 if your prices are in %[1]s.", settings.Currency)
 	}
 	if latest != nil {
 		return nil
@@ -167,6 +178,20 @@ func (d *draft) mayFinalize(head, latest *fsm.StatementHead, lag, at int64) erro
 		err = conflict("account %q has no ledger lines before the end of %s; there is nothing to state", d.account, head.ID)
 	}
 	return err
+}
+
+// checkSkipsNoUsage refuses a first statement that has an opening balance, because earlier months could never be finalized.
+func (d *draft) checkSkipsNoUsage(head *fsm.StatementHead) error {
+	if !slices.ContainsFunc(head.Totals, func(t fsm.StatementTotal) bool { return t.Opening != 0 }) {
+		return nil
+	}
+	start, _, err := d.firstMonth()
+	if err != nil {
+		return err
+	}
+	first, _, _ := period.MonthAt(d.timezone, start)
+	return conflict("Usage from before %s could never be invoiced afterwards. Finalize %s first. "+
+		"To leave earlier months unbilled, as after a trial, give --opening-balance (opening_balance in the API).", head.ID, first)
 }
 
 // firstMonth returns the start of the first month with a line.

@@ -153,6 +153,11 @@ func (h *Handlers) state(ctx context.Context, w http.ResponseWriter, places chan
 		return nil
 	case !paced.Begun():
 		header.Del("Content-Disposition")
+		if unprintable, ok := errors.AsType[statement.UnprintableError](err); ok {
+			refusal := api.NewProblem(http.StatusConflict, string(fsm.CodeConflict), "%v", unprintable)
+			refusal.Reason = "pdf_unprintable"
+			return refusal
+		}
 		return err
 	}
 	h.Log().Info("statement cut off", "request", header.Get(api.HeaderRequestID), "err", err)
@@ -324,7 +329,7 @@ type finalizeStatementInput struct {
 
 func (h *Handlers) finalizeStatement(ctx context.Context, in *finalizeStatementInput) (*stated, error) {
 	x := &in.Body
-	q := fsm.StatementQuery{Month: x.Month, FinalizeAt: api.Now()}
+	q := fsm.StatementQuery{Month: x.Month, FinalizeAt: api.Now(), OpeningBalance: x.OpeningBalance}
 	if x.Layout != nil {
 		layout, err := domainLayout("layout", x.Layout)
 		if err != nil {

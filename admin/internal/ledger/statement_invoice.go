@@ -118,9 +118,8 @@ func wireInvoiceSettings(s *fsm.InvoiceSettings) client.InvoiceSettings {
 		DueDays: s.DueDays, CloseLagHours: &lag, Layout: &layout, UpdatedAt: api.MomentOrNull(s.UpdatedAt), Tax: wireTax(s.Tax), ShowCost: s.ShowCost,
 	}
 	w.ExchangeRate = s.ExchangeRate.Factor()
-	if s.Capability == fsm.CapUSD && s.Currency != "USD" && s.ExchangeRate == 0 {
-		w.Warnings = []string{fmt.Sprintf("The currency %s has no exchange rate, so invoices bill 100 USD as 100 %[1]s. "+
-			"Set the exchange rate to the %[1]s that 1 USD is worth, or to 1 if your prices are in %[1]s.", s.Currency)}
+	if s.LacksExchangeRate() {
+		w.Warnings = []string{fmt.Sprintf("The currency %s has no exchange rate. Until it has one, previews are not converted and no month can be finalized.", s.Currency)}
 	}
 	for _, m := range s.Markups {
 		w.Markups = append(w.Markups, client.Markup{Entity: m.Entity, Model: m.Model, Percent: wireRate(m.Rate)})

@@ -42,7 +42,7 @@ func TestAnOrgsPartOfAFinalStatementNeverChanges(t *testing.T) {
 	admintest.WantStatus(t, "its own buyer", w.Call(admin, "PUT", "/v1/accounts/acme/buyers/eng", `{"name":"Acme Engineering GmbH","tax_id":"DE1"}`), 200)
 	admintest.WantStatus(t, "another org's", w.Call(admin, "PUT", "/v1/accounts/acme/buyers/sales", `{"name":"x"}`), 403)
 	admintest.WantStatus(t, "the account's settings", w.Call(admin, "PUT", "/v1/accounts/acme/invoice", `{}`), 403)
-	w.Must("POST", statementsPath, `{"month":"2026-01"}`)
+	w.Must("POST", statementsPath, `{"month":"2026-01","opening_balance":true}`)
 
 	// The statement keeps the org's part. That of a project is computed from the lines.
 	paths := []string{"/2026-01?format=json", "/2026-01?format=pdf", "/2026-01?format=focus", "/preview?month=2026-01", "/2026-01?entity=search", "/2026-01?entity=search&format=pdf"}
@@ -92,7 +92,7 @@ func TestAnOrgsPartOfAFinalStatementNeverChanges(t *testing.T) {
 func TestAStatementKeepsTheOrgsPartsAndVerifiesThem(t *testing.T) {
 	t.Parallel()
 	w := billedOrgs(t)
-	w.Must("POST", statementsPath, `{"month":"2026-01"}`)
+	w.Must("POST", statementsPath, `{"month":"2026-01","opening_balance":true}`)
 	whole, err := w.Machine.Statement("acme", "2026-01")
 	if err != nil {
 		t.Fatal(err)

@@ -113,7 +113,7 @@ func TestStatementsComeInEveryFormat(t *testing.T) {
 	t.Parallel()
 	p := admintest.NewPlane(t)
 	p.Company()
-	p.Must("PUT", "/v1/accounts/acme/invoice", `{"buyer":{"name":"<b>東京</b>"}}`)
+	p.Must("PUT", "/v1/accounts/acme/invoice", `{"buyer":{"name":"<b>Ключ</b>"}}`)
 	p.Used("evt-1", "2026-01-31T23:00:00Z", "<i>gpt</i>", 1_500_000_001)
 	p.Must("POST", statementsPath, "")
 	for _, c := range []struct{ query, accept, contentType, begins, has string }{
@@ -121,7 +121,7 @@ func TestStatementsComeInEveryFormat(t *testing.T) {
 		{"", "*/*", "application/json", `{"id":"2026-01"`, ``},
 		{"?format=csv", "application/json", "text/csv; charset=utf-8", "account,statement,", "1.500000001,1500000001"},
 		{"", "text/csv", "text/csv; charset=utf-8", "account,statement,", ""},
-		{"", "text/html,application/xhtml+xml,*/*;q=0.8", "text/html; charset=utf-8", "<!DOCTYPE html>", "&lt;b&gt;東京&lt;/b&gt;"},
+		{"", "text/html,application/xhtml+xml,*/*;q=0.8", "text/html; charset=utf-8", "<!DOCTYPE html>", "&lt;b&gt;Ключ&lt;/b&gt;"},
 		{"?format=html", "", "text/html; charset=utf-8", "<!DOCTYPE html>", "&lt;i&gt;gpt&lt;/i&gt;"},
 		{"", "application/pdf", "application/pdf", "%PDF-1.", ""},
 	} {

@@ -162,11 +162,8 @@ func (rc *comparison) bill(ctx context.Context, name string) error {
 		return UsageError{fmt.Errorf("%s: %w", name, err)}
 	}
 	for _, earlier := range rc.bills {
-		if read.Repeats(earlier.summary) {
-			return UsageError{fmt.Errorf("%s has the same rows as %s and would count twice: give the bill once", name, earlier.File)}
-		}
-		if warning := read.Overlap(earlier.summary, earlier.File, &rc.Sheet.Days); warning != "" {
-			read.Notes = append(read.Notes, warning)
+		if err := read.CheckOverlap(earlier.summary, earlier.File, &rc.Sheet.Days); err != nil {
+			return UsageError{fmt.Errorf("%s %w", name, err)}
 		}
 	}
 	rc.bills = append(rc.bills, readBill{File: name, Format: read.Format, Rows: rows, Notes: read.Notes, summary: read})

@@ -281,6 +281,9 @@ type statementFinalizeCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Month   string `arg:"" optional:"" help:"The month, such as 2026-10; the next if omitted."`
 	Number  string `help:"Invoice number; the next of the account's sequence if omitted." placeholder:"NUMBER"`
+
+	OpeningBalance bool `help:"Let the first statement skip earlier months with usage, such as a trial. They are never invoiced." env:"-"`
+
 	layoutFlags
 	documentFlags
 }
@@ -293,12 +296,16 @@ passed, and only after the months before it. Finalizing it again returns the exi
 
 func (c *statementFinalizeCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.write(k, func(s *Conn, contentType string, w io.Writer) error {
-		s.warnOfInvoiceSettings(ctx, c.Account)
-		done, err := s.FinalizeStatement(ctx, c.Account, client.FinalizeStatement{Month: c.Month, Number: c.Number, Layout: c.layout()})
+		asked := client.FinalizeStatement{Month: c.Month, Number: c.Number, Layout: c.layout(), OpeningBalance: c.OpeningBalance}
+		done, err := s.FinalizeStatement(ctx, c.Account, asked)
 		if err != nil {
 			return err
 		}
-		return s.WriteStatement(ctx, c.Account, text(done.ID), contentType, w)
+		if err := s.WriteStatement(ctx, c.Account, text(done.ID), contentType, w); err != nil {
+			fmt.Fprintf(s.warnings, "%s is finalized. Get it with `bursar statement show %s %[1]s`.\n", visible(text(done.ID)), c.Account)
+			return err
+		}
+		return nil
 	})
 }
 

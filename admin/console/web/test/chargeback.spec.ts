@@ -98,3 +98,26 @@ test("an entity gets a cost center and keeps its other metadata", async ({ open 
   await expect(dialog).toHaveCount(0);
   expect(await ask(`${entities}/eng`)).toMatchObject({ name: "Engineering", metadata: { floor: "3", cost_center: "4200" } });
 });
+
+test("finance skips a trial only by choice, and gets as HTML what the PDF cannot print", async ({ page }) => {
+  const account = await emptyAccount("trial");
+  const today = new Date();
+  const monthsAgo = (n: number) => new Date(Date.UTC(today.getUTCFullYear(), today.getUTCMonth() - n, 15)).toISOString();
+  await ask(`/v1/accounts/${account}/invoice`, "PUT", { buyer: { name: "株式会社" } });
+  for (const n of [3, 2]) await ingest({ account, id: `call-${n}`, entities: [account], at: monthsAgo(n), usage: { usd: 1_000_000_000 } });
+  await expect.poll(() => ask(`/v1/accounts/${account}/ledger`)).toMatchObject({ items: [{}, {}] });
+  await join(page, account, `${unique("finance")}@acme.test`, { role: "finance", entity: account });
+  await page.goto(`${url}/console/#/${account}/statements?month=${monthsAgo(2).slice(0, 7)}`);
+
+  await page.getByRole("button", { name: "Finalize" }).click();
+  const dialog = page.getByRole("dialog");
+  await expect(dialog.getByRole("button", { name: "Finalize" })).toBeDisabled();
+  await dialog.getByLabel("Never invoice the usage from before").check();
+  await dialog.getByRole("button", { name: "Finalize" }).click();
+  await expect(page.getByText("final since")).toBeVisible();
+
+  await chooseExport(page, "PDF");
+  const download = page.waitForEvent("download");
+  await page.getByRole("button", { name: "Download as HTML" }).click();
+  expect((await download).suggestedFilename()).toMatch(/\.html$/);
+});

@@ -1,5 +1,5 @@
 // What a month came to: a preview that becomes final, as a page, a PDF or a table.
-import { Badge, Button, Group, Menu, Modal, Select, Stack, Text } from "@mantine/core";
+import { Badge, Button, Checkbox, Group, Menu, Modal, Select, Stack, Text } from "@mantine/core";
 import { IconLock } from "@tabler/icons-react";
 import { useState } from "react";
 import { To, useAddress } from "../address";
@@ -101,6 +101,11 @@ export function Statements() {
       </Head>
       <KnownBills />
       <Failure error={error ?? finals.error ?? problem} />
+      {problem?.reason === "pdf_unprintable" && (
+        <Group mb="sm">
+          <Button variant="default" onClick={() => save("html", "text/html")}>Download as HTML</Button>
+        </Group>
+      )}
       {!final && <InvoiceWarnings of={settings.data} />}
       {!entity && <CreditStatements month={month} />}
       {showsBills && <Bill />}
@@ -183,7 +188,9 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
 function Finalize({ of: s, settings, month, close }: { of: Statement; settings?: Schemas["InvoiceSettings"]; month: string; close: () => void }) {
   const { id: account } = useAccount();
   const { group_by, entity_type, depth, merge_models } = s.layout;
-  const body = { month, layout: s.layout };
+  const [opensWithBalance, setOpensWithBalance] = useState(false);
+  const skipsUsage = s.chained && !s.previous && s.totals.some((t) => Number(t.opening) !== 0);
+  const body = { month, layout: s.layout, opening_balance: opensWithBalance || undefined };
   const rows = entity_type ? `each ${entity_type}` : depth ? `each part of the account at level ${depth}` : "the account";
   const save = useChange((_: void, a) => post("/v1/accounts/{account}/statements", { account: a }, body), close);
   return (
@@ -192,10 +199,21 @@ function Finalize({ of: s, settings, month, close }: { of: Statement; settings?:
         <Text size="sm">It comes to <b><Billed of={s.invoice} /></b>{s.invoice.exchange_rate && ` at ${exchangeRate(s.invoice)},`} from {Number(s.lines.count).toLocaleString("en")} lines, and never changes again. Calls of {monthName(month)} that arrive later, and corrections, are recorded in the next statement as adjustments.</Text>
         <InvoiceFacts of={s.invoice} settings={settings} />
         <Text size="sm">It keeps the layout on screen: <b>{group_by ? `grouped by ${groupName(group_by)}, ` : ""}rows for {rows}{merge_models ? "" : " and model"}</b>. The buyer, number, note, layout, markups and tax cannot be changed afterwards. {noReissue}</Text>
+        {skipsUsage && (
+          <Checkbox
+            label={`Never invoice the usage from before ${monthName(month)}`}
+            description="Earlier months have usage. To invoice it, finalize those months first. After a trial, leave it unbilled."
+            checked={opensWithBalance}
+            onChange={(e) => setOpensWithBalance(e.currentTarget.checked)}
+          />
+        )}
         <InvoiceWarnings of={settings} />
         <Failure error={save.error} />
-        <Group justify="end"><Button variant="default" onClick={close} data-autofocus>Cancel</Button><Button loading={save.isPending} onClick={() => save.mutate()}>Finalize</Button></Group>
-        <Same cli={`statement finalize ${quote(account)} ${quote(month)}${flags({ "group-by": group_by, "entity-type": entity_type, depth: depth?.toString(), "merge-models": merge_models })}`} call={{ method: "POST", path: `/v1/accounts/${account}/statements`, body }} />
+        <Group justify="end">
+          <Button variant="default" onClick={close} data-autofocus>Cancel</Button>
+          <Button loading={save.isPending} disabled={skipsUsage && !opensWithBalance} onClick={() => save.mutate()}>Finalize</Button>
+        </Group>
+        <Same cli={`statement finalize ${quote(account)} ${quote(month)}${flags({ "group-by": group_by, "entity-type": entity_type, depth: depth?.toString(), "merge-models": merge_models, "opening-balance": opensWithBalance })}`} call={{ method: "POST", path: `/v1/accounts/${account}/statements`, body }} />
       </Stack>
     </Modal>
   );

@@ -31,6 +31,7 @@ export function ExportMenu({ of: s, fileName, download, children }: Props) {
           Table by model (CSV)
         </Menu.Item>
         <Menu.Item onClick={() => download("pdf", "application/pdf")}>PDF</Menu.Item>
+        <Menu.Item onClick={() => download("html", "text/html")}>HTML</Menu.Item>
         <Menu.Item onClick={() => download("csv", "text/csv")}>All fields (CSV)</Menu.Item>
         <Menu.Item onClick={() => download("focus", "text/csv")}>FOCUS</Menu.Item>
         {children}
