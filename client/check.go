@@ -166,8 +166,8 @@ type CheckResponse struct {
 const HoldsFull = "full"
 
 // Warning is a soft limit that is exceeded (soft_limit_exceeded), or a hard limit that cannot count a call because
-// its model has no price (model_unpriced) or its tokens have no cost (cost_unknown). With entity_unknown, one of the
-// check's entities does not exist, and only Entity is set.
+// its model has no price (model_unpriced). With entity_unknown, one of the check's entities does not exist, and only
+// Entity is set.
 type Warning struct {
 	Code       string `json:"code"`
 	Entity     string `json:"entity"`
@@ -175,9 +175,6 @@ type Warning struct {
 	Limit      int64  `json:"limit"`
 	Used       int64  `json:"used"`
 }
-
-// WarningCostUnknown is the code of a Warning that a check has tokens without a model, or only their total.
-const WarningCostUnknown = "cost_unknown"
 
 // Denial is the assignment that had no room. Used + Reserved + Requested > Limit.
 type Denial struct {

@@ -9,7 +9,7 @@ import (
 // maxUnpricedLogged bounds the models that are logged in an hour. A gateway's callers choose the names.
 const maxUnpricedLogged = 100
 
-// unpricedLog logs each model that a decision warns of as unpriced, or as without a cost, once an hour. It also logs
+// unpricedLog logs each model that a decision warns of as unpriced, once an hour. It also logs
 // the first check that names no existing entity.
 type unpricedLog struct {
 	mu     sync.Mutex
@@ -30,10 +30,6 @@ func (l *unpricedLog) note(log *slog.Logger, model string, d *CheckResponse) {
 				log.Warn("bursar: a check names no existing entity, so no customer's budget applies; create the entity first, or name its customer beside it. This is logged once",
 					"entity", w.Entity)
 			})
-		}
-		if w.Code == WarningCostUnknown && l.isNew(model) {
-			log.Warn("bursar: a hard budget cannot count the cost of a check's tokens; give a model, input_tokens and output_tokens",
-				"model", model, "entity", w.Entity, "capability", w.Capability)
 		}
 	}
 }

@@ -96,6 +96,7 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 	if err != nil {
 		return err
 	}
+	e.spellEndUser(ap, c.Subjects)
 	if g := sc.path[0].guard; len(c.key) > 0 && g != nil && g.key != nil {
 		d.KeyOf = g.key.Entity
 		d.Owner = g.member
@@ -164,9 +165,6 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 		if refused || err != nil {
 			return err
 		}
-	}
-	if err := e.warnOfTokensWithoutCost(c, d, sc, now); err != nil {
-		return err
 	}
 	d.Code = CodeOK
 	if len(sc.targets) == 0 {

@@ -241,8 +241,6 @@ type Row struct {
 	Allowed    bool
 	Unpriced   bool `msgpack:",omitempty"` // of a warning: this hard limit cannot count the call
 
-	CostUnknown bool `msgpack:",omitempty"` // of a warning: the call's tokens have no cost that this hard limit could count
-
 	Credits *CreditBalance `msgpack:",omitempty"` // of a refusal by a budget with credit grants
 
 	Requested int64 `msgpack:",omitempty"` // what the call asks of this budget

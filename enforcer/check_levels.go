@@ -6,6 +6,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // level is one entity as calls see it. A call walks level by level from the entity that it names to
@@ -145,6 +146,8 @@ type accountPlans struct {
 	frozen bool
 	// pseudonyms is set if the account stores names as pseudonyms, or once did.
 	pseudonyms bool
+	// capitalized is set if end users' addresses may have budgets under capitals. No new such spelling arises once it is unset.
+	capitalized bool
 	// levels has the entities that exist, by id.
 	levels *lookup[level]
 	// pools has the levels of subjects' values, by entity and subject.
@@ -215,6 +218,7 @@ func (e *Enforcer) account(c *catalog, id []byte) *accountPlans {
 			id:             a.ID,
 			frozen:         a.Frozen,
 			pseudonyms:     a.Pseudonyms != nil,
+			capitalized:    v.HasCapitalizedEndUsers(a.ID) || v.Old(replay.EndUsersKeepTheirCase),
 			levels:         newLookup[level](),
 			pools:          newLookup[pool](),
 			unprovisioned:  newLookup[level](),

@@ -76,6 +76,30 @@ func (c *catalog) agePools(now int64) {
 	}
 }
 
+// spellEndUser gives an end user's address the spelling under which it counts, in place; see fsm/event_end_user.go.
+func (e *Enforcer) spellEndUser(ap *accountPlans, subjects fsm.Subjects) {
+	subject := subjects.Pair(fsm.SubjectEndUser)
+	switch {
+	case !fsm.IsEndUserAddress(view(subject)):
+	case ap.capitalized:
+		e.m.SpellEndUser(ap.id, subject)
+	default:
+		fsm.LowerEndUser(subject)
+	}
+}
+
+// spellEventsEndUser is spellEndUser for an event, whose copies share its subjects.
+func (e *Enforcer) spellEventsEndUser(ap *accountPlans, ev *fsm.Event) {
+	if !fsm.IsEndUserAddress(view(ev.Subjects.Pair(fsm.SubjectEndUser))) {
+		return
+	}
+	spelled := slices.Clone(ev.Subjects)
+	e.spellEndUser(ap, spelled)
+	if !slices.Equal(spelled, ev.Subjects) {
+		ev.Subjects = spelled
+	}
+}
+
 // addSpenders adds the levels of the call's subjects, and notes what the call has to wait for.
 func (sc *scratch) addSpenders(e *Enforcer, ap *accountPlans, subjects fsm.Subjects, member []byte, now int64) {
 	for i, at := range sc.path {

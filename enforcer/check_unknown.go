@@ -1,6 +1,8 @@
 package enforcer
 
 import (
+	"slices"
+
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/saturate"
@@ -54,13 +56,27 @@ func statedBy(usage []Usage) (stated statedUsage) {
 	return max(stated, statesOther)
 }
 
+// hasTokensWithoutCost reports whether some usage has tokens, and does not say what they cost.
+func hasTokensWithoutCost(usage []Usage) bool {
+	if _, given := usdOf(usage); given {
+		return false
+	}
+	return slices.ContainsFunc(usage, func(u Usage) bool {
+		switch string(u.Capability) {
+		case fsm.CapTokens, fsm.CapInputTokens, fsm.CapOutputTokens:
+			return u.Amount > 0
+		}
+		return false
+	})
+}
+
 // findUnknown notes the parts of a check whose amounts are unknown. Errors: ErrUnavailable, *RequestError.
 func (e *Enforcer) findUnknown(c *Call, d *Decision, sc *scratch, now int64) error {
 	if sc.priced && c.others() == 0 && sc.amountOf(unitUSD) > 0 {
 		return nil // the usual check
 	}
-	if len(c.Model) == 0 && c.others() == 0 && !c.noUsage {
-		return nil // without a model, it uses what it states
+	if len(c.Model) == 0 && c.others() == 0 && !c.noUsage && sc.amountOf(unitTokens) == 0 {
+		return nil // without a model or tokens, it uses what it states
 	}
 	for n := 0; n <= c.others(); n++ {
 		unknown, err := e.unknownOf(c, sc, n, d.AllowUnpriced, now)
@@ -83,7 +99,7 @@ func (e *Enforcer) unknownOf(c *Call, sc *scratch, n int, allowUnpriced bool, no
 	statesNothing := c.noUsage && len(c.Parts) == 0
 	unknown.tokens = statesNothing && len(c.Tool) == 0
 	if len(p.Model) == 0 {
-		unknown.cost = statesNothing
+		unknown.cost = statesNothing || hasTokensWithoutCost(p.Usage)
 		return unknown, nil
 	}
 	stated := statedBy(p.Usage)
@@ -160,39 +176,14 @@ func (sc *scratch) requireSomethingLeft(now int64) {
 	}
 }
 
-// warnOfTokensWithoutCost warns if a hard budget that follows cost cannot count a check's tokens, because the check names
-// no model or only their total. Errors: ErrUnavailable.
-func (e *Enforcer) warnOfTokensWithoutCost(c *Call, d *Decision, sc *scratch, now int64) error {
-	if !sc.mayMeetCostBudget() {
-		return nil
+// markTokensWithoutCost makes a matched event uncertain if it has tokens, neither a model nor a cost, and a hard budget
+// would have counted their cost. An event that is resolved again may have got its reservation's model since.
+func (sc *scratch) markTokensWithoutCost(e *Enforcer, ev *fsm.Event) {
+	lacksCost := ev.Model == "" && sc.amountOf(unitTokens) > 0 && sc.find(unitUSD) < 0
+	isUncounted := false
+	if lacksCost && sc.mayMeetCostBudget() {
+		// A budget for some models does not count a call without one, so no price book is needed.
+		_, isUncounted = e.costBudget(sc, nil, &CallPart{}, e.now())
 	}
-	hasCost := sc.priced
-	if sc.amountOf(unitUSD) > 0 {
-		hasCost = sc.amountOf(unitTokens)-sc.amountOf(unitInput) <= sc.amountOf(unitOutput) // the rest of a total has no price
-	}
-	warnedOfPrice := len(d.Warnings) > 0
-	if hasCost || warnedOfPrice || sc.amountOf(unitTokens) == 0 {
-		return nil
-	}
-	if _, given := usdOf(c.Usage); given {
-		return nil
-	}
-	if len(c.Model) > 0 && statedBy(c.Usage) != statesTokenTotal {
-		return nil
-	}
-	prices, err := e.pricesAt(now)
-	if err != nil {
-		return err
-	}
-	p := c.own()
-	t, ok := e.costBudget(sc, prices.book, &p, now)
-	if !ok {
-		return nil
-	}
-	if _, given := givenOf(c.Usage, t.item.terms.Capability); !given {
-		row := t.row(e)
-		row.CostUnknown = true
-		d.Warnings = append(d.Warnings, row)
-	}
-	return nil
+	ev.SetUncertainFor(fsm.DoubtNoModel, isUncounted)
 }

@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -33,7 +34,9 @@ func TestAnUnknownAmountNeedsSomethingLeft(t *testing.T) {
 		`"model":"free","alternatives":[{"model":"small"}]`:       "usd tokens listed",
 		`"model":"free"`:                                          "tokens",
 		`"model":"free","usage":{"tokens":1}`:                     "tokens",
-		`"usage":{"tokens":1}`:                                    "tokens",
+		`"usage":{"tokens":1}`:                                    "usd tokens",
+		`"usage":{"output_tokens":1}`:                             "usd tokens",
+		`"usage":{"tokens":1,"usd":0}`:                            "tokens",
 		`"usage":{"requests":1}`:                                  "",
 		`"model":"small","usage":{"requests":0}`:                  "",
 		`"model":"small","usage":{"requests":1,"usd":0}`:          "",
@@ -79,25 +82,25 @@ func TestAPolicyKeepsUnpricedModelsOutsideASpentBudget(t *testing.T) {
 	}
 }
 
-func TestTokensWithoutACostGetAWarning(t *testing.T) {
+func TestTokensWithoutAModelAreUncertainUnderAMoneyBudget(t *testing.T) {
 	t.Parallel()
-	n := nodeWithBudget(t, fsm.CapUSD)
-	for check, want := range map[string]bool{
-		tenAndOne:              true,
-		`"usage":{"tokens":9}`: true,
-		`"model":"small","usage":{"tokens":100000000}`: true,
-		`"model":"free","usage":{"tokens":9}`:          false,
-		`"usage":{"tokens":9,"usd":0}`:                 false,
-		`"model":"small",` + tenAndOne:                 false,
-		withoutUsage:                                   false,
+	for budget, n := range map[string]*soloNode{
+		"usd":    nodeWithBudget(t, fsm.CapUSD),
+		"tokens": nodeWithBudget(t, fsm.CapTokens),
+		"listed": nodeWithBudget(t, fsm.CapUSD, "small"),
 	} {
-		a := n.checkOf(check)
-		if strings.Contains(a.text, `"code":"cost_unknown"`) != want {
-			t.Errorf("%s: %s, want a warning: %v", check, a.text, want)
+		for i, c := range []struct{ event, uncertainUnder string }{
+			{`"usage":{"tokens":9}`, "usd"},
+			{tenAndOne, "usd"},
+			{`"usage":{"tokens":9,"usd":0}`, ""},
+			{`"usage":{"requests":1}`, ""},
+			{`"model":"small",` + tenAndOne, ""},
+		} {
+			if l := n.record(fmt.Sprint("e", i), c.event); l.Event.Uncertain() != (c.uncertainUnder == budget) {
+				t.Errorf("under %s, %s has %+v", budget, c.event, l.Event.Billing)
+			}
 		}
-		if want && a.json["priced"] == true {
-			t.Errorf("%s counts as priced", check)
-		}
+		n.verified()
 	}
 }
 
@@ -105,7 +108,7 @@ func TestACheckOfUnknownCostIsLocalAndAllocatesNothing(t *testing.T) {
 	n := nodeWithBudget(t, fsm.CapUSD)
 	n.record("most", `"usage":{"usd":999}`)
 	total := []Usage{{Capability: []byte(fsm.CapTokens), Amount: 9}}
-	for _, call := range []*Call{{}, {Model: []byte("small")}, {Model: []byte("small"), Usage: total}, {Usage: total}} {
+	for _, call := range []*Call{{}, {Model: []byte("small")}, {Usage: total}} {
 		call.Account, call.Entities = []byte("acme"), [][]byte{[]byte("alice")}
 		call.DefaultUsage()
 		d := new(Decision)
@@ -130,24 +133,53 @@ func TestARefusedGrowthCountsItsOwnAmountAsUsed(t *testing.T) {
 	}
 }
 
-func TestATotalBeyondItsInputAndOutputHasAnUnknownCost(t *testing.T) {
+func TestATotalIsPricedAsInput(t *testing.T) {
 	t.Parallel()
 	n := nodeWithBudget(t, fsm.CapUSD)
-	warns := map[string]bool{
-		`"model":"small","usage":{"tokens":9000,"input_tokens":0}`:                true,
-		`"model":"small","usage":{"tokens":9000,"cached_tokens":0}`:               true,
-		`"model":"small","usage":{"tokens":9000,"input_tokens":1}`:                true,
-		`"model":"small","usage":{"tokens":9,"input_tokens":8,"output_tokens":1}`: false,
-	}
-	for check, want := range warns {
-		if a := n.checkOf(check); strings.Contains(a.text, `"code":"cost_unknown"`) != want {
-			t.Errorf("%s: %s, want a warning: %v", check, a.text, want)
+	for i, c := range []struct {
+		call      string
+		usd       int64
+		uncertain bool
+	}{
+		{`"model":"small","usage":{"tokens":90}`, 90, true},
+		{`"model":"small","usage":{"tokens":90,"input_tokens":0}`, 90, true},
+		{`"model":"small","usage":{"tokens":90,"input_tokens":1}`, 90, true},
+		{`"model":"small","usage":{"tokens":90,"output_tokens":10}`, 100, true},
+		{`"model":"small","usage":{"tokens":90,"reasoning_tokens":10}`, 100, true},
+		{`"model":"small","usage":{"tokens":9,"input_tokens":8,"output_tokens":1}`, 10, false},
+		{`"model":"small","usage":{"tokens":1,"input_tokens":8}`, 8, false},
+		{`"model":"small","usage":{"tokens":5},"parts":[{"usage":{"tokens":7}}]`, 12, true},
+		{`"model":"free","usage":{"tokens":90}`, 0, false},
+	} {
+		heldBefore := n.heldUSD()
+		id, _ := n.checkOf(c.call + `,"reserve_ttl_ms":10000`).json["reservation"].(string)
+		if held := n.heldUSD() - heldBefore; held != c.usd {
+			t.Errorf("%s reserves %d, want %d", c.call, held, c.usd)
+		}
+		before := n.used(fsm.CapUSD)
+		l := n.record(fmt.Sprint("e", i), fmt.Sprintf(`%s,"reservation":%q`, c.call, id))
+		if usd := n.used(fsm.CapUSD) - before; usd != c.usd || l.Event.Uncertain() != c.uncertain {
+			t.Errorf("%s costs %d with %+v, want %d", c.call, usd, l.Event.Billing, c.usd)
 		}
 	}
-	n.record("all", `"usage":{"usd":1000}`)
-	for check := range warns {
-		if a := n.checkOf(check); a.code() != "budget_exhausted" {
-			t.Errorf("with nothing left, %s: %s", check, a.text)
-		}
+	if a := n.checkOf(`"model":"small","usage":{"tokens":1001}`); a.json["allowed"] != false {
+		t.Errorf("a total beyond the limit: %s", a.text)
 	}
+	n.verified()
+}
+
+func TestATotalHasNoPriceUntilTheUpgrade(t *testing.T) {
+	t.Parallel()
+	n := newSoloNodeAt(t, fsm.Version13-1)
+	n.commit(prices(t, `{"small": {"input_cost_per_token": 1e-09, "output_cost_per_token": 2e-09}}`, 0))
+	const call = `"model":"small","usage":{"tokens":90}`
+	if l := n.record("before", call); !l.Event.Pricing.Unpriced {
+		t.Errorf("before the upgrade: %+v", l.Event.Pricing)
+	}
+	n.commit(fsm.Upgrade{To: fsm.Version13})
+	n.await("the upgrade", n.e.pricesTotals)
+	if l := n.record("after", call); l.Event.Pricing.Unpriced {
+		t.Errorf("after the upgrade: %+v", l.Event.Pricing)
+	}
+	n.verified()
 }

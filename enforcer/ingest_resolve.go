@@ -39,6 +39,7 @@ func (e *Enforcer) resolveCall(sc *scratch, ev *fsm.Event, call *Call, admitted 
 	} else {
 		admitted = ev.At
 	}
+	e.spellEventsEndUser(ap, ev)
 	if ev.At < ev.ReceivedAt-minRetention && e.timeClosed(ev) {
 		return &RequestError{Field: fieldAt, Message: "is in a period that retention has dropped, or whose ledger lines are lost: the event may already have been charged"}
 	}
@@ -51,6 +52,7 @@ func (e *Enforcer) resolveCall(sc *scratch, ev *fsm.Event, call *Call, admitted 
 	if err := sc.matchEvent(e, cat, ap, ev, call); err != nil {
 		return err
 	}
+	sc.markTokensWithoutCost(e, ev)
 	ev.Chain, ev.Unattributed = sc.chain()
 	ev.Unattributed = ev.Unattributed || len(ev.Entities) == 0 && ev.Key == ""
 	ev.Charges = nil

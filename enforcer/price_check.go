@@ -113,6 +113,9 @@ func (e *Enforcer) partCost(book *price.Book, p *CallPart) (price.Cost, error) {
 	for i := range p.Usage {
 		e.quantity(&q, p.Usage[i].Capability, p.Usage[i].Amount)
 	}
+	if total, given := givenOf(p.Usage, fsm.CapTokens); given && e.pricesTotals() {
+		q.SetTotal(total)
+	}
 	c := &p.Conditions
 	call := price.Call[[]byte]{
 		Model: p.Model, PriceAs: c.PriceAs, Tier: p.Tier, Speed: c.Speed, Region: c.Region, Size: c.Size, Quality: c.Quality, Factor: c.Factor,

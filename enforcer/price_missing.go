@@ -77,6 +77,10 @@ func (e *Enforcer) costBudget(sc *scratch, book *price.Book, p *CallPart, now in
 				if at.endUser && sc.skipsEndUserBudget(e, it) {
 					continue
 				}
+				needsNoPrice := it.listed || sc.find(it.unit) >= 0 // it is for some models, or the call states its amount
+				if len(p.Model) == 0 && needsNoPrice {
+					continue
+				}
 				listed := !it.listed || sc.listsPart(book, terms.Models, p)
 				if !listed || it.scoped && !sc.inChain(terms.Scope) {
 					continue

@@ -229,7 +229,7 @@ func TestWhatHasNoPriceIsMarked(t *testing.T) {
 		{"usd given", `,"model":"gpt","usage":{"input_tokens":5,"usd":7}`, 7, false, false},
 		{"one usage without a price", `,"model":"gpt","usage":{"input_tokens":4,"output_images":1}`, 10_000, true, true},
 		{"nothing but that", `,"model":"gpt","usage":{"output_images":1}`, -1, true, true},
-		{"tokens that are not split", `,"model":"gpt","usage":{"tokens":5}`, -1, true, true},
+		{"tokens that are not split", `,"model":"gpt","usage":{"tokens":5}`, 12_500, false, true},
 		{"nothing that costs", `,"model":"gpt","usage":{"requests":1,"smiles":3}`, 0, false, true},
 		{"reasoning is part of output", `,"model":"gpt","usage":{"output_tokens":5,"reasoning_tokens":3}`, 80_000, false, true},
 		{"long context", `,"model":"gpt","usage":{"input_tokens":200001}`, 1_000_005_000, false, true},

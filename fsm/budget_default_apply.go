@@ -363,7 +363,7 @@ func (v *View) IsExempt(d *Default, b *Assignment, entityOrValue string) bool {
 	}
 	sp := Spender{Entity: entityOrValue}
 	if d.Subject != "" {
-		sp = Spender{Entity: d.Under, Subject: NormalSubject(d.Subject + ":" + entityOrValue)}
+		sp = Spender{Entity: d.Under, Subject: v.SpelledSubject(d.Account, d.Subject+":"+entityOrValue)}
 	} else if m := tn.entities[sp.Entity]; m != nil && tn.isChildKey(m) {
 		return true
 	}

@@ -29,6 +29,7 @@ func (tn *tenant) addNamesake(x *subjectValue) {
 		x.nextNamesake.previousNamesake = x
 	}
 	tn.values[x.subject] = x
+	tn.capitalized.set(x.subject, true)
 }
 
 func (tn *tenant) removeNamesake(x *subjectValue) {
@@ -42,6 +43,7 @@ func (tn *tenant) removeNamesake(x *subjectValue) {
 		tn.values[x.subject] = x.nextNamesake
 	default:
 		delete(tn.values, x.subject)
+		tn.capitalized.set(x.subject, false)
 	}
 }
 
@@ -250,12 +252,6 @@ func (v *View) LimitsSubject(account, name string) bool {
 		}
 	}
 	return false
-}
-
-// HasValue reports whether a value of a subject has budgets anywhere in an account.
-func (v *View) HasValue(account, name, value string) bool {
-	tn := v.s.accounts[account]
-	return tn != nil && tn.values[name+":"+value] != nil
 }
 
 // Value is what the state knows of a subject's value at an entity.

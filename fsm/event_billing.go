@@ -90,6 +90,25 @@ func (e *Event) Uncertain() bool {
 	return e.Billing != nil && len(e.Billing.Uncertain) > 0 || e.Pricing != nil && len(e.Pricing.Doubts) > 0
 }
 
+// IsUncertainFor reports whether an event's Billing has a reason to doubt its cost.
+func (e *Event) IsUncertainFor(reason string) bool {
+	return e.Billing != nil && slices.Contains(e.Billing.Uncertain, reason)
+}
+
+// SetUncertainFor adds such a reason or removes it. It changes nothing that e points to.
+func (e *Event) SetUncertainFor(reason string, applies bool) {
+	if e.IsUncertainFor(reason) == applies {
+		return
+	}
+	b := *cmp.Or(e.Billing, &Billing{})
+	b.Uncertain = slices.DeleteFunc(slices.Clone(b.Uncertain), func(other string) bool { return other == reason })
+	if applies {
+		b.Uncertain = append(b.Uncertain, reason)
+		slices.Sort(b.Uncertain)
+	}
+	e.Billing = b.orNil()
+}
+
 func (e *Event) saysAdmission() bool {
 	return slices.ContainsFunc(e.Charges, func(c Charge) bool { return c.Admitted != 0 })
 }

@@ -26,8 +26,14 @@ type Pricing struct {
 // maxDoubts bounds the reasons that pricing adds to those of the sender.
 const maxDoubts = 16
 
-// doubtModel is the reason of an uncertain line whose model has no price.
-const doubtModel = "price.model"
+// Reasons of uncertain lines.
+const (
+	doubtModel = "price.model" // its model has no price
+	doubtTotal = "usage.total" // some of its tokens are neither input nor output, and are priced as input
+
+	// DoubtNoModel says that a hard budget could not count the cost of a line's tokens, because it names no model.
+	DoubtNoModel = "usage.no_model"
+)
 
 // Pricer derives the usd of events from one edition of the price book. Its errors are price.ErrTooLarge.
 type Pricer struct {
@@ -40,6 +46,9 @@ type Pricer struct {
 
 	// Former is price.Call's, to verify older lines.
 	Former bool
+
+	// TotalsHaveNoPrice follows the rule of that name in package replay.
+	TotalsHaveNoPrice bool
 
 	at int64 // of the event that is being priced
 
@@ -57,7 +66,7 @@ func (r *Pricer) Price(e *Event) error {
 	// Programs that know nothing of uncertain lines compute their hashes without the mark, so an event
 	// that such a program could have sent is only called unpriced.
 	var doubts *[]string
-	if e.Extended() {
+	if e.Extended() || r.pricesTotal(e) {
 		doubts = new([]string)
 	}
 	var err error
@@ -79,9 +88,16 @@ func (r *Pricer) Price(e *Event) error {
 	return err
 }
 
+// pricesTotal reports whether an event without parts has tokens beyond its input and output, which get a price.
+func (r *Pricer) pricesTotal(e *Event) bool {
+	split := amountOf(e.Usage, CapInputTokens) + amountOf(e.Usage, CapOutputTokens)
+	return !r.TotalsHaveNoPrice && amountOf(e.Usage, CapTokens) > split
+}
+
 // again prices the event of a line once more, in the form of a line.
 func (r *Pricer) again(e *Event) (err error) {
-	if e.Unprice(); r.Revision != 0 {
+	e.Unprice()
+	if r.Revision != 0 || r.pricesTotal(e) {
 		err = r.Price(e)
 		e.keep()
 		return err
@@ -135,7 +151,12 @@ func (r *Pricer) pricePart(p *CallPart, frozen bool, doubts *[]string) (err erro
 			q.Set(kind, u.Amount, r.Decimals(u.Capability))
 		}
 	}
-	q.SetUnsplit(amountOf(p.Usage, CapTokens))
+	hasRest := false
+	if total := amountOf(p.Usage, CapTokens); r.TotalsHaveNoPrice {
+		q.SetUnsplit(total)
+	} else {
+		hasRest = q.SetTotal(total)
+	}
 	if r.forPart != nil && !frozen {
 		r = r.forPart(p, q)
 	}
@@ -143,7 +164,11 @@ func (r *Pricer) pricePart(p *CallPart, frozen bool, doubts *[]string) (err erro
 	var cost price.Cost
 	var found []string
 	if !frozen {
-		if cost, found, err = r.cost(p, q); doubts != nil {
+		cost, found, err = r.cost(p, q)
+		if hasRest && cost.Model != "" && !cost.Free {
+			found = append(found, doubtTotal)
+		}
+		if doubts != nil {
 			*doubts = append(*doubts, found...)
 		}
 	} else if m := r.Book.Find([]byte(p.Model)); m != nil {

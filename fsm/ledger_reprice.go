@@ -60,6 +60,8 @@ func (x *Repricer) Line(account, event string, seq, version uint64) (*Repricing,
 			return nil, err
 		}
 	}
+	// A correction may have lowered the input and left the total, so only a line that came with a total has it priced.
+	pricer.TotalsHaveNoPrice = !e.Pricing.Unpriced && !e.IsUncertainFor(doubtTotal)
 	if e.Usage = was.Counts(); len(was.parts) > 0 {
 		e.Billing = &Billing{Parts: was.parts}
 	}

@@ -10,58 +10,109 @@ import (
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
-// maxSpellings bounds the spellings of one member that reports combine, because each is a read of its own.
+// maxSpellings bounds the spellings of one name that reports combine, because each is a read of its own.
 const maxSpellings = 256
 
-// spellings has the members that lines name with capitals. A budget ignores a member's case, but a line keeps the name
-// as it was sent, and a sealed one cannot change. So reports read each spelling. It is not replicated.
+// spellings has the members and the end users' addresses that history names with capitals. A budget ignores their case,
+// but a line may have a name as it was sent, and a sealed one cannot change. So reports read each spelling. It is not
+// replicated.
 //
-// Invariant: once an account is loaded, it has every spelling that its stored sums have. A spelling is noted before
-// its sum is committed, and loading adds those of earlier sums.
+// Invariant: once a subject of an account is loaded, it has every spelling that its stored sums and pseudonyms have. A
+// spelling is noted before its row is committed, and loading adds those of earlier rows.
 type spellings struct {
 	mu     sync.Mutex
-	loaded map[string]bool       // by account
-	of     map[EntityID][]string // by account and member in lower case
+	loaded map[spelledSubject]bool
+	of     map[spelledSubject]map[string][]string // by the value in lower case
 }
 
-func (s *spellings) note(account, member string) {
-	key := EntityID{Account: account, ID: modelname.Fold(member)}
-	if key.ID == member {
+// spelledSubject is SubjectMember or SubjectEndUser in an account.
+type spelledSubject struct{ account, name string }
+
+func (s *spellings) note(of spelledSubject, value string) {
+	folded := modelname.Fold(value)
+	if folded == value {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if known := s.of[key]; len(known) < maxSpellings && !slices.Contains(known, member) {
-		if s.of == nil {
-			s.of = map[EntityID][]string{}
-		}
-		s.of[key] = append(known, strings.Clone(member))
+	known := s.of[of][folded]
+	if len(known) == maxSpellings || slices.Contains(known, value) {
+		return
+	}
+	if s.of == nil {
+		s.of = map[spelledSubject]map[string][]string{}
+	}
+	if s.of[of] == nil {
+		s.of[of] = map[string][]string{}
+	}
+	s.of[of][folded] = append(known, strings.Clone(value))
+}
+
+// noteSubject notes a subject, given as "name:value", if it is an end user's address.
+func (s *spellings) noteSubject(account, subject string) {
+	if IsEndUserAddress(subject) {
+		s.note(spelledSubject{account, SubjectEndUser}, subject[len(endUserPrefix):])
 	}
 }
 
-// spellingsOf returns the spellings with capitals that an account's lines have of a member, given in lower case.
-func (m *Machine) spellingsOf(account, member string) []string {
+// spellingsOf returns the spellings with capitals that history has of a value, given in lower case. hasAny says whether
+// any value of the subject has such a spelling.
+func (m *Machine) spellingsOf(of spelledSubject, value string) (all []string, hasAny bool) {
 	var s *spellings
 	m.View(func(v *View) { s = &v.s.rollups.spellings })
 	s.mu.Lock()
-	loaded := s.loaded[account]
+	loaded := s.loaded[of]
 	s.mu.Unlock()
+	load := s.loadMembers
+	if of.name == SubjectEndUser {
+		load = s.loadEndUsers
+	}
 	// If old sums cannot be read, neither can a report that needs them, and a report of recent days must still work.
-	loaded = loaded || m.ReadLedger(context.Background(), account, func(l *Ledger) error {
-		it, err := l.Sums(BucketMonth, SumByMember, period.MinTime, period.MaxTime)
-		if err != nil {
-			return err
-		}
-		for more := it.Seek(SumKey{Start: period.MinTime}); more; more = it.Next() {
-			s.note(account, it.Key().Value)
-		}
-		return it.Close()
-	}) == nil
+	loaded = loaded || m.ReadLedger(context.Background(), of.account, load) == nil
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.loaded == nil {
-		s.loaded = map[string]bool{}
+		s.loaded = map[spelledSubject]bool{}
 	}
-	s.loaded[account] = loaded
-	return slices.Clone(s.of[EntityID{Account: account, ID: member}])
+	s.loaded[of] = loaded
+	return slices.Clone(s.of[of][value]), len(s.of[of]) > 0
+}
+
+func (s *spellings) loadMembers(l *Ledger) error {
+	it, err := l.Sums(BucketMonth, SumByMember, period.MinTime, period.MaxTime)
+	if err != nil {
+		return err
+	}
+	for more := it.Seek(SumKey{Start: period.MinTime}); more; more = it.Next() {
+		s.note(spelledSubject{l.h.account, SubjectMember}, it.Key().Value)
+	}
+	return it.Close()
+}
+
+func (s *spellings) loadEndUsers(l *Ledger) error {
+	account := l.h.account
+	lower, upper := prefixRange(appendPseudonymKey(nil, account, SubjectEndUser, ""))
+	err := l.h.scan(lower, upper, false, func(key, _ []byte) (bool, error) {
+		s.noteSubject(account, view(key[len(lower)-len(endUserPrefix):]))
+		return true, nil
+	})
+	if err != nil {
+		return err
+	}
+	it, err := l.Sums(BucketMonth, SumBySubject, period.MinTime, period.MaxTime)
+	if err != nil {
+		return err
+	}
+	for more := it.Seek(SumKey{Start: period.MinTime}); more; {
+		switch k := it.Key(); {
+		case k.Value < endUserPrefix:
+			more = it.Seek(SumKey{Start: k.Start, Value: endUserPrefix})
+		case strings.HasPrefix(k.Value, endUserPrefix):
+			s.noteSubject(account, k.Value)
+			more = it.Next()
+		default:
+			more = it.Seek(SumKey{Start: k.Start + 1})
+		}
+	}
+	return it.Close()
 }

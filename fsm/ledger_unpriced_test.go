@@ -33,15 +33,16 @@ func TestAnUnpricedLineGetsItsDollarsOnceAndNeverAfterAPerson(t *testing.T) {
 	r := newRig(t)
 	r.must(catalogOf(1, 5))
 	r.must(r.importOf("other", 1))
-	r.callModelWith([]Quantity{{CapTokens, 1}}, "total", "new") // no price fits it, which must not hold up the others
+	r.callModelWith([]Quantity{{CapTokens, 1}}, "total", "new")
+	r.callModelWith([]Quantity{{"output_images", 1}}, "image", "new") // no price fits it, which must not hold up the others
 	for _, id := range []string{"a", "adjusted", "b"} {
 		r.callModel(id, "new")
 	}
 	r.callModel("cloud", "new", "azure/new")
 	r.callModel("overridden", "alias")
 	r.callModel("waiting", "newer")
-	if n := r.priceWaitingLines(); n != 5 {
-		t.Errorf("%d groups wait, want 5", n)
+	if n := r.priceWaitingLines(); n != 6 {
+		t.Errorf("%d groups wait, want 6", n)
 	}
 	r.must(r.importOf("new", 3))
 	r.must(PutPriceOverride{Entry: r.prices(`{"alias":{"alias_of":"new"}}`)[0], First: true})
@@ -50,7 +51,7 @@ func TestAnUnpricedLineGetsItsDollarsOnceAndNeverAfterAPerson(t *testing.T) {
 	r.priceWaitingLines(byHand)
 	r.must(r.importOf("new", 4))
 	r.priceWaitingLines()
-	r.wantDollars("a:[0 3] adjusted:[0 9] b:[0 3] cloud:[0 3] overridden:[0] total:[0] waiting:[0]")
+	r.wantDollars("a:[0 3] adjusted:[0 9] b:[0 3] cloud:[0 3] image:[0] overridden:[0] total:[0 3] waiting:[0]")
 }
 
 func TestLinesOfVersion12KeepTheirRulesAndDoNotWait(t *testing.T) {

@@ -97,6 +97,9 @@ type tenant struct {
 	pools     pools
 	poolNames map[string][]string      // by entity
 	values    map[string]*subjectValue // by Spender.Subject: the first of its namesakes
+
+	capitalized capitalized
+
 	alerts    alertIndex
 	ledgerSeq uint64
 	alertSeq  uint64

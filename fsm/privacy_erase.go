@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -51,7 +52,8 @@ type Erasure struct {
 	Account        string
 	Subject, Value string // a member's Value is in lower case
 
-	values  []string // Value, and a member's other addresses
+	values  []string // Value, and a member's other addresses or an end user's other spellings
+	anyCase bool     // Value is an end user's address
 	s       *state
 	store   reader
 	module  uint8 // that is planning
@@ -75,6 +77,9 @@ func (x *Erasure) Is(text string) bool {
 
 // isValue reports whether the value of a subject is the name.
 func (x *Erasure) isValue(subject, value string) bool {
+	if x.anyCase {
+		value = modelname.Fold(value)
+	}
 	return subject == x.Subject && slices.Contains(x.values, normalValue(subject, value))
 }
 
@@ -195,6 +200,10 @@ func (s *state) planErasure(store reader, c Erase) (*Erasure, *Error) {
 	}
 	x := &Erasure{Account: tn.ID, Subject: subject, Value: normalValue(subject, value), s: s, store: store, renamed: map[string]bool{}}
 	x.values = s.valuesOf(tn.ID, subject, x.Value)
+	x.anyCase = IsEndUserAddress(c.Subject) && !s.old(replay.EndUsersKeepTheirCase)
+	if x.anyCase {
+		x.values = x.spellingsToErase(tn)
+	}
 	x.Value = x.values[0]
 	x.Removed = map[string]int{}
 	for number := range maxModules {
@@ -239,7 +248,11 @@ func (x *Erasure) planBudgets(tn *tenant, value string) *Error {
 	}
 	for _, row := range x.s.reservations {
 		// A caller has its subjects in their canonical form, and its member as it was sent.
-		bySubject := strings.Contains(row.Caller, pair+"\n")
+		caller := row.Caller
+		if x.anyCase {
+			caller = modelname.Fold(caller)
+		}
+		bySubject := strings.Contains(caller, pair+"\n")
 		byEmail := strings.Contains(x.Email(), "@") && strings.Contains(modelname.Fold(row.Caller), value)
 		if row.Account == tn.ID && (bySubject || byEmail) {
 			return ErrCallsUnderWay
@@ -332,7 +345,11 @@ func (x *Erasure) planAlerts() {
 func (x *Erasure) planPseudonyms(tn *tenant, value string) {
 	names := &Names{account: tn.ID, setting: tn.Pseudonyms, get: x.store.get}
 	x.Pseudonym = cmp.Or(x.Pseudonym, names.Pseudonym(x.Subject, value))
-	for _, subject := range []string{x.Subject, subjectText} {
+	subjects, others := []string{x.Subject, subjectText}, tn.Pseudonyms.Covered()
+	if x.anyCase && value != x.Value { // the lower case has had what all spellings share
+		subjects, others = subjects[:1], nil
+	}
+	for _, subject := range subjects {
 		if number := pseudonymNumber(names.Pseudonym(subject, value)); number != 0 {
 			x.Remove("pseudonyms", func(t *Txn) {
 				t.t.del(appendPseudonymKey(nil, tn.ID, subject, value))
@@ -340,7 +357,7 @@ func (x *Erasure) planPseudonyms(tn *tenant, value string) {
 			})
 		}
 	}
-	for _, other := range tn.Pseudonyms.Covered() {
+	for _, other := range others {
 		if other != x.Subject && strings.Contains(value, "@") && names.Pseudonym(other, value) != "" {
 			x.Keep("the same address as the subject %s: erase that too", other)
 		}

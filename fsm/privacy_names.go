@@ -15,7 +15,7 @@ type Names struct {
 	known   map[uint64]string // subject:value by number; empty: erased
 	err     error
 
-	spellings func(account, member string) []string // nil: only the lower case is looked for
+	spellings func(of spelledSubject, value string) ([]string, bool) // nil: no other spelling is looked for
 }
 
 // maxKnownNames bounds the names that one reader remembers.
@@ -107,17 +107,43 @@ func (n *Names) Pseudonym(subject, value string) string {
 // Stored returns the values under which history has a name, ascending. A pseudonym finds itself, so the
 // usage of somebody who is erased can still be asked for.
 func (n *Names) Stored(subject, value string) []string {
-	pseudonym, all := n.Pseudonym(subject, value), []string{normalValue(subject, value)}
-	if subject == SubjectMember && value != "" && n.spellings != nil {
-		all = append(all, n.spellings(n.account, all[0])...)
+	var all []string
+	for _, name := range n.spellingsOf(subject, value) {
+		pseudonym := n.Pseudonym(subject, name)
+		if pseudonym != "" {
+			all = append(all, pseudonym)
+		}
+		mayBeInLines := n.Mixed() && pseudonymNumber(name) == 0 // otherwise it is somebody else's pseudonym
+		if pseudonym == "" || mayBeInLines {
+			all = append(all, name)
+		}
 	}
-	switch {
-	case pseudonym == "":
-		return slices.Sorted(slices.Values(all))
-	case !n.Mixed() || pseudonymNumber(value) != 0: // the latter is somebody else's pseudonym
-		return []string{pseudonym}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// spellingsOf returns the spellings that history may have of a name.
+func (n *Names) spellingsOf(subject, value string) []string {
+	isMember := subject == SubjectMember && value != ""
+	ignoresCase := isMember || IsEndUserAddress(subject+":"+value)
+	if !ignoresCase || n.spellings == nil {
+		return []string{normalValue(subject, value)}
 	}
-	return slices.Sorted(slices.Values(append(all, pseudonym)))
+	folded := FoldedValue(subject, value)
+	others, _ := n.spellings(spelledSubject{n.account, subject}, folded)
+	return append(others, folded)
+}
+
+// HasSeveralForms reports whether history may have one value of a subject in several forms, which readers must count as one.
+func (n *Names) HasSeveralForms(subject string) bool {
+	if subject == SubjectMember || n.Mixed() {
+		return true
+	}
+	if subject != SubjectEndUser || n.spellings == nil {
+		return false
+	}
+	_, hasAny := n.spellings(spelledSubject{n.account, subject}, "")
+	return hasAny
 }
 
 // Filters returns the filters that together find the lines which f finds by names. No line passes two of them.

@@ -151,7 +151,9 @@ func (t *txn) pseudonym(tn *tenant, subject, value string) string {
 		number = t.lastPseudonym(tn) + 1
 		t.setLastPseudonym(tn, number)
 		t.put(c.key, number)
-		t.put(nameKey(tn.ID, number), subject+":"+normalValue(subject, value))
+		name := subject + ":" + normalValue(subject, value)
+		t.put(nameKey(tn.ID, number), name)
+		t.s.rollups.spellings.noteSubject(tn.ID, name)
 	}
 	if c.byKey == nil {
 		c.byKey = map[string]string{}

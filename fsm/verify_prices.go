@@ -42,6 +42,10 @@ func (c *priceCheck) line(seq uint64, l *Line) error {
 	if want == "" {
 		return nil
 	}
+	pricer.TotalsHaveNoPrice = true
+	if former, _ := pricer.differenceTo(e); former == "" {
+		return nil
+	}
 	pricer.Former = true
 	if former, _ := pricer.differenceTo(e); former != "" {
 		c.fault(seq, e, want, found)

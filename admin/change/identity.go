@@ -23,7 +23,7 @@ type Budget struct {
 // BudgetOf returns the identity of a budget in any of the API's forms, spelled as the server stores it.
 func BudgetOf(o Object) Budget {
 	b := Budget{
-		Entity: Text(o["entity"]), Subject: fsm.NormalSubject(Text(o["subject"])), Capability: Text(o["capability"]),
+		Entity: Text(o["entity"]), Subject: fsm.FoldedSubject(Text(o["subject"])), Capability: Text(o["capability"]),
 		Models: fsm.NewModels(Texts(o["models"])), Scope: slices.Compact(slices.Sorted(slices.Values(Texts(o["scope"])))),
 	}
 	_ = json.Unmarshal(Encode(o["cadence"]), &b.Cadence) // the write refuses a wrong one

@@ -168,7 +168,7 @@ func (b *budget) charged(e *fsm.Event) int64 {
 	switch {
 	case name == fsm.SubjectMember && policy.Fold(e.Member) != value:
 		return 0
-	case name != fsm.SubjectMember && string(e.Subjects.Get(name)) != value:
+	case name != fsm.SubjectMember && fsm.FoldedSubject(string(e.Subjects.Pair(name))) != fsm.FoldedSubject(b.Subject):
 		return 0
 	case len(b.Models) > 0:
 		return e.Share(b.Capability, b.Models.Lists)

@@ -19,7 +19,6 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 	"github.com/bursar-dev/bursar/internal/modelcall/secretscan"
-	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
 // headerSubjects has the subjects of a call: end_user=u-17,task=42, with percent-encoded values.
@@ -51,31 +50,6 @@ func (g *Gateway) subjectsOf(r *http.Request, request *provider.Request, account
 	}
 	return subjects, nil
 }
-
-// spellEndUser returns an email address in lower case, so that Ann@x.test and ann@x.test share one allowance. A spelling
-// that has a budget already stays, because that may hold credits. So do other ids, whose case may tell users apart.
-func (g *Gateway) spellEndUser(ctx context.Context, account, user string) string {
-	_, domain, _ := strings.Cut(user, "@")
-	if !strings.Contains(domain, ".") {
-		return user
-	}
-	folded := modelname.Fold(user)
-	if folded == user {
-		return user
-	}
-	if settings, err := g.settings.of(ctx, g.opts.Client, account); err != nil || !settings.LimitsEndUsers {
-		return user
-	}
-	ctx, cancel := context.WithTimeout(ctx, spellingWait)
-	defer cancel()
-	if isNew, err := g.cluster.IsNewEndUser(ctx, account, user); err != nil || !isNew {
-		return user
-	}
-	return folded
-}
-
-// spellingWait bounds the question whether an address with capitals has a budget.
-const spellingWait = time.Second
 
 // statedOrDetected returns the subjects of headerSubjects, or else those that the request shows.
 func (g *Gateway) statedOrDetected(r *http.Request, request *provider.Request, account string) (client.Subjects, error) {

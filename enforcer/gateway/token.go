@@ -129,9 +129,6 @@ func (g *Gateway) subjectsWith(r *http.Request, request *provider.Request, who *
 // callersSubjects is subjectsWith, with any provider that the caller has named.
 func (g *Gateway) callersSubjects(r *http.Request, request *provider.Request, who *client.CheckRequest) (client.Subjects, error) {
 	subjects, err := g.subjectsOf(r, request, who.Account)
-	if user := subjects[client.SubjectEndUser]; user != "" {
-		subjects[client.SubjectEndUser] = g.spellEndUser(r.Context(), who.Account, user)
-	}
 	if err != nil {
 		return nil, err
 	}

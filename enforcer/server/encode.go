@@ -3,7 +3,6 @@ package server
 import (
 	"time"
 
-	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
@@ -239,12 +238,9 @@ func (w *encoder) granted(d *enforcer.Decision) {
 		r := &d.Warnings[i]
 		w.item()
 		w.begin(true)
-		switch {
-		case r.Unpriced:
+		if r.Unpriced {
 			w.stringField("code", string(enforcer.CodeModelUnpriced))
-		case r.CostUnknown:
-			w.stringField("code", client.WarningCostUnknown)
-		default:
+		} else {
 			w.stringField("code", "soft_limit_exceeded")
 		}
 		w.stringField("entity", r.Assignment.Entity)

@@ -24,8 +24,7 @@ func (s *server) settings(r *request) *problem {
 		return nodeapi.Settings{
 			Subjects: true, DetectSubjects: !stored.NoDetection, EndUserHeader: stored.EndUserHeader, MemberHeader: stored.MemberHeader,
 			LimitsEndUsers: v.LimitsSubject(q.Account, client.SubjectEndUser), LimitsSessions: v.LimitsSubject(q.Account, client.SubjectSession),
-			Help:       stored.Help(),
-			NewEndUser: len(q.IDs) == 1 && !v.HasValue(q.Account, fsm.SubjectEndUser, q.IDs[0]),
+			Help: stored.Help(),
 
 			LimitsProviders: slices.Contains(v.SubjectNames(q.Account, q.Account), fsm.SubjectProvider),
 			Pseudonymized:   v.Account(q.Account).Pseudonyms.Covered(),

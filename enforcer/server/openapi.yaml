@@ -446,7 +446,7 @@ components:
       type: object
       description: |
         Values that budgets can count separately, as `{"end_user":"u-17"}`. A name has 1 to ${subjectNameBytes} lowercase letters,
-        digits and underscores, and is not `member`.
+        digits and underscores, and is not `member`. An `end_user` that is an email address counts whatever its case.
       maxProperties: ${subjects}
       additionalProperties: {type: string, minLength: 1, maxLength: ${subjectValueBytes}}
 
@@ -649,7 +649,6 @@ components:
       x-enumDescriptions:
         soft_limit_exceeded: A soft limit is exceeded.
         model_unpriced: The model, its service tier or its speed has no price, so this hard limit cannot count the call.
-        cost_unknown: The check has tokens without a model, or only their total, so this hard limit cannot count their cost.
         entity_unknown: The check has no key and names an entity that does not exist, so no limit meant for that entity applies. Each such name has a warning. `entity` is the name, `capability` is empty, and the amounts are 0.
 
     QuoteRequest:

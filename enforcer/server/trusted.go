@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
+	"github.com/bursar-dev/bursar/fsm"
 )
 
 // A gateway asks here as which key a trusted token acts. Each of its checks then presents the token and that
@@ -102,7 +103,7 @@ func actsAs(c *enforcer.Call, key []byte, id *nodeapi.TokenIdentity) bool {
 	}
 	for name, value := range id.Subjects {
 		isGateways := name == client.SubjectProvider
-		if !isGateways && string(c.Subjects.Get(name)) != value {
+		if !isGateways && fsm.FoldedValue(name, string(c.Subjects.Get(name))) != fsm.FoldedValue(name, value) {
 			return false
 		}
 	}

@@ -138,7 +138,7 @@ func TestCostOfSecondsWithDecimals(t *testing.T) {
 	}
 }
 
-func TestTokensThatAreNotSplitHaveNoPrice(t *testing.T) {
+func TestTokensThatAreNotSplitHadNoPriceBeforeVersion13(t *testing.T) {
 	m := text(t, `{"m": {"input_cost_per_token": 1e-06, "output_cost_per_token": 1e-06}}`).Find([]byte("m"))
 	var q Quantities
 	q.SetUnsplit(100)

@@ -174,8 +174,24 @@ func (q *Quantities) Set(u Usage, amount int64, decimals uint8) {
 	q.amounts[u], q.decimals[u] = amount, decimals
 }
 
-// SetUnsplit sets an amount of tokens that nobody has split into input and output. It has no price,
-// unless the call also has input or output tokens.
+// SetTotal counts as input the tokens of a total that are neither input nor output, and reports whether there are any.
+// The output price would overcharge most calls several times. Set the other amounts first.
+func (q *Quantities) SetTotal(tokens int64) (hasRest bool) {
+	a := &q.amounts
+	if q.odd&(setOf(InputTokens)|setOf(OutputTokens)) != 0 {
+		return false // they have no price, and neither has their total
+	}
+	outputParts := a[ReasoningTokens] + a[OutputAudioTokens] + a[OutputImageTokens] + a[OutputVideoTokens]
+	input := tokens - max(a[OutputTokens], outputParts)
+	if input <= a[InputTokens] {
+		return false
+	}
+	a[InputTokens] = input
+	return true
+}
+
+// SetUnsplit is SetTotal for clusters before version 13. The total has no price, unless the call also has input or
+// output tokens.
 func (q *Quantities) SetUnsplit(tokens int64) {
 	if tokens > 0 && q.amounts[InputTokens] == 0 && q.amounts[OutputTokens] == 0 {
 		q.odd |= 1

@@ -25,7 +25,7 @@ func (f *Fence) SubjectSum(ctx context.Context, r EntityRange, subject string) (
 		}
 		f.subjects[r] = sums
 	}
-	if sum := f.subjects[r][subject]; sum != nil {
+	if sum := f.subjects[r][fsm.FoldedSubject(subject)]; sum != nil {
 		return sum, nil
 	}
 	return new(fsm.Sum), nil
@@ -47,7 +47,7 @@ func (f *Fence) readSubjectSums(ctx context.Context, r EntityRange) (map[string]
 			add(fsm.NormalSubject(fsm.SubjectMember+":"+named.Member), e, events)
 		}
 		for pair := range named.Subjects.Pairs() {
-			add(string(pair), e, events)
+			add(fsm.FoldedSubject(string(pair)), e, events)
 		}
 		return nil
 	}

@@ -248,7 +248,7 @@ func (s *storedReader) named(k fsm.SumKey) (fsm.SumTarget, error) {
 	case fsm.SubjectMember:
 		k.Value = s.memberName(stored)
 	default:
-		k.Value = prefix + s.names.Name(subject, stored)
+		k.Value = fsm.FoldedSubject(prefix + s.names.Name(subject, stored))
 	}
 	return s.want.into(k)
 }

@@ -63,12 +63,16 @@ func (p *plan) twinsOf(names *fsm.Names, stored string) []string {
 
 // name puts names in the place of pseudonyms in a page's rows, and orders the rows by those.
 func (p *page) name(names *fsm.Names) {
-	if !names.Used() && p.dimension != fsm.SumByMember || !p.byValue {
+	subject := strings.TrimSuffix(p.stem, ":")
+	ignoresCase := p.dimension == fsm.SumByMember || subject == fsm.SubjectEndUser
+	mayRename := names.Used() || ignoresCase
+	if !mayRename || !p.byValue {
 		return
 	}
 	for i := range p.rows {
 		r := &p.rows[i]
-		r.Member, r.Subject = modelname.Fold(names.Name(fsm.SubjectMember, r.Member)), names.Name(strings.TrimSuffix(p.stem, ":"), r.Subject)
+		r.Member = modelname.Fold(names.Name(fsm.SubjectMember, r.Member))
+		r.Subject = fsm.FoldedValue(subject, names.Name(subject, r.Subject))
 	}
 	slices.SortStableFunc(p.rows, func(a, b fsm.UsageRow) int {
 		return cmp.Or(cmp.Compare(a.Bucket, b.Bucket), cmp.Compare(a.Member, b.Member), cmp.Compare(a.Subject, b.Subject))
@@ -161,7 +165,7 @@ func (s *mergedSums) take(it *fsm.SumIterator, at fsm.SumKey, value string) (mor
 
 // readStored fills the page from an iterator of l.
 func (p *page) readStored(l *fsm.Ledger, it *fsm.SumIterator, names *fsm.Names, from fsm.SumKey) (next string, err error) {
-	if subject, _, _ := p.subjectOf(cmp.Or(p.value, p.stem)); subject != fsm.SubjectMember && (subject == "" || !names.Mixed()) {
+	if subject, _, _ := p.subjectOf(cmp.Or(p.value, p.stem)); subject == "" || !names.HasSeveralForms(subject) {
 		return p.read(it, from)
 	}
 	merged := &mergedSums{

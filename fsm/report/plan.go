@@ -171,7 +171,8 @@ func (p *plan) filter() error {
 		if q.Entity != "" || q.EntityType != "" || q.Member != "" || p.byValue && p.dimension != fsm.SumBySubject || q.Subject != "" && !strings.HasPrefix(q.Subject, p.stem) {
 			return invalid("subject", "does not go with an entity type in sums; drill down with the ledger")
 		}
-		p.dimension, p.value = fsm.SumBySubject, q.Subject
+		p.dimension = fsm.SumBySubject
+		p.value = fsm.FoldedSubject(q.Subject)
 	case p.dimension == fsm.SumByMember:
 		p.value = modelname.Fold(q.Member)
 	case q.Member != "" && (p.byValue || q.Entity != ""):

@@ -172,7 +172,7 @@ func (t *table) valuesOf(e *fsm.Event, d fsm.SumDimension) []string {
 		t.values = append(t.values, modelname.Fold(t.names.Name(fsm.SubjectMember, e.Member)))
 	case fsm.SumBySubject:
 		for subject, value := range e.Subjects.All() {
-			t.values = append(t.values, string(subject)+":"+t.names.Name(string(subject), string(value)))
+			t.values = append(t.values, fsm.FoldedSubject(string(subject)+":"+t.names.Name(string(subject), string(value))))
 		}
 	case byCenter:
 		t.values = append(t.values, t.centerOf(e))

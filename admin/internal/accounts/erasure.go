@@ -28,6 +28,9 @@ type eraseInput struct {
 // erase answers with the plan of a moment before its entry. The audit entry has the counts of the entry itself.
 func (h *Handlers) erase(ctx context.Context, in *eraseInput) (*api.Response[client.Erasure], error) {
 	c := fsm.Erase{Account: in.Account, ID: "ers_" + ulid.Make().String(), Subject: in.Body.Subject}
+	if fsm.IsEndUserAddress(c.Subject) && h.Machine().Version() < fsm.Version13 {
+		return nil, api.Conflict("Older nodes would erase only one spelling of this address. Finish the upgrade, and erase again.")
+	}
 	preview, err := h.Machine().PreviewErasure(ctx, c)
 	if err != nil {
 		return nil, err

@@ -10,11 +10,11 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-// The books know a member by their first address. A filter or a budget that names a later one would match no call, so each
-// request's input is rewritten here, before any handler sees it. A tag marks the fields:
+// The books know a member by their first address, and an end user's address in one spelling. A filter or a budget that names
+// another would match no call, so each request's input is rewritten here, before any handler sees it. A tag marks the fields:
 //
 //	address:"member"    an address
-//	address:"subject"   a subject with its value, which is an address after "member:"
+//	address:"subject"   a subject with its value, which may be an address after "member:" or "end_user:"
 
 // LedgerEmail returns a member's first address if they now have another, or "".
 func LedgerEmail(m *people.Member) string {
@@ -37,14 +37,20 @@ func (a *API) FirstAddress(account, email string) string {
 	return email
 }
 
-// useFirstAddresses rewrites the marked fields of an input, at any depth.
-func (a *API) useFirstAddresses(account string, input any) {
-	if account == "" {
-		return
+// BookedSubject returns a subject, given as "name:value", with the address that the books have.
+func (a *API) BookedSubject(account, subject string) string {
+	if email, isMember := strings.CutPrefix(subject, MemberPrefix); isMember {
+		return MemberPrefix + a.FirstAddress(account, email)
 	}
-	hasAny := false
-	cmp.Or(a.origin, a).machine.View(func(v *fsm.View) { hasAny = people.Of(v).HasChangedAddresses(account) })
-	if hasAny {
+	if fsm.IsEndUserAddress(subject) {
+		cmp.Or(a.origin, a).machine.View(func(v *fsm.View) { subject = v.SpelledSubject(account, subject) })
+	}
+	return subject
+}
+
+// useBookedAddresses rewrites the marked fields of an input, at any depth.
+func (a *API) useBookedAddresses(account string, input any) {
+	if account != "" {
 		a.rewriteAddresses(account, "", reflect.ValueOf(input))
 	}
 }
@@ -67,9 +73,11 @@ func (a *API) rewriteAddresses(account, mark string, x reflect.Value) {
 			}
 		}
 	case reflect.String:
-		if email, isMember := strings.CutPrefix(x.String(), MemberPrefix); isMember && mark == "subject" {
-			x.SetString(MemberPrefix + a.FirstAddress(account, email))
-		} else if mark == "member" {
+		switch {
+		case x.Len() == 0:
+		case mark == "subject":
+			x.SetString(a.BookedSubject(account, x.String()))
+		case mark == "member":
 			x.SetString(a.FirstAddress(account, x.String()))
 		}
 	}

@@ -68,7 +68,7 @@ func (a *API) register(rt *Route, op *huma.Operation, in, out reflect.Type, f fu
 			given, err = input.read(r, body)
 		}
 		if err == nil {
-			a.useFirstAddresses(r.PathValue("account"), given)
+			a.useBookedAddresses(r.PathValue("account"), given)
 			if made, err = f(ctx, given); err != nil {
 				a.refused(ctx, rt, Caller(ctx), ProblemOf(err))
 				err = a.screenError(Caller(ctx).screen, err)

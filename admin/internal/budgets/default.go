@@ -276,10 +276,7 @@ func (h *Handlers) valueOf(d *fsm.Default, value string) (fsm.Spender, error) {
 	if d.Subject == "" {
 		return fsm.Spender{}, api.InvalidField("id", "is a default for entities of type %q, which has no subject; their budgets are in the tree", d.Type)
 	}
-	if d.Subject == fsm.SubjectMember {
-		value = h.FirstAddress(d.Account, value)
-	}
-	return fsm.Spender{Entity: d.Under, Subject: fsm.NormalSubject(d.Subject + ":" + value)}, nil
+	return fsm.Spender{Entity: d.Under, Subject: fsm.NormalSubject(h.BookedSubject(d.Account, d.Subject+":"+value))}, nil
 }
 
 type listValuesInput struct {

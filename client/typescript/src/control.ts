@@ -979,6 +979,7 @@ export type FinalizeStatement = {
   "layout"?: StatementLayout;
   "month"?: string;
   "number"?: string;
+  "opening_balance"?: boolean;
 };
 
 export type Forecast = {
@@ -3332,7 +3333,7 @@ export type Warning = {
   "used": Integer;
 };
 
-export type WarningCode = "cost_unknown" | "entity_unknown" | "model_unpriced" | "soft_limit_exceeded";
+export type WarningCode = "entity_unknown" | "model_unpriced" | "soft_limit_exceeded";
 
 export type Write = {
   "body"?: unknown;

@@ -62,16 +62,13 @@ export class Core {
           "create the entity first, or name its customer beside it. This is logged once",
       );
     }
-    const unpriced = decision.warnings?.find((warning) => warning.code === "model_unpriced" || warning.code === "cost_unknown");
+    const unpriced = decision.warnings?.find((warning) => warning.code === "model_unpriced");
     if (unpriced && !this.#unpriced.has(request.model)) {
       if (this.#unpriced.size >= maxUnpricedModels) this.#unpriced.clear();
       this.#unpriced.add(request.model);
-      const budget = `the hard budget of ${JSON.stringify(unpriced.entity)}`;
       this.options.log(
-        unpriced.code === "cost_unknown"
-          ? `a check's tokens have no cost that ${budget} could count: give a model, input_tokens and output_tokens`
-          : `model ${JSON.stringify(request.model)} has no price, so ${budget} ` +
-              "does not count its calls: correct the name, or add a price with `bursar prices set`",
+        `model ${JSON.stringify(request.model)} has no price, so the hard budget of ${JSON.stringify(unpriced.entity)} ` +
+          "does not count its calls: correct the name, or add a price with `bursar prices set`",
       );
     }
     return decision;

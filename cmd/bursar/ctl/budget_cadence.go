@@ -60,7 +60,7 @@ func (s *Conn) noteAlignment(a client.Account) { s.aligned = map[string]string{a
 
 func identityOf(a *client.Assignment) change.Budget {
 	return change.Budget{
-		Entity: a.Entity, Subject: fsm.NormalSubject(a.Subject), Capability: a.Capability, Cadence: a.Cadence,
+		Entity: a.Entity, Subject: fsm.FoldedSubject(a.Subject), Capability: a.Capability, Cadence: a.Cadence,
 		Models: fsm.NewModels(a.Models), Scope: slices.Sorted(slices.Values(a.Scope)),
 	}
 }

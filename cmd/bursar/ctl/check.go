@@ -136,10 +136,6 @@ func showDecision(ctx context.Context, s *Conn, d *client.CheckResponse) error {
 			fmt.Fprintf(s.Out, "warning: %s: %s does not exist, so no limit meant for it applies; compare the entity IDs with bursar tree\n", w.Code, visible(w.Entity))
 			continue
 		}
-		if w.Code == client.WarningCostUnknown {
-			fmt.Fprintf(s.Out, "warning: %s: the hard budget of %s cannot count the cost of these tokens; give a model, input_tokens and output_tokens\n", w.Code, visible(w.Entity))
-			continue
-		}
 		dec := s.decimals(ctx, w.Capability).Decimals
 		fmt.Fprintf(s.Out, "warning: %s: %s has used %s of %s\n", visible(w.Code), visible(w.Entity),
 			visible(client.FormatAmount(w.Capability, w.Used, dec)), visible(client.FormatAmount(w.Capability, w.Limit, dec)))

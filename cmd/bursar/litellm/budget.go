@@ -33,7 +33,8 @@ func Identity(a client.Assignment) string {
 		models[i] = modelname.Fold(models[i])
 	}
 	slices.Sort(models)
-	return strings.Join(append([]string{a.Entity, a.Subject, a.Capability, a.Cadence.Period()}, slices.Compact(models)...), "\x00")
+	fields := []string{a.Entity, fsm.FoldedSubject(a.Subject), a.Capability, a.Cadence.Period()}
+	return strings.Join(append(fields, slices.Compact(models)...), "\x00")
 }
 
 func (b *Budget) terms() client.Budget {

@@ -83,21 +83,12 @@ type Settings struct {
 	Pseudonymized []string `json:"pseudonymized,omitempty"` // see Account.Pseudonymize; package export reads it
 
 	Help string `json:"help,omitempty"` // see CheckResponse.Help
-
-	NewEndUser bool `json:"new_end_user,omitempty"` // the query has one id, and no end user of that spelling has a budget
 }
 
 // Settings returns the settings of an account.
 func (c Client) Settings(ctx context.Context, account string) (out Settings, err error) {
 	err = c.ask(ctx, "settings", Query{Account: account}, &out)
 	return out, err
-}
-
-// IsNewEndUser reports whether an account has no budget for an end user, spelled exactly so.
-func (c Client) IsNewEndUser(ctx context.Context, account, user string) (bool, error) {
-	var out Settings
-	err := c.ask(ctx, "settings", Query{Account: account, IDs: []string{user}}, &out)
-	return out.NewEndUser, err
 }
 
 // Sellers returns the price book's directory of sellers. If the caller has its edition, the listing has only that.

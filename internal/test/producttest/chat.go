@@ -68,7 +68,7 @@ func (t *tenant) gatewayRequest(s step, method, path string, body any) *http.Req
 		request.Header.Set("Bursar-Entities", t.id(s.text("also", "")))
 	}
 	if s.has("end_user") {
-		request.Header.Set("Bursar-Subjects", "end_user="+s.text("end_user", ""))
+		request.Header.Set("Bursar-Subjects", "end_user="+endUserOf(s))
 	}
 	return request
 }

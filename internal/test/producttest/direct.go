@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -50,6 +51,16 @@ func usageOf(s step) oracle.Usage {
 	}
 }
 
+// endUserOf returns a step's end user as its caller sends it. An address has a capital at a place that the call's name chooses.
+func endUserOf(s step) string {
+	user, name := s.text("end_user", ""), s.args[0]
+	if !strings.Contains(user, "@") {
+		return user
+	}
+	at := int(name[len(name)-1]) % len(user)
+	return user[:at] + strings.ToUpper(user[at:at+1]) + user[at+1:]
+}
+
 func wireUsage(u oracle.Usage) client.Usage {
 	wire := client.Usage{"requests": u.Requests, "input_tokens": u.Input, "output_tokens": u.Output, "usd": u.USD, "credits": u.Credits, "images": u.Images}
 	if u.Tokens > 0 {
@@ -79,7 +90,7 @@ func (t *tenant) newReservation(s step) *reservation {
 		r.request.Key, r.request.Entities = key.Secret, r.request.Entities[1:]
 	}
 	if s.has("end_user") {
-		r.request.Subjects = client.Subjects{"end_user": s.text("end_user", "")}
+		r.request.Subjects = client.Subjects{"end_user": endUserOf(s)}
 	}
 	t.reservations = append(t.reservations, r)
 	t.mu.Lock() // the table of controls plays several accounts at once

@@ -21,13 +21,13 @@ func (t *tenant) chatWith(key string, fields object) *httptest.ResponseRecorder 
 	return w
 }
 
-func TestAnAddressHasOneAllowanceUnlessASpellingHasItsOwn(t *testing.T) {
+func TestAnAddressHasOneAllowance(t *testing.T) {
 	within(t, "key k kim\nbudget root requests 1 subject=end_user:Old@x.test", func(a *tenant) {
 		a.insist(http.MethodPut, a.path("/defaults/users"), object{"subject": "end_user", "budgets": []object{{"capability": "requests", "limit": 1, "cadence": "never"}}}, nil)
 		for _, call := range []struct {
 			user   string
 			status int
-		}{{"Ann@x.test", 200}, {"ann@x.test", 429}, {"ANN@X.TEST", 429}, {"old@x.test", 200}, {"Old@x.test", 200}, {"aB", 200}, {"ab", 200}} {
+		}{{"Ann@x.test", 200}, {"ann@x.test", 429}, {"ANN@X.TEST", 429}, {"old@x.test", 200}, {"Old@x.test", 429}, {"aB", 200}, {"ab", 200}} {
 			if w := a.chatWith("k", object{"user": call.user}); w.Code != call.status {
 				t.Errorf("%s gets %d, want %d: %s", call.user, w.Code, call.status, w.Body)
 			}

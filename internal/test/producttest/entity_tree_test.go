@@ -183,7 +183,9 @@ func (o *orchard) rows(token, query string) (all []client.EntityRow) {
 }
 
 func (o *orchard) allows(entity, metric string, amount int64) client.CheckResponse {
-	return o.check(object{"account": orchardAccount, "entities": []string{entity}, "usage": object{metric: amount}})
+	usage := object{"usd": 0} // tokens without a cost would also need money to be left
+	usage[metric] = amount
+	return o.check(object{"account": orchardAccount, "entities": []string{entity}, "usage": usage})
 }
 
 func describeRow(r *client.EntityRow) string { return r.ID + " " + r.Capability }

@@ -134,6 +134,13 @@ var features = []feature{
 			delete(s.options, "output")
 		}
 	}},
+	{name: "totals of tokens", percent: 20, verbs: []string{"reserve", "record"}, vary: func(g *generator, s step) {
+		if s.has("output") && g.chance(50) {
+			s.set("tokens", s.text("output", ""))
+			delete(s.options, "input")
+			delete(s.options, "output")
+		}
+	}},
 	{name: "expiry", percent: 25, verbs: []string{"reserve"}, vary: sometimes(50, "ttl", "1s", "2s", "4s"), weight: 2, act: func(g *generator) {
 		if r, ok := take(g, &g.reserved); ok && r.duration("ttl", longestLeased) < longestLeased {
 			g.add(pick(g, newStep("abandon", r.args[0]), newStep("extend", r.args[0], "5s").set("node", g.node())))

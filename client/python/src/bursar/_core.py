@@ -31,13 +31,10 @@ MAX_LOST_CHECKS = 10_000  # waiting for their release
 MAX_UNPRICED_MODELS = 1_000  # remembered, so that each is logged once
 MIN_HOLDS_TO_SWEEP = 1_024
 
-# What is logged, with the model and the entity, for each warning that a hard budget cannot count a check.
-UNCOUNTED = {
-    "model_unpriced": "model %r has no price, so the hard budget of %r does not count its calls: "
-    "correct the name, or add a price with `bursar prices set`",
-    "cost_unknown": "tokens of model %r have no cost that the hard budget of %r could count: "
-    "give a model, input_tokens and output_tokens",
-}
+UNPRICED_MODEL = (
+    "model %r has no price, so the hard budget of %r does not count its calls: "
+    "correct the name, or add a price with `bursar prices set`"
+)
 UNKNOWN_ENTITY = (
     "a check names no existing entity (%r), so no customer's budget applies: "
     "create the entity first, or name its customer beside it. This is logged once"
@@ -129,19 +126,19 @@ class Core:
         post = Request("POST", "/v1/check", encode(request), headers, repeatable=repeatable, home=home)
         decision: Decision = yield from self.nodes.send(post, reader(is_decision), timeout)
         for warning in decision.get("warnings") or []:
-            if warning["code"] in UNCOUNTED:
-                self._log_unpriced(UNCOUNTED[warning["code"]], str(request.get("model")), warning["entity"])
+            if warning["code"] == "model_unpriced":
+                self._log_unpriced(str(request.get("model")), warning["entity"])
             elif warning["code"] == "entity_unknown" and not self._logged_unknown_entity:
                 self._logged_unknown_entity = True
                 log.warning(UNKNOWN_ENTITY, warning["entity"])
         return decision
 
-    def _log_unpriced(self, message: str, model: str, entity: str) -> None:
+    def _log_unpriced(self, model: str, entity: str) -> None:
         if model not in self._unpriced:
             if len(self._unpriced) >= MAX_UNPRICED_MODELS:
                 self._unpriced.clear()
             self._unpriced.add(model)
-            log.warning(message, model, entity)
+            log.warning(UNPRICED_MODEL, model, entity)
 
     def release_check(self, check_id: str) -> Steps[bool]:
         """Frees what a check whose response was lost has reserved. Returns False if no node responds."""

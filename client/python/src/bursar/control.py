@@ -830,7 +830,7 @@ ToolLists = TypedDict("ToolLists", {
     "block": NotRequired[list[str]],
 })
 
-WarningCode = Literal["cost_unknown", "entity_unknown", "model_unpriced", "soft_limit_exceeded"]
+WarningCode = Literal["entity_unknown", "model_unpriced", "soft_limit_exceeded"]
 
 Warning = TypedDict("Warning", {
     "capability": str,
@@ -1384,6 +1384,7 @@ FinalizeStatement = TypedDict("FinalizeStatement", {
     "layout": NotRequired[StatementLayout],
     "month": NotRequired[str],
     "number": NotRequired[str],
+    "opening_balance": NotRequired[bool],
 })
 
 PlanForecast = TypedDict("PlanForecast", {

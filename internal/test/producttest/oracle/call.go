@@ -24,7 +24,7 @@ var Metrics = []string{"requests", "tokens", "usd", "credits"}
 type Usage struct {
 	Requests, Input, Output int64
 	Reasoning               int64 // of Output
-	Tokens                  int64 // that are neither input nor output, and have no price
+	Tokens                  int64 // that are neither input nor output, and cost as much as input
 	USD                     int64 // 0: the price of the tokens
 	Credits                 int64 // 0: derived from the images, or else from the cost
 	Images                  int64
@@ -91,7 +91,8 @@ type Call struct {
 func (c *Call) amount(metric string, u Usage) int64 {
 	usd := u.USD
 	if price := Prices[c.Model]; usd == 0 {
-		if usd = u.Input*price.Input + (u.Output-u.Reasoning)*price.Output + u.Reasoning*price.Reasoning; c.Batch {
+		usd = (u.Input+u.Tokens)*price.Input + (u.Output-u.Reasoning)*price.Output + u.Reasoning*price.Reasoning
+		if c.Batch {
 			usd /= 2
 		}
 	}
@@ -114,6 +115,14 @@ func (c *Call) amount(metric string, u Usage) int64 {
 		credits += max(0, u.Requests-1) // each result is rounded up
 	}
 	return credits
+}
+
+// needs is amount for a check. Tokens without a model have an unknown cost, which needs something left.
+func (c *Call) needs(metric string, u Usage) int64 {
+	if c.Model == "" && c.amount("tokens", u) > 0 && u.USD == 0 {
+		return max(1, c.amount(metric, u))
+	}
+	return c.amount(metric, u)
 }
 
 // concerns returns a test of whether b counts the call, in the tree of a version.

@@ -74,6 +74,7 @@ func (j *judge) checkAmounts(c *Call, bill Bill, l Line) {
 	// An estimate has to be priced right, too.
 	stated := Usage{Requests: l.Amounts["requests"], Input: l.Amounts["input_tokens"], Output: l.Amounts["output_tokens"], Reasoning: l.Amounts["reasoning_tokens"]}
 	stated.Images = l.Amounts["images"]
+	stated.Tokens = max(0, l.Amounts["tokens"]-stated.Input-stated.Output)
 	if stated.Images < bill.Least.Images || stated.Images > bill.Most.Images {
 		j.report(WrongLedger, "%s was billed %s images, and its line has %d", l.Bill, between(bill.Least.Images, bill.Most.Images), stated.Images)
 	}

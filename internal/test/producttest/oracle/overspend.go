@@ -43,11 +43,13 @@ func (j *judge) unreserved(p budgetPeriod, t Time) (sum int64) {
 	return sum
 }
 
-// checkSomethingWasLeft reports the checks without usage that were allowed when every node knew that p was spent.
+// checkSomethingWasLeft reports the checks of unknown cost that were allowed when every node knew that p was spent.
 func (j *judge) checkSomethingWasLeft(p budgetPeriod) {
 	for _, c := range j.Calls {
 		inPeriod := p.period.From <= c.Admitted.From && c.Admitted.To < p.period.To
-		if !c.AllowedWithoutUsage || !inPeriod || !j.always(c.Admitted, c.concerns(p.Budget)) {
+		hadUnknownCost := len(c.Grants) > 0 && c.needs(p.Metric, c.Grants[0].Total) > c.amount(p.Metric, c.Grants[0].Total)
+		neededSomething := c.AllowedWithoutUsage || hadUnknownCost
+		if !neededSomething || !inPeriod || !j.always(c.Admitted, c.concerns(p.Budget)) {
 			continue
 		}
 		var used int64
@@ -57,7 +59,7 @@ func (j *judge) checkSomethingWasLeft(p budgetPeriod) {
 			}
 		}
 		if limit := j.mostLimit(p, c.Admitted); used >= limit {
-			j.report(Overspend, "%v has allowed %s without usage, with %d of %d used", p, c.Name, used, limit)
+			j.report(Overspend, "%v has allowed %s at an unknown cost, with %d of %d used", p, c.Name, used, limit)
 		}
 	}
 }

@@ -66,7 +66,7 @@ func (j *judge) explains(r Refusal) (left string, ok bool) {
 		}
 		for _, period := range b.periods(r.Call.Admitted) {
 			p := budgetPeriod{b, period}
-			taken, wanted, limit := j.mostTaken(p, r.Span, r.Call), r.Call.amount(b.Metric, r.Wanted), j.leastLimit(p, r.Span)
+			taken, wanted, limit := j.mostTaken(p, r.Span, r.Call), r.Call.needs(b.Metric, r.Wanted), j.leastLimit(p, r.Span)
 			if limit < unlimited && taken+wanted+j.mostKept(p, r) > limit {
 				return "", true
 			}

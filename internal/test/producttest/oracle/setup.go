@@ -40,7 +40,7 @@ type Default struct {
 }
 
 // Subjects are all the values of subjects that calls name.
-var Subjects = map[string][]string{"end_user": {"u1", "u2"}, "member": {"ada@example.com", "bob@example.com"}}
+var Subjects = map[string][]string{"end_user": {"u1", "u2", "ann@example.com"}, "member": {"ada@example.com", "bob@example.com"}}
 
 // Entity is a node of the tree. API keys have the type key, and child keys the type child.
 type Entity struct {
