@@ -48,7 +48,7 @@ type Alert struct {
 
 // Spike is the Details of the alert spend.spike. Amounts are of usd.
 type Spike struct {
-	Who   string `json:"who"`             // the name of the member, the key or the account
+	Who   string `json:"who"`             // the name of the member, the key, the customer or the account
 	Model string `json:"model,omitempty"` // that they have spent most on today
 	Spent int64  `json:"spent"`           // today
 	Usual int64  `json:"usual"`           // on a day

@@ -56,7 +56,7 @@ type PlanChange struct {
 	Quantity int64       `json:"quantity,omitempty" unset:"1" label:"seats" minimum:"1" maximum:"1000000" doc:"seats; default 1"`
 	Price    json.Number `json:"price,omitempty" doc:"the customer's own price from then on. Default: the request's, unless that is for another plan"`
 
-	OverageLimit *int64 `json:"overage_limit,omitempty" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"from then on; default: the request's"`
+	OverageLimit *int64 `json:"overage_limit,omitempty" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"from then on. Default: the request's, or 0 if only the present plan has a price for overage"`
 }
 
 // EntityPlans are the plans of several customers.

@@ -381,6 +381,9 @@ func (f *firstRefusals) note(c *Call, d *Decision, sc *scratch) {
 		return
 	}
 	left := by.Limit - by.Used
+	if left <= 0 && by.Limit > 0 { // the usage raises the alert, once it is in the log
+		return
+	}
 	mayHoldLess := len(c.name()) > 0 && c.padding > 0 && c.growth == nil
 	if mayHoldLess && sc.estimateFor(by) <= left { // it asks again with a lower output limit
 		return

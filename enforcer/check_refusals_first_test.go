@@ -31,7 +31,10 @@ func TestABudgetAlertsOnceAtItsFirstRefusal(t *testing.T) {
 			t.Fatalf("%d alerts after refusals on every node", n)
 		}
 		mustDo(t, s.node(2).ingest("last", 1, ""))
-		if n := exhausted(); n != 1 {
+		if d, err := s.node(3).check(2, 60_000); err != nil || d.Allowed {
+			t.Fatalf("%s, %v", d.Code, err)
+		}
+		if n := exhausted(); n != 2 {
 			t.Errorf("%d alerts once the limit is reached, too", n)
 		}
 	})

@@ -102,6 +102,11 @@ type Alert struct {
 	Pseudonyms bool `msgpack:"p,omitempty"` // it has them in the place of names; see Names.Alert
 }
 
+// IsCustomersSpike reports whether an alert tells a vendor what one of its customers has cost today.
+func (a *Alert) IsCustomersSpike() bool {
+	return a.Event == EventSpike && a.Target == a.Entity && a.Entity != a.Account
+}
+
 // BudgetAlert is what an alert says of a budget, as the entry left it.
 type BudgetAlert struct {
 	Assignment  string      `msgpack:"a"`

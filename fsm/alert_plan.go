@@ -5,8 +5,8 @@ import (
 	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
-// To a customer who may use overage, a plan's credits are a soft limit for each period. So the plan has the
-// alerts of one: EventPace and EventSoftExceeded, each once in a period.
+// A plan has the alert EventPace once in a period. To a customer who may use overage, its credits are a soft limit, so it
+// also has EventSoftExceeded.
 
 // planStanding is Credits.PlanStanding for alerts.
 func (t *txn) planStanding(b *cachedBudget) (s credit.PlanStanding, isOpen bool) {
@@ -16,15 +16,17 @@ func (t *txn) planStanding(b *cachedBudget) (s credit.PlanStanding, isOpen bool)
 	return b.Credits.PlanStanding(b.Used)
 }
 
-// tellOverage reports that a customer's overage has begun, or that its pace leads there.
+// tellOverage reports that a customer's overage has begun, or that its pace will use the plan up early.
 func (t *txn) tellOverage(r *record, b *cachedBudget) {
 	s, isOpen := t.planStanding(b)
-	if !isOpen || s.OverageLimit == 0 || s.Used <= 0 {
+	permitsOverage := s.OverageLimit > 0
+	isSilent := !permitsOverage && t.old(replay.OnlyOverageHasAPace)
+	if !isOpen || isSilent || s.Used <= 0 {
 		return
 	}
 	period := b.Credits.Plan.Period.Seq
 	switch {
-	case s.Overage > 0 && b.Credits.OverageReported != period:
+	case permitsOverage && s.Overage > 0 && b.Credits.OverageReported != period:
 		t.noteReported(r, b, func(c *Credits) { c.OverageReported = period })
 		t.budgetAlert(r, b, EventSoftExceeded, nil)
 	case s.Overage == 0 && b.Credits.PaceReported != period:

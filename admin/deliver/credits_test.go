@@ -19,3 +19,25 @@ func TestAlertsAboutCreditsSayTheBalance(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAlertSaysUsedUpOnlyIfItIs(t *testing.T) {
+	for _, c := range []struct {
+		used          int64
+		details, want string
+	}{
+		{350, "", "Ann has used up its budget"},
+		{300, "", "Ann has too little of its budget left for a call"},
+		{350, `{"credit_remaining":0}`, "Ann is out of credits"},
+		{300, `{"credit_remaining":50}`, "Ann has too few credits for a call"},
+		{360, `{"credit_remaining":0,"overage_limit":20}`, "Ann has too few credits for a call"},
+		{370, `{"credit_remaining":0,"overage_limit":20}`, "Ann is out of credits"},
+	} {
+		a := client.Alert{
+			Event: fsm.EventExhausted, Assignment: "asg_1", Cadence: &client.Cadence{Every: "never"},
+			Used: &c.used, Limit: new(int64(350)), Details: []byte(c.details),
+		}
+		if got := wordingOf(&a, Names{Entity: "Ann"}).headline; got != c.want {
+			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}

@@ -54,6 +54,8 @@ func pageOf(a *fsm.Alert, n Names) page {
 		return pageAt("See their page", "members", "person", n.Member)
 	case a.Budget != nil && a.Budget.Subject == "" && n.Type == people.TypeTeam:
 		return pageAt("See the team's budget", "teams", "team", a.Entity)
+	case a.IsCustomersSpike():
+		return pageAt("See their spend", "explore", "entity", a.Entity, "range", "week")
 	case a.Budget != nil:
 		return pageAt("See the budget", "budgets", "entity", a.Entity)
 	case groupPages[group].id != "":

@@ -73,7 +73,12 @@ func budgetWording(a *client.Alert, n Names) wording {
 	case fsm.EventThreshold:
 		headline, effect = fmt.Sprintf("%s used %d%% of %s budget", has, a.Threshold, their), "At the limit, "+calls+" are refused."
 	case fsm.EventExhausted:
-		headline, effect = has+" used up "+their+" budget", "Until it resets or is raised, "+calls+" are refused."
+		headline = has + " used up " + their + " budget"
+		if hasSomethingLeft(a, 0) {
+			headline = has + " too little of " + their + " budget left for a call"
+			calls = "calls that need more than the rest"
+		}
+		effect = "Until it resets or is raised, " + calls + " are refused."
 		if a.ResetsAt == nil {
 			effect = "Until it is raised, " + calls + " are refused."
 		}
@@ -100,13 +105,18 @@ func budgetWording(a *client.Alert, n Names) wording {
 	return say(headline, ": %s. %s", budget, effect)
 }
 
+// hasSomethingLeft reports whether the alert of a refusal has come before its budget was used up.
+func hasSomethingLeft(a *client.Alert, overageLimit int64) bool {
+	return a.Used != nil && a.Limit != nil && *a.Used-overageLimit < *a.Limit
+}
+
 // creditWording words an alert about a budget with credit grants.
 func creditWording(a *client.Alert, n Names) wording {
 	var x client.CreditAlert
 	if a.Assignment == "" || json.Unmarshal(a.Details, &x) != nil {
 		return wording{}
 	}
-	_, is, their := n.grammar()
+	has, is, their := n.grammar()
 	balance := n.amount(&x.CreditRemaining) + " left"
 	if x.Overdraft > 0 {
 		balance = "overdrawn by " + n.amount(&x.Overdraft)
@@ -122,9 +132,16 @@ func creditWording(a *client.Alert, n Names) wording {
 	case fsm.EventCreditExpired:
 		return say(fmt.Sprintf("%s: %s of the grant %s expired unused", n.Entity, n.amount(&x.Expired), x.Grant), ". The balance: %s.", balance)
 	case fsm.EventExhausted:
+		if hasSomethingLeft(a, x.OverageLimit) {
+			return say(has+" too few credits for a call", ", which was refused: %s.", balance)
+		}
 		return say(is+" out of credits", ", and %s calls are refused: %s.", their, balance)
 	case fsm.EventPace:
-		return say(is+" on pace for overage from "+mail.Time(*a.ExhaustedAt, n.Zone), ": %s of %s used in this billing period, and %s.", n.amount(a.Used), n.amount(a.Limit), balance)
+		outlook := " on pace to run out of credits on "
+		if x.OverageLimit > 0 {
+			outlook = " on pace for overage from "
+		}
+		return say(is+outlook+mail.Time(*a.ExhaustedAt, n.Zone), ": %s of %s used in this billing period, and %s.", n.amount(a.Used), n.amount(a.Limit), balance)
 	case fsm.EventSoftExceeded:
 		if x.Overage > 0 {
 			return say(is+" in overage", ": %s so far, of at most %s. It is invoiced when the billing period closes.", n.amount(&x.Overage), n.amount(&x.OverageLimit))

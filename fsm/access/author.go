@@ -65,3 +65,9 @@ func (b *Binding) inherit(exchanged []Binding, chain []string) {
 		}
 	}
 }
+
+// LosesOveragePrice reports whether one plan has a price for overage, and another has none.
+func (s *State) LosesOveragePrice(account, from, to string) bool {
+	before, next := s.Policy(account, from), s.Policy(account, to)
+	return before != nil && next != nil && before.Allowance.LosesOveragePrice(next.Allowance)
+}

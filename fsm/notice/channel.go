@@ -68,6 +68,9 @@ func (c *Channel) wants(v fsm.ModuleView, a *fsm.Alert) bool {
 	if a.Event == fsm.EventWeeklySummary { // each place has its own
 		return c.names(a.Event) && c.place() == a.Entity
 	}
+	if a.IsCustomersSpike() && c.Entity == a.Entity { // that channel may lead to the customer, who must not learn the cost
+		return false
+	}
 	return c.Disabled == "" && slices.ContainsFunc(c.Events, func(p string) bool { return fsm.MatchEvent(p, a.Event) }) &&
 		(v.Within(a.Account, a.Entity, c.Entity) || isForLeads(v, a, c.Entity))
 }

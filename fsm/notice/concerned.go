@@ -75,6 +75,9 @@ func concernedBySpike(v fsm.ModuleView, a *fsm.Alert) []*people.Member {
 	spender := s.Member(a.Account, a.Target)
 	if spender == nil {
 		place := placeOf(v, a.Account, a.Entity)
+		if a.IsCustomersSpike() && place == a.Entity {
+			place = a.Account
+		}
 		return slices.DeleteFunc(inCharge(v, a.Account, place), func(m *people.Member) bool { return !reads(m, place) })
 	}
 	told := []*people.Member{spender}

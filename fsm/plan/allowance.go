@@ -30,6 +30,11 @@ func (a *Allowance) Equal(b *Allowance) bool {
 	return undated == *b
 }
 
+// LosesOveragePrice reports whether a change to another plan would give overage away. Either may be nil.
+func (a *Allowance) LosesOveragePrice(next *Allowance) bool {
+	return a != nil && next != nil && a.OveragePrice.Known && !next.OveragePrice.Known
+}
+
 // Choice is a plan with a number of seats. Without a Plan it has no Terms, and gives nothing.
 type Choice struct {
 	Plan     string    `msgpack:"i,omitempty"` // a policy's id
@@ -61,5 +66,8 @@ type Change struct {
 	At     int64  `msgpack:"t"`
 	Choice Choice `msgpack:"c"`
 
-	OverageLimit *int64 `msgpack:"o,omitempty"` // nil: it stays
+	OverageLimit *int64 `msgpack:"o,omitempty"` // nil: it stays, unless EndsOverage is set
+
+	// EndsOverage says that the change takes overage's price away. The state machine sets it.
+	EndsOverage bool `msgpack:"e,omitempty"`
 }

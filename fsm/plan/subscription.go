@@ -18,6 +18,9 @@ type Request struct {
 // by returns the request with its pending change made, if that is due by a time.
 func (r Request) by(at int64) Request {
 	if then := r.Then; then != nil && then.At <= at {
+		if then.EndsOverage {
+			r.OverageLimit = 0
+		}
 		r.Choice, r.OverageLimit, r.Then = then.Choice, *cmp.Or(then.OverageLimit, &r.OverageLimit), nil
 	}
 	return r

@@ -309,6 +309,12 @@ const (
 	EndUsersKeepTheirCase Rule = 13
 	// UnsafeTrustsWork: A stored trust accepts tokens although strangers can get them.
 	UnsafeTrustsWork Rule = 13
+	// NearRefusalsCountAsExhaustion: A refusal with up to a tenth left takes the place of the alert for reaching the limit.
+	NearRefusalsCountAsExhaustion Rule = 13
+	// OnlyOverageHasAPace: A plan without overage has no alert of its pace.
+	OnlyOverageHasAPace Rule = 13
+	// OverageOutlivesItsPrice: A pending change to a plan without a price for overage keeps the overage limit.
+	OverageOutlivesItsPrice Rule = 13
 	// FewerVendorRules: Prices lack the rules of Bedrock's web search and of OpenAI's data residency.
 	FewerVendorRules Rule = 13
 	// MappingsStayWithNames: When a directory renames a group, its members lose the roles that were mapped to the old name.

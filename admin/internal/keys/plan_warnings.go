@@ -74,7 +74,8 @@ func planWarnings(v *fsm.View, account string, given, stored *client.EntityPlan)
 		warn("then.quantity: it is left out, so the change leaves 1 of %d seats", given.Quantity)
 	}
 	if then := stored.Then; then != nil && then.OverageLimit == nil && stored.OverageLimit > 0 {
-		if swaps := stored.Plan != "" && then.Plan != "" && then.Plan != stored.Plan; swaps {
+		swaps := stored.Plan != "" && then.Plan != "" && then.Plan != stored.Plan
+		if swaps && !access.Of(v).LosesOveragePrice(account, stored.Plan, then.Plan) {
 			warn("then.overage_limit: it is left out, so plan %q will permit the same overage; give 0 to end it", then.Plan)
 		}
 	}

@@ -21,7 +21,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
-// A spike is a day on which a member, a shared key or the whole account has spent far more than usual. The usual
+// A spike is a day on which a member, a shared key, a customer or the whole account has spent far more than usual. The usual
 // spend is the mean of those of the 14 days before that had any, so that weekends do not make Mondays look odd.
 // A new member or key has no usual spend, and is compared with the account's average spender. On the day of a rollout
 // that would flag everybody, so only the new one that has spent most is checked.
@@ -235,7 +235,9 @@ func (s Spikes) find(ctx context.Context, account *fsm.Account, at int64) (alert
 		return nil, err
 	}
 	spiking, err := d.spiking(ctx, s.spenders(account.ID, members, keys), raised)
-	for _, sp := range spiking {
+	customers, failed := d.spikingCustomers(ctx, raised)
+	err = cmp.Or(failed, err)
+	for _, sp := range slices.Concat(customers, spiking) {
 		x, failed := d.spike(ctx, sp)
 		err = cmp.Or(failed, err)
 		sp.alert.Details, _ = json.Marshal(x) // numbers and strings

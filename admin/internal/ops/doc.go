@@ -9,6 +9,6 @@
 //	alert.go           alerts; package deliver carries them to people
 //	alert_channel.go   who gets them
 //	alert_cache.go     the leader's look for broken prompt caches
-//	alert_spike.go     the leader's look for unusual spend
+//	alert_spike*.go    the leader's look for unusual spend
 //	audit*.go          the audit trail, its entries as sentences, and its signed checkpoints
 package ops

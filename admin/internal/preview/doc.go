@@ -9,7 +9,7 @@
 //
 //	routes.go            the two routes
 //	target.go            which resources a write is about, and how they are read
-//	edit.go              filling in the fields that a write keeps, until no other write comes first
+//	edit*.go             filling in the fields that a write keeps, until no other write comes first
 //	sandbox.go           what the copy has
 //	preview.go           a write in a sandbox
 //	callers.go           the rules in effect before and after, and whom their differences concern

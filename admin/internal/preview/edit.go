@@ -100,6 +100,7 @@ func (t *target) complete(ctx context.Context, a *api.API) (body json.RawMessage
 			return nil, read, err
 		}
 		t.noteRead(&read, id, item)
+		endsOverage := t.endsOverage(a, stored, item)
 		switch {
 		case len(t.Only) > 0:
 			items[i] = t.setting.Merge(stored, item, t.Only)
@@ -109,6 +110,9 @@ func (t *target) complete(ctx context.Context, a *api.API) (body json.RawMessage
 			if items[i], err = t.setting.Rebase(stored, from[i], item); err != nil {
 				return nil, read, api.Conflict("%v", err)
 			}
+		}
+		if endsOverage {
+			delete(items[i], overageLimit)
 		}
 		if t.bulk != "" && item["id"] != nil {
 			items[i]["id"] = item["id"]

@@ -76,3 +76,49 @@ func TestANewKeyHasASpikeAlthoughTheAccountHasNone(t *testing.T) {
 		t.Errorf("the alerts are of %q, want %s; %v", got, key, err)
 	}
 }
+
+func TestEveryCustomersSpikeIsToldOnceAndOnlyToTheVendor(t *testing.T) {
+	t.Parallel()
+	const dollar = 1_000_000_000
+	w := admintest.NewWalk(t)
+	w.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"customer"}]}`)
+	customer := func(id string, days int, usual, today int64) {
+		w.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"`+id+`","type":"customer"}]}`)
+		for day := range days + 1 {
+			usd, at, event := usual, api.Now()-int64(day)*api.DayMS, fmt.Sprint(id, "-", day)
+			if day == 0 {
+				usd = today
+			}
+			w.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+				Account: "acme", ID: event, Hash: api.TokenDigest(event), Entities: []string{id}, Chain: []string{id, "acme"},
+				Usage: []fsm.Quantity{{Capability: "usd", Amount: usd * dollar}}, At: at, ReceivedAt: at, Node: 1,
+			}}}}})
+		}
+	}
+	for i := range 21 { // each spends more than the small one's spike
+		customer(fmt.Sprint("large", i), 4, 2000, 2100)
+	}
+	customer("small", 4, 20, 1500)
+	customer("new", 0, 0, 9000)
+	customer("modest", 0, 0, 500)
+	for channel, entity := range map[string]string{"theirs": "small", "ours": "acme"} {
+		w.Must("PUT", "/v1/accounts/acme/channels/"+channel, `{"type":"email","to":["a@example.test"],"events":["spend.spike"],"entity":"`+entity+`"}`)
+	}
+	for range 2 {
+		err := ops.Spikes{Machine: w.Machine}.CheckAccounts(t.Context(), api.Now(), func(_ context.Context, b fsm.Body) error {
+			w.Apply(b)
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := w.Must("GET", "/v1/accounts/acme/alerts?event=spend.spike", "").Items("entity"); fmt.Sprint(got) != "[new small]" {
+		t.Errorf("the alerts are of %q", got)
+	}
+	for channel, want := range map[string]int{"theirs": 0, "ours": 2} {
+		if got := w.Must("GET", "/v1/accounts/acme/channels/"+channel+"/deliveries", "").Items("id"); len(got) != want {
+			t.Errorf("the channel %s has %d deliveries, want %d", channel, len(got), want)
+		}
+	}
+}

@@ -88,7 +88,7 @@ type entityPlanCmd struct {
 	ThenCancel       bool      `names:"then" xor:"then" help:"Cancel at --at."`
 	NoThen           bool      `names:"then" xor:"then" help:"With --keep: drop the pending change."`
 	ThenQuantity     int64     `names:"then" help:"Seats from --at on. Default: 1, or --quantity for a later start." placeholder:"N"`
-	ThenOverageLimit string    `names:"then" help:"The overage limit from --at on. Default: as before." placeholder:"AMOUNT"`
+	ThenOverageLimit string    `names:"then" help:"The overage limit from --at on. Default: as before, or 0 if overage loses its price." placeholder:"AMOUNT"`
 	At               string    `names:"then" help:"When the pending change happens: a time, or period-end, which is the default." placeholder:"TIME"`
 	Paused           bool      `negatable:"" help:"Withhold the allowance, renewals and overage. Packs can still be spent."`
 	OverageLimit     string    `names:"overage_limit" help:"How far the balance may go below zero in each period." placeholder:"AMOUNT"`

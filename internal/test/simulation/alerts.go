@@ -1,6 +1,10 @@
 package simulation
 
-import "github.com/bursar-dev/bursar/fsm"
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
 
 // thresholds are those of every budget of the simulation.
 var thresholds = []int{25, 50, 90}
@@ -14,10 +18,10 @@ type told struct {
 	threshold  int
 }
 
-// isRefusalAndThenLimit reports whether alerts are the one pair that is allowed: a refusal far from a limit leaves the
-// alert for reaching it.
-func isRefusalAndThenLimit(t told, used []int64) bool {
-	return t.event == fsm.EventExhausted && len(used) == 2 && min(used[0], used[1]) < t.limit
+// areRefusalsAndLimit reports whether alerts may repeat: a refusal far from a limit, one near it and reaching it each have one.
+func areRefusalsAndLimit(t told, used []int64) bool {
+	refusals := len(slices.DeleteFunc(slices.Clone(used), func(n int64) bool { return n >= t.limit }))
+	return t.event == fsm.EventExhausted && refusals <= 2 && len(used)-refusals <= 1
 }
 
 // readAlerts checks one replica's alerts: none came twice, whoever led and whatever was retried, and each
@@ -38,7 +42,7 @@ func (w *World) readAlerts(p *process) {
 			for _, percent := range append([]int{a.Budget.Threshold}, a.Budget.Also...) {
 				t := told{a.Budget.Assignment, a.Budget.Start, a.Event, a.Budget.Limit, percent}
 				used[t] = append(used[t], a.Budget.Used)
-				if seen[t] && !isRefusalAndThenLimit(t, used[t]) {
+				if seen[t] && !areRefusalsAndLimit(t, used[t]) {
 					o.failLocked("TOLD TWICE: %s has %+v twice", p.h.name, t)
 				}
 				seen[t] = true

@@ -4,10 +4,10 @@ import "io/fs"
 
 var alertEvents = map[string]string{
 	"budget.threshold_reached":   "Usage reaches a threshold. Several reached together make one alert.",
-	"budget.exhausted":           "A hard limit refuses its first call of a period, or usage reaches it. A refusal raises none while most of the limit is unused, or if the call is larger than the whole limit. Once for each limit, so again after a raise, or after a switch between hard and soft. After a refusal with more than a tenth left, it also comes at the limit.",
+	"budget.exhausted":           "A hard limit refuses its first call of a period, or usage reaches it. A refusal raises none while most of the limit is unused, or if the call is larger than the whole limit. Once for each limit, so again after a raise, or after a switch between hard and soft. A refusal with something left has `used` below `limit`, and the alert comes again when the limit is reached. One with over a tenth left is also followed by one near the limit.",
 	"budget.soft_limit_exceeded": "Usage exceeds a soft limit, also one that was reported as exhausted while it was hard.",
 	"budget.pace":                "At this rate the budget runs out before it resets. Not in the first tenth of a period.",
-	"spend.spike":                "A member, a shared key or the account [spends far more than usual](../alerts.md#spikes).",
+	"spend.spike":                "A member, a shared key, a customer or the account [spends far more than usual](../alerts.md#spikes).",
 	"certificate.expiring":       "A node's [certificate](../runbook.md#bursarcertificateexpiring) expires within 30 days, or has expired. Once a week, in the operators' account.",
 	"node.lost":                  "A node was removed or replaced without having stopped in order. The ledger [may lack its calls](../runbook.md#bursarnodelost) between `from` and `to`. Once, in the operators' account.",
 	"capacity.low":               "One of Bursar's own limits is 80% reached, such as the values of a default's tag. Once a week, in its account, or else in the operators'.",

@@ -60,15 +60,20 @@ export function says(a: Alert, zone: string): string {
     const overage = p.overage > 0 ? `, with an overage of ${quantity(p.capability, p.overage)}` : "";
     return `used ${quantity(p.capability, p.used)} in the period that closed on ${shortDate(p.end, zone)}${overage}`;
   }
+  const overageLimit = Number((a.details as { overage_limit?: Amount } | undefined)?.overage_limit ?? 0);
+  const isEarlyRefusal = a.event === "budget.exhausted" && Number(a.used) < Number(a.limit) + overageLimit;
   if (credits) {
     const left = `${quantity(a.capability!, credits.credit_remaining)} left`;
     if (a.event === "budget.threshold_reached") return `has used ${a.threshold}% of ${quantity(a.capability!, a.limit ?? 0)}: ${left}`;
-    if (a.event === "budget.pace") return `is on pace for overage from ${shortDate(a.exhausted_at!, zone)}: ${left}`;
+    if (isEarlyRefusal) return `had a call refused with ${left}`;
+    const outlook = overageLimit > 0 ? "for overage from" : "to run out of credits on";
+    if (a.event === "budget.pace") return `is on pace ${outlook} ${shortDate(a.exhausted_at!, zone)}: ${left}`;
     if (a.event === "budget.soft_limit_exceeded" && credits.overage)
       return `is in overage, which will be invoiced: ${quantity(a.capability!, credits.overage)} so far`;
     if (a.event === "credit.expired") return `had ${quantity(a.capability!, credits.expired ?? 0)} of the grant ${credits.grant} expire: ${left}`;
     return `is ${a.event === "credit.low" ? "low on" : "out of"} credits: ${left}`;
   }
+  if (isEarlyRefusal) return `had a call refused with ${quantity(a.capability!, a.used ?? 0)} of ${budget} used`;
   switch (a.event) {
     case "budget.threshold_reached": return `has used ${a.threshold}% of ${budget}`;
     case "budget.exhausted": return `has used up ${budget}`;
@@ -99,7 +104,8 @@ export function says(a: Alert, zone: string): string {
   }
   const spike = spikeOf(a);
   const why = spike?.driver ? `: ${reasonOf(spike.driver).toLowerCase()}` : "";
-  if (spike) return `has spent ${show("usd", spike.spent)} today, against ${show("usd", spike.usual)} ${spike.new ? "for an average member or key" : "on a usual day"}${spike.model ? `, most of all on ${spike.model}` : ""}${why}`;
+  const average = a.target === a.entity ? "for an average customer" : "for an average member or key";
+  if (spike) return `has spent ${show("usd", spike.spent)} today, against ${show("usd", spike.usual)} ${spike.new ? average : "on a usual day"}${spike.model ? `, most of all on ${spike.model}` : ""}${why}`;
   return `${others[a.event] ?? a.event}${a.target_name ? `: ${a.target_name}` : ""}`;
 }
 
@@ -115,4 +121,4 @@ export function toneOf({ event }: Alert) {
 
 /** Where the calls behind a spike are. */
 export const placeOfSpike = (a: Alert): { page: string; q: Query } =>
-  a.target?.startsWith("mem_") ? { page: "members", q: { person: a.target } } : { page: "explore", q: { entity: a.target?.startsWith("key_") ? a.target : undefined, range: "week" } };
+  a.target?.startsWith("mem_") ? { page: "members", q: { person: a.target } } : { page: "explore", q: { entity: a.target === a.account ? undefined : a.target, range: "week" } };

@@ -40,7 +40,13 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
     setPlan(next);
     setThen(next === was.plan ? was.then : undefined);
     if (next && next !== (was.plan || was.period?.plan)) setPrice("");
+    if (losesOveragePrice(plan || was.period?.plan, next)) setOverage("");
   }
+  function losesOveragePrice(from: string | undefined, to: string) {
+    const isPriced = (id?: string) => offered.find((p) => p.id === id)?.allowance?.overage_price !== undefined;
+    return !!to && isPriced(from) && !isPriced(to);
+  }
+  const overageEndsUnasked = !!then && losesOveragePrice(plan, then.plan);
   const body: Plan = {
     plan,
     quantity: seats,
@@ -130,8 +136,8 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
       {then?.plan && !!overageLimit && (
         <Check
           label="End overage with that change"
-          checked={then.overage_limit === 0}
-          onChange={(on) => setThen({ ...then, overage_limit: on ? 0 : undefined })}
+          checked={then.overage_limit === undefined ? overageEndsUnasked : then.overage_limit === 0}
+          onChange={(on) => setThen({ ...then, overage_limit: on ? 0 : overageLimit })}
         />
       )}
       {canExtend && (
@@ -210,7 +216,7 @@ function commandOf(p: Plan, capability: string): string {
     then: p.then?.plan,
     "then-cancel": p.then?.plan === "",
     "then-quantity": !!p.then?.plan && p.then.quantity,
-    "then-overage-limit": p.then?.overage_limit === 0 && "0",
+    "then-overage-limit": p.then?.overage_limit !== undefined && typed(capability, p.then.overage_limit),
     at: p.then?.at,
     paused: p.paused,
     "overage-limit": !!p.overage_limit && typed(capability, p.overage_limit),

@@ -1,0 +1,31 @@
+package preview
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+)
+
+const overageLimit = "overage_limit"
+
+// endsOverage reports whether an edit moves a customer to a plan on which overage would be free, and names no limit for it.
+// stored may be nil.
+func (t *target) endsOverage(a *api.API, stored, item object) (ends bool) {
+	names := func(field string) bool {
+		if len(t.Only) > 0 {
+			return slices.Contains(t.Only, field)
+		}
+		return item[field] != nil
+	}
+	if t.kind != kindPlan || !names("plan") || names(overageLimit) {
+		return false
+	}
+	period, _ := stored["period"].(object) // it names the plan of a customer who has cancelled
+	from := cmp.Or(change.Text(stored["plan"]), change.Text(period["plan"]))
+	a.Machine().View(func(v *fsm.View) { ends = access.Of(v).LosesOveragePrice(t.account, from, change.Text(item["plan"])) })
+	return ends
+}

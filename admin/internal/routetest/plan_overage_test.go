@@ -1,0 +1,75 @@
+package routetest
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+const customersPlan = "/v1/accounts/acme/entities/alice/plan"
+
+func newMeteredCustomer(t *testing.T, terms string) *admintest.Walk {
+	w := admintest.NewWalk(t)
+	for id, price := range map[string]string{"metered": `,"overage_price":0.02`, "yearly": `,"overage_price":0.01`, "flat": ""} {
+		w.Must("PUT", "/v1/accounts/acme/policies/"+id, `{"allowance":{"capability":"tokens","amount":10000,"cadence":"month"`+price+`}}`)
+	}
+	w.Must("PUT", customersPlan, `{"plan":"metered"`+terms+`}`)
+	return w
+}
+
+func TestOverageEndsWithItsPrice(t *testing.T) {
+	t.Parallel()
+	past := time.Now().Add(-time.Minute).Format(time.RFC3339)
+	for _, c := range []struct {
+		edit string
+		want int64
+	}{
+		{`"only":["plan"],"body":{"plan":"flat"}`, 0},
+		{`"from":{"plan":"metered"},"body":{"plan":"flat"}`, 0},
+		{`"only":["plan"],"body":{"plan":"yearly"}`, 500},
+		{`"only":["quantity"],"body":{"plan":"flat","quantity":2}`, 500},
+		{`"only":["plan","overage_limit"],"body":{"plan":"flat","overage_limit":500}`, 500},
+		{`"from":{"plan":"metered","overage_limit":500},"body":{"plan":"flat","overage_limit":500}`, 500},
+		{`"only":["then"],"body":{"plan":"","then":{"plan":"flat","at":"` + past + `"}}`, 0},
+		{`"only":["then"],"body":{"plan":"","then":{"plan":"yearly","at":"` + past + `"}}`, 500},
+		{`"only":["then"],"body":{"plan":"","then":{"plan":"flat","overage_limit":70,"at":"` + past + `"}}`, 70},
+	} {
+		w := newMeteredCustomer(t, `,"overage_limit":500`)
+		r := w.Must("POST", "/v1/edit", `{"method":"PUT","path":"`+customersPlan+`",`+c.edit+`}`)
+		if got := admintest.Decoded[client.EntityPlan](t, r.Body).OverageLimit; got != c.want {
+			t.Errorf("%s leaves an overage limit of %d, want %d", c.edit, got, c.want)
+		}
+	}
+}
+
+func TestOverageThatHasEndedIsStillCharged(t *testing.T) {
+	t.Parallel()
+	w := newMeteredCustomer(t, `,"overage_limit":500`)
+	w.Settle("all", w.Assignment("alice", "tokens"), 10_300)
+	r := w.Must("POST", "/v1/edit", `{"method":"PUT","path":"`+customersPlan+`","only":["plan"],"body":{"plan":"flat"}}`)
+	period := admintest.Decoded[client.EntityPlan](t, r.Body).Period
+	if charge, _ := period.OverageCharge.Float64(); period.Overage != 300 || charge != 6 {
+		t.Errorf("the period is %+v", period)
+	}
+}
+
+func TestAPlansPaceIsToldOnceWithOrWithoutOverage(t *testing.T) {
+	t.Parallel()
+	anchor := fmt.Sprintf(`,"anchor":%q`, time.Now().AddDate(0, 0, -5).Format(time.RFC3339))
+	for _, overage := range []string{"", `,"overage_limit":500`} {
+		w := newMeteredCustomer(t, anchor+overage)
+		for i, step := range []struct {
+			used   int64
+			alerts int
+		}{{200, 0}, {7000, 1}, {1000, 1}} {
+			w.Settle(fmt.Sprint("e", i), w.Assignment("alice", "tokens"), step.used)
+			if got := w.Must("GET", "/v1/accounts/acme/alerts?entity=alice&event="+fsm.EventPace, "").Items("event"); len(got) != step.alerts {
+				t.Errorf("%q, step %d: %d alerts, want %d", overage, i, len(got), step.alerts)
+			}
+		}
+	}
+}

@@ -1,0 +1,81 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/saturate"
+)
+
+// NoteRefusal says that a budget has refused a call. Usage usually stops just short of a hard limit, so this is
+// how people hear that it stops calls. While something is left, the alert for reaching the limit is still to come.
+type NoteRefusal struct {
+	Budget BudgetKey `msgpack:"b"`
+	Limit  int64     `msgpack:"l"` // that refused the call
+
+	// Early says that much of the limit was left. Its alert also leaves the one for a refusal near the limit.
+	Early bool `msgpack:"e,omitempty"`
+}
+
+// nearMark sets the mark of a refusal near a limit apart from that of an early one. No limit has this bit.
+const nearMark = 1 << 62
+
+// mark returns what AlertState.Limits has once the refusal is reported. With something left it is negative, as no limit is.
+func (c NoteRefusal) mark(b *Budget, version Version) int64 {
+	switch {
+	case c.Early:
+		return ^c.Limit
+	case b.Used < b.Limit && !version.Old(replay.NearRefusalsCountAsExhaustion):
+		return ^(c.Limit | nearMark)
+	}
+	return c.Limit
+}
+
+// wasReported reports whether people have heard of such a refusal at this limit, or of a graver one.
+func (c NoteRefusal) wasReported(b *Budget, version Version) bool {
+	if b.Alerts == nil {
+		return false
+	}
+	near := NoteRefusal{Limit: c.Limit}
+	hasMark := func(x NoteRefusal) bool { return slices.Contains(b.Alerts.Limits, x.mark(b, version)) }
+	return b.ReportedExhausted() || hasMark(near) || hasMark(c)
+}
+
+func (NoteRefusal) kind() kind { return kindNoteRefusal }
+
+func (t *txn) applyNoteRefusal(c NoteRefusal) *Error {
+	if c.Budget.Start > saturate.Add(t.s.now, MaxFuture.Milliseconds()) {
+		return nil
+	}
+	b := t.leasedBudget(c.Budget)
+	if b == nil || b.Open || b.Limit != c.Limit || c.wasReported(&b.Budget, t.s.version()) {
+		return nil
+	}
+	r := t.s.records.get(c.Budget.Assignment)
+	if r.terms.RestOf != 0 {
+		return nil
+	}
+	var alerts lease.AlertState
+	if b.Alerts != nil {
+		alerts = *b.Alerts
+	}
+	alerts.AddLimit(c.mark(&b.Budget, t.s.version()))
+	b.Alerts = &alerts
+	t.budgetAlert(r, b, EventExhausted, nil)
+	t.touch(&b.Budget)
+	return nil
+}
+
+// RefusalIsNews reports whether c would raise an alert.
+func (v *View) RefusalIsNews(c NoteRefusal) bool {
+	a := v.AssignmentByNum(c.Budget.Assignment)
+	if a == nil || a.RestOf != 0 {
+		return false
+	}
+	if tn := v.s.accounts[a.Account]; tn.entities[a.Entity] != nil && tn.isChildKey(tn.entities[a.Entity]) {
+		return false
+	}
+	b := v.Budget(a, c.Budget.Start)
+	return !c.wasReported(&b, v.Version())
+}
