@@ -52,7 +52,7 @@ type Assignment struct {
 	AlertThresholds []int      `json:"alert_thresholds" unit:"percent" label:"alerts" required:"false" nullable:"false" doc:"percent"`
 	CarryOver       *CarryOver `json:"carry_over,omitempty" label:"carry-over" required:"false" doc:"absent: unused budget does not carry over"`
 	Policy          string     `json:"policy,omitempty" readOnly:"true" doc:"the policy that it belongs to, and is deleted with"`
-	Backfill        bool       `json:"backfill" omitted:"stays" required:"false" doc:"count usage so far this period when the budget is created; not with a scope, models or a subject. It cannot be changed later. If omitted: true in an account with align_budgets, where the budget accepts it"`
+	Backfill        bool       `json:"backfill" omitted:"stays" required:"false" doc:"a new budget begins with what its period has used so far; false starts it at zero. It cannot be changed later. If omitted: true, unless the budget never resets"`
 	CreatedAt       *time.Time `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt       *time.Time `json:"updated_at,omitempty" readOnly:"true"`
 
@@ -64,7 +64,9 @@ type Assignment struct {
 
 	LowBalance int64 `json:"low_balance,omitempty" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"with credit grants: the alert credit.low is raised when this much or less remains"`
 
-	// DefaultBackfill has PutAssignments leave out a Backfill that is false, so that the budget counts its period.
+	// NoBackfill starts a new budget at zero. Otherwise a budget that resets counts its period, even if Backfill is false.
+	NoBackfill bool `json:"-"`
+	// Deprecated: DefaultBackfill has no effect, because it states the default.
 	DefaultBackfill bool `json:"-"`
 
 	CustomerManaged bool `json:"customer_managed,omitempty" readOnly:"true" doc:"an embedded view has written it last"`
@@ -115,8 +117,8 @@ type Balance struct {
 
 	Forfeited int64 `json:"forfeited,omitempty" doc:"the part of used that no ledger line has charged: leases of a lost node that were counted as used"`
 
-	CountsFrom *time.Time `json:"counts_from,omitempty" doc:"in the tree, children and chains: since when the budget counts, if used lacks earlier usage of its period. For one that a default has yet to create: now"`
-	PeriodUsed *int64     `json:"period_used,omitempty" doc:"with counts_from: what the entity has used in the whole period"`
+	CountsFrom *time.Time `json:"counts_from,omitempty" doc:"since when the budget counts, if used lacks earlier usage of its period: retention had dropped the lines, or, in the tree, children and chains, it has started at zero"`
+	Counting   bool       `json:"counting,omitempty" doc:"the budget is new, and the earlier usage of its period is still being counted. Until then it limits new usage"`
 
 	Unallocated *int64 `json:"unallocated,omitempty" doc:"of a pool, in an entity's chain: its limit less what is allocated below it"`
 	Assigned    *int64 `json:"assigned,omitempty" doc:"of a prepaid budget at the top of an embedded view, in its chain: the sum of the highest limits below it that are as long as its billing period, or else monthly. They are caps, so it may exceed the credits"`
@@ -174,8 +176,8 @@ func (a *Admin) PutAssignments(ctx context.Context, account string, assignments 
 	items := make([]item, len(assignments))
 	for i, x := range assignments {
 		items[i].Assignment = x
-		if x.Backfill || !x.DefaultBackfill {
-			items[i].Backfill = &x.Backfill
+		if x.Backfill || x.NoBackfill {
+			items[i].Backfill = new(!x.NoBackfill)
 		}
 	}
 	out, err := write[Assignments](ctx, a, http.MethodPut, accountPath(account)+"/assignments", repeatable, map[string][]item{"assignments": items})

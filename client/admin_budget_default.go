@@ -29,7 +29,7 @@ type Default struct {
 	// False is not sent, so a put clears it only with WithKnownVersion(9) or later.
 	CustomerManaged bool `json:"customer_managed,omitempty" since:"9" cleared:"Embedded views can no longer change it or go beyond it." doc:"embedded views at or above under may change it, and go beyond it. What a view writes always has it. Any other default is a ceiling for views"`
 
-	Backfill *bool `json:"backfill,omitempty" omitted:"stays" unset:"false" doc:"with a type: each new budget counts what its entity has used so far this period, within its present customer. Budgets for some models, and those that never reset, start at zero. If omitted from a new default: true in an account with align_budgets"`
+	Backfill *bool `json:"backfill,omitempty" omitted:"stays" unset:"false" doc:"each new budget that resets begins with what its period has used so far; false starts it at zero. If omitted from a new default: true"`
 
 	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a write"`
 }

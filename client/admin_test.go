@@ -96,7 +96,7 @@ func TestEveryCallGoesWhereTheContractSays(t *testing.T) {
 		`POST /v1/accounts/acme/entities/x/move {"parent":"org"}`: func(a *client.Admin) error { _, err := a.MoveEntity(ctx, "acme", "x", "org"); return err },
 		`POST /v1/accounts/acme/entities/x/archive`:               func(a *client.Admin) error { _, err := a.ArchiveEntity(ctx, "acme", "x"); return err },
 		`POST /v1/accounts/acme/entities/x/unarchive`:             func(a *client.Admin) error { _, err := a.UnarchiveEntity(ctx, "acme", "x"); return err },
-		`PUT /v1/accounts/acme/assignments {"assignments":[{"entity":"x","capability":"tokens","limit":1000,"cadence":{"every":"month"},"scope":null,"alert_thresholds":null,"backfill":false}]}`: func(a *client.Admin) error {
+		`PUT /v1/accounts/acme/assignments {"assignments":[{"entity":"x","capability":"tokens","limit":1000,"cadence":{"every":"month"},"scope":null,"alert_thresholds":null}]}`: func(a *client.Admin) error {
 			_, err := a.PutAssignments(ctx, "acme", []client.Assignment{{Entity: "x", Capability: "tokens", Limit: &limit, Cadence: client.Cadence{Every: "month"}}})
 			return err
 		},

@@ -334,6 +334,7 @@ func (e *Enforcer) compileItems(v *fsm.View, ap *accountPlans, sp fsm.Spender) *
 		it.succeeds = len(v.Predecessors(num)) > 0
 		at.costs = at.costs || it.unit >= unitUSD
 		// If the assignment follows a default or a plan, ApplyDefaults may just have changed its limit.
+		// If it has a count, ApplyDefaults may just have added its earlier usage.
 		// Calls then wait until the slots show the state that this level is compiled from.
 		follows := t.Default != ""
 		if t.Policy != "" {
@@ -341,7 +342,7 @@ func (e *Enforcer) compileItems(v *fsm.View, ap *accountPlans, sp fsm.Spender) *
 			it.observed = p != nil && p.Observe
 			follows = p != nil && p.Deferred
 		}
-		if follows {
+		if follows || t.Count != fsm.CountNone {
 			at.ready = v.Index()
 		}
 		n++

@@ -95,9 +95,13 @@ type Assignment struct {
 	CreatedAt int64 `msgpack:"created_at"`
 	UpdatedAt int64 `msgpack:"updated_at"`
 
-	// BackfillWithin is the customer to whose ledger lines a default has restricted the backfill. If it is empty, all
+	// BackfillWithin is the customer to whose ledger lines the backfill is restricted. If it is empty, all
 	// lines have counted. It is zero in older records.
 	BackfillWithin string `msgpack:"backfill_within,omitempty"`
+	// Count says how far the backfill has come; see budget_count.go. It is zero in older records.
+	Count Count `msgpack:"count,omitempty"`
+	// CountsFrom is the time from which the backfill is complete, if it has needed earlier lines that were gone.
+	CountsFrom int64 `msgpack:"counts_from,omitempty"`
 }
 
 // Carries reports whether a period carries anything over to the next.

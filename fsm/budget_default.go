@@ -278,7 +278,7 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 			f.add(field, "is %d; use 1 to %d", q.Amount, MaxAmount)
 		}
 	}
-	if d.Backfill && d.Subject != "" {
+	if d.Backfill && d.Subject != "" && t.old(replay.BudgetsStartAtZero) {
 		f.add("backfill", "goes with a type, because the budgets of a subject start at zero; leave it out")
 	}
 	t.checkTeamLimits(&f, tn, d)

@@ -53,14 +53,14 @@ type ApplyDefaults struct {
 	Account  string    `msgpack:"a"`
 	Spenders []Spender `msgpack:"s"`
 	Called   bool      `msgpack:"c,omitempty"` // they are making calls: a new value is admitted, and a known one is no longer idle
-	History  *History  `msgpack:"h,omitempty"` // for the budgets of defaults with Backfill
+	History  *History  `msgpack:"h,omitempty"` // for the budgets that count their period
 }
 
 func (ApplyDefaults) kind() kind { return kindApplyDefaults }
 
 func (t *txn) applyApplyDefaults(c ApplyDefaults) *Error {
 	tn, err := t.spendersOf(c.Account, c.Spenders)
-	if err == nil && c.History != nil {
+	if err == nil {
 		err = t.takeBackfills(tn, c.History)
 	}
 	if err != nil {
@@ -73,6 +73,7 @@ func (t *txn) applyApplyDefaults(c ApplyDefaults) *Error {
 		t.followPlan(tn, sp)
 		t.follow(tn, sp)
 		t.followPolicies(tn, sp)
+		t.finishCounts(tn, sp)
 		if v := tn.value(sp); v != nil && c.Called {
 			t.seen(tn.ID, sp.Entity, v)
 		}
@@ -108,7 +109,7 @@ func (s *state) dues(tn *tenant, sp Spender) (all []due) {
 		for i := range d.Budgets {
 			b, limitedBy := tn.budgetForTeam(d, i, team)
 			b = s.defaultBudget(tn, sp, d, b)
-			next := due{from: d, Assignment: b, team: limitedBy, backfills: d.Backfills(b)}
+			next := due{from: d, Assignment: b, team: limitedBy, backfills: s.backfills(d, b)}
 			if !d.CustomerManaged {
 				next.ceiling = b
 			}
@@ -221,8 +222,8 @@ func (x due) assignment(sp Spender, old *Assignment, now int64) *Assignment {
 	a.Account, a.Entity, a.Subject, a.Default = x.from.Account, sp.Entity, sp.Subject, x.from.ID
 	a.BirthFrom, a.CreatedAt, a.UpdatedAt = now, now, now
 	if old != nil {
-		a.ID, a.Num, a.BirthFrom, a.CreatedAt, a.Backfill, a.Raises = old.ID, old.Num, old.BirthFrom, old.CreatedAt, old.Backfill, old.Raises
-		a.BackfillWithin = old.BackfillWithin
+		a.ID, a.Num, a.BirthFrom, a.CreatedAt, a.Raises = old.ID, old.Num, old.BirthFrom, old.CreatedAt, old.Raises
+		a.keepCountOf(old)
 	}
 	return &a
 }
@@ -234,6 +235,7 @@ func (t *txn) follow(tn *tenant, sp Spender) { t.followSince(tn, sp, t.s.now) }
 func (t *txn) followSince(tn *tenant, sp Spender, at int64) {
 	var gone []*record
 	steps, endsException := t.s.steps(tn, sp), false
+	t.skipForgottenUsage(tn, sp, steps)
 	for _, s := range steps {
 		switch {
 		case s.r == nil:
@@ -250,7 +252,7 @@ func (t *txn) followSince(tn *tenant, sp Spender, at int64) {
 			t.changeAssignment(tn, old, old.detached(t.s.now))
 		case s.to.from == nil:
 			gone = append(gone, s.r) // last, so that a value keeps its place
-		case t.s.mayLackUsage(tn, s) && !t.isCounted(tn, s):
+		case t.s.mayLackUsage(tn, s) && !t.isCounted(tn, sp, s):
 			t.recount(tn, sp, s)
 		default:
 			old := t.s.assignment(s.r)
@@ -319,13 +321,14 @@ func (t *txn) returnToDefault(tn *tenant, a *Assignment) bool {
 	return found
 }
 
-// Behind reports whether a spender's assignments differ from what the defaults, its policies or its plan say.
+// Behind reports whether a spender's assignments differ from what the defaults, its policies or its plan say, or
+// wait for their count.
 func (v *View) Behind(account string, sp Spender) bool {
 	tn := v.s.accounts[account]
 	if tn == nil {
 		return false
 	}
-	return len(v.s.steps(tn, sp)) > 0 || len(v.s.policySteps(tn, sp)) > 0 || v.s.behindPlan(tn, sp) != nil
+	return tn.awaitsCount(sp) || len(v.s.steps(tn, sp)) > 0 || len(v.s.policySteps(tn, sp)) > 0 || v.s.behindPlan(tn, sp) != nil
 }
 
 // BudgetsOf returns a spender's assignments as its next call would meet them. Those that are still to be

@@ -1,55 +1,28 @@
 package fsm
 
 import (
-	"cmp"
-	"context"
-	"maps"
-	"math"
+	"crypto/sha256"
 	"slices"
 
-	"github.com/bursar-dev/bursar/internal/saturate"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
-// The hazard: a default with Backfill gives budgets that begin with their period's usage, but no entry may read a month of
-// ledger lines.
-//
-// So only an ApplyDefaults makes such a budget. Its proposer adds up the usage from the stored sums, and the entry adds the
-// lines that have come since. Any other entry leaves the entity behind, and INV5 keeps its calls from being decided meanwhile.
-//
-// Only usage within the entity's present customer counts, or that customer could work out what another has spent.
+// A default with Backfill gives budgets that count their period; see budget_count.go. This file says which of them do, and
+// what becomes of a budget that another default has given.
 
-// Backfills reports whether a budget of the default begins with its period's usage.
-func (d *Default) Backfills(b *Assignment) bool {
-	return d.Backfill && len(b.Models) == 0 && b.Cadence.Every != EveryNever
-}
-
-// isBackfilledByDefault reports whether an assignment has begun with a sum of this file. It then has a resumedUsage.
-func (a *Assignment) isBackfilledByDefault() bool {
-	return a.Backfill && a.ID == followerID(a.CreatedAt, a.Num)
-}
-
-// backfillFor returns the sum that an entity's new budget needs, without its amount.
-func (s *state) backfillFor(tn *tenant, entity string, b *Assignment) BackfillSum {
-	sum := BackfillSum{Entity: entity, Capability: b.Capability}
-	sum.Start, sum.End = s.period(b.Cadence, s.now)
-	if customer := (&View{s: s}).CustomerOf(tn.ID, entity); customer != nil && customer.ID != entity {
-		sum.Within = customer.ID
+// backfills reports whether a new budget of a default begins with its period's usage.
+func (s *state) backfills(d *Default, b *Assignment) bool {
+	switch {
+	case !d.Backfill || b.Cadence.Every == EveryNever:
+		return false
+	case s.old(replay.BudgetsStartAtZero):
+		return len(b.Models) == 0
+	case d.Subject == "":
+		return true
 	}
-	return sum
-}
-
-// backfillsDue returns the sums that a spender's missing budgets need.
-func (s *state) backfillsDue(tn *tenant, sp Spender) (sums []BackfillSum) {
-	for _, step := range s.steps(tn, sp) {
-		isNew := step.r == nil && step.to.backfills
-		if !isNew && !s.mayLackUsage(tn, step) {
-			continue
-		}
-		if sum := s.backfillFor(tn, sp.Entity, step.to.Assignment); !slices.Contains(sums, sum) {
-			sums = append(sums, sum)
-		}
-	}
-	return sums
+	// A value gets its budgets with its first call. So under a default that is older than the period, a new value has used nothing.
+	start, _ := s.period(b.Cadence, s.now)
+	return d.UpdatedAt+unawareMS >= start
 }
 
 // mayLackUsage reports whether a step has a default with Backfill take over a budget that has begun during its period, and
@@ -59,7 +32,7 @@ func (s *state) mayLackUsage(tn *tenant, x step) bool {
 		return false
 	}
 	old := s.assignment(x.r)
-	sum := s.backfillFor(tn, old.Entity, old)
+	sum := s.backfillFor(tn, old.Spender(), old)
 	isOfOtherDefault := old.Default != "" && old.Default != x.to.from.ID
 	wasBackfilledHere := old.Backfill && old.BackfillWithin == sum.Within
 	hasCounted := old.CreatedAt <= sum.Start || wasBackfilledHere
@@ -67,17 +40,18 @@ func (s *state) mayLackUsage(tn *tenant, x step) bool {
 }
 
 // isCounted reports whether this entry has the sum for a step's budget, and the budget has used at least that.
-func (t *txn) isCounted(tn *tenant, x step) bool {
-	sum := t.s.backfillFor(tn, x.r.of.ID, x.to.Assignment)
-	used, isSummed := t.backfills[sum]
-	b, _ := t.s.peek(BudgetKey{Assignment: x.r.num, Start: sum.Start})
-	return isSummed && used <= b.Used
+func (t *txn) isCounted(tn *tenant, sp Spender, x step) bool {
+	wanted := t.s.backfillFor(tn, sp, x.to.Assignment)
+	sum, isSummed := t.backfills[wanted.key()]
+	b, _ := t.s.peek(BudgetKey{Assignment: x.r.num, Start: wanted.Start})
+	return isSummed && !sum.Unfinished && sum.Amount <= b.Used
 }
 
 // recount replaces a step's budget by one that begins with its period's usage, or leaves that to an entry that has the sum.
 func (t *txn) recount(tn *tenant, sp Spender, x step) {
 	a := x.to.assignment(sp, nil, t.s.now)
-	if _, isSummed := t.backfills[t.s.backfillFor(tn, a.Entity, a)]; !isSummed {
+	wanted := t.s.backfillFor(tn, sp, a)
+	if _, isSummed := t.backfills[wanted.key()]; !isSummed {
 		t.awaitBackfill(tn)
 		return
 	}
@@ -95,178 +69,48 @@ func (t *txn) awaitBackfill(tn *tenant) {
 	}
 }
 
-// createBackfilled makes a default's budget with its period's usage, or leaves that to an entry that has the sum.
+// createBackfilled makes a default's budget that counts its period.
 func (t *txn) createBackfilled(tn *tenant, a *Assignment) {
-	sum := t.s.backfillFor(tn, a.Entity, a)
-	used, isSummed := t.backfills[sum]
-	_, isByModule := t.cmd.Body.(ModuleCommand)
-	holder := tn.entities[a.Entity]
-	isNewKey := isByModule && holder.Type == TypeKey && holder.CreatedAt == t.s.now // no call can have named it
-	if !isSummed && !isNewKey {
-		t.awaitBackfill(tn)
+	if t.old(replay.BudgetsStartAtZero) {
+		t.createIfSummed(tn, a)
 		return
 	}
 	a.Backfill = true
-	a.BackfillWithin = sum.Within
-	t.createAssignment(tn, a, used)
-	if used > 0 {
-		t.put(resumedUsageKey(a.Account, a.Num), &resumedUsage{Start: sum.Start, Used: used})
+	t.createAssignment(tn, a, 0)
+}
+
+// forgottenPrefix begins the keys of the rows that say when somebody has had a value forgotten. They have no names.
+func forgottenPrefix(account, subject string) []byte {
+	hash := sha256.Sum256([]byte(subject))
+	return slices.Concat(accountPrefix(tablePlanUsage, account), []byte("f"), hash[:16])
+}
+
+func forgottenKey(account string, sp Spender) []byte {
+	return append(forgottenPrefix(account, sp.Subject), sp.Entity...)
+}
+
+// noteForgotten has a value's next budgets start at zero, which is what a person who forgets the value wants.
+func (t *txn) noteForgotten(tn *tenant, sp Spender) {
+	if slices.ContainsFunc(t.s.dues(tn, sp), func(x due) bool { return x.backfills }) {
+		t.put(forgottenKey(tn.ID, sp), t.s.now)
 	}
 }
 
-// takeBackfills keeps the sums that an ApplyDefaults carries, with the lines that its proposer has not seen.
-func (t *txn) takeBackfills(tn *tenant, h *History) *Error {
-	if h.Through < tn.mark.Evicted {
-		return staleHistory(tn)
+// skipForgottenUsage changes the steps of a value that has come back after noteForgotten.
+func (t *txn) skipForgottenUsage(tn *tenant, sp Spender, steps []step) {
+	if sp.Subject == "" || !slices.ContainsFunc(steps, func(x step) bool { return x.to.backfills }) {
+		return
 	}
-	sums := slices.Clone(h.Used)
-	byEntity := map[string][]*BackfillSum{}
-	for i := range sums {
-		byEntity[sums[i].Entity] = append(byEntity[sums[i].Entity], &sums[i])
+	var at int64
+	if wasForgotten, _ := t.get(forgottenKey(tn.ID, sp), &at); !wasForgotten {
+		return
 	}
-	var line lineReader
-	_ = t.scan(ledgerKey(tn.ID, h.Through+1), ledgerKey(tn.ID, allLines), false, func(_, value []byte) (bool, error) { // an error fails the whole Apply call
-		if err := line.read(value); err != nil {
-			return false, err
-		}
-		for _, id := range line.chain {
-			for _, sum := range byEntity[id] {
-				sum.addLine(line.at, line.chain, line.usage)
-			}
-		}
-		return true, nil
-	})
-	t.backfills = map[BackfillSum]int64{}
-	for _, sum := range sums {
-		amount := sum.Amount
-		sum.Amount = 0
-		t.backfills[sum] = amount
-	}
-	return nil
-}
-
-// addLine adds a line of the sum's entity, if it is of the period and of the customer.
-func (s *BackfillSum) addLine(at int64, chain []string, usage []Quantity) {
-	isOfCustomer := s.Within == "" || slices.Contains(chain, s.Within)
-	if isOfCustomer && s.Start <= at && at < s.End {
-		s.add(usage)
-	}
-}
-
-func (s *BackfillSum) add(usage []Quantity) {
-	s.Amount = saturate.Add(s.Amount, AmountInPeriod(usage, s.Capability, s.Start, s.End))
-}
-
-// historyToFollow returns the sums that an ApplyDefaults needs, or nil.
-func (m *Machine) historyToFollow(ctx context.Context, c *ApplyDefaults) (*History, error) {
-	out, placedAt := &History{}, map[string]int64{}
-	m.View(func(v *View) {
-		tn := v.s.liveAccount(c.Account)
-		for i := 0; tn != nil && i < min(len(c.Spenders), MaxSpenders); i++ {
-			for _, sum := range v.s.backfillsDue(tn, c.Spenders[i]) {
-				out.Used = append(out.Used, sum)
-				placedAt[sum.Entity] = tn.withinSince(sum.Entity, sum.Within)
-			}
-		}
-	})
-	if len(out.Used) == 0 {
-		return nil, nil
-	}
-	ledger := cmp.Or(m.origin, m) // a sandbox has none
-	return out, ledger.ReadLedger(ctx, c.Account, func(l *Ledger) (err error) {
-		out.Through, err = l.h.last()
-		for period, sums := range sumsByPeriod(out.Used) {
-			err = cmp.Or(err, l.sumPeriod(period, sums, placedAt))
-		}
-		return err
-	})
-}
-
-// withinSince returns a time from which all of an entity's lines have a customer in their chains. The customer may be "".
-func (tn *tenant) withinSince(entity, customer string) int64 {
-	since := int64(math.MinInt64)
-	for m := tn.entities[entity]; customer != "" && m.ID != customer; m = tn.entities[m.Parent] {
-		since = max(since, m.UpdatedAt+backfillSlack) // a move sets it, and so does the entity's creation
-	}
-	return since
-}
-
-// sumPeriod adds up one period for some entities. An hour's stored sums count if the whole hour is in the period, and from
-// the entity's placedAt on. Before and after those hours it reads the entity's lines, if the sums show that there are any.
-func (l *Ledger) sumPeriod(period stretch, sums map[string][]*BackfillSum, placedAt map[string]int64) error {
-	firstHour, _ := BucketHour.Period(l.zone, period.start)
-	lastHour, _ := BucketHour.Period(l.zone, period.end)
-	edges := map[LedgerFilter]bool{}
-	hours := SumRange{
-		Bucket: BucketHour, From: firstHour, To: period.end, PerBucket: true,
-		Dimension: SumByEntity, Values: slices.Sorted(maps.Keys(sums)),
-	}
-	err := l.AddSums(hours, func(k SumKey) (SumTarget, error) {
-		_, wholeFrom := BucketHour.Period(l.zone, max(period.start, placedAt[k.Value])-1)
-		edge := LedgerFilter{Entity: k.Value, From: period.start, To: period.end, SkipWrittenOff: true}
-		switch {
-		case k.Start < wholeFrom:
-			edge.To = min(wholeFrom, period.end)
-		case k.Start >= lastHour:
-			edge.From = lastHour
-		default:
-			return backfillSums(sums[k.Value]), nil
-		}
-		edges[edge] = true
-		return nil, nil
-	})
-	for edge := range edges {
-		if err != nil {
-			break
-		}
-		err = l.h.each(&edge, 0, allLines, func(line *Line) error {
-			for _, sum := range sums[edge.Entity] {
-				sum.addLine(line.Event.At, line.Event.Chain, line.Event.Usage)
-			}
-			return nil
-		})
-	}
-	return err
-}
-
-// backfillSums are the sums of one entity and period.
-type backfillSums []*BackfillSum
-
-// Merge implements SumTarget.
-func (all backfillSums) Merge(stored *Sum) {
-	usage := make([]Quantity, stored.Capabilities())
-	for i := range usage {
-		amount := stored.Amount(i)
-		usage[i] = amount.Quantity
-		if amount.TooLarge {
-			usage[i].Amount = MaxAmount
+	t.del(forgottenKey(tn.ID, sp))
+	for i := range steps {
+		if to := &steps[i].to; to.backfills && to.from.CreatedAt <= at {
+			to.backfills = false
 		}
 	}
-	for _, sum := range all {
-		sum.add(usage)
-	}
-}
-
-// Backfill has commit propose the budgets of some entities that wait for their period's usage. It ends at the first error.
-func (m *Machine) Backfill(account string, entities []string, commit func(Body) error) error {
-	for some := range slices.Chunk(entities, MaxSpenders) {
-		var waiting []Spender
-		m.View(func(v *View) {
-			tn := v.s.liveAccount(account)
-			for _, id := range some {
-				if sp := (Spender{Entity: id}); tn != nil && len(v.s.backfillsDue(tn, sp)) > 0 {
-					waiting = append(waiting, sp)
-				}
-			}
-		})
-		if len(waiting) == 0 {
-			continue
-		}
-		if err := commit(ApplyDefaults{Account: account, Spenders: waiting}); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // Subtree returns the ids of an entity and of all below it.

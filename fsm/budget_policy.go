@@ -89,6 +89,7 @@ func (t *txn) transfer(tn *tenant, x Transfer) {
 func (t *txn) createUnnamedBudget(tn *tenant, a *Assignment) {
 	a.ID = followerID(t.s.now, t.s.nextAssignment)
 	a.BirthFrom, a.CreatedAt, a.UpdatedAt = t.s.now, t.s.now, t.s.now
+	a.Backfill = a.Backfill || t.s.backfillsGiven(a)
 	t.createAssignment(tn, a, 0)
 }
 

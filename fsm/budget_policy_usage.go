@@ -7,11 +7,10 @@ import (
 	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
-// The hazard: a policy's budget is deleted with its binding. An entity that left a plan and came back would have the
-// period's limit a second time.
+// The hazard: a policy's budget is deleted with its binding. One that resets counts its period again when it returns. One that
+// never resets begins when it is made, so an entity that left a plan and came back would have the limit a second time.
 //
-// So an entity keeps what such a budget had used. Each Alike budget that a policy gives it within
-// that period begins with this amount.
+// So an entity keeps what such a budget had used. Each Alike budget that a policy gives it begins with this amount.
 
 // maxLeftBudgets bounds the budgets whose usage one entity keeps. Beyond it, the oldest is forgotten.
 const maxLeftBudgets = 64
@@ -46,7 +45,7 @@ func resumedUsageKey(account string, num uint64) []byte {
 
 // keepsPlanUsage reports whether an assignment's usage outlasts it.
 func (t *txn) keepsPlanUsage(a *Assignment) bool {
-	return a.Policy != "" && !t.old(replay.PlansForgetUsage)
+	return a.Policy != "" && !t.old(replay.PlansForgetUsage) && !t.s.backfillsGiven(a)
 }
 
 // leftUsage returns what an entity has kept of an assignment's present period, and its other budgets whose periods last.
@@ -65,10 +64,12 @@ func (t *txn) leftUsage(a *Assignment) (used int64, others []leftBudget) {
 
 // leavePlan keeps the usage of an assignment that is about to be deleted.
 func (t *txn) leavePlan(r *record, a *Assignment) {
+	if a.Policy != "" && !t.old(replay.PlansForgetUsage) {
+		t.del(resumedUsageKey(a.Account, a.Num))
+	}
 	if !t.keepsPlanUsage(a) {
 		return
 	}
-	t.del(resumedUsageKey(a.Account, a.Num))
 	start, end := t.s.period(a.Cadence, t.s.now)
 	b, stored := t.s.peek(BudgetKey{Assignment: r.num, Start: start})
 	if !stored || b.Used == 0 {

@@ -49,6 +49,8 @@ type Terms struct {
 	OfOperator  bool
 
 	BackfillWithin string
+	Count          Count
+	CountsFrom     int64
 }
 
 // amendment is what a record needs in addition once its assignment has changed or was raised.
@@ -84,7 +86,7 @@ func (s *state) assignment(r *record) *Assignment {
 		Thresholds: r.terms.Thresholds, Backfill: r.terms.Backfill, Policy: r.terms.Policy, CarryMax: r.terms.CarryMax, CarryDebt: r.terms.CarryDebt,
 		BirthFrom: r.birthFrom(), CreatedAt: r.created, UpdatedAt: r.created, Models: r.terms.Models, Default: r.terms.Default,
 		Guarantee: r.terms.Guarantee, RestOf: r.terms.RestOf, LowBalance: r.terms.LowBalance, OfView: r.terms.OfView,
-		BackfillWithin: r.terms.BackfillWithin, OfOperator: r.terms.OfOperator,
+		BackfillWithin: r.terms.BackfillWithin, OfOperator: r.terms.OfOperator, Count: r.terms.Count, CountsFrom: r.terms.CountsFrom,
 	}
 	if r.value != nil {
 		a.Subject = r.value.subject
@@ -161,6 +163,8 @@ type termsKey struct {
 	carryDebt, guarantee bool
 	ofView, ofOperator   bool
 	backfillWithin       string
+	count                Count
+	countsFrom           int64
 }
 
 // newTermsKey returns the key of a's terms. ok is false if they are not shared.
@@ -172,6 +176,8 @@ func newTermsKey(a *Assignment) (k termsKey, ok bool) {
 	k.models, k.follows, k.guarantee, k.lowBalance = a.Models.key(), a.Default, a.Guarantee, a.LowBalance
 	k.ofView, k.backfillWithin = a.OfView, a.BackfillWithin
 	k.ofOperator = a.OfOperator
+	k.count = a.Count
+	k.countsFrom = a.CountsFrom
 	for i, percent := range a.Thresholds {
 		k.thresholds[i] = uint16(percent)
 	}
@@ -188,6 +194,7 @@ func newTerms(a *Assignment) *Terms {
 		Enforcement: a.Enforcement, Mode: a.Mode, Thresholds: a.Thresholds, Backfill: a.Backfill, Policy: a.Policy,
 		CarryMax: a.CarryMax, CarryDebt: a.CarryDebt, Models: a.Models, Default: a.Default, Guarantee: a.Guarantee, RestOf: a.RestOf,
 		LowBalance: a.LowBalance, OfView: a.OfView, OfOperator: a.OfOperator, BackfillWithin: a.BackfillWithin,
+		Count: a.Count, CountsFrom: a.CountsFrom,
 	}
 }
 
@@ -309,6 +316,7 @@ func (s *state) addAssignment(a *Assignment) *record {
 	if old := s.records.get(a.Num); old != nil {
 		t.carved.replace(s.assignment(old), a)
 		s.set(old, a, of)
+		s.noteCount(t, old)
 		return old
 	}
 	r := s.records.place(a.Num)
@@ -325,6 +333,7 @@ func (s *state) addAssignment(a *Assignment) *record {
 		}
 		of.hang(r)
 	}
+	s.noteCount(t, r)
 	return r
 }
 
@@ -335,6 +344,7 @@ func (s *state) removeAssignment(r *record) {
 	}
 	delete(s.oddIDs, r.num)
 	delete(s.plansAhead, r.num)
+	delete(s.uncounted, r.num)
 	if r.value != nil {
 		s.accounts[r.account()].unhangValue(r)
 	} else {

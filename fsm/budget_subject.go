@@ -197,6 +197,7 @@ func (t *txn) applyForgetValues(c ForgetValues) *Error {
 			t.deleteAssignment(tn, v.first)
 		}
 		if c.Force {
+			t.noteForgotten(tn, sp)
 			t.audit(actionSubjectDelete, tn.ID, sp.Entity, map[string]string{"subject": sp.Subject}, nil)
 		}
 	}
@@ -213,7 +214,7 @@ func (p *assignmentPut) checkSubjectOf(f *faults, i int, a *Assignment) {
 		}
 	}
 	p.t.checkProviderPlace(f, p.field(i, "entity"), name, EntityID{Account: p.tn.ID, ID: a.Entity})
-	if len(a.Scope) > 0 || a.Mode != Cap || a.Policy != "" || p.items[i].Backfill {
+	if len(a.Scope) > 0 || a.Mode != Cap || a.Policy != "" || p.backfillsOnlyEntities(i) {
 		f.add(p.field(i, "subject"), "does not go with scope, backfill or mode allocated; leave those out")
 	}
 	if m := p.tn.entities[a.Entity]; m != nil && p.tn.isChildKey(m) {

@@ -76,6 +76,7 @@ type inheritance struct {
 	raises     []Raise
 	from       []BudgetKey
 	stays      bool // the budget is not deleted, and keeps its calls
+	uncounted  bool // the budget lacks its earlier usage, so its successor has to count
 }
 
 // inheritanceOf returns what a budget leaves to one of another cadence, if the day has changed at a time.
@@ -92,11 +93,15 @@ func (t *txn) inheritanceOf(r *record, to Cadence, at int64) inheritance {
 		from = slices.Concat(earlier.From, from)
 	}
 	b, _ := t.s.peek(key)
-	return inheritance{used: max(0, b.Used), held: b.Held, raises: r.raises(), from: from[max(0, len(from)-maxPredecessors):]}
+	return inheritance{
+		used: max(0, b.Used), held: b.Held, raises: r.raises(), from: from[max(0, len(from)-maxPredecessors):],
+		uncounted: r.terms.Count.IsUnfinished(),
+	}
 }
 
 // createSuccessor stores a budget that begins with an inheritance.
 func (t *txn) createSuccessor(tn *tenant, a *Assignment, of inheritance) {
+	a.Backfill = a.Backfill || of.uncounted
 	t.createAssignment(tn, a, of.used)
 	if len(of.from) == 0 {
 		return

@@ -144,6 +144,10 @@ func (r *hotReader) assignment(a *Assignment) {
 			a.Backfill = r.flag()
 		case "backfill_within":
 			a.BackfillWithin = r.word()
+		case "count":
+			a.Count = Count(r.number())
+		case "counts_from":
+			a.CountsFrom = r.number()
 		case "policy":
 			a.Policy = r.word()
 		case "models":

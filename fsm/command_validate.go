@@ -31,7 +31,6 @@ const (
 	MaxCallUsage       = 32                     // that one call may carry
 	MaxCallAssignments = 512                    // that one call may charge
 	MaxHoldBudgets     = 3 * MaxCallAssignments // that one reservation may hold once it has grown
-	MaxBackfillLines   = 1_000_000              // that one backfill may read
 	MaxAgentBytes      = 256                    // of a program's name in the audit trail
 	MaxRefusalBytes    = 512                    // why something was refused, in the audit trail
 	MaxDetailBytes     = 4 << 10                // a Note's document

@@ -176,7 +176,7 @@ func TestInvalidItemsNameTheirField(t *testing.T) {
 		{"scope with an id twice", with(scoped("x", "y", "x")), "assignments[0].scope"},
 		{"scope with no id", with(scoped("x", "y z")), "assignments[0].scope"},
 		{"scope with the entity", with(scoped("a")), "assignments[0].scope"},
-		{"backfill with scope", with(func(a *AssignmentPut) { backfilled(a); scoped("x")(a) }), "assignments[0].backfill"},
+		{"backfill with scope", with(func(a *AssignmentPut) { backfilled(a); scoped("x")(a); every(EveryNever)(a) }), "assignments[0].backfill"},
 		{"threshold 0", with(thresholds(0, 50)), "assignments[0].alert_thresholds"},
 		{"threshold 1001", with(thresholds(50, 1001)), "assignments[0].alert_thresholds"},
 		{"thresholds descending", with(thresholds(80, 50)), "assignments[0].alert_thresholds"},

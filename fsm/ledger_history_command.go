@@ -47,12 +47,13 @@ func (m *Machine) WithHistory(ctx context.Context, body Body) (_ Body, err error
 		})
 		return c, err
 	case ApplyDefaults:
-		c.History, err = m.historyToFollow(ctx, &c)
+		if c.History == nil { // otherwise it comes from Backfill
+			sums := m.backfillsDue(c.Account, c.Spenders[:min(len(c.Spenders), MaxSpenders)], CountDue)
+			c.History, err = m.historyFor(ctx, c.Account, sums, c.Called)
+		}
 		return c, err
 	case PutAssignments:
-		if sums := m.backfillsOf(&c); len(sums) > 0 {
-			c.History, err = m.historyToBackfill(ctx, c.Account, sums)
-		}
+		c.History, err = m.historyFor(ctx, c.Account, m.backfillsOf(&c), false)
 		return c, err
 	}
 	return body, nil

@@ -136,8 +136,8 @@ func TestAnEventOfAClosedTimeCountsOnce(t *testing.T) {
 		return d.do(PutAssignments{Account: "acme", Items: []AssignmentPut{{Backfill: true, Assignment: Assignment{
 			ID: "asg_" + string(every), Entity: "a", Capability: CapRequests, Cadence: Cadence{Every: every}, Limit: 10, Enforcement: Soft, Mode: Cap}}}})
 	}
-	if err := back(EveryNever); err == nil || err.Code != CodeConflict {
-		t.Errorf("a backfill over lines that were dropped: %v", err)
+	if err := back(EveryNever); err != nil {
+		t.Errorf("a backfill over lines that were dropped, whose sums are left: %v", err)
 	}
 	if _, err := DraftStatement(context.Background(), d.m, "acme", StatementQuery{From: testNow, To: testNow + dayMS}); err == nil {
 		t.Error("a draft of lines that were dropped")

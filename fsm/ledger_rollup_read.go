@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // maxRememberedSums bounds what AddSums remembers of its caller's answers.
@@ -61,6 +63,41 @@ func (l *Ledger) AddSums(s SumRange, into func(SumKey) (SumTarget, error)) error
 		target.Merge(&sum)
 		return err
 	})
+}
+
+// EachSpan covers [from, to) with the longest buckets that fit. So a month is one row for each
+// group instead of 720. The order is: hours up to midnight, days up to the first, months, days,
+// hours.
+func EachSpan(from, to int64, zone period.Zone, visit func(b Bucket, from, to int64)) {
+	const day, month = EveryDay, EveryMonth
+	next := func(every Every, at int64) int64 {
+		start, end := zone.Period(every, at)
+		if start == at {
+			return at
+		}
+		return end
+	}
+	last := func(every Every, at int64) int64 { start, _ := zone.Period(every, at); return start }
+	add := func(b Bucket, from, to int64) {
+		if from < to {
+			visit(b, from, to)
+		}
+	}
+	firstDay, lastDay := next(day, from), last(day, to)
+	firstMonth, lastMonth := next(month, from), last(month, to)
+	if firstDay > lastDay { // within one day
+		add(BucketHour, from, to)
+		return
+	}
+	add(BucketHour, from, firstDay)
+	if firstMonth <= lastMonth {
+		add(BucketDay, firstDay, firstMonth)
+		add(BucketMonth, firstMonth, lastMonth)
+		add(BucketDay, lastMonth, lastDay)
+	} else {
+		add(BucketDay, firstDay, lastDay)
+	}
+	add(BucketHour, lastDay, to)
 }
 
 // sumKeyWithin reads a row's key without its prefix, and takes the place off its value.

@@ -90,6 +90,7 @@ func (d *desk) do(body Body) *Error {
 	d.t.Helper()
 	d.now += 1000
 	d.index++
+	body = withSums(d.t, d.m, body)
 	data, err := Encode(&Command{At: d.now, Leader: 1, Actor: Actor{Type: "token", ID: "tok_1", Name: "root", IP: "203.0.113.7"}, Body: body})
 	if err != nil {
 		d.t.Fatalf("encode %+v: %v", body, err)

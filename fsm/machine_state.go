@@ -37,6 +37,7 @@ type state struct {
 	creditEnds creditEnds // says when which budget has a grant to renew or expire
 
 	plansAhead map[uint64]struct{} // by assignment; see plan_follow.go
+	uncounted  map[uint64]struct{} // by assignment; see budget_count.go
 	closing    map[uint64]struct{} // the assignments with periods that wait; see plan_close.go
 
 	tokens   map[[32]byte]*Token // by digest
@@ -101,6 +102,9 @@ type tenant struct {
 	capitalized capitalized
 
 	alerts    alertIndex
+	// unawareUntil is at least the record.unawareUntil of each budget with a count. It only saves work, and is not replicated.
+	unawareUntil int64
+
 	ledgerSeq uint64
 	alertSeq  uint64
 	mark      ledgerMark
@@ -123,6 +127,7 @@ func newState() *state {
 		oddIDs:         map[uint64]string{},
 		seeds:          seeds{},
 		tight:          map[BudgetKey]struct{}{},
+		uncounted:      map[uint64]struct{}{},
 		plansAhead:     map[uint64]struct{}{},
 		closing:        map[uint64]struct{}{},
 		reservations:   map[string]*Reservation{},

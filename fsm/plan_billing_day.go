@@ -266,7 +266,7 @@ func (t *txn) inheritanceIn(tn *tenant, steps []step, a *Assignment, at int64) (
 			continue
 		}
 		old := s.r.terms
-		isOfOtherCustomer := old.BackfillWithin != "" && old.BackfillWithin != t.s.backfillFor(tn, a.Entity, a).Within
+		isOfOtherCustomer := old.BackfillWithin != "" && old.BackfillWithin != t.s.backfillFor(tn, a.Spender(), a).Within
 		changesDay = changesDay || !isOfOtherCustomer
 		if left := t.inheritanceOf(s.r, a.Cadence, at); left.used >= most.used {
 			most = left

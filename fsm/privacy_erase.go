@@ -394,6 +394,9 @@ func (t *txn) applyErase(c Erase) *Error {
 	t.unaudited = false
 	t.s.pseudonyms.byKey = nil // this entry's tail is indexed, so it needs no cache
 	t.forgetRefusals(x)
+	for i := 0; i < len(x.values) && !t.old(replay.BudgetsStartAtZero); i++ {
+		t.delFew(prefixRange(forgottenPrefix(x.Account, x.Subject+":"+x.values[i])))
+	}
 	t.changes.c.Erased = append(t.changes.c.Erased, x.Account)
 	t.changes.account(x.Account)
 

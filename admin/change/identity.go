@@ -82,7 +82,7 @@ func Location(name string) *time.Location {
 
 // MeantCadence returns the index of the stored cadence that a write means, or -1. All are of budgets of one Kind.
 //
-// A budget in another time zone, or with another anchor, is another budget: it starts at zero, and the first still
+// A budget in another time zone, or with another anchor, is another budget, and the first still
 // applies. So what a write leaves out is taken from the budget that it changes. The budget that the write would create
 // in UTC comes first, because releases up to 0.5.0 created that one for the same words. But
 // where an account aligns its budgets to a zone, the same words create one in that zone. aligned is empty otherwise.

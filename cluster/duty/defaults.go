@@ -3,6 +3,7 @@ package duty
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -15,7 +16,8 @@ const (
 )
 
 // Defaults brings the budgets of spenders that make no calls in line with their defaults, and forgets idle
-// values of subjects. No decision waits for it: it keeps lists current and memory small.
+// values of subjects. That keeps lists current and memory small. It also finishes the counts of new budgets
+// that take too long for a call or a write. No decision waits for it.
 type Defaults struct {
 	Machine *fsm.Machine
 	Wall    func(time.Time) int64 // this machine's clock, in Unix milliseconds; nil: the system's
@@ -27,6 +29,9 @@ func (d Defaults) Run(ctx context.Context, propose func(context.Context, fsm.Bod
 	if d.Wall == nil {
 		d.Wall = time.Time.UnixMilli
 	}
+	var counts sync.WaitGroup
+	defer counts.Wait()
+	counts.Go(func() { d.finishCounts(ctx, propose) })
 	var done map[string]uint64 // by account: the change up to which it is tidy
 	var began time.Time
 	for {
@@ -58,6 +63,25 @@ func (d Defaults) Run(ctx context.Context, propose func(context.Context, fsm.Bod
 				d.Log.Warn("lists may show budgets as they were before their default changed", "account", account, "error", err)
 			default:
 				done[account] = index
+			}
+		}
+	}
+}
+
+// finishCounts gives new budgets the earlier usage that they still lack, until ctx ends.
+func (d Defaults) finishCounts(ctx context.Context, propose func(context.Context, fsm.Body) error) {
+	for {
+		select {
+		case <-pause.Tick(defaultsPoll):
+		case <-ctx.Done():
+			return
+		}
+		var uncounted []fsm.ApplyDefaults
+		d.Machine.View(func(v *fsm.View) { uncounted = v.Uncounted(0, fsm.CountRunning) })
+		for _, c := range uncounted {
+			err := d.Machine.Backfill(ctx, c, func(b fsm.Body) error { return propose(ctx, b) })
+			if err != nil && ctx.Err() == nil {
+				d.Log.Warn("new budgets still lack the earlier usage of their periods", "account", c.Account, "error", err)
 			}
 		}
 	}

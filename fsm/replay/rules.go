@@ -293,6 +293,9 @@ const (
 	ProtectionsNeedPolicies Rule = 13
 	// AlertsOutliveAccess: A channel mails its addresses whatever has become of their members, and no channel or sink records its author.
 	AlertsOutliveAccess Rule = 13
+	// BudgetsStartAtZero: Only an entity's budget for all its calls has a backfill, and not one of a key or a policy.
+	// An entity keeps the usage of a policy's budget that it leaves.
+	BudgetsStartAtZero Rule = 13
 	// ChildKeysOutliveTrusts: The child keys of a trust's tokens work after the trust is deleted.
 	ChildKeysOutliveTrusts Rule = 13
 	// InvitationsAreNotPaced: An address gets any number of invitations.

@@ -20,39 +20,9 @@ const edge fsm.Bucket = "edge"
 
 func (s Span) isEdge() bool { return s.Bucket == edge }
 
-// Spans covers [from, to) with the longest buckets that fit. So a month is one row for each
-// group instead of 720. The order is: hours up to midnight, days up to the first, months, days,
-// hours.
+// Spans returns the spans of fsm.EachSpan.
 func Spans(from, to int64, zone period.Zone) (spans []Span) {
-	const day, month = fsm.EveryDay, fsm.EveryMonth
-	next := func(every fsm.Every, at int64) int64 {
-		start, end := zone.Period(every, at)
-		if start == at {
-			return at
-		}
-		return end
-	}
-	last := func(every fsm.Every, at int64) int64 { start, _ := zone.Period(every, at); return start }
-	add := func(b fsm.Bucket, from, to int64) {
-		if from < to {
-			spans = append(spans, Span{Bucket: b, From: from, To: to})
-		}
-	}
-	firstDay, lastDay := next(day, from), last(day, to)
-	firstMonth, lastMonth := next(month, from), last(month, to)
-	if firstDay > lastDay { // within one day
-		add(fsm.BucketHour, from, to)
-		return spans
-	}
-	add(fsm.BucketHour, from, firstDay)
-	if firstMonth <= lastMonth {
-		add(fsm.BucketDay, firstDay, firstMonth)
-		add(fsm.BucketMonth, firstMonth, lastMonth)
-		add(fsm.BucketDay, lastMonth, lastDay)
-	} else {
-		add(fsm.BucketDay, firstDay, lastDay)
-	}
-	add(fsm.BucketHour, lastDay, to)
+	fsm.EachSpan(from, to, zone, func(b fsm.Bucket, from, to int64) { spans = append(spans, Span{Bucket: b, From: from, To: to}) })
 	return spans
 }
 

@@ -174,7 +174,7 @@ func (h *Handlers) moveEntity(ctx context.Context, in *moveEntityInput) (*api.Re
 // budget goes on counting, so that customer's embedded view can work out its earlier usage.
 func (h *Handlers) usedBudgetWarnings(account, id, from string) (warnings []string) {
 	const warning = "%q brings a used budget to customer %q, whose embedded view can infer the earlier usage from what is left; " +
-		"to prevent that, delete the budget, and create it again without backfill"
+		"to prevent that, delete the budget, and create it again"
 	var customer string
 	h.Machine().View(func(v *fsm.View) {
 		if c := v.CustomerOf(account, id); c != nil && c.ID != id && !v.Within(account, from, c.ID) {

@@ -45,6 +45,8 @@ func (a *API) Propose(ctx context.Context, body fsm.Body) error {
 	if read != nil {
 		who.actor.Revision = new(*read)
 	}
+	var firstNew uint64
+	a.machine.View(func(v *fsm.View) { firstNew = v.NextAssignment() })
 	index, err := a.cluster.Propose(ctx, who.actor, body)
 	if err == nil && read != nil {
 		read.Index = index // nothing had changed until then, and the edit's next command must not trip over this one
@@ -52,7 +54,36 @@ func (a *API) Propose(ctx context.Context, body fsm.Body) error {
 	if err == nil {
 		err = a.machine.WaitApplied(ctx, index)
 	}
+	if err == nil {
+		a.countNewBudgets(ctx, firstNew)
+	}
 	return Unconfirmed(ctx, err)
+}
+
+// CountWait is how long a write waits until its new budgets show the usage of their periods.
+const CountWait = 3 * time.Second
+
+// countNewBudgets gives the budgets from a number on their earlier usage, so that a write's response and its preview have it.
+func (a *API) countNewBudgets(ctx context.Context, from uint64) {
+	var uncounted []fsm.ApplyDefaults
+	a.machine.View(func(v *fsm.View) { uncounted = v.Uncounted(from, fsm.CountDue) })
+	for _, c := range uncounted {
+		a.Backfill(ctx, c)
+	}
+}
+
+// Backfill gives some spenders the budgets that begin with their period's usage. What is left after CountWait is done by a
+// spender's next call, or by the leader. It acts as the node, because it changes no setting.
+func (a *API) Backfill(ctx context.Context, c fsm.ApplyDefaults) {
+	ctx, cancel := context.WithTimeout(ctx, CountWait)
+	defer cancel()
+	_ = a.machine.Backfill(ctx, c, func(b fsm.Body) error {
+		index, err := a.cluster.Propose(ctx, fsm.Actor{Type: fsm.ActorNode, ID: a.NodeName(), Name: a.NodeName()}, b)
+		if err != nil {
+			return err
+		}
+		return a.machine.WaitApplied(ctx, index)
+	})
 }
 
 // Unconfirmed adds to the error of a write that ran out of time that the write may still take

@@ -167,7 +167,10 @@ func balanceOf(r *budgetRow, reserved int64, known api.Nodes, zones period.Rules
 		Limit: wireLimit(r.budget.Limit, r.budget.Unlimited), Raised: r.budget.Raised, Carried: r.budget.Carried, Used: r.budget.Used, Reserved: reserved,
 		Leased: map[string]int64{}, PeriodStart: api.Moment(r.start), GuaranteeAllocations: x.Guarantee,
 		CreditBalance: wire.CreditBalance(enforcer.CreditBalanceOf(r.budget, zones, at)), LowBalance: x.LowBalance, CreditKept: r.budget.CreditsKept(),
-		Forfeited: r.budget.Forfeited,
+		Forfeited: r.budget.Forfeited, Counting: x.Count.IsUnfinished(),
+	}
+	if x.CountsFrom > r.start {
+		b.CountsFrom = new(api.Moment(x.CountsFrom))
 	}
 	if r.end != fsm.Forever {
 		t := api.Moment(r.end)

@@ -10,7 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/report"
 )
 
-// The hazard: a budget that comes to a customer with its entity, or is backfilled there, has counted another customer's calls.
+// The hazard: a budget that comes to a customer with its entity has counted another customer's calls.
 //
 // It goes on counting them, so an embedded view shows the true limit and what is truly left. As used, the view has only the
 // known usage: what was charged within its customer.

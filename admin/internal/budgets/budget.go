@@ -100,8 +100,11 @@ func (h *Handlers) putAssignments(ctx context.Context, in *putAssignmentsInput) 
 	}
 	h.Machine().View(func(v *fsm.View) {
 		for i := range put.Items {
-			if given.Assignments[i].Backfill == nil {
-				put.Items[i].Backfill = backfillsByDefault(v, &put.Items[i].Assignment)
+			a := &put.Items[i].Assignment
+			stored := findAssignment(v, a)
+			isNew := stored == nil || stored.ID == "" // a default's budget may be still to be made
+			if given.Assignments[i].Backfill == nil && isNew {
+				put.Items[i].Backfill = v.BackfillsUnasked(a)
 			}
 		}
 	})

@@ -69,26 +69,3 @@ func FollowBillingPeriod(ctx context.Context, v *fsm.View, place fsm.EntityID, a
 		a.Cadence = inForce[i].Cadence
 	}
 }
-
-// backfillsByDefault reports whether a budget counts its period so far, if its write does not say.
-func backfillsByDefault(v *fsm.View, a *fsm.Assignment) bool {
-	if v.Account(a.Account) == nil || a.Cadence.Every == fsm.EveryNever {
-		return false
-	}
-	stored := findAssignment(v, a)
-	isNew := stored == nil || stored.ID == "" // a default's budget may be still to be made
-	return isNew && v.CanBackfill(a, api.Now())
-}
-
-// defaultBackfills reports whether a default's new budgets count their period so far. old and given may be nil.
-func defaultBackfills(d, old *fsm.Default, given *bool) bool {
-	switch {
-	case given != nil:
-		return *given
-	case d.Type == "":
-		return false
-	case old != nil:
-		return old.Backfill
-	}
-	return true
-}

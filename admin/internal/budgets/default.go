@@ -129,7 +129,14 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 		return nil, err
 	}
 	h.Machine().View(func(v *fsm.View) {
-		d.Backfill = defaultBackfills(&d, old, x.Backfill)
+		switch {
+		case x.Backfill != nil:
+			d.Backfill = *x.Backfill
+		case old != nil:
+			d.Backfill = old.Backfill
+		default:
+			d.Backfill = d.Type != "" || v.Version() >= fsm.Version13
+		}
 		v.DropDefaultZones(&d)
 		own := fsm.Pointers(cmp.Or(old, new(fsm.Default)).Budgets)
 		Align(v, in.Account, d.Budgets, x.Budgets, own, v.DefaultBudgetsFor(in.Account, d.Under, d.Type, d.Subject))
@@ -150,7 +157,11 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 	if err := h.changeDefaults(ctx, in.Account, fsm.PutDefault{Default: d}); err != nil {
 		return nil, err
 	}
-	if d.Backfill && api.Caller(ctx).IsView() { // changeDefaults has seen to the others
+	switch {
+	case !d.Backfill:
+	case d.Subject != "":
+		h.backfillValues(ctx, in.Account, in.ID)
+	case api.Caller(ctx).IsView(): // changeDefaults has seen to the others
 		h.BackfillDefaults(ctx, in.Account, h.Machine().Subtree(in.Account, d.Under))
 	}
 	var out api.Response[client.Default]
@@ -193,12 +204,26 @@ func (h *Handlers) TidyDefaults(ctx context.Context, account string) {
 	_ = h.Machine().Tidy(account, api.Now(), func(b fsm.Body) error { return h.Propose(ctx, b) })
 }
 
-// BackfillDefaults makes those budgets of some entities that begin with their period's usage, so that lists show them. What
-// is left after tidyWait is made by the entity's next call, or by the leader.
+// BackfillDefaults makes those budgets of some entities that begin with their period's usage, so that lists show them.
 func (h *Handlers) BackfillDefaults(ctx context.Context, account string, entities []string) {
-	ctx, cancel := context.WithTimeout(ctx, tidyWait)
+	c := fsm.ApplyDefaults{Account: account}
+	for _, id := range entities {
+		c.Spenders = append(c.Spenders, fsm.Spender{Entity: id})
+	}
+	h.Backfill(ctx, c)
+}
+
+// backfillValues gives a default's budgets to the values that have used the most in this period, so that lists and the
+// preview show whom the default stops. The others get theirs with their next call.
+func (h *Handlers) backfillValues(ctx context.Context, account, id string) {
+	var d *fsm.Default
+	h.Machine().View(func(v *fsm.View) { d = v.Default(account, id) })
+	if d == nil {
+		return
+	}
+	search, cancel := context.WithTimeout(ctx, api.CountWait/2)
 	defer cancel()
-	_ = h.Machine().Backfill(account, entities, func(b fsm.Body) error { return h.Propose(ctx, b) })
+	h.Backfill(ctx, fsm.ApplyDefaults{Account: account, Spenders: h.Machine().BusiestValues(search, d), Called: true})
 }
 
 type defaultInput struct {

@@ -7,7 +7,7 @@
 //	routes.go             the handlers and their routes
 //	budget.go             writing and reading budgets
 //	budget_wire.go        their fields, to and from the wire
-//	budget_align.go       the time zone and the backfill of one whose write leaves them out
+//	budget_align.go       the time zone and the billing day of one whose write leaves them out
 //	budget_guarantee.go, budget_pool.go   allocations: guaranteed, and written by an embedded view
 //	budget_overruled.go   the warning of a write whose limit a lower one overrules
 //	budget_overspend.go   by how much a budget was passed

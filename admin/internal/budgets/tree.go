@@ -31,7 +31,7 @@ type getTreeInput struct {
 	Scope          string   `query:"scope" enum:"all,unscoped,scoped" default:"all" doc:"with rows=entities, budgets with a scope count only under scoped, which omits entities without one"`
 	Subjects       bool     `query:"subjects" doc:"also the budgets of members, and of every subject with at most 20,000 values; such a row has subject"`
 	LiveKeys       bool     `query:"live_keys" doc:"without the budgets of keys that are revoked or expired, and of members who were removed"`
-	Spendable      bool     `query:"spendable" doc:"also give the rows of budgets spendable, moved_at, counts_from and period_used. Spendable is then of the calls that the budget counts"`
+	Spendable      bool     `query:"spendable" doc:"also give the rows of budgets spendable, moved_at and counts_from. Spendable is then of the calls that the budget counts"`
 	SortBy         string   `query:"sort_by" enum:"utilization,used,limit,id,created_at" default:"id" doc:"rows without a limit come last by utilization and limit; ties go by id"`
 	Order          string   `query:"order" enum:"asc,desc" default:"asc"`
 	Limit          int      `query:"limit" minimum:"1" maximum:"1000" default:"100"`

@@ -84,7 +84,7 @@ func (h *Handlers) noteKin(ctx context.Context, account string, month int64, ite
 	return h.noteLateStarts(ctx, account, balances)
 }
 
-// noteLateStarts says of each budget that lacks some of its period's usage since when it counts, and what was used in all.
+// noteLateStarts says of each budget that lacks some of its period's usage since when it counts.
 func (h *Handlers) noteLateStarts(ctx context.Context, account string, balances []*client.Balance) error {
 	now := api.Now()
 	// One reading of the ledger has each entity once, so an entity's further budgets wait for the next.
@@ -149,6 +149,6 @@ func (h *Handlers) noteLateStart(account string, b *client.Balance, period *fsm.
 		})
 	}
 	if whole > counted {
-		b.CountsFrom, b.PeriodUsed = new(api.Moment(from)), &whole
+		b.CountsFrom = new(api.Moment(from))
 	}
 }

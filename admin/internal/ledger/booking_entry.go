@@ -239,7 +239,7 @@ func (h *Handlers) reverseEntry(ctx context.Context, in *api.ObjectInput) (*api.
 		h.Machine().View(func(v *fsm.View) {
 			entry.Audit = entryDocument(v, in.Account, &x)
 			for i, l := range slices.Backward(lines) {
-				b := v.Rebook([]*fsm.Line{l}, -l.Booking().USD)
+				b := v.Rebook([]*fsm.Line{l}, members[i], -l.Booking().USD)
 				b.Reason = x.Reason
 				effects.add(v, in.Account, &b, members[i])
 				entry.Lines = append(entry.Lines, b)

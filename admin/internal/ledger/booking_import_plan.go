@@ -132,7 +132,7 @@ func (x *billImport) linesFor(v *fsm.View, row billRow, chain []string, usd int6
 			keeps, usd = usd, 0
 		}
 		if keeps != b.usd {
-			lines = append(lines, v.Rebook(b.lines, keeps-b.usd))
+			lines = append(lines, v.Rebook(b.lines, row.member, keeps-b.usd))
 		}
 	}
 	if usd == 0 {

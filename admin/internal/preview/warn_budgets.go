@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
@@ -129,11 +128,11 @@ func (p *run) effects(ctx context.Context, b *fsm.BudgetState, before, after, hi
 	case twin != nil && old == nil:
 		add("second_budget", false, "The "+name+" is a second budget for "+whoMark+": the "+p.shortName(twin)+", with a limit of "+p.limit(twin)+
 			", differs only in its time zone or anchor, and both apply. Give them the same zone and anchor, or delete one.")
-	case replaced != nil && old == nil && !p.keepsUsage(b, replaced):
+	case replaced != nil && old == nil && !b.Backfill && !p.keepsUsage(b, replaced):
 		add("second_budget", false, "The "+name+" is a new budget in place of the "+p.shortName(replaced)+", so the usage of "+whoMark+" starts at zero. To keep it, give the same time zone and anchor.")
 	}
-	if old == nil && twin == nil && replaced == nil && b.Default == "" && p.startsAtZero(ctx, b) {
-		add("starts_at_zero", false, "The new "+name+" of "+whoMark+" starts at zero, so earlier calls of this period do not count."+p.backfillAdvice(b))
+	if old == nil && b.Count.IsUnfinished() {
+		add("counting", false, "The new "+name+" of "+whoMark+" will count the earlier calls of this period, and may then refuse calls. They are too many to count for a preview.")
 	}
 	prepaid := isPrepaid(&b.Assignment) && old == nil // credits are still to be granted
 	raised := old == nil && (b.Policy == "" && b.Default == "") || old != nil && (b.Unlimited || b.Limit > old.Limit || old.Leased() && !b.Leased())
@@ -184,37 +183,15 @@ func (p *run) lowerLimit(b, twin *fsm.BudgetState, all budgets) (lower *fsm.Budg
 	return lower
 }
 
-// startsAtZero reports whether a new budget leaves out calls of its period.
-func (p *run) startsAtZero(ctx context.Context, b *fsm.BudgetState) bool {
-	if b.Backfill || b.Current.Used > 0 || b.Cadence.Every == fsm.EveryNever {
-		return false
-	}
-	return p.hasCallsSince(ctx, b.Current.Key.Start, b.Spender(), b.Capability)
-}
-
 // hasCallsSince looks into the ledger, which the sandbox lacks.
-func (p *run) hasCallsSince(ctx context.Context, start int64, of fsm.Spender, capability string) bool {
+func (p *run) hasCallsSince(ctx context.Context, start int64, entity, capability string) bool {
 	if p.ledgerReads++; p.ledgerReads > maxLedgerReads {
 		p.out.Sample = true
 		return false
 	}
-	filter := fsm.LedgerFilter{Entity: of.Entity, Subject: of.Subject, Capability: capability, From: start, SkipWrittenOff: true}
-	if member, ok := strings.CutPrefix(of.Subject, fsm.SubjectMember+":"); ok {
-		filter.Subject, filter.Member = "", member
-	}
+	filter := fsm.LedgerFilter{Entity: entity, Capability: capability, From: start, SkipWrittenOff: true}
 	lines, _, err := p.real.Machine().ListLedger(ctx, p.account, filter, 0, 1)
 	return err == nil && len(lines) > 0
-}
-
-// backfillAdvice says how a budget can count its period so far, if it can.
-func (p *run) backfillAdvice(b *fsm.BudgetState) (advice string) {
-	p.real.Machine().View(func(v *fsm.View) {
-		if p.kind != kindBudget || !v.CanBackfill(&b.Assignment, api.Now()) {
-			return
-		}
-		advice = " To count them, create it with backfill."
-	})
-	return advice
 }
 
 // shortName names a budget without its spender.
@@ -269,7 +246,8 @@ func (p *run) warnOfTerms(ctx context.Context, before, after, given object) {
 		if isNew && inOtherZone && !followsCustomer && change.At(sent, "cadence.timezone") == nil {
 			p.warn(client.WriteWarning{Code: "other_zone"}, "The new %s resets in %s, but the account's reports are in %s. It follows its pool, or the default that it replaces.", name, b.Cadence.Timezone, p.scope.Zone)
 		}
-		if isNew && p.kind == kindDefault && b.Cadence.Every != string(fsm.EveryNever) {
+		startsAtZeroUnasked := p.kind == kindDefault && after["backfill"] != true && given["backfill"] != false
+		if isNew && startsAtZeroUnasked && b.Cadence.Every != string(fsm.EveryNever) {
 			p.warnOfDefaultsStart(ctx, name, b, after)
 		}
 		if n, err := strconv.ParseInt(string(change.Encode(sent["limit"])), 10, 64); err == nil && b.Capability == fsm.CapUSD && n > 0 && n < smallestLikelyUSD {
@@ -278,14 +256,11 @@ func (p *run) warnOfTerms(ctx context.Context, before, after, given object) {
 	}
 }
 
-// warnOfDefaultsStart is the warning starts_at_zero for a new budget of a default, whose spenders may not be known yet.
+// warnOfDefaultsStart is the warning starts_at_zero for a new budget of a stored default that has no backfill.
 func (p *run) warnOfDefaultsStart(ctx context.Context, name string, b change.Budget, resource object) {
-	if resource["backfill"] == true && len(b.Models) == 0 {
-		return
-	}
 	start, _ := p.sandbox.Machine().ZoneRules().Period(api.DomainCadence(b.Cadence), api.Now())
-	if p.hasCallsSince(ctx, start, fsm.Spender{Entity: change.Text(resource["under"])}, b.Capability) {
+	if p.hasCallsSince(ctx, start, change.Text(resource["under"]), b.Capability) {
 		each := change.Noun(change.Text(resource["type"]) + change.Text(resource["subject"]))
-		p.warn(client.WriteWarning{Code: "starts_at_zero"}, "The new %s of each %s starts at zero, so earlier calls of this period do not count.", name, each)
+		p.warn(client.WriteWarning{Code: "starts_at_zero"}, "The new %s of each %s starts at zero, because the default has no backfill.", name, each)
 	}
 }

@@ -20,10 +20,7 @@ func sydney(t *testing.T) plane {
 
 func TestANewBudgetTakesTheAccountsZoneAndItsPeriodSoFar(t *testing.T) {
 	t.Parallel()
-	const (
-		zone   = " (Australia/Sydney)"
-		atZero = "starts_at_zero: The new "
-	)
+	const zone = " (Australia/Sydney)"
 	for _, c := range []struct {
 		more, name  string
 		used        int64
@@ -31,8 +28,8 @@ func TestANewBudgetTakesTheAccountsZoneAndItsPeriodSoFar(t *testing.T) {
 	}{
 		{`"cadence":"year"`, "tokens/year" + zone, 400, "stops_callers: Calls of team-a are refused at once"},
 		{`"cadence":{"every":"year","timezone":"UTC"}`, "tokens/year", 400, "stops_callers"},
-		{`"cadence":"year","backfill":false`, "tokens/year" + zone, 0, atZero + "yearly tokens budget of team-a starts at zero, so earlier calls of this period do not count. To count them, create it with backfill."},
-		{`"cadence":"year","scope":["carol"]`, "tokens/year" + zone, 0, atZero},
+		{`"cadence":"year","backfill":false`, "tokens/year" + zone, 0, ""},
+		{`"cadence":"year","scope":["carol"]`, "tokens/year" + zone, 0, ""},
 		{`"cadence":"never"`, "tokens/never", 0, ""},
 	} {
 		p := sydney(t)
@@ -89,15 +86,17 @@ func TestAWriteWithoutAZoneFindsItsStoredBudgetInUTC(t *testing.T) {
 	}
 }
 
-func TestBudgetsWithoutBackfillSayThatTheyStartAtZero(t *testing.T) {
+func TestAPreviewSaysWhomANewLimitStops(t *testing.T) {
 	t.Parallel()
 	p := sydney(t)
-	const budgets = `"budgets":[{"capability":"tokens","limit":900,"cadence":"year"}]`
+	const budgets = `"budgets":[{"capability":"tokens","limit":300,"cadence":"year"}]`
 	p.Must("PUT", "/v1/accounts/acme/policies/careful/bindings", `{"entities":["team-a","team-b"]}`)
+	p.Must("PUT", "/v1/accounts/acme/defaults/fresh", `{"subject":"task","backfill":false,"budgets":[{"capability":"requests","limit":9,"cadence":"day"}]}`)
 	for path, c := range map[string][2]string{
-		"defaults/all":     {`{"subject":"member",` + budgets + `}`, "The new yearly tokens budget of each member starts at zero"},
+		"policies/careful": {`{` + budgets + `}`, "stops_callers: Calls of team-a are refused at once"},
 		"defaults/unused":  {`{"subject":"member","under":"team-b",` + budgets + `}`, ""},
-		"policies/careful": {`{` + budgets + `}`, "The new yearly tokens budget from policy careful of team-a starts at zero"},
+		"defaults/chosen":  {`{"subject":"member","backfill":false,` + budgets + `}`, ""},
+		"defaults/fresh":   {`{"subject":"task",` + budgets + `}`, "The new yearly tokens budget of each task starts at zero"},
 	} {
 		if got := warnings(p.preview(t, "PUT", "accounts/acme/"+path, c[0])); !strings.Contains(got, c[1]) || c[1] == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", path, got, c[1])

@@ -44,16 +44,16 @@ func TestARowSaysThatItsBudgetHasBegunLate(t *testing.T) {
 		{"entity":"t0","capability":"tokens","limit":5000,"cadence":"month","backfill":true},
 		{"entity":"t2","capability":"tokens","limit":5000,"cadence":"month","backfill":false}]}`)
 	describe := func(b client.Balance) string {
-		if b.PeriodUsed == nil || !b.CountsFrom.After(b.PeriodStart) {
+		if b.CountsFrom == nil || !b.CountsFrom.After(b.PeriodStart) {
 			return ""
 		}
-		return fmt.Sprintf("%s %d of %d; ", b.Entity, b.Used, *b.PeriodUsed)
+		return fmt.Sprintf("%s %d; ", b.Entity, b.Used)
 	}
 	var rows, children string
 	for _, r := range listed[client.EntityRow](t, x.get("tree?rows=entities")) {
 		rows += describe(r.Balance)
 	}
-	if want := "t2 0 of 70; u0 0 of 300; u9 0 of 1400; "; rows != want {
+	if want := "t2 0; u0 0; u9 0; "; rows != want {
 		t.Errorf("the tree notes %q, want %q", rows, want)
 	}
 	for _, k := range listed[client.Kin](t, x.get("entities/t0/children")) {
@@ -61,7 +61,7 @@ func TestARowSaysThatItsBudgetHasBegunLate(t *testing.T) {
 			children += describe(b)
 		}
 	}
-	if want := strings.Repeat("u0 0 of 300; ", 2) + strings.Repeat("u9 0 of 1400; ", 2); children != want {
+	if want := strings.Repeat("u0 0; ", 2) + strings.Repeat("u9 0; ", 2); children != want {
 		t.Errorf("the children note %q, want %q", children, want)
 	}
 }

@@ -91,7 +91,7 @@ func (b *specBuilder) defaultEntry(ctx context.Context, d *client.Default) fileO
 	b.types[d.Type] = true
 	o := objectIn(b.form, b.withSharedOptions(*d))
 	o.set(createOnly, d.CustomerManaged)
-	if d.Type != "" && d.Backfill == nil {
+	if d.Backfill == nil {
 		o["backfill"] = false // left out, it would be on
 	}
 	return o

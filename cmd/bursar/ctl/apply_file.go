@@ -176,7 +176,7 @@ func (r *fileReader) object(ctx context.Context, n *yaml.Node, s *change.Setting
 	case *client.Capability: // the amounts that follow are written so, if the cluster takes it
 		r.known()[x.ID] = *x
 	case *client.Assignment:
-		x.DefaultBackfill = !given["backfill"]
+		x.NoBackfill = given["backfill"] && !x.Backfill
 	}
 }
 

@@ -46,8 +46,8 @@ func TestABudgetHasTheSameOptionsEverywhereInAFile(t *testing.T) {
 		}
 	}
 	first, second := a.Assignments[0], a.Assignments[1]
-	got := fmt.Sprint(*first.Limit, first.DefaultBackfill, second.Limit, second.DefaultBackfill, a.Defaults[0].ApprovalLimits, a.Policies[0].RateLimits, a.MCPServers[0].Prices, a.Keys[0].Policies == nil)
-	if want := "1500 false <nil> true map[usd:50000000000] [{requests 60 minute 10 } {usd 2000000000 hour 0 member}] map[*:0 search:5000000] false"; got != want {
+	got := fmt.Sprint(*first.Limit, first.NoBackfill, second.Limit, second.NoBackfill, a.Defaults[0].ApprovalLimits, a.Policies[0].RateLimits, a.MCPServers[0].Prices, a.Keys[0].Policies == nil)
+	if want := "1500 true <nil> false map[usd:50000000000] [{requests 60 minute 10 } {usd 2000000000 hour 0 member}] map[*:0 search:5000000] false"; got != want {
 		t.Errorf(" got %s\nwant %s", got, want)
 	}
 }
@@ -94,7 +94,7 @@ func FuzzFile(f *testing.F) {
 		if text != everyOption { // any other may have what a cluster refuses, such as a period with a slash in it
 			return
 		}
-		if diff := cmp.Diff(file, again, cmpopts.EquateEmpty(), cmp.AllowUnexported(configuration{}, accountEntry{}), cmpopts.IgnoreFields(client.Assignment{}, "DefaultBackfill")); err != nil || diff != "" {
+		if diff := cmp.Diff(file, again, cmpopts.EquateEmpty(), cmp.AllowUnexported(configuration{}, accountEntry{}), cmpopts.IgnoreFields(client.Assignment{}, "NoBackfill")); err != nil || diff != "" {
 			t.Errorf("%v (-read +exported and read):\n%s", err, diff)
 		}
 	})

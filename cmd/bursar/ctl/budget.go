@@ -108,7 +108,7 @@ type assignmentSetCmd struct {
 	Scope    []string   `names:"-" help:"Apply only to calls that are charged to all of these entities." placeholder:"ENTITY"`
 	Models   []string   `names:"-" help:"Count only these models, such as claude-opus-*." placeholder:"PATTERN"`
 	Subject  subject    `names:"-" help:"Only for one member or value of a subject, such as member:ada@example.com." placeholder:"NAME:VALUE"`
-	Backfill bool       `negatable:"" help:"Count usage so far this period. Only for a new budget. Default: on if the account aligns its budgets."`
+	Backfill bool       `negatable:"" help:"Count usage so far this period. Only for a new budget. Default: on, unless it never resets."`
 
 	GuaranteeAllocations *bool `negatable:"" help:"Keep what is allocated from this budget for those allocations. Other calls share only the rest. If omitted, it stays as it is."`
 
@@ -174,7 +174,7 @@ func (s *Conn) thresholdsOfDefault(ctx context.Context, account string, own clie
 
 func (c *assignmentSetCmd) assignment(k *kong.Context, b client.Budget) client.Assignment {
 	return copyFlags(k, client.Assignment{
-		Entity: c.Entity, Subject: string(c.Subject), Scope: c.Scope, Models: c.Models, DefaultBackfill: !isGiven(k, "backfill"),
+		Entity: c.Entity, Subject: string(c.Subject), Scope: c.Scope, Models: c.Models, NoBackfill: isGiven(k, "backfill") && !c.Backfill,
 		Capability: b.Capability, Limit: b.Limit, Cadence: b.Cadence, Enforcement: b.Enforcement, AlertThresholds: b.AlertThresholds, CarryOver: b.CarryOver, LowBalance: b.LowBalance,
 	})
 }

@@ -86,7 +86,7 @@ func (d *defaultEntry) apply(ctx context.Context, s *Conn, account string) (_ cl
 	return s.putDefault(ctx, account, x)
 }
 
-// putDefault writes a default, whose budgets keep their time zones and anchors: in another, everybody would start at zero.
+// putDefault writes a default, whose budgets keep their time zones and anchors: in another, everybody would get a new budget.
 // Like the exceptions of members, its team limits stay unless it lists them.
 func (s *Conn) putDefault(ctx context.Context, account string, d client.Default) (client.Default, error) {
 	var was client.Default
@@ -142,7 +142,7 @@ type defaultSetCmd struct {
 	ApprovalLimit map[string]string `names:"approval_limits" help:"With --type or --subject member: how much leads may add to each one's budget in a period, such as usd=50; repeatable." placeholder:"CAPABILITY=AMOUNT"`
 
 	CustomerManaged bool  `negatable:"" help:"Let embedded views change it, and go beyond it. Otherwise it is their ceiling."`
-	Backfill        *bool `negatable:"" env:"-" help:"With --type: each new budget counts its entity's usage so far this period. Default for a new default: on if the account aligns its budgets."`
+	Backfill        *bool `negatable:"" env:"-" help:"Each new budget counts usage so far this period. Default for a new default: on."`
 	AdminFlags
 	keepFlag
 }

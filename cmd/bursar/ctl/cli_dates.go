@@ -131,7 +131,7 @@ func (s *Conn) zoneOf(ctx context.Context, account string) (period.Zone, error) 
 func accountZone(a client.Account) period.Zone { return period.Rules(a.TimezoneRules).Zone(a.Timezone) }
 
 // readAnchor returns when an anchor's date begins in a zone. If a stored cadence has that date by the rules that the zone
-// had before, it returns that anchor: any other would make a new budget, which starts at zero.
+// had before, it returns that anchor: any other would make a new budget.
 func (s *Conn) readAnchor(ctx context.Context, account string, anchor time.Time, zone string, stored []client.Cadence) time.Time {
 	if !isDate(anchor) {
 		return anchor

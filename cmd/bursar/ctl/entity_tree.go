@@ -93,8 +93,11 @@ func describeNotes(r treeRow) string {
 	if r.movedAt != nil {
 		notes = append(notes, "moved here "+r.movedAt.UTC().Format(time.RFC3339)+"; bursar usage shows what was charged here")
 	}
-	if b := r.balance; b != nil && b.PeriodUsed != nil {
-		notes = append(notes, b.amount(*b.PeriodUsed)+" used in the period; the limit counts from "+b.CountsFrom.UTC().Format(time.RFC3339))
+	if b := r.balance; b != nil && b.CountsFrom != nil {
+		notes = append(notes, "the limit counts from "+b.CountsFrom.UTC().Format(time.RFC3339))
+	}
+	if b := r.balance; b != nil && b.Counting {
+		notes = append(notes, "earlier usage is still being counted")
 	}
 	return strings.Join(notes, ". ")
 }

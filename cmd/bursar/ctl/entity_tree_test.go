@@ -9,11 +9,12 @@ import (
 
 func TestARowOfTheTreeHasItsNotes(t *testing.T) {
 	at := time.Date(2027, 4, 14, 9, 0, 0, 0, time.UTC)
-	late := &balanceRow{Balance: client.Balance{CountsFrom: &at, PeriodUsed: new(int64(1400))}}
+	late := &balanceRow{Balance: client.Balance{CountsFrom: &at}}
 	for want, row := range map[string]treeRow{
 		"": {},
 		"moved here 2027-04-14T09:00:00Z; bursar usage shows what was charged here": {movedAt: &at},
-		"1400 used in the period; the limit counts from 2027-04-14T09:00:00Z":       {balance: late},
+		"the limit counts from 2027-04-14T09:00:00Z":                                {balance: late},
+		"earlier usage is still being counted":                                      {balance: &balanceRow{Balance: client.Balance{Counting: true}}},
 	} {
 		if got := describeNotes(row); got != want {
 			t.Errorf("%q, want %q", got, want)

@@ -125,7 +125,7 @@ func (s *Conn) planProviderBudget(ctx context.Context, account, id, flag string)
 	return providerBudgetChange{put: &put, removed: replaced}, nil
 }
 
-// isNew reports whether the change makes a budget, which starts at zero.
+// isNew reports whether the change makes a budget.
 func (c providerBudgetChange) isNew() bool { return c.put != nil && c.put.ID == "" }
 
 func (s *Conn) changeProviderBudget(ctx context.Context, account string, c providerBudgetChange) error {
@@ -138,7 +138,7 @@ func (s *Conn) changeProviderBudget(ctx context.Context, account string, c provi
 		}
 	}
 	if c.isNew() {
-		fmt.Fprintf(s.warnings, "note: The budget starts at zero now, and counts the calls of the account %s alone.\n", account)
+		fmt.Fprintf(s.warnings, "note: The budget counts the calls of the account %s alone.\n", account)
 	}
 	for _, a := range c.removed {
 		if err := s.DeleteAssignment(ctx, account, a.ID); err != nil {

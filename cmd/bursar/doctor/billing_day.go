@@ -87,5 +87,5 @@ func alignment(account string, b *client.Balance) string {
 	case b.Subject != "" || len(b.Scope)+len(b.Models) > 0:
 		return remove + " on the billing day, and set it again"
 	}
-	return remove + ", and set it again with `--backfill`"
+	return remove + ", and set it again"
 }

@@ -20,6 +20,7 @@ func budgetOf(entity, metric string, s step) oracle.Budget {
 func termsOf(limit string, s step) oracle.Terms {
 	return oracle.Terms{
 		Limit: number(limit), Soft: s.has("soft"), CarryMax: s.number("carry", 0), Debt: s.has("debt"), Allocated: s.has("allocated"), Guarantee: s.has("guarantee"),
+		Backfill: s.has("backfill"),
 	}
 }
 
@@ -65,7 +66,10 @@ func (t *tenant) putBudget(s step) {
 	}
 	body := budgetBody(b, terms)
 	body["entity"] = t.id(b.Entity)
-	body["backfill"] = false // the oracle counts from the write on
+	terms.Backfill = terms.Backfill && b.Every != "never"
+	if !terms.Backfill {
+		body["backfill"] = false
+	}
 	if b.Subject != "" {
 		body["subject"] = b.Subject
 	}

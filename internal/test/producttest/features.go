@@ -164,6 +164,7 @@ var features = []feature{
 		}
 	}},
 	{name: "models' budgets", percent: 35, verbs: budgetVerbs, vary: sometimes(60, "model", "large", "large", "large", "small")},
+	{name: "budgets that count their period so far", percent: 40, verbs: []string{"budget"}, vary: sometimes(70, "backfill", "")},
 	{name: "soft limits", percent: 10, verbs: []string{"budget", "default"}, vary: sometimes(40, "soft", "")},
 	{name: "several entities", percent: 15, verbs: callVerbs, vary: sometimes(50, "also", anyNames...)},
 	{name: "scopes", percent: 10, verbs: []string{"budget"}, vary: sometimes(40, "scope", "app", "lee")},

@@ -101,7 +101,7 @@ func eachSeat(under string, limit int64) object {
 
 // One limit is made in each way, before or after the usage, and then deleted and made again. These differences are kept:
 //
-//	a policy's or a plan's budget starts at zero    as released; a plan's credits are sold for the time from its start
+//	a plan's balance starts at zero                 its credits are sold for the time from its start
 //	a plan is not deleted and made again            its cancellation lasts until the period's end
 //	a view makes no plan                            only the vendor sells
 func TestALimitMeansTheSameWhoeverMadeIt(t *testing.T) {
@@ -171,9 +171,7 @@ func TestALimitMeansTheSameWhoeverMadeIt(t *testing.T) {
 					used = 1 + dice.Int64N(20)
 					s.use(used, holder)
 				}
-				if create(); maker == "policy" {
-					used = 0
-				}
+				create()
 				agree("when made", holder, used, renews)
 				more := 1 + dice.Int64N(20)
 				s.use(more, holder)

@@ -19,6 +19,7 @@ func (t *tenant) changePlan(s step) {
 	if !t.exists(b.Entity) {
 		return
 	}
+	terms.Backfill = true
 	budget := budgetBody(b, terms)
 	budget["cadence"] = client.ParseCadence(planPeriod)
 	plan, policies := object{"budgets": []object{budget}}, "/entities/"+t.id(b.Entity)+"/policies"

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/internal/test/memnet"
 	"github.com/bursar-dev/bursar/internal/test/producttest/oracle"
@@ -37,6 +38,7 @@ type Totals struct{ Calls, Refusals, Lines, Faults int }
 type run struct {
 	// otherProviders replace the usual ones at gateways that start from now on.
 	otherProviders gateway.Fixed
+	sealing        cluster.Sealing
 
 	midnight time.Time
 	network  *memnet.Network
@@ -123,6 +125,7 @@ func (r *run) start() bool {
 func (r *run) startNode(name string, d disk) {
 	r.nodes[name].Store(startNode(name, d, settings{
 		members: nodeNames,
+		sealing: r.sealing,
 	}, r.network, r.logger(), func(err error) { r.fail(oracle.WrongAnswer, "%s has failed: %v", name, err) }))
 }
 

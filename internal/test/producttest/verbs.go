@@ -10,7 +10,7 @@ type verb struct {
 // Groups of options.
 const (
 	budgetOptions = "every model subject scope "
-	termOptions   = "soft carry debt allocated guarantee "
+	termOptions   = "soft carry debt allocated guarantee backfill "
 	callerOptions = "end_user member also "
 	usageOptions  = "input output tokens usd credits images "
 )

@@ -1144,9 +1144,9 @@ var coreBugs = []bug{
 	{
 		name:   "budgets: a backfill leaves out what its proposer has summed",
 		breaks: "a new cap ignores what its period has used",
-		file:   "fsm/budget_backfill.go",
-		old:    "used[target.change] = h.Used[i].Amount",
-		new:    "used[target.change] = 0",
+		file:   "fsm/budget_count.go",
+		old:    "sums := slices.Clone(h.Used)",
+		new:    "sums := slices.Clone(h.Used[:0])",
 		test:   "TestABackfillCountsTheProposersSumAndTheLinesSince",
 		in:     "fsm",
 	},

@@ -36,7 +36,7 @@ var limits = []struct {
 		{"Alert thresholds of a budget", "fsm", "MaxThresholds", count},
 		{"Raises of a budget at a time", "fsm", "MaxRaises", count},
 		{"A reason", "fsm", "MaxReasonBytes", size},
-		{"Lines that a backfill reads", "fsm", "MaxBackfillLines", count},
+		{"Lines that a new budget counts while a call waits", "fsm", "MaxLinesForCall", count},
 		{"Defaults under one entity", "fsm", "MaxDefaults", count},
 		{"Budgets of a default", "fsm", "MaxDefaultBudgets", count},
 		{"A default's `--max`", "fsm", "MaxValues", count},

@@ -55,7 +55,7 @@ test("a customer's admin allocates credits in the documented page, and sees no d
     await form.getByLabel("Limit", { exact: true }).fill("700");
     await form.getByPlaceholder("All, or claude-opus-*").fill("gpt-4o");
     await page.keyboard.press("Enter");
-    await expect(form.getByLabel("Count usage so far this period")).toBeDisabled();
+    await expect(form.getByLabel("Count usage so far this period")).toBeChecked();
     await form.getByRole("button", { name: "Create" }).click();
     await expect(form).toHaveCount(0);
     await frame.getByRole("link", { name: "Approvals" }).click();

@@ -42,6 +42,12 @@ func (r *recorder) fillPeriods() {
 	r.run("ingest", "east", "buyer-ada", "--id", "before-the-default", "--usage", "requests=12")
 	r.run("default", "set", "east", "buyers", "--type", "buyer_seat", "--under", "buyer", "--budget", "requests=30/year", "--backfill")
 	r.paths = append(r.paths, "/v1/accounts/east/defaults/buyers")
+	if cluster.Version < 13 {
+		return
+	}
+	r.run("ingest", "east", "buyer-ada", "--id", "before-the-tag", "--usage", "requests=2", "--subject", "task=t1")
+	r.run("default", "set", "east", "tasks", "--subject", "task", "--under", "buyer", "--budget", "requests=30/year")
+	r.paths = append(r.paths, "/v1/accounts/east/defaults/tasks")
 }
 
 // fillOptOuts writes a policy that lifts an account's protections.

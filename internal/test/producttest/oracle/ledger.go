@@ -99,7 +99,8 @@ func (j *judge) checkAmounts(c *Call, bill Bill, l Line) {
 func (j *judge) checkCharges(c *Call, l Line) {
 	for _, b := range j.budgets {
 		amount, periods := l.Amounts[b.Metric], b.periods(c.Admitted)
-		possible, certain := j.mayCharge(c, b), j.mustCharge(c, b)
+		mayCount, mustCount := j.countsEarlier(c, b)
+		possible, certain := j.mayCharge(c, b) || mayCount, j.mustCharge(c, b)
 		got, charged := l.Charges[b]
 		chosen := slices.Index(periods, b.period(got.PeriodStart))
 		_, listed := j.Balances[b]
@@ -112,6 +113,12 @@ func (j *judge) checkCharges(c *Call, l Line) {
 			j.report(WrongCharge, "%s used %d of %v and is not charged", l.Bill, amount, b)
 		}
 		switch {
+		case !charged && mustCount:
+			j.add(budgetPeriod{b, periods[0]}, c, charge{amount, amount})
+		case !charged && mayCount && !certain:
+			for _, period := range periods {
+				j.add(budgetPeriod{b, period}, c, charge{0, amount})
+			}
 		case charged && possible && chosen >= 0:
 			j.add(budgetPeriod{b, periods[chosen]}, c, charge{amount, amount})
 		case certain && len(periods) == 1:
@@ -159,6 +166,21 @@ func (j *judge) mustCharge(c *Call, b Budget) bool {
 		exists.From = c.Grants[n-1].From
 	}
 	return j.always(c.chainSpan(), c.concerns(b)) && j.always(c.life(), c.mayUse(b)) && j.always(exists, func(v version) bool { return v.surelyHas(b) })
+}
+
+// countsEarlier reports whether a budget that was made with a backfill may count a call of its first period, and whether it
+// must. Earlier calls count by their line's model, and only within a customer, which is an entity that has had credits.
+func (j *judge) countsEarlier(c *Call, b Budget) (may, must bool) {
+	i := slices.IndexFunc(j.versions, func(v version) bool { return v.has(b) })
+	if !j.versions[i].budgets[b].Backfill {
+		return false, false
+	}
+	first, periods := b.periods(j.versions[i].written), b.periods(c.Admitted)
+	isOfPeriod := slices.ContainsFunc(periods, func(p Span) bool { return slices.Contains(first, p) })
+	may = isOfPeriod && j.sometimes(c.chainSpan(), c.matches(b))
+	isOnePeriod := len(first) == 1 && len(periods) == 1
+	countsAll := b.Model == "" && len(j.Wallets) == 0
+	return may, may && isOnePeriod && countsAll && j.always(c.chainSpan(), c.matches(b)) && j.always(c.life(), c.mayUse(b))
 }
 
 // used returns the sum of the charges to p.

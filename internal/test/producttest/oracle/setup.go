@@ -31,6 +31,7 @@ type Terms struct {
 	Debt      bool
 	Allocated bool
 	Guarantee bool // of the allocations from it
+	Backfill  bool // a budget that is made with these terms counts its period so far
 }
 
 // Default gives a budget to each entity of a type, or to each value of a subject, below an entity.

@@ -25,10 +25,10 @@ export function ChangePlan({ of: k, close }: { of: Kin; close: () => void }) {
   if (change.data?.warnings) return <Modal opened onClose={close} title={title}><SavedWith warnings={change.data.warnings} close={close} /></Modal>;
   return (
     <FormDialog title={title} close={close} submit={() => change.mutate()}>
-      <MultiSelect {...longPicker} label="Policies" description="Budgets with the same unit, period and models keep their usage. Others start at zero." maxValues={16} disabled={!bound.data}
+      <MultiSelect {...longPicker} label="Policies" description="A budget that resets counts what was used earlier in its period." maxValues={16} disabled={!bound.data}
         value={body.policies} onChange={setChosen} data={all.data?.items.map((p) => ({ value: p.id!, label: p.name || p.id! })) ?? []} />
       {all.data && bound.data && <Text size="sm" role="status">{budgets.length ? `They give it ${budgets.map(limitText).join(", ")}.` : "They give it no budget."}</Text>}
-      {chosen && <AlreadyUsed entity={k.id} budgets={budgets} />}
+      {chosen && <AlreadyUsed entity={k.id} budgets={budgets} backfill />}
       <Failure error={all.error ?? bound.error} />
       <SaveButtons save={change} label="Save" disabled={!chosen} close={close} />
       <Same cli={`entity policies ${quote(account)} ${quote(k.id)} ${body.policies.map(quote).join(" ") || "--none"}`} call={{ method: "PUT", path: `/v1/accounts/${account}/entities/${k.id}/policies`, from: form.from, body }} />

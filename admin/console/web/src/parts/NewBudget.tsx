@@ -30,7 +30,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   const [typedIn, setDraft] = useState<Draft>();
   const draft = typedIn ?? { ...blank(first && periodOf(first.cadence)), capability: first?.capability ?? main };
   const [ticked, setBackfill] = useState(true);
-  const mayBackfill = draft.models.length === 0; // usage so far is that of every model
+  const mayBackfill = draft.every !== "never";
   const wanted = ticked && mayBackfill;
   const limit = parseAmount(draft.capability, draft.text);
   const { pools, own } = usePools(entity);
@@ -42,7 +42,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   const above = useBudgetAbove(entity, draft.capability, draft.every, draft.models);
   const [allocating, setAllocating] = useState(false);
   const allocation = allocating && above ? { mode: "allocated" as const, cadence: above.cadence } : undefined;
-  const budget = { ...budgetOf(draft, zone), entity, backfill: mayBackfill ? wanted : undefined, ...allocation };
+  const budget = { ...budgetOf(draft, zone), entity, backfill: mayBackfill && !wanted ? false : undefined, ...allocation };
   const { timezone, anchor } = (typeof budget.cadence === "string" ? {} : budget.cadence) as { timezone?: string; anchor?: string };
   const body = { assignments: [budget] };
   const [strict, setStrict] = useState(false);
@@ -53,7 +53,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   }, () => set({ new: undefined, entity }, { replace: true }));
   const more = strict && offersStrict ? strictCommands(account, entity || "ENTITY") : undefined;
   const cli = `budget set ${quote(account)} ${quote(entity || "ENTITY")} ${quote(draft.capability)} ${limit === undefined ? "LIMIT" : typed(draft.capability, limit)}${flags({
-    every: draft.every, timezone: (timezone !== "UTC" || zone !== "UTC") && timezone, anchor, mode: allocation?.mode, models: draft.models.join(), soft: draft.soft, backfill: wanted, "no-backfill": mayBackfill && !wanted, "alert-thresholds": budget.alert_thresholds?.join(),
+    every: draft.every, timezone: (timezone !== "UTC" || zone !== "UTC") && timezone, anchor, mode: allocation?.mode, models: draft.models.join(), soft: draft.soft, "no-backfill": mayBackfill && !wanted, "alert-thresholds": budget.alert_thresholds?.join(),
   })}`;
   return (
     <FormDialog title="New budget" size="lg" close={close} submit={() => create.mutate()}>
@@ -65,7 +65,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
         description={`${show(above.capability, above.unallocated ?? above.limit!)} is unallocated.${above.guarantee_allocations ? ` ${show(above.capability, allocatable(above))} of that is unspent. Other calls cannot use an allocation up.` : ""}`} />}
       <Check
         label="Count usage so far this period"
-        description={!mayBackfill && "A budget for some models counts calls from now on."}
+        description={!mayBackfill && "A budget that never resets counts calls from now on."}
         checked={wanted}
         disabled={!mayBackfill}
         onChange={setBackfill}

@@ -68,14 +68,13 @@ export function useProviderBudget(stored: string | undefined, own: boolean) {
   }
 
   const whose = own ? "" : " Counts only this account’s calls.";
-  const start = keepsCount ? "" : " Starts at zero.";
   const isKnown = !stored || !!budgets;
   const field = mayWrite && isKnown && (
     <Group align="end" wrap="nowrap">
       <Field
         flex={1}
         label="Budget"
-        description={`At the limit, the next provider takes over.${whose}${start}`}
+        description={`At the limit, the next provider takes over.${whose}`}
         placeholder="None"
         unit="usd"
         value={entered ?? wasText}

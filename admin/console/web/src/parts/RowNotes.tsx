@@ -1,13 +1,12 @@
 // What a row of the tree says where its figures could mislead; see admin/internal/budgets/tree_notes.go.
 import type { ReactNode } from "react";
 import { To } from "../address";
-import { show } from "../api/amount";
 import { useAccount, type Balance } from "../api/queries";
 import { shortDate } from "../api/time";
 import { place } from "../place";
 
 type Noted = { type: string; parent?: string | null; moved_at?: string; capability?: string };
-type Late = Pick<Balance, "capability" | "counts_from" | "period_used">;
+type Late = Pick<Balance, "counts_from" | "counting">;
 
 function Moved({ of: e }: { of: Noted }) {
   const { zone } = useAccount();
@@ -30,12 +29,7 @@ function Moved({ of: e }: { of: Noted }) {
 
 function LateStart({ of: b }: { of: Late }) {
   const { zone } = useAccount();
-  return (
-    <p>
-      <b>{show(b.capability, b.period_used!)}</b> used in the whole period. The limit counts only usage since it began,
-      on {shortDate(b.counts_from!, zone)}.
-    </p>
-  );
+  return <p>The limit counts only usage since {shortDate(b.counts_from!, zone)}.</p>;
 }
 
 /** The notes of an entity's row, which shows one of its budgets. */
@@ -43,5 +37,6 @@ export function notesOf(entity: Noted, budget: Late | undefined): ReactNode[] {
   return [
     entity.moved_at && <Moved key="moved" of={entity} />,
     budget?.counts_from && <LateStart key="late" of={budget} />,
+    budget?.counting && <p key="counting">Earlier usage of this period is still being counted.</p>,
   ].filter(Boolean);
 }

@@ -65,8 +65,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
   const leadLimit = delegates ? parseAmount("usd", lead) : undefined, wrongLead = delegates && lead !== "" && !leadLimit;
   const limits = Object.entries({ ...was?.approval_limits, usd: leadLimit as unknown as number }).filter(([capability, n]) => n && budgets.some((b) => b.capability === capability));
   const [countsSoFar, setCountsSoFar] = useState(true);
-  const mayBackfill = !was && kind.startsWith("type:");
-  const backfill = mayBackfill ? countsSoFar : undefined;
+  const backfill = was ? undefined : countsSoFar;
   const body: Default = {
     under: under || undefined,
     ...who,
@@ -105,16 +104,13 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
       {kind === "tag:" && <Field label="Tag" placeholder="task" required disabled={!!was} value={tag} onChange={setTag} error={tag && wrongTag && "Use up to 32 lowercase letters, digits and underscores"} />}
       {list.fields}
       {!was && <FollowsPeriod entity={under} budgets={budgets} />}
-      {mayBackfill && (
+      {!was && (
         <Check
           label="Count usage so far this period"
-          description="A budget for some models, or one that never resets, counts calls from now on."
+          description="A budget that never resets counts calls from now on."
           checked={countsSoFar}
           onChange={setCountsSoFar}
         />
-      )}
-      {!was && place.root && !backfill && (
-        <p className="note">It counts from now. What was used earlier in this period does not count against it.</p>
       )}
       {!wrongTag && <DefaultReplay of={body} />}
       {delegates && <Field label="Leads may approve up to" description={`For each ${name} and period. Leads are the lead of the ${name}’s team, and its team admins.`} placeholder="Only owners approve" unit="usd"
@@ -126,9 +122,9 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
         </SimpleGrid>
       )}
       {!was && !place.root && <Field label="ID" required value={id} onChange={setID} error={duplicate && "A default with this ID exists. Edit it, or choose another ID"} />}
-      {list.valid && name && <Text size="sm" role="status">Each {each(who)} gets <b>{budgets.map(limitText).join(" and ")}</b>, new ones included.{was && " The change applies at once. Usage so far is kept, unless you change the unit, period or models."}</Text>}
+      {list.valid && name && <Text size="sm" role="status">Each {each(who)} gets <b>{budgets.map(limitText).join(" and ")}</b>, new ones included.{was && " The change applies at once. Usage so far is kept."}</Text>}
       <SaveButtons save={save} label={was ? "Save" : "Create"} disabled={!id || !list.valid || wrongTag || wrongLead || duplicate || tooHigh || (!whole && !under)} close={() => close()} />
-      {list.valid && <Same cli={budget && `default set ${quote(account)} ${quote(id || "ID")}${flags({ type: body.type, subject: body.subject, under, ...budget, timezone: (zones[0] !== "UTC" || !!was) && zones[0], "customer-managed": was?.customer_managed, backfill, "no-backfill": backfill === false, max: body.max, "idle-days": body.idle_days, "approval-limit": limits.map(([capability, n]) => `${capability}=${typed(capability, n)}`) })}`}
+      {list.valid && <Same cli={budget && `default set ${quote(account)} ${quote(id || "ID")}${flags({ type: body.type, subject: body.subject, under, ...budget, timezone: (zones[0] !== "UTC" || !!was) && zones[0], "customer-managed": was?.customer_managed, "no-backfill": backfill === false, max: body.max, "idle-days": body.idle_days, "approval-limit": limits.map(([capability, n]) => `${capability}=${typed(capability, n)}`) })}`}
         call={{ method: "PUT", path: `/v1/accounts/${account}/defaults/${id || "ID"}`, from: form.from, body }} />}
     </FormDialog>
   );

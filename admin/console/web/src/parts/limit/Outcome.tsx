@@ -7,7 +7,6 @@ import { WritePreview } from "../Preview";
 import { Result } from "../Say";
 import { Warning } from "../Warning";
 import { WhatIf } from "../WhatIf";
-import { countsPeriodSoFar } from "./steps";
 import type { LimitChange, Limits } from "./useLimitChange";
 
 type Props = { limit: Limit; limits: Limits; change: LimitChange };
@@ -49,7 +48,7 @@ export function Outcome({ limit, limits, change }: Props) {
     );
   }
   if (meter && isNew) says.push(`It counts the ${quantity(capability, meter.used)} used so far.`);
-  else if (isNew && countsPeriodSoFar(limit, cadence))
+  else if (isNew && change.period !== "never")
     says.push(`It counts what was spent earlier this ${change.period}, too.`);
   else if (isNew) says.push("It counts calls from now on, and nothing that was spent before.");
   if (soft) says.push("Calls go on beyond it, with an alert.");

@@ -36,7 +36,6 @@ export function setStep(
     [enforcement]: true,
     mode,
     "alert-thresholds": fresh?.alert_thresholds?.join(),
-    [fresh?.backfill ? "backfill" : "no-backfill"]: !!fresh,
     keep: !fresh,
   });
   const amount = limit === null ? "unlimited" : typed(capability, limit);
@@ -46,16 +45,10 @@ export function setStep(
   };
 }
 
-/** Only the usage of a whole entity can be read back from the ledger. A total would count all of its history. */
-export function countsPeriodSoFar(l: Limit, cadence: Cadence): boolean {
-  const countsPart = !!(l.subject || l.models?.length || l.scope?.length);
-  return !countsPart && periodOf(cadence) !== "never";
-}
-
 /** A new budget that is like another, but for its period. */
 export function createStep(account: string, like: Limit, cadence: Cadence, terms: Terms): LimitStep {
   const thresholds = like.id ? like.thresholds : usualThresholds;
-  const fresh = { alert_thresholds: thresholds, backfill: countsPeriodSoFar(like, cadence) };
+  const fresh = { alert_thresholds: thresholds };
   return setStep(account, { ...like, cadence }, terms, fresh);
 }
 

@@ -1,0 +1,222 @@
+package fsm
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/bursar-dev/bursar/fsm/replay"
+)
+
+// How long the proposer of a command counts. The leader finishes what is left.
+const (
+	// MaxLinesForCall bounds the lines that are counted while a call waits.
+	MaxLinesForCall = 50_000
+	// maxCountForCall also bounds the search for those lines. A call may wait for two counts: another batch's and its own.
+	maxCountForCall  = 400 * time.Millisecond
+	maxCountForWrite = 2 * time.Second
+)
+
+// historyFor returns the amounts of the sums that a command needs, or nil if it needs none.
+func (m *Machine) historyFor(ctx context.Context, account string, sums []BackfillSum, isForCall bool) (*History, error) {
+	if len(sums) == 0 {
+		return nil, nil
+	}
+	if m.Version().Old(replay.BudgetsStartAtZero) {
+		return m.wholeHistory(ctx, account, sums)
+	}
+	patience, maxLines := maxCountForWrite, 0
+	if isForCall {
+		patience, maxLines = maxCountForCall, MaxLinesForCall
+	}
+	bounded, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	h, _, err := m.countUsage(bounded, account, sums, maxLines)
+	if hasOpenedLedger := h.Through > 0; !hasOpenedLedger {
+		return h, err
+	}
+	return h, ctx.Err() // the leader meets any other error again, and logs it
+}
+
+// backfillsOf returns the sums that a command's new budgets need, without amounts.
+func (m *Machine) backfillsOf(c *PutAssignments) (sums []BackfillSum) {
+	m.View(func(v *View) {
+		p := assignmentPut{t: &txn{s: v.s}, tn: v.s.accounts[c.Account]}
+		for _, item := range c.Items {
+			a := &item.Assignment
+			if !item.Backfill || p.tn == nil || p.tn.entities[a.Entity] == nil {
+				continue
+			}
+			p.normalize(a)
+			if ValidateCadence("cadence", a.Cadence) != nil || p.existing(a) != nil {
+				continue
+			}
+			sum := v.s.backfillFor(p.tn, a.Spender(), a)
+			if v.s.old(replay.BudgetsStartAtZero) {
+				sum = BackfillSum{Entity: sum.Entity, Capability: sum.Capability, Start: sum.Start, End: sum.End}
+			}
+			sums = append(sums, sum)
+		}
+	})
+	return sums
+}
+
+// backfillsDue returns the sums that an ApplyDefaults needs for some spenders, without amounts. It includes the counts
+// that are unfinished, up to a state.
+func (m *Machine) backfillsDue(account string, spenders []Spender, upTo Count) (sums []BackfillSum) {
+	known := map[sumKey]bool{}
+	add := func(sum BackfillSum) {
+		if !known[sum.key()] {
+			known[sum.key()] = true
+			sums = append(sums, sum)
+		}
+	}
+	for some := range slices.Chunk(spenders, MaxSpenders) {
+		m.View(func(v *View) {
+			tn := v.s.liveAccount(account)
+			for i := 0; tn != nil && i < len(some); i++ {
+				v.s.eachBackfillDue(tn, some[i], upTo, add)
+			}
+		})
+	}
+	return sums
+}
+
+func (s *state) eachBackfillDue(tn *tenant, sp Spender, upTo Count, visit func(BackfillSum)) {
+	for _, step := range s.steps(tn, sp) {
+		isNew := step.r == nil && step.to.backfills
+		if isNew || s.mayLackUsage(tn, step) {
+			visit(s.backfillFor(tn, sp, step.to.Assignment))
+		}
+	}
+	for _, step := range s.policySteps(tn, sp) {
+		if step.r == nil && s.backfillsGiven(step.budget) {
+			visit(s.backfillFor(tn, sp, step.budget))
+		}
+	}
+	for r := range tn.records(sp) {
+		if r.terms.Count.IsUnfinished() && r.terms.Count <= upTo {
+			visit(s.backfillOf(r))
+		}
+	}
+}
+
+// Backfill has commit propose what some spenders lack of their earlier usage. It counts for as long as ctx allows, reads
+// the lines that several spenders share once, and ends at the first error. The commands have their History.
+func (m *Machine) Backfill(ctx context.Context, c ApplyDefaults, commit func(Body) error) error {
+	sums := m.backfillsDue(c.Account, c.Spenders, CountRunning)
+	if len(sums) == 0 {
+		return nil
+	}
+	h, err := m.wholeHistory(ctx, c.Account, sums)
+	if err != nil {
+		return err
+	}
+	bySpender := sumsBySpender(h.Used)
+	waiting := slices.DeleteFunc(slices.Clone(c.Spenders), func(sp Spender) bool { return bySpender[sp] == nil })
+	for c.Spenders = range slices.Chunk(waiting, MaxSpenders) {
+		if err := m.addNewLines(ctx, c.Account, h, bySpender); err != nil {
+			return err
+		}
+		c.History = &History{Through: h.Through}
+		for _, sp := range c.Spenders {
+			for _, sum := range bySpender[sp] {
+				c.History.Used = append(c.History.Used, *sum)
+			}
+		}
+		if err := commit(c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// wholeHistory returns the amounts of some sums, however many lines that takes.
+func (m *Machine) wholeHistory(ctx context.Context, account string, sums []BackfillSum) (*History, error) {
+	h, _, err := m.countUsage(ctx, account, sums, 0)
+	if m.Version().Old(replay.BudgetsStartAtZero) {
+		for i := range sums {
+			sums[i].From = 0
+		}
+	}
+	return h, err
+}
+
+// addNewLines adds the lines that have come during a long count, so that no entry has to read them.
+func (m *Machine) addNewLines(ctx context.Context, account string, h *History, sums spenderSums) error {
+	ledger := cmp.Or(m.origin, m)
+	return ledger.ReadLedger(ctx, account, func(l *Ledger) error {
+		names := ledger.Names(account)
+		err := l.h.each(&LedgerFilter{}, h.Through, allLines, func(line *Line) error {
+			sums.add(names, line.Event)
+			h.Through = line.Seq
+			return nil
+		})
+		return cmp.Or(err, names.Err())
+	})
+}
+
+// NextAssignment returns the number that the next new assignment will have.
+func (v *View) NextAssignment() uint64 { return v.s.nextAssignment }
+
+// Uncounted returns a command for each account whose budgets have unfinished counts, for Backfill. It looks at the
+// assignments from a number on, and at the counts up to a state.
+func (v *View) Uncounted(from uint64, upTo Count) (all []ApplyDefaults) {
+	byAccount := map[string]map[Spender]bool{}
+	for num := range v.s.uncounted {
+		r := v.s.records.get(num)
+		if r == nil || num < from || r.terms.Count > upTo {
+			continue
+		}
+		if byAccount[r.account()] == nil {
+			byAccount[r.account()] = map[Spender]bool{}
+		}
+		sum := v.s.backfillOf(r)
+		byAccount[r.account()][sum.spender()] = true
+	}
+	for _, account := range slices.Sorted(maps.Keys(byAccount)) {
+		all = append(all, ApplyDefaults{Account: account, Spenders: slices.SortedFunc(maps.Keys(byAccount[account]), compareSpenders)})
+	}
+	return all
+}
+
+func compareSpenders(a, b Spender) int {
+	return cmp.Or(cmp.Compare(a.Entity, b.Entity), cmp.Compare(a.Subject, b.Subject))
+}
+
+// BusiestValues returns the values of a default's subject that have used the most of its limits in their present periods,
+// the busiest first. They are at most half of what the default admits, so that new callers find a place. If ctx ends, it
+// chooses among those that it has found.
+func (m *Machine) BusiestValues(ctx context.Context, d *Default) (values []Spender) {
+	all := Spender{d.Under, d.Subject + ":"}
+	limits := map[sumKey]int64{}
+	var wanted []BackfillSum
+	m.View(func(v *View) {
+		tn := v.s.liveAccount(d.Account)
+		for i := 0; tn != nil && i < len(d.Budgets); i++ {
+			if b := v.s.defaultBudget(tn, all, d, &d.Budgets[i]); v.s.backfills(d, b) {
+				sum := v.s.backfillFor(tn, all, b)
+				limits[sum.key()] = b.Limit
+				wanted = append(wanted, sum)
+			}
+		}
+	})
+	if len(wanted) == 0 {
+		return nil
+	}
+	_, found, _ := m.countUsage(ctx, d.Account, wanted, 0)
+	shares := map[Spender]float64{}
+	for _, sum := range found {
+		key := sum.key()
+		key.Spender = all
+		if sum.Amount > 0 {
+			shares[sum.spender()] = max(shares[sum.spender()], float64(sum.Amount)/float64(max(1, limits[key])))
+		}
+	}
+	values = slices.SortedFunc(maps.Keys(shares), func(a, b Spender) int {
+		return cmp.Or(cmp.Compare(shares[b], shares[a]), compareSpenders(a, b))
+	})
+	return values[:min(len(values), MaxSandboxSample, (d.Max+1)/2)]
+}
