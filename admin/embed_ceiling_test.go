@@ -63,7 +63,12 @@ func newVendor(t *testing.T) *vendor {
 	for id, each := range map[string]string{"seats": `"type":"seat"`, "keys": `"type":"key"`, "users": `"subject":"end_user","under":"globex"`} {
 		w.put("/defaults/"+id, `{`+each+`,"budgets":[`+monthly(seatCeiling, "")+`]}`)
 	}
-	w.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{{Entity: "globex", Subject: "end_user:zebra"}}, Called: true})
+	firstCall := fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{{Entity: "globex", Subject: "end_user:zebra"}}, Called: true}
+	counted, err := w.Machine.WithHistory(t.Context(), firstCall)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.Apply(counted)
 	w.key = w.Must("POST", vendorPath+"/keys", `{"name":"k","entity":"sold"}`).JSON["id"].(string)
 	w.put("/assignments", `{"assignments":[{"entity":"sales","capability":"usd","limit":`+plantedCost+`,"cadence":"day"}]}`)
 	w.Settle("costly", w.Assignment("sales", "usd"), 7654321)

@@ -17,7 +17,7 @@ import (
 // Only usage within the entity's present customer counts, or that customer could work out what another has spent.
 
 // Count says how far a budget has counted the usage from before it was made.
-type Count uint8
+type Count int
 
 // The states of a count, in their order.
 const (

@@ -7,10 +7,11 @@ import (
 	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
-// The hazard: a policy's budget is deleted with its binding. One that resets counts its period again when it returns. One that
-// never resets begins when it is made, so an entity that left a plan and came back would have the limit a second time.
+// The hazard: a policy's budget is deleted with its binding. An entity that left a plan and came back would have the
+// limit a second time, unless the budget resets, and so counts its period again.
 //
-// So an entity keeps what such a budget had used. Each Alike budget that a policy gives it begins with this amount.
+// So an entity keeps what such a budget had used. An Alike budget that never resets begins with this amount, and so
+// does a plan's balance that replaces the budget; see plan_adopt.go.
 
 // maxLeftBudgets bounds the budgets whose usage one entity keeps. Beyond it, the oldest is forgotten.
 const maxLeftBudgets = 64
@@ -45,7 +46,12 @@ func resumedUsageKey(account string, num uint64) []byte {
 
 // keepsPlanUsage reports whether an assignment's usage outlasts it.
 func (t *txn) keepsPlanUsage(a *Assignment) bool {
-	return a.Policy != "" && !t.old(replay.PlansForgetUsage) && !t.s.backfillsGiven(a)
+	return a.Policy != "" && !t.old(replay.PlansForgetUsage)
+}
+
+// resumesPlanUsage reports whether a new assignment begins with what its entity has kept.
+func (t *txn) resumesPlanUsage(a *Assignment) bool {
+	return t.keepsPlanUsage(a) && !t.s.backfillsGiven(a)
 }
 
 // leftUsage returns what an entity has kept of an assignment's present period, and its other budgets whose periods last.
@@ -64,12 +70,10 @@ func (t *txn) leftUsage(a *Assignment) (used int64, others []leftBudget) {
 
 // leavePlan keeps the usage of an assignment that is about to be deleted.
 func (t *txn) leavePlan(r *record, a *Assignment) {
-	if a.Policy != "" && !t.old(replay.PlansForgetUsage) {
-		t.del(resumedUsageKey(a.Account, a.Num))
-	}
 	if !t.keepsPlanUsage(a) {
 		return
 	}
+	t.del(resumedUsageKey(a.Account, a.Num))
 	start, end := t.s.period(a.Cadence, t.s.now)
 	b, stored := t.s.peek(BudgetKey{Assignment: r.num, Start: start})
 	if !stored || b.Used == 0 {
@@ -82,7 +86,7 @@ func (t *txn) leavePlan(r *record, a *Assignment) {
 
 // resumePlan returns the usage that a new assignment begins with.
 func (t *txn) resumePlan(a *Assignment) int64 {
-	if !t.keepsPlanUsage(a) {
+	if !t.resumesPlanUsage(a) {
 		return 0
 	}
 	used, _ := t.leftUsage(a) // it stays, or a budget that the entity's own admin binds could use it up
@@ -96,7 +100,7 @@ func (t *txn) resumePlan(a *Assignment) int64 {
 
 // countsLessThanLeft reports whether an assignment has used less than an Alike budget that its entity has left.
 func (t *txn) countsLessThanLeft(r *record, a *Assignment) bool {
-	if !t.keepsPlanUsage(a) {
+	if !t.resumesPlanUsage(a) {
 		return false
 	}
 	kept, _ := t.leftUsage(a)

@@ -282,6 +282,7 @@ func TestBackfillOfAnAssignmentThatExists(t *testing.T) {
 	}
 	d.idle(assign("a", "tokens", 100, backfilled))
 	d.idle(assign("a", "tokens", 100)) // does not say it again: it still was
+	d.now += unawareMS
 	d.event(Event{ID: "e", Entities: []string{"a"}, Chain: []string{"a", "acme"}, At: d.now, Usage: []Quantity{{"tokens", 7}}})
 	d.must(assign("a", "tokens", 200, backfilled))
 	if a, b := d.assignment("a"), d.budget("a"); !a.Backfill || a.Limit != 200 || b.Used != 7 {

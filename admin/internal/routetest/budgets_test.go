@@ -34,7 +34,7 @@ func TestAssignmentsAreAnsweredAsStored(t *testing.T) {
 	admintest.SameJSON(t, r, `{"assignments":[
 		{"entity":"carol","capability":"usd","limit":null,"cadence":{"every":"week","timezone":"UTC"},"enforcement":"hard","mode":"cap","scope":[],"alert_thresholds":[],"backfill":true},
 		{"entity":"carol","capability":"tokens","limit":1000000000000000000,"cadence":{"every":"month","timezone":"Europe/Berlin","anchor":"2026-01-15T00:00:00Z"},
-		 "enforcement":"soft","mode":"cap","scope":["team-a","team-b"],"alert_thresholds":[50,80],"backfill":false}]}`)
+		 "enforcement":"soft","mode":"cap","scope":["team-a","team-b"],"alert_thresholds":[50,80],"backfill":true}]}`)
 
 	// The same identity is the same assignment; what the server answers can be sent back.
 	got := p.Must("GET", "/v1/accounts/acme/assignments/"+id, "")

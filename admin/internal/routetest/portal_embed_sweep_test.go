@@ -182,14 +182,13 @@ func TestNoRouteShowsAViewWhatANameUsedElsewhereBeforeItExisted(t *testing.T) {
 				x.record(x.call(30, "c1", "u7"))
 				x.tick()
 				x.add("u7", "t1")
-				// Under a tenth is used, which raises no alert of its pace on any day. A later alert states all that a budget has counted.
-				budget := x.limit("u7", `"limit":10000000000,"backfill":true`)
+				budget := x.limit("u7", `"limit":10000000000`)
 				x.charge(x.call(4, "u7"), "u7")
 				if isSealed {
 					x.seal()
 				}
 				x.sweep(map[string]string{"assignments": budget})
-				x.wantRow(34, 10_000_000_000-markedAmount-34)
+				x.wantRow(34, 10_000_000_000-34)
 				x.wantUsage(34)
 				if r := x.Must("GET", "/v1/accounts/acme/usage?entity=u7", ""); !hasMark(string(r.Body)) {
 					t.Errorf("the vendor's report lacks the earlier call: %s", r.Body)

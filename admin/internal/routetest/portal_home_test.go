@@ -39,10 +39,10 @@ func TestAMembersHomeHasWhatIsTheirsAndNoMore(t *testing.T) {
 		Account: "acme", ID: "e", Key: key, Member: "ada@acme.test", Chain: []string{key, "search", "eng", "acme"}, Usage: []fsm.Quantity{{Capability: "usd", Amount: 3}}, At: api.Now(), Node: 1,
 	}}}}})
 	home := admintest.Decoded[client.Home](t, w.Call(ada, "GET", "/v1/accounts/acme/me", "").Body)
-	if got, want := summary(home.Budgets), "member Ada 20/20, shared search 15"; got != want {
+	if got, want := summary(home.Budgets), "member Ada 20/20, shared search 12"; got != want {
 		t.Errorf("budgets: %s, want %s", got, want)
 	}
-	if len(home.Keys) != 1 || summary(home.Keys[0].Budgets) != "key laptop 5/5" || home.Keys[0].Spend.Month["usd"] != 3 || home.Spend.Today["usd"] != 3 {
+	if len(home.Keys) != 1 || summary(home.Keys[0].Budgets) != "key laptop 2/5" || home.Keys[0].Spend.Month["usd"] != 3 || home.Spend.Today["usd"] != 3 {
 		t.Errorf("keys %+v, spend %v", home.Keys, home.Spend)
 	}
 	if want := []client.KeyPlace{{ID: "search", Type: "project"}}; !slices.Equal(home.Places, want) {

@@ -260,7 +260,7 @@ func TestAnEditOfRolesGrantsNoManagedRoleByHand(t *testing.T) {
 
 func TestEachDefaultOfTheServerIsDeclared(t *testing.T) {
 	t.Parallel()
-	const noDefaults = "credential_set events" // the sign of a secret; * is all, as none is
+	const noDefaults = "credential_set events backfill" // the sign of a secret; * is all, as none is; it depends on the cadence
 	eachSample(t, func(t *testing.T, c sampleCase) {
 		preview := c.preview(t, "PUT", c.path, c.one)
 		for _, x := range preview.Changes {

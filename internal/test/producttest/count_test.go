@@ -137,13 +137,10 @@ func (l *randomLedger) refund(calls int) {
 // reported returns the requests that the usage report has since a time.
 func (l *randomLedger) reported(filters string, since time.Time) (sum int64) {
 	times := url.Values{"from": {since.Format(time.RFC3339)}, "to": {time.Now().Add(time.Hour).Format(time.RFC3339)}, "exact": {"true"}}
-	var report client.List[struct {
-		Provider *string
-		Usage    client.Usage
-	}]
+	var report client.ListUsageSum
 	l.insist(http.MethodGet, l.path("/usage?bucket=month&"+filters+"&"+times.Encode()), nil, &report)
 	for _, row := range report.Items {
-		if filters != byProvider || *cmp.Or(row.Provider, new("")) == "first" {
+		if filters != byProvider || *cmp.Or(row.Group["provider"], new("")) == "first" {
 			sum += row.Usage["requests"]
 		}
 	}
