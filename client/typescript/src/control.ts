@@ -221,6 +221,7 @@ export type Balance = {
   "cadence": Cadence;
   "capability": string;
   "carried"?: Integer;
+  "counting"?: boolean;
   "counts_from"?: string;
   "credit_kept"?: Integer;
   "credit_remaining"?: Integer;
@@ -238,7 +239,6 @@ export type Balance = {
   "next_renewal"?: CreditEvent;
   "overdraft"?: Integer;
   "period_start": string;
-  "period_used"?: Integer;
   "plan_paused"?: boolean;
   "policy"?: string;
   "raised"?: Integer;
@@ -3166,6 +3166,7 @@ export type TreeRow = {
   "cadence": Cadence;
   "capability": string;
   "carried"?: Integer;
+  "counting"?: boolean;
   "counts_from"?: string;
   "created_at"?: string;
   "credit_kept"?: Integer;
@@ -3190,7 +3191,6 @@ export type TreeRow = {
   "overdraft"?: Integer;
   "parent": string | null;
   "period_start": string;
-  "period_used"?: Integer;
   "plan_paused"?: boolean;
   "policy"?: string;
   "raised"?: Integer;
