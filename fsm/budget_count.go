@@ -209,13 +209,17 @@ func (t *txn) takeBackfills(tn *tenant, h *History) *Error {
 	return nil
 }
 
-// spenderSums has the sums that are being added up.
+// spenderSums has the sums that are being added up, by Spender.folded.
 type spenderSums map[Spender][]*BackfillSum
+
+// folded returns a spender in the form that all spellings of its subject share.
+func (sp Spender) folded() Spender { return Spender{sp.Entity, FoldedSubject(sp.Subject)} }
 
 func sumsBySpender(sums []BackfillSum) spenderSums {
 	all := spenderSums{}
 	for i := range sums {
-		all[sums[i].spender()] = append(all[sums[i].spender()], &sums[i])
+		sp := sums[i].spender().folded()
+		all[sp] = append(all[sp], &sums[i])
 	}
 	return all
 }
@@ -224,7 +228,7 @@ func sumsBySpender(sums []BackfillSum) spenderSums {
 func (all spenderSums) add(names *Names, e Event) {
 	names.Reveal(&e)
 	e.eachSpender(true, func(sp Spender) {
-		for _, sum := range all[sp] {
+		for _, sum := range all[sp.folded()] {
 			sum.Amount = saturate.Add(sum.Amount, sum.amountOf(&e))
 		}
 	})
@@ -334,6 +338,7 @@ func (tn *tenant) awaitsCount(sp Spender) bool {
 // eachCounting visits the budgets with a count to which an event adds an amount. The event must have names.
 func (s *state) eachCounting(tn *tenant, e *Event, visit func(r *record, c Charge)) {
 	e.eachSpender(len(tn.pools) > 0, func(sp Spender) {
+		sp.Subject = (&View{s: s}).SpelledSubject(tn.ID, sp.Subject)
 		for r := range tn.records(sp) {
 			if r.terms.Count == CountNone {
 				continue

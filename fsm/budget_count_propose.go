@@ -115,14 +115,14 @@ func (m *Machine) Backfill(ctx context.Context, c ApplyDefaults, commit func(Bod
 		return err
 	}
 	bySpender := sumsBySpender(h.Used)
-	waiting := slices.DeleteFunc(slices.Clone(c.Spenders), func(sp Spender) bool { return bySpender[sp] == nil })
+	waiting := slices.DeleteFunc(slices.Clone(c.Spenders), func(sp Spender) bool { return bySpender[sp.folded()] == nil })
 	for c.Spenders = range slices.Chunk(waiting, MaxSpenders) {
 		if err := m.addNewLines(ctx, c.Account, h, bySpender); err != nil {
 			return err
 		}
 		c.History = &History{Through: h.Through}
 		for _, sp := range c.Spenders {
-			for _, sum := range bySpender[sp] {
+			for _, sum := range bySpender[sp.folded()] {
 				c.History.Used = append(c.History.Used, *sum)
 			}
 		}
@@ -218,5 +218,11 @@ func (m *Machine) BusiestValues(ctx context.Context, d *Default) (values []Spend
 	values = slices.SortedFunc(maps.Keys(shares), func(a, b Spender) int {
 		return cmp.Or(cmp.Compare(shares[b], shares[a]), compareSpenders(a, b))
 	})
-	return values[:min(len(values), MaxSandboxSample, (d.Max+1)/2)]
+	values = values[:min(len(values), MaxSandboxSample, (d.Max+1)/2)]
+	m.View(func(v *View) {
+		for i := range values {
+			values[i].Subject = v.SpelledSubject(d.Account, values[i].Subject)
+		}
+	})
+	return values
 }

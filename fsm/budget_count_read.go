@@ -60,7 +60,8 @@ func (m *Machine) countUsage(
 				groups[g] = spenderSums{}
 				counter.placedAt[EntityID{s.Within, s.Entity}] = v.s.accounts[account].withinSince(s.Entity, s.Within)
 			}
-			groups[g][s.spender()] = append(groups[g][s.spender()], s)
+			sp := s.spender().folded()
+			groups[g][sp] = append(groups[g][sp], s)
 		}
 	})
 	if m.origin != nil { // a sandbox has no ledger
@@ -125,11 +126,11 @@ func (r *groupReading) finish() {
 
 // sumsOf returns the sums of a Spender.Subject.
 func (r *groupReading) sumsOf(subject string) []*BackfillSum {
-	sp := Spender{r.entity, subject}
+	sp := Spender{r.entity, subject}.folded()
 	if r.sums[sp] == nil && sp.SubjectName() == r.subjectName {
 		for _, each := range r.template {
 			sum := new(*each)
-			sum.Subject = subject
+			sum.Subject = sp.Subject
 			r.sums[sp] = append(r.sums[sp], sum)
 			r.found = append(r.found, sum)
 		}
@@ -208,7 +209,7 @@ func (r *groupReading) eachSum(stored SumRange, hours stretch, into func(subject
 				return into("", k.Model), nil
 			}
 			value := r.names.Name(r.subjectName, strings.TrimPrefix(k.Value, stored.Prefix))
-			return into(NormalSubject(r.subjectName+":"+value), k.Model), nil
+			return into(FoldedSubject(r.subjectName+":"+value), k.Model), nil
 		})
 	})
 	return err

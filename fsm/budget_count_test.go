@@ -109,6 +109,23 @@ func TestANewBudgetCountsAnEventThatWasOnItsWay(t *testing.T) {
 	sound(t, r.m)
 }
 
+func TestACountFindsEachSpellingOfAnEndUsersAddress(t *testing.T) {
+	for _, under := range []string{"acme", "alice"} {
+		r := newRig(t)
+		for i, address := range []string{"Ann@x.test", "ann@x.test", "ANN@X.TEST"} {
+			e := r.event(fmt.Sprint("e", i), BudgetKey{}, 1<<i, 0, 0)
+			e.Subjects = Subjects("end_user:" + address + "\n")
+			r.must(settle(1, e))
+		}
+		budget := requestsPer(EveryYear, 100)[0]
+		budget.ID, budget.Entity, budget.Subject = "asg_ann", under, "end_user:ann@x.test"
+		r.must(PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: budget, Backfill: true}}})
+		r.shows(budget.Spender(), "7/100")
+		r.must(Correct{Account: "acme", Items: []Correction{{ID: "c", Event: "e2", Kind: KindVoid}}})
+		r.shows(budget.Spender(), "3/100")
+	}
+}
+
 func TestAForgottenValueStartsAtZero(t *testing.T) {
 	r := newRig(t)
 	r.taggedCalls(3, 1)
