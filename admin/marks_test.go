@@ -87,11 +87,9 @@ func TestAFieldThatAReleaseLacksSurvivesItsPuts(t *testing.T) {
 					compared++
 				}
 				hadField := strings.Contains(fields, " "+f.Name+"=") || strings.Contains(fields, " "+f.Name+" ")
-				switch {
-				case !hadType || hadField || f.Stays:
-				case f.Since > version:
-				default:
-					t.Errorf("%s by a program for %s clears %s.%s; give it the tag since, above %d", id, release[1], owner, f.Name, version)
+				isNew := hadType && !hadField
+				if isNew && !f.Stays {
+					t.Errorf(`%s by a program for %s clears %s.%s; give it the tag omitted:"stays"`, id, release[1], owner, f.Name)
 				}
 			})
 		}

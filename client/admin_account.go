@@ -11,31 +11,34 @@ import (
 // Account is a tenant.
 type Account struct {
 	ID       string      `json:"id,omitempty" readOnly:"true"`
-	Name     string      `json:"name" required:"false" minLength:"1" doc:"required for a new account"`
-	Timezone string      `json:"timezone,omitempty" omitted:"stays" unset:"UTC" label:"time zone" doc:"IANA name of the time zone that usage is summed in; UTC unless given; fixed once there are ledger lines"`
-	SignIn   *SignInRule `json:"sign_in,omitempty" omitted:"stays" label:"sign-in" file:"-" doc:"sign-in requirement; absent: none"`
+	Name     string      `json:"name" omitted:"kept" required:"false" minLength:"1" doc:"required for a new account"`
+	Timezone string      `json:"timezone,omitempty" omitted:"stays" replace:"keeps" unset:"UTC" label:"time zone" doc:"IANA name of the time zone that usage is summed in; UTC unless given; fixed once there are ledger lines"`
+	SignIn   *SignInRule `json:"sign_in,omitempty" omitted:"stays" replace:"keeps" label:"sign-in" file:"-" doc:"sign-in requirement; absent: none"`
 
-	DetectSubjects *bool `json:"detect_subjects,omitempty" omitted:"stays" unset:"true" label:"detection of end users and sessions" doc:"false: gateways take no end_user from request bodies and no session from the headers of coding agents. Absent in a response: true; if omitted, it stays"`
+	DetectSubjects *bool `json:"detect_subjects,omitempty" omitted:"stays" replace:"keeps" unset:"true" label:"detection of end users and sessions" doc:"false: gateways take no end_user from request bodies and no session from the headers of coding agents. Absent in a response: true; if omitted, it stays"`
 
-	EndUserHeader *string `json:"end_user_header,omitempty" omitted:"stays" maxLength:"64" doc:"a request header from which gateways take the subject end_user, such as X-OpenWebUI-User-Email. Empty: none; if omitted, it stays"`
-	MemberHeader  *string `json:"member_header,omitempty" omitted:"stays" maxLength:"64" doc:"a request header that gateways read like Bursar-Member. Empty: none; if omitted, it stays"`
+	EndUserHeader *string `json:"end_user_header,omitempty" omitted:"stays" replace:"keeps" maxLength:"64" doc:"a request header from which gateways take the subject end_user, such as X-OpenWebUI-User-Email. Empty: none; if omitted, it stays"`
+	MemberHeader  *string `json:"member_header,omitempty" omitted:"stays" replace:"keeps" maxLength:"64" doc:"a request header that gateways read like Bursar-Member. Empty: none; if omitted, it stays"`
 
-	HelpText *string `json:"help_text,omitempty" omitted:"stays" maxLength:"200" doc:"one line of plain text that says where to get help; refusals end with it, and Home shows it. Empty: none; if omitted, it stays"`
-	HelpURL  *string `json:"help_url,omitempty" omitted:"stays" maxLength:"300" label:"help link" doc:"an http or https link that follows help_text. Empty: none; if omitted, it stays"`
+	HelpText *string `json:"help_text,omitempty" omitted:"stays" replace:"keeps" maxLength:"200" doc:"one line of plain text that says where to get help; refusals end with it, and Home shows it. Empty: none; if omitted, it stays"`
+	HelpURL  *string `json:"help_url,omitempty" omitted:"stays" replace:"keeps" maxLength:"300" label:"help link" doc:"an http or https link that follows help_text. Empty: none; if omitted, it stays"`
 
-	Pseudonymize *[]string `json:"pseudonymize,omitempty" omitted:"stays" label:"pseudonyms" doc:"subjects whose values get pseudonyms in new ledger lines, sums, alerts and audit entries, so that a person can be erased, such as member and end_user, which a new account has; if omitted, they stay"`
+	Pseudonymize *[]string `json:"pseudonymize,omitempty" omitted:"stays" replace:"keeps" label:"pseudonyms" doc:"subjects whose values get pseudonyms in new ledger lines, sums, alerts and audit entries, so that a person can be erased, such as member and end_user, which a new account has; if omitted, they stay"`
 
-	AlignBudgets *bool `json:"align_budgets,omitempty" omitted:"stays" unset:"false" label:"alignment of new budgets" doc:"always true: a new budget takes the account's time zone, and counts its period so far if it accepts backfill, unless its write says otherwise"`
+	AlignBudgets *bool `json:"align_budgets,omitempty" omitted:"stays" replace:"keeps" unset:"false" label:"alignment of new budgets" doc:"always true: a new budget takes the account's time zone, and counts its period so far if it accepts backfill, unless its write says otherwise"`
 
-	RefuseUnknownEntities *bool `json:"refuse_unknown_entities,omitempty" omitted:"stays" unset:"false" label:"refusal of unknown entities" doc:"true: a check without a key that names no existing entity is refused with entity_unknown. Otherwise it is allowed with that warning. Events are always recorded. Absent in a response: false; if omitted, it stays"`
+	RefuseUnknownEntities *bool `json:"refuse_unknown_entities,omitempty" omitted:"stays" replace:"keeps" unset:"false" label:"refusal of unknown entities" doc:"true: a check without a key that names no existing entity is refused with entity_unknown. Otherwise it is allowed with that warning. Events are always recorded. Absent in a response: false; if omitted, it stays"`
 
 	TimezoneRules string `json:"timezone_rules,omitempty" readOnly:"true" doc:"the releases of the IANA time zone database that the cluster has adopted since 2025c, as RELEASE@UNIX_MS with spaces between them. Periods that had begun by then keep the rules before"`
 
-	EmbedOrigins *[]string  `json:"embed_origins,omitempty" omitted:"stays" doc:"sites whose pages may frame the account's embedded view, such as https://app.example; if omitted, they stay"`
+	EmbedOrigins *[]string  `json:"embed_origins,omitempty" omitted:"stays" replace:"keeps" doc:"sites whose pages may frame the account's embedded view, such as https://app.example; if omitted, they stay"`
 	PurgeAt      *time.Time `json:"purge_at,omitempty" readOnly:"true" doc:"set if the account is deleted: until then it can be undeleted"`
 	Frozen       bool       `json:"frozen" required:"false" readOnly:"true"`
 	CreatedAt    *time.Time `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt    *time.Time `json:"updated_at,omitempty" readOnly:"true"`
+
+	// Warnings is a pointer so that Account stays comparable.
+	Warnings *[]string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
 }
 
 // PutAccount creates an account, or changes the name of one and, if it is set, the time zone.

@@ -89,6 +89,8 @@ type Channel struct {
 	Pending   int        `json:"pending,omitempty" readOnly:"true" doc:"deliveries that wait for an attempt"`
 	Dropped   int64      `json:"dropped,omitempty" readOnly:"true" doc:"alerts that were never delivered, because the channel's backlog was full"`
 	DroppedAt *time.Time `json:"dropped_at,omitempty" readOnly:"true" doc:"when the latest of those was dropped"`
+
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
 }
 
 // Delivery is one alert on its way to one channel.

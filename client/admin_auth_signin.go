@@ -248,6 +248,8 @@ type IdentityProvider struct {
 	RedirectURI  string      `json:"redirect_uri,omitempty" readOnly:"true" doc:"the redirect URI to register with the provider"`
 	CreatedAt    *time.Time  `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt    *time.Time  `json:"updated_at,omitempty" readOnly:"true"`
+
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
 }
 
 // GroupRole gives a role at an entity to whoever is in a group.

@@ -23,6 +23,8 @@ type Trust struct {
 	Unsafe      string            `json:"unsafe,omitempty" readOnly:"true" doc:"only on an old trust that accepts tokens which strangers can get: why, and the fix"`
 	CreatedAt   *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt   *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
+
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
 }
 
 // KeySet is a JSON Web Key Set (RFC 7517).

@@ -15,11 +15,14 @@ type Capability struct {
 	Decimals int    `json:"decimals" required:"false" minimum:"0" maximum:"18" doc:"10^decimals of the smallest unit make one unit"`
 	Builtin  bool   `json:"builtin" required:"false" readOnly:"true"`
 
-	FromCost *FromCost `json:"from_cost,omitempty" omitted:"stays" label:"derivation from cost" required:"false" doc:"derives it from each call's cost; if omitted, that stays as it is"`
+	FromCost *FromCost `json:"from_cost,omitempty" omitted:"stays" replace:"keeps" label:"derivation from cost" required:"false" doc:"derives it from each call's cost; if omitted, that stays as it is"`
 
 	// FeatureRates has the prices of features in this capability. nil keeps them, and an empty map removes them all.
 	// It is a pointer so that Capability stays comparable.
-	FeatureRates *map[string]string `json:"feature_rates,omitempty" omitted:"stays" label:"price of" required:"false" doc:"the price of one unit of each feature, by its capability: a decimal such as 10 or 0.5, or empty for none. A call with such a feature is charged that, and not for its cost. If omitted, they stay as they are"`
+	FeatureRates *map[string]string `json:"feature_rates,omitempty" omitted:"stays" replace:"keeps" label:"price of" required:"false" doc:"the price of one unit of each feature, by its capability: a decimal such as 10 or 0.5, or empty for none. A call with such a feature is charged that, and not for its cost. If omitted, they stay as they are"`
+
+	// Warnings is a pointer so that Capability stays comparable.
+	Warnings *[]string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
 }
 
 // FromCost derives a capability from cost. The zero value ends that.
@@ -52,7 +55,7 @@ type Assignment struct {
 	AlertThresholds []int      `json:"alert_thresholds" unit:"percent" label:"alerts" required:"false" nullable:"false" doc:"percent"`
 	CarryOver       *CarryOver `json:"carry_over,omitempty" label:"carry-over" required:"false" doc:"absent: unused budget does not carry over"`
 	Policy          string     `json:"policy,omitempty" readOnly:"true" doc:"the policy that it belongs to, and is deleted with"`
-	Backfill        bool       `json:"backfill" omitted:"stays" required:"false" doc:"a new budget begins with what its period has used so far; false starts it at zero. It cannot be changed later. If omitted: true, unless the budget never resets"`
+	Backfill        bool       `json:"backfill" omitted:"stays" replace:"keeps" required:"false" doc:"a new budget begins with what its period has used so far; false starts it at zero. It cannot be changed later. If omitted: true, unless the budget never resets"`
 	CreatedAt       *time.Time `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt       *time.Time `json:"updated_at,omitempty" readOnly:"true"`
 
@@ -72,7 +75,7 @@ type Assignment struct {
 	CustomerManaged bool `json:"customer_managed,omitempty" readOnly:"true" doc:"an embedded view has written it last"`
 	OperatorManaged bool `json:"operator_managed,omitempty" readOnly:"true" doc:"an operator has set this cap at a shared provider, so only operators change it"`
 
-	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a write: a lower limit that still applies"`
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a write: what it has cleared, and a lower limit that still applies"`
 }
 
 // Guarantee is the body of PUT …/assignments/{id}/guarantee.
@@ -234,7 +237,7 @@ type Budget struct {
 
 	LowBalance int64 `json:"low_balance,omitempty" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"with credit grants: the alert credit.low is raised when this much or less remains"`
 
-	CarryOver *CarryOver `json:"carry_over,omitempty" since:"8" label:"carry-over" required:"false" doc:"absent: unused budget does not carry over"`
+	CarryOver *CarryOver `json:"carry_over,omitempty" omitted:"stays" label:"carry-over" required:"false" doc:"without it, unused budget does not carry over"`
 }
 
 // Balances lists the present balance of each assignment of an account.

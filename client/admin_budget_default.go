@@ -24,12 +24,12 @@ type Default struct {
 
 	ApprovalLimits map[string]int64 `json:"approval_limits,omitempty" unit:"key" label:"approval limit" maxProperties:"16" doc:"with a type or the subject member, by capability: how much leads may add to each one's budget in a period. A lead has request:approve where the member has a role"`
 
-	TeamLimits []TeamLimit `json:"team_limits,omitempty" since:"8" item:"per-member" nullable:"false" maxItems:"1000" doc:"with the subject member: teams whose members get another limit. A member keeps one budget, whose limit is their own exception, else their team's, else the default's"`
+	TeamLimits []TeamLimit `json:"team_limits,omitempty" omitted:"stays" item:"per-member" nullable:"false" maxItems:"1000" doc:"with the subject member: teams whose members get another limit. A member keeps one budget, whose limit is their own exception, else their team's, else the default's"`
 
-	// False is not sent, so a put clears it only with WithKnownVersion(9) or later.
-	CustomerManaged bool `json:"customer_managed,omitempty" since:"9" cleared:"Embedded views can no longer change it or go beyond it." doc:"embedded views at or above under may change it, and go beyond it. What a view writes always has it. Any other default is a ceiling for views"`
+	// False is not sent, so a put clears it only through Admin.ClearOmitted.
+	CustomerManaged bool `json:"customer_managed,omitempty" omitted:"stays" cleared:"Embedded views can no longer change it or go beyond it." doc:"embedded views at or above under may change it, and go beyond it. What a view writes always has it. Any other default is a ceiling for views"`
 
-	Backfill *bool `json:"backfill,omitempty" omitted:"stays" unset:"false" doc:"each new budget that resets begins with what its period has used so far; false starts it at zero. If omitted from a new default: true"`
+	Backfill *bool `json:"backfill,omitempty" omitted:"stays" replace:"keeps" unset:"false" doc:"each new budget that resets begins with what its period has used so far; false starts it at zero. If omitted from a new default: true"`
 
 	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a write"`
 }

@@ -15,6 +15,8 @@ type EntityType struct {
 	ID      string   `json:"id" identity:""`
 	Name    string   `json:"name" required:"false"`
 	Parents []string `json:"parents" required:"false" nullable:"false" doc:"allowed parent types; empty: any"`
+
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
 }
 
 // EntityTypes is the body of PUT /v1/entity-types and its answer.
@@ -26,14 +28,14 @@ type EntityTypes struct {
 type Entity struct {
 	ID        string            `json:"id" identity:""`
 	Type      string            `json:"type"`
-	Parent    *string           `json:"parent" entity:"parent" unset:"=account" required:"false" doc:"default: the account's root; null for the root itself"`
+	Parent    *string           `json:"parent" entity:"parent" omitted:"kept" unset:"=account" required:"false" doc:"default for a new entity: the account's root; null for the root itself"`
 	Name      string            `json:"name" required:"false"`
 	Metadata  map[string]string `json:"metadata" required:"false"`
 	Archived  bool              `json:"archived" required:"false" readOnly:"true"`
 	CreatedAt *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
 
-	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to an archiving: the plans that go on; or to a move: a used budget that reaches another customer"`
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared; to an archiving: the plans that go on; or to a move: a used budget that reaches another customer"`
 }
 
 // Entities is the body of PUT …/entities and its answer.

@@ -13,12 +13,12 @@ import (
 // type "key" below Entity: its id may be named wherever an entity may.
 type Key struct {
 	ID         string     `json:"id,omitempty" file:"-" readOnly:"true"`
-	Name       string     `json:"name" omitted:"stays" required:"false"`
-	Entity     string     `json:"entity" entity:"entity" omitted:"stays" required:"false" doc:"the entity that the key is charged to; it changes only when the key or its member is moved"`
+	Name       string     `json:"name" omitted:"stays" replace:"keeps" required:"false"`
+	Entity     string     `json:"entity" entity:"entity" omitted:"stays" replace:"keeps" required:"false" doc:"the entity that the key is charged to; it changes only when the key or its member is moved"`
 	Member     *string    `json:"member" required:"false" readOnly:"true" doc:"the member who owns the key; null: a shared key"`
-	Policies   []string   `json:"policies" omitted:"stays" required:"false" nullable:"false" doc:"bound to the key itself"`
-	ExpiresAt  *time.Time `json:"expires_at" omitted:"stays" label:"expiry" required:"false" doc:"null: never"`
-	Budgets    []Budget   `json:"budgets" omitted:"stays" required:"false" nullable:"false" doc:"of the key itself, besides those of its entity"`
+	Policies   []string   `json:"policies" omitted:"stays" replace:"keeps" required:"false" nullable:"false" doc:"bound to the key itself"`
+	ExpiresAt  *time.Time `json:"expires_at" omitted:"stays" replace:"keeps" label:"expiry" required:"false" doc:"null: never"`
+	Budgets    []Budget   `json:"budgets" omitted:"stays" replace:"keeps" required:"false" nullable:"false" doc:"of the key itself, besides those of its entity"`
 	Secret     string     `json:"secret,omitempty" readOnly:"true" doc:"returned only once"`
 	Hint       string     `json:"hint,omitempty" readOnly:"true" doc:"the first and last characters of the secret, to identify it"`
 	Status     string     `json:"status,omitempty" enum:"active,disabled,expired,revoked" readOnly:"true"`
@@ -42,12 +42,14 @@ type Key struct {
 
 	CustomerManaged bool `json:"customer_managed,omitempty" readOnly:"true" doc:"an embedded view has made it"`
 
-	LeadsMayRotate *bool    `json:"leads_may_rotate,omitempty" omitted:"stays" label:"rotation by leads" doc:"of a shared key: the leads of its team may rotate it, and so get its secret. A move ends that"`
+	LeadsMayRotate *bool    `json:"leads_may_rotate,omitempty" omitted:"stays" replace:"keeps" label:"rotation by leads" doc:"of a shared key: the leads of its team may rotate it, and so get its secret. A move ends that"`
 	LeadsMayRaise  []string `json:"leads_may_raise,omitempty" readOnly:"true" doc:"ids of its budgets whose approval limit has something left"`
 
 	RotationRenews bool       `json:"rotation_renews,omitempty" readOnly:"true" doc:"a policy's max_key_days has set expires_at, so a rotation extends it"`
 	OutlivesPolicy bool       `json:"outlives_policy,omitempty" readOnly:"true" doc:"its secret is valid for longer than a policy's max_key_days allows a new one; rotate it"`
 	OldUsedAt      *time.Time `json:"old_secrets_used_at,omitempty" readOnly:"true" doc:"when a previous secret was last accepted, to within a minute; absent: not since the last rotation"`
+
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
 }
 
 // Rotation is the body of POST …/keys/{id}/rotate.

@@ -57,6 +57,9 @@ type Retention struct {
 	DroppedThrough  uint64     `json:"dropped_through" required:"false" readOnly:"true" doc:"lines up to this one are gone"`
 	DroppedUntil    *time.Time `json:"dropped_until" required:"false" readOnly:"true" nullable:"true" doc:"the latest time of an event that is gone; new ones of this time and before are refused"`
 	DiskBytes       DiskBytes  `json:"disk_bytes" required:"false" readOnly:"true" doc:"approximate size of the ledger on the responding node's disk, without recent writes and drops"`
+
+	// Warnings is a pointer so that Retention stays comparable.
+	Warnings *[]string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
 }
 
 // DiskBytes is what an account's ledger takes on a node's disk.

@@ -57,6 +57,8 @@ type Role struct {
 	Builtin     bool       `json:"builtin,omitempty" readOnly:"true"`
 	CreatedAt   *time.Time `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt   *time.Time `json:"updated_at,omitempty" readOnly:"true"`
+
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
 }
 
 // Member is a person in an account.

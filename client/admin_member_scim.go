@@ -15,6 +15,8 @@ type Directory struct {
 	Groups    []DirectoryGroup `json:"groups,omitempty" nullable:"false" readOnly:"true" doc:"groups that the directory has sent"`
 	CreatedAt *time.Time       `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt *time.Time       `json:"updated_at,omitempty" readOnly:"true"`
+
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
 }
 
 // DirectoryGroup is a group of a Directory.

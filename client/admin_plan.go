@@ -25,15 +25,15 @@ type EntityPlan struct {
 	Entity       string      `json:"entity,omitempty" doc:"the customer; required in a list"`
 	Plan         string      `json:"plan" empty:"meant" doc:"the id of a policy with an allowance. Empty cancels: no further allowance comes, and packs stay"`
 	Quantity     int64       `json:"quantity,omitempty" unset:"1" label:"seats" minimum:"1" maximum:"1000000" doc:"seats; default 1"`
-	Anchor       *time.Time  `json:"anchor,omitempty" omitted:"stays" empty:"meant" doc:"any boundary of the customer's periods, past or future. A new one closes the period and opens a full one. Absent: the stored one, or when the plan begins"`
+	Anchor       *time.Time  `json:"anchor,omitempty" omitted:"stays" replace:"keeps" empty:"meant" doc:"any boundary of the customer's periods, past or future. A new one closes the period and opens a full one. Absent: the stored one, or when the plan begins"`
 	Then         *PlanChange `json:"then,omitempty" label:"next change" merge:"whole" doc:"one pending change. One in the past counts as applied"`
 	Paused       bool        `json:"paused,omitempty" doc:"withholds the allowance's rest, renewals and overage. Packs can still be spent"`
 	OverageLimit int64       `json:"overage_limit,omitempty" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"how far the balance may go below zero in each period, in the capability's smallest unit"`
 	Price        json.Number `json:"price,omitempty" doc:"of one seat and period, in place of the plan's"`
-	Used         *int64      `json:"used,omitempty" unit:"capability" label:"opening usage" omitted:"stays" minimum:"0" maximum:"1000000000000000000" doc:"what the customer had used in its period before it got its first plan. It counts once. The present usage is period.used"`
-	AsOf         *time.Time  `json:"as_of,omitempty" omitted:"stays" doc:"the time of the caller's event. A write with an older one than the latest succeeds, and changes nothing. While a restore holds periods, the write counts from this time"`
+	Used         *int64      `json:"used,omitempty" unit:"capability" label:"opening usage" omitted:"stays" replace:"keeps" minimum:"0" maximum:"1000000000000000000" doc:"what the customer had used in its period before it got its first plan. It counts once. The present usage is period.used"`
+	AsOf         *time.Time  `json:"as_of,omitempty" omitted:"stays" replace:"keeps" doc:"the time of the caller's event. A write with an older one than the latest succeeds, and changes nothing. While a restore holds periods, the write counts from this time"`
 
-	ExtendTo *time.Time `json:"extend_to,omitempty" since:"10" doc:"a later end of the present period, such as a trial's, without new credits. It replaces anchor, and delays an earlier then.at. Responses do not repeat it"`
+	ExtendTo *time.Time `json:"extend_to,omitempty" doc:"a later end of the present period, such as a trial's, without new credits. It replaces anchor, and delays an earlier then.at. Responses do not repeat it"`
 
 	Status      string       `json:"status,omitempty" readOnly:"true" enum:"none,scheduled,active,paused,ending,ended" doc:"scheduled: it begins later. ending: cancelled, and the period's credits last until its end"`
 	PlanName    string       `json:"plan_name,omitempty" readOnly:"true"`

@@ -36,26 +36,26 @@ type Policy struct {
 	ForbidChildKeys     bool `json:"forbid_child_keys,omitempty" label:"ban on child keys" doc:"keys under this policy make no child keys, and those that exist are refused"`
 	ConfineObjects      bool `json:"confine_objects,omitempty" label:"confinement of objects" doc:"files, batches and stored responses stay private to their project, as by default, even where another policy has share_objects"`
 
-	ShareObjects *bool `json:"share_objects,omitempty" since:"13" label:"use of other projects' objects" doc:"keys may use the files, batches and stored responses of other projects. Needs policy:write for the whole account"`
+	ShareObjects *bool `json:"share_objects,omitempty" omitted:"stays" label:"use of other projects' objects" doc:"keys may use the files, batches and stored responses of other projects. Needs policy:write for the whole account"`
 
-	NamedEntities string `json:"named_entities,omitempty" since:"7" label:"limit on named entities" enum:"own,any" doc:"what a call with an API key does with an entity that is neither above the key nor below the key's entity. By default it is served, and that entity is not charged. own: the call is refused. any: the entity is charged; this needs policy:write for the whole account"`
+	NamedEntities string `json:"named_entities,omitempty" omitted:"stays" label:"limit on named entities" enum:"own,any" doc:"what a call with an API key does with an entity that is neither above the key nor below the key's entity. By default it is served, and that entity is not charged. own: the call is refused. any: the entity is charged; this needs policy:write for the whole account"`
 
 	Unbound           bool  `json:"unbound,omitempty" readOnly:"true" doc:"in a list: it is bound to nothing and is not the default, so it applies to no call"`
 	WaitForApprovalMS int64 `json:"wait_for_approval_ms,omitempty" unit:"ms" doc:"a gateway call that a budget refuses files a request for more, or joins the pending one, and waits this long at most; up to 1800000. Of several policies the longest counts"`
-	WaitOwnKeysOnly   bool  `json:"wait_own_keys_only,omitempty" since:"7" label:"waiting for own keys only" doc:"wait_for_approval_ms is only for members' own keys and logins; shared keys are refused at once"`
+	WaitOwnKeysOnly   bool  `json:"wait_own_keys_only,omitempty" omitted:"stays" label:"waiting for own keys only" doc:"wait_for_approval_ms is only for members' own keys and logins; shared keys are refused at once"`
 
 	Tools      *ToolLists `json:"tools,omitempty" doc:"MCP tools as SERVER/TOOL, or patterns (*/delete_*). hosted:mcp stands for the MCP servers that providers call by themselves"`
 	Guardrails []string   `json:"guardrails,omitempty" doc:"ids of the account's guardrails that gateways ask about the calls' texts; at most 8"`
 
-	Providers *ProviderLists `json:"providers,omitempty" since:"7" doc:"ids of the providers that calls may be sent to, or patterns (*-eu). Gateways skip the others"`
+	Providers *ProviderLists `json:"providers,omitempty" omitted:"stays" doc:"ids of the providers that calls may be sent to, or patterns (*-eu). Gateways skip the others"`
 
-	ModelsExcept []string `json:"models_except,omitempty" entity:"team" since:"8" label:"exempt teams" nullable:"false" maxItems:"1000" doc:"ids of the teams or projects to which models does not apply: their members' own keys, and their shared keys. With models.block, only they may call those models"`
+	ModelsExcept []string `json:"models_except,omitempty" entity:"team" omitted:"stays" label:"exempt teams" nullable:"false" maxItems:"1000" doc:"ids of the teams or projects to which models does not apply: their members' own keys, and their shared keys. With models.block, only they may call those models"`
 
-	ForbidPremiumTiers *bool `json:"forbid_premium_tiers,omitempty" since:"9" label:"ban on premium service tiers" doc:"calls that ask for the service tier priority or ultrafast, or for a speed such as fast, are refused with tier_blocked"`
+	ForbidPremiumTiers *bool `json:"forbid_premium_tiers,omitempty" omitted:"stays" label:"ban on premium service tiers" doc:"calls that ask for the service tier priority or ultrafast, or for a speed such as fast, are refused with tier_blocked"`
 
-	MaxKeyDays *int `json:"max_key_days,omitempty" since:"9" label:"longest key life in days" minimum:"0" maximum:"3650" doc:"a new key, or a rotated secret, expires after at most so many days. Older keys keep working, and have outlives_policy. 0: no limit"`
+	MaxKeyDays *int `json:"max_key_days,omitempty" omitted:"stays" label:"longest key life in days" minimum:"0" maximum:"3650" doc:"a new key, or a rotated secret, expires after at most so many days. Older keys keep working, and have outlives_policy. 0: no limit"`
 
-	Allowance *PlanAllowance `json:"allowance,omitempty" since:"9" doc:"credits for each customer that is put on this plan, for each seat. A binding gives none. An edit takes effect at each customer's next renewal"`
+	Allowance *PlanAllowance `json:"allowance,omitempty" omitted:"stays" doc:"credits for each customer that is put on this plan, for each seat. A binding gives none. An edit takes effect at each customer's next renewal"`
 }
 
 // The values of Policy.NamedEntities, for a name outside a key's own part of the tree.

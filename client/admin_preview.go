@@ -13,6 +13,8 @@ type Write struct {
 	Body   json.RawMessage `json:"body,omitempty" required:"false" doc:"as the write takes it"`
 	Only   []string        `json:"only,omitempty" maxItems:"100" doc:"with PUT: change only these fields, such as limit or models.block, and keep the others. Maps, budgets, rate limits and bindings gain what the body has; other lists are replaced. A name such as budgets.enforcement is for the budgets that the body lists"`
 	From   json.RawMessage `json:"from,omitempty" required:"false" doc:"with PUT, in place of only: the body as it was before the caller changed it. Only what differs is changed: a list or a map gains and loses those items, and keeps its others"`
+
+	CreateOnly bool `json:"create_only,omitempty" doc:"with PUT: as the header If-None-Match: *"`
 }
 
 // PreviewRequest is the body of POST /v1/preview.

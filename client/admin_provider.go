@@ -38,10 +38,10 @@ type Provider struct {
 	CreatedAt          *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt          *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
 
-	Preset        string   `json:"preset,omitempty" since:"8" doc:"the well-known provider that it is, such as groq. It fills in what is left out. Without models, it serves what the price book lists for that seller, and new models of the same families"`
-	StandInPrices *bool    `json:"stand_in_prices,omitempty" since:"8" label:"stand-in prices" doc:"a model without a price is charged as its nearest relative, and corrected when its price arrives. Default: true with a hosted preset"`
-	OwnPrices     *bool    `json:"own_prices,omitempty" omitted:"stays" label:"own prices" doc:"a model needs a price of yours, or one by price_prefix or price_as, and is never charged as a vendor's model of the same name. Omit it to keep the stored one; a new self-hosted provider gets true"`
-	GPTAPI        string   `json:"gpt_api,omitempty" omitted:"stays" label:"API for GPT" enum:"openai,converse" doc:"bedrock with translate: openai forwards GPT's calls to Bedrock's OpenAI API, and converse translates them. Omit it to keep the stored one; a new provider gets openai"`
+	Preset        string   `json:"preset,omitempty" omitted:"stays" doc:"the well-known provider that it is, such as groq. It fills in what is left out. Without models, it serves what the price book lists for that seller, and new models of the same families. It stays, with stand_in_prices, only while kind and base_url do"`
+	StandInPrices *bool    `json:"stand_in_prices,omitempty" omitted:"stays" label:"stand-in prices" doc:"a model without a price is charged as its nearest relative, and corrected when its price arrives. Default: true with a hosted preset"`
+	OwnPrices     *bool    `json:"own_prices,omitempty" omitted:"stays" replace:"keeps" label:"own prices" doc:"a model needs a price of yours, or one by price_prefix or price_as, and is never charged as a vendor's model of the same name. Omit it to keep the stored one; a new self-hosted provider gets true"`
+	GPTAPI        string   `json:"gpt_api,omitempty" omitted:"stays" replace:"keeps" label:"API for GPT" enum:"openai,converse" doc:"bedrock with translate: openai forwards GPT's calls to Bedrock's OpenAI API, and converse translates them. Omit it to keep the stored one; a new provider gets openai"`
 	Warnings      []string `json:"warnings,omitempty" readOnly:"true" doc:"what is unclear about the models that it serves, and a price that it lacks"`
 
 	FromEnvironment bool `json:"from_environment,omitempty" readOnly:"true" doc:"it is not stored, but stands for a vendor's key in the environment of the node that responds. A shared provider of that vendor replaces it"`
@@ -63,7 +63,7 @@ type AliasWithoutSpare struct {
 type Sink struct {
 	ID          string            `json:"id,omitempty" readOnly:"true"`
 	Type        string            `json:"type" enum:"http,otlp"`
-	Encoding    string            `json:"encoding,omitempty" omitted:"stays" unset:"type: otlp=protobuf" enum:"protobuf,json" doc:"of an otlp sink; omit it to keep the stored one, or for protobuf in a new sink"`
+	Encoding    string            `json:"encoding,omitempty" omitted:"stays" replace:"keeps" unset:"type: otlp=protobuf" enum:"protobuf,json" doc:"of an otlp sink; omit it to keep the stored one, or for protobuf in a new sink"`
 	URL         string            `json:"url" secret:"url" doc:"called as it is. Callers who cannot change it get https://HOST/…, and writing that back keeps it"`
 	Headers     map[string]string `json:"headers,omitempty" shownBy:"header_names" writeOnly:"true" doc:"encrypted at rest and never returned; omit it to keep the stored ones"`
 	HeaderNames []string          `json:"header_names" label:"headers" required:"false" nullable:"false" readOnly:"true"`
@@ -72,6 +72,8 @@ type Sink struct {
 	Privacy     *bool             `json:"privacy" unset:"true" required:"false" doc:"true, the default: prompts and responses are not exported, nor the names for which the ledger has pseudonyms"`
 	CreatedAt   *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt   *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
+
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
 }
 
 // providersPath returns where the providers of an account are; account "": those of the whole cluster.
@@ -99,7 +101,14 @@ func (a *Admin) DeleteProvider(ctx context.Context, account, id string) error {
 
 // PutSink makes or replaces the sink s.ID of an account.
 func (a *Admin) PutSink(ctx context.Context, account string, s Sink) (Sink, error) {
-	return write[Sink](ctx, a, http.MethodPut, accountPath(account)+"/sinks/"+url.PathEscape(s.ID), repeatable, s)
+	var body any = s
+	if a.clearsOmitted && s.Headers != nil { // an empty map removes the stored ones
+		body = struct {
+			Sink
+			Headers map[string]string `json:"headers"`
+		}{s, s.Headers}
+	}
+	return write[Sink](ctx, a, http.MethodPut, accountPath(account)+"/sinks/"+url.PathEscape(s.ID), repeatable, body)
 }
 
 // Sinks lists the sinks of an account by id.

@@ -20,6 +20,8 @@ type CostReport struct {
 
 	Status    string     `json:"status,omitempty" readOnly:"true" enum:"pending,matches,differs,failed" doc:"of the last run; pending: a run was asked for and has not ended"`
 	LastRunAt *time.Time `json:"last_run_at,omitempty" readOnly:"true"`
+
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
 }
 
 // CostReportRun is one comparison of a cost report with the ledger.

@@ -37,6 +37,8 @@ type StoredPrices struct {
 	Unpriced int            `json:"unpriced"`                 // those of them that no other layer has a price for
 
 	WithoutPrice []string `json:"without_price,omitempty" doc:"up to 100 models whose entry in the map has no price, and so hides any built-in one; first those that had a price"`
+
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
 }
 
 // IgnoredPrice is a field of a price map that no usage is charged by.
@@ -123,6 +125,8 @@ type PriceOverride struct {
 	EffectiveAt *time.Time      `json:"effective_at"` // nil: from the beginning of time
 	CreatedAt   time.Time       `json:"created_at"`
 	Prices      json.RawMessage `json:"prices"` // its object in a price map, in USD for one unit
+
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
 }
 
 // PriceTerm is one product of a ledger line's cost: Quantity / 10^Decimals units

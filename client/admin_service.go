@@ -22,6 +22,8 @@ type MCPServer struct {
 	TimeoutMS     int64             `json:"timeout_ms,omitempty" unit:"ms" unset:"120000" doc:"how long the server may be silent during a request, 100 to 3600000; default 120000"`
 	CreatedAt     *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt     *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
+
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
 }
 
 // Guardrail is a service that gateways ask about the texts of calls, under policies that name it. Its secrets
@@ -48,6 +50,8 @@ type Guardrail struct {
 
 	// Discarded tells a gateway that a restore has discarded the secrets, so the calls that it must scan are refused.
 	Discarded bool `json:"-" yaml:"-"`
+
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
 }
 
 // The codes of calls that a gateway refuses because of a guardrail.

@@ -124,7 +124,7 @@ type Invoice struct {
 
 	UnitPrices bool `json:"unit_prices,omitempty" doc:"the HTML and the PDF show each row's average price"`
 
-	ExchangeRate string `json:"exchange_rate,omitempty" doc:"how much of currency one unit of capability is billed at. Costs and markups stay in capability; what is billed is in currency. If omitted: nothing is converted"`
+	ExchangeRate string `json:"exchange_rate,omitempty" doc:"how much of currency one unit of capability is billed at. Costs and markups stay in capability; what is billed is in currency. Without one, nothing is converted"`
 }
 
 // Party is one side of an invoice.
@@ -133,6 +133,8 @@ type Party struct {
 	Address []string `json:"address" required:"false" nullable:"false" maxItems:"8" doc:"line by line"`
 	TaxID   string   `json:"tax_id" required:"false"`
 	Contact string   `json:"contact" required:"false"`
+
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
 }
 
 // InvoiceSettings is the body of PUT …/invoice and its answer: what the account's next statements take in.
@@ -151,7 +153,7 @@ type InvoiceSettings struct {
 	Tax           *Tax             `json:"tax,omitempty"`
 	ShowCost      bool             `json:"show_cost,omitempty" doc:"the HTML and the PDF show the cost and the markup; otherwise only what is charged"`
 
-	ExchangeRate string   `json:"exchange_rate,omitempty" since:"8" doc:"how much of currency one US dollar, or one unit of another capability, is billed at: a decimal as text, such as 1.52, with at most six decimal places. If omitted: nothing is converted"`
+	ExchangeRate string   `json:"exchange_rate,omitempty" omitted:"stays" doc:"how much of currency one US dollar, or one unit of another capability, is billed at: a decimal as text, such as 1.52, with at most six decimal places. If omitted: nothing is converted"`
 	Warnings     []string `json:"warnings,omitempty" readOnly:"true" doc:"such as a currency without an exchange rate"`
 }
 
@@ -159,7 +161,7 @@ type InvoiceSettings struct {
 type InvoiceNumbers struct {
 	Prefix string `json:"prefix" required:"false"`
 	Digits int    `json:"digits" required:"false" minimum:"0" maximum:"12"`
-	Next   uint64 `json:"next" omitted:"stays" required:"false" doc:"if omitted: as it was, or 1"`
+	Next   uint64 `json:"next" omitted:"stays" replace:"keeps" required:"false" doc:"if omitted: as it was, or 1"`
 }
 
 // FinalizeStatement is the body of POST …/statements. Nothing in it: the next month, as the invoice settings say.

@@ -66,7 +66,7 @@ type request struct {
 	token        string // in place of the caller's; empty: none
 	deletes      bool   // a 404 to a retry means that an earlier try, whose answer was lost, has deleted it
 
-	knownVersion int // for headerKnownVersion; 0: the request writes no settings
+	createsOnly bool // a put that must replace nothing
 
 	reservation string    // that the request is about, so that it goes to the reservation's home; empty: none
 	answeredBy  *endpoint // set by do, if it succeeds
@@ -320,8 +320,8 @@ func (c *caller) send(ctx context.Context, base string, r *request) (resp *http.
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
 	req.Header.Set("User-Agent", userAgent)
-	if r.knownVersion > 0 {
-		req.Header.Set(headerKnownVersion, strconv.Itoa(r.knownVersion))
+	if r.createsOnly {
+		req.Header.Set("If-None-Match", "*")
 	}
 	req.Header.Set(headerRequest, strconv.FormatUint(rand.Uint64(), 36))
 	req.Header.Set("Accept", r.accept)

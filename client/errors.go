@@ -36,6 +36,7 @@ var (
 	ErrForbidden          = &Problem{Code: "forbidden"}
 	ErrNotFound           = &Problem{Code: "not_found"}
 	ErrConflict           = &Problem{Code: "conflict"}
+	ErrAlreadyExists      = &Problem{Code: "already_exists"}
 	ErrTooLarge           = &Problem{Code: "too_large"}
 	ErrOverloaded         = &Problem{Code: "overloaded"}
 	ErrReservationUnknown = &Problem{Code: "reservation_unknown"}

@@ -58,6 +58,11 @@ func (c Scope) Diff(s *Setting, before, after Object) []Difference {
 	return differences(c.fields(s, before), c.fields(s, after))
 }
 
+// HasValues reports whether a resource has anything but what leaving each field out gives it.
+func (s *Setting) HasValues(resource Object) bool {
+	return slices.ContainsFunc(Scope{}.Diff(s, nil, resource), func(d Difference) bool { return !d.OnlyDefault() })
+}
+
 func differences(from, to map[string]Field) (all []Difference) {
 	for _, path := range unionOfKeys(from, to) {
 		a, b := from[path], to[path]

@@ -10,10 +10,11 @@
 //	                       capabilities; ms; percent
 //	unset:"hard"           what the server gives it if a write leaves it out. "=limit" is the field beside it, "=account"
 //	                       the account's id, and "kind: bedrock=drain cancel" goes by the field kind
-//	omitted:"stays"        a PUT that leaves it out keeps it
+//	omitted:"stays"        a PUT that leaves it out keeps it, by KeepOmitted. Null clears it, and apply and --replace send that
+//	omitted:"kept"         its handler keeps it too, but edits and files repeat it, so only the reference marks it
+//	replace:"keeps"        beside omitted: apply and --replace keep it too, and its handler sees to that
 //	empty:"meant"          a change that follows from its empty value is what the write is for, and gets no warning
 //	merge:"add"            an edit adds to the list, and does not replace it. "whole": an edit replaces the object
-//	since:"8"              programs for an earlier cluster version do not know it; see KeepUnknown
 //	shownBy:"header_names" it is a secret, of which responses have only that other field
 //	secret:"url"           a URL whose path or query may be a token; see secret_url.go. Only for a resource's own fields
 //	address:"member"       it takes any of a member's addresses, and the server stores the first. "subject": after member:
@@ -34,6 +35,6 @@
 //	identity.go   the names of budgets and other items, and which stored one a write means
 //	entity.go    the entities that a resource names, and what remains of it without one
 //	diff.go       the differences of two documents, and the losses among them
-//	merge.go      edits: by the names of fields, from an earlier form, and by an older program
+//	merge.go      edits: by the names of fields, from an earlier form, and of the fields that a PUT leaves out
 //	words.go      values for commands, and for people
 package change

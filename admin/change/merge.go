@@ -210,9 +210,9 @@ func (s *Setting) withoutUnchanged(body, stored Object) Object {
 		inner, isObject := body[f.Name].(Object)
 		storedInner, _ := stored[f.Name].(Object)
 		switch {
-		case !f.Stays && f.Shape == Group && isObject:
+		case !f.alwaysStays() && f.Shape == Group && isObject:
 			f.withoutUnchanged(inner, storedInner)
-		case !f.Stays:
+		case !f.alwaysStays():
 		case reflect.DeepEqual(body[f.Name], stored[f.Name]):
 			delete(body, f.Name)
 		case f.Shape == Items:
@@ -311,23 +311,23 @@ func (s *Setting) rebaseItems(stored, from, to []Object) []any {
 	return anyList(stored)
 }
 
-// KeepUnknown gives the body of a PUT the stored value of each field that it lacks, and that came after the cluster
-// version which its program knows. It reports whether there was one.
-func (s *Setting) KeepUnknown(body, stored Object, known int) (kept bool) {
+// KeepOmitted gives the body of a PUT the stored value of each field that it lacks, and that only null clears. It reports
+// whether there was one.
+func (s *Setting) KeepOmitted(body, stored Object) (kept bool) {
 	for _, f := range s.Fields {
 		_, given := body[f.Name]
 		inner, isObject := body[f.Name].(Object)
 		switch {
-		case f.Since > known && !given && stored[f.Name] != nil:
+		case f.NullClears && !given && stored[f.Name] != nil:
 			body[f.Name], kept = stored[f.Name], true
 		case f.Shape == Group && isObject:
 			storedInner, _ := stored[f.Name].(Object)
-			kept = f.KeepUnknown(inner, storedInner, known) || kept
+			kept = f.KeepOmitted(inner, storedInner) || kept
 		case f.Shape == Items:
 			items := Objects(stored[f.Name])
 			for _, item := range Objects(body[f.Name]) {
 				if i := f.Meant(items, item); i >= 0 {
-					kept = f.KeepUnknown(item, items[i], known) || kept
+					kept = f.KeepOmitted(item, items[i]) || kept
 				}
 			}
 		}
@@ -335,7 +335,8 @@ func (s *Setting) KeepUnknown(body, stored Object, known int) (kept bool) {
 	return kept
 }
 
-// Replace returns what a PUT makes of a stored resource, as far as the declaration says that. The body's fields are not copied.
+// Replace returns what a whole replacement makes of a stored resource, as far as the declaration says that. The body's
+// fields are not copied.
 func (s *Setting) Replace(stored, body Object) Object {
 	after := maps.Clone(body)
 	for _, f := range s.Fields {
@@ -343,9 +344,9 @@ func (s *Setting) Replace(stored, body Object) Object {
 		isZeroFalse := value == false && !f.Says(value) // Go sends it for a field that was not set
 		isLeftOut := !given || isZeroFalse
 		switch {
-		case s.shows(f.Name), f.Stays && isLeftOut:
+		case s.shows(f.Name), f.alwaysStays() && isLeftOut:
 			after[f.Name] = stored[f.Name]
-		case f.Stays && f.Shape == Items:
+		case f.alwaysStays() && f.Shape == Items:
 			items := Objects(body[f.Name])
 			others := slices.DeleteFunc(Objects(stored[f.Name]), func(o Object) bool {
 				return slices.ContainsFunc(items, func(item Object) bool { return f.NameOf(item) == f.NameOf(o) })

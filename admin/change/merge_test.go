@@ -19,7 +19,7 @@ type plan struct {
 	Prices  map[string]int64 `json:"prices,omitempty" unit:"usd" label:"price of"`
 	Quotas  []quota          `json:"quotas,omitempty"`
 	Numbers *sequence        `json:"numbers,omitempty"`
-	Sealed  bool             `json:"sealed,omitempty" since:"8"`
+	Sealed  bool             `json:"sealed,omitempty" omitted:"stays"`
 }
 
 type quota struct {
@@ -30,7 +30,7 @@ type quota struct {
 
 type sequence struct {
 	Prefix string `json:"prefix,omitempty"`
-	Next   int64  `json:"next,omitempty" omitted:"stays"`
+	Next   int64  `json:"next,omitempty" omitted:"stays" replace:"keeps"`
 }
 
 var plans = change.Of[plan]()
@@ -79,11 +79,11 @@ func TestRebaseKeepsWhatAnotherWriteHasChanged(t *testing.T) {
 	}
 }
 
-func TestOnlyAProgramThatKnowsAFieldClearsItByOmission(t *testing.T) {
-	for known, want := range map[int]string{7: `{"name":"b","sealed":true}`, 8: `{"name":"b"}`} {
-		body := object(`{"name":"b"}`)
-		plans.KeepUnknown(body, object(`{"name":"a","fee":1,"sealed":true}`), known)
-		wantPlan(t, "a rename", body, want)
+func TestAFieldThatStaysIsClearedOnlyByItsEmptyValue(t *testing.T) {
+	for sent, want := range map[string]string{`{"name":"b"}`: `{"name":"b","sealed":true}`, `{"name":"b","sealed":null}`: `{"name":"b"}`} {
+		body := object(sent)
+		plans.KeepOmitted(body, object(`{"name":"a","fee":1,"sealed":true}`))
+		wantPlan(t, sent, body, want)
 	}
 }
 

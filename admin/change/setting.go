@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -30,11 +29,11 @@ type Setting struct {
 	Fields []*Setting // of a Group, or of each object in a Map or a list
 
 	Identifies bool
-	Stays      bool
+	Stays      bool // a PUT that leaves it out keeps it
+	NullClears bool // it stays, but a whole replacement sends null for it
 	ReadOnly   bool
 	Secret     bool
 	SecretURL  bool
-	Since      int
 
 	tag reflect.StructTag
 }
@@ -53,7 +52,7 @@ func declare(f reflect.StructField) *Setting {
 	s.Name, _, _ = strings.Cut(f.Tag.Get("json"), ",")
 	s.SecretURL = isSecretURL(f)
 	_, s.Identifies = f.Tag.Lookup("identity")
-	s.Since, _ = strconv.Atoi(f.Tag.Get("since")) // without the tag, every program knows it
+	s.NullClears = NullClears(f.Tag)
 	object := indirect(f.Type)
 	switch object.Kind() {
 	case reflect.Map:
@@ -78,6 +77,11 @@ func declare(f reflect.StructField) *Setting {
 	return s
 }
 
+// NullClears reports whether a field's tags say that it stays when it is left out, and that a whole replacement clears it.
+func NullClears(tag reflect.StructTag) bool {
+	return tag.Get("omitted") == "stays" && tag.Get("replace") != "keeps"
+}
+
 func indirect(t reflect.Type) reflect.Type {
 	if t.Kind() == reflect.Pointer {
 		return t.Elem()
@@ -87,6 +91,9 @@ func indirect(t reflect.Type) reflect.Type {
 
 // Tag returns the value of one of the setting's tags.
 func (s *Setting) Tag(key string) string { return s.tag.Get(key) }
+
+// alwaysStays reports whether the setting stays even if a whole replacement leaves it out.
+func (s *Setting) alwaysStays() bool { return s.Stays && !s.NullClears }
 
 // Field returns the declaration of one of the setting's fields, or nil.
 func (s *Setting) Field(name string) *Setting {

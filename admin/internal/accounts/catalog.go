@@ -47,6 +47,11 @@ func (h *Handlers) putEntityTypes(ctx context.Context, in *putEntityTypesInput) 
 	for i, t := range in.Body.EntityTypes {
 		put.Items[i] = fsm.EntityType{ID: t.ID, Name: t.Name, Parents: t.Parents}
 	}
+	h.Machine().View(func(v *fsm.View) {
+		for _, t := range put.Items {
+			api.Replaces(ctx, t.ID, api.WireOrNil(v.EntityType(t.ID), wireEntityType))
+		}
+	})
 	if err := h.Propose(ctx, put); err != nil {
 		return nil, err
 	}
@@ -95,6 +100,11 @@ func (h *Handlers) putCapabilities(ctx context.Context, in *putCapabilitiesInput
 		}
 		put.Items[i] = fsm.Capability{ID: c.ID, Unit: c.Unit, Decimals: uint8(c.Decimals), FromCost: from, Features: features} // 0 to 18, by the schema
 	}
+	h.Machine().View(func(v *fsm.View) {
+		for _, c := range put.Items {
+			api.Replaces(ctx, c.ID, api.WireOrNil(v.Capability(c.ID), wireCapability))
+		}
+	})
 	if err := h.Propose(ctx, put); err != nil {
 		return nil, err
 	}

@@ -68,6 +68,11 @@ func (h *Handlers) putEntities(ctx context.Context, in *putEntitiesInput) (*api.
 	if err := h.allowEntities(ctx, &put); err != nil {
 		return nil, err
 	}
+	h.Machine().View(func(v *fsm.View) {
+		for _, e := range put.Items {
+			api.Replaces(ctx, e.ID, api.WireOrNil(v.Entity(in.Account, e.ID), wireEntity))
+		}
+	})
 	if err := h.Propose(ctx, put); err != nil {
 		return nil, err
 	}

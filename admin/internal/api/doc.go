@@ -23,6 +23,7 @@
 //	permission_books.go   the cost centers that ledger:book may set
 //	permission_usage.go   the sums for which usage:read is enough
 //	input*.go             the form: what the OpenAPI document says is what is accepted
+//	put*.go               every PUT: only creating, the fields that stay, and warnings of what it has cleared
 //	response_*.go         pages and streams of lists; no null but where the document allows one
 //	problem*.go           every error, in the words that users know
 //	audit*.go             what the audit trail calls a route; refused writes and exports
@@ -32,7 +33,7 @@
 //	api.go, outside.go    what the API is made of, and how it reaches people
 //	state.go, nodes.go    reading the replica, and proposing commands
 //	route_precheck.go     judging a write before a preview or an edit works on it
-//	edit.go               keeping a write from undoing a concurrent one, or what its program cannot know
+//	edit.go               keeping a write from undoing a concurrent one
 //	sandbox.go            the same routes over a copy of the state, and requests that a handler makes as its caller
 //	providers.go          an account's providers, as a gateway routes by them
 //	providers_price.go    the request for a self-hosted provider's price

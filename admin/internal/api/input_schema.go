@@ -32,7 +32,7 @@ var typedField = regexp.MustCompile(`(^|\.)(name|account_name|reason|text|unit|v
 // document, so what is documented is what is accepted. huma's own validator reads numbers as floats
 // and ignores the case of names, so it is not used.
 //
-// An optional property may be null, which means that it is absent. A read-only property is accepted
+// An optional property may be null, which means that it is empty. A read-only property is accepted
 // and ignored, so that an answer can be sent back.
 func checkDocument(registry huma.Registry, s *huma.Schema, body []byte) []client.FieldError {
 	if !utf8.Valid(body) {
@@ -232,6 +232,10 @@ func (c *checker) property(s *huma.Schema, key, at string, depth int) error {
 		return c.token(nil, tok, at, depth+1)
 	}
 	if tok == nil && !slices.Contains(s.Required, key) {
+		return nil
+	}
+	clearsText := tok == "" && p.Type == huma.TypeString && p.Extensions[extensionNullClears] != nil
+	if clearsText { // also where it is none of the choices
 		return nil
 	}
 	return c.token(p, tok, at, depth+1)

@@ -69,7 +69,10 @@ const documentPath = "/openapi.json"
 // ServeDocument registers the last route, which serves the document. encode is called once, at the first request.
 func (a *API) ServeDocument(encode func() []byte) {
 	a.DescribePlain(documentPath, "get-openapi", "This document", "application/json")
-	a.Describe(func() { describeNulls(a.openapi.Components.Schemas) })
+	a.Describe(func() {
+		describeNulls(a.openapi.Components.Schemas)
+		describeOmitted(a.openapi.Components.Schemas)
+	})
 	document := sync.OnceValue(encode)
 	a.mux.HandleFunc("GET "+documentPath, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")

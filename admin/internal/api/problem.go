@@ -35,6 +35,7 @@ const (
 	codeNotFound    = "not_found"
 	codeMethod      = "method_not_allowed"
 	codeConflict    = "conflict"
+	codeExists      = "already_exists"
 	codeTooLarge    = "too_large"
 	CodeOverloaded  = "overloaded"
 	CodeUnavailable = "unavailable"
@@ -46,7 +47,7 @@ const (
 func describeCodes(schemas huma.Registry) {
 	schemas.Map()["Problem"].Properties["code"].Examples = []any{
 		CodeInvalid, CodeUnauthorized, CodeBadCredentials, CodeSecondFactor, codeForbidden, codeNotFound, codeMethod,
-		codeConflict, codeTooLarge, CodeOverloaded, CodeUnavailable, codeInternal,
+		codeConflict, codeExists, codeTooLarge, CodeOverloaded, CodeUnavailable, codeInternal,
 	}
 }
 

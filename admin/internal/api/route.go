@@ -35,6 +35,8 @@ type Route struct {
 	Backs bool                // backup tokens may use it, too
 	Parts bool                // a list: its handler leaves out what the caller may not read
 
+	BeginsEmpty bool // a PUT whose GET responds before the first write: its resource exists once it has a value
+
 	Rest     bool  // the last parameter of the path may have slashes
 	MaxBody  int64 // bytes; 0: maxBodyBytes
 	verbatim bool  // the handler checks the body itself; register sets it
@@ -97,6 +99,9 @@ func (a *API) Operation(rt *Route) huma.Operation {
 	if rt.Reach == OfNobody {
 		op.Security = withoutToken
 	}
+	if rt.Method == http.MethodPut {
+		op.Parameters = append(op.Parameters, createOnlyParameter())
+	}
 	if !rt.Writes() {
 		op.Parameters = append(op.Parameters, &huma.Param{
 			Name: "consistency", In: "query",
@@ -115,6 +120,9 @@ func (a *API) problems(rt *Route) map[string]*huma.Response {
 	statuses := []int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusTooManyRequests, http.StatusServiceUnavailable}
 	if rt.Writes() {
 		statuses = append(statuses, http.StatusConflict, http.StatusRequestEntityTooLarge)
+	}
+	if rt.Method == http.MethodPut {
+		statuses = append(statuses, http.StatusPreconditionFailed)
 	}
 	slices.Sort(statuses)
 	out := map[string]*huma.Response{}

@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -57,25 +58,34 @@ func (a *API) register(rt *Route, op *huma.Operation, in, out reflect.Type, f fu
 	}
 	rt.verbatim = input.verbatim
 	hasSecretURLs := returnsSecretURLs(out)
+	asPut := sync.OnceValue(func() *putRoute { return newPutRoute(rt, in, out) })
 	a.mux.HandleFunc(rt.pattern(), func(w http.ResponseWriter, r *http.Request) {
 		if trial, ok := w.(*precheck); ok {
 			trial.refusal = a.precheck(trial, rt, op, r)
 			return
 		}
 		ctx, body, err := a.guard(rt, op, w, r)
-		var given, made any
-		if err == nil {
-			given, err = input.read(r, body)
-		}
-		if err == nil {
-			a.useBookedAddresses(r.PathValue("account"), given)
-			if made, err = f(ctx, given); err != nil {
-				a.refused(ctx, rt, Caller(ctx), ProblemOf(err))
-				err = a.screenError(Caller(ctx).screen, err)
-			}
-		}
 		if err != nil {
 			a.Refuse(w, r, err)
+			return
+		}
+		handle := func(ctx context.Context) (any, error) {
+			given, err := input.read(r, body)
+			if err != nil {
+				return nil, err
+			}
+			a.useBookedAddresses(r.PathValue("account"), given)
+			return f(ctx, given)
+		}
+		var made any
+		if rt.Method == http.MethodPut {
+			made, err = a.servePut(ctx, asPut(), r, handle)
+		} else {
+			made, err = handle(ctx)
+		}
+		if err != nil {
+			a.refused(ctx, rt, Caller(ctx), ProblemOf(err))
+			a.Refuse(w, r, a.screenError(Caller(ctx).screen, err))
 			return
 		}
 		if s, ok := made.(*Stream); ok {

@@ -38,6 +38,9 @@ func (a *API) Propose(ctx context.Context, body fsm.Body) error {
 	if err := a.AllowForOperators(ctx, body); err != nil {
 		return err
 	}
+	if err := putOf(ctx).refusal(); err != nil {
+		return err
+	}
 	cmp.Or(a.origin, a).machine.View(func(v *fsm.View) {
 		who.actor.Operates = v.Version() >= fsm.Version13 && who.Operates(v)
 	})

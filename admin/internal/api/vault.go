@@ -119,7 +119,7 @@ func (a *API) newKeyset(ctx context.Context, now *vault.Keyset, version uint64) 
 	if err != nil {
 		return nil, err
 	}
-	err = a.Propose(ctx, sealed.Put(sealed.Keyset{Version: version + 1, Wrapped: wrapped, Cluster: k.Cluster()}))
+	err = a.Propose(apartFromEdit(ctx), sealed.Put(sealed.Keyset{Version: version + 1, Wrapped: wrapped, Cluster: k.Cluster()}))
 	var rejected *fsm.Error
 	if errors.As(err, &rejected) && rejected.Code == fsm.CodeConflict { // another node was first
 		if err = a.Barrier(ctx); err == nil { // this node's replica may not have the other's keyset yet

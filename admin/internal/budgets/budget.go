@@ -108,6 +108,12 @@ func (h *Handlers) putAssignments(ctx context.Context, in *putAssignmentsInput) 
 			}
 		}
 	})
+	h.Machine().View(func(v *fsm.View) {
+		for i := range put.Items {
+			a := &put.Items[i].Assignment
+			api.Replaces(ctx, a.Entity, api.WireOrNil(findAssignment(v, a), wireAssignment))
+		}
+	})
 	if err := h.Propose(ctx, put); err != nil {
 		return nil, err
 	}

@@ -20,6 +20,8 @@ func (h *Handlers) putGuarantee(ctx context.Context, in *putGuaranteeInput) (*ap
 	if err := h.AllowBelow(ctx, in.Account, "assignment:write", h.EntityOf(in.Account, in.ID)); err != nil {
 		return nil, api.MayNot("assignment:write", in.ID) // without the entity, which the caller may not know
 	}
+	pool, _ := h.Machine().Assignment(in.Account, in.ID) // the command refuses a missing one
+	api.Exists(ctx, pool.Guarantee)
 	if err := h.Propose(ctx, fsm.SetGuarantee{Account: in.Account, Assignment: in.ID, On: in.Body.GuaranteeAllocations}); err != nil {
 		return nil, err
 	}

@@ -317,6 +317,7 @@ func (h *Handlers) putValue(ctx context.Context, in *putValueInput) (*api.Respon
 	if err := fsm.CheckSubjectValue([]byte(in.Value)); err != nil {
 		return nil, api.InvalidField("value", "%v", err)
 	}
+	h.Machine().View(func(v *fsm.View) { api.Exists(ctx, v.Value(in.Account, sp).Known) })
 	if err := h.Propose(ctx, fsm.ApplyDefaults{Account: in.Account, Spenders: []fsm.Spender{sp}, Called: true}); err != nil {
 		return nil, err
 	}

@@ -107,7 +107,7 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 		staysInPlace := cmp.Or(x.Under, in.Account) == old.Under
 		hasVendorsFields := listsTeams || len(x.ApprovalLimits) > 0
 		stored.CustomerManaged = old.CustomerManaged && staysInPlace && !hasVendorsFields
-		if err := api.KeepUnknown(ctx, x, stored); err != nil {
+		if err := api.KeepOmitted(ctx, x, stored); err != nil {
 			return err
 		}
 		return api.DropMoved(v, in.Account, x, stored)
@@ -115,6 +115,7 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 	if err != nil {
 		return nil, err
 	}
+	api.Exists(ctx, old != nil)
 	d := fsm.Default{
 		Account: in.Account, ID: in.ID, Under: cmp.Or(x.Under, in.Account), Type: x.Type, Subject: x.Subject,
 		Budgets: DomainBudgets(x.Budgets), Max: x.Max, IdleDays: x.IdleDays, CustomerManaged: x.CustomerManaged,
@@ -146,7 +147,7 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 		}
 	})
 	d.TeamLimits = domainTeamLimits(x.TeamLimits, d.Budgets)
-	if !listsTeams { // those that are kept for an older program go with their budget, and must not fail its write
+	if !listsTeams { // those that were left out go with their budget, and must not fail its write
 		h.Machine().View(func(v *fsm.View) {
 			d.TeamLimits = slices.DeleteFunc(d.TeamLimits, func(l fsm.TeamLimit) bool {
 				isBelow := l.Entity != d.Under && v.Within(d.Account, l.Entity, d.Under)

@@ -157,7 +157,7 @@ func (h *Handlers) putKey(ctx context.Context, in *putKeyInput) (*api.Response[c
 		return nil, err
 	}
 	x := &in.Body
-	if err := api.KeepUnknown(ctx, x, now.Body); err != nil {
+	if err := api.KeepOmitted(ctx, x, now.Body); err != nil {
 		return nil, err
 	}
 	if x.Entity != "" && x.Entity != now.Body.Entity {

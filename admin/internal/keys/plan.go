@@ -82,6 +82,11 @@ func (h *Handlers) writePlans(ctx context.Context, account, list string, given [
 		for i := range given {
 			ofFirstPlan[i] = firstPlanWarnings(v, account, &given[i])
 			before[i] = wirePlan(v, account, given[i].Entity)
+			var replaced any
+			if before[i].Status != "none" {
+				replaced = before[i]
+			}
+			api.Replaces(ctx, given[i].Entity, replaced)
 		}
 	})
 	if err := h.Propose(ctx, put); err != nil {

@@ -29,7 +29,7 @@ func (h *Handlers) policyRoutes() {
 		Summary: "Get a policy", Reach: api.OfAccount, Needs: "policy:read", At: api.InHandler}, h.getPolicy)
 	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: one, ID: "delete-policy", Tag: "policies",
 		Summary: "Delete a policy with its bindings and the budgets that it created", Reach: api.OfAccount, Needs: "policy:write", At: api.InHandler}, h.deletePolicy)
-	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: one + "/bindings", ID: "put-policy-bindings", Tag: "policies",
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: one + "/bindings", ID: "put-policy-bindings", Tag: "policies", BeginsEmpty: true,
 		Summary: "Replace a policy's bindings to keys and entities in one write; bindings that the caller cannot read are kept", Reach: api.OfAccount, Needs: "policy:write", At: api.InHandler}, h.putBindings)
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: one + "/bindings", ID: "get-policy-bindings", Tag: "policies",
 		Summary: "List a policy's bindings", Reach: api.OfAccount, Needs: "policy:read", At: api.InHandler}, h.getBindings)
@@ -104,8 +104,9 @@ func (h *Handlers) putPolicy(ctx context.Context, in *putPolicyInput) (*api.Resp
 	if in.ID == "effective" {
 		return nil, api.InvalidField("id", "is %q, which is the path of another call; choose another", in.ID)
 	}
-	stored, _ := h.readPolicy(in.Account, in.ID) // a new policy has nothing to keep
-	if err := api.KeepUnknown(ctx, &in.Body, stored.Body); err != nil {
+	stored, missing := h.readPolicy(in.Account, in.ID) // a new policy has nothing to keep
+	api.Exists(ctx, missing == nil)
+	if err := api.KeepOmitted(ctx, &in.Body, stored.Body); err != nil {
 		return nil, err
 	}
 	if s := api.Caller(ctx).Screen(); s != nil {
@@ -142,7 +143,7 @@ func (h *Handlers) putPolicy(ctx context.Context, in *putPolicyInput) (*api.Resp
 			p = api.SightOf(ctx, v, in.Account).Policy(p)
 		})
 		out.Body.Providers = wirePolicy(p).Providers
-		out.Body.Warnings = append(policy.Advise(p, book), api.PossiblyUnknown(ctx, stored.Body)...)
+		out.Body.Warnings = policy.Advise(p, book)
 		if p.Allowance != nil && stored.Body.Allowance == nil { // so none of its bindings is a plan's
 			var bound []string
 			h.Machine().View(func(v *fsm.View) { bound = access.Of(v).Bindings(in.Account, in.ID) })

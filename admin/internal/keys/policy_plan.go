@@ -13,7 +13,7 @@ import (
 
 func (h *Handlers) planRoutes() {
 	const path = "/v1/accounts/{account}/entities/{id}/policies"
-	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-entity-policies", Tag: "policies",
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-entity-policies", Tag: "policies", BeginsEmpty: true,
 		Summary: "Replace an entity's policies in one step; budgets with the same capability, cadence and models keep their usage",
 		Reach:   api.OfAccount, Needs: "policy:write", Or: []people.Permission{"assignment:write"}, At: "path.id"}, h.putEntityPolicies)
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-entity-policies", Tag: "policies",

@@ -14,7 +14,7 @@ func (h *Handlers) retentionRoutes() {
 	const path = "/v1/accounts/{account}/retention"
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-retention", Tag: "ledger",
 		Summary: "Get the account's ledger retention, what was dropped, and the ledger's size on this node's disk", Reach: api.OfAccount, Needs: "ledger:read"}, h.getRetention)
-	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-retention", Tag: "ledger",
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-retention", Tag: "ledger", BeginsEmpty: true,
 		Summary: "Keep ledger lines for a number of days; older ones are dropped once they are in a finalized statement", Reach: api.OfAccount, Needs: "ledger:write"}, h.putRetention)
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/exported", ID: "mark-exported", Tag: "ledger",
 		Summary: "Acknowledge that all lines up to one have been copied elsewhere", Reach: api.OfAccount, Needs: "ledger:write"}, h.markExported)

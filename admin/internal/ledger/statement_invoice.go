@@ -18,7 +18,7 @@ func (h *Handlers) invoiceRoutes() {
 	const path = "/v1/accounts/{account}/invoice"
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-invoice-settings", Tag: "statements",
 		Summary: "Get the account's invoice settings: parties, numbers, currency, close lag, layout", Reach: api.OfAccount, Needs: "statement:read"}, h.getInvoice)
-	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-invoice-settings", Tag: "statements",
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-invoice-settings", Tag: "statements", BeginsEmpty: true,
 		Summary: "Replace the invoice settings; finalized statements do not change", Reach: api.OfAccount, Needs: "statement:write"}, h.putInvoice)
 }
 
@@ -47,7 +47,7 @@ func (h *Handlers) putInvoice(ctx context.Context, in *putInvoiceInput) (*api.Re
 	}
 	sameCurrencies := cmp.Or(in.Body.Currency, "USD") == old.Currency && cmp.Or(in.Body.Capability, fsm.CapUSD) == old.Capability
 	if sameCurrencies { // a rate is of one pair
-		if err := api.KeepUnknown(ctx, &in.Body, wireInvoiceSettings(&old)); err != nil {
+		if err := api.KeepOmitted(ctx, &in.Body, wireInvoiceSettings(&old)); err != nil {
 			return nil, err
 		}
 	}

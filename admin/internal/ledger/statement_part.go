@@ -15,7 +15,7 @@ func (h *Handlers) buyerRoutes() {
 	const path = "/v1/accounts/{account}/buyers/{id}"
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-buyer", Tag: "statements",
 		Summary: "Get whom an entity's part of a statement is addressed to; if it is empty, that is the account's buyer", Reach: api.OfAccount, Needs: "statement:read", At: "path.id"}, h.getBuyer)
-	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-buyer", Tag: "statements",
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-buyer", Tag: "statements", BeginsEmpty: true,
 		Summary: "Set whom an entity's part of the next statements is addressed to; an empty body clears it. statement:read with member:write is enough, too",
 		Reach:   api.OfAccount, Needs: "statement:write", Or: []people.Permission{"statement:read", "member:write"}, At: "path.id"}, h.putBuyer)
 }

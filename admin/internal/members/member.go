@@ -201,6 +201,11 @@ type putMemberRolesInput struct {
 
 func (h *Handlers) putMemberRoles(ctx context.Context, in *putMemberRolesInput) (*api.Response[client.Member], error) {
 	who := api.Caller(ctx)
+	var replaced any
+	if member, err := h.readMember(ctx, in.Account, in.ID); err == nil && len(member.Body.Roles) > 0 {
+		replaced = client.MemberRoles{Roles: member.Body.Roles}
+	}
+	api.Replaces(ctx, in.ID, replaced)
 	set := people.SetRoles{By: who.By(in.Account), Account: in.Account, Member: in.ID, Grants: domainGrants(in.Body.Roles)}
 	out, err := h.changeMember(ctx, in.Account, in.ID, set)
 	if err == nil {

@@ -47,6 +47,9 @@ func (h *Handlers) putRole(ctx context.Context, in *putRoleInput) (*api.Response
 	for _, p := range in.Body.Permissions {
 		r.Permissions = append(r.Permissions, people.Permission(p))
 	}
+	h.Machine().View(func(v *fsm.View) {
+		api.Replaces(ctx, in.ID, api.WireOrNil(people.Of(v).Role(in.Account, in.ID), wireRole))
+	})
 	if err := h.Propose(ctx, people.Body(people.PutRole{By: who.By(in.Account), Role: r})); err != nil {
 		return nil, err
 	}

@@ -28,7 +28,7 @@ func (h *Handlers) summaryRoutes() {
 	const path = "/v1/accounts/{account}/me/weekly-summary"
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-my-summary", Tag: "alerts",
 		Summary: "Whether the caller has subscribed to the weekly summary; for members", Reach: api.OfAccount, Needs: "statement:read"}, h.getSubscription)
-	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-my-summary", Tag: "alerts",
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-my-summary", Tag: "alerts", BeginsEmpty: true,
 		Summary: "Have the account's weekly summary mailed to the caller, or stop that; for members, who also need ledger:read and assignment:read", Reach: api.OfAccount, Needs: "statement:write"}, h.putSubscription)
 }
 

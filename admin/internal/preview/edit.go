@@ -1,14 +1,13 @@
 package preview
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
-	"math/rand/v2"
 	"net/url"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
@@ -25,14 +24,6 @@ const (
 	maxFieldNameParts = 16 // no body may be nested deeper
 )
 
-// How an edit retries while other writes come first. It pauses for a random part of a time that doubles, so that many
-// edits of one resource take turns, and do not fill the log with refusals.
-const (
-	firstEditPause = 4 * time.Millisecond
-	maxEditPause   = 2 * time.Second
-	maxEditTime    = 20 * time.Second // less than a client waits
-)
-
 // checkFieldNames refuses a name that is too long to be a field's. field names the list in errors.
 func checkFieldNames(names []string, field string) error {
 	const tooLong = "has a name of %d %s, and the limit is %d; name a field such as models.block"
@@ -47,7 +38,10 @@ func checkFieldNames(names []string, field string) error {
 	return nil
 }
 
-type editInput struct{ Body client.Write }
+type editInput struct {
+	IfNoneMatch string `header:"If-None-Match" hidden:"true"`
+	Body        client.Write
+}
 
 // edit reads a resource, changes some of its fields, and writes it.
 //
@@ -60,28 +54,22 @@ func (h *Handlers) edit(ctx context.Context, in *editInput) (*api.Response[json.
 	if !t.isEdit() {
 		return nil, api.InvalidField("only", "or from is required: the fields to change, such as limit, or the body as it was")
 	}
+	if in.IfNoneMatch != "" {
+		return nil, api.InvalidField(api.HeaderIfNoneMatch, "goes with a PUT, and an edit changes what exists; send the PUT itself")
+	}
 	if err := h.PrecheckEdit(ctx, t.Write); err != nil {
 		return nil, err
 	}
-	deadline := time.Now().Add(maxEditTime)
-	for pause := firstEditPause; ; pause = min(2*pause, maxEditPause) {
-		body, read, err := t.complete(ctx, h.API)
-		if err != nil {
-			return nil, err
+	var response []byte
+	interrupted := h.RetryEdit(ctx, func() (again bool) {
+		var body json.RawMessage
+		var read fsm.Revision
+		if body, read, err = t.complete(ctx, h.API); err == nil {
+			response, err = h.CallEdit(ctx, read, t.Path, body)
 		}
-		response, err := h.CallEdit(ctx, read, t.Path, body)
-		if !api.IsStale(err) || time.Now().After(deadline) {
-			return &api.Response[json.RawMessage]{Index: h.Applied(), Body: response}, err
-		}
-		select {
-		case <-time.After(rand.N(pause)):
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
-		if err := h.Barrier(ctx); err != nil {
-			return nil, err
-		}
-	}
+		return api.IsStale(err)
+	})
+	return &api.Response[json.RawMessage]{Index: h.Applied(), Body: response}, cmp.Or(interrupted, err)
 }
 
 // isEdit reports whether the write changes only some fields.

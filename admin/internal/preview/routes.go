@@ -33,7 +33,7 @@ func (h *Handlers) Register() {
 	rt := &api.Route{Method: http.MethodPost, Path: "/v1/preview", ID: "preview-write", Tag: "changes", Reads: true, MaxBody: maxRequestBytes,
 		Summary: "Say what a write would do, and change nothing; it needs the write's permissions, and fails as the write would", Reach: api.OfAny, Needs: api.AnyMember}
 	op, ofWrite := h.Operation(rt), h.Operation(&api.Route{Method: http.MethodPut, Reach: api.OfAll})
-	for _, status := range []int{http.StatusConflict, http.StatusRequestEntityTooLarge} {
+	for _, status := range []int{http.StatusConflict, http.StatusPreconditionFailed, http.StatusRequestEntityTooLarge} {
 		if response := ofWrite.Responses[strconv.Itoa(status)]; response != nil {
 			op.Responses[strconv.Itoa(status)] = response
 		}

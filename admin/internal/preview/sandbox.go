@@ -83,8 +83,8 @@ func (t *target) call(ctx context.Context, sandbox *api.API) ([]byte, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	if t.isEdit() {
-		ctx = api.WithAllFields(ctx)
+	if t.CreateOnly {
+		ctx = api.WithCreateOnly(ctx)
 	}
 	return sandbox.Call(ctx, t.Method, t.Path, t.Body)
 }

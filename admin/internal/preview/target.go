@@ -79,6 +79,10 @@ func targetOf(a *api.API, w client.Write, field string) (*target, error) {
 	if len(w.Only) > 0 && len(w.From) > 0 {
 		return nil, api.InvalidField(api.JoinPath(field, "from"), "cannot be combined with only; give one of them")
 	}
+	isWholePut := w.Method == http.MethodPut && !t.isEdit()
+	if w.CreateOnly && !isWholePut {
+		return nil, api.InvalidField(api.JoinPath(field, "create_only"), "goes with a PUT that has neither only nor from; leave it out")
+	}
 	if err := checkFieldNames(w.Only, api.JoinPath(field, "only")); err != nil {
 		return nil, err
 	}

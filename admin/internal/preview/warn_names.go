@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/admin/change"
-	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
@@ -205,7 +204,6 @@ func (p *run) passOnAdvice(warnings []string) {
 	for _, detail := range warnings {
 		switch {
 		case strings.HasPrefix(detail, "default:") && len(p.out.Resources) > 1: // comparePolicies has said it
-		case strings.HasSuffix(detail, api.MayNotKnow): // warnOfLosses has said it
 		case strings.HasPrefix(detail, seller.NeedsPrice): // warnOfSelfHosted says it
 		case strings.Contains(detail, "the price book has no model"):
 			p.warn(matchesNothing, "%s", detail)

@@ -31,7 +31,7 @@ func (p *run) tryPrices(ctx context.Context) error {
 		return err
 	}
 	settings := p.priceSettings()
-	response, err := p.sandbox.Call(ctx, p.Method, p.Path, p.Body)
+	response, err := p.call(ctx, p.sandbox)
 	if err != nil {
 		return err
 	}

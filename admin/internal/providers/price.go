@@ -7,10 +7,12 @@ import (
 	"encoding/hex"
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
@@ -95,10 +97,11 @@ func (h *Handlers) importPrices(ctx context.Context, in *putPricesInput, merge b
 		return nil, err
 	}
 	put := fsm.PutPrices{EffectiveAt: effectiveAt(in.EffectiveAt), Entries: m.Entries, Merge: merge}
-	_, old, err := h.importedAt(put.EffectiveAt)
+	present, old, err := h.importedAt(put.EffectiveAt)
 	if err != nil {
 		return nil, err
 	}
+	api.Exists(ctx, len(old) > 0, strconv.FormatUint(present.Version+1, 10))
 	before, err := h.BookAt(put.EffectiveAt)
 	if err != nil {
 		return nil, err
@@ -119,7 +122,11 @@ func (h *Handlers) importPrices(ctx context.Context, in *putPricesInput, merge b
 		return nil, err
 	}
 	out.Body.Prices, out.Body.WithoutPrice = wirePrices(version, entries), withoutPrice(m.Entries, before)
-	for _, name := range price.Dropped(old, entries) {
+	dropped := price.Dropped(old, entries)
+	if len(dropped) > 0 {
+		out.Body.Warnings = []string{"These models lose their imported prices, because they were left out: " + change.Some(dropped) + "."}
+	}
+	for _, name := range dropped {
 		out.Body.Dropped++
 		if m := priceOf(book, name); m == nil || !m.Entry().Priced() {
 			out.Body.Unpriced++

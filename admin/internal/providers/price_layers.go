@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
@@ -143,6 +144,10 @@ func (h *Handlers) putPriceOverride(ctx context.Context, in *putOverrideInput) (
 	if entry.AliasOf != "" && (entry.AliasOf == entry.Name || !book.Has(entry.AliasOf)) {
 		return nil, api.InvalidField("alias_of", "is %q, which is not the name of another model in the price book", entry.AliasOf)
 	}
+	h.Machine().View(func(v *fsm.View) {
+		latest := v.LatestPriceOverride(in.Model)
+		api.Exists(ctx, latest != nil && latest.Override != nil, entry.Name)
+	})
 	had := priceOf(book, in.Model)
 	put := fsm.PutPriceOverride{Entry: entry, EffectiveAt: effectiveAt(in.EffectiveAt), First: !entry.Glob() && (had == nil || !had.Entry().Priced())}
 	if err := h.Propose(ctx, put); err != nil {
@@ -159,6 +164,12 @@ func (h *Handlers) putPriceOverride(ctx context.Context, in *putOverrideInput) (
 		}
 		return nil
 	})
+	hasOwnPrices := had != nil && entry.AliasOf == ""
+	if hasOwnPrices {
+		if lost := price.Lost(had.Entry(), &entry); len(lost) > 0 {
+			out.Body.Warnings = []string{in.Model + " loses the prices " + change.Some(lost) + ", because they were left out."}
+		}
+	}
 	return out, err
 }
 

@@ -3,6 +3,7 @@ package providers
 import (
 	"context"
 	"net/http"
+	"slices"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
@@ -37,6 +38,10 @@ func (h *Handlers) putPriceDiscount(ctx context.Context, in *putDiscountInput) (
 		return nil, api.InvalidField("percent", "%v", err)
 	}
 	d := price.Discount{Name: modelname.Fold(in.Name), Percent: percent}
+	h.Machine().View(func(v *fsm.View) {
+		isSame := func(other price.Discount) bool { return other.Name == d.Name }
+		api.Exists(ctx, slices.ContainsFunc(v.PriceDiscounts(), isSame), d.Name)
+	})
 	if err := h.Propose(ctx, fsm.PutPriceSetting{Discount: &d}); err != nil {
 		return nil, err
 	}
@@ -66,6 +71,7 @@ type putRefreshInput struct{ Body client.PriceRefresh }
 func (h *Handlers) putPriceRefresh(ctx context.Context, in *putRefreshInput) (*api.Response[client.PriceRefresh], error) {
 	var present string
 	h.Machine().View(func(v *fsm.View) { present = v.PriceRefreshURL() })
+	api.Exists(ctx, present != "", "imported")
 	if err := api.KeepURL(&in.Body.URL, present); err != nil {
 		return nil, err
 	}

@@ -123,7 +123,7 @@ func (h *Handlers) getProvider(ctx context.Context, account, id string) (*api.Re
 }
 
 // isSameServer reports whether a write leaves a provider where it is. A preset describes one server, so only then does it
-// outlast a program that cannot name it.
+// stay when it is left out.
 func isSameServer(old *stored.Provider, x *client.Provider) bool {
 	keepsPreset := old.Preset == "" || x.BaseURL == "" || strings.TrimRight(x.BaseURL, "/") == old.BaseURL
 	return old.Kind == x.Kind && keepsPreset
@@ -132,8 +132,9 @@ func isSameServer(old *stored.Provider, x *client.Provider) bool {
 func (h *Handlers) putProvider(ctx context.Context, account, id string, x *client.Provider) (*api.Response[client.Provider], error) {
 	var old *stored.Provider
 	h.Machine().View(func(v *fsm.View) { old = stored.Of(v).Provider(account, id) })
+	api.Exists(ctx, old != nil) // one from the environment gives way to it
 	if old != nil && isSameServer(old, x) {
-		if err := api.KeepUnknown(ctx, x, wireProvider(old)); err != nil {
+		if err := api.KeepOmitted(ctx, x, wireProvider(old)); err != nil {
 			return nil, err
 		}
 	}

@@ -112,8 +112,8 @@ func TestARateStaysUntilItIsEnded(t *testing.T) {
 		{`"credits","unit":"credit","feature_rates":{"credits":"1"}`, `rates of its own`},
 		{`"images","unit":"image","from_cost":{"rate":"1"}`, `rates of its own`},
 		{`"tokens","unit":"token","feature_rates":{"images":"1"}`, `built-in`},
-		{`"credits","unit":"credit","feature_rates":{}`, `"from_cost":{"rate":"0.5"}}`},
-		{`"credits","unit":"credit","from_cost":{}`, `"builtin":false}`},
+		{`"credits","unit":"credit","feature_rates":{}`, `"from_cost":{"rate":"0.5"},"warnings":["The price of images`},
+		{`"credits","unit":"credit","from_cost":{}`, `"builtin":false,"warnings":["Capability credits changes its derivation from cost rate per dollar from 0.5 to none."]}`},
 	} {
 		if r := p.Call(p.Root, "PUT", "/v1/capabilities", `{"capabilities":[{"id":`+step.more+`}]}`); !strings.Contains(string(r.Body), step.want) {
 			t.Errorf("%s: %s, want %s", step.more, r.Body, step.want)

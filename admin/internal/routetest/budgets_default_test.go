@@ -153,7 +153,7 @@ func TestInventedMembersDoNotTakeARealOnesPlace(t *testing.T) {
 	wantBalances(f.Plane, "balances", "acme member:ada@acme.test 0/10 members", "acme member:invented 0/10 members")
 }
 
-func TestAnOlderProgramKeepsCustomerManagedOnlyInPlace(t *testing.T) {
+func TestAnOmittedCustomerManagedStaysOnlyInPlace(t *testing.T) {
 	t.Parallel()
 	p := admintest.NewPlane(t)
 	p.Company()
@@ -168,7 +168,8 @@ func TestAnOlderProgramKeepsCustomerManagedOnlyInPlace(t *testing.T) {
 	} {
 		p.Must("PUT", path, fmt.Sprintf(body, `,"under":"team-a","customer_managed":true`))
 		d := admintest.Decoded[client.Default](t, p.Must("PUT", path, fmt.Sprintf(body, fields)).Body)
-		if warns := len(d.Warnings) > 0; d.CustomerManaged != isKept || warns != isKept {
+		want := map[bool]string{true: "customer_managed was kept", false: "changes its customer managed from on to off"}[isKept]
+		if d.CustomerManaged != isKept || !strings.Contains(strings.Join(d.Warnings, " "), want) {
 			t.Errorf("with %s it is kept: %t, want %t; warnings %q", fields, d.CustomerManaged, isKept, d.Warnings)
 		}
 	}

@@ -20,7 +20,7 @@ func TestACustomerChangesPlansAndKeepsTheUsage(t *testing.T) {
 	p.Must("PUT", path, `{"policies":["free"]}`)
 	budget := p.Assignment("carol", "requests")
 	p.Settle("e1", budget, 80)
-	admintest.SameJSON(t, p.Must("PUT", path, `{"policies":["pro"]}`), `{"policies":["pro"]}`)
+	admintest.SameJSON(t, p.Must("PUT", path, `{"policies":["pro"]}`), `{"policies":["pro"],"warnings":["Entity carol loses free from its policies."]}`)
 	r := p.Must("GET", "/v1/accounts/acme/balances?entity=carol", "")
 	got := fmt.Sprint(r.Items("assignment"), r.Items("policy"), r.Items("used"), r.Items("available"), r.Items("cadence"))
 	if want := "[" + budget.ID + "] [pro] [80] [420] [map[count:300 every:day timezone:UTC]]"; got != want {

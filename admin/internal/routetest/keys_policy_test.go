@@ -200,7 +200,8 @@ func TestBindingsThatTheCallerCannotReadStay(t *testing.T) {
 	w.Must("PUT", path, fmt.Sprintf(`{"entities":["eng"],"keys":[%q]}`, w.Victims["keys"]))
 	admin := w.Holding(people.ProjectAdmin, "search")
 	admintest.SameJSON(t, w.Call(admin, "PUT", path, `{"entities":["alice"]}`), `{"keys":[],"entities":["alice"]}`)
-	admintest.SameJSON(t, w.Call(admin, "PUT", path, `{"entities":["search"]}`), `{"keys":[],"entities":["search"]}`)
+	admintest.SameJSON(t, w.Call(admin, "PUT", path, `{"entities":["search"]}`),
+		`{"keys":[],"entities":["search"],"warnings":["Policy common loses alice from its entities."]}`)
 	admintest.SameJSON(t, w.Must("GET", path, ""), fmt.Sprintf(`{"keys":[%q],"entities":["eng","search"]}`, w.Victims["keys"]))
 }
 

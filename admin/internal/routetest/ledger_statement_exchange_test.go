@@ -12,7 +12,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
-	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 )
 
@@ -97,13 +96,14 @@ func TestACurrencyWithoutARateKeepsItsAmountsAndWarns(t *testing.T) {
 func TestARateStaysOnlyWithItsCurrency(t *testing.T) {
 	t.Parallel()
 	p := chargedBack(t)
-	for _, c := range []struct{ knownVersion, body, rate, warning string }{
-		{"", `{"currency":"EUR"}`, "", "EUR has no exchange rate"},
-		{"8", `{"currency":"EUR","exchange_rate":"1.52"}`, "1.52", "set for AUD"},
+	for _, c := range []struct{ body, rate, warning string }{
+		{`{"currency":"AUD"}`, "1.52", ""},
+		{`{"currency":"EUR"}`, "", "EUR has no exchange rate"},
+		{`{"currency":"EUR","exchange_rate":"1.52"}`, "1.52", "set for AUD"},
 	} {
 		p.Must("PUT", invoicePath, `{"currency":"AUD","exchange_rate":"1.520"}`)
 		var got client.InvoiceSettings
-		admintest.Decode(t, p.CallWith(p.Root, "PUT", invoicePath, c.body, map[string]string{api.HeaderKnownVersion: c.knownVersion}), &got)
+		admintest.Decode(t, p.Must("PUT", invoicePath, c.body), &got)
 		warning := strings.Join(got.Warnings, " ")
 		if got.ExchangeRate != c.rate || !strings.Contains(warning, c.warning) {
 			t.Errorf("%+v: the rate is %q, with the warning %q", c, got.ExchangeRate, warning)

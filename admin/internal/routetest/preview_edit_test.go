@@ -5,11 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -299,75 +295,6 @@ func TestAnOptionIsForTheBudgetsBesideIt(t *testing.T) {
 			}
 			if strings.Join(got, ", ") != c.want {
 				t.Errorf("%s, only %s of %s:\n got %s\nwant %s", resource[0], c.only, c.budgets, strings.Join(got, ", "), c.want)
-			}
-		}
-	}
-}
-
-func TestAnOlderProgramKeepsWhatItCannotKnow(t *testing.T) {
-	t.Parallel()
-	const (
-		budget  = `"budgets":[{"capability":"usd","limit":20,"cadence":"day"%s}]`
-		carry   = `,"carry_over":{"max":5}`
-		proxied = `{"kind":"openai","base_url":"https://proxy.example/v1"%s}`
-	)
-	cases := []struct{ field, knows, path, body, value string }{
-		{"preset", "7", "providers/x", proxied, `,"preset":"groq"`},
-		{"stand_in_prices", "7", "providers/y", proxied, `,"stand_in_prices":true`},
-		{"carry_over", "7", "defaults/all", `{"subject":"member",` + budget + `}`, carry},
-		{"carry_over", "7", "policies/p", `{` + budget + `}`, carry},
-		{"carry_over", "7", "keys/$key", `{` + budget + `}`, carry},
-		{"team_limits", "7", "defaults/tiers", `{"subject":"member","budgets":[{"capability":"tokens","limit":1,"cadence":"day"}]%s}`,
-			`,"team_limits":[{"entity":"team-a","capability":"tokens","limit":2,"cadence":"day"}]`},
-		{"models_except", "7", "policies/d", `{"models":{"block":["o*"]}%s}`, `,"models_except":["team-a"]`},
-		{"exchange_rate", "7", "invoice", `{"currency":"AUD"%s}`, `,"exchange_rate":"1.52"`},
-		{"named_entities", "6", "policies/a", `{"name":"A"%s}`, `,"named_entities":"own"`},
-		{"wait_own_keys_only", "6", "policies/b", `{"wait_for_approval_ms":1000%s}`, `,"wait_own_keys_only":true`},
-		{"allowance", "8", "policies/d", `{"name":"D"%s}`, `,"allowance":{"capability":"usd","amount":1,"cadence":"month"}`},
-		{"forbid_premium_tiers", "8", "policies/e", `{"name":"E"%s}`, `,"forbid_premium_tiers":true`},
-		{"max_key_days", "8", "policies/e", `{"name":"E"%s}`, `,"max_key_days":90`},
-		{"customer_managed", "8", "defaults/seats", `{"type":"user","budgets":[{"capability":"requests","limit":1,"cadence":"day"}]%s}`,
-			`,"customer_managed":true`},
-		{"share_objects", "12", "policies/f", `{"name":"F"%s}`, `,"share_objects":true`},
-		{"providers", "6", "policies/c", `{"name":"C"%s}`, `,"providers":{"block":["x"]}`},
-	}
-	p := newPlane(t)
-	tested := map[string]bool{"extend_to": true} // it is not stored, so there is nothing to keep
-	for _, c := range cases {
-		tested[c.field] = true
-		// Without the header a program is of 0.6.0, which clears what it knows by leaving it out.
-		version, _ := strconv.Atoi(c.knows)
-		for knows, kept := range map[string]bool{c.knows: true, "": version >= 7, strconv.Itoa(max(8, version+1)): false} {
-			path := p.ids.Replace("/v1/accounts/acme/" + c.path)
-			p.Must("PUT", path, fmt.Sprintf(c.body, c.value))
-			r := p.CallWith(p.Root, "PUT", path, fmt.Sprintf(c.body, ""), map[string]string{api.HeaderKnownVersion: knows})
-			admintest.WantStatus(t, path, r, http.StatusOK)
-			if has := strings.Contains(string(r.Body), `"`+c.field+`":`); has != kept {
-				t.Errorf("%s, by a program that knows version %q: kept is %v in %s", c.field, knows, has, r.Body)
-			}
-			if warns := strings.Contains(string(r.Body), c.field+api.MayNotKnow); warns != (knows == "" && !kept) {
-				t.Errorf("%s, by a program that knows version %q: warned is %v in %s", c.field, knows, warns, r.Body)
-			}
-		}
-	}
-	for name, r := range map[string]func() admintest.Reply{
-		"an empty value": func() admintest.Reply {
-			return p.Must("PUT", "/v1/accounts/acme/providers/x", fmt.Sprintf(proxied, `,"preset":""`))
-		},
-		"an edit": func() admintest.Reply {
-			return p.Must("POST", "/v1/edit", writeRequest(t, "PUT", "accounts/acme/providers/x", `{}`, "preset"))
-		},
-	} {
-		if p.Must("PUT", "/v1/accounts/acme/providers/x", fmt.Sprintf(proxied, `,"preset":"groq"`)); strings.Contains(string(r().Body), `"preset"`) {
-			t.Errorf("%s has not cleared the preset", name)
-		}
-	}
-	files, _ := filepath.Glob("../../../client/admin*.go")
-	for _, file := range files {
-		source, _ := os.ReadFile(file)
-		for _, m := range regexp.MustCompile(`json:"(\w+)[^\n]* since:"`).FindAllSubmatch(source, -1) {
-			if !tested[string(m[1])] {
-				t.Errorf("%s: add a case for %s", file, m[1])
 			}
 		}
 	}

@@ -7,14 +7,13 @@ import (
 	"github.com/bursar-dev/bursar/client"
 )
 
-func TestAnOlderProgramKeepsAPresetOnlyAtItsAddress(t *testing.T) {
+func TestAnOmittedPresetStaysOnlyAtItsAddress(t *testing.T) {
 	t.Parallel()
 	p := admintest.NewPlane(t)
 	for address, want := range map[string]string{"https://a.invalid/v1": "groq", "https://a.invalid/v1/": "groq", "https://b.invalid/v1": ""} {
 		p.Must("PUT", "/v1/providers/llm", `{"kind":"openai","preset":"groq","base_url":"https://a.invalid/v1"}`)
-		older := map[string]string{"Bursar-Known-Version": "7"}
 		var got client.Provider
-		admintest.Decode(t, p.CallWith(p.Root, "PUT", "/v1/providers/llm", `{"kind":"openai","base_url":"`+address+`"}`, older), &got)
+		admintest.Decode(t, p.Must("PUT", "/v1/providers/llm", `{"kind":"openai","base_url":"`+address+`"}`), &got)
 		if got.ID != "llm" || got.Preset != want || got.PricePrefix != want {
 			t.Errorf("at %s: %+v", address, got)
 		}

@@ -54,6 +54,7 @@ func (h *Handlers) putPassword(ctx context.Context, in *putPasswordInput) (*api.
 	if wrong := h.passwordRule(p, "").Check(in.Body.New); wrong != "" {
 		return nil, api.InvalidField("new", "%s", wrong)
 	}
+	api.Exists(ctx, p.Password != "")
 	set := people.SetPassword{Person: p.ID, Epoch: p.Epoch, Keep: session.Digest, Short: password.Characters(in.Body.New) < people.MinPassword}
 	if err := h.hash(ctx, h.known, func() { set.Password = string(password.New(in.Body.New)) }); err != nil {
 		return nil, err

@@ -76,7 +76,10 @@ def copy_plan(old: Budget, new: Budget) -> None:
     period, customer = plan.get("period"), old.balance["entity"]
     if period:
         # After a downgrade or a cancellation, the period's allowance is still that of the earlier plan.
-        allowance = new.admin.get_policy(new.account, period["plan"])["allowance"]["amount"] * period["quantity"]
+        per_seat = new.admin.get_policy(new.account, period["plan"])["allowance"]
+        if per_seat is None:
+            raise ValueError(f"the policy {period['plan']} has no allowance")
+        allowance = per_seat["amount"] * period["quantity"]
         left = plan.get("withheld", 0) + sum(grant["remaining"] for grant in old.grants() if grant.get("of_plan"))
         first: EntityPlan = pick(plan, "anchor", "overage_limit") | pick(period, "plan", "quantity", "price")
         first["used"] = max(0, allowance - left) + period["overage"]

@@ -93,7 +93,7 @@ class Billing:
         return wanted
 
     def prices_overage(self, plan: str) -> bool:
-        return "overage_price" in self.admin.get_policy(self.account, plan)["allowance"]
+        return "overage_price" in (self.admin.get_policy(self.account, plan).get("allowance") or {})
 
     def plan_of(self, subscription: stripe.Subscription) -> EntityPlan:
         if subscription.ended_at:  # before the period's end, this anchor also ends its credits

@@ -42,17 +42,13 @@ def test_pages_are_fetched_as_they_are_needed_with_the_same_filter():
     assert [request.url.query for request in seen] == [b"entity=e", b"entity=e&after=a", b"entity=e&after=b"]
 
 
-@pytest.mark.parametrize(("options", "sent"), [({}, "8"), ({"known_version": 7}, "7")])
-def test_a_write_says_which_fields_its_program_knows(options, sent):
-    admin, seen = admin_for(httpx.Response(200, json={}), **options)
+def test_a_put_that_only_creates_says_so_and_is_not_repeated():
+    admin, seen = admin_for(httpx.Response(200, json={}), httpx.ReadTimeout("lost"))
     admin.put_policy("acme", "p", {})
-    assert seen[0].headers["Bursar-Known-Version"] == sent
-
-
-@pytest.mark.parametrize("version", [0, "8", 8.5, True])
-def test_a_known_version_is_a_whole_number(version):
-    with pytest.raises(ValueError, match="known_version"):
-        admin_for(known_version=version)
+    with pytest.raises(bursar.UnavailableError) as raised:
+        admin.put_policy("acme", "p", {}, create_only=True)
+    assert raised.value.outcome_unknown
+    assert [request.headers.get("If-None-Match") for request in seen] == [None, "*"]
 
 
 def test_async_pages():

@@ -10,15 +10,12 @@ export interface AdminOptions {
   timeoutMs?: number;
   /** Replaces the global fetch, for a private CA or a proxy. */
   fetch?: typeof fetch;
-  /**
-   * The cluster version up to which the program knows the fields of settings. A put clears the known fields that it
-   * leaves out. It keeps later ones, unless it has their empty value. Default: 8.
-   */
-  knownVersion?: number;
 }
 
-// This never rises: a program that gets a newer library would erase the fields that it does not set.
-const defaultKnownVersion = 8;
+export interface PutOptions {
+  /** Throws AlreadyExistsError if the object exists. Such a put is retried only if no node can have acted on it. */
+  createOnly?: boolean;
+}
 
 type Parameter = string | number | bigint | boolean | Date | string[] | null | undefined;
 
@@ -31,6 +28,7 @@ export interface Operation {
   body?: unknown;
   accept?: string;
   once?: boolean;
+  createOnly?: boolean;
 }
 
 function target({ path, ids = {}, query = {} }: Operation): string {
@@ -49,12 +47,9 @@ function target({ path, ids = {}, query = {} }: Operation): string {
 export class ControlPlane {
   readonly #nodes: Nodes;
   readonly #timeoutMs: number;
-  readonly #knownVersion: string;
 
-  constructor({ endpoints, token, timeoutMs = 60_000, fetch, knownVersion = defaultKnownVersion }: AdminOptions) {
+  constructor({ endpoints, token, timeoutMs = 60_000, fetch }: AdminOptions) {
     if (!(timeoutMs > 0 && timeoutMs < 2 ** 31)) throw new RangeError("timeoutMs must be a number above 0 and below 2^31");
-    if (!Number.isSafeInteger(knownVersion) || knownVersion < 1) throw new RangeError("knownVersion must be a cluster version, such as 8");
-    this.#knownVersion = String(knownVersion);
     this.#nodes = new Nodes(endpoints, token, fetch, "control");
     this.#timeoutMs = timeoutMs;
   }
@@ -94,12 +89,15 @@ export class ControlPlane {
   }
 
   async #send<T>(operation: Operation, read: Request<T>["read"]): Promise<T> {
+    const headers: Record<string, string> = { Accept: operation.accept ?? "application/json, */*;q=0.1" };
+    if (operation.createOnly) headers["If-None-Match"] = "*";
     return this.#nodes.send({
       method: operation.method,
       path: target(operation),
       body: operation.body === undefined ? undefined : stringifyJSON(operation.body),
-      headers: { Accept: operation.accept ?? "application/json, */*;q=0.1", "Bursar-Known-Version": this.#knownVersion },
-      once: operation.once,
+      headers,
+      // A retry would take the object that the first try has made for somebody else's.
+      once: operation.createOnly ? true : operation.once,
       timeoutMs: this.#timeoutMs,
       read,
     });

@@ -29,6 +29,7 @@ export type Account = {
   "timezone"?: string;
   "timezone_rules"?: string;
   "updated_at"?: string;
+  "warnings"?: Array<string>;
 };
 
 export type Activity = {
@@ -356,7 +357,7 @@ export type Budget = {
   "assignment"?: string;
   "cadence": Cadence;
   "capability": string;
-  "carry_over"?: CarryOver;
+  "carry_over"?: CarryOver | null;
   "default"?: string;
   "enforcement"?: "hard" | "soft";
   "limit": Integer | null;
@@ -415,6 +416,7 @@ export type Capability = {
   "from_cost"?: FromCost;
   "id": string;
   "unit": string;
+  "warnings"?: Array<string>;
 };
 
 export type Capacity = {
@@ -481,6 +483,7 @@ export type Channel = {
   "type": "webhook" | "slack" | "email";
   "updated_at"?: string;
   "url"?: string;
+  "warnings"?: Array<string> | null;
 };
 
 export type CheckResponse = {
@@ -612,6 +615,7 @@ export type CostReport = {
   "providers"?: Array<string> | null;
   "status"?: "pending" | "matches" | "differs" | "failed";
   "tolerance"?: string;
+  "warnings"?: Array<string> | null;
 };
 
 export type CostReportDay = {
@@ -729,12 +733,12 @@ export type Default = {
   "backfill"?: boolean;
   "budgets": Array<Budget>;
   "created_at"?: string;
-  "customer_managed"?: boolean;
+  "customer_managed"?: boolean | null;
   "id"?: string;
   "idle_days"?: Integer;
   "max"?: Integer;
   "subject"?: string;
-  "team_limits"?: Array<TeamLimit>;
+  "team_limits"?: Array<TeamLimit> | null;
   "type"?: string;
   "under"?: string;
   "updated_at"?: string;
@@ -810,6 +814,7 @@ export type Directory = {
   "token"?: string;
   "updated_at"?: string;
   "url"?: string;
+  "warnings"?: Array<string> | null;
 };
 
 export type DirectoryGroup = {
@@ -916,6 +921,7 @@ export type EntityType = {
   "id": string;
   "name"?: string;
   "parents"?: Array<string>;
+  "warnings"?: Array<string> | null;
 };
 
 export type EntityTypes = {
@@ -937,7 +943,7 @@ export type ErasureRequest = {
   "subject": string;
 };
 
-export type ErrorCode = "bad_credentials" | "conflict" | "forbidden" | "internal" | "invalid_request" | "method_not_allowed" | "not_found" | "overloaded" | "request_timeout" | "reservation_expired" | "reservation_unknown" | "second_factor_required" | "too_large" | "unauthorized" | "unavailable" | "http_300" | "http_301" | "http_302" | "http_303" | "http_304" | "http_305" | "http_307" | "http_308" | "http_400" | "http_401" | "http_402" | "http_403" | "http_404" | "http_405" | "http_406" | "http_407" | "http_408" | "http_409" | "http_410" | "http_411" | "http_412" | "http_413" | "http_414" | "http_415" | "http_416" | "http_417" | "http_418" | "http_421" | "http_422" | "http_423" | "http_424" | "http_425" | "http_426" | "http_428" | "http_429" | "http_431" | "http_451";
+export type ErrorCode = "already_exists" | "bad_credentials" | "conflict" | "forbidden" | "internal" | "invalid_request" | "method_not_allowed" | "not_found" | "overloaded" | "request_timeout" | "reservation_expired" | "reservation_unknown" | "second_factor_required" | "too_large" | "unauthorized" | "unavailable" | "http_300" | "http_301" | "http_302" | "http_303" | "http_304" | "http_305" | "http_307" | "http_308" | "http_400" | "http_401" | "http_402" | "http_403" | "http_404" | "http_405" | "http_406" | "http_407" | "http_408" | "http_409" | "http_410" | "http_411" | "http_412" | "http_413" | "http_414" | "http_415" | "http_416" | "http_417" | "http_418" | "http_421" | "http_422" | "http_423" | "http_424" | "http_425" | "http_426" | "http_428" | "http_429" | "http_431" | "http_451";
 
 export type Explanation = {
   "allowed": boolean;
@@ -1061,6 +1067,7 @@ export type Guardrail = {
   "type": "http" | "bedrock";
   "updated_at"?: string;
   "url"?: string;
+  "warnings"?: Array<string> | null;
 };
 
 export type GuardrailTrial = {
@@ -1116,6 +1123,7 @@ export type IdentityProvider = {
   "redirect_uri"?: string;
   "roles"?: Array<GroupRole>;
   "updated_at"?: string;
+  "warnings"?: Array<string> | null;
 };
 
 export type IgnoredPrice = {
@@ -1221,7 +1229,7 @@ export type InvoiceSettings = {
   "close_lag_hours"?: Integer;
   "currency"?: string;
   "due_days"?: Integer;
-  "exchange_rate"?: string;
+  "exchange_rate"?: string | null;
   "layout"?: StatementLayout;
   "markups"?: Array<Markup> | null;
   "numbers"?: InvoiceNumbers | null;
@@ -1262,6 +1270,7 @@ export type Key = {
   "sign_in"?: boolean;
   "status"?: "active" | "disabled" | "expired" | "revoked";
   "updated_at"?: string;
+  "warnings"?: Array<string> | null;
 };
 
 export type KeyImport = {
@@ -1846,6 +1855,7 @@ export type MCPServer = {
   "timeout_ms"?: Integer;
   "updated_at"?: string;
   "url": string;
+  "warnings"?: Array<string> | null;
 };
 
 export type MCPServerTrial = {
@@ -2091,6 +2101,7 @@ export type Party = {
   "contact"?: string;
   "name"?: string;
   "tax_id"?: string;
+  "warnings"?: Array<string> | null;
 };
 
 export type Passkey = {
@@ -2208,7 +2219,7 @@ export type PlanPeriod = {
 
 export type Policy = {
   "allow_unpriced"?: boolean;
-  "allowance"?: PlanAllowance;
+  "allowance"?: PlanAllowance | null;
   "budgets"?: Array<Budget>;
   "concurrent"?: Integer | null;
   "confine_objects"?: boolean;
@@ -2216,30 +2227,30 @@ export type Policy = {
   "default"?: boolean;
   "fallbacks"?: Array<Fallback> | null;
   "forbid_child_keys"?: boolean;
-  "forbid_premium_tiers"?: boolean;
+  "forbid_premium_tiers"?: boolean | null;
   "guardrails"?: Array<string> | null;
   "holds"?: "full";
   "id"?: string;
   "ips"?: IPLists;
-  "max_key_days"?: Integer;
+  "max_key_days"?: Integer | null;
   "members"?: MemberLists;
   "mode"?: "enforce" | "observe";
   "models"?: ModelLists;
-  "models_except"?: Array<string>;
+  "models_except"?: Array<string> | null;
   "name"?: string;
-  "named_entities"?: "own" | "any";
-  "providers"?: ProviderLists;
+  "named_entities"?: "own" | "any" | null;
+  "providers"?: ProviderLists | null;
   "rate_limits"?: Array<RateLimit>;
   "read_only"?: boolean;
   "refuse_unpriced"?: boolean;
   "refuse_unpriced_tools"?: boolean;
-  "share_objects"?: boolean;
+  "share_objects"?: boolean | null;
   "strict"?: boolean;
   "tools"?: ToolLists;
   "unbound"?: boolean;
   "updated_at"?: string;
   "wait_for_approval_ms"?: Integer;
-  "wait_own_keys_only"?: boolean;
+  "wait_own_keys_only"?: boolean | null;
   "warnings"?: Array<string> | null;
 };
 
@@ -2294,6 +2305,7 @@ export type Preview = {
 export type PreviewRequest = {
   "after"?: Array<Write> | null;
   "body"?: unknown;
+  "create_only"?: boolean;
   "from"?: unknown;
   "method": "PUT" | "PATCH" | "POST" | "DELETE";
   "only"?: Array<string> | null;
@@ -2345,6 +2357,7 @@ export type PriceOverride = {
   "model": string;
   "prices": unknown;
   "revision": Integer;
+  "warnings"?: Array<string> | null;
 };
 
 export type PriceRefresh = {
@@ -2407,7 +2420,7 @@ export type Provider = {
   "models"?: Array<string>;
   "on_hangup"?: "cancel" | "drain" | "finish";
   "own_prices"?: boolean;
-  "preset"?: string;
+  "preset"?: string | null;
   "price_as"?: Record<string, string>;
   "price_factor"?: string;
   "price_prefix"?: string;
@@ -2415,7 +2428,7 @@ export type Provider = {
   "project"?: string;
   "quirks"?: Record<string, string>;
   "region"?: string;
-  "stand_in_prices"?: boolean;
+  "stand_in_prices"?: boolean | null;
   "translate"?: boolean;
   "updated_at"?: string;
   "warnings"?: Array<string> | null;
@@ -2671,6 +2684,7 @@ export type Retention = {
   "last_seq"?: Integer;
   "paused"?: boolean;
   "require_export"?: boolean;
+  "warnings"?: Array<string>;
 };
 
 export type RevenueCredits = {
@@ -2722,6 +2736,7 @@ export type Role = {
   "permissions": Array<string>;
   "tier": string;
   "updated_at"?: string;
+  "warnings"?: Array<string> | null;
 };
 
 export type RoleChoice = {
@@ -2870,6 +2885,7 @@ export type Sink = {
   "type": "http" | "otlp";
   "updated_at"?: string;
   "url": string;
+  "warnings"?: Array<string> | null;
 };
 
 export type Spend = {
@@ -3016,6 +3032,7 @@ export type StoredPrices = {
   "prices": unknown;
   "unpriced": Integer;
   "version": Integer | null;
+  "warnings"?: Array<string> | null;
   "without_price"?: Array<string> | null;
 };
 
@@ -3229,6 +3246,7 @@ export type Trust = {
   "subjects"?: Record<string, string>;
   "unsafe"?: string;
   "updated_at"?: string;
+  "warnings"?: Array<string> | null;
 };
 
 export type Unattributed = {
@@ -3337,6 +3355,7 @@ export type WarningCode = "entity_unknown" | "model_unpriced" | "soft_limit_exce
 
 export type Write = {
   "body"?: unknown;
+  "create_only"?: boolean;
   "from"?: unknown;
   "method": "PUT" | "PATCH" | "POST" | "DELETE";
   "only"?: Array<string> | null;

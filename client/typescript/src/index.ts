@@ -14,7 +14,7 @@
 
 export { Admin } from "./admin.js";
 export { Client, type Options } from "./client.js";
-export type { AdminOptions } from "./control-plane.js";
+export type { AdminOptions, PutOptions } from "./control-plane.js";
 export * from "./errors.js";
 export { parseJSON, stringifyJSON } from "./json.js";
 export * from "./problems.js";

@@ -1,6 +1,6 @@
 // Code generated from the OpenAPI document. DO NOT EDIT.
 
-import { ControlPlane } from "./control-plane.js";
+import { ControlPlane, type PutOptions } from "./control-plane.js";
 import type * as c from "./control.js";
 
 /** The control plane's operations. A method is named after its operationId. */
@@ -1476,203 +1476,203 @@ export class Operations extends ControlPlane {
   }
 
   /** Create an account, or change its name or time zone. */
-  putAccount(account: string, body: c.Account): Promise<c.Account> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}", ids: { "account": account }, body });
+  putAccount(account: string, body: c.Account, options?: PutOptions): Promise<c.Account> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}", ids: { "account": account }, body, createOnly: options?.createOnly });
   }
 
   /** Reconcile the ledger daily with a provider's cost report, starting now. */
-  putAccountCostReport(account: string, id: string, body: c.CostReport): Promise<c.CostReport> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/cost-reports/{id}", ids: { "account": account, "id": id }, body });
+  putAccountCostReport(account: string, id: string, body: c.CostReport, options?: PutOptions): Promise<c.CostReport> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/cost-reports/{id}", ids: { "account": account, "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Create or replace one of an account's MCP servers; omit its secrets to keep them, if the URL is unchanged. */
-  putAccountMcpServer(account: string, id: string, body: c.MCPServer): Promise<c.MCPServer> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/mcp-servers/{id}", ids: { "account": account, "id": id }, body });
+  putAccountMcpServer(account: string, id: string, body: c.MCPServer, options?: PutOptions): Promise<c.MCPServer> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/mcp-servers/{id}", ids: { "account": account, "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Create or replace an account's own provider; omit the credential to keep it, if kind and base URL are unchanged. */
-  putAccountProvider(account: string, id: string, body: c.Provider): Promise<c.Provider> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/providers/{id}", ids: { "account": account, "id": id }, body });
+  putAccountProvider(account: string, id: string, body: c.Provider, options?: PutOptions): Promise<c.Provider> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/providers/{id}", ids: { "account": account, "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Create or change budgets, all or none; a budget is identified by its entity, subject, capability, scope, models and cadence. */
-  putAssignments(account: string, body: c.Assignments): Promise<c.Assignments> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/assignments", ids: { "account": account }, body });
+  putAssignments(account: string, body: c.Assignments, options?: PutOptions): Promise<c.Assignments> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/assignments", ids: { "account": account }, body, createOnly: options?.createOnly });
   }
 
   /** Set whom an entity's part of the next statements is addressed to; an empty body clears it. statement:read with member:write is enough, too. */
-  putBuyer(account: string, id: string, body: c.Party): Promise<c.Party> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/buyers/{id}", ids: { "account": account, "id": id }, body });
+  putBuyer(account: string, id: string, body: c.Party, options?: PutOptions): Promise<c.Party> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/buyers/{id}", ids: { "account": account, "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Create or change capabilities, all or none. */
-  putCapabilities(body: c.Capabilities): Promise<c.Capabilities> {
-    return this._json({ method: "PUT", path: "/v1/capabilities", body });
+  putCapabilities(body: c.Capabilities, options?: PutOptions): Promise<c.Capabilities> {
+    return this._json({ method: "PUT", path: "/v1/capabilities", body, createOnly: options?.createOnly });
   }
 
   /** Create or change an alert channel: a webhook, Slack or email. A new webhook's secret is returned only once. */
-  putChannel(account: string, id: string, body: c.Channel): Promise<c.Channel> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/channels/{id}", ids: { "account": account, "id": id }, body });
+  putChannel(account: string, id: string, body: c.Channel, options?: PutOptions): Promise<c.Channel> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/channels/{id}", ids: { "account": account, "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Reconcile the ledger daily with a provider's cost report, starting now; for the cluster's providers. */
-  putCostReport(id: string, body: c.CostReport): Promise<c.CostReport> {
-    return this._json({ method: "PUT", path: "/v1/cost-reports/{id}", ids: { "id": id }, body });
+  putCostReport(id: string, body: c.CostReport, options?: PutOptions): Promise<c.CostReport> {
+    return this._json({ method: "PUT", path: "/v1/cost-reports/{id}", ids: { "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Take credits back, also spent ones; the balance may go below zero, and the same request again changes nothing. */
-  putCreditDebit(account: string, id: string, debit: string, body: c.CreditDebit): Promise<c.CreditDebit> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/assignments/{id}/credit-debits/{debit}", ids: { "account": account, "id": id, "debit": debit }, body });
+  putCreditDebit(account: string, id: string, debit: string, body: c.CreditDebit, options?: PutOptions): Promise<c.CreditDebit> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/assignments/{id}/credit-debits/{debit}", ids: { "account": account, "id": id, "debit": debit }, body, createOnly: options?.createOnly });
   }
 
   /** Grant credits to a budget that never resets; they count on every node when the call returns, and the same request again changes nothing. */
-  putCreditGrant(account: string, id: string, grant: string, body: c.CreditGrant): Promise<c.CreditGrant> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}", ids: { "account": account, "id": id, "grant": grant }, body });
+  putCreditGrant(account: string, id: string, grant: string, body: c.CreditGrant, options?: PutOptions): Promise<c.CreditGrant> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}", ids: { "account": account, "id": id, "grant": grant }, body, createOnly: options?.createOnly });
   }
 
   /** Give each entity of a type, or each value of a subject, its own budgets. */
-  putDefault(account: string, id: string, body: c.Default): Promise<c.Default> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/defaults/{id}", ids: { "account": account, "id": id }, body });
+  putDefault(account: string, id: string, body: c.Default, options?: PutOptions): Promise<c.Default> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/defaults/{id}", ids: { "account": account, "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Connect a SCIM directory and map its groups to roles; the first response has its token. */
-  putDirectory(account: string, body: c.Directory): Promise<c.Directory> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/scim", ids: { "account": account }, body, once: true });
+  putDirectory(account: string, body: c.Directory, options?: PutOptions): Promise<c.Directory> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/scim", ids: { "account": account }, body, createOnly: options?.createOnly, once: true });
   }
 
   /** Create or change entities, all or none; ledger:book changes only metadata.cost_center. */
-  putEntities(account: string, body: c.Entities): Promise<c.Entities> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/entities", ids: { "account": account }, body });
+  putEntities(account: string, body: c.Entities, options?: PutOptions): Promise<c.Entities> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/entities", ids: { "account": account }, body, createOnly: options?.createOnly });
   }
 
   /** Put a customer on a plan, or change, pause or cancel it; the body is the wanted result, and safe to repeat. */
-  putEntityPlan(account: string, id: string, body: c.EntityPlan): Promise<c.EntityPlan> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/entities/{id}/plan", ids: { "account": account, "id": id }, body });
+  putEntityPlan(account: string, id: string, body: c.EntityPlan, options?: PutOptions): Promise<c.EntityPlan> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/entities/{id}/plan", ids: { "account": account, "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Set the plans of up to 1,000 customers, all or none. */
-  putEntityPlans(account: string, body: c.EntityPlans): Promise<c.EntityPlans> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/entity-plans", ids: { "account": account }, body });
+  putEntityPlans(account: string, body: c.EntityPlans, options?: PutOptions): Promise<c.EntityPlans> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/entity-plans", ids: { "account": account }, body, createOnly: options?.createOnly });
   }
 
   /** Replace an entity's policies in one step; budgets with the same capability, cadence and models keep their usage. */
-  putEntityPolicies(account: string, id: string, body: c.EntityPolicies): Promise<c.EntityPolicies> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/entities/{id}/policies", ids: { "account": account, "id": id }, body });
+  putEntityPolicies(account: string, id: string, body: c.EntityPolicies, options?: PutOptions): Promise<c.EntityPolicies> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/entities/{id}/policies", ids: { "account": account, "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Create or change entity types, all or none. */
-  putEntityTypes(body: c.EntityTypes): Promise<c.EntityTypes> {
-    return this._json({ method: "PUT", path: "/v1/entity-types", body });
+  putEntityTypes(body: c.EntityTypes, options?: PutOptions): Promise<c.EntityTypes> {
+    return this._json({ method: "PUT", path: "/v1/entity-types", body, createOnly: options?.createOnly });
   }
 
   /** Turn a budget's guarantee_allocations on or off; needs only the permission to write budgets below its entity. */
-  putGuarantee(account: string, id: string, body: c.Guarantee): Promise<c.Assignment> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/assignments/{id}/guarantee", ids: { "account": account, "id": id }, body });
+  putGuarantee(account: string, id: string, body: c.Guarantee, options?: PutOptions): Promise<c.Assignment> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/assignments/{id}/guarantee", ids: { "account": account, "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Create or replace one of an account's guardrails; omit its secrets to keep them, if the URL is unchanged. */
-  putGuardrail(account: string, id: string, body: c.Guardrail): Promise<c.Guardrail> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/guardrails/{id}", ids: { "account": account, "id": id }, body });
+  putGuardrail(account: string, id: string, body: c.Guardrail, options?: PutOptions): Promise<c.Guardrail> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/guardrails/{id}", ids: { "account": account, "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Set up SSO for an account with OpenID Connect, with roles mapped from groups. */
-  putIdentityProvider(account: string, id: string, body: c.IdentityProvider): Promise<c.IdentityProvider> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/identity-providers/{id}", ids: { "account": account, "id": id }, body });
+  putIdentityProvider(account: string, id: string, body: c.IdentityProvider, options?: PutOptions): Promise<c.IdentityProvider> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/identity-providers/{id}", ids: { "account": account, "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Replace the invoice settings; finalized statements do not change. */
-  putInvoiceSettings(account: string, body: c.InvoiceSettings): Promise<c.InvoiceSettings> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/invoice", ids: { "account": account }, body });
+  putInvoiceSettings(account: string, body: c.InvoiceSettings, options?: PutOptions): Promise<c.InvoiceSettings> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/invoice", ids: { "account": account }, body, createOnly: options?.createOnly });
   }
 
   /** Change a key's name, expiry, policies and budgets; omitted fields are unchanged. */
-  putKey(account: string, id: string, body: c.Key): Promise<c.Key> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/keys/{id}", ids: { "account": account, "id": id }, body });
+  putKey(account: string, id: string, body: c.Key, options?: PutOptions): Promise<c.Key> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/keys/{id}", ids: { "account": account, "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Create or replace one of the cluster's MCP servers; omit its secrets to keep them, if the URL is unchanged. */
-  putMcpServer(id: string, body: c.MCPServer): Promise<c.MCPServer> {
-    return this._json({ method: "PUT", path: "/v1/mcp-servers/{id}", ids: { "id": id }, body });
+  putMcpServer(id: string, body: c.MCPServer, options?: PutOptions): Promise<c.MCPServer> {
+    return this._json({ method: "PUT", path: "/v1/mcp-servers/{id}", ids: { "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Replace a member's roles, as far as the caller may see them; what is taken away is gone on every node when the call returns. */
-  putMemberRoles(account: string, id: string, body: c.MemberRoles): Promise<c.Member> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/members/{id}/roles", ids: { "account": account, "id": id }, body });
+  putMemberRoles(account: string, id: string, body: c.MemberRoles, options?: PutOptions): Promise<c.Member> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/members/{id}/roles", ids: { "account": account, "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Change your password; all other sessions, all logins and all personal tokens end. */
-  putMyPassword(body: c.NewPassword): Promise<void> {
-    return this._send({ method: "PUT", path: "/v1/me/password", body, once: true });
+  putMyPassword(body: c.NewPassword, options?: PutOptions): Promise<void> {
+    return this._send({ method: "PUT", path: "/v1/me/password", body, createOnly: options?.createOnly, once: true });
   }
 
   /** Have the account's weekly summary mailed to the caller, or stop that; for members, who also need ledger:read and assignment:read. */
-  putMySummary(account: string, body: c.SummarySubscription): Promise<c.SummarySubscription> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/me/weekly-summary", ids: { "account": account }, body });
+  putMySummary(account: string, body: c.SummarySubscription, options?: PutOptions): Promise<c.SummarySubscription> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/me/weekly-summary", ids: { "account": account }, body, createOnly: options?.createOnly });
   }
 
   /** State what a customer has paid for a period; it moves no credits, books the difference in the present month, and is safe to repeat. */
-  putPeriodTotal(account: string, id: string, body: c.PeriodPayment): Promise<c.PeriodTotal> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/entities/{id}/plan/total", ids: { "account": account, "id": id }, body });
+  putPeriodTotal(account: string, id: string, body: c.PeriodPayment, options?: PutOptions): Promise<c.PeriodTotal> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/entities/{id}/plan/total", ids: { "account": account, "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Create a policy or replace one; its bindings stay. */
-  putPolicy(account: string, id: string, body: c.Policy): Promise<c.Policy> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/policies/{id}", ids: { "account": account, "id": id }, body });
+  putPolicy(account: string, id: string, body: c.Policy, options?: PutOptions): Promise<c.Policy> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/policies/{id}", ids: { "account": account, "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Replace a policy's bindings to keys and entities in one write; bindings that the caller cannot read are kept. */
-  putPolicyBindings(account: string, id: string, body: c.Bindings): Promise<c.Bindings> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/policies/{id}/bindings", ids: { "account": account, "id": id }, body });
+  putPolicyBindings(account: string, id: string, body: c.Bindings, options?: PutOptions): Promise<c.Bindings> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/policies/{id}/bindings", ids: { "account": account, "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Take a percentage off one seller's imported and built-in prices, from now on. */
-  putPriceDiscount(name: string, body: c.PriceDiscount): Promise<c.PriceDiscount> {
-    return this._json({ method: "PUT", path: "/v1/prices/discounts/{name}", ids: { "name": name }, body });
+  putPriceDiscount(name: string, body: c.PriceDiscount, options?: PutOptions): Promise<c.PriceDiscount> {
+    return this._json({ method: "PUT", path: "/v1/prices/discounts/{name}", ids: { "name": name }, body, createOnly: options?.createOnly });
   }
 
   /** Set a model's prices, above the imported and built-in ones. */
-  putPriceOverride(model: string, body: Record<string, unknown>, query?: { "effective_at"?: string | Date }): Promise<c.PriceOverride> {
-    return this._json({ method: "PUT", path: "/v1/prices/overrides/{model}", ids: { "model": model }, body, query });
+  putPriceOverride(model: string, body: Record<string, unknown>, query?: { "effective_at"?: string | Date }, options?: PutOptions): Promise<c.PriceOverride> {
+    return this._json({ method: "PUT", path: "/v1/prices/overrides/{model}", ids: { "model": model }, body, query, createOnly: options?.createOnly });
   }
 
   /** Have the leader merge a price map into the imported prices daily, or stop that. */
-  putPriceRefresh(body: c.PriceRefresh): Promise<c.PriceRefresh> {
-    return this._json({ method: "PUT", path: "/v1/prices/refresh", body });
+  putPriceRefresh(body: c.PriceRefresh, options?: PutOptions): Promise<c.PriceRefresh> {
+    return this._json({ method: "PUT", path: "/v1/prices/refresh", body, createOnly: options?.createOnly });
   }
 
   /** Replace the imported prices with a price map in LiteLLM's format, of at most 32 MiB. */
-  putPrices(body: Record<string, Record<string, unknown>>, query?: { "effective_at"?: string | Date }): Promise<c.StoredPrices> {
-    return this._json({ method: "PUT", path: "/v1/prices", body, query });
+  putPrices(body: Record<string, Record<string, unknown>>, query?: { "effective_at"?: string | Date }, options?: PutOptions): Promise<c.StoredPrices> {
+    return this._json({ method: "PUT", path: "/v1/prices", body, query, createOnly: options?.createOnly });
   }
 
   /** Create or replace a provider of the cluster; omit the credential to keep it, if kind and base URL are unchanged. */
-  putProvider(id: string, body: c.Provider): Promise<c.Provider> {
-    return this._json({ method: "PUT", path: "/v1/providers/{id}", ids: { "id": id }, body });
+  putProvider(id: string, body: c.Provider, options?: PutOptions): Promise<c.Provider> {
+    return this._json({ method: "PUT", path: "/v1/providers/{id}", ids: { "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Keep ledger lines for a number of days; older ones are dropped once they are in a finalized statement. */
-  putRetention(account: string, body: c.Retention): Promise<c.Retention> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/retention", ids: { "account": account }, body });
+  putRetention(account: string, body: c.Retention, options?: PutOptions): Promise<c.Retention> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/retention", ids: { "account": account }, body, createOnly: options?.createOnly });
   }
 
   /** Create or change a role, on every node when the call returns; it can allow only what the caller may do. */
-  putRole(account: string, id: string, body: c.Role): Promise<c.Role> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/roles/{id}", ids: { "account": account, "id": id }, body });
+  putRole(account: string, id: string, body: c.Role, options?: PutOptions): Promise<c.Role> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/roles/{id}", ids: { "account": account, "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Create or change a log export (sink): metadata, and content only with privacy false. */
-  putSink(account: string, id: string, body: c.Sink): Promise<c.Sink> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/sinks/{id}", ids: { "account": account, "id": id }, body });
+  putSink(account: string, id: string, body: c.Sink, options?: PutOptions): Promise<c.Sink> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/sinks/{id}", ids: { "account": account, "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Give a value its budgets before its first call, so that it can be granted credits. */
-  putSubjectValue(account: string, id: string, query: { "value": string }): Promise<c.SubjectValue> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/defaults/{id}/subjects", ids: { "account": account, "id": id }, query });
+  putSubjectValue(account: string, id: string, query: { "value": string }, options?: PutOptions): Promise<c.SubjectValue> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/defaults/{id}/subjects", ids: { "account": account, "id": id }, query, createOnly: options?.createOnly });
   }
 
   /** Create or replace a trust; it also needs key:write for its key, or an owner's permissions for member_claim. */
-  putTrust(account: string, id: string, body: c.Trust): Promise<c.Trust> {
-    return this._json({ method: "PUT", path: "/v1/accounts/{account}/trusts/{id}", ids: { "account": account, "id": id }, body });
+  putTrust(account: string, id: string, body: c.Trust, options?: PutOptions): Promise<c.Trust> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/trusts/{id}", ids: { "account": account, "id": id }, body, createOnly: options?.createOnly });
   }
 
   /** Compare a provider's bill with the ledger, by day and model; nothing is stored. */

@@ -2,6 +2,11 @@
 
 import { ProblemError } from "./errors.js";
 
+/** An error response with the code already_exists. */
+export class AlreadyExistsError extends ProblemError {
+  override name = "AlreadyExistsError";
+}
+
 /** An error response with the code bad_credentials. */
 export class BadCredentialsError extends ProblemError {
   override name = "BadCredentialsError";
@@ -63,6 +68,7 @@ export class UnauthorizedError extends ProblemError {
 }
 
 export const problemClasses: ReadonlyMap<string, typeof ProblemError> = new Map([
+  ["already_exists", AlreadyExistsError],
   ["bad_credentials", BadCredentialsError],
   ["conflict", ConflictError],
   ["forbidden", ForbiddenError],

@@ -61,11 +61,14 @@ test("a download that is cut off throws", async () => {
   await assert.rejects(admin.downloadLedger("acme", {}, "text/csv").next(), /incomplete/);
 });
 
-test("a write says which fields its program knows", async () => {
+test("a put that only creates says so, and is not repeated", async () => {
   const sent = [];
-  const fetch = async (_, { headers }) => Response.json(sent.push(headers["Bursar-Known-Version"]));
-  const connect = (knownVersion) => new Admin({ endpoints: "http://127.0.0.1:1", token: "bt_secret", fetch, knownVersion });
-  for (const version of [undefined, 7]) await connect(version).putPolicy("acme", "p", {});
-  assert.deepEqual(sent, ["8", "7"]);
-  for (const version of [0, "8", 8.5]) assert.throws(() => connect(version), /knownVersion/);
+  const fetch = async (_, { headers }) => {
+    if (sent.push(headers["If-None-Match"]) > 1) throw new TypeError("the response was lost");
+    return Response.json({});
+  };
+  const admin = new Admin({ endpoints: "http://127.0.0.1:1", token: "bt_secret", fetch });
+  await admin.putPolicy("acme", "p", {});
+  await assert.rejects(admin.putPolicy("acme", "p", {}, { createOnly: true }), { outcomeUnknown: true });
+  assert.deepEqual(sent, [undefined, "*"]);
 });

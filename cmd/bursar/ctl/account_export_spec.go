@@ -230,7 +230,7 @@ func (b *specBuilder) entries(ctx context.Context, k *kind, stored any) map[stri
 		return map[string]fileObject{exportConfiguration: complete}
 	case hasMask(stored) && k.file == "": // the file for git keeps the stored secrets, and a restore gives them
 		return map[string]fileObject{exportConfiguration: out, k.fileOfSecrets(): complete}
-	case hasSecrets && markFor(stored) == updateOnly:
+	case hasSecrets && slices.Contains(marksFor(stored), updateOnly):
 		out[updateOnly] = true
 		return map[string]fileObject{exportConfiguration: out, k.fileOfSecrets(): complete}
 	case hasSecrets:

@@ -217,15 +217,18 @@ func batchesOf[T any](put func(*Conn, context.Context, string, []T) ([]T, error)
 		if err != nil {
 			return err
 		}
-		for batch := range slices.Chunk(entries, maxBulk) {
+		write := func(batch []any) error {
 			stored, err := put(w.s, ctx, w.account, valuesOf[T](batch))
-			if err != nil {
-				return fmt.Errorf("%s: %w", change.Noun(k.key), err)
-			}
-			w.done.count(k, len(batch))
 			for i := range stored {
 				w.done.pruning.noteWritten(k, idOf(&stored[i]))
 			}
+			return err
+		}
+		for batch := range slices.Chunk(entries, maxBulk) {
+			if err := w.putBatch(batch, write); err != nil {
+				return fmt.Errorf("%s: %w", change.Noun(k.key), err)
+			}
+			w.done.count(k, len(batch))
 		}
 		return nil
 	}

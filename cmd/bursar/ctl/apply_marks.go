@@ -15,39 +15,104 @@ import (
 
 // An export serves a restore, and also as the file in git. Two marks let it do both.
 const (
-	createOnly = "create_only" // a customer manages it, and may have changed it since
+	createOnly = "create_only" // somebody else manages it, such as a customer, and may have changed it since
 	updateOnly = "update_only" // it lacks its secrets, which the stored one keeps
 )
 
 // entryMarks has the marks of a file's entries, by their addresses.
 type entryMarks map[any]string
 
-// markFor returns the mark that an entry may have, or "".
-func markFor(entry any) string {
+// marksFor returns the marks that an entry may have.
+func marksFor(entry any) []string {
 	switch entry.(type) {
-	case *client.Assignment, *defaultEntry, *client.Key, *client.Budget:
-		return createOnly
 	case *client.Guardrail, *client.Channel, *client.Sink, *client.CostReport:
-		return updateOnly
+		return []string{createOnly, updateOnly}
+	case *client.Assignment, *defaultEntry, *client.Key, *client.Budget, *client.Entity, *policyEntry, *trustEntry, *client.Role,
+		*client.Provider, *client.MCPServer, *client.IdentityProvider, *client.EntityType, *client.Capability:
+		return []string{createOnly}
 	}
-	return ""
+	return nil
 }
 
 // takeMark removes an entry's mark from its members.
 func (r *fileReader) takeMark(members map[string]yaml.Node, entry any, at place) {
-	mark := markFor(entry)
-	member, found := members[mark]
 	_, isInnerBudget := entry.(*client.Budget)
 	isWrittenWhole := isInnerBudget && !at.isInKey // a default's or a policy's list
-	if !found || mark == "" || r.marks == nil || isWrittenWhole {
+	if r.marks == nil || isWrittenWhole {
 		return
 	}
-	delete(members, mark)
-	var isSet bool
-	r.fail(&member, at.in(mark), usage(input.Part(&member, &isSet)))
-	if isSet {
+	for _, mark := range marksFor(entry) {
+		member, found := members[mark]
+		if !found {
+			continue
+		}
+		delete(members, mark)
+		var isSet bool
+		r.fail(&member, at.in(mark), usage(input.Part(&member, &isSet)))
+		if !isSet {
+			continue
+		}
+		if r.marks[entry] != "" {
+			r.fail(&member, at.in(mark), usage(errors.New("cannot be combined with "+createOnly+"; give one of them")))
+		}
 		r.marks[entry] = mark
 	}
+}
+
+// creating makes the puts of write only create. It reports whether an object existed, so that nothing was written.
+func (w *fileWriter) creating(write func() error) (existed bool, _ error) {
+	replacing := w.s.Admin
+	w.s.Admin = replacing.CreateOnly()
+	defer func() { w.s.Admin = replacing }()
+	err := write()
+	if errors.Is(err, client.ErrAlreadyExists) {
+		return true, nil
+	}
+	return false, err
+}
+
+// putEntry writes an entry. One that only creates leaves alone what somebody has made since entriesToWrite has looked.
+func (w *fileWriter) putEntry(ctx context.Context, k *kind, entry, complete any) error {
+	put := func() error { return k.put(w, ctx, complete) }
+	if w.marks[entry] != createOnly {
+		return put()
+	}
+	_, err := w.creating(put)
+	return err
+}
+
+// putBatch writes a batch's ordinary entries, and then those that only create.
+func (w *fileWriter) putBatch(batch []any, put func(batch []any) error) error {
+	var ordinary, marked []any
+	for _, entry := range batch {
+		if w.marks[entry] == createOnly {
+			marked = append(marked, entry)
+		} else {
+			ordinary = append(ordinary, entry)
+		}
+	}
+	if len(marked) == 0 {
+		return put(batch)
+	}
+	if len(ordinary) > 0 {
+		if err := put(ordinary); err != nil { // they may need a marked parent or pool, which was missing a moment ago
+			return put(batch)
+		}
+	}
+	return w.createAll(marked, put)
+}
+
+// createAll writes those entries of a batch whose objects do not exist.
+func (w *fileWriter) createAll(batch []any, put func(batch []any) error) error {
+	existed, err := w.creating(func() error { return put(batch) })
+	if !existed || len(batch) == 1 {
+		return err
+	}
+	half := len(batch) / 2
+	if err := w.createAll(batch[:half], put); err != nil {
+		return err
+	}
+	return w.createAll(batch[half:], put)
 }
 
 // withoutCreateOnly returns the budgets that a file gives to a key which exists.
@@ -96,7 +161,8 @@ func (w *fileWriter) entriesToWrite(ctx context.Context, k *kind) ([]any, error)
 	}
 	due := slices.DeleteFunc(slices.Clone(entries), func(entry any) bool { return isMarked(entry) && exists[name(entry)] })
 	created := slices.DeleteFunc(slices.Clone(due), func(entry any) bool { return !isMarked(entry) })
-	if len(created) > 0 && w.accountExisted {
+	isOfCustomers := slices.Contains([]string{"assignments", "defaults", "keys"}, k.key)
+	if len(created) > 0 && w.accountExisted && isOfCustomers {
 		const format = "warning: these %s are missing, and are created; if customers have deleted or renamed them, take them out of the file: %s\n"
 		fmt.Fprintf(w.s.warnings, format, k.plural(), visible(change.Some(mapped(created, name))))
 	}

@@ -73,7 +73,7 @@ func (w *fileWriter) putEach(ctx context.Context, k *kind) error {
 			fmt.Fprintf(w.s.warnings, format, k.noun, visible(name), field)
 		}
 		if k.previewed || w.differs(k, stored[name], entry, complete) {
-			if err := k.put(w, ctx, complete); err != nil {
+			if err := w.putEntry(ctx, k, entry, complete); err != nil {
 				return fmt.Errorf("%s %s: %w", k.noun, name, err)
 			}
 			stored[name] = complete // the file may list it again

@@ -107,7 +107,11 @@ func withAdmin(endpoints []string, t *TokenFlags, format string, k *kong.Context
 		return err
 	}
 	connect := func(options ...client.AdminOption) (*client.Admin, error) {
-		return client.NewAdmin(WithScheme(endpoints), token, append(options, client.WithKnownVersion(int(fsm.LatestVersion)))...)
+		admin, err := client.NewAdmin(WithScheme(endpoints), token, options...)
+		if err != nil {
+			return nil, err
+		}
+		return admin.ClearOmitted(), nil // a file, or a command that replaces, states the whole object
 	}
 	s := &Conn{Out: k.Stdout, Format: format, node: WithScheme(endpoints)[0], warnings: k.Stderr, reconnect: connect, account: accountOf(k), changes: newChangeTransport(k)}
 	a, err := connect(s.changes.options()...)

@@ -47,17 +47,18 @@ const (
 
 // method is a method of the clients. An operation has up to three: its own, one for all pages, and a download.
 type method struct {
-	name       string // words with hyphens between them
-	summary    string
-	verb, path string
-	ids        []string // the parameters in path, in order
-	query      []parameter
-	body       *schema // nil: none
-	needsBody  bool
-	repeatable bool // sending it twice has the effect of once
-	kind       resultKind
-	result     *schema  // of the response or of an item
-	accepts    []string // the media types of a download; empty: a query parameter chooses
+	name          string // words with hyphens between them
+	summary       string
+	verb, path    string
+	ids           []string // the parameters in path, in order
+	query         []parameter
+	body          *schema // nil: none
+	needsBody     bool
+	mayOnlyCreate bool // it takes If-None-Match: *
+	repeatable    bool // sending it twice has the effect of once
+	kind          resultKind
+	result        *schema  // of the response or of an item
+	accepts       []string // the media types of a download; empty: a query parameter chooses
 }
 
 // unrepeatablePuts return a secret only once, or use up what they were sent.
@@ -142,6 +143,9 @@ func (op *operation) request(verb, route string) method {
 	for _, p := range op.Parameters {
 		if p.In == "query" {
 			m.query = append(m.query, p)
+		}
+		if p.Name == "If-None-Match" {
+			m.mayOnlyCreate = true
 		}
 	}
 	if op.RequestBody != nil {

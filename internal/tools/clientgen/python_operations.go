@@ -92,6 +92,10 @@ func (m method) python(spell func(*schema) string) (parameters, arguments string
 	if len(m.accepts) > 0 {
 		keywords, args = append(keywords, fmt.Sprintf("accept: %s = %q", spell(enumOf(m.accepts)), m.accepts[0])), append(args, "accept=accept")
 	}
+	if m.mayOnlyCreate {
+		keywords = append(keywords, "create_only: bool = False")
+		args = append(args, "create_only=create_only")
+	}
 	if len(keywords) > 0 {
 		params = append(append(params, "*"), keywords...)
 	}

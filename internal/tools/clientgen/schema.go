@@ -24,6 +24,7 @@ type schema struct {
 	Required   []string           `json:"required"`
 	ReadOnly   bool               `json:"readOnly"`
 	WriteOnly  bool               `json:"writeOnly"`
+	NullClears bool               `json:"x-null-clears"`
 }
 
 // UnmarshalJSON takes the schemas true and false as one without constraints.
@@ -68,6 +69,11 @@ func (l *language) spell(name string, s *schema) string {
 	switch {
 	case s == nil:
 		return l.unknown
+	case s.NullClears:
+		value := *s
+		value.NullClears = false
+		null := " | " + l.scalars["null"]
+		return strings.TrimSuffix(l.spell(name, &value), null) + null
 	case s.Ref != "":
 		return l.ref(path.Base(s.Ref))
 	case len(s.AllOf) == 1 && l.having != nil:

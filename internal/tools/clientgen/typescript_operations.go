@@ -7,7 +7,7 @@ import (
 )
 
 const typescriptPreamble = `
-import { ControlPlane } from "./control-plane.js";
+import { ControlPlane, type PutOptions } from "./control-plane.js";
 import type * as c from "./control.js";
 
 /** The control plane's operations. A method is named after its operationId. */
@@ -67,6 +67,10 @@ func (m method) typescript(spell func(*schema) string) (parameters, fields strin
 	}
 	if len(m.accepts) > 0 {
 		params, args = append(params, fmt.Sprintf("accept: %s = %q", spell(enumOf(m.accepts)), m.accepts[0])), append(args, "accept")
+	}
+	if m.mayOnlyCreate {
+		params = append(params, "options?: PutOptions")
+		args = append(args, "createOnly: options?.createOnly")
 	}
 	if !m.repeatable {
 		args = append(args, "once: true")

@@ -63,9 +63,8 @@ const controlIntroduction = `- Requests go to ~--admin-addr~, with ~Authorizatio
 - Every error is a [Problem](#problem-object) with a stable ~code~. An unknown request field is a 400.
 - The response header ~Bursar-Index~ is the log index that was read or written.
 - Times are in RFC 3339. One after the year 9999 in UTC, such as ~9999-12-31T23:59:59-05:00~, counts as the end of that year.
-- A ~PUT~ replaces its resource. To change some fields, and undo no other write, use [~POST /v1/edit~](../configuration.md#from-a-program).
-- The request header ~Bursar-Known-Version~ has the [cluster version](../upgrading.md) whose fields your program knows; the default is 7. A ~PUT~ keeps
-  later fields that it leaves out. To clear one, send its empty value.
+- A ~PUT~ replaces its resource, and its response has ~warnings~ of what it has cleared. Only the fields that are marked *stays if omitted* keep their values.
+  To change some fields, or only to create, see [From a program](../configuration.md#from-a-program).
 
 For the OpenAPI document, run ~bursar openapi~ or get ~/openapi.json~. Calls are checked and recorded on the [data plane](data-api.md).`
 

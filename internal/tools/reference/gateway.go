@@ -33,7 +33,7 @@ var responseHeaders = map[string]string{
 }
 
 // otherHeaders have the same prefix, but pass between a node and its clients, or come from Envoy.
-var otherHeaders = []string{"Bursar-Check", "Bursar-Known-Version", "Bursar-Provider", "Bursar-Request", "Bursar-Time"}
+var otherHeaders = []string{"Bursar-Check", "Bursar-Provider", "Bursar-Request", "Bursar-Time"}
 
 // Gateway returns the page of the gateway's routes and headers, and of the presets of providers.
 func Gateway(source fs.FS) (string, error) {

@@ -23,6 +23,8 @@ type schema struct {
 	MinItems, MaxItems              json.Number
 	MaxProperties                   json.Number
 	ReadOnly, WriteOnly, Deprecated bool
+	Stays                           bool `json:"x-stays-if-omitted"`
+	NullClears                      bool `json:"x-null-clears"`
 	Items, AdditionalProperties     *schema
 	Properties                      map[string]*schema
 	Required                        []string
@@ -154,6 +156,7 @@ func (d *document) fields(prefix string, s *schema) (rows [][]string) {
 		for _, name := range slices.Sorted(maps.Keys(s.Properties)) {
 			if f := s.Properties[name]; slices.Contains(s.Required, name) == required {
 				kind := join(", ", d.typeOf(f), when(required, "required"), when(f.ReadOnly, "read-only"), when(f.WriteOnly, "write-only"), when(f.Deprecated, "deprecated"))
+				kind = join(", ", kind, when(f.Stays, "stays if omitted"), when(f.NullClears, "null clears it"))
 				rows = append(rows, []string{code(prefix + name), kind, join(" ", capital(sentence(f.Description)), f.bounds())})
 				rows = slices.Concat(rows, d.fields(prefix+name+".", f), d.fields(prefix+name+"[].", f.Items))
 			}

@@ -13,9 +13,6 @@ from ._connections import AsyncConnections, Connections
 from ._nodes import Nodes, Request, Steps
 from .errors import UnavailableError
 
-# This never rises: a program that gets a newer library would erase the fields that it does not set.
-KNOWN_VERSION = 8
-
 
 @dataclass(frozen=True)
 class Operation:
@@ -26,8 +23,9 @@ class Operation:
     body: object = field(default=None, repr=False)
     accept: str = "application/json, */*;q=0.1"
     repeatable: bool = True
+    create_only: bool = False
 
-    def request(self, known_version: int, *, stream: bool = False) -> Request:
+    def request(self, *, stream: bool = False) -> Request:
         for name, value in self.ids.items():
             if not isinstance(value, str) or value in ("", ".", ".."):  # these would lead to another route
                 raise ValueError(f"{name} must be an id, and is {value!r}")
@@ -35,8 +33,12 @@ class Operation:
         if query := {name: _parameter(name, value) for name, value in self.query.items() if value is not None}:
             path += "?" + urlencode(query, quote_via=quote)
         body = b"" if self.body is None else encode(self.body)
-        headers = {"Accept": self.accept, "Bursar-Known-Version": str(known_version)}
-        return Request(self.method, path, body, headers, self.repeatable, stream)
+        headers = {"Accept": self.accept}
+        if self.create_only:
+            headers["If-None-Match"] = "*"
+        # A retry would take the object that the first try has made for somebody else's.
+        repeatable = self.repeatable and not self.create_only
+        return Request(self.method, path, body, headers, repeatable, stream)
 
     def next_page(self, page: Mapping[str, Any]) -> "Operation | None":
         return replace(self, query={**self.query, "after": page["next"]}) if page.get("next") else None
@@ -59,19 +61,16 @@ def _cut_off(error: httpx.RequestError) -> UnavailableError:
 
 
 class _Base:
-    def __init__(self, endpoints: str | Sequence[str], token: str, timeout: float, known_version: int) -> None:
+    def __init__(self, endpoints: str | Sequence[str], token: str, timeout: float) -> None:
         if not (isinstance(timeout, int | float) and timeout > 0):
             raise ValueError("timeout must be a number above 0")
-        if type(known_version) is not int or known_version < 1:
-            raise ValueError(f"known_version must be a cluster version, such as {KNOWN_VERSION}")
-        self._known_version = known_version
         self._nodes, self._timeout = Nodes(endpoints, token, control_plane=True), timeout
 
     def _json_steps(self, operation: Operation) -> Steps[Any]:
-        return self._nodes.send(operation.request(self._known_version), httpx.Response.json, self._timeout)
+        return self._nodes.send(operation.request(), httpx.Response.json, self._timeout)
 
     def _response_steps(self, operation: Operation, *, stream: bool = False) -> Steps[httpx.Response]:
-        request = operation.request(self._known_version, stream=stream)
+        request = operation.request(stream=stream)
         return self._nodes.send(request, lambda response: response, self._timeout)
 
 
@@ -83,9 +82,8 @@ class ControlPlane(_Base):
         *,
         timeout: float = 60,
         http: httpx.Client | None = None,
-        known_version: int = KNOWN_VERSION,
     ) -> None:
-        super().__init__(endpoints, token, timeout, known_version)
+        super().__init__(endpoints, token, timeout)
         self._connections = Connections(http)
 
     def close(self) -> None:
@@ -130,9 +128,8 @@ class AsyncControlPlane(_Base):
         *,
         timeout: float = 60,
         http: httpx.AsyncClient | None = None,
-        known_version: int = KNOWN_VERSION,
     ) -> None:
-        super().__init__(endpoints, token, timeout, known_version)
+        super().__init__(endpoints, token, timeout)
         self._connections = AsyncConnections(http)
 
     async def close(self) -> None:

@@ -1189,165 +1189,165 @@ class Operations(ControlPlane):
         """Say what a write would do, and change nothing; it needs the write's permissions, and fails as the write would."""
         return self._json(Operation("POST", "/v1/preview", query={"consistency": consistency}, body=body))
 
-    def put_account(self, account: str, body: c.Account) -> c.Account:
+    def put_account(self, account: str, body: c.Account, *, create_only: bool = False) -> c.Account:
         """Create an account, or change its name or time zone."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}", ids={"account": account}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}", ids={"account": account}, body=body, create_only=create_only))
 
-    def put_account_cost_report(self, account: str, id: str, body: c.CostReport) -> c.CostReport:
+    def put_account_cost_report(self, account: str, id: str, body: c.CostReport, *, create_only: bool = False) -> c.CostReport:
         """Reconcile the ledger daily with a provider's cost report, starting now."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/cost-reports/{id}", ids={"account": account, "id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/cost-reports/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    def put_account_mcp_server(self, account: str, id: str, body: c.MCPServer) -> c.MCPServer:
+    def put_account_mcp_server(self, account: str, id: str, body: c.MCPServer, *, create_only: bool = False) -> c.MCPServer:
         """Create or replace one of an account's MCP servers; omit its secrets to keep them, if the URL is unchanged."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/mcp-servers/{id}", ids={"account": account, "id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/mcp-servers/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    def put_account_provider(self, account: str, id: str, body: c.Provider) -> c.Provider:
+    def put_account_provider(self, account: str, id: str, body: c.Provider, *, create_only: bool = False) -> c.Provider:
         """Create or replace an account's own provider; omit the credential to keep it, if kind and base URL are unchanged."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/providers/{id}", ids={"account": account, "id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/providers/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    def put_assignments(self, account: str, body: c.Assignments) -> c.Assignments:
+    def put_assignments(self, account: str, body: c.Assignments, *, create_only: bool = False) -> c.Assignments:
         """Create or change budgets, all or none; a budget is identified by its entity, subject, capability, scope, models and cadence."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/assignments", ids={"account": account}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/assignments", ids={"account": account}, body=body, create_only=create_only))
 
-    def put_buyer(self, account: str, id: str, body: c.Party) -> c.Party:
+    def put_buyer(self, account: str, id: str, body: c.Party, *, create_only: bool = False) -> c.Party:
         """Set whom an entity's part of the next statements is addressed to; an empty body clears it. statement:read with member:write is enough, too."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/buyers/{id}", ids={"account": account, "id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/buyers/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    def put_capabilities(self, body: c.Capabilities) -> c.Capabilities:
+    def put_capabilities(self, body: c.Capabilities, *, create_only: bool = False) -> c.Capabilities:
         """Create or change capabilities, all or none."""
-        return self._json(Operation("PUT", "/v1/capabilities", body=body))
+        return self._json(Operation("PUT", "/v1/capabilities", body=body, create_only=create_only))
 
-    def put_channel(self, account: str, id: str, body: c.Channel) -> c.Channel:
+    def put_channel(self, account: str, id: str, body: c.Channel, *, create_only: bool = False) -> c.Channel:
         """Create or change an alert channel: a webhook, Slack or email. A new webhook's secret is returned only once."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/channels/{id}", ids={"account": account, "id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/channels/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    def put_cost_report(self, id: str, body: c.CostReport) -> c.CostReport:
+    def put_cost_report(self, id: str, body: c.CostReport, *, create_only: bool = False) -> c.CostReport:
         """Reconcile the ledger daily with a provider's cost report, starting now; for the cluster's providers."""
-        return self._json(Operation("PUT", "/v1/cost-reports/{id}", ids={"id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/cost-reports/{id}", ids={"id": id}, body=body, create_only=create_only))
 
-    def put_credit_debit(self, account: str, id: str, debit: str, body: c.CreditDebit) -> c.CreditDebit:
+    def put_credit_debit(self, account: str, id: str, debit: str, body: c.CreditDebit, *, create_only: bool = False) -> c.CreditDebit:
         """Take credits back, also spent ones; the balance may go below zero, and the same request again changes nothing."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/assignments/{id}/credit-debits/{debit}", ids={"account": account, "id": id, "debit": debit}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/assignments/{id}/credit-debits/{debit}", ids={"account": account, "id": id, "debit": debit}, body=body, create_only=create_only))
 
-    def put_credit_grant(self, account: str, id: str, grant: str, body: c.CreditGrant) -> c.CreditGrant:
+    def put_credit_grant(self, account: str, id: str, grant: str, body: c.CreditGrant, *, create_only: bool = False) -> c.CreditGrant:
         """Grant credits to a budget that never resets; they count on every node when the call returns, and the same request again changes nothing."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}", ids={"account": account, "id": id, "grant": grant}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}", ids={"account": account, "id": id, "grant": grant}, body=body, create_only=create_only))
 
-    def put_default(self, account: str, id: str, body: c.Default) -> c.Default:
+    def put_default(self, account: str, id: str, body: c.Default, *, create_only: bool = False) -> c.Default:
         """Give each entity of a type, or each value of a subject, its own budgets."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/defaults/{id}", ids={"account": account, "id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/defaults/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    def put_directory(self, account: str, body: c.Directory) -> c.Directory:
+    def put_directory(self, account: str, body: c.Directory, *, create_only: bool = False) -> c.Directory:
         """Connect a SCIM directory and map its groups to roles; the first response has its token."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/scim", ids={"account": account}, body=body, repeatable=False))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/scim", ids={"account": account}, body=body, create_only=create_only, repeatable=False))
 
-    def put_entities(self, account: str, body: c.Entities) -> c.Entities:
+    def put_entities(self, account: str, body: c.Entities, *, create_only: bool = False) -> c.Entities:
         """Create or change entities, all or none; ledger:book changes only metadata.cost_center."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/entities", ids={"account": account}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/entities", ids={"account": account}, body=body, create_only=create_only))
 
-    def put_entity_plan(self, account: str, id: str, body: c.EntityPlan) -> c.EntityPlan:
+    def put_entity_plan(self, account: str, id: str, body: c.EntityPlan, *, create_only: bool = False) -> c.EntityPlan:
         """Put a customer on a plan, or change, pause or cancel it; the body is the wanted result, and safe to repeat."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/entities/{id}/plan", ids={"account": account, "id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/entities/{id}/plan", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    def put_entity_plans(self, account: str, body: c.EntityPlans) -> c.EntityPlans:
+    def put_entity_plans(self, account: str, body: c.EntityPlans, *, create_only: bool = False) -> c.EntityPlans:
         """Set the plans of up to 1,000 customers, all or none."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/entity-plans", ids={"account": account}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/entity-plans", ids={"account": account}, body=body, create_only=create_only))
 
-    def put_entity_policies(self, account: str, id: str, body: c.EntityPolicies) -> c.EntityPolicies:
+    def put_entity_policies(self, account: str, id: str, body: c.EntityPolicies, *, create_only: bool = False) -> c.EntityPolicies:
         """Replace an entity's policies in one step; budgets with the same capability, cadence and models keep their usage."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/entities/{id}/policies", ids={"account": account, "id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/entities/{id}/policies", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    def put_entity_types(self, body: c.EntityTypes) -> c.EntityTypes:
+    def put_entity_types(self, body: c.EntityTypes, *, create_only: bool = False) -> c.EntityTypes:
         """Create or change entity types, all or none."""
-        return self._json(Operation("PUT", "/v1/entity-types", body=body))
+        return self._json(Operation("PUT", "/v1/entity-types", body=body, create_only=create_only))
 
-    def put_guarantee(self, account: str, id: str, body: c.Guarantee) -> c.Assignment:
+    def put_guarantee(self, account: str, id: str, body: c.Guarantee, *, create_only: bool = False) -> c.Assignment:
         """Turn a budget's guarantee_allocations on or off; needs only the permission to write budgets below its entity."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/assignments/{id}/guarantee", ids={"account": account, "id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/assignments/{id}/guarantee", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    def put_guardrail(self, account: str, id: str, body: c.Guardrail) -> c.Guardrail:
+    def put_guardrail(self, account: str, id: str, body: c.Guardrail, *, create_only: bool = False) -> c.Guardrail:
         """Create or replace one of an account's guardrails; omit its secrets to keep them, if the URL is unchanged."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/guardrails/{id}", ids={"account": account, "id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/guardrails/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    def put_identity_provider(self, account: str, id: str, body: c.IdentityProvider) -> c.IdentityProvider:
+    def put_identity_provider(self, account: str, id: str, body: c.IdentityProvider, *, create_only: bool = False) -> c.IdentityProvider:
         """Set up SSO for an account with OpenID Connect, with roles mapped from groups."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/identity-providers/{id}", ids={"account": account, "id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/identity-providers/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    def put_invoice_settings(self, account: str, body: c.InvoiceSettings) -> c.InvoiceSettings:
+    def put_invoice_settings(self, account: str, body: c.InvoiceSettings, *, create_only: bool = False) -> c.InvoiceSettings:
         """Replace the invoice settings; finalized statements do not change."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/invoice", ids={"account": account}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/invoice", ids={"account": account}, body=body, create_only=create_only))
 
-    def put_key(self, account: str, id: str, body: c.Key) -> c.Key:
+    def put_key(self, account: str, id: str, body: c.Key, *, create_only: bool = False) -> c.Key:
         """Change a key's name, expiry, policies and budgets; omitted fields are unchanged."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/keys/{id}", ids={"account": account, "id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/keys/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    def put_mcp_server(self, id: str, body: c.MCPServer) -> c.MCPServer:
+    def put_mcp_server(self, id: str, body: c.MCPServer, *, create_only: bool = False) -> c.MCPServer:
         """Create or replace one of the cluster's MCP servers; omit its secrets to keep them, if the URL is unchanged."""
-        return self._json(Operation("PUT", "/v1/mcp-servers/{id}", ids={"id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/mcp-servers/{id}", ids={"id": id}, body=body, create_only=create_only))
 
-    def put_member_roles(self, account: str, id: str, body: c.MemberRoles) -> c.Member:
+    def put_member_roles(self, account: str, id: str, body: c.MemberRoles, *, create_only: bool = False) -> c.Member:
         """Replace a member's roles, as far as the caller may see them; what is taken away is gone on every node when the call returns."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/members/{id}/roles", ids={"account": account, "id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/members/{id}/roles", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    def put_my_password(self, body: c.NewPassword) -> None:
+    def put_my_password(self, body: c.NewPassword, *, create_only: bool = False) -> None:
         """Change your password; all other sessions, all logins and all personal tokens end."""
-        self._send(Operation("PUT", "/v1/me/password", body=body, repeatable=False))
+        self._send(Operation("PUT", "/v1/me/password", body=body, create_only=create_only, repeatable=False))
 
-    def put_my_summary(self, account: str, body: c.SummarySubscription) -> c.SummarySubscription:
+    def put_my_summary(self, account: str, body: c.SummarySubscription, *, create_only: bool = False) -> c.SummarySubscription:
         """Have the account's weekly summary mailed to the caller, or stop that; for members, who also need ledger:read and assignment:read."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/me/weekly-summary", ids={"account": account}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/me/weekly-summary", ids={"account": account}, body=body, create_only=create_only))
 
-    def put_period_total(self, account: str, id: str, body: c.PeriodPayment) -> c.PeriodTotal:
+    def put_period_total(self, account: str, id: str, body: c.PeriodPayment, *, create_only: bool = False) -> c.PeriodTotal:
         """State what a customer has paid for a period; it moves no credits, books the difference in the present month, and is safe to repeat."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/entities/{id}/plan/total", ids={"account": account, "id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/entities/{id}/plan/total", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    def put_policy(self, account: str, id: str, body: c.Policy) -> c.Policy:
+    def put_policy(self, account: str, id: str, body: c.Policy, *, create_only: bool = False) -> c.Policy:
         """Create a policy or replace one; its bindings stay."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/policies/{id}", ids={"account": account, "id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/policies/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    def put_policy_bindings(self, account: str, id: str, body: c.Bindings) -> c.Bindings:
+    def put_policy_bindings(self, account: str, id: str, body: c.Bindings, *, create_only: bool = False) -> c.Bindings:
         """Replace a policy's bindings to keys and entities in one write; bindings that the caller cannot read are kept."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/policies/{id}/bindings", ids={"account": account, "id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/policies/{id}/bindings", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    def put_price_discount(self, name: str, body: c.PriceDiscount) -> c.PriceDiscount:
+    def put_price_discount(self, name: str, body: c.PriceDiscount, *, create_only: bool = False) -> c.PriceDiscount:
         """Take a percentage off one seller's imported and built-in prices, from now on."""
-        return self._json(Operation("PUT", "/v1/prices/discounts/{name}", ids={"name": name}, body=body))
+        return self._json(Operation("PUT", "/v1/prices/discounts/{name}", ids={"name": name}, body=body, create_only=create_only))
 
-    def put_price_override(self, model: str, body: dict[str, Any], *, effective_at: str | datetime | None = None) -> c.PriceOverride:
+    def put_price_override(self, model: str, body: dict[str, Any], *, effective_at: str | datetime | None = None, create_only: bool = False) -> c.PriceOverride:
         """Set a model's prices, above the imported and built-in ones."""
-        return self._json(Operation("PUT", "/v1/prices/overrides/{model}", ids={"model": model}, query={"effective_at": effective_at}, body=body))
+        return self._json(Operation("PUT", "/v1/prices/overrides/{model}", ids={"model": model}, query={"effective_at": effective_at}, body=body, create_only=create_only))
 
-    def put_price_refresh(self, body: c.PriceRefresh) -> c.PriceRefresh:
+    def put_price_refresh(self, body: c.PriceRefresh, *, create_only: bool = False) -> c.PriceRefresh:
         """Have the leader merge a price map into the imported prices daily, or stop that."""
-        return self._json(Operation("PUT", "/v1/prices/refresh", body=body))
+        return self._json(Operation("PUT", "/v1/prices/refresh", body=body, create_only=create_only))
 
-    def put_prices(self, body: dict[str, dict[str, Any]], *, effective_at: str | datetime | None = None) -> c.StoredPrices:
+    def put_prices(self, body: dict[str, dict[str, Any]], *, effective_at: str | datetime | None = None, create_only: bool = False) -> c.StoredPrices:
         """Replace the imported prices with a price map in LiteLLM's format, of at most 32 MiB."""
-        return self._json(Operation("PUT", "/v1/prices", query={"effective_at": effective_at}, body=body))
+        return self._json(Operation("PUT", "/v1/prices", query={"effective_at": effective_at}, body=body, create_only=create_only))
 
-    def put_provider(self, id: str, body: c.Provider) -> c.Provider:
+    def put_provider(self, id: str, body: c.Provider, *, create_only: bool = False) -> c.Provider:
         """Create or replace a provider of the cluster; omit the credential to keep it, if kind and base URL are unchanged."""
-        return self._json(Operation("PUT", "/v1/providers/{id}", ids={"id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/providers/{id}", ids={"id": id}, body=body, create_only=create_only))
 
-    def put_retention(self, account: str, body: c.Retention) -> c.Retention:
+    def put_retention(self, account: str, body: c.Retention, *, create_only: bool = False) -> c.Retention:
         """Keep ledger lines for a number of days; older ones are dropped once they are in a finalized statement."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/retention", ids={"account": account}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/retention", ids={"account": account}, body=body, create_only=create_only))
 
-    def put_role(self, account: str, id: str, body: c.Role) -> c.Role:
+    def put_role(self, account: str, id: str, body: c.Role, *, create_only: bool = False) -> c.Role:
         """Create or change a role, on every node when the call returns; it can allow only what the caller may do."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/roles/{id}", ids={"account": account, "id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/roles/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    def put_sink(self, account: str, id: str, body: c.Sink) -> c.Sink:
+    def put_sink(self, account: str, id: str, body: c.Sink, *, create_only: bool = False) -> c.Sink:
         """Create or change a log export (sink): metadata, and content only with privacy false."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/sinks/{id}", ids={"account": account, "id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/sinks/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    def put_subject_value(self, account: str, id: str, *, value: str) -> c.SubjectValue:
+    def put_subject_value(self, account: str, id: str, *, value: str, create_only: bool = False) -> c.SubjectValue:
         """Give a value its budgets before its first call, so that it can be granted credits."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"value": value}))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"value": value}, create_only=create_only))
 
-    def put_trust(self, account: str, id: str, body: c.Trust) -> c.Trust:
+    def put_trust(self, account: str, id: str, body: c.Trust, *, create_only: bool = False) -> c.Trust:
         """Create or replace a trust; it also needs key:write for its key, or an owner's permissions for member_claim."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/trusts/{id}", ids={"account": account, "id": id}, body=body))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/trusts/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
     def reconcile(self, account: str, body: c.Bill, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Reconciliation:
         """Compare a provider's bill with the ledger, by day and model; nothing is stored."""
@@ -2739,165 +2739,165 @@ class AsyncOperations(AsyncControlPlane):
         """Say what a write would do, and change nothing; it needs the write's permissions, and fails as the write would."""
         return await self._json(Operation("POST", "/v1/preview", query={"consistency": consistency}, body=body))
 
-    async def put_account(self, account: str, body: c.Account) -> c.Account:
+    async def put_account(self, account: str, body: c.Account, *, create_only: bool = False) -> c.Account:
         """Create an account, or change its name or time zone."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}", ids={"account": account}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}", ids={"account": account}, body=body, create_only=create_only))
 
-    async def put_account_cost_report(self, account: str, id: str, body: c.CostReport) -> c.CostReport:
+    async def put_account_cost_report(self, account: str, id: str, body: c.CostReport, *, create_only: bool = False) -> c.CostReport:
         """Reconcile the ledger daily with a provider's cost report, starting now."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/cost-reports/{id}", ids={"account": account, "id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/cost-reports/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    async def put_account_mcp_server(self, account: str, id: str, body: c.MCPServer) -> c.MCPServer:
+    async def put_account_mcp_server(self, account: str, id: str, body: c.MCPServer, *, create_only: bool = False) -> c.MCPServer:
         """Create or replace one of an account's MCP servers; omit its secrets to keep them, if the URL is unchanged."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/mcp-servers/{id}", ids={"account": account, "id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/mcp-servers/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    async def put_account_provider(self, account: str, id: str, body: c.Provider) -> c.Provider:
+    async def put_account_provider(self, account: str, id: str, body: c.Provider, *, create_only: bool = False) -> c.Provider:
         """Create or replace an account's own provider; omit the credential to keep it, if kind and base URL are unchanged."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/providers/{id}", ids={"account": account, "id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/providers/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    async def put_assignments(self, account: str, body: c.Assignments) -> c.Assignments:
+    async def put_assignments(self, account: str, body: c.Assignments, *, create_only: bool = False) -> c.Assignments:
         """Create or change budgets, all or none; a budget is identified by its entity, subject, capability, scope, models and cadence."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/assignments", ids={"account": account}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/assignments", ids={"account": account}, body=body, create_only=create_only))
 
-    async def put_buyer(self, account: str, id: str, body: c.Party) -> c.Party:
+    async def put_buyer(self, account: str, id: str, body: c.Party, *, create_only: bool = False) -> c.Party:
         """Set whom an entity's part of the next statements is addressed to; an empty body clears it. statement:read with member:write is enough, too."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/buyers/{id}", ids={"account": account, "id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/buyers/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    async def put_capabilities(self, body: c.Capabilities) -> c.Capabilities:
+    async def put_capabilities(self, body: c.Capabilities, *, create_only: bool = False) -> c.Capabilities:
         """Create or change capabilities, all or none."""
-        return await self._json(Operation("PUT", "/v1/capabilities", body=body))
+        return await self._json(Operation("PUT", "/v1/capabilities", body=body, create_only=create_only))
 
-    async def put_channel(self, account: str, id: str, body: c.Channel) -> c.Channel:
+    async def put_channel(self, account: str, id: str, body: c.Channel, *, create_only: bool = False) -> c.Channel:
         """Create or change an alert channel: a webhook, Slack or email. A new webhook's secret is returned only once."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/channels/{id}", ids={"account": account, "id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/channels/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    async def put_cost_report(self, id: str, body: c.CostReport) -> c.CostReport:
+    async def put_cost_report(self, id: str, body: c.CostReport, *, create_only: bool = False) -> c.CostReport:
         """Reconcile the ledger daily with a provider's cost report, starting now; for the cluster's providers."""
-        return await self._json(Operation("PUT", "/v1/cost-reports/{id}", ids={"id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/cost-reports/{id}", ids={"id": id}, body=body, create_only=create_only))
 
-    async def put_credit_debit(self, account: str, id: str, debit: str, body: c.CreditDebit) -> c.CreditDebit:
+    async def put_credit_debit(self, account: str, id: str, debit: str, body: c.CreditDebit, *, create_only: bool = False) -> c.CreditDebit:
         """Take credits back, also spent ones; the balance may go below zero, and the same request again changes nothing."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/assignments/{id}/credit-debits/{debit}", ids={"account": account, "id": id, "debit": debit}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/assignments/{id}/credit-debits/{debit}", ids={"account": account, "id": id, "debit": debit}, body=body, create_only=create_only))
 
-    async def put_credit_grant(self, account: str, id: str, grant: str, body: c.CreditGrant) -> c.CreditGrant:
+    async def put_credit_grant(self, account: str, id: str, grant: str, body: c.CreditGrant, *, create_only: bool = False) -> c.CreditGrant:
         """Grant credits to a budget that never resets; they count on every node when the call returns, and the same request again changes nothing."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}", ids={"account": account, "id": id, "grant": grant}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}", ids={"account": account, "id": id, "grant": grant}, body=body, create_only=create_only))
 
-    async def put_default(self, account: str, id: str, body: c.Default) -> c.Default:
+    async def put_default(self, account: str, id: str, body: c.Default, *, create_only: bool = False) -> c.Default:
         """Give each entity of a type, or each value of a subject, its own budgets."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/defaults/{id}", ids={"account": account, "id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/defaults/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    async def put_directory(self, account: str, body: c.Directory) -> c.Directory:
+    async def put_directory(self, account: str, body: c.Directory, *, create_only: bool = False) -> c.Directory:
         """Connect a SCIM directory and map its groups to roles; the first response has its token."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/scim", ids={"account": account}, body=body, repeatable=False))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/scim", ids={"account": account}, body=body, create_only=create_only, repeatable=False))
 
-    async def put_entities(self, account: str, body: c.Entities) -> c.Entities:
+    async def put_entities(self, account: str, body: c.Entities, *, create_only: bool = False) -> c.Entities:
         """Create or change entities, all or none; ledger:book changes only metadata.cost_center."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/entities", ids={"account": account}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/entities", ids={"account": account}, body=body, create_only=create_only))
 
-    async def put_entity_plan(self, account: str, id: str, body: c.EntityPlan) -> c.EntityPlan:
+    async def put_entity_plan(self, account: str, id: str, body: c.EntityPlan, *, create_only: bool = False) -> c.EntityPlan:
         """Put a customer on a plan, or change, pause or cancel it; the body is the wanted result, and safe to repeat."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/entities/{id}/plan", ids={"account": account, "id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/entities/{id}/plan", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    async def put_entity_plans(self, account: str, body: c.EntityPlans) -> c.EntityPlans:
+    async def put_entity_plans(self, account: str, body: c.EntityPlans, *, create_only: bool = False) -> c.EntityPlans:
         """Set the plans of up to 1,000 customers, all or none."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/entity-plans", ids={"account": account}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/entity-plans", ids={"account": account}, body=body, create_only=create_only))
 
-    async def put_entity_policies(self, account: str, id: str, body: c.EntityPolicies) -> c.EntityPolicies:
+    async def put_entity_policies(self, account: str, id: str, body: c.EntityPolicies, *, create_only: bool = False) -> c.EntityPolicies:
         """Replace an entity's policies in one step; budgets with the same capability, cadence and models keep their usage."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/entities/{id}/policies", ids={"account": account, "id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/entities/{id}/policies", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    async def put_entity_types(self, body: c.EntityTypes) -> c.EntityTypes:
+    async def put_entity_types(self, body: c.EntityTypes, *, create_only: bool = False) -> c.EntityTypes:
         """Create or change entity types, all or none."""
-        return await self._json(Operation("PUT", "/v1/entity-types", body=body))
+        return await self._json(Operation("PUT", "/v1/entity-types", body=body, create_only=create_only))
 
-    async def put_guarantee(self, account: str, id: str, body: c.Guarantee) -> c.Assignment:
+    async def put_guarantee(self, account: str, id: str, body: c.Guarantee, *, create_only: bool = False) -> c.Assignment:
         """Turn a budget's guarantee_allocations on or off; needs only the permission to write budgets below its entity."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/assignments/{id}/guarantee", ids={"account": account, "id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/assignments/{id}/guarantee", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    async def put_guardrail(self, account: str, id: str, body: c.Guardrail) -> c.Guardrail:
+    async def put_guardrail(self, account: str, id: str, body: c.Guardrail, *, create_only: bool = False) -> c.Guardrail:
         """Create or replace one of an account's guardrails; omit its secrets to keep them, if the URL is unchanged."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/guardrails/{id}", ids={"account": account, "id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/guardrails/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    async def put_identity_provider(self, account: str, id: str, body: c.IdentityProvider) -> c.IdentityProvider:
+    async def put_identity_provider(self, account: str, id: str, body: c.IdentityProvider, *, create_only: bool = False) -> c.IdentityProvider:
         """Set up SSO for an account with OpenID Connect, with roles mapped from groups."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/identity-providers/{id}", ids={"account": account, "id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/identity-providers/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    async def put_invoice_settings(self, account: str, body: c.InvoiceSettings) -> c.InvoiceSettings:
+    async def put_invoice_settings(self, account: str, body: c.InvoiceSettings, *, create_only: bool = False) -> c.InvoiceSettings:
         """Replace the invoice settings; finalized statements do not change."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/invoice", ids={"account": account}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/invoice", ids={"account": account}, body=body, create_only=create_only))
 
-    async def put_key(self, account: str, id: str, body: c.Key) -> c.Key:
+    async def put_key(self, account: str, id: str, body: c.Key, *, create_only: bool = False) -> c.Key:
         """Change a key's name, expiry, policies and budgets; omitted fields are unchanged."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/keys/{id}", ids={"account": account, "id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/keys/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    async def put_mcp_server(self, id: str, body: c.MCPServer) -> c.MCPServer:
+    async def put_mcp_server(self, id: str, body: c.MCPServer, *, create_only: bool = False) -> c.MCPServer:
         """Create or replace one of the cluster's MCP servers; omit its secrets to keep them, if the URL is unchanged."""
-        return await self._json(Operation("PUT", "/v1/mcp-servers/{id}", ids={"id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/mcp-servers/{id}", ids={"id": id}, body=body, create_only=create_only))
 
-    async def put_member_roles(self, account: str, id: str, body: c.MemberRoles) -> c.Member:
+    async def put_member_roles(self, account: str, id: str, body: c.MemberRoles, *, create_only: bool = False) -> c.Member:
         """Replace a member's roles, as far as the caller may see them; what is taken away is gone on every node when the call returns."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/members/{id}/roles", ids={"account": account, "id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/members/{id}/roles", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    async def put_my_password(self, body: c.NewPassword) -> None:
+    async def put_my_password(self, body: c.NewPassword, *, create_only: bool = False) -> None:
         """Change your password; all other sessions, all logins and all personal tokens end."""
-        await self._send(Operation("PUT", "/v1/me/password", body=body, repeatable=False))
+        await self._send(Operation("PUT", "/v1/me/password", body=body, create_only=create_only, repeatable=False))
 
-    async def put_my_summary(self, account: str, body: c.SummarySubscription) -> c.SummarySubscription:
+    async def put_my_summary(self, account: str, body: c.SummarySubscription, *, create_only: bool = False) -> c.SummarySubscription:
         """Have the account's weekly summary mailed to the caller, or stop that; for members, who also need ledger:read and assignment:read."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/me/weekly-summary", ids={"account": account}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/me/weekly-summary", ids={"account": account}, body=body, create_only=create_only))
 
-    async def put_period_total(self, account: str, id: str, body: c.PeriodPayment) -> c.PeriodTotal:
+    async def put_period_total(self, account: str, id: str, body: c.PeriodPayment, *, create_only: bool = False) -> c.PeriodTotal:
         """State what a customer has paid for a period; it moves no credits, books the difference in the present month, and is safe to repeat."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/entities/{id}/plan/total", ids={"account": account, "id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/entities/{id}/plan/total", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    async def put_policy(self, account: str, id: str, body: c.Policy) -> c.Policy:
+    async def put_policy(self, account: str, id: str, body: c.Policy, *, create_only: bool = False) -> c.Policy:
         """Create a policy or replace one; its bindings stay."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/policies/{id}", ids={"account": account, "id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/policies/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    async def put_policy_bindings(self, account: str, id: str, body: c.Bindings) -> c.Bindings:
+    async def put_policy_bindings(self, account: str, id: str, body: c.Bindings, *, create_only: bool = False) -> c.Bindings:
         """Replace a policy's bindings to keys and entities in one write; bindings that the caller cannot read are kept."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/policies/{id}/bindings", ids={"account": account, "id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/policies/{id}/bindings", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    async def put_price_discount(self, name: str, body: c.PriceDiscount) -> c.PriceDiscount:
+    async def put_price_discount(self, name: str, body: c.PriceDiscount, *, create_only: bool = False) -> c.PriceDiscount:
         """Take a percentage off one seller's imported and built-in prices, from now on."""
-        return await self._json(Operation("PUT", "/v1/prices/discounts/{name}", ids={"name": name}, body=body))
+        return await self._json(Operation("PUT", "/v1/prices/discounts/{name}", ids={"name": name}, body=body, create_only=create_only))
 
-    async def put_price_override(self, model: str, body: dict[str, Any], *, effective_at: str | datetime | None = None) -> c.PriceOverride:
+    async def put_price_override(self, model: str, body: dict[str, Any], *, effective_at: str | datetime | None = None, create_only: bool = False) -> c.PriceOverride:
         """Set a model's prices, above the imported and built-in ones."""
-        return await self._json(Operation("PUT", "/v1/prices/overrides/{model}", ids={"model": model}, query={"effective_at": effective_at}, body=body))
+        return await self._json(Operation("PUT", "/v1/prices/overrides/{model}", ids={"model": model}, query={"effective_at": effective_at}, body=body, create_only=create_only))
 
-    async def put_price_refresh(self, body: c.PriceRefresh) -> c.PriceRefresh:
+    async def put_price_refresh(self, body: c.PriceRefresh, *, create_only: bool = False) -> c.PriceRefresh:
         """Have the leader merge a price map into the imported prices daily, or stop that."""
-        return await self._json(Operation("PUT", "/v1/prices/refresh", body=body))
+        return await self._json(Operation("PUT", "/v1/prices/refresh", body=body, create_only=create_only))
 
-    async def put_prices(self, body: dict[str, dict[str, Any]], *, effective_at: str | datetime | None = None) -> c.StoredPrices:
+    async def put_prices(self, body: dict[str, dict[str, Any]], *, effective_at: str | datetime | None = None, create_only: bool = False) -> c.StoredPrices:
         """Replace the imported prices with a price map in LiteLLM's format, of at most 32 MiB."""
-        return await self._json(Operation("PUT", "/v1/prices", query={"effective_at": effective_at}, body=body))
+        return await self._json(Operation("PUT", "/v1/prices", query={"effective_at": effective_at}, body=body, create_only=create_only))
 
-    async def put_provider(self, id: str, body: c.Provider) -> c.Provider:
+    async def put_provider(self, id: str, body: c.Provider, *, create_only: bool = False) -> c.Provider:
         """Create or replace a provider of the cluster; omit the credential to keep it, if kind and base URL are unchanged."""
-        return await self._json(Operation("PUT", "/v1/providers/{id}", ids={"id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/providers/{id}", ids={"id": id}, body=body, create_only=create_only))
 
-    async def put_retention(self, account: str, body: c.Retention) -> c.Retention:
+    async def put_retention(self, account: str, body: c.Retention, *, create_only: bool = False) -> c.Retention:
         """Keep ledger lines for a number of days; older ones are dropped once they are in a finalized statement."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/retention", ids={"account": account}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/retention", ids={"account": account}, body=body, create_only=create_only))
 
-    async def put_role(self, account: str, id: str, body: c.Role) -> c.Role:
+    async def put_role(self, account: str, id: str, body: c.Role, *, create_only: bool = False) -> c.Role:
         """Create or change a role, on every node when the call returns; it can allow only what the caller may do."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/roles/{id}", ids={"account": account, "id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/roles/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    async def put_sink(self, account: str, id: str, body: c.Sink) -> c.Sink:
+    async def put_sink(self, account: str, id: str, body: c.Sink, *, create_only: bool = False) -> c.Sink:
         """Create or change a log export (sink): metadata, and content only with privacy false."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/sinks/{id}", ids={"account": account, "id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/sinks/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    async def put_subject_value(self, account: str, id: str, *, value: str) -> c.SubjectValue:
+    async def put_subject_value(self, account: str, id: str, *, value: str, create_only: bool = False) -> c.SubjectValue:
         """Give a value its budgets before its first call, so that it can be granted credits."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"value": value}))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"value": value}, create_only=create_only))
 
-    async def put_trust(self, account: str, id: str, body: c.Trust) -> c.Trust:
+    async def put_trust(self, account: str, id: str, body: c.Trust, *, create_only: bool = False) -> c.Trust:
         """Create or replace a trust; it also needs key:write for its key, or an owner's permissions for member_claim."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/trusts/{id}", ids={"account": account, "id": id}, body=body))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/trusts/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
     async def reconcile(self, account: str, body: c.Bill, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Reconciliation:
         """Compare a provider's bill with the ledger, by day and model; nothing is stored."""

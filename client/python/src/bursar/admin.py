@@ -10,8 +10,8 @@ class Admin(Operations):
     with all its tries. Reads, puts and deletes are retried. Other writes are retried only if no node can have acted on
     them; otherwise they raise UnavailableError with outcome_unknown.
 
-    known_version is the cluster version up to which the program knows the fields of settings. A put clears the known
-    fields that it leaves out. It keeps later ones, unless it has their empty value.
+    A put replaces its object, but for the fields that stay if omitted; None clears those. With create_only it raises
+    AlreadyExistsError if the object exists, and is retried like other writes.
     """
 
 

@@ -33,6 +33,7 @@ Account = TypedDict("Account", {
     "timezone": NotRequired[str],
     "timezone_rules": NotRequired[str],
     "updated_at": NotRequired[str],
+    "warnings": NotRequired[list[str]],
 })
 
 CadenceObject = TypedDict("CadenceObject", {
@@ -116,7 +117,7 @@ Budget = TypedDict("Budget", {
     "assignment": NotRequired[str],
     "cadence": Cadence,
     "capability": str,
-    "carry_over": NotRequired[CarryOver],
+    "carry_over": NotRequired[CarryOver | None],
     "default": NotRequired[str],
     "enforcement": NotRequired[Literal["hard", "soft"]],
     "limit": int | None,
@@ -160,6 +161,7 @@ Key = TypedDict("Key", {
     "sign_in": NotRequired[bool],
     "status": NotRequired[Literal["active", "disabled", "expired", "revoked"]],
     "updated_at": NotRequired[str],
+    "warnings": NotRequired[list[str] | None],
 })
 
 KeyPlace = TypedDict("KeyPlace", {
@@ -733,6 +735,7 @@ Capability = TypedDict("Capability", {
     "from_cost": NotRequired[FromCost],
     "id": str,
     "unit": str,
+    "warnings": NotRequired[list[str]],
 })
 
 Capabilities = TypedDict("Capabilities", {
@@ -792,6 +795,7 @@ Channel = TypedDict("Channel", {
     "type": Literal["webhook", "slack", "email"],
     "updated_at": NotRequired[str],
     "url": NotRequired[str],
+    "warnings": NotRequired[list[str] | None],
 })
 
 DecisionCode = Literal["account_frozen", "budget_exhausted", "entity_archived", "entity_blocked", "entity_unknown", "exceeds_limit", "ip_blocked", "key_disabled", "key_expired", "key_revoked", "key_unknown", "member_blocked", "model_blocked", "model_unpriced", "ok", "provider_blocked", "rate_limited", "tier_blocked", "too_many_subjects", "tool_blocked", "ungoverned", "unavailable"]
@@ -999,6 +1003,7 @@ CostReport = TypedDict("CostReport", {
     "providers": NotRequired[list[str] | None],
     "status": NotRequired[Literal["pending", "matches", "differs", "failed"]],
     "tolerance": NotRequired[str],
+    "warnings": NotRequired[list[str] | None],
 })
 
 CostReportModel = TypedDict("CostReportModel", {
@@ -1101,12 +1106,12 @@ Default = TypedDict("Default", {
     "backfill": NotRequired[bool],
     "budgets": list[Budget],
     "created_at": NotRequired[str],
-    "customer_managed": NotRequired[bool],
+    "customer_managed": NotRequired[bool | None],
     "id": NotRequired[str],
     "idle_days": NotRequired[int],
     "max": NotRequired[int],
     "subject": NotRequired[str],
-    "team_limits": NotRequired[list[TeamLimit]],
+    "team_limits": NotRequired[list[TeamLimit] | None],
     "type": NotRequired[str],
     "under": NotRequired[str],
     "updated_at": NotRequired[str],
@@ -1167,6 +1172,7 @@ Directory = TypedDict("Directory", {
     "token": NotRequired[str],
     "updated_at": NotRequired[str],
     "url": NotRequired[str],
+    "warnings": NotRequired[list[str] | None],
 })
 
 DiskBytes = TypedDict("DiskBytes", {
@@ -1287,6 +1293,7 @@ EntityType = TypedDict("EntityType", {
     "id": str,
     "name": NotRequired[str],
     "parents": NotRequired[list[str]],
+    "warnings": NotRequired[list[str] | None],
 })
 
 EntityTypes = TypedDict("EntityTypes", {
@@ -1308,7 +1315,7 @@ ErasureRequest = TypedDict("ErasureRequest", {
     "subject": str,
 })
 
-ErrorCode = Literal["bad_credentials", "conflict", "forbidden", "internal", "invalid_request", "method_not_allowed", "not_found", "overloaded", "request_timeout", "reservation_expired", "reservation_unknown", "second_factor_required", "too_large", "unauthorized", "unavailable", "http_300", "http_301", "http_302", "http_303", "http_304", "http_305", "http_307", "http_308", "http_400", "http_401", "http_402", "http_403", "http_404", "http_405", "http_406", "http_407", "http_408", "http_409", "http_410", "http_411", "http_412", "http_413", "http_414", "http_415", "http_416", "http_417", "http_418", "http_421", "http_422", "http_423", "http_424", "http_425", "http_426", "http_428", "http_429", "http_431", "http_451"]
+ErrorCode = Literal["already_exists", "bad_credentials", "conflict", "forbidden", "internal", "invalid_request", "method_not_allowed", "not_found", "overloaded", "request_timeout", "reservation_expired", "reservation_unknown", "second_factor_required", "too_large", "unauthorized", "unavailable", "http_300", "http_301", "http_302", "http_303", "http_304", "http_305", "http_307", "http_308", "http_400", "http_401", "http_402", "http_403", "http_404", "http_405", "http_406", "http_407", "http_408", "http_409", "http_410", "http_411", "http_412", "http_413", "http_414", "http_415", "http_416", "http_417", "http_418", "http_421", "http_422", "http_423", "http_424", "http_425", "http_426", "http_428", "http_429", "http_431", "http_451"]
 
 PlaceSaid = TypedDict("PlaceSaid", {
     "ok": bool,
@@ -1458,6 +1465,7 @@ Guardrail = TypedDict("Guardrail", {
     "type": Literal["http", "bedrock"],
     "updated_at": NotRequired[str],
     "url": NotRequired[str],
+    "warnings": NotRequired[list[str] | None],
 })
 
 GuardrailTrial = TypedDict("GuardrailTrial", {
@@ -1498,6 +1506,7 @@ IdentityProvider = TypedDict("IdentityProvider", {
     "redirect_uri": NotRequired[str],
     "roles": NotRequired[list[GroupRole]],
     "updated_at": NotRequired[str],
+    "warnings": NotRequired[list[str] | None],
 })
 
 IgnoredPrice = TypedDict("IgnoredPrice", {
@@ -1586,6 +1595,7 @@ Party = TypedDict("Party", {
     "contact": NotRequired[str],
     "name": NotRequired[str],
     "tax_id": NotRequired[str],
+    "warnings": NotRequired[list[str] | None],
 })
 
 Tax = TypedDict("Tax", {
@@ -1639,7 +1649,7 @@ InvoiceSettings = TypedDict("InvoiceSettings", {
     "close_lag_hours": NotRequired[int],
     "currency": NotRequired[str],
     "due_days": NotRequired[int],
-    "exchange_rate": NotRequired[str],
+    "exchange_rate": NotRequired[str | None],
     "layout": NotRequired[StatementLayout],
     "markups": NotRequired[list[Markup] | None],
     "numbers": NotRequired[InvoiceNumbers | None],
@@ -2066,6 +2076,7 @@ MCPServer = TypedDict("MCPServer", {
     "timeout_ms": NotRequired[int],
     "updated_at": NotRequired[str],
     "url": str,
+    "warnings": NotRequired[list[str] | None],
 })
 
 ListMCPServer = TypedDict("ListMCPServer", {
@@ -2260,7 +2271,7 @@ RateLimit = TypedDict("RateLimit", {
 
 Policy = TypedDict("Policy", {
     "allow_unpriced": NotRequired[bool],
-    "allowance": NotRequired[PlanAllowance],
+    "allowance": NotRequired[PlanAllowance | None],
     "budgets": NotRequired[list[Budget]],
     "concurrent": NotRequired[int | None],
     "confine_objects": NotRequired[bool],
@@ -2268,30 +2279,30 @@ Policy = TypedDict("Policy", {
     "default": NotRequired[bool],
     "fallbacks": NotRequired[list[Fallback] | None],
     "forbid_child_keys": NotRequired[bool],
-    "forbid_premium_tiers": NotRequired[bool],
+    "forbid_premium_tiers": NotRequired[bool | None],
     "guardrails": NotRequired[list[str] | None],
     "holds": NotRequired[Literal["full"]],
     "id": NotRequired[str],
     "ips": NotRequired[IPLists],
-    "max_key_days": NotRequired[int],
+    "max_key_days": NotRequired[int | None],
     "members": NotRequired[MemberLists],
     "mode": NotRequired[Literal["enforce", "observe"]],
     "models": NotRequired[ModelLists],
-    "models_except": NotRequired[list[str]],
+    "models_except": NotRequired[list[str] | None],
     "name": NotRequired[str],
-    "named_entities": NotRequired[Literal["own", "any"]],
-    "providers": NotRequired[ProviderLists],
+    "named_entities": NotRequired[Literal["own", "any"] | None],
+    "providers": NotRequired[ProviderLists | None],
     "rate_limits": NotRequired[list[RateLimit]],
     "read_only": NotRequired[bool],
     "refuse_unpriced": NotRequired[bool],
     "refuse_unpriced_tools": NotRequired[bool],
-    "share_objects": NotRequired[bool],
+    "share_objects": NotRequired[bool | None],
     "strict": NotRequired[bool],
     "tools": NotRequired[ToolLists],
     "unbound": NotRequired[bool],
     "updated_at": NotRequired[str],
     "wait_for_approval_ms": NotRequired[int],
-    "wait_own_keys_only": NotRequired[bool],
+    "wait_own_keys_only": NotRequired[bool | None],
     "warnings": NotRequired[list[str] | None],
 })
 
@@ -2319,7 +2330,7 @@ Provider = TypedDict("Provider", {
     "models": NotRequired[list[str]],
     "on_hangup": NotRequired[Literal["cancel", "drain", "finish"]],
     "own_prices": NotRequired[bool],
-    "preset": NotRequired[str],
+    "preset": NotRequired[str | None],
     "price_as": NotRequired[dict[str, str]],
     "price_factor": NotRequired[str],
     "price_prefix": NotRequired[str],
@@ -2327,7 +2338,7 @@ Provider = TypedDict("Provider", {
     "project": NotRequired[str],
     "quirks": NotRequired[dict[str, str]],
     "region": NotRequired[str],
-    "stand_in_prices": NotRequired[bool],
+    "stand_in_prices": NotRequired[bool | None],
     "translate": NotRequired[bool],
     "updated_at": NotRequired[str],
     "warnings": NotRequired[list[str] | None],
@@ -2428,6 +2439,7 @@ Role = TypedDict("Role", {
     "permissions": list[str],
     "tier": str,
     "updated_at": NotRequired[str],
+    "warnings": NotRequired[list[str] | None],
 })
 
 ListRole = TypedDict("ListRole", {
@@ -2480,6 +2492,7 @@ Sink = TypedDict("Sink", {
     "type": Literal["http", "otlp"],
     "updated_at": NotRequired[str],
     "url": str,
+    "warnings": NotRequired[list[str] | None],
 })
 
 ListSink = TypedDict("ListSink", {
@@ -2669,6 +2682,7 @@ Trust = TypedDict("Trust", {
     "subjects": NotRequired[dict[str, str]],
     "unsafe": NotRequired[str],
     "updated_at": NotRequired[str],
+    "warnings": NotRequired[list[str] | None],
 })
 
 ListTrust = TypedDict("ListTrust", {
@@ -2879,6 +2893,7 @@ Preview = TypedDict("Preview", {
 
 Write = TypedDict("Write", {
     "body": NotRequired[Any],
+    "create_only": NotRequired[bool],
     "from": NotRequired[Any],
     "method": Literal["PUT", "PATCH", "POST", "DELETE"],
     "only": NotRequired[list[str] | None],
@@ -2888,6 +2903,7 @@ Write = TypedDict("Write", {
 PreviewRequest = TypedDict("PreviewRequest", {
     "after": NotRequired[list[Write] | None],
     "body": NotRequired[Any],
+    "create_only": NotRequired[bool],
     "from": NotRequired[Any],
     "method": Literal["PUT", "PATCH", "POST", "DELETE"],
     "only": NotRequired[list[str] | None],
@@ -2947,6 +2963,7 @@ PriceOverride = TypedDict("PriceOverride", {
     "model": str,
     "prices": Any,
     "revision": int,
+    "warnings": NotRequired[list[str] | None],
 })
 
 PriceRefresh = TypedDict("PriceRefresh", {
@@ -3094,6 +3111,7 @@ Retention = TypedDict("Retention", {
     "last_seq": NotRequired[int],
     "paused": NotRequired[bool],
     "require_export": NotRequired[bool],
+    "warnings": NotRequired[list[str]],
 })
 
 Rotation = TypedDict("Rotation", {
@@ -3263,6 +3281,7 @@ StoredPrices = TypedDict("StoredPrices", {
     "prices": Any,
     "unpriced": int,
     "version": int | None,
+    "warnings": NotRequired[list[str] | None],
     "without_price": NotRequired[list[str] | None],
 })
 

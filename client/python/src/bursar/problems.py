@@ -4,6 +4,7 @@
 from .errors import ProblemError
 
 __all__ = [
+    "AlreadyExistsError",
     "BadCredentialsError",
     "ConflictError",
     "ForbiddenError",
@@ -17,6 +18,10 @@ __all__ = [
     "TooLargeError",
     "UnauthorizedError",
 ]
+
+
+class AlreadyExistsError(ProblemError):
+    """An error response with the code already_exists."""
 
 
 class BadCredentialsError(ProblemError):
@@ -68,6 +73,7 @@ class UnauthorizedError(ProblemError):
 
 
 BY_CODE: dict[str, type[ProblemError]] = {
+    "already_exists": AlreadyExistsError,
     "bad_credentials": BadCredentialsError,
     "conflict": ConflictError,
     "forbidden": ForbiddenError,
