@@ -33,7 +33,8 @@ export async function watch(page: Page): Promise<string[]> {
     const status = m.location().url.includes("/v1/") && /status of (\d+)/.exec(m.text())?.[1];
     const expected = status === "404" && (deleted || m.location().url.includes("/v1/prices?model=")); // or the question whether a model has a price
     const unfinished = m.location().url.endsWith("/v1/preview") && Number(status) < 500; // a form asks while it is filled in
-    if (m.type() === "error" && status !== "503" && status !== "429" && !expected && !unfinished) faults.push(`${m.text()} ${m.location().url}`);
+    const isAnswer = ["412", "429", "503"].includes(status || ""); // 412: a name is taken
+    if (m.type() === "error" && !isAnswer && !expected && !unfinished) faults.push(`${m.text()} ${m.location().url}`);
   });
   page.on("pageerror", (e) => faults.push(String(e)));
   page.on("request", (r) => { if (!r.url().startsWith(url) && !/^(blob|data):/.test(r.url())) faults.push(`asks another host: ${r.url()}`); });

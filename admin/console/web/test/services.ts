@@ -17,3 +17,17 @@ export async function serveServices() {
   await once(server, "listening");
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
+
+/** Serves the discovery document that a node reads when it saves an identity provider. It ends with the worker. */
+export async function startIssuer() {
+  let issuer = "";
+  const server = createServer((_, response) => {
+    response.setHeader("Content-Type", "application/json");
+    response.end(
+      JSON.stringify({ issuer, authorization_endpoint: `${issuer}/auth`, token_endpoint: `${issuer}/token` }),
+    );
+  });
+  await once(server.listen(0, "127.0.0.1").unref(), "listening");
+  issuer = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return issuer;
+}

@@ -1,9 +1,7 @@
 // What follows a person without further settings: the weekly summary, and their spend when their SSO group changes.
-import { once } from "node:events";
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
 import { emptyAccount, join, unique } from "./company";
 import { ask, expect, test, url } from "./console";
+import { startIssuer } from "./services";
 
 test("finance gets the weekly summary by one click, and stops it by another", async ({ page }) => {
   const account = await emptyAccount("summary");
@@ -19,20 +17,6 @@ test("finance gets the weekly summary by one click, and stops it by another", as
   await summary.click();
   await expect.poll(channels).toMatchObject({ items: [] });
 });
-
-/** Serves the discovery document that a node reads when it saves an identity provider. It ends with the worker. */
-async function startIssuer() {
-  let issuer = "";
-  const server = createServer((_, response) => {
-    response.setHeader("Content-Type", "application/json");
-    response.end(
-      JSON.stringify({ issuer, authorization_endpoint: `${issuer}/auth`, token_endpoint: `${issuer}/token` }),
-    );
-  });
-  await once(server.listen(0, "127.0.0.1").unref(), "listening");
-  issuer = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return issuer;
-}
 
 test("spend follows the groups of a new identity provider, and an older one keeps its setting", async ({ open }) => {
   const account = await emptyAccount("groups");

@@ -40,7 +40,7 @@ test("one form adds a team with its budget, its lead and its members", async ({ 
   const page = await open(`/${account}/overview`);
   await byMouse(page, "Add a team", async ({ type, choose, dialog }) => {
     await type("Name", "Search");
-    await expect(dialog).toContainText("Something in the tree has this name");
+    await expect(dialog).toContainText("This name is taken");
     await type("Name", "Research");
     await type("Team budget", "500");
     await type("Lead", "ada@initech.test");

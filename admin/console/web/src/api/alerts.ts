@@ -121,4 +121,4 @@ export function toneOf({ event }: Alert) {
 
 /** Where the calls behind a spike are. */
 export const placeOfSpike = (a: Alert): { page: string; q: Query } =>
-  a.target?.startsWith("mem_") ? { page: "members", q: { person: a.target } } : { page: "explore", q: { entity: a.target === a.account ? undefined : a.target, range: "week" } };
+  a.target?.startsWith("mem_") ? { page: "members", q: { person: a.target } } : { page: "explore", q: { entity: a.target, range: "week" } };

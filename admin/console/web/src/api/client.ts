@@ -55,7 +55,6 @@ const headers = (): Record<string, string> => (bearer ? { Authorization: `Bearer
 export const api = createClient<paths>({ baseUrl: node, fetch: exactFetch, bodySerializer: toJSON, querySerializer: { array: { style: "form", explode: false } } });
 api.use({
   onRequest({ request }) {
-    request.headers.set("Bursar-Known-Version", "9"); // a PUT keeps the fields of later cluster versions
     for (const [name, value] of Object.entries(headers())) request.headers.set(name, value);
   },
 });

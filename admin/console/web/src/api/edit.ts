@@ -2,11 +2,12 @@
 // setting as it is by then, so two open tabs lose nothing.
 import { useState } from "react";
 import { toJSON } from "./amount";
-import { api, take, type Schemas } from "./client";
+import { api, take, type Problem, type Schemas } from "./client";
 
 /**
  * One request, with its whole path. With `from`, only what differs between that and the body changes. With `only`, the
- * named fields change, and a missing resource is created. `after` are writes that a preview assumes first.
+ * named fields change, and a missing resource is created. With `create_only`, it replaces nothing. `after` are writes
+ * that a preview assumes first.
  */
 export type Write = Schemas["PreviewRequest"];
 
@@ -19,7 +20,48 @@ export function put(path: string[], body: unknown): Write {
 export function send(write: Write): Promise<unknown> {
   if (write.from || write.only) return take(api.POST("/v1/edit", { body: write }));
   const request = api[write.method as "PUT"];
-  return take(request(write.path as never, { body: write.body } as never));
+  const headers = write.create_only ? { "If-None-Match": "*" } : {};
+  return take(request(write.path as never, { body: write.body, headers } as never));
+}
+
+/** The problem of a write that only creates, if its name is taken. */
+const isTaken = (problem: unknown) => (problem as Problem | undefined)?.code === "already_exists";
+
+/** A form that says so at its name marks the problem, so that it is not shown twice. */
+export type TakenProblem = Problem & { shownAtName?: boolean };
+
+type Listed = { id?: string; entity?: string; capability?: string; cadence?: unknown; models?: string[] };
+
+/** What a write creates: its path, and what tells the items of a bulk write from others. */
+function nameOf({ path, body }: Write) {
+  const items = (body as Record<string, Listed[] | undefined> | undefined)?.[path.split("/").at(-1)!] ?? [];
+  return toJSON([
+    path,
+    items.map(({ id, entity, capability, cadence, models }) => [id, entity, capability, cadence, models]),
+  ]);
+}
+
+/**
+ * Sends a form's writes. What the form has created is its own, so it may send that again after a later write has failed.
+ * `name` is what the form calls the new object. `taken` says that it belongs to another.
+ */
+export function useCreation(name?: string) {
+  const [created, setCreated] = useState<string[]>([]);
+  const [refused, setRefused] = useState<string>();
+  async function create(write: Write) {
+    const key = nameOf(write);
+    setRefused(undefined);
+    try {
+      const stored = await send(created.includes(key) ? { ...write, create_only: undefined } : write);
+      if (write.create_only) setCreated((before) => [...before, key]);
+      return stored;
+    } catch (problem) {
+      if (name === undefined || !isTaken(problem)) throw problem;
+      setRefused(name);
+      throw Object.assign(new Error(), problem, { shownAtName: true });
+    }
+  }
+  return { send: create, created: created.length > 0, taken: name !== undefined && refused === name };
 }
 
 /** Changes what differs between two forms of a setting. Both may leave out what stays. */
@@ -52,5 +94,26 @@ export function useEdit<T>(exists: boolean, body: T, untouched = false) {
   return { from, save };
 }
 
+/** useEdit for a form that names its object. Unless that `exists`, the form only creates. */
+export function useNamedEdit<T>(exists: boolean, body: T, name: string) {
+  const edit = useEdit(exists, body);
+  const creation = useCreation(name);
+  const create = (path: string[]) => creation.send({ ...put(path, body), create_only: true }) as Promise<T>;
+  return {
+    /** What makes a call an edit, or a creation. */
+    how: exists ? { from: edit.from } : { create_only: true },
+    save: exists ? edit.save : create,
+    created: creation.created,
+    taken: creation.taken,
+  };
+}
+
 /** `from` is the body as it was, if a form sends only its change. A shell gets the whole body. */
-export type Call = { method: string; path: string; from?: unknown; body?: unknown; data?: boolean };
+export type Call = {
+  method: string;
+  path: string;
+  from?: unknown;
+  create_only?: boolean;
+  body?: unknown;
+  data?: boolean;
+};

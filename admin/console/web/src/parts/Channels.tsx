@@ -4,7 +4,7 @@ import { useState } from "react";
 import { useAddress } from "../address";
 import { events, nameOfEvent } from "../api/alerts";
 import { api, take, type Schemas } from "../api/client";
-import { edit } from "../api/edit";
+import { edit, put, useCreation } from "../api/edit";
 import { useMay, useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { fromNow, moment, shortDate } from "../api/time";
@@ -19,6 +19,7 @@ import { Name } from "./Name";
 import { Failure, Waiting } from "./Say";
 import { Copyable, quote, Same } from "./Same";
 import { Warning } from "./Warning";
+import { Taken } from "./Taken";
 
 type Channel = Schemas["Channel"];
 type Delivery = Schemas["Delivery"];
@@ -116,8 +117,11 @@ function ChannelForm({ close }: { close: (id?: string) => void }) {
   const [entity, setEntity] = useState(whole ? "" : (me.places("alert:write")[0] ?? ""));
   const mail = type === "email";
   const body: Channel = { type, url: mail ? undefined : url, to: mail ? to : undefined, to_concerned: (mail && concerned) || undefined, events: hears, entity: entity || null };
-  const create = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/channels/{id}", { params: { path: { account: a, id } }, body })), (made) => { if (!made.secret) close(id); });
+  const call = { ...put(["accounts", account, "channels", id || "ID"], body), create_only: true };
+  const creation = useCreation(id);
+  const create = useChange((_: void) => creation.send(call) as Promise<Channel>, (made) => { if (!made.secret) close(id); });
   const cli = `channel set ${quote(account)} ${quote(id || "ID")} ${mail ? [...to.map((t) => `--email ${quote(t)}`), ...(concerned ? ["--email-concerned"] : [])].join(" ") : `--${type} ${quote(url || "URL")}`}${hears.length ? ` --events ${quote(hears.join(","))}` : ""}${entity ? ` --entity ${quote(entity)}` : ""}`;
+  const nameError = creation.taken && <Taken by="channel" page="alerts" q={{ view: "channels", channel: id }} />;
   return (
     <Modal opened onClose={() => close(create.data?.id)} title={create.data?.secret ? `The secret of “${id}”` : "New channel"} size="lg" closeOnClickOutside={!create.data}>
       {create.data?.secret ? (
@@ -125,14 +129,14 @@ function ChannelForm({ close }: { close: (id?: string) => void }) {
       ) : (
         <Form submit={() => create.mutate()}>
           <SegmentedControl aria-label="By" value={type} onChange={(v) => setType(v as typeof type)} data={[{ value: "slack", label: "Slack" }, { value: "email", label: "Email" }, { value: "webhook", label: "Webhook" }]} />
-          <TextInput label="Name" placeholder="e.g. finance" value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />
+          <TextInput label="Name" placeholder="e.g. finance" value={id} onChange={(e) => setID(e.currentTarget.value)} error={nameError} required data-autofocus />
           {mail ? <TagsInput label="To" placeholder={to.length ? "" : "ada@acme.test"} value={to} onChange={setTo} description="Each gets at most one email a minute" /> : <TextInput label="Address" placeholder={type === "slack" ? "https://hooks.slack.com/services/…" : "https://example.com/bursar"} value={url} onChange={(e) => setURL(e.currentTarget.value)} required />}
           {mail && <Checkbox label="Also write to those concerned" description="The member or the leads whose budget or spike it is, and those who may decide a request" checked={concerned} onChange={(e) => setConcerned(e.currentTarget.checked)} />}
           {mail && !me.sendsMail && <Warning>This cluster has no mail server, so the channel cannot deliver until an operator starts the nodes with --smtp-url.</Warning>}
           <MultiSelect label="Events" placeholder={hears.length ? "" : "everything"} value={hears} onChange={setHears} data={Object.entries(events).map(([value, label]) => ({ value, label }))} />
           <EntityField label="Only for" placeholder={whole ? "The whole account" : ""} required={!whole} value={entity} onChange={setEntity} />
           <SaveButtons save={create} label="Create" disabled={!id || (mail ? !to.length && !concerned : !url)} close={() => close()} />
-          <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/channels/${id || "ID"}`, body }} />
+          <Same cli={cli} call={call} />
         </Form>
       )}
     </Modal>

@@ -2,7 +2,7 @@
 import { Group, PasswordInput, SegmentedControl, TagsInput, Text } from "@mantine/core";
 import { useState } from "react";
 import type { Schemas } from "../api/client";
-import { useEdit } from "../api/edit";
+import { useNamedEdit } from "../api/edit";
 import { accountFlag, pathOf, type CostReport } from "../api/costReports";
 import { useMe } from "../api/me";
 import { useProviders } from "../api/providers";
@@ -10,6 +10,7 @@ import { useAccount, useChange } from "../api/queries";
 import { Check, Field } from "./controls";
 import { FormDialog, SaveButtons } from "./Form";
 import { flags, quote, Same } from "./Same";
+import { Taken } from "./Taken";
 
 export function CostReportForm({ of: r, close }: { of?: CostReport; close: () => void }) {
   const me = useMe();
@@ -24,10 +25,11 @@ export function CostReportForm({ of: r, close }: { of?: CostReport; close: () =>
   const [models, setModels] = useState(r?.models ?? []);
   const [tolerance, setTolerance] = useState(r?.tolerance ?? "1.00");
   const body: Schemas["CostReport"] = { kind, admin_key: key.trim() || undefined, base_url: url || undefined, providers, models, tolerance };
-  const form = useEdit(!!r, body);
+  const form = useNamedEdit(!!r, body, id);
   const save = useChange((_: void, a) => form.save([...(own ? ["accounts", a] : []), "cost-reports", id]), close);
   const options = flags({ kind, "admin-key-file": key && "FILE", "base-url": url, providers: providers.join(","), models: models.join(","), tolerance });
   const cli = `cost-report set ${quote(id || "ID")}${accountFlag(own, account)}${options}`;
+  const nameError = form.taken && <Taken by="cost report" page="statements" />;
   return (
     <FormDialog title={r ? `Edit “${r.id}”` : "New cost report"} size="lg" close={close} submit={() => save.mutate()}>
       <Text size="sm">
@@ -35,7 +37,7 @@ export function CostReportForm({ of: r, close }: { of?: CostReport; close: () =>
         it.
       </Text>
       {!r && <SegmentedControl aria-label="Kind" value={kind} onChange={setKind} data={[{ value: "openai", label: "OpenAI" }, { value: "anthropic", label: "Anthropic" }]} />}
-      {!r && <Field label="Name" placeholder={kind} value={id} onChange={setID} required data-autofocus />}
+      {!r && <Field label="Name" placeholder={kind} value={id} onChange={setID} error={nameError} required data-autofocus />}
       <PasswordInput label="Admin key" description="The provider’s admin key, not an API key. Encrypted at rest, and never shown again." placeholder={r && "Leave empty to keep the stored one"} autoComplete="off" value={key} onChange={(e) => setKey(e.currentTarget.value)} />
       {!r && me.operates && <Check label="Only this account’s own providers" description="Otherwise the cluster’s providers, summed over all accounts." checked={own} onChange={setOwn} />}
       <TagsInput label="Providers" description="Whose requests this bill is for." data={known.filter((p) => p.own === own).map((p) => p.id!)} value={providers} onChange={setProviders} />
@@ -45,7 +47,7 @@ export function CostReportForm({ of: r, close }: { of?: CostReport; close: () =>
         <Field label="Base URL" placeholder="The provider’s public API" value={url} onChange={setURL} />
       </Group>
       <SaveButtons save={save} label={r ? "Save" : "Create"} disabled={!id || (!r && !key)} close={close} />
-      <Same cli={cli} call={{ method: "PUT", path: pathOf(own, account, id || "ID"), from: form.from, body: { ...body, admin_key: key ? "…" : undefined } }} />
+      <Same cli={cli} call={{ method: "PUT", path: pathOf(own, account, id || "ID"), ...form.how, body: { ...body, admin_key: key ? "…" : undefined } }} />
     </FormDialog>
   );
 }

@@ -2,8 +2,8 @@
 import { Group, Select, Text } from "@mantine/core";
 import { useState } from "react";
 import { useAddress } from "../address";
-import { api, post, take } from "../api/client";
-import { edit } from "../api/edit";
+import { post } from "../api/client";
+import { edit, put, useCreation } from "../api/edit";
 import { useMay, useMayBelow, useMe } from "../api/me";
 import { useAccount, useChange, type Kin } from "../api/queries";
 import { stoppedByMove } from "../api/stops";
@@ -19,6 +19,7 @@ import { EntityField } from "./EntityField";
 import { FormDialog, SaveButtons } from "./Form";
 import { quote, Same } from "./Same";
 import { useStructure, useTypes, useUnusedTypes } from "./useTypes";
+import { Taken } from "./Taken";
 
 type Doing = "add" | "rename" | "center" | "plan" | "move" | "archive";
 
@@ -80,16 +81,19 @@ export function NewEntity({ parent, firstType, close }: NewEntityProps) {
   const type = chosen ?? usual?.id ?? "";
   const id = text ?? slug(name);
   const body = { entities: [{ id, type, parent: parent.id, name }] };
-  const create = useChange((_: void) => take(api.PUT("/v1/accounts/{account}/entities", { params: { path: { account } }, body })), () => { set({ new: undefined, entity: id, open: [query.open, parent.id === account ? "" : parent.id].filter(Boolean).join(",") }); close(); });
+  const call = { ...put(["accounts", account, "entities"], body), create_only: true };
+  const creation = useCreation(id);
+  const taken = creation.taken && <Taken by="place" page="budgets" q={{ entity: id }} close={close} />;
+  const create = useChange((_: void) => creation.send(call), () => { set({ new: undefined, entity: id, open: [query.open, parent.id === account ? "" : parent.id].filter(Boolean).join(",") }); close(); });
   return (
     <FormDialog title={`New ${(types.find((t) => t.id === type)?.name || type).toLowerCase()} in ${parent.name || parent.id}`} close={close} submit={() => create.mutate()}>
       <Group grow align="start">
-        <Field label="Name" placeholder="Research" value={name} onChange={setName} required data-autofocus />
+        <Field label="Name" placeholder="Research" value={name} onChange={setName} error={text === undefined && taken} required data-autofocus />
         <Select label="Type" value={type} onChange={(v) => v && setType(v)} data={types.map((t) => ({ value: t.id, label: t.name || t.id }))} />
       </Group>
-      <Field label="ID" description="Applications use it in API calls. It cannot be changed." value={id} onChange={setID} required />
+      <Field label="ID" description="Applications use it in API calls. It cannot be changed." value={id} onChange={setID} error={text !== undefined && taken} required />
       <SaveButtons save={create} label="Create" disabled={!id || !type} close={close} />
-      <Same cli={`entity set ${quote(account)} ${quote(id || "ID")} ${quote(type || "TYPE")} --parent ${quote(parent.id)}${name ? ` --name ${quote(name)}` : ""}`} call={{ method: "PUT", path: `/v1/accounts/${account}/entities`, body }} />
+      <Same cli={`entity set ${quote(account)} ${quote(id || "ID")} ${quote(type || "TYPE")} --parent ${quote(parent.id)}${name ? ` --name ${quote(name)}` : ""}`} call={call} />
     </FormDialog>
   );
 }

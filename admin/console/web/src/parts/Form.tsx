@@ -1,7 +1,7 @@
 // The frame of every form: its fields, then one box of warnings and one button that saves.
 import { Button, Group, Modal, Stack, type ModalProps, type StackProps } from "@mantine/core";
 import { useContext, useState, type FormEvent } from "react";
-import type { Problem } from "../api/client";
+import type { TakenProblem } from "../api/edit";
 import { Objected, type CheckedSave } from "./CheckedSave";
 import { Failure } from "./Say";
 import { WarningBox } from "./Warning";
@@ -35,7 +35,7 @@ export function FormDialog({ title, size, close, ...form }: DialogProps) {
 
 type ButtonsProps = {
   /** A change, or a checked one. */
-  save: { isPending: boolean; error: Problem | null } & Partial<Omit<CheckedSave, "isPending" | "error">>;
+  save: { isPending: boolean; error: TakenProblem | null } & Partial<Omit<CheckedSave, "isPending" | "error">>;
   label: string;
   disabled?: boolean;
   close: () => void;
@@ -48,7 +48,7 @@ export function SaveButtons({ save, label, disabled, close }: ButtonsProps) {
   return (
     <>
       {objection && <Objected to={objection} retry={save.submit} />}
-      {save.error && (
+      {save.error && !save.error.shownAtName && (
         <div ref={bringIntoSight}>
           <Failure error={save.error} />
         </div>

@@ -32,7 +32,7 @@ function buttonsNear(footer: HTMLElement): Element | undefined {
 export function FormPreview({ calls, footer }: { calls: Call[]; footer: HTMLElement }) {
   const writes = calls
     .filter(hasPreview)
-    .map(({ method, path, from, body }) => ({ method, path, from, body }) as Write);
+    .map(({ method, path, from, create_only, body }) => ({ method, path, from, create_only, body }) as Write);
   const last = writes.pop();
   const buttons = buttonsNear(footer);
   if (!last || !buttons) return null;

@@ -4,7 +4,7 @@ import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { typed } from "../api/amount";
 import type { Problem, Schemas } from "../api/client";
-import { useEdit } from "../api/edit";
+import { useNamedEdit } from "../api/edit";
 import { useMe } from "../api/me";
 import { useAccount } from "../api/queries";
 import { testMCPServer, type MCPServer, type Tool } from "../api/services";
@@ -18,6 +18,7 @@ import { useToolPrices } from "./MCPToolPrices";
 import { useCredential } from "./ProviderCredential";
 import { flags, quote, Same } from "./Same";
 import { Failure } from "./Say";
+import { Taken } from "./Taken";
 
 function unpriced(tools: Tool[] = []): Objection | undefined {
   const names = tools.filter((t) => t.usd === undefined).map((t) => t.name);
@@ -50,7 +51,7 @@ export function MCPServerForm({ of: was, taken, close }: { of?: MCPServer; taken
     return result;
   };
   const listing = useMutation<Objection | undefined, Problem>({ mutationFn: async () => objectionOf(await test()), gcTime: 0 });
-  const form = useEdit(!!was, body);
+  const form = useNamedEdit(!!was, body, id);
   const save = useCheckedSave({
     of: [id, own, body], then: close,
     check: async () => { const result = await test(); return objectionOf(result) ?? unpriced(result.tools); },
@@ -61,9 +62,11 @@ export function MCPServerForm({ of: was, taken, close }: { of?: MCPServer; taken
     header: sent.map(([name]) => `${name}=…`), "no-headers": dropsHeaders && !sent.length, "free-errors": freeErrors, "timeout-ms": timeout && String(timeout),
   })}`;
   const shown = { ...body, credential: credential.value && "…", headers: body.headers && Object.fromEntries(sent.map(([name]) => [name, "…"])) };
+  const isTaken = exists || form.taken;
+  const nameError = isTaken && <Taken by="server" page="providers" />;
   return (
     <FormDialog title={was ? `Edit “${was.id}”` : "New MCP server"} size="lg" close={close} submit={() => { listing.reset(); save.submit(); }}>
-      {!was && <Field label="Name" placeholder="exa" value={id} onChange={(text) => setID(text.trim())} error={exists && "There is a server with this name"} required data-autofocus />}
+      {!was && <Field label="Name" placeholder="exa" value={id} onChange={(text) => setID(text.trim())} error={nameError} required data-autofocus />}
       <Field label="URL" description="Its Streamable HTTP endpoint. The URL is not encrypted, so keep keys out of it." placeholder="https://mcp.example.com/mcp" value={url} onChange={(text) => setURL(text.trim())} required />
       {credential.fields}
       {fields(<SmallButton disabled={!id || !url || !valid || !headersValid} loading={listing.isPending} onClick={() => listing.mutate()}>List its tools</SmallButton>)}
@@ -81,7 +84,7 @@ export function MCPServerForm({ of: was, taken, close }: { of?: MCPServer; taken
         </Stack>
       </details>
       <SaveButtons save={save} label="Test and save" disabled={!id || exists || !url || !valid || !headersValid} close={close} />
-      <Same cli={cli} call={{ method: "PUT", path: `${own ? `/v1/accounts/${account}` : "/v1"}/mcp-servers/${id || "ID"}`, from: form.from, body: shown }} />
+      <Same cli={cli} call={{ method: "PUT", path: `${own ? `/v1/accounts/${account}` : "/v1"}/mcp-servers/${id || "ID"}`, ...form.how, body: shown }} />
     </FormDialog>
   );
 }

@@ -1,8 +1,7 @@
 import { Text } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../address";
-import { parseAmount, show, typed } from "../api/amount";
-import { api, take } from "../api/client";
+import { parseAmount, show, typed, toJSON } from "../api/amount";
 import { useMay } from "../api/me";
 import { useAccount, useChange, useMainCapability } from "../api/queries";
 import { periodOf } from "../api/time";
@@ -18,6 +17,8 @@ import { flags, quote, Same } from "./Same";
 import { makeStrict, StrictBox, strictCommands } from "./Strict";
 import { WhatIf } from "./WhatIf";
 import { FollowsPeriod } from "./FollowsPeriod";
+import { Taken } from "./Taken";
+import { put, useCreation } from "../api/edit";
 
 export function NewBudget({ entity: given, close }: { entity?: string; close: () => void }) {
   const { id: account, zone } = useAccount();
@@ -47,8 +48,13 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   const body = { assignments: [budget] };
   const [strict, setStrict] = useState(false);
   const offersStrict = useMay("policy:write", entity || undefined) && !draft.soft && !place.root;
+  const call = { ...put(["accounts", account, "assignments"], body), create_only: true };
+  const creation = useCreation(toJSON([entity, budget.capability, budget.cadence, budget.models]));
+  const taken = creation.taken && (
+    <Taken says="It already has a budget with this unit and period." by="budget" page="budgets" q={{ entity }} />
+  );
   const create = useChange(async (_: void, account) => {
-    await take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account } }, body }));
+    await creation.send(call);
     if (strict && offersStrict) await makeStrict(account, entity);
   }, () => set({ new: undefined, entity }, { replace: true }));
   const more = strict && offersStrict ? strictCommands(account, entity || "ENTITY") : undefined;
@@ -57,7 +63,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   })}`;
   return (
     <FormDialog title="New budget" size="lg" close={close} submit={() => create.mutate()}>
-      <EntityField label="For" placeholder="A team, a key, a customer…" value={entity} onChange={setEntity} error={top && "Choose a team or user below it"} required data-autofocus={!given || undefined} />
+      <EntityField label="For" placeholder="A team, a key, a customer…" value={entity} onChange={setEntity} error={top ? "Choose a team or user below it" : taken} required data-autofocus={!given || undefined} />
       <BudgetFields value={draft} onChange={setDraft} autoFocus={!!given} />
       {!pool && !had && !allocation && <FollowsPeriod entity={entity} budgets={[budget]} />}
       {pool && <Available pool={pool} most={most!} asked={limit} />}
@@ -78,7 +84,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
         Everything below it shares this budget, and budgets above it apply too.
         To give each {place.root ? "user" : "member, key"} or team its own, use a <To page="budgets" q={{ view: "defaults" }}>default budget</To>.
       </Text>
-      <Same cli={cli + (more?.cli ?? "")} further={more?.calls} call={{ method: "PUT", path: `/v1/accounts/${account}/assignments`, body }} />
+      <Same cli={cli + (more?.cli ?? "")} further={more?.calls} call={call} />
     </FormDialog>
   );
 }

@@ -1,7 +1,7 @@
 import { Checkbox, Code, Group, Modal, NumberInput, SegmentedControl, Select, Stack, TagsInput, Text } from "@mantine/core";
 import { useState } from "react";
 import type { Schemas } from "../api/client";
-import { useEdit } from "../api/edit";
+import { useNamedEdit } from "../api/edit";
 import { useMe } from "../api/me";
 import { isCloud, prefixFor, presetGroups, presets, type Kind } from "../api/presets";
 import { useProviders, type Provider } from "../api/providers";
@@ -15,6 +15,7 @@ import { useCredential } from "./ProviderCredential";
 import { incomplete, pair, useProviderOptions } from "./ProviderOptions";
 import { useProviderPrice } from "./ProviderPrice";
 import { flags, quote, Same } from "./Same";
+import { Taken } from "./Taken";
 
 /** What each cloud calls `project` and `region`. One of the required ones, or a base URL, says where it is. */
 type Place = { label: string; placeholder: string; required?: boolean };
@@ -93,7 +94,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
   // A change of routing or prices needs no test, and must be possible while the provider is down.
   const moved = !p || (["base_url", "project", "region"] as const).some((name) => (body[name] ?? "") !== (p[name] ?? ""));
   const tested = moved || !!body.credential || !!body.headers;
-  const form = useEdit(!!p, body);
+  const form = useNamedEdit(!!p, body, id);
   const save = useCheckedSave({
     of: [id, own, body], then: close, check: tested ? async (a) => objectionOf(await testConnection({ account: own ? a : undefined, id, provider: body })) : undefined,
     save: (a) => form.save([...(own ? ["accounts", a] : []), "providers", id]).then(() => budget.save(id)).then(price.save),
@@ -113,10 +114,13 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
   const badAlias = !pairs.every(isAlias);
   const partsValid = credential.valid && options.valid && budget.valid && price.valid;
   const servesModels = !aliasesOnly || pairs.length > 0;
-  const ready = !!id && located && partsValid && !badAlias && !incomplete(quirkPairs) && servesModels;
-  // A preset knows its name and its URL. A name that is taken must be seen, because saving replaces that provider.
-  const taken = useProviders().items?.some((x) => x.id === preset && !x.from_environment);
-  const asksAddress = !!p || !!taken || preset === "other" || (!start.url && !isCloud(kind) && kind !== "demo") || !!start.url?.startsWith("http:");
+  // A preset knows its name and its URL. A name that is taken must be seen.
+  const stored = useProviders().items?.filter((x) => !x.from_environment) ?? [];
+  const taken = stored.some((x) => x.id === preset || x.id === id) || form.taken;
+  const exists = !p && !form.created && stored.some((x) => x.id === id && x.own === own);
+  const ready = !!id && !exists && located && partsValid && !badAlias && !incomplete(quirkPairs) && servesModels;
+  const lacksAddress = !start.url && !isCloud(kind) && kind !== "demo";
+  const asksAddress = !!p || taken || preset === "other" || lacksAddress || !!start.url?.startsWith("http:");
   // The operator chooses these providers' names, so no price list says which prompts are theirs.
   const asksModels = kind === "azure" || !!seller?.selfHosted;
   const withoutList = seller ? `Those of ${seller.label}` : "All";
@@ -129,9 +133,11 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
       onChange={setModels}
     />
   );
+  const isTaken = exists || form.taken;
+  const nameError = isTaken && <Taken by="provider" page="providers" />;
   const address = (
     <Group grow align="start">
-      {!p && <Field label="Name" placeholder="azure-eu" value={id} onChange={setID} required />}
+      {!p && <Field label="Name" placeholder="azure-eu" value={id} onChange={setID} error={nameError} required />}
       {kind !== "demo" && (
         <Field label="Base URL" placeholder={isCloud(kind) ? "Only for a private endpoint" : "https://api.example.com/v1"} value={url} onChange={setURL} required={!isCloud(kind)} />
       )}
@@ -208,7 +214,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
       {!tested && <ConnectionTest account={own ? account : undefined} id={id} provider={body} disabled={!ready} />}
       <SaveButtons save={save} label={tested ? "Test and save" : "Save"} disabled={!ready} close={close} />
       {asksAddress && <Text size="xs" c="dimmed">A private or loopback address works only if the operator allows its network with <Code>{own ? "--outbound-allow" : "--provider-allow"}</Code>.</Text>}
-      <Same cli={cli} call={{ method: "PUT", path: `${own ? `/v1/accounts/${account}` : "/v1"}/providers/${id || "ID"}`, from: form.from, body: { ...body, ...options.shown, credential: credential.value && "…" } }} />
+      <Same cli={cli} call={{ method: "PUT", path: `${own ? `/v1/accounts/${account}` : "/v1"}/providers/${id || "ID"}`, ...form.how, body: { ...body, ...options.shown, credential: credential.value && "…" } }} />
     </Form>
   );
 }

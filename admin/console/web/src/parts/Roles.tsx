@@ -1,7 +1,7 @@
 // What each role allows: the built-in ones, and those of the account.
 import { Badge, Group, MultiSelect, Select } from "@mantine/core";
 import { useState } from "react";
-import { useEdit } from "../api/edit";
+import { useNamedEdit } from "../api/edit";
 import { useMe } from "../api/me";
 import { useAccount, useChange } from "../api/queries";
 import { nameOfRole, oneOf, permissions, permissionsAt, useRoles, type Role } from "../api/roles";
@@ -11,6 +11,7 @@ import { FormDialog, SaveButtons } from "./Form";
 import { quote, Same } from "./Same";
 import { Note } from "./Say";
 import { useOfferedTypes, useTypes, useUnusedTypes } from "./useTypes";
+import { Taken } from "./Taken";
 
 export function Roles() {
   const roles = useRoles();
@@ -63,18 +64,19 @@ function RoleForm({ of: r, close }: { of?: Role; close: () => void }) {
   const [chosen, setChosen] = useState(r?.permissions ?? []);
   const id = r?.id ?? name.trim().toLowerCase().replace(/[^a-z0-9]+/g, "_").replace(/^_|_$/g, "");
   const body = { name, tier, permissions: chosen };
-  const form = useEdit(!!r, body);
+  const form = useNamedEdit(!!r, body, id);
   const save = useChange((_: void, a) => form.save(["accounts", a, "roles", id]), close);
+  const nameError = form.taken && <Taken by="role" page="members" q={{ view: "roles" }} close={close} />;
   return (
     <FormDialog title={r ? `Edit “${r.name}”` : "New role"} size="lg" close={close} submit={() => save.mutate()}>
       <Group grow align="start">
-        <Field label="Name" placeholder="Key manager" value={name} onChange={setName} required data-autofocus />
+        <Field label="Name" placeholder="Key manager" value={name} onChange={setName} error={nameError} required data-autofocus />
         <Select label="Held at" value={tier} onChange={(v) => { if (v) { setTier(v); setChosen(chosen.filter((p) => permissionsAt(v).includes(p))); } }} data={[{ value: "account", label: "the account" }, ...types.map((t) => ({ value: t.id, label: oneOf(t.name || t.id) }))]} />
       </Group>
       <MultiSelect label="Permissions" description="A permission includes seeing what it acts on: who may approve requests also sees them." searchable placeholder={chosen.length ? "" : "Find a permission"} value={chosen} onChange={setChosen}
         data={[...new Set([...permissionsAt(tier), ...chosen])].map((value) => ({ value, label: permissions[value] ?? value }))} />
       <SaveButtons save={save} label={r ? "Save" : "Create"} disabled={!id || !chosen.length} close={close} />
-      <Same cli={`role set ${quote(account)} ${quote(id || "ID")} --name ${quote(name || "NAME")} --tier ${quote(tier)} --allow ${quote(chosen.join(","))}`} call={{ method: "PUT", path: `/v1/accounts/${account}/roles/${id || "ID"}`, from: form.from, body }} />
+      <Same cli={`role set ${quote(account)} ${quote(id || "ID")} --name ${quote(name || "NAME")} --tier ${quote(tier)} --allow ${quote(chosen.join(","))}`} call={{ method: "PUT", path: `/v1/accounts/${account}/roles/${id || "ID"}`, ...form.how, body }} />
     </FormDialog>
   );
 }

@@ -18,8 +18,8 @@ export const lastArgument = (word: string) => `${word.startsWith("-") ? "-- " : 
 export const flags = (all: Record<string, string | string[] | number | boolean | null | undefined>) =>
   Object.entries(all).flatMap(([name, values]) => [values].flat().filter(Boolean).map((v) => ` --${name}${v === true ? "" : `${String(v).startsWith("-") ? "=" : " "}${quote(String(v))}`}`)).join("");
 
-const curl = ({ method, path, body, data }: Call, dataPlane = "http://DATA_PLANE") =>
-  `curl -s ${method === "GET" ? "" : `-X ${method} `}${quote((data ? dataPlane : node) + path)} -H "Authorization: Bearer $BURSAR_TOKEN"${body === undefined ? "" : ` -d ${quote(toJSON(body))}`}`;
+const curl = ({ method, path, body, data, create_only: createOnly }: Call, dataPlane = "http://DATA_PLANE") =>
+  `curl -s ${method === "GET" ? "" : `-X ${method} `}${quote((data ? dataPlane : node) + path)} -H "Authorization: Bearer $BURSAR_TOKEN"${createOnly ? " -H 'If-None-Match: *'" : ""}${body === undefined ? "" : ` -d ${quote(toJSON(body))}`}`;
 
 type Props = {
   cli?: string;

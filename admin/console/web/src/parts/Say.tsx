@@ -5,6 +5,7 @@ import type { ReactNode } from "react";
 import type { Problem } from "../api/client";
 import { explain } from "../api/problems";
 import { Warning } from "./Warning";
+import type { TakenProblem } from "../api/edit";
 
 /** A remark in grey. */
 export const Note = (props: TextProps & { children: ReactNode }) => <Text size="sm" c="dimmed" {...props} />;
@@ -13,8 +14,8 @@ export const Note = (props: TextProps & { children: ReactNode }) => <Text size="
 export const Result = (props: TextProps & { children: ReactNode }) => <Text size="sm" role="status" {...props} />;
 
 /** An error, with what to do next. */
-export function Failure({ error, retry }: { error: Problem | null | undefined; retry?: () => void }) {
-  if (!error) return null;
+export function Failure({ error, retry }: { error: TakenProblem | null | undefined; retry?: () => void }) {
+  if (!error || error.shownAtName) return null;
   const { lines, advice } = explain(error);
   return (
     <Alert role="alert" color={error.code === "unreachable" || error.code === "unavailable" ? "orange" : "red"} variant="light" icon={<IconAlertTriangle size={18} />} title={error.code === "unreachable" ? "No response" : undefined} p="sm">

@@ -2,7 +2,7 @@
 import { Badge, Button, Group, SegmentedControl, Slider, TagsInput, Text } from "@mantine/core";
 import { useState } from "react";
 import { get, type Schemas } from "../api/client";
-import { useEdit } from "../api/edit";
+import { useNamedEdit } from "../api/edit";
 import { useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { useSinkHealth } from "../api/services";
@@ -14,6 +14,7 @@ import { FormDialog } from "./Form";
 import { HealthCell } from "./ProviderHealth";
 import { Failure, Loading, Note } from "./Say";
 import { quote, Same } from "./Same";
+import { Taken } from "./Taken";
 
 type Sink = Schemas["Sink"];
 
@@ -82,9 +83,10 @@ function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
     privacy: !content,
   };
   const headersValid = headers.every((h) => headerOf(h).every(Boolean));
-  const form = useEdit(!!s, body);
+  const form = useNamedEdit(!!s, body, id);
   const save = useChange((_: void, a) => form.save(["accounts", a, "sinks", id]), close);
   const cli = `sink set ${quote(account)} ${quote(id || "ID")} --type ${type}${chosenEncoding ? ` --encoding ${chosenEncoding}` : ""} --url ${quote(url || "URL")}${headers.map((h) => ` --header ${quote(headerOf(h).join("="))}`).join("")}${entity ? ` --entity ${quote(entity)}` : ""}${percent < 100 ? ` --sample ${percent / 100}` : ""}${content ? " --content" : ""}`;
+  const nameError = form.taken && <Taken by="export" page="settings" q={{ show: "sinks" }} close={close} />;
   return (
     <FormDialog title={s ? `Edit “${s.id}”` : "New export"} size="lg" close={close} submit={() => save.mutate()}>
       <SegmentedControl aria-label="Format" value={type} onChange={(v) => setType(v as typeof type)} data={[{ value: "otlp", label: "OpenTelemetry" }, { value: "http", label: "JSON" }]} />
@@ -97,7 +99,7 @@ function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
         />
       )}
       <Group grow align="start">
-        {!s && <Field label="Name" placeholder="langfuse" value={id} onChange={setID} required data-autofocus />}
+        {!s && <Field label="Name" placeholder="langfuse" value={id} onChange={setID} error={nameError} required data-autofocus />}
         <Field label="URL" placeholder={type === "otlp" ? "https://cloud.langfuse.com/api/public/otel/v1/traces" : "https://example.com/calls"} value={url} onChange={setURL} required />
       </Group>
       <TagsInput label="Headers" placeholder={headers.length ? "" : s?.header_names?.length ? `Leave empty to keep: ${s.header_names.join(", ")}` : "Authorization: Basic …"} value={headers} onChange={setHeaders} splitChars={[]}
@@ -107,7 +109,7 @@ function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
       <Check label="Include prompts and responses" description={content ? `Every prompt and response goes to ${url || "that URL"}, with the member’s and the end user’s names. The audit trail records that you chose this.` : withoutContent} checked={content} onChange={setContent} color="orange" />
       <Failure error={save.error} />
       <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" color={content ? "orange" : undefined} loading={save.isPending} disabled={!id || !url || !headersValid}>{s ? "Save" : "Create"}</Button></Group>
-      <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/sinks/${id || "ID"}`, from: form.from, body: { ...body, headers: headers.length ? Object.fromEntries(headers.map((h) => [headerOf(h)[0], "…"])) : undefined } }} />
+      <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/sinks/${id || "ID"}`, ...form.how, body: { ...body, headers: headers.length ? Object.fromEntries(headers.map((h) => [headerOf(h)[0], "…"])) : undefined } }} />
     </FormDialog>
   );
 }

@@ -19,6 +19,8 @@ import { defaultStep, entityStep, pathOf, put, type Step } from "./steps";
 import { TaskForm } from "./TaskForm";
 import { useTeamLimit } from "./teamLimit";
 import { usualThresholds } from "../api/thresholds";
+import { Taken } from "../parts/Taken";
+import { useCreation } from "../api/edit";
 
 const typeStep = (id: Kind) =>
   put(`entity-type set ${id} --name ${quote(kinds[id].name)}`, "/v1/entity-types", { entity_types: [{ id, name: kinds[id].name }] });
@@ -67,18 +69,13 @@ function AddPlace({ kind, close }: { kind: Kind; close: () => void }) {
   const { operates } = useMe();
   const [name, setName] = useState("");
   const [chosen, setParent] = useState<string | null>(null);
-  const [begun, setBegun] = useState<string>(); // the id of a team that this form has made
   const parents = useParents(kind), monthly = useDollars("", { optional: true });
   const parent = chosen ?? parents.choices[0]?.value;
   const id = slug(name) || (name.trim() && `${kind}-${[...name.trim()].map((c) => c.codePointAt(0)!.toString(36)).join("").slice(0, 24)}`);
   const namesakes = useAsk(["namesakes", id], () => post("/v1/accounts/{account}/names", { account }, { ids: [id] }), { enabled: !!id, refetchInterval: false }).data;
-  const taken = id !== begun && !!namesakes?.items.some((n) => n.id === id);
-  // The write would replace an entity with this id, so Enter must not be faster than the look above.
-  const check = async () => {
-    const { items } = await post("/v1/accounts/{account}/names", { account }, { ids: [id] });
-    if (id !== begun && items.length) throw Object.assign(new Error(), { code: "conflict", detail: "something in the tree has this name; choose another" });
-    return undefined;
-  };
+  const creation = useCreation(id);
+  const isListed = !creation.created && !!namesakes?.items.some((n) => n.id === id);
+  const taken = isListed || creation.taken;
   const above = useChain(parent).data?.items ?? [];
   const joining = useJoining(id, !!monthly.amount, kind);
   const ofTeam = useLeadApproval(id, above, joining.lead.emails.length > 0);
@@ -91,14 +88,15 @@ function AddPlace({ kind, close }: { kind: Kind; close: () => void }) {
     ...(parents.exists ? [] : [typeStep(kind)]), entityStep(account, { id, type: kind, parent: parent ?? "", name: name.trim() }),
     ...(monthly.amount ? [budgetStep(account, zone, id, monthly.amount)] : []), ...approval.steps, ...joining.steps,
   ];
+  const nameError = taken && <Taken by="place" page="budgets" q={{ entity: id }} close={close} />;
   return (
     <TaskForm title={`Add a ${kind}`} about={kinds[kind].about} action={`Add ${kind}`} close={close} done={() => go("teams", { team: id })}
-      valid={!!id && !taken && possible && monthly.valid && joining.valid && approval.valid} steps={steps} check={check} begin={() => setBegun(id)}
+      valid={!!id && !taken && possible && monthly.valid && joining.valid && approval.valid} steps={steps} creation={creation}
       invitees={joining.invitees} next={<><div><SharedLimits chain={above} /></div>{kind === "team" && <Outside team={id} />}</>}
       outcome={`${name.trim()} is ready${monthly.amount ? `, with ${show("usd", monthly.amount)} a month` : ""}.`}>
       {!possible && <Text size="sm" role="status">{parent ? `This cluster has no ${kind}s yet. An operator can add the first.` : noParent}</Text>}
       <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
-        <Field label="Name" placeholder="Research" value={name} onChange={setName} error={taken && "Something in the tree has this name"} required data-autofocus />
+        <Field label="Name" placeholder="Research" value={name} onChange={setName} error={nameError} required data-autofocus />
         {monthly.field(`${kinds[kind].name} budget`, "a month")}
         {joining.lead.one(kinds[kind].lead)}
         {parents.choices.length > 1 && (

@@ -11,7 +11,8 @@ import { Check, Field } from "../parts/controls";
 import { quote } from "../parts/Same";
 import { Note } from "../parts/Say";
 import { useDollars, useEmails, useEverybody, useMemberDefaults } from "./fields";
-import { defaultStep, pathOf, put } from "./steps";
+import { useChannels } from "../parts/Channels";
+import { create, defaultStep, pathOf, put } from "./steps";
 import { TaskForm } from "./TaskForm";
 
 const policyID = "wait-for-approval";
@@ -30,7 +31,8 @@ function useWaiting() {
   const name = `${quote(account)} ${policyID}`;
   const policy: Schemas["Policy"] = { name: "Wait for approval", ...old, wait_for_approval_ms: old?.wait_for_approval_ms || waitMinutes * 60_000, wait_own_keys_only: true };
   const entities = [...(bound?.entities ?? []).filter((id) => id !== account), ...(on ? [account] : [])];
-  const write = put(old ? undefined : `policy set ${name} --name 'Wait for approval' --wait-for-approval ${waitMinutes}m --wait-own-keys-only`, path, policy, old);
+  const cli = `policy set ${name} --name 'Wait for approval' --wait-for-approval ${waitMinutes}m --wait-own-keys-only`;
+  const write = old ? put(undefined, path, policy, old) : create(cli, path, policy);
   const bind = put(old ? undefined : `policy bind ${name} ${quote(account)}`, `${path}/bindings`, { keys: bound?.keys ?? [], entities }, { keys: bound?.keys, entities: bound?.entities });
   return {
     on, known: !!policies && (!old || !!bound), steps: [...(on && (!was || !old.wait_own_keys_only) ? [write] : []), ...(on === was ? [] : [bind])],
@@ -54,10 +56,13 @@ export function LetLeadsApprove({ close }: { close: () => void }) {
   const team = chosen ?? teams[0]?.value;
   const [slack, setSlack] = useState("");
   const channel: Schemas["Channel"] = { type: "slack", url: slack.trim(), events: ["request.created"], entity: null };
+  const channels = useChannels(!!channel.url).data?.items ?? [];
+  const freeID = (id: string): string => (channels.some((c) => c.id === id) ? freeID(`${id}-2`) : id);
+  const channelID = freeID("approvers");
   const slackValid = /^(https?:\/\/\S+)?$/.test(slack.trim());
   const steps = [
     ...(forAll ? [everybody.step] : []), ...ofTeams.map((d) => defaultStep(account, d.id!, { ...d, ...limitsOf(d) }, d)), ...waiting.steps,
-    ...(channel.url ? [put(`channel set ${quote(account)} approvers --slack ${quote(channel.url)} --events request.created`, pathOf(account, "channels", "approvers"), channel)] : []),
+    ...(channel.url ? [create(`channel set ${quote(account)} ${quote(channelID)} --slack ${quote(channel.url)} --events request.created`, pathOf(account, "channels", channelID), channel)] : []),
   ];
   return (
     <TaskForm title="Let leads approve" about="When a member’s budget runs out, their team lead or team admin can add to it. More than that needs an owner." action="Save" close={close}

@@ -12,7 +12,7 @@ import { objectionOf, testConnection } from "../parts/ConnectionTest";
 import { useFirstOfType } from "../parts/EntityField";
 import { Copyable, flags, quote } from "../parts/Same";
 import { useEmails, useEverybody, useParents } from "./fields";
-import { entityStep, pathOf, put } from "./steps";
+import { create, entityStep, pathOf } from "./steps";
 import { TaskForm } from "./TaskForm";
 
 /** `model` is one that the agent asks for by default, and `preset` the provider that has it. */
@@ -37,7 +37,8 @@ function useAgentProvider(agent: Agent) {
   const provider: Schemas["Provider"] = { preset, kind, base_url: url, on_hangup: hangup, credential: key };
   const cli = `provider set ${quote(id)}${flags({ preset, account, "credential-file": "-" })}`;
   return {
-    valid: !!routes && (!!key || mayBeMore), steps: key ? [put(cli, pathOf(account, "providers", id), provider)] : [],
+    valid: !!routes && (!!key || mayBeMore),
+    steps: key ? [create(cli, pathOf(account, "providers", id), provider)] : [],
     check: key ? async () => objectionOf(await testConnection({ account, id, provider })) : undefined,
     field: (
       <PasswordInput label={`${label} API key`} description={`It is tested, and stored encrypted. Developers never see it.${mayBeMore ? " Leave it empty if the operator has connected a provider." : ""}`} inputWrapperOrder={["label", "input", "description"]}

@@ -3,6 +3,7 @@ import { Alert, Button, Group, Modal, Stack, Text } from "@mantine/core";
 import { IconCircleCheck } from "@tabler/icons-react";
 import { useState, type ReactNode } from "react";
 import { node } from "../api/client";
+import { useCreation } from "../api/edit";
 import { count } from "../api/words";
 import { inviteAll, type Invited } from "../pages/members/InviteMany";
 import { useCheckedSave, type Objection } from "../parts/CheckedSave";
@@ -16,22 +17,22 @@ type Props = {
   title: string; about: string; action: string; valid: boolean;
   steps: Step[]; invitees: Invitees[];
   check?: (account: string) => Promise<Objection | undefined>;
-  /** Hears that the first write is about to be made. */
-  begin?: () => void;
+  /** Of a task that names what it creates. */
+  creation?: ReturnType<typeof useCreation>;
   /** What holds once the task is done, and what comes next. */
   outcome: string; next?: ReactNode;
   close: () => void; done?: () => void; children: ReactNode;
 };
 
-export function TaskForm({ title, about, action, valid, steps, invitees, check, begin, outcome, next, close, done = close, children }: Props) {
+export function TaskForm({ title, about, action, valid, steps, invitees, check, creation, outcome, next, close, done = close, children }: Props) {
   const { account } = useAddress();
   const [result, setResult] = useState<{ invited: Invited[]; outcome: string }>();
+  const unnamed = useCreation();
   const all = [...steps, ...inviteSteps(account, invitees)];
   const save = useCheckedSave({
     of: all, check,
     save: async () => {
-      begin?.();
-      await run(steps);
+      await run(steps, (creation ?? unnamed).send);
       const invited: Invited[] = [];
       for (const { emails, role } of invitees) invited.push(...await inviteAll(account, emails, role));
       setResult({ invited, outcome });

@@ -13,16 +13,22 @@ export type Step = { cli?: string; call: Call };
 /** Every step can be sent twice, so a task that has failed halfway can be repeated. */
 export const put = (cli: string | undefined, path: string, body: unknown, from?: unknown): Step => ({ cli, call: { method: "PUT", path, from, body } });
 
+/** A step that replaces nothing. Its form sends it through useCreation, so that it can be sent twice, too. */
+export const create = (cli: string | undefined, path: string, body: unknown): Step => ({
+  cli,
+  call: { method: "PUT", path, create_only: true, body },
+});
+
 export const writeOf = (step: Step) => step.call as Write;
 
-export async function run(steps: Step[]) {
-  for (const step of steps) await send(writeOf(step));
+export async function run(steps: Step[], sendOne = send) {
+  for (const step of steps) await sendOne(writeOf(step));
 }
 
 export const pathOf = (account: string, ...parts: string[]) => `/v1/accounts/${[account, ...parts].map(encodeURIComponent).join("/")}`;
 
 export const entityStep = (account: string, e: { id: string; type: string; parent: string; name: string }) =>
-  put(`entity set ${quote(account)} ${quote(e.id)} ${quote(e.type)}${flags({ parent: e.parent, name: e.name })}`, pathOf(account, "entities"), { entities: [e] } satisfies Schemas["Entities"]);
+  create(`entity set ${quote(account)} ${quote(e.id)} ${quote(e.type)}${flags({ parent: e.parent, name: e.name })}`, pathOf(account, "entities"), { entities: [e] } satisfies Schemas["Entities"]);
 
 export const moveStep = (account: string, member: Schemas["Member"], from: string, to: string): Step => ({
   cli: `member move ${[account, member.email!, from, to].map(quote).join(" ")}`,
@@ -36,8 +42,9 @@ export function defaultStep(account: string, id: string, to: Schemas["Default"],
   const { under, subject, max, idle_days: idle } = to;
   const budget = budgetOptions(to.budgets);
   const approvals = Object.entries(to.approval_limits ?? {}).map(([capability, n]) => `${capability}=${typed(capability, n)}`);
-  return put(budget && `default set ${quote(account)} ${quote(id)}${flags({ subject, under: under !== account && under, ...budget, "approval-limit": approvals, max, "idle-days": idle })}`,
-    pathOf(account, "defaults", id), writable(to), was && writable(was));
+  const cli = budget && `default set ${quote(account)} ${quote(id)}${flags({ subject, under: under !== account && under, ...budget, "approval-limit": approvals, max, "idle-days": idle })}`;
+  const path = pathOf(account, "defaults", id);
+  return was ? put(cli, path, writable(to), writable(was)) : create(cli, path, writable(to));
 }
 
 export type Invitees = { emails: string[]; role: Held };

@@ -1,7 +1,7 @@
 import { NumberInput, Select, SimpleGrid, Text } from "@mantine/core";
 import { useState } from "react";
 import { parseAmount, typed } from "../../api/amount";
-import { useEdit } from "../../api/edit";
+import { useNamedEdit } from "../../api/edit";
 import { each, useDefaults, type Default } from "../../api/defaults";
 import { useMe } from "../../api/me";
 import { useAccount } from "../../api/queries";
@@ -18,6 +18,7 @@ import { flags, quote, Same } from "../../parts/Same";
 import { useOfferedTypes, useTypesInView } from "../../parts/useTypes";
 import { FollowsPeriod } from "../../parts/FollowsPeriod";
 import { place } from "../../place";
+import { Taken } from "../../parts/Taken";
 
 const subjects = { member: "Each member", end_user: "Each end user", session: "Each agent session" };
 const hints: Record<string, string> = {
@@ -73,7 +74,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
     backfill: backfill ? undefined : backfill, // it is the default
     approval_limits: limits.length ? Object.fromEntries(limits) : undefined,
   };
-  const form = useEdit(!!was, body);
+  const form = useNamedEdit(!!was, body, id);
   const save = useCheckedSave({
     of: [id, body], then: () => close(id), check: was && ((a) => stoppedByDefault(a, was, body)),
     save: (a) => form.save(["accounts", a, "defaults", id]),
@@ -90,6 +91,10 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
             typeof b.cadence === "string" ? b : { ...b, cadence: { ...b.cadence, timezone: undefined } },
           ),
         );
+  const isTaken = duplicate || form.taken;
+  const nameError = isTaken && (
+    <Taken says="This ID is taken." by="default" page="budgets" q={{ view: "defaults", default: id }} />
+  );
   return (
     <FormDialog title={was ? `Edit “${place.root ? `Each ${each(was)}` : was.id}”` : "New default budget"} size="lg" close={() => close()} submit={save.submit}>
       <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
@@ -121,11 +126,11 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
           <NumberInput label="Idle days" description="Forgotten after this long without spend" placeholder="35" min={1} max={3650} allowDecimal={false} hideControls value={idle} onChange={setIdle} />
         </SimpleGrid>
       )}
-      {!was && !place.root && <Field label="ID" required value={id} onChange={setID} error={duplicate && "A default with this ID exists. Edit it, or choose another ID"} />}
+      {!was && !place.root && <Field label="ID" required value={id} onChange={setID} error={nameError} />}
       {list.valid && name && <Text size="sm" role="status">Each {each(who)} gets <b>{budgets.map(limitText).join(" and ")}</b>, new ones included.{was && " The change applies at once. Usage so far is kept."}</Text>}
       <SaveButtons save={save} label={was ? "Save" : "Create"} disabled={!id || !list.valid || wrongTag || wrongLead || duplicate || tooHigh || (!whole && !under)} close={() => close()} />
       {list.valid && <Same cli={budget && `default set ${quote(account)} ${quote(id || "ID")}${flags({ type: body.type, subject: body.subject, under, ...budget, timezone: (zones[0] !== "UTC" || !!was) && zones[0], "customer-managed": was?.customer_managed, "no-backfill": backfill === false, max: body.max, "idle-days": body.idle_days, "approval-limit": limits.map(([capability, n]) => `${capability}=${typed(capability, n)}`) })}`}
-        call={{ method: "PUT", path: `/v1/accounts/${account}/defaults/${id || "ID"}`, from: form.from, body }} />}
+        call={{ method: "PUT", path: `/v1/accounts/${account}/defaults/${id || "ID"}`, ...form.how, body }} />}
     </FormDialog>
   );
 }

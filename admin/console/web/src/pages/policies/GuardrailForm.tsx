@@ -2,7 +2,7 @@
 import { JsonInput, NumberInput, SegmentedControl, Select, SimpleGrid, Stack, TagsInput, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import type { Schemas } from "../../api/client";
-import { useEdit } from "../../api/edit";
+import { useNamedEdit } from "../../api/edit";
 import { useAccount } from "../../api/queries";
 import { testGuardrail } from "../../api/services";
 import { useCheckedSave } from "../../parts/CheckedSave";
@@ -11,6 +11,7 @@ import { Check, Field } from "../../parts/controls";
 import { FormDialog, SaveButtons } from "../../parts/Form";
 import { useCredential } from "../../parts/ProviderCredential";
 import { flags, quote, Same } from "../../parts/Same";
+import { Taken } from "../../parts/Taken";
 
 export type Guardrail = Schemas["Guardrail"];
 
@@ -51,7 +52,7 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
     ...(bedrock && { region: g.region, guardrail_id: g.guardrail_id, guardrail_version: g.guardrail_version }),
     credential: credential.value, headers: headers.length ? Object.fromEntries(headers.map(headerOf)) : undefined,
   };
-  const form = useEdit(!!was, body);
+  const form = useNamedEdit(!!was, body, id);
   const save = useCheckedSave({
     of: [id, body], then: close,
     check: async (a) => {
@@ -68,10 +69,12 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
     provider: g.providers, params: params && JSON.stringify(params), header: headers.map((h) => `${headerOf(h)[0]}=VALUE`), "credential-file": credential.value && "credential.txt",
   })}`;
   const shown = { ...body, credential: credential.value && "…", headers: body.headers && Object.fromEntries(Object.keys(body.headers).map((name) => [name, "…"])) };
+  const isTaken = exists || form.taken;
+  const nameError = isTaken && <Taken by="guardrail" page="policies" q={{ view: "guardrails" }} />;
   return (
     <FormDialog title={was ? `Edit “${was.id}”` : "New guardrail"} size="lg" close={close} submit={save.submit}>
       <SegmentedControl aria-label="Service" value={g.type} onChange={(type) => change({ type, url: undefined })} data={[{ value: "http", label: "Your service" }, { value: "bedrock", label: "Amazon Bedrock" }]} />
-      {!was && <Field label="Name" placeholder="pii" value={id} onChange={setID} error={exists && "There is a guardrail with this name"} required data-autofocus />}
+      {!was && <Field label="Name" placeholder="pii" value={id} onChange={setID} error={nameError} required data-autofocus />}
       {bedrock ? (
         <SimpleGrid cols={{ base: 1, sm: 3 }} verticalSpacing="sm">
           <TextInput label="Guardrail ID or ARN" required {...text("guardrail_id")} />
@@ -99,7 +102,7 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
         </Stack>
       </details>
       <SaveButtons save={save} label="Test and save" disabled={!id || exists || !addressed || !credential.valid || !headersValid || params === null} close={close} />
-      <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/guardrails/${id || "ID"}`, from: form.from, body: shown }} />
+      <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/guardrails/${id || "ID"}`, ...form.how, body: shown }} />
     </FormDialog>
   );
 }

@@ -3,7 +3,7 @@ import { MultiSelect, NumberInput, Select, SimpleGrid, TagsInput, Text } from "@
 import { useState, type ReactNode } from "react";
 import { To, useAddress } from "../../address";
 import type { Schemas } from "../../api/client";
-import { put, send, useEdit } from "../../api/edit";
+import { put, send, useNamedEdit } from "../../api/edit";
 import { longPicker } from "../../api/lists";
 import { useMe } from "../../api/me";
 import { useAccount } from "../../api/queries";
@@ -32,6 +32,7 @@ import { useOfferedPlans } from "../../api/plans";
 import { previewOf } from "../../parts/Preview";
 import { writeOf } from "../../tasks/steps";
 import { SameSteps } from "../../tasks/TaskForm";
+import { Taken } from "../../parts/Taken";
 
 export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings?: Schemas["Bindings"]; close: () => void }) {
   const { id: account } = useAccount();
@@ -63,7 +64,7 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
     if (!me.holds("ledger:read")) return undefined;
     return stoppedByPolicy(a, id, { policy: body, bindings: applies.bindings }, was && { policy: was, bindings });
   };
-  const form = useEdit(!!was, body);
+  const form = useNamedEdit(!!was, body, id);
   const path = ["accounts", account, "policies", id || "ID"];
   async function write() {
     const binding = applies.step && writeOf(applies.step);
@@ -72,7 +73,7 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
     if (binding) await send(binding);
   }
   const steps = [
-    { cli: command(account, id || "ID", body), call: { ...put(path, body), from: form.from } },
+    { cli: command(account, id || "ID", body), call: { ...put(path, body), ...form.how } },
     ...(applies.step ? [applies.step] : []),
   ];
   const save = useCheckedSave({
@@ -87,10 +88,11 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
   const box = (label: string, description: string, checked: boolean | undefined, to: (on: boolean) => Policy) => (
     <Check label={label} description={description} checked={!!checked} onChange={(on) => change(to(on))} />
   );
+  const nameError = form.taken && <Taken by="policy" page="policies" q={{ policy: id }} />;
   return (
     <FormDialog title={was ? `Edit “${was.name || was.id}”` : "New policy"} size="xl" close={close} submit={save.submit}>
       <SimpleGrid cols={{ base: 1, sm: 2 }} verticalSpacing="sm">
-        <Field label="Name" placeholder="Strict" value={p.name ?? ""} onChange={(text) => change({ name: text })} required={!was} data-autofocus />
+        <Field label="Name" placeholder="Strict" value={p.name ?? ""} onChange={(text) => change({ name: text })} error={nameError} required={!was} data-autofocus />
         <Select label="Mode" value={p.mode ?? "enforce"} onChange={(v) => change({ mode: v as Policy["mode"] })} data={[{ value: "enforce", label: "Refuse calls" }, { value: "observe", label: "Only record what it would refuse" }]} />
       </SimpleGrid>
       {was?.default && box(

@@ -2,7 +2,7 @@
 import { Button, Group, NumberInput, Select, Stack, TagsInput, Text } from "@mantine/core";
 import { useState } from "react";
 import type { Schemas } from "../../api/client";
-import { useEdit } from "../../api/edit";
+import { useNamedEdit } from "../../api/edit";
 import { useMe } from "../../api/me";
 import { useCapabilities, useChange } from "../../api/queries";
 import { Box } from "../../parts/Card";
@@ -11,6 +11,7 @@ import { Form } from "../../parts/Form";
 import { flags, quote, Same } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
 import { FeatureRates } from "./FeatureRates";
+import { Taken } from "../../parts/Taken";
 
 export function Credits() {
   const own = useCapabilities().filter((c) => !c.builtin);
@@ -36,13 +37,16 @@ function Rates({ of, saved }: { of?: Schemas["Capability"]; saved: (id: string) 
   const body = { capabilities: [{ ...c, from_cost: rate ? { rate, exceptions } : {}, feature_rates: Object.fromEntries(features) }] };
   const removed = Object.keys(of?.feature_rates ?? {}).filter((id) => !features.some(([kept]) => kept === id));
   const featureFlags = [...features.map((f) => f.join("=")), ...removed.map((id) => `${id}=`)];
-  const form = useEdit(!!of, body);
+  const form = useNamedEdit(!!of, body, c.id);
   const save = useChange(() => form.save(["capabilities"]), () => saved(c.id));
   const cli = `metric set ${quote(c.id)}${flags({ unit: c.unit, decimals: c.decimals, "per-usd": rate, "model-rate": rate ? exceptions.map((x) => `${x.models.join()}=${x.rate}`) : [], "feature-rate": featureFlags, "not-derived": !rate })}`;
+  const nameError = form.taken && (
+    <Taken says="This ID is taken." by="unit" page="settings" q={{ show: "credits" }} close={() => saved(c.id)} />
+  );
   return (
     <Form submit={() => save.mutate(undefined)}>
       <Group grow align="start">
-        <Field label="ID" required disabled={!!of} value={c.id} onChange={(text) => setC({ ...c, id: text })} />
+        <Field label="ID" required disabled={!!of} value={c.id} onChange={(text) => setC({ ...c, id: text })} error={nameError} />
         <Field label="Unit" required disabled={!!of} value={c.unit} onChange={(text) => setC({ ...c, unit: text })} />
         <NumberInput label="Decimals" min={0} max={18} allowDecimal={false} disabled={!!of} value={c.decimals} onChange={(v) => setC({ ...c, decimals: Number(v) })} />
         <Field label="Units per dollar" placeholder="Not derived" inputMode="decimal" value={rate} onChange={(text) => setRate(text.trim())} />
@@ -57,7 +61,7 @@ function Rates({ of, saved }: { of?: Schemas["Capability"]; saved: (id: string) 
       <FeatureRates metric={c.id} rates={features} change={setFeatures} />
       <Failure error={save.error} />
       {operates && <Group><Button type="submit" loading={save.isPending}>Save</Button>{rate && <Button variant="default" onClick={() => setExceptions([...exceptions, { models: [], rate }])}>Add exception</Button>}</Group>}
-      <Same cli={cli} call={{ method: "PUT", path: "/v1/capabilities", from: form.from, body }} />
+      <Same cli={cli} call={{ method: "PUT", path: "/v1/capabilities", ...form.how, body }} />
     </Form>
   );
 }

@@ -2,7 +2,7 @@
 import { Badge, Button, Checkbox, Group, PasswordInput, Radio, Select, Stack, TagsInput, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, node, take, type Schemas } from "../../api/client";
-import { put, useEdit } from "../../api/edit";
+import { put, useNamedEdit } from "../../api/edit";
 import { useMe } from "../../api/me";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { useNameOfRole, useRoles } from "../../api/roles";
@@ -15,6 +15,7 @@ import { objectionTo, previewOf } from "../../parts/Preview";
 import { Failure, Loading } from "../../parts/Say";
 import { Copyable, flags, lastArgument, quote, Same } from "../../parts/Same";
 import { Warning } from "../../parts/Warning";
+import { Taken } from "../../parts/Taken";
 
 type Provider = Schemas["IdentityProvider"];
 type GroupRole = Schemas["GroupRole"];
@@ -111,18 +112,21 @@ function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
   const moves = groups.length ? groups.some((g) => g.move_keys) : true;
   const setMoves = (on: boolean) => setGroups(groups.map((g) => ({ ...g, move_keys: on || undefined })));
   const body: Provider = { issuer, client_id: client, client_secret: secret || undefined, domains, groups_claim: claim, roles: groups };
-  const form = useEdit(!!p, body);
-  const edit = { ...put(["accounts", account, "identity-providers", id], body), from: form.from };
+  const form = useNamedEdit(!!p, body, id);
+  const edit = { ...put(["accounts", account, "identity-providers", id], body), ...form.how };
   const save = useCheckedSave({
     of: body,
     check: p ? () => objectionTo(edit, "This stops API keys", "stops_callers") : undefined,
     save: (a) => form.save(["accounts", a, "identity-providers", id]),
     then: close,
   });
+  const nameError = form.taken && (
+    <Taken by="identity provider" page="settings" q={{ show: "sign-in" }} close={close} />
+  );
   return (
     <FormDialog title={p ? `Edit “${p.id}”` : "New identity provider"} size="lg" close={close} submit={save.submit}>
       <Group grow align="start">
-        {!p && <TextInput label="Name" placeholder="e.g. okta" value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />}
+        {!p && <TextInput label="Name" placeholder="e.g. okta" value={id} onChange={(e) => setID(e.currentTarget.value)} error={nameError} required data-autofocus />}
         <TextInput label="Issuer" placeholder="https://acme.okta.com" value={issuer} onChange={(e) => setIssuer(e.currentTarget.value)} required />
       </Group>
       <Group grow align="start">
@@ -135,7 +139,7 @@ function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
         <Group justify="space-between" mb={4}><Text size="sm" fw={500}>Roles by group</Text><Button variant="light" size="compact-xs" onClick={() => setGroups([...groups, { group: "", role: "member", entity: account, move_keys: moves || undefined }])}>Add</Button></Group>
         {groups.map((g, i) => (
           <Group key={i} gap={8} mb={6} wrap="nowrap">
-            <TextInput size="xs" aria-label="Group" placeholder="group" value={g.group} onChange={(e) => change(i, { group: e.currentTarget.value })} flex={1} />
+            <TextInput size="xs" aria-label="Group" placeholder="group" required value={g.group} onChange={(e) => change(i, { group: e.currentTarget.value })} flex={1} />
             <Select size="xs" aria-label="Role" w={150} value={g.role} onChange={(v) => v && change(i, { role: v })} data={roles.map((r) => ({ value: r.id!, label: nameOfRole(r.id!, g.entity) }))} />
             <EntityField size="xs" aria-label="At" value={g.entity} onChange={(v) => change(i, { entity: v })} flex={1} />
             <Button variant="subtle" color="gray" size="compact-xs" aria-label={`Remove the role of ${g.group || "this group"}`} onClick={() => setGroups(groups.filter((_, at) => at !== i))}>×</Button>
@@ -147,7 +151,7 @@ function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
       </div>
       <SaveButtons save={save} label={p ? "Save" : "Create"} disabled={!id || !issuer || !client || !domains.length} close={close} />
       <Same cli={`identity-provider set ${quote(account)} ${quote(id || "ID")}${flags({ issuer, "client-id": client, "secret-file": secret && "-", domain: domains, "groups-claim": claim, "move-keys": moves && groups.length > 0, group: groups.map((g) => `${g.group}=${g.role}=${g.entity}`) })}`}
-        call={{ method: "PUT", path: `/v1/accounts/${quote(account)}/identity-providers/${id || "ID"}`, from: form.from, body: { ...body, client_secret: secret ? "…" : undefined } }} />
+        call={{ method: "PUT", path: `/v1/accounts/${quote(account)}/identity-providers/${id || "ID"}`, ...form.how, body: { ...body, client_secret: secret ? "…" : undefined } }} />
     </FormDialog>
   );
 }

@@ -2,7 +2,7 @@
 import { Alert, Badge, Button, Group, JsonInput, SegmentedControl, Select, TagsInput } from "@mantine/core";
 import { useState } from "react";
 import { get, type Schemas } from "../../api/client";
-import { useEdit } from "../../api/edit";
+import { useNamedEdit } from "../../api/edit";
 import { longPicker } from "../../api/lists";
 import { useMe } from "../../api/me";
 import { useAccount, useAsk, useChange } from "../../api/queries";
@@ -15,6 +15,7 @@ import { FormDialog } from "../../parts/Form";
 import { Name } from "../../parts/Name";
 import { flags, quote, Same } from "../../parts/Same";
 import { Failure, Loading, Note } from "../../parts/Say";
+import { Taken } from "../../parts/Taken";
 
 type Trust = Schemas["Trust"];
 
@@ -97,16 +98,18 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
   const jwks = keySet(pasted), exists = !t && taken.includes(id);
   const target = asMember ? { member_claim: memberClaim, entity: entity || undefined } : { key: key ?? undefined };
   const body: Trust = { issuer: issuer.trim(), audience: audience.trim(), claims: pairs(allClaims), ...target, subjects: pairs(subjects), jwks: jwks ?? undefined };
-  const form = useEdit(!!t, body);
+  const form = useNamedEdit(!!t, body, id);
   const save = useChange((_: void, a) => form.save(["accounts", a, "trusts", id]), close);
   const complete = id && !exists && !ownerWrong && body.issuer && body.audience && (asMember ? memberClaim : key) && [...claims, ...subjects].every(isPair) && jwks !== null;
   const cli = `trust set ${quote(account)} ${quote(id || "ID")}${flags({ issuer: body.issuer || "URL", audience: body.audience || "TEXT", claim: allClaims, key: body.key, "member-claim": body.member_claim, entity: body.entity, subject: subjects, "jwks-file": jwks && "jwks.json" })}`;
+  const isTaken = exists || form.taken;
+  const nameError = isTaken && <Taken by="trust" page="settings" q={{ show: "trusts" }} close={close} />;
   return (
     <FormDialog title={t ? `Edit “${t.id}”` : "New trust"} size="lg" close={close} submit={() => save.mutate()}>
       {t?.unsafe && <Alert color="red" title="Strangers can spend through this trust">Its {t.unsafe}.</Alert>}
       {!t && <SegmentedControl aria-label="Tokens come from" value={source} onChange={choose} data={[...Object.entries(trustPresets).map(([value, { label }]) => ({ value, label })), { value: "other", label: "Other" }]} />}
       <Group grow align="start">
-        {!t && <Field label="Name" placeholder="ci" value={id} onChange={setID} error={exists && "There is a trust with this name"} required data-autofocus />}
+        {!t && <Field label="Name" placeholder="ci" value={id} onChange={setID} error={nameError} required data-autofocus />}
         <Field label="Audience" placeholder={`bursar:${account}`} value={audience} onChange={setAudience} required />
       </Group>
       {preset && <Field label={preset.owner.label} description={preset.owner.help} placeholder={preset.owner.example} value={owner} onChange={setOwner} error={!!owner && ownerWrong && preset.owner.fix} required />}
@@ -132,7 +135,7 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
       <JsonInput label="Public keys (JWKS)" description="Only for an issuer that the nodes cannot reach, such as a private Kubernetes cluster." placeholder='{"keys":[…]}' rows={2} value={pasted} onChange={setPasted} error={jwks === null && "Paste a JSON object with keys"} />
       <Failure error={save.error ?? keys.error} />
       <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!complete}>{t ? "Save" : "Create"}</Button></Group>
-      <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/trusts/${id || "ID"}`, from: form.from, body }} />
+      <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/trusts/${id || "ID"}`, ...form.how, body }} />
     </FormDialog>
   );
 }

@@ -2,7 +2,8 @@
 import { Button, Group, NativeSelect } from "@mantine/core";
 import { useState } from "react";
 import { exact, parseAmount } from "../../api/amount";
-import { api, take } from "../../api/client";
+import { put, useCreation } from "../../api/edit";
+import { Taken } from "../../parts/Taken";
 import { useAccount, useChange } from "../../api/queries";
 import { Field } from "../../parts/controls";
 import { Failure } from "../../parts/Say";
@@ -16,12 +17,13 @@ export function BudgetStep({ next }: { next: () => void }) {
   const { zone } = useAccount();
   const limit = parseAmount("usd", amount);
   const [strict, setStrict] = useState(false);
+  const id = "everybody";
+  const creation = useCreation(id);
+  const taken = creation.taken && <Taken says="Everybody has a budget already." by="default" page="budgets" q={{ view: "defaults", default: id }} />;
   const save = useChange(async (_: void, account) => {
     const budget = { capability: "usd", limit: limit as unknown as number, cadence: { every, timezone: zone } };
-    await take(api.PUT("/v1/accounts/{account}/defaults/{id}", {
-      params: { path: { account, id: "everybody" } },
-      body: { subject: "member", budgets: [{ ...budget, alert_thresholds: usualThresholds }] },
-    }));
+    const body = { subject: "member", budgets: [{ ...budget, alert_thresholds: usualThresholds }] };
+    await creation.send({ ...put(["accounts", account, "defaults", id], body), create_only: true });
     if (strict) await makeStrict(account, account);
   }, next);
   return (
@@ -31,7 +33,7 @@ export function BudgetStep({ next }: { next: () => void }) {
         <Button size="sm" variant="subtle" onClick={next}>Skip</Button>
       </>}>
       <Group grow align="start">
-        <Field label="Amount per person" unit="usd" autoFocus value={amount} error={!limit && "Enter an amount above 0, such as 20"} onChange={setAmount} />
+        <Field label="Amount per person" unit="usd" autoFocus value={amount} error={limit ? taken : "Enter an amount above 0, such as 20"} onChange={setAmount} />
         <NativeSelect label="Resets" value={every} onChange={(e) => setEvery(e.currentTarget.value as typeof every)} data={[{ value: "day", label: "Daily" }, { value: "week", label: "Weekly" }, { value: "month", label: "Monthly" }]} />
       </Group>
       <StrictBox checked={strict} onChange={setStrict} />

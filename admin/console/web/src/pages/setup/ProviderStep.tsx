@@ -11,6 +11,8 @@ import { Check, Field } from "../../parts/controls";
 import { useProviderPrice } from "../../parts/ProviderPrice";
 import { Failure } from "../../parts/Say";
 import { StepForm } from "./Frame";
+import { Taken } from "../../parts/Taken";
+import { put, useCreation } from "../../api/edit";
 
 const presets = {
   openai: known.openai!, anthropic: known.anthropic!, custom: { ...known.other!, label: "OpenAI-compatible" }, demo: { ...known.demo!, label: "Demo" },
@@ -38,12 +40,14 @@ export function ProviderStep({ next }: { next: () => void }) {
     kind, base_url: (custom ? url.trim() : base_url) || undefined, credential: (kind !== "demo" && key.trim()) || undefined, models: [...models],
     ...(translate && kind !== "demo" && { translate, apis: custom ? ["chat"] : undefined }), // every compatible server has Chat Completions
   };
+  const creation = useCreation(id);
+  const taken = creation.taken && <Taken by="provider" page="providers" />;
   // An operator's provider serves all accounts, and may be in the networks of --provider-allow.
   const save = useChange(async (tested: boolean, account) => {
     const result = tested ? await testConnection({ account: me.operates ? undefined : account, id, provider }) : undefined;
     if (result?.ok === false) return result;
-    await take(me.operates ? api.PUT("/v1/providers/{id}", { params: { path: { id } }, body: provider })
-      : api.PUT("/v1/accounts/{account}/providers/{id}", { params: { path: { account, id } }, body: provider }));
+    const owner = me.operates ? [] : ["accounts", account];
+    await creation.send({ ...put([...owner, "providers", id], provider), create_only: true });
     await price.save();
     if (refresh) await take(api.PUT("/v1/prices/refresh", { body: { url: publicPriceMap } }));
     if (kind === "demo" && me.operates) await take(api.PUT("/v1/prices/overrides/{model}", { params: { path: { model: "demo" } }, body: demoPrice }));
@@ -55,7 +59,7 @@ export function ProviderStep({ next }: { next: () => void }) {
         {save.data && <Button size="sm" variant="default" disabled={!price.valid} onClick={() => save.mutate(false)}>Save anyway</Button>}
         <Button size="sm" variant="subtle" onClick={next}>Skip</Button>
       </>}>
-      <Radio.Group aria-label="Provider" value={preset} onChange={(v) => { setPreset(v); setKey(""); save.reset(); }}>
+      <Radio.Group aria-label="Provider" error={!custom && taken} value={preset} onChange={(v) => { setPreset(v); setKey(""); save.reset(); }}>
         <Group gap="md">{Object.entries(presets).map(([value, p]) => <Radio key={value} value={value} label={p.label} />)}</Group>
       </Radio.Group>
       {custom && <Field type="url" label="Base URL" description="Ollama, vLLM, OpenRouter and others" placeholder="http://localhost:11434/v1" autoFocus required withAsterisk={false} value={url} onChange={setURL} />}
@@ -63,7 +67,7 @@ export function ProviderStep({ next }: { next: () => void }) {
         <PasswordInput label="API key" description={`${custom ? "Leave it empty if the server needs none. " : ""}It is stored encrypted.`} autoComplete="off" autoFocus={!custom} required={!custom} withAsterisk={false}
           value={key} onChange={(e) => setKey(e.currentTarget.value)} />
       )}
-      {custom && <Field label="Name" required withAsterisk={false} value={name} onChange={setName} />}
+      {custom && <Field label="Name" required withAsterisk={false} value={name} onChange={setName} error={taken} />}
       {custom && (
         <Check
           label="I host this server"

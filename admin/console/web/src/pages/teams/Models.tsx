@@ -14,7 +14,8 @@ import { Name } from "../../parts/Name";
 import { WritePreview } from "../../parts/Preview";
 import { quote, Same } from "../../parts/Same";
 import { Note } from "../../parts/Say";
-import { writeOf, pathOf, put, run } from "../../tasks/steps";
+import { create, writeOf, pathOf, put, run } from "../../tasks/steps";
+import { useCreation } from "../../api/edit";
 import { type Policy } from "../policies/rules";
 
 export function Models({ chain }: { chain: Kin[] }) {
@@ -57,9 +58,10 @@ function Restrict({ team, policies, close }: { team: Kin; policies: Policy[]; cl
   const path = pathOf(account, "policies", id);
   const write = stored
     ? put(undefined, path, { models_except: [team.id] }, { models_except: [] })
-    : put(undefined, path, { models: { block: [model] }, models_except: [team.id] });
+    : create(undefined, path, { models: { block: [model] }, models_except: [team.id] });
   const bind = put(undefined, `${path}/bindings`, { entities: [account] }, { entities: [] });
-  const save = useCheckedSave({ of: write, then: close, save: () => run([write, bind]) });
+  const creation = useCreation();
+  const save = useCheckedSave({ of: write, then: close, save: () => run([write, bind], creation.send) });
   const name = team.name || team.id;
   const others = stored?.models_except?.filter((other) => other !== team.id) ?? [];
   return (
