@@ -49,7 +49,7 @@ test("the tree says which budgets come from a default, and a policy's budget for
 
   await page.goto(page.url().replace(/#.*/, `#/${account}/policies?new=policy`));
   const dialog = page.getByRole("dialog");
-  await dialog.getByLabel("Name").fill("Daily");
+  await dialog.getByRole("textbox", { name: "Name" }).fill("Daily");
   await dialog.getByText("Callers", { exact: true }).click();
   await dialog.getByRole("combobox", { name: "Blocked members" }).fill("bad@acme.test");
   await dialog.getByRole("combobox", { name: "Blocked IPs" }).fill("10.0.0.7");

@@ -22,7 +22,7 @@ test("an owner adds a guardrail and attaches it to a policy", async ({ open }) =
   const views = page.getByRole("radiogroup", { name: "View" });
   await views.getByText("Policies").click();
   await page.getByRole("button", { name: "New policy" }).first().click();
-  await dialog.getByLabel("Name").fill("Careful");
+  await dialog.getByRole("textbox", { name: "Name" }).fill("Careful");
   await dialog.getByText("Content", { exact: true }).click();
   await dialog.getByPlaceholder("None: no text is scanned").click();
   await page.getByRole("option", { name: "pii" }).click();
