@@ -26,7 +26,7 @@ test("an owner adds a guardrail and attaches it to a policy", async ({ open }) =
   await dialog.getByText("Content", { exact: true }).click();
   await dialog.getByPlaceholder("None: no text is scanned").click();
   await page.getByRole("option", { name: "pii" }).click();
-  await dialog.getByLabel("Name").press("Enter");
+  await dialog.getByRole("textbox", { name: "Name" }).press("Enter");
   await expect(dialog).toBeHidden();
   expect(await ask(`/v1/accounts/${account}/policies/careful`)).toMatchObject({ guardrails: ["pii"] });
   await views.getByText("Guardrails").click();
