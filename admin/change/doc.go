@@ -36,5 +36,6 @@
 //	entity.go    the entities that a resource names, and what remains of it without one
 //	diff.go       the differences of two documents, and the losses among them
 //	merge.go      edits: by the names of fields, from an earlier form, and of the fields that a PUT leaves out
+//	remove.go     taking a field or an item out of a resource, as commands name it
 //	words.go      values for commands, and for people
 package change

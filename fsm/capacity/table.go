@@ -24,7 +24,7 @@ const (
 )
 
 var (
-	subjects       = limit{"default_subjects", "subjects", 0, "run `bursar default set ACCOUNT ID --keep --max N`; subjects beyond the limit are refused"}
+	subjects       = limit{"default_subjects", "subjects", 0, "run `bursar default set ACCOUNT ID --max N`; subjects beyond the limit are refused"}
 	teamLimits     = limit{"default_team_limits", "team limits", fsm.MaxTeamLimits, "remove those that equal the default"}
 	defaults       = limit{"defaults", "defaults", fsm.MaxDefaults, "set them under the entities that they concern, and " + deleteUnused}
 	keys           = limit{"keys", "API keys, revoked ones included", access.MaxKeys, "rotate keys in place of replacing them, or " + anotherAccount}

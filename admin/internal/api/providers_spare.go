@@ -81,9 +81,9 @@ func (s *SpareSearch) describe(p *gateway.Provider, alias string, spare client.R
 	if isHidden := p.Own && !spare.Own && !s.Operates; isHidden {
 		return client.AliasWithoutSpare{Alias: alias, Model: model, Detail: fmt.Sprintf(detail, alias, p.ID, "the cluster", model)}
 	}
-	command := input.Command("provider set %s --alias %s --keep", spare.ProviderID, alias+"="+spare.Model)
+	command := input.Command("provider set %s --alias %s", spare.ProviderID, alias+"="+spare.Model)
 	if spare.Own {
-		command = input.Command("provider set %s --alias %s --keep --account %s", spare.ProviderID, alias+"="+spare.Model, s.Account)
+		command = input.Command("provider set %s --alias %s --account %s", spare.ProviderID, alias+"="+spare.Model, s.Account)
 	}
 	return client.AliasWithoutSpare{
 		Alias:    alias,

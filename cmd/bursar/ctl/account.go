@@ -137,13 +137,13 @@ type accountSetCmd struct {
 
 	RefuseUnknownEntities *bool `negatable:"" env:"-" help:"Refuse a check without a key that names no existing entity. Otherwise it is allowed with a warning."`
 
-	Pseudonymize []string `env:"-" help:"Subjects that get pseudonyms in new ledger lines and audit entries, so that people can be erased, such as member,end_user; or none." placeholder:"SUBJECT"`
+	Pseudonymize []string `list:"adds" env:"-" help:"Subjects that get pseudonyms in new ledger lines and audit entries, so that people can be erased, such as member,end_user; or none." placeholder:"SUBJECT"`
 	AdminFlags
-	keepFlag
+	changeFlags[client.Account]
 }
 
 func (c *accountSetCmd) Run(ctx context.Context, k *kong.Context) error {
-	if len(namedFields(k)) == 0 {
+	if !asksForChange(k) {
 		return UsageError{errors.New("nothing to change: give --detect-subjects or --no-detect-subjects, --end-user-header, --member-header, --help-text, --help-url, --refuse-unknown-entities, or --pseudonymize")}
 	}
 	return c.With(k, func(s *Conn) error {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/notice"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 type channelCmd struct {
@@ -69,17 +70,18 @@ type channelRef struct {
 
 type channelSetCmd struct {
 	channelRef
-	Webhook string   `names:"type url to" xor:"type" help:"Webhook URL. Requests to it are signed." placeholder:"URL"`
-	Slack   string   `names:"type url to" xor:"type" help:"Slack incoming webhook URL." placeholder:"URL"`
+	Webhook string   `names:"type to to_concerned url" xor:"type" help:"Webhook URL. Requests to it are signed." placeholder:"URL"`
+	Slack   string   `names:"type to to_concerned url" xor:"type" help:"Slack incoming webhook URL." placeholder:"URL"`
 	Email   []string `names:"type url to" xor:"type" help:"Email recipients. Each gets at most one email a minute." placeholder:"ADDRESS"`
-	Events  []string `help:"Only these events, or groups such as budget.*. Default: all but summary.weekly." placeholder:"EVENT"`
+	Events  []string `list:"selects" help:"Only these events, or groups such as budget.*. Default: all but summary.weekly." placeholder:"EVENT"`
 	Entity  string   `help:"Only alerts for this entity and its descendants."`
-	Disable bool     `names:"status" help:"Disable the channel until it is set again."`
+	Disable bool     `names:"status" xor:"status" help:"Disable the channel."`
+	Enable  bool     `names:"status" xor:"status" env:"-" help:"Enable the channel again."`
 
 	EmailConcerned bool `names:"to_concerned" help:"Email the member or the leads whose budget or spike an alert is about, those who may decide a request, and its requester when it is decided."`
 
 	AdminFlags
-	keepFlag
+	changeFlags[client.Channel]
 }
 
 func (c *channelSetCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -91,8 +93,6 @@ func (c *channelSetCmd) Run(ctx context.Context, k *kong.Context) error {
 		x.Type = "slack"
 	case len(c.Email) > 0 || c.EmailConcerned:
 		x.Type = "email"
-	case !bool(c.Keep):
-		return UsageError{errors.New("name a destination: --webhook URL, --slack URL or --email ADDRESS")}
 	}
 	if c.Entity != "" {
 		x.Entity = &c.Entity
@@ -101,7 +101,13 @@ func (c *channelSetCmd) Run(ctx context.Context, k *kong.Context) error {
 		x.Status = "disabled"
 	}
 	return c.With(k, func(s *Conn) error {
+		if x.Type == "" {
+			s.changes.edit.incomplete = errors.New("name a destination: --webhook URL, --slack URL or --email ADDRESS")
+		}
 		made, err := s.PutChannel(ctx, c.Account, x)
+		if err == nil && made.Status == "disabled" && !c.Disable {
+			fmt.Fprintln(s.warnings, "warning: The channel is still disabled. To enable it, run:", input.Command("channel set %s %s --enable", c.Account, c.ID))
+		}
 		return withSecret(s, made, err)
 	})
 }

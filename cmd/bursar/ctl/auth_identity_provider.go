@@ -27,20 +27,20 @@ var idpColumns = []column[client.IdentityProvider]{
 type idpSetCmd struct {
 	Account     string   `arg:"" help:"ID of the account."`
 	ID          string   `arg:"" help:"ID of the provider, of your choice."`
-	Issuer      string   `required:"" help:"Issuer URL, such as https://login.acme.test." placeholder:"URL"`
-	ClientID    string   `name:"client-id" required:"" help:"OAuth client ID." placeholder:"ID"`
+	Issuer      string   `needed:"" help:"Issuer URL, such as https://login.acme.test." placeholder:"URL"`
+	ClientID    string   `name:"client-id" needed:"" help:"OAuth client ID." placeholder:"ID"`
 	SecretFile  string   `names:"client_secret" help:"File with the client's secret; - reads standard input. Omit it to keep the stored one." placeholder:"FILE"`
 	Domain      []string `names:"domains" help:"Email domain that it may sign in, such as acme.test; repeatable." placeholder:"DOMAIN"`
 	GroupsClaim string   `help:"Claim that lists a person's groups." default:"groups"`
 	Group       []string `names:"roles" help:"Role granted to a group, such as eng=project_admin=chatbot; repeatable." sep:"none" placeholder:"GROUP=ROLE=ENTITY"`
 	MoveKeys    bool     `names:"-" help:"When a member's groups change, move their own keys and logins to their new team or project."`
 	AdminFlags
-	keepFlag
+	changeFlags[client.IdentityProvider]
 }
 
 func (c *idpSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	p := client.IdentityProvider{ID: c.ID, Issuer: c.Issuer, ClientID: c.ClientID, Domains: c.Domain, GroupsClaim: c.GroupsClaim}
-	if c.MoveKeys && len(c.Group) == 0 && bool(c.Keep) {
+	if c.MoveKeys && len(c.Group) == 0 && !c.Replace {
 		return UsageError{errors.New("--move-keys is for the groups beside it: give each with --group")}
 	}
 	var err error

@@ -52,16 +52,16 @@ type trustRef struct {
 
 type trustSetCmd struct {
 	trustRef
-	Issuer      string            `required:"" env:"-" help:"The claim iss, exactly." placeholder:"URL"`
-	Audience    string            `required:"" env:"-" help:"A value of the claim aud." placeholder:"TEXT"`
+	Issuer      string            `needed:"" env:"-" help:"The claim iss, exactly." placeholder:"URL"`
+	Audience    string            `needed:"" env:"-" help:"A value of the claim aud." placeholder:"TEXT"`
 	Claim       map[string]string `sets:"claims" env:"-" mapsep:"none" help:"A claim that must match, such as repository_owner_id=123456; repeatable." placeholder:"NAME=PATTERN"`
-	Key         string            `names:"key member_claim" env:"-" xor:"target" required:"" help:"ID of the key that a token acts as." placeholder:"key_…"`
-	MemberClaim string            `names:"key member_claim" env:"-" xor:"target" required:"" help:"The claim with the email of the member that a token acts as." placeholder:"NAME"`
+	Key         string            `names:"member_claim key" env:"-" xor:"target" needed:"or --member-claim" help:"ID of the key that a token acts as." placeholder:"key_…"`
+	MemberClaim string            `names:"key member_claim" env:"-" xor:"target" help:"The claim with the email of the member that a token acts as." placeholder:"NAME"`
 	Entity      string            `env:"-" help:"With --member-claim: where all members spend. Default: where each holds their role." placeholder:"ID"`
 	Subject     map[string]string `sets:"subjects" env:"-" mapsep:"none" help:"A subject that a claim sets, such as job=run_id; repeatable." placeholder:"NAME=CLAIM"`
 	JWKSFile    string            `names:"jwks" name:"jwks-file" env:"-" help:"File with the issuer's public keys, if the nodes cannot fetch them; - reads standard input." placeholder:"FILE"`
 	AdminFlags
-	keepFlag
+	changeFlags[client.Trust]
 }
 
 func (c *trustSetCmd) Run(ctx context.Context, k *kong.Context) (err error) {

@@ -114,7 +114,7 @@ type assignmentSetCmd struct {
 
 	Options budgetOptions `embed:"" envprefix:"BURSAR_"`
 	AdminFlags
-	keepFlag
+	changeFlags[client.Assignment]
 }
 
 func (c *assignmentSetCmd) Run(ctx context.Context, k *kong.Context) error {

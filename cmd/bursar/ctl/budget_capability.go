@@ -11,6 +11,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 )
 
@@ -44,9 +45,9 @@ type capabilitySetCmd struct {
 	Unit       string `help:"Name of its unit, such as image or second."`
 	Decimals   int    `help:"Decimal places that amounts may have." default:"0"`
 	rateFlags
-	FeatureRate []string `names:"feature_rates" sep:"none" placeholder:"FEATURE=RATE" help:"The price of one unit of another metric, such as images=10. Repeatable. With --keep, the other features keep their prices, and images= removes one."`
+	FeatureRate []string `names:"feature_rates" sep:"none" placeholder:"FEATURE=RATE" help:"The price of one unit of another metric, such as images=10. Repeatable."`
 	AdminFlags
-	keepFlag
+	changeFlags[client.Capability]
 }
 
 func (c *capabilitySetCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -60,6 +61,15 @@ func (c *capabilitySetCmd) Run(ctx context.Context, k *kong.Context) error {
 	}
 	metric := client.Capability{ID: c.Capability, Unit: c.Unit, Decimals: c.Decimals, FromCost: from, FeatureRates: features}
 	return c.With(k, func(s *Conn) error {
+		if c.PerUSD == "" && len(c.ModelRate) > 0 {
+			s.changes.edit.incomplete = errNoUsualRate
+			s.changes.edit.inspect = func(stored change.Object) error {
+				if change.At(stored, "from_cost.rate") == nil {
+					return errNoUsualRate
+				}
+				return nil
+			}
+		}
 		return table(s, capabilityColumns).list(s.PutCapabilities(ctx, []client.Capability{metric}))
 	})
 }
@@ -75,15 +85,17 @@ func (c *capabilityListCmd) Run(ctx context.Context, k *kong.Context) error {
 // rateFlags derive a capability from cost.
 type rateFlags struct {
 	PerUSD     string   `names:"from_cost.rate" name:"per-usd" placeholder:"RATE" xor:"derived" help:"Derive it from cost at this many units per dollar, rounded up."`
-	ModelRate  []string `names:"from_cost.exceptions" sep:"none" placeholder:"MODELS=RATE" help:"Another rate for some models, such as 'claude-opus-*=150'. Repeatable; the first match counts."`
+	ModelRate  []string `names:"from_cost.exceptions" list:"adds" sep:"none" placeholder:"MODELS=RATE" help:"Another rate for some models, such as 'claude-opus-*=150'. Repeatable; the first match counts."`
 	NotDerived bool     `names:"from_cost" xor:"derived" help:"Stop deriving it from cost."`
 }
 
+var errNoUsualRate = errors.New("--model-rate needs --per-usd, the rate of all other models")
+
 func (f *rateFlags) fromCost() (*client.FromCost, error) {
-	if f.PerUSD == "" && len(f.ModelRate) > 0 {
-		return nil, UsageError{errors.New("--model-rate needs --per-usd, the rate of all other models")}
+	if f.NotDerived && len(f.ModelRate) > 0 {
+		return nil, UsageError{errNoUsualRate}
 	}
-	if f.PerUSD == "" && !f.NotDerived {
+	if f.PerUSD == "" && !f.NotDerived && len(f.ModelRate) == 0 {
 		return nil, nil
 	}
 	from := &client.FromCost{Rate: f.PerUSD}

@@ -134,7 +134,7 @@ type defaultSetCmd struct {
 	Type     string        `names:"type subject" xor:"each" help:"For each entity of this type; key: for each API key."`
 	Subject  string        `names:"type subject" xor:"each" help:"For each value of this subject: member, end_user, session, or a tag's name." placeholder:"NAME"`
 	Under    string        `help:"Only below this entity." placeholder:"ENTITY"`
-	Budget   []string      `names:"budgets" sep:"none" required:"" help:"A budget, such as usd=20/day or usd=5/day@claude-opus-*; repeatable." placeholder:"CAPABILITY=LIMIT/PERIOD"`
+	Budget   []string      `names:"budgets" sep:"none" needed:"" help:"A budget, such as usd=20/day or usd=5/day@claude-opus-*; repeatable." placeholder:"CAPABILITY=LIMIT/PERIOD"`
 	Options  budgetOptions `embed:"" envprefix:"BURSAR_"`
 	Max      int           `help:"How many values the subject may have; 100,000 if omitted." placeholder:"N"`
 	IdleDays int           `help:"Days without spend after which a value is forgotten; 35 if omitted." placeholder:"N"`
@@ -144,7 +144,7 @@ type defaultSetCmd struct {
 	CustomerManaged bool  `negatable:"" help:"Let embedded views change it, and go beyond it. Otherwise it is their ceiling."`
 	Backfill        *bool `negatable:"" env:"-" help:"Each new budget counts usage so far this period. Default for a new default: on."`
 	AdminFlags
-	keepFlag
+	changeFlags[client.Default]
 }
 
 // Help is shown below the flags' summary.

@@ -43,7 +43,7 @@ func TestFlagsAndAFileWriteTheSameDefault(t *testing.T) {
 	t.Setenv("BURSAR_TOKEN", "bt_test")
 	for prints, args := range map[string][]string{
 		"defaults 1.": {"apply", "-f", file},
-		"3 of 50": strings.Fields("default set acme users --subject end_user --under bot --max 50 --idle-days 7 --timezone Europe/Berlin " +
+		"3 of 50": strings.Fields("default set acme users --replace --subject end_user --under bot --max 50 --idle-days 7 --timezone Europe/Berlin " +
 			"--budget usd=20/day --budget usd=5/day@opus-*,gpt-5*"),
 	} {
 		var out strings.Builder
@@ -90,13 +90,13 @@ func TestWithoutATimeZoneADefaultAndItsExceptionsKeepTheDefaults(t *testing.T) {
 	defer node.Close()
 	t.Setenv("BURSAR_TOKEN", "bt_test")
 	for args, want := range map[string]string{
-		"default set acme all --subject member --budget usd=30/day --budget usd=5/week@opus-*": "day in Europe/Berlin, week",
-		"default set acme all --subject member --budget usd=30/day --timezone UTC":             "day",
-		"default set acme fresh --subject member --budget usd=30/day":                          "day",
-		"budget set acme acme usd 100 --every day --subject member:ada@example.com":            "day in Europe/Berlin",
-		"budget set acme acme usd 100 --every week --subject member:ada@example.com":           "week",
-		"budget set acme acme usd 100 --every day --subject end_user:u-17":                     "day",
-		"budget set acme acme usd 100 --every day":                                             "day",
+		"default set acme all --replace --subject member --budget usd=30/day --budget usd=5/week@opus-*": "day in Europe/Berlin, week",
+		"default set acme all --replace --subject member --budget usd=30/day --timezone UTC":             "day",
+		"default set acme fresh --subject member --budget usd=30/day":                                    "day",
+		"budget set acme acme usd 100 --every day --subject member:ada@example.com":                      "day in Europe/Berlin",
+		"budget set acme acme usd 100 --every week --subject member:ada@example.com":                     "week",
+		"budget set acme acme usd 100 --every day --subject end_user:u-17":                               "day",
+		"budget set acme acme usd 100 --every day":                                                       "day",
 	} {
 		var out strings.Builder
 		var commands struct {

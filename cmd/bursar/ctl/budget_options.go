@@ -18,7 +18,7 @@ type budgetOptions struct {
 	Anchor          moment `option:"cadence.anchor" env:"ANCHOR" help:"A time at which a period begins; a date is read in the budget's time zone. If omitted: that of the budget which it changes, or else calendar boundaries." placeholder:"TIME"`
 	Hard            bool   `option:"enforcement" env:"HARD" xor:"enforcement" help:"Hard limit: refuse calls at the limit (the default)."`
 	Soft            bool   `option:"enforcement" env:"SOFT" xor:"enforcement" help:"Soft limit: allow calls past the limit, and mark the overage."`
-	AlertThresholds []int  `option:"alert_thresholds" env:"ALERT_THRESHOLDS" help:"Percentages of the limit at which to alert." placeholder:"PERCENT"`
+	AlertThresholds []int  `option:"alert_thresholds" list:"whole" env:"ALERT_THRESHOLDS" help:"Percentages of the limit at which to alert." placeholder:"PERCENT"`
 	CarryOver       string `option:"carry_over.max" env:"CARRY_OVER" help:"Carry unused budget over to the next period, up to this amount." placeholder:"AMOUNT"`
 	Debt            bool   `option:"carry_over.debt" env:"DEBT" help:"Deduct overage from the next period."`
 	LowBalance      string `option:"low_balance" env:"LOW_BALANCE" help:"For a budget that never resets and takes credit grants: alert when this much or less remains." placeholder:"AMOUNT"`
@@ -83,17 +83,19 @@ func (s *Conn) flagAmount(ctx context.Context, of, flag, text string) (int64, er
 	return n, nil
 }
 
-// budgetsWith returns the budgets of the flags --budget, with their options. Under --keep, options without a budget are
+// budgetsWith returns the budgets of the flags --budget, with their options. Options without a budget are
 // for all that are stored: a budget without a capability carries them.
 func (s *Conn) budgetsWith(ctx context.Context, texts []string, o *budgetOptions) ([]client.Budget, error) {
 	budgets, err := s.parseBudgets(ctx, texts)
 	if err != nil {
 		return nil, err
 	}
-	if len(budgets) == 0 && s.changes.namesOptions() {
-		if !s.changes.keeps() {
-			return nil, UsageError{errors.New("options such as --soft and --timezone need the --budget that they are for, or --keep")}
+	if len(budgets) == 0 && s.changes != nil && s.changes.namesOptions {
+		needsBudget := errors.New("options such as --soft and --timezone need the --budget that they are for")
+		if s.changes.edit == nil || s.changes.edit.resets {
+			return nil, UsageError{needsBudget}
 		}
+		s.changes.edit.incomplete = needsBudget
 		budgets = []client.Budget{{}}
 	}
 	return budgets, o.applyTo(ctx, s, budgets)

@@ -1,7 +1,6 @@
 package ctl
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
@@ -22,23 +21,6 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 )
 
-// keepFlag is the flag of each command that replaces a resource.
-type keepFlag struct {
-	Keep keep `env:"-" help:"Change only what the command names, and keep the rest. Bindings, budgets, rates and maps gain what is given; any other list is replaced."`
-}
-
-type keep bool
-
-// BeforeApply implements kong's hook: what is kept need not be given again. A budget's period says which budget it is.
-func (keep) BeforeApply(k *kong.Context) error {
-	for _, f := range k.Selected().Flags {
-		if f.Required && f.Name != "every" && !isGiven(k, f.Name) {
-			f.Required, f.Enum = false, ""
-		}
-	}
-	return nil
-}
-
 // ifGiven returns a flag's value, but not its default. The cluster has the same default, and warns if that replaces a value.
 func ifGiven[T any](k *kong.Context, name string, value T) (given T) {
 	if isGiven(k, name) {
@@ -53,7 +35,7 @@ var zeroMeans = map[string]string{
 	"expires-in": "sets no expiry; give a duration such as 24h",
 }
 
-// warnOfZeros warns of such zeros. With --keep, a zero is the way to remove a limit.
+// warnOfZeros warns of such zeros. With an explicit --keep, a zero is a way to remove a limit.
 func warnOfZeros(k *kong.Context) {
 	for _, f := range k.Selected().Flags {
 		if means := zeroMeans[f.Name]; means != "" && !f.HasDefault && f.Target.IsZero() && isGiven(k, f.Name) && (f.Name != "concurrent" || !isGiven(k, "keep")) {
@@ -66,14 +48,16 @@ func warnOfZeros(k *kong.Context) {
 // write does, and prints that. A preview that fails never keeps a write from being sent.
 // A nil one stands for a command that changes no setting.
 type changeTransport struct {
-	stderr   io.Writer
-	terminal bool
-	named    []string // the fields that the command names
-	keep     bool     // only those are written
-	mayAsk   bool     // before a write that clears something
-	asking   []client.WriteWarning
-	answered bool           // the latest write has had a preview
-	refusal  client.Problem // of the latest preview; may be empty
+	stderr       io.Writer
+	terminal     bool
+	edit         *edit // of a command with changeFlags, until its resource is written
+	keep         bool  // the command changes only what it names
+	isTaken      bool  // the cluster has refused to create the resource, because it exists
+	namesOptions bool  // the command names an option of its budgets
+	failure      error // why the write was not sent
+	asking       []client.WriteWarning
+	answered     bool           // the latest write has had a preview
+	refusal      client.Problem // of the latest preview; may be empty
 
 	confirm func() error // is called once, between the first write's warnings and the write; may be nil
 	printed map[string]bool
@@ -89,8 +73,8 @@ type changeTransport struct {
 var endingCommands = []string{
 	"account freeze", "account unfreeze", "account sign-in", "entity move", "entity archive", "entity unarchive",
 	"budget delete", "default delete", "default forget", "raise end", "credit void", "credit debit",
-	"key move", "key disable", "key enable", "key revoke", "member roles", "member remove",
-	"identity-provider delete", "scim connect", "scim disconnect",
+	"key move", "key disable", "key enable", "key revoke", "member remove",
+	"identity-provider delete", "scim disconnect",
 	"policy delete", "trust delete", "provider delete", "mcp-server delete", "prices unset",
 }
 
@@ -104,34 +88,21 @@ func newChangeTransport(k *kong.Context) *changeTransport {
 	if slices.Contains(endingCommands, command) {
 		return t
 	}
-	switch command {
-	case "apply", "key create", "prices set", "prices import", "prices discount": // these keep by themselves, or have nothing to keep
-		t.named = namedFields(k)
-		return t
-	case "key set", "account set": // these always keep the fields that they do not name
-		t.keep, t.named = true, namedFields(k)
-		if isGiven(k, "budget") && !isGiven(k, "keep") { // but not the options of the budgets that they list
-			for _, f := range k.Selected().Flags {
-				if f.Tag.Has("option") {
-					t.named = append(t.named, fieldsOf(k.Selected(), f)...)
-				}
-			}
-		}
-		return t
+	t.namesOptions = slices.ContainsFunc(namedFields(k), func(path string) bool { return strings.HasPrefix(path, "budgets.") })
+	if slices.Contains([]string{"apply", "key create", "prices set", "prices import", "prices discount"}, command) {
+		return t // these keep by themselves, or have nothing to keep
 	}
-	for _, f := range k.Selected().Flags {
-		if kept, ok := f.Target.Interface().(keep); ok {
-			t.keep, t.named = bool(kept), namedFields(k)
-			t.mayAsk = t.terminal && !t.keep && len(t.named) > 0
-			return t
-		}
+	t.edit = editOf(k)
+	if t.edit == nil {
+		return nil
 	}
-	return nil
-}
-
-// namesOptions reports whether the command names an option of its budgets.
-func (t *changeTransport) namesOptions() bool {
-	return t != nil && slices.ContainsFunc(t.named, func(path string) bool { return strings.HasPrefix(path, "budgets.") })
+	t.keep = !replaces(k)
+	putKeepsFields := command == "key set" || command == "account set"
+	if putKeepsFields && !t.keep {
+		t.keep = true
+		t.edit.resets = true
+	}
+	return t
 }
 
 func (t *changeTransport) keeps() bool     { return t != nil && t.keep }
@@ -148,24 +119,20 @@ func (t *changeTransport) options() []client.AdminOption {
 // run calls a command. If its write was held back, run asks, outside of any request's timeout, and calls it again.
 func (t *changeTransport) run(command func() error) error {
 	err := command()
-	if t == nil || t.asking == nil {
+	switch {
+	case t == nil:
+		return err
+	case t.failure != nil:
+		return t.failure
+	case t.asking == nil:
 		return err
 	}
 	t.print(t.asking)
-	if confirm := t.confirm; confirm != nil {
-		t.confirm = nil
-		if err := confirm(); err != nil {
-			return err
-		}
-		return command()
+	confirm := t.confirm
+	t.confirm = nil
+	if err := confirm(); err != nil {
+		return err
 	}
-	fmt.Fprint(t.stderr, "Nothing is changed yet. Keep what the command leaves out? [Y]es, [n]o, [c]ancel: ")
-	line, err := bufio.NewReader(os.Stdin).ReadString('\n')
-	answer := strings.ToLower(strings.TrimSpace(line))
-	if t.keep = strings.HasPrefix("yes", answer); err != nil || !t.keep && !strings.HasPrefix("no", answer) {
-		return errors.New("canceled")
-	}
-	t.mayAsk, t.asking = false, nil
 	return command()
 }
 
@@ -181,11 +148,13 @@ func (t *changeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	w := writeOf(r, body)
-	if t.keep {
-		if w.Only = t.named; len(w.Only) == 0 {
-			return refuse(r, "--keep changes only what is named, and nothing is"), nil
+	if t.edit != nil {
+		if w, err = t.plan(r, w); err != nil {
+			return t.fail(r, err)
 		}
 	}
+	isEdit := len(w.Only) > 0 || len(w.From) > 0
+	onlyCreates := t.keep && !isEdit
 	preview := t.preview(r, client.PreviewRequest{Write: w, After: t.assumed})
 	if t.appliesFile && isNeedless(r, body, preview) {
 		return respond(r, body), nil
@@ -194,13 +163,12 @@ func (t *changeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		preview.Warnings = slices.DeleteFunc(preview.Warnings, isOfCallers)
 	}
 	for _, x := range preview.Resources {
-		if t.keep && x.Action == "create" { // its name may be mistyped
+		if onlyCreates && x.Action == "create" && isGiven(t.edit.k, "keep") { // its name may be mistyped
 			detail := fmt.Sprintf("There was no %s %s to keep anything of, so it is new.", change.Noun(x.Resource), x.Name)
 			preview.Warnings = append(preview.Warnings, client.WriteWarning{Detail: detail})
 		}
 	}
-	offersToKeep := t.mayAsk && slices.ContainsFunc(preview.Warnings, func(w client.WriteWarning) bool { return w.Keepable })
-	if offersToKeep || t.confirm != nil {
+	if t.confirm != nil {
 		t.asking = append([]client.WriteWarning{}, preview.Warnings...)
 		return refuse(r, "held back for a question"), nil
 	}
@@ -208,16 +176,44 @@ func (t *changeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if len(body) > 0 {
 		send.Body = io.NopCloser(bytes.NewReader(body))
 	}
-	if t.keep {
+	if onlyCreates {
+		send.Header.Set("If-None-Match", "*")
+	}
+	if isEdit {
 		if send, err = post(r, "/v1/edit", client.PreviewRequest{Write: w}); err != nil {
 			return nil, err
 		}
 	}
 	resp, err := http.DefaultTransport.RoundTrip(send)
+	if err == nil && resp.StatusCode == http.StatusPreconditionFailed && onlyCreates && !t.isTaken {
+		_ = resp.Body.Close() // somebody else has created it meanwhile, so the command changes it
+		t.isTaken = true
+		again := r.Clone(r.Context())
+		again.Body = io.NopCloser(bytes.NewReader(body))
+		return t.RoundTrip(again)
+	}
 	if err == nil && resp.StatusCode < http.StatusMultipleChoices {
 		t.print(preview.Warnings)
 	}
 	return resp, err
+}
+
+// fail answers a write that cannot be planned.
+func (t *changeTransport) fail(r *http.Request, err error) (*http.Response, error) {
+	if failed, ok := errors.AsType[failedRead](err); ok {
+		return failed.Response, nil
+	}
+	if _, ok := errors.AsType[UsageError](err); ok {
+		t.failure = err
+		return refuse(r, err.Error()), nil
+	}
+	return nil, err
+}
+
+// endEdit has the command's further writes, which are of other resources, sent as they are.
+func (t *changeTransport) endEdit() {
+	t.edit = nil
+	t.keep = false
 }
 
 func writeOf(r *http.Request, body []byte) client.Write {

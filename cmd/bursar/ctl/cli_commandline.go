@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // commandLine is a command line as far as it can be read without parsing values. It may be incomplete.
@@ -58,6 +60,50 @@ func lineOf(k *kong.Context) *commandLine { return scan(k.Model.Node, k.Args) }
 func (l *commandLine) has(flag string) bool {
 	_, ok := l.flags[flag]
 	return ok
+}
+
+// commandWith returns the running command with further flags, for people to paste. Secrets become placeholders.
+func commandWith(k *kong.Context, flags ...string) string {
+	line := lineOf(k)
+	var command, arguments, values, options, optionValues []string
+	words := slices.Concat(k.Args, flags)
+	for i := 0; i < len(words); i++ {
+		name, value, isAttached := strings.Cut(words[i], "=")
+		f := findFlag(line.node, name)
+		switch {
+		case slices.Contains(line.arguments, i):
+			arguments = append(arguments, "%s")
+			values = append(values, words[i])
+		case !strings.HasPrefix(name, "-"):
+			command = append(command, name)
+		case name == "--", name == "--keep":
+		case f == nil || f.IsBool(): // the parser has accepted it, so it is one plain word
+			options = append(options, words[i])
+		default:
+			if !isAttached {
+				i++
+				value = words[i]
+			}
+			options = append(options, "--"+f.Name, "%s")
+			optionValues = append(optionValues, withoutSecret(f.Name, value))
+		}
+	}
+	pattern := strings.Join(slices.Concat(command, arguments, options), " ")
+	return input.Command(pattern, append(values, optionValues...)...)
+}
+
+// withoutSecret returns a flag's value, or a placeholder if it may be a secret.
+func withoutSecret(flag, value string) string {
+	switch flag {
+	case "token":
+		return "TOKEN"
+	case "url", "webhook", "slack":
+		return "URL"
+	case "header":
+		name, _, _ := strings.Cut(value, "=")
+		return name + "=VALUE"
+	}
+	return value
 }
 
 // connectionFlags say where and how a command connects and prints. Variables are the usual way to set them.

@@ -18,6 +18,9 @@ import (
 //	sets:"models.block"    copyFlags copies its value there. A switch may have a value of its own: sets:"mode=observe"
 //	names:"type url to"    the command sets these fields by itself; "-": none. An argument may have this tag, too
 //	option:"enforcement"   the same, for a field of each of the command's budgets
+//
+// Of several fields, the last gets the flag's value. A flag without which no resource can be created has the tag needed,
+// whose value names any alternative. For the tag list, see cli_edit_lists.go.
 
 // isGiven reports whether a flag is on the command line or in the environment.
 func isGiven(k *kong.Context, name string) bool {
@@ -46,7 +49,7 @@ func copiedField(f *kong.Flag) (path, constant string) {
 		path, constant, _ = strings.Cut(f.Tag.Get("sets"), "=")
 		return path, constant
 	}
-	isOfNoField := slices.Contains(connectionFlags, f.Name) || slices.Contains([]string{"keep", "account", "help"}, f.Name)
+	isOfNoField := slices.Contains(connectionFlags, f.Name) || slices.Contains([]string{"keep", "replace", "remove", "account", "help"}, f.Name)
 	if isOfNoField || f.Tag.Has("names") || f.Tag.Has("option") {
 		return "", ""
 	}
@@ -69,7 +72,9 @@ func fieldsOf(command *kong.Node, f *kong.Flag) []string {
 func namedFields(k *kong.Context) []string {
 	fields := []string{}
 	for _, argument := range k.Selected().Positional {
-		fields = append(fields, strings.Fields(argument.Tag.Get("names"))...)
+		if !argument.Target.IsZero() {
+			fields = append(fields, strings.Fields(argument.Tag.Get("names"))...)
+		}
 	}
 	for _, f := range k.Selected().Flags {
 		if isGiven(k, f.Name) {

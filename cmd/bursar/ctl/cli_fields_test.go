@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 
@@ -12,32 +11,20 @@ import (
 	"github.com/bursar-dev/bursar/client"
 )
 
-// written has the resource of each command that takes --keep.
-var written = map[string]func() *change.Setting{
-	"account set": change.Of[client.Account], "budget set": change.Of[client.Assignment], "capability set": change.Of[client.Capability],
-	"channel set": change.Of[client.Channel], "cost-report set": change.Of[client.CostReport], "default set": change.Of[client.Default],
-	"entity set": change.Of[client.Entity], "entity policies": change.Of[client.EntityPolicies], "entity-type set": change.Of[client.EntityType],
-	"guardrail set": change.Of[client.Guardrail], "identity-provider set": change.Of[client.IdentityProvider], "key set": change.Of[client.Key],
-	"mcp-server set": change.Of[client.MCPServer], "policy set": change.Of[client.Policy], "policy bind": change.Of[client.Bindings],
-	"provider set": change.Of[client.Provider], "retention set": change.Of[client.Retention], "role set": change.Of[client.Role],
-	"sink set": change.Of[client.Sink], "statement buyer": change.Of[client.Party], "statement settings": change.Of[client.InvoiceSettings],
-	"trust set": change.Of[client.Trust], "entity plan": change.Of[client.EntityPlan],
-}
-
 func TestEachFlagOfAnEditNamesDeclaredFields(t *testing.T) {
 	parser := kong.Must(new(Commands), Vars())
 	for _, command := range parser.Model.Leaves(false) {
-		if !slices.ContainsFunc(command.Flags, func(f *kong.Flag) bool { return f.Target.Type() == reflect.TypeFor[keep]() }) {
-			continue
-		}
 		name := command.Parent.Name + " " + command.Name
-		if written[name] == nil {
-			t.Errorf("add %q to written", name)
+		e := editOf(&kong.Context{Kong: parser, Path: []*kong.Path{{Command: command}}})
+		if e == nil && command.Name == "set" && name != "context set" {
+			t.Errorf("%s lacks changeFlags", name)
+		}
+		if e == nil || name == "prices set" { // a price map has no declaration
 			continue
 		}
 		for _, f := range command.Flags {
 			for _, path := range fieldsOf(command, f) {
-				if written[name]().Find(path) == nil {
+				if e.setting.Find(path) == nil {
 					t.Errorf("%s --%s names %s, which is no field; give the flag the tag sets or names", name, f.Name, path)
 				}
 			}

@@ -2,7 +2,7 @@
 // of the API and can do nothing that the API cannot.
 //
 //	ctl.go         the tree of commands
-//	cli_*.go       what all commands share: connecting, contexts, flags and their fields, dates, changes, files, output, errors, completion
+//	cli_*.go       what all commands share: connecting, contexts, flags and their fields, dates, changes and edits, files, output, errors, completion
 //
 // The commands:
 //

@@ -17,7 +17,7 @@ type entityCmd struct {
 	Plan      entityPlanCmd      `cmd:"" help:"Show a customer's plan, or set, change, pause or cancel it."`
 	Periods   entityPeriodsCmd   `cmd:"" help:"List the closed billing periods of a customer or of all, with their overage."`
 	Paid      entityPaidCmd      `cmd:"" help:"State or list what a customer has paid for its periods."`
-	Policies  entityPoliciesCmd  `cmd:"" help:"Show an entity's policies, or replace them in one step. Alike budgets keep their usage."`
+	Policies  entityPoliciesCmd  `cmd:"" help:"Show an entity's policies, or change them in one step. Alike budgets keep their usage."`
 	Archive   entityArchiveCmd   `cmd:"" help:"Archive an entity and its descendants: their checks are refused."`
 	Unarchive entityUnarchiveCmd `cmd:"" help:"Restore an archived entity."`
 }
@@ -39,7 +39,7 @@ type entitySetCmd struct {
 	Name     string            `help:"Display name."`
 	Metadata map[string]string `help:"Your own metadata." placeholder:"KEY=VALUE"`
 	AdminFlags
-	keepFlag
+	changeFlags[client.Entity]
 }
 
 func (c *entitySetCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -125,9 +125,9 @@ type entityTypeCmd struct {
 type entityTypeSetCmd struct {
 	Type    string   `arg:"" help:"ID of the entity type."`
 	Name    string   `help:"Display name."`
-	Parents []string `help:"Allowed parent types. Default: any." placeholder:"TYPE"`
+	Parents []string `list:"selects" help:"Allowed parent types. Default: any." placeholder:"TYPE"`
 	AdminFlags
-	keepFlag
+	changeFlags[client.EntityType]
 }
 
 func (c *entityTypeSetCmd) Run(ctx context.Context, k *kong.Context) error {

@@ -9,11 +9,12 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 )
 
 type guardrailCmd struct {
-	Set    guardrailSetCmd    `cmd:"" help:"Create or replace a guardrail. It applies once a policy names it."`
+	Set    guardrailSetCmd    `cmd:"" help:"Create or change a guardrail. It applies once a policy names it."`
 	List   guardrailListCmd   `cmd:"" help:"List an account's guardrails, without their credentials."`
 	Get    guardrailGetCmd    `cmd:"" help:"Show a guardrail."`
 	Test   guardrailTestCmd   `cmd:"" help:"Have a node ask a guardrail's service about one harmless text."`
@@ -54,10 +55,10 @@ type guardrailSetCmd struct {
 	TimeoutMS        int64  `name:"timeout-ms" help:"Milliseconds that the service has for a verdict. Default: 5000." placeholder:"MS"`
 	Params           string `names:"params" help:"http: a JSON object, sent as additional_provider_specific_params." placeholder:"JSON"`
 
-	Providers []string `sets:"providers" name:"provider" help:"Scan only the calls that may go to this provider. Repeatable. Default: all calls." placeholder:"ID"`
+	Providers []string `sets:"providers" list:"selects" name:"provider" help:"Scan only the calls that may go to this provider. Repeatable. Default: all calls." placeholder:"ID"`
 	secretFlags
 	AdminFlags
-	keepFlag
+	changeFlags[client.Guardrail]
 }
 
 func (c *guardrailSetCmd) Run(ctx context.Context, k *kong.Context) (err error) {
@@ -68,7 +69,16 @@ func (c *guardrailSetCmd) Run(ctx context.Context, k *kong.Context) (err error) 
 	if g.Credential, g.Headers, err = c.secrets(); err != nil {
 		return err
 	}
-	return c.With(k, func(s *Conn) error { return table(s, guardrailColumns).one(s.PutGuardrail(ctx, c.Account, g)) })
+	return c.With(k, func(s *Conn) error {
+		e := s.changes.edit
+		e.inspect = func(stored change.Object) error {
+			if isGiven(k, "type") && stored["type"] != c.Type { // these say where and how the old type is called
+				e.named = append(e.named, "url", "params", "region", "guardrail_id", "guardrail_version")
+			}
+			return nil
+		}
+		return table(s, guardrailColumns).one(s.PutGuardrail(ctx, c.Account, g))
+	})
 }
 
 type guardrailListCmd struct {

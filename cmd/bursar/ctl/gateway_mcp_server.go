@@ -14,7 +14,7 @@ import (
 )
 
 type mcpServerCmd struct {
-	Set    mcpServerSetCmd    `cmd:"" help:"Create or replace an MCP server, which gateways serve at /mcp/ID."`
+	Set    mcpServerSetCmd    `cmd:"" help:"Create or change an MCP server, which gateways serve at /mcp/ID."`
 	List   mcpServerListCmd   `cmd:"" help:"List MCP servers, without their credentials."`
 	Get    mcpServerGetCmd    `cmd:"" help:"Show an MCP server."`
 	Test   mcpServerTestCmd   `cmd:"" help:"Have a node connect to an MCP server, and list its tools with their prices."`
@@ -63,13 +63,13 @@ type mcpServerRef struct {
 
 type mcpServerSetCmd struct {
 	mcpServerRef
-	URL        string            `name:"url" required:"" help:"Its Streamable HTTP endpoint." placeholder:"URL"`
+	URL        string            `name:"url" needed:"" help:"Its Streamable HTTP endpoint." placeholder:"URL"`
 	Price      map[string]string `names:"prices" mapsep:"none" help:"Dollars for each call of a tool, such as search=0.005; repeatable. '*=0' declares the other tools free." placeholder:"TOOL=DOLLARS"`
 	FreeErrors bool              `help:"Charge nothing for results with isError."`
 	TimeoutMS  int64             `name:"timeout-ms" help:"Milliseconds that the server may be silent during a request. Default: 120000." placeholder:"MS"`
 	secretFlags
 	AdminFlags
-	keepFlag
+	changeFlags[client.MCPServer]
 }
 
 func (c *mcpServerSetCmd) Run(ctx context.Context, k *kong.Context) (err error) {

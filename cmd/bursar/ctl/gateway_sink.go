@@ -32,16 +32,16 @@ var sinkColumns = []column[client.Sink]{
 type sinkSetCmd struct {
 	Account string            `arg:"" help:"ID of the account."`
 	ID      string            `arg:"" help:"ID of the sink, of your choice."`
-	Type    string            `required:"" enum:"http,otlp" help:"http for JSON, otlp for OpenTelemetry spans." placeholder:"TYPE"`
-	URL     string            `name:"url" required:"" help:"Destination URL; for OTLP it ends with /v1/traces." placeholder:"URL"`
+	Type    string            `needed:"" enum:",http,otlp" default:"" help:"http for JSON, otlp for OpenTelemetry spans." placeholder:"TYPE"`
+	URL     string            `name:"url" needed:"" help:"Destination URL; for OTLP it ends with /v1/traces." placeholder:"URL"`
 	Header  map[string]string `names:"headers" help:"Header to send, such as X-Key=VALUE; repeatable. Omit it to keep the stored ones." placeholder:"NAME=VALUE"`
 	Entity  string            `help:"Only calls of this entity and its descendants." placeholder:"ID"`
 	Sample  float64           `help:"Sample rate, from 0 (no calls) to 1 (all)." default:"1"`
-	Content bool              `names:"privacy" help:"Include prompts and responses, and the names for which the ledger has pseudonyms."`
+	Content bool              `names:"privacy" negatable:"" help:"Include prompts and responses, and the names for which the ledger has pseudonyms."`
 
 	Encoding string `enum:"protobuf,json," default:"" help:"Of an otlp sink: protobuf or json. Default: the stored one, or else protobuf." placeholder:"NAME"`
 	AdminFlags
-	keepFlag
+	changeFlags[client.Sink]
 }
 
 func (c *sinkSetCmd) Run(ctx context.Context, k *kong.Context) error {

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 )
 
@@ -180,7 +182,7 @@ func (c *keyGetCmd) Run(ctx context.Context, k *kong.Context) error {
 type keySetCmd struct {
 	keyRef
 	Name         string   `help:"New name."`
-	Policy       []string `names:"policies" xor:"policy" help:"Policies to bind to it, replacing the current ones." placeholder:"POLICY"`
+	Policy       []string `names:"policies" list:"adds" xor:"policy" help:"Policies to bind to it." placeholder:"POLICY"`
 	NoPolicy     bool     `names:"policies" xor:"policy" help:"Unbind all its policies."`
 	NeverExpires bool     `names:"expires_at" xor:"expiry" help:"Remove its expiry. One from a policy's --max-key-days stays."`
 
@@ -190,7 +192,7 @@ type keySetCmd struct {
 	budgetFlags
 	Options budgetOptions `embed:"" envprefix:"BURSAR_BUDGET_"`
 	AdminFlags
-	keepFlag
+	changeFlags[client.Key]
 }
 
 func (c *keySetCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -200,7 +202,7 @@ func (c *keySetCmd) Run(ctx context.Context, k *kong.Context) error {
 	}
 	return c.With(k, func(s *Conn) error {
 		key, err := s.Key(ctx, c.Account, c.ID)
-		if err != nil || len(s.changes.named) == 0 {
+		if err != nil || !asksForChange(k) {
 			return table(s, keyColumns).one(key, err)
 		}
 		next := client.Key{ID: c.ID, Name: c.Name, ExpiresAt: expires, Policies: append([]string{}, c.Policy...)}
@@ -211,8 +213,40 @@ func (c *keySetCmd) Run(ctx context.Context, k *kong.Context) error {
 			return err
 		}
 		s.inheritCadences(ctx, c.Account, next.Budgets, key.Budgets)
-		return table(s, keyColumns).one(s.PutKey(ctx, c.Account, next))
+		removed, err := c.removedBudgets(ctx, s, key.ID, next.Budgets)
+		if err != nil {
+			return err
+		}
+		if e := s.changes.edit; len(e.named)+len(e.removals) > 0 || e.resets {
+			if key, err = s.PutKey(ctx, c.Account, next); err != nil {
+				return err
+			}
+		}
+		if len(removed) == 0 {
+			return table(s, keyColumns).one(key, nil)
+		}
+		s.changes.endEdit()
+		if err := s.deleteBudgets(ctx, c.Account, removed); err != nil {
+			return err
+		}
+		return table(s, keyColumns).one(s.Key(ctx, c.Account, c.ID))
 	})
+}
+
+// removedBudgets returns the budgets that --remove names, or that --replace leaves out. A key's PUT removes none.
+func (c *keySetCmd) removedBudgets(ctx context.Context, s *Conn, key string, given []client.Budget) ([]client.Assignment, error) {
+	e, of := s.changes.edit, client.AssignmentFilter{Entity: key}
+	removed, err := s.budgetsToRemove(ctx, c.Account, of, e.takeRemovals("budget", "budgets"))
+	if e.resets {
+		e.nameAllOptions()
+		removed, err = s.ownBudgets(ctx, c.Account, of)
+	}
+	return slices.DeleteFunc(removed, func(a client.Assignment) bool {
+		a.Entity = ""
+		stored := []change.Object{change.ObjectOf(a)}
+		isMeant := func(b client.Budget) bool { return e.setting.Field("budgets").Meant(stored, change.ObjectOf(b)) == 0 }
+		return slices.ContainsFunc(given, isMeant)
+	}), err
 }
 
 type keyRotateCmd struct {

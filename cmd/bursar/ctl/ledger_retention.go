@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -60,14 +61,14 @@ type retentionSetCmd struct {
 	Days          int  `help:"Days since a line was settled, 30 to 36500." xor:"days" env:"-" placeholder:"N"`
 	ForEver       bool `names:"days" help:"Keep all lines." xor:"days" env:"-"`
 	RequireExport bool `help:"Drop only what retention exported has acknowledged." env:"-"`
-	keepFlag
+	changeFlags[client.Retention]
 }
 
 func (c *retentionSetCmd) Run(ctx context.Context, k *kong.Context) error {
-	if c.Days == 0 && !c.ForEver && !bool(c.Keep) {
-		return UsageError{fmt.Errorf("use --days, or --for-ever")}
-	}
 	return c.With(k, func(s *Conn) error {
+		if c.Days == 0 && !c.ForEver {
+			s.changes.edit.incomplete = errors.New("use --days, or --for-ever")
+		}
 		want := client.Retention{RequireExport: c.RequireExport}
 		if !c.ForEver {
 			want.Days = &c.Days

@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,7 +18,7 @@ type memberCmd struct {
 	Import  memberImportCmd  `cmd:"" help:"Invite and move members so that they match a spreadsheet."`
 	List    memberListCmd    `cmd:"" help:"List an account's members."`
 	Spend   memberSpendCmd   `cmd:"" help:"List members with their spend today and this month, their limit and their last call."`
-	Roles   memberRolesCmd   `cmd:"" help:"Replace a member's roles."`
+	Roles   memberRolesCmd   `cmd:"" help:"Change a member's roles."`
 	Move    memberMoveCmd    `cmd:"" help:"Move a member to another team or project, with their own keys and logins."`
 	Team    memberTeamCmd    `cmd:"" help:"List a team's members, and their keys that spend outside it."`
 	Home    memberHomeCmd    `cmd:"" help:"Show your own budgets and spend."`
@@ -78,7 +79,7 @@ func heldText(roles []client.HeldRole) string {
 
 // roleFlags are roles as a person writes them.
 type roleFlags struct {
-	Role []string `sep:"none" help:"A role and where it is held, such as project_admin=chatbot; repeatable. Without an entity: at the account." placeholder:"ROLE=ENTITY"`
+	Role []string `names:"roles" sep:"none" help:"A role and where it is held, such as project_admin=chatbot; repeatable. Without an entity: at the account." placeholder:"ROLE=ENTITY"`
 }
 
 func (f *roleFlags) held(account string) (roles []client.HeldRole) {
@@ -165,14 +166,16 @@ func (r *memberRef) change(ctx context.Context, f *AdminFlags, k *kong.Context, 
 type memberRolesCmd struct {
 	memberRef
 	roleFlags
-	None bool `help:"Remove all roles."`
+	None bool `names:"roles" help:"Remove all roles."`
 	AdminFlags
+	changeFlags[client.MemberRoles]
 }
 
 func (c *memberRolesCmd) Run(ctx context.Context, k *kong.Context) error {
 	c.mayGiveRights = true
-	if c.None == (len(c.Role) > 0) {
-		return UsageError{fmt.Errorf("give the member's new roles with --role, or use --none")}
+	isContradictory := c.None && len(c.Role) > 0
+	if isContradictory || !asksForChange(k) {
+		return UsageError{errors.New("give the member's roles with --role, take one away with --remove role=ROLE=ENTITY, or use --none")}
 	}
 	return c.change(ctx, &c.AdminFlags, k, func(s *Conn, id string) (client.Member, error) {
 		m, err := s.PutMemberRoles(ctx, c.Account, id, c.held(c.Account))

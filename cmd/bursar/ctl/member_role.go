@@ -55,10 +55,10 @@ type roleSetCmd struct {
 	Account string   `arg:"" help:"ID of the account."`
 	ID      string   `arg:"" name:"role" help:"ID of the role, of your choice."`
 	Name    string   `help:"Display name." placeholder:"NAME"`
-	Tier    string   `required:"" help:"Where it can be granted: account, org, project or another entity type." placeholder:"TYPE"`
-	Allow   []string `names:"permissions" required:"" help:"Permissions, such as key:read,key:write." placeholder:"PERMISSION"`
+	Tier    string   `needed:"" help:"Where it can be granted: account, org, project or another entity type." placeholder:"TYPE"`
+	Allow   []string `names:"permissions" needed:"" help:"Permissions, such as key:read,key:write." placeholder:"PERMISSION"`
 	AdminFlags
-	keepFlag
+	changeFlags[client.Role]
 }
 
 func (c *roleSetCmd) Run(ctx context.Context, k *kong.Context) error {

@@ -21,8 +21,9 @@ type scimCmd struct {
 
 type scimConnectCmd struct {
 	accountArg
-	Group    []string `sep:"none" help:"A role for a group, as Engineers=project_admin@chatbot; repeatable. Without an entity: at the account. Replaces the current mapping." placeholder:"GROUP=ROLE@ENTITY" env:"-"`
-	MoveKeys bool     `help:"When a member's groups change, move their own keys and logins to their new team or project."`
+	Group    []string `names:"roles" sep:"none" help:"A role for a group, as Engineers=project_admin@chatbot; repeatable. Without an entity: at the account." placeholder:"GROUP=ROLE@ENTITY" env:"-"`
+	MoveKeys bool     `names:"-" help:"When a member's groups change, move their own keys and logins to their new team or project."`
+	changeFlags[client.Directory]
 }
 
 func (c *scimConnectCmd) Run(ctx context.Context, k *kong.Context) error {

@@ -46,7 +46,9 @@ func (f *allowanceFlags) read(ctx context.Context, s *Conn, of policyRef) (a *cl
 		a, err = s.parseAllowance(ctx, f.Allowance, "--allowance")
 	case s.changes.keeps():
 		var stored client.Policy
-		stored, err = s.Policy(ctx, of.Account, of.ID)
+		if stored, err = s.Policy(ctx, of.Account, of.ID); errors.Is(err, client.ErrNotFound) {
+			err = nil
+		}
 		a = stored.Allowance
 	}
 	if err != nil {
@@ -86,7 +88,7 @@ type entityPlanCmd struct {
 	ExtendTo         moment    `names:"extend_to" help:"Move the end of the present period, such as a trial's, and of its pending change. It grants no credits." placeholder:"TIME"`
 	Then             *string   `names:"then" xor:"then" help:"The plan that follows at --at." placeholder:"PLAN"`
 	ThenCancel       bool      `names:"then" xor:"then" help:"Cancel at --at."`
-	NoThen           bool      `names:"then" xor:"then" help:"With --keep: drop the pending change."`
+	NoThen           bool      `names:"then" xor:"then" help:"Drop the pending change."`
 	ThenQuantity     int64     `names:"then" help:"Seats from --at on. Default: 1, or --quantity for a later start." placeholder:"N"`
 	ThenOverageLimit string    `names:"then" help:"The overage limit from --at on. Default: as before, or 0 if overage loses its price." placeholder:"AMOUNT"`
 	At               string    `names:"then" help:"When the pending change happens: a time, or period-end, which is the default." placeholder:"TIME"`
@@ -96,30 +98,37 @@ type entityPlanCmd struct {
 	Used             string    `names:"used" help:"What the customer has used so far in its period. It counts once, with the first plan." placeholder:"AMOUNT"`
 	AsOf             moment    `names:"as_of" help:"The time of your event. An older one than the latest changes nothing." placeholder:"TIME"`
 	AdminFlags
-	keepFlag
+	changeFlags[client.EntityPlan]
 }
 
 // Help is shown below the flags' summary.
 func (*entityPlanCmd) Help() string {
-	return "The command states the wanted result: seats, a pause, overage and a pending change that it leaves out are undone, unless you add --keep."
+	return "Seats, a pause and overage stay unless you name them. Another plan drops the pending change and the customer's own price."
 }
 
 func (c *entityPlanCmd) Run(ctx context.Context, k *kong.Context) error {
 	namesPlan := c.Plan != nil || c.Cancel
-	onlyShows := !namesPlan && len(namedFields(k)) == 0
+	onlyShows := !namesPlan && !asksForChange(k)
 	switch {
 	case c.Plan != nil && c.Cancel:
 		return UsageError{errors.New("--cancel leaves no plan; leave the plan out, or use --then-cancel to keep it until the period ends")}
-	case !namesPlan && !onlyShows && !bool(c.Keep):
-		return UsageError{errors.New("name the plan, or add --keep to change only what the flags name")}
+	case !namesPlan && replaces(k):
+		return UsageError{errors.New("--replace states the whole result, so name the plan, or use --cancel")}
 	}
 	return c.With(k, func(s *Conn) error {
 		stored, err := s.EntityPlan(ctx, c.Account, c.Entity)
 		if err != nil || onlyShows {
 			return table(s, s.planColumns(ctx)).one(stored, err)
 		}
+		// With nothing but the present plan, the command may be meant to end a pause or a cancellation.
+		onlyRepeatsPlan := c.Plan != nil && *c.Plan == stored.Plan && !asksForChange(k) && !c.Keep
+		mayUndo := stored.Paused || stored.Then != nil
+		if onlyRepeatsPlan && mayUndo {
+			const format = "%s has this plan already, and nothing is changed.\nTo resume it and drop any pending change, run:\n  %s"
+			return UsageError{fmt.Errorf(format, visible(c.Entity), commandWith(k, "--no-paused", "--no-then"))}
+		}
 		if namesPlan {
-			s.changes.named = append(s.changes.named, c.replacedFields(&stored)...)
+			s.changes.edit.named = append(s.changes.edit.named, c.replacedFields(&stored)...)
 		}
 		want := copyFlags(k, client.EntityPlan{Plan: text(c.Plan), AsOf: c.AsOf.orNil(), ExtendTo: c.ExtendTo.orNil()})
 		if !namesPlan {
@@ -134,7 +143,7 @@ func (c *entityPlanCmd) Run(ctx context.Context, k *kong.Context) error {
 	})
 }
 
-// replacedFields returns what --keep does not keep once a plan is named: a pending change would undo another plan or a
+// replacedFields returns what does not stay once a plan is named: a pending change would undo another plan or a
 // cancellation, and a price was agreed for one plan.
 func (c *entityPlanCmd) replacedFields(stored *client.EntityPlan) []string {
 	last := cmp.Or(stored.Plan, cmp.Or(stored.Period, &client.PlanPeriod{}).Plan)
@@ -145,6 +154,19 @@ func (c *entityPlanCmd) replacedFields(stored *client.EntityPlan) []string {
 		return []string{"plan", "then", "price"}
 	}
 	return []string{"plan"}
+}
+
+// amendedChange returns the pending change if the flags alter only its time, seats or overage limit. It is nil if they
+// describe a new one.
+func (c *entityPlanCmd) amendedChange(stored *client.EntityPlan, keepsPlan bool) *client.PlanChange {
+	namesNext := c.Then != nil || c.ThenCancel || c.NoThen
+	if !keepsPlan || namesNext || stored.Then == nil {
+		return nil
+	}
+	if isCancellation := stored.Then.Plan == ""; isCancellation && c.ThenQuantity != 0 {
+		return nil
+	}
+	return stored.Then
 }
 
 // complete reads the flags that depend on the plan: amounts are in its metric, and dates in its time zone.
@@ -189,10 +211,13 @@ func (c *entityPlanCmd) complete(ctx context.Context, s *Conn, want, stored *cli
 		}
 	}
 	var changesAt *time.Time
+	pending := c.amendedChange(stored, s.changes.keeps() && want.Plan == stored.Plan)
 	switch hasChange := c.Then != nil || c.ThenCancel || c.ThenQuantity != 0; {
 	case !hasChange && c.At+c.ThenOverageLimit == "":
 		return nil
-	case !hasChange:
+	case pending != nil && c.At == "":
+		changesAt = &pending.At
+	case !hasChange && pending == nil:
 		return UsageError{errors.New("--at and --then-overage-limit need the change that happens then; add --then, --then-quantity or --then-cancel")}
 	case cmp.Or(c.At, periodEnd) != periodEnd:
 		if changesAt, err = readTime("--at", c.At); err != nil {
@@ -206,6 +231,12 @@ func (c *entityPlanCmd) complete(ctx context.Context, s *Conn, want, stored *cli
 	want.Then = &client.PlanChange{At: *changesAt}
 	if want.Then.OverageLimit, err = optional("--then-overage-limit", c.ThenOverageLimit); err != nil {
 		return err
+	}
+	if pending != nil {
+		want.Then.Plan = pending.Plan
+		want.Then.Quantity = cmp.Or(c.ThenQuantity, pending.Quantity)
+		want.Then.OverageLimit = cmp.Or(want.Then.OverageLimit, pending.OverageLimit)
+		return nil
 	}
 	if !c.ThenCancel {
 		want.Then.Plan, want.Then.Quantity = *cmp.Or(c.Then, &want.Plan), c.ThenQuantity

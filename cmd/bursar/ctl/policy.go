@@ -13,17 +13,18 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/input"
 )
 
 type policyCmd struct {
-	Set       policySetCmd       `cmd:"" help:"Create or replace a policy. Its bindings are kept."`
+	Set       policySetCmd       `cmd:"" help:"Create or change a policy."`
 	Restrict  policyRestrictCmd  `cmd:"" help:"Allow a model only to some teams."`
 	List      policyListCmd      `cmd:"" help:"List an account's policies."`
 	Get       policyGetCmd       `cmd:"" help:"Show a policy."`
 	Delete    policyDeleteCmd    `cmd:"" help:"Delete a policy with its bindings and the budgets that it created."`
-	Bind      policyBindCmd      `cmd:"" help:"Bind a policy to entities and keys, replacing its current bindings."`
+	Bind      policyBindCmd      `cmd:"" help:"Bind a policy to entities and keys, or unbind it with --remove."`
 	Bindings  policyBindingsCmd  `cmd:"" help:"Show what a policy is bound to."`
 	Simulate  policySimulateCmd  `cmd:"" help:"Replay the ledger against proposed policies and budgets."`
 	Effective policyEffectiveCmd `cmd:"" help:"Show the effective policy of a key or an entity, and which limit is strictest."`
@@ -116,7 +117,7 @@ type policySetCmd struct {
 	BlockProvider []string `sets:"providers.block" help:"Send no calls to these providers." placeholder:"ID"`
 	AllowTool     []string `sets:"tools.allow" help:"Allow only these MCP tools, such as exa/search or exa/*." placeholder:"SERVER/TOOL"`
 	BlockTool     []string `sets:"tools.block" help:"Block these MCP tools, such as '*/delete_*'. hosted:mcp blocks the MCP servers that providers call by themselves." placeholder:"SERVER/TOOL"`
-	Guardrail     []string `sets:"guardrails" help:"Have gateways ask this guardrail about the texts of calls; repeatable." placeholder:"ID"`
+	Guardrail     []string `sets:"guardrails" list:"adds" help:"Have gateways ask this guardrail about the texts of calls; repeatable." placeholder:"ID"`
 	AllowIP       []string `sets:"ips.allow" name:"allow-ip" help:"Allow only these IP addresses, such as 10.0.0.0/8." placeholder:"RANGE"`
 	BlockIP       []string `sets:"ips.block" name:"block-ip" help:"Block these IP addresses." placeholder:"RANGE"`
 	AllowMember   []string `sets:"members.allow" help:"Allow only these members, such as *@acme.test." placeholder:"MEMBER"`
@@ -124,7 +125,8 @@ type policySetCmd struct {
 	Rate          []string `names:"rate_limits" sep:"none" help:"A rate limit, such as requests=60/minute; repeatable. The burst defaults to the limit: write requests=60/minute,10 for a burst of 10." placeholder:"CAPABILITY=LIMIT/PERIOD"`
 	Fallback      []string `names:"fallbacks" help:"A model for the gateway to try when a budget for some models refuses a call, such as 'claude-opus-*=claude-sonnet-5'; repeatable." placeholder:"FROM=TO"`
 	Concurrent    int64    `help:"Concurrency limit: the most open reservations." placeholder:"N"`
-	Observe       bool     `sets:"mode=observe" help:"Refuse nothing, and list what would have been refused."`
+	Observe       bool     `sets:"mode=observe" xor:"mode" help:"Refuse nothing, and list what would have been refused."`
+	Enforce       bool     `sets:"mode=enforce" xor:"mode" env:"-" help:"Refuse calls, which is the default. It ends --observe."`
 	Strict        bool     `help:"Have the provider enforce hard limits: the gateway reserves each call's whole output limit, lowers it to what the budgets can pay, and refuses what has no price."`
 	FullHolds     bool     `sets:"holds=full" help:"Reserve the maximum cost of AI calls, streams included: the whole output limit and all input at the uncached price, instead of their usual cost."`
 	Default       bool     `help:"Make it the account's default policy, which applies to every call after all other policies. The whole account shares its budgets; for a budget each, see bursar default."`
@@ -148,12 +150,12 @@ type policySetCmd struct {
 	budgetFlags
 	Options budgetOptions `embed:"" envprefix:"BURSAR_BUDGET_"`
 	AdminFlags
-	keepFlag
+	changeFlags[client.Policy]
 }
 
 // Help is shown below the flags' summary.
 func (*policySetCmd) Help() string {
-	return "The whole policy is replaced: rules that no flag sets are removed, unless you add --keep."
+	return "Blocklists, guardrails, rates and budgets are added to. A flag for an allowlist must repeat its stored items, or --remove them."
 }
 
 func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -164,6 +166,7 @@ func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
 		return UsageError{errors.New("--timezone is for --budget; an allowance takes --allowance-timezone")}
 	}
 	return c.With(k, func(s *Conn) error {
+		s.changes.edit.inspect = func(stored change.Object) error { return c.checkMode(k, s.changes.edit, stored) }
 		p := copyFlags(k, client.Policy{ID: c.ID, WaitForApprovalMS: c.WaitForApproval.Milliseconds()})
 		for _, text := range c.Fallback {
 			from, to, ok := strings.Cut(text, "=")
@@ -188,6 +191,18 @@ func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		return policyTable(ctx, s).one(s.putPolicy(ctx, c.Account, p))
 	})
+}
+
+// checkMode refuses to change an observing policy unless the command says whether it goes on observing. Its author may
+// believe that a policy without --observe is enforced.
+func (c *policySetCmd) checkMode(k *kong.Context, e *edit, stored change.Object) error {
+	removesMode := slices.ContainsFunc(e.removals, func(name string) bool { return e.pathOf(name) == "mode" })
+	saysMode := slices.Contains(e.named, "mode") || removesMode || c.Keep
+	if stored["mode"] != "observe" || saysMode {
+		return nil
+	}
+	const format = "policy %s only observes, so say whether it goes on doing so.\nTo go on observing, run:\n  %s\nTo enforce it, run:\n  %s"
+	return fmt.Errorf(format, visible(c.ID), commandWith(k, "--observe"), commandWith(k, "--enforce"))
 }
 
 // putPolicy writes a policy, whose budgets keep their time zones and anchors.
@@ -262,10 +277,10 @@ var bindingColumns = []column[client.Bindings]{
 
 type policyBindCmd struct {
 	policyRef
-	Entities []string `names:"entities" arg:"" optional:"" name:"entity" help:"Entities, each with its descendants. Without entities or --key, the policy is unbound."`
+	Entities []string `names:"entities" arg:"" optional:"" name:"entity" help:"Entities, each with its descendants."`
 	Key      []string `names:"keys" help:"Keys, by id." placeholder:"key_…"`
 	AdminFlags
-	keepFlag
+	changeFlags[client.Bindings]
 }
 
 func (c *policyBindCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -404,10 +419,10 @@ var entityPolicyColumns = []column[client.EntityPolicies]{
 type entityPoliciesCmd struct {
 	Account  string   `arg:"" help:"ID of the account."`
 	Entity   string   `arg:"" help:"ID of the entity."`
-	Policies []string `names:"policies" arg:"" optional:"" name:"policy" help:"All its policies from now on. Without any, its policies are shown."`
+	Policies []string `names:"policies" arg:"" optional:"" name:"policy" help:"Policies to bind to it. Without any, its policies are shown."`
 	None     bool     `names:"policies" env:"-" help:"Unbind all its policies, and delete the budgets that came with them."`
 	AdminFlags
-	keepFlag
+	changeFlags[client.EntityPolicies]
 }
 
 func (c *entityPoliciesCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -415,7 +430,7 @@ func (c *entityPoliciesCmd) Run(ctx context.Context, k *kong.Context) error {
 		return UsageError{errors.New("give policies or --none, not both")}
 	}
 	return c.With(k, func(s *Conn) error {
-		if !c.None && len(c.Policies) == 0 {
+		if !asksForChange(k) {
 			return table(s, entityPolicyColumns).one(s.EntityPolicies(ctx, c.Account, c.Entity))
 		}
 		return table(s, entityPolicyColumns).one(s.PutEntityPolicies(ctx, c.Account, c.Entity, c.Policies))

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/internal/preset"
@@ -62,17 +64,17 @@ func Vars() kong.Vars {
 type providerSetCmd struct {
 	ID                 string            `arg:"" help:"ID of the provider, of your choice."`
 	Account            string            `help:"Only for this account, where it is tried first. Default: all accounts." placeholder:"ID"`
-	Kind               string            `required:"" enum:"${provider_kinds}" help:"Its API: ${provider_kinds}. Not needed with --preset." placeholder:"KIND"`
-	Preset             presetFlag        `names:"preset kind base_url models apis on_hangup price_prefix stand_in_prices" env:"-" help:"Fill in the kind, address, models and prices of a well-known provider: ${provider_presets}. Other flags win." placeholder:"NAME"`
+	Kind               string            `needed:"or --preset" enum:",${provider_kinds}" default:"" help:"Its API: ${provider_kinds}. Not needed with --preset." placeholder:"KIND"`
+	Preset             string            `names:"preset" env:"-" help:"Fill in the kind, address, models and prices of a well-known provider: ${provider_presets}. Other flags win." placeholder:"NAME"`
 	BaseURL            string            `name:"base-url" help:"Base URL: with /v1 for OpenAI, without for Anthropic. Optional for cloud providers." placeholder:"URL"`
 	Region             string            `help:"bedrock and bedrock_mantle: the AWS region. vertex: the location. azure: the data zone whose prices apply (global, us, eu, us-gov)." placeholder:"NAME"`
 	Project            string            `help:"vertex: the Google Cloud project. azure: the resource's name, in place of --base-url." placeholder:"NAME"`
 	CredentialFile     string            `names:"credential" help:"File with the API key, or a cloud's credential as JSON; - reads standard input. Omit it to keep the stored one, if kind and base URL are unchanged." placeholder:"FILE"`
-	Models             []string          `help:"Models that it serves, such as gpt-*. Default: those of its preset, or else all." placeholder:"PATTERN"`
+	Models             []string          `list:"selects" help:"Models that it serves, such as gpt-*. Default: those of its preset, or else all." placeholder:"PATTERN"`
 	Alias              map[string]string `sets:"aliases" help:"Model alias, such as fast=gpt-4o-mini; repeatable." placeholder:"NAME=MODEL"`
 	AliasesOnly        bool              `help:"Serve only the aliases, which may end with a star, as in groq/*=*. Those names then reach only the providers that match them most closely."`
 	Translate          bool              `help:"Also serve clients of Chat Completions, Responses and Messages whose API it does not speak."`
-	APIs               []string          `name:"apis" help:"openai, azure and bedrock_mantle: which of chat and responses the server speaks. Default: both." placeholder:"API"`
+	APIs               []string          `name:"apis" list:"selects" help:"openai, azure and bedrock_mantle: which of chat and responses the server speaks. Default: both." placeholder:"API"`
 	GPTAPI             string            `name:"gpt-api" enum:",openai,converse" default:"" help:"bedrock with --translate: openai forwards GPT's calls to Bedrock's OpenAI API, and converse translates them. Omit it to keep the stored one; a new provider gets openai." placeholder:"API"`
 	WebSockets         []string          `name:"websockets" help:"openai and azure: which of responses and realtime it also serves over a WebSocket. Default: none." placeholder:"API"`
 	Quirk              map[string]string `sets:"quirks" mapsep:"none" help:"What the server needs of a translated call, such as family=kimi-k2 or supports_user_after_tool=false; repeatable." placeholder:"NAME=VALUE"`
@@ -89,13 +91,25 @@ type providerSetCmd struct {
 	NoHeaders          bool              `names:"headers" xor:"headers" help:"Remove the stored headers."`
 	providerBudgetFlags
 	AdminFlags
-	keepFlag
+	changeFlags[client.Provider]
 }
 
-type presetFlag string
-
-// BeforeApply implements kong's hook: a preset has a kind.
-func (presetFlag) BeforeApply(k *kong.Context) error { return keep(false).BeforeApply(k) }
+// formerSettings returns the fields that a stored provider loses to the kind or the preset of x.
+func formerSettings(stored change.Object, x client.Provider) []string {
+	old := client.Provider{Preset: change.Text(stored["preset"])}
+	if x.Preset != "" && x.Preset != old.Preset {
+		return []string{"kind", "base_url", "models", "apis", "on_hangup", "price_prefix", "stand_in_prices"}
+	}
+	keepsKind := x.Kind == "" || x.Kind == stored["kind"]
+	if keepsKind || x.Preset != "" || old.Preset == "" {
+		return nil
+	}
+	_ = fillFromPreset(&old) // a preset of a later release fills in nothing
+	filled := change.ObjectOf(old)
+	return slices.DeleteFunc([]string{"preset", "base_url", "apis", "on_hangup", "price_prefix", "stand_in_prices"}, func(name string) bool {
+		return !reflect.DeepEqual(stored[name], filled[name])
+	})
+}
 
 // fillFromPreset gives a provider the settings of a preset that it lacks.
 func fillFromPreset(x *client.Provider) error {
@@ -118,16 +132,23 @@ func (c *providerSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	if err := gateway.HeadersFromEnvironment(headers); err != nil {
 		return UsageError{fmt.Errorf("--header: %w", err)}
 	}
-	x := copyFlags(k, client.Provider{ID: c.ID, Preset: string(c.Preset), Credential: credential, Headers: headers})
+	x := copyFlags(k, client.Provider{ID: c.ID, Preset: c.Preset, Credential: credential, Headers: headers})
 	if err := fillFromPreset(&x); err != nil {
 		return UsageError{fmt.Errorf("--preset: %w", err)}
 	}
-	if c.Budget == "" && c.BudgetAccount != "" {
-		return UsageError{errors.New("--budget-account needs --budget")}
-	}
 	return c.With(k, func(s *Conn) error {
-		if c.Budget != "" {
-			return c.putWithBudget(ctx, k, s, x)
+		e := s.changes.edit
+		e.inspect = func(stored change.Object) error {
+			e.named = append(e.named, formerSettings(stored, x)...)
+			return nil
+		}
+		removals := e.takeRemovals("budget")
+		changesBudget := c.Budget != "" || len(removals) > 0
+		if !changesBudget && c.BudgetAccount != "" {
+			return UsageError{errors.New("--budget-account needs --budget")}
+		}
+		if changesBudget {
+			return c.putWithBudget(ctx, s, x, removals)
 		}
 		return table(s, providerColumns).one(s.PutProvider(ctx, c.Account, x))
 	})

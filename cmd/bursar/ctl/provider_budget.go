@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/alecthomas/kong"
-
 	"github.com/bursar-dev/bursar/client"
 )
 
@@ -50,9 +48,9 @@ func (s *Conn) budgetAccount(ctx context.Context, named string) (string, error) 
 
 var errWhoseBudget = UsageError{errors.New("a budget counts the calls of one account; name it with --budget-account")}
 
-// putWithBudget writes the provider and then its budget. With --keep and no other flag it writes only the budget, which an
+// putWithBudget writes the provider and then its budget. Without another flag it writes only the budget, which an
 // account's admin may do for a provider of the cluster.
-func (c *providerSetCmd) putWithBudget(ctx context.Context, k *kong.Context, s *Conn, x client.Provider) error {
+func (c *providerSetCmd) putWithBudget(ctx context.Context, s *Conn, x client.Provider, removals []string) error {
 	account, err := s.budgetAccount(ctx, cmp.Or(c.BudgetAccount, c.Account))
 	if err != nil {
 		return err
@@ -60,18 +58,26 @@ func (c *providerSetCmd) putWithBudget(ctx context.Context, k *kong.Context, s *
 	if c.Account != "" && account != c.Account {
 		return UsageError{errors.New("only its own account calls a provider with --account; leave out --budget-account")}
 	}
-	change, err := s.planProviderBudget(ctx, account, c.ID, c.Budget)
+	var change providerBudgetChange
+	switch {
+	case c.Budget != "" && len(removals) > 0:
+		return UsageError{errors.New("give --budget or --remove budget, not both; another period replaces the budget by itself")}
+	case c.Budget != "":
+		change, err = s.planProviderBudget(ctx, account, c.ID, c.Budget)
+	default:
+		change.removed, err = s.budgetsToRemove(ctx, account, budgetsAt(account, c.ID), removals)
+	}
 	if err != nil {
 		return err
 	}
-	changesProvider := !s.changes.keeps() || len(namedFields(k)) > 0
+	e := s.changes.edit
+	changesProvider := !s.changes.keeps() || len(e.named)+len(e.removals) > 0
 	if changesProvider {
 		if x, err = s.PutProvider(ctx, c.Account, x); err != nil {
 			return err
 		}
 	}
-	s.changes.keep = false // that is about the provider's fields
-	s.changes.mayAsk = false
+	s.changes.endEdit()
 	if err := s.changeProviderBudget(ctx, account, change); err != nil {
 		return fmt.Errorf("the budget of %s: %w", c.ID, err)
 	}
@@ -140,7 +146,11 @@ func (s *Conn) changeProviderBudget(ctx context.Context, account string, c provi
 	if c.isNew() {
 		fmt.Fprintf(s.warnings, "note: The budget counts the calls of the account %s alone.\n", account)
 	}
-	for _, a := range c.removed {
+	return s.deleteBudgets(ctx, account, c.removed)
+}
+
+func (s *Conn) deleteBudgets(ctx context.Context, account string, budgets []client.Assignment) error {
+	for _, a := range budgets {
 		if err := s.DeleteAssignment(ctx, account, a.ID); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -25,9 +26,14 @@ type pricesSetCmd struct {
 	Price       map[string]string `help:"Any other key of a price map, in USD for one unit, such as output_cost_per_image=0.04; repeatable." placeholder:"KEY=USD"`
 	Fact        map[string]string `help:"A fact that translation between APIs needs, such as max_output_tokens=8192 or supports_reasoning=true; repeatable." placeholder:"KEY=VALUE"`
 	AliasOf     string            `help:"Use the prices of this model instead." placeholder:"MODEL"`
-	Keep        bool              `help:"Keep the model's current prices where no flag sets another. For a discount, see bursar prices discount."`
 	EffectiveAt moment            `help:"Time of the first event it prices; now if omitted, and always for a model that never had a price." placeholder:"TIME"`
 	AdminFlags
+	changeFlags[struct{}]
+}
+
+// Help is shown below the flags' summary.
+func (*pricesSetCmd) Help() string {
+	return "The model's other prices stay. For a discount on all of them, see bursar prices discount."
 }
 
 var overrideColumns = []column[client.PriceOverride]{
@@ -69,19 +75,13 @@ func (c *pricesSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	}
 	return c.With(k, func(s *Conn) error {
 		entry := map[string]any{}
-		if c.Keep {
-			book, err := s.Prices(ctx, client.PricesFilter{Model: c.Model})
-			if err != nil {
+		if !replaces(k) && c.AliasOf == "" {
+			if entry, err = c.keptPrices(ctx, s, given); err != nil {
 				return err
 			}
-			if _, entry, err = onlyModel(book); err != nil {
-				return err
-			}
-			delete(entry, "aliases")
-			unschedule(entry, given)
-			if c.In+c.Out+c.Cached != "" { // or the list's prices would replace these for most of the week
-				delete(entry, "off_peak_pricing")
-			}
+		}
+		if len(entry) == 0 && len(given) == len(c.Fact) && c.AliasOf == "" {
+			return UsageError{errors.New("the model would have no price: add --in and --out, in USD for a million tokens")}
 		}
 		for key, value := range given {
 			setKey(entry, key, value)
@@ -92,6 +92,52 @@ func (c *pricesSetCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		return table(s, overrideColumns).one(s.PutPriceOverride(ctx, c.Model, body, c.EffectiveAt.Time))
 	})
+}
+
+// keptPrices returns the model's current entry, without what --remove names and what would replace the given prices.
+func (c *pricesSetCmd) keptPrices(ctx context.Context, s *Conn, given map[string]any) (entry map[string]any, err error) {
+	entry = map[string]any{}
+	book, err := s.Prices(ctx, client.PricesFilter{Model: c.Model})
+	if err == nil {
+		_, entry, err = onlyModel(book)
+	}
+	if err != nil && !errors.Is(err, client.ErrNotFound) {
+		return nil, err
+	}
+	delete(entry, "aliases")
+	unschedule(entry, given)
+	if c.In+c.Out+c.Cached != "" { // or the list's prices would replace these for most of the week
+		delete(entry, "off_peak_pricing")
+	}
+	for _, text := range c.Remove {
+		name, key, hasKey := strings.Cut(text, "=")
+		takesKey := name == "price" || name == "fact"
+		if !hasKey || !takesKey {
+			key = cmp.Or(keysOfFlags[text], text)
+		}
+		if !deleteKey(entry, key) {
+			return nil, UsageError{fmt.Errorf("--remove %s: the model has no such price; name a flag such as cached, or write price=KEY", text)}
+		}
+		unschedule(entry, map[string]any{key: nil})
+	}
+	return entry, nil
+}
+
+// keysOfFlags has the key of a price map for each flag that takes the price of a million tokens.
+var keysOfFlags = map[string]string{
+	"in": "input_cost_per_token", "out": "output_cost_per_token",
+	"cached": "cache_read_input_token_cost", "cache-write": "cache_creation_input_token_cost",
+}
+
+// deleteKey removes what setKey sets, and reports whether the entry had it.
+func deleteKey(entry map[string]any, key string) bool {
+	if outer, inner, isNested := strings.Cut(key, "."); isNested {
+		entry, _ = entry[outer].(map[string]any)
+		key = inner
+	}
+	_, had := entry[key]
+	delete(entry, key)
+	return had
 }
 
 // scheduleKey has a model's announced changes in a price map.
@@ -134,12 +180,9 @@ func (c *pricesSetCmd) prices() (map[string]any, error) {
 		}
 		given[key] = json.Number(d.String())
 	}
-	for _, f := range []struct{ flag, key, text string }{
-		{"--in", "input_cost_per_token", c.In}, {"--out", "output_cost_per_token", c.Out},
-		{"--cached", "cache_read_input_token_cost", c.Cached}, {"--cache-write", "cache_creation_input_token_cost", c.CacheWrite},
-	} {
+	for _, f := range []struct{ flag, text string }{{"in", c.In}, {"out", c.Out}, {"cached", c.Cached}, {"cache-write", c.CacheWrite}} {
 		if f.text != "" {
-			read(f.flag, f.key, f.text, "e-6")
+			read("--"+f.flag, keysOfFlags[f.flag], f.text, "e-6")
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(c.Price)) {
@@ -149,13 +192,11 @@ func (c *pricesSetCmd) prices() (map[string]any, error) {
 		read("--price "+key, key, c.Price[key], "")
 	}
 	switch {
-	case c.AliasOf != "" && (len(given) > 0 || c.Keep):
+	case c.AliasOf != "" && len(given)+len(c.Remove) > 0:
 		errs = append(errs, errors.New("--alias-of takes all prices of the other model: leave out the other flags"))
 	case c.AliasOf != "":
 		given["alias_of"] = c.AliasOf
-	case len(given) == 0 && len(c.Fact) > 0 && !c.Keep:
-		errs = append(errs, errors.New("--fact alone would leave the model without a price: add --keep, or --in and --out"))
-	case len(given)+len(c.Fact) == 0:
+	case len(given)+len(c.Fact)+len(c.Remove) == 0:
 		errs = append(errs, errors.New("no price is given: add --in and --out, in USD for a million tokens"))
 	}
 	for _, key := range slices.Sorted(maps.Keys(c.Fact)) {

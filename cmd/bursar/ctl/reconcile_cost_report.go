@@ -47,14 +47,14 @@ type costReportName struct {
 
 type costReportSetCmd struct {
 	Name         costReportName `embed:""`
-	Kind         string         `required:"" enum:"openai,anthropic" help:"Provider of the report: openai or anthropic." placeholder:"KIND"`
+	Kind         string         `needed:"" enum:",openai,anthropic" default:"" help:"Provider of the report: openai or anthropic." placeholder:"KIND"`
 	AdminKeyFile string         `names:"admin_key" help:"File with the organization's admin key; - reads standard input. Omit it to keep the stored one." placeholder:"FILE"`
 	BaseURL      string         `name:"base-url" help:"Base URL: with /v1 for OpenAI, without for Anthropic. Default: the provider's public API." placeholder:"URL"`
 	Providers    []string       `help:"Providers whose requests the report covers. Default without --models: the one with the report's id." placeholder:"ID"`
 	Models       []string       `help:"Also cover events of these models that did not go through a gateway, such as gpt-*." placeholder:"PATTERN"`
 	Tolerance    string         `help:"Allowed difference between a day's totals. Default: 1.00." placeholder:"USD"`
 	AdminFlags
-	keepFlag
+	changeFlags[client.CostReport]
 }
 
 func (c *costReportSetCmd) Run(ctx context.Context, k *kong.Context) error {

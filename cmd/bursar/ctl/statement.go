@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 
@@ -236,19 +237,39 @@ func (c *statementShowCmd) Run(ctx context.Context, k *kong.Context) error {
 
 // layoutFlags say which lines share a row.
 type layoutFlags struct {
-	EntityType  string `help:"Group rows by entities of this type." xor:"rows" placeholder:"TYPE"`
-	Depth       *int   `help:"Group rows by entities at this depth below the account's root; 0: the whole account." xor:"rows" placeholder:"N"`
-	MergeModels bool   `help:"One row for all models."`
-	GroupBy     string `help:"Group the rows by cost center (metadata:KEY) or by a tag (subject:NAME)." placeholder:"GROUP"`
+	EntityType  string  `help:"Group rows by entities of this type." xor:"rows" placeholder:"TYPE"`
+	Depth       *int    `help:"Group rows by entities at this depth below the account's root; 0: the whole account." xor:"rows" placeholder:"N"`
+	MergeModels *bool   `negatable:"" help:"One row for all models."`
+	GroupBy     *string `help:"Group the rows by cost center (metadata:KEY) or by a tag (subject:NAME); '' for neither." placeholder:"GROUP"`
 }
 
-// layout returns the layout in the flags. It is nil if there is none, and then the account's
-// settings decide.
-func (f *layoutFlags) layout() *client.StatementLayout {
-	if f.EntityType == "" && f.Depth == nil && !f.MergeModels && f.GroupBy == "" {
-		return nil
+// layout returns the account's saved layout with what the flags change. It is nil if they change nothing.
+func (f *layoutFlags) layout(ctx context.Context, s *Conn, account string, of client.StatementPreview) (*client.StatementLayout, error) {
+	if *f == (layoutFlags{}) {
+		return nil, nil
 	}
-	return &client.StatementLayout{EntityType: f.EntityType, Depth: f.Depth, MergeModels: f.MergeModels, GroupBy: f.GroupBy}
+	layout, err := s.savedLayout(ctx, account, of)
+	if f.EntityType != "" || f.Depth != nil {
+		layout.EntityType = f.EntityType
+		layout.Depth = f.Depth
+	}
+	layout.MergeModels = *cmp.Or(f.MergeModels, &layout.MergeModels)
+	layout.GroupBy = *cmp.Or(f.GroupBy, &layout.GroupBy)
+	return &layout, err
+}
+
+// savedLayout returns the layout of an account's settings. Somebody who reads only a part finds it in that part.
+func (s *Conn) savedLayout(ctx context.Context, account string, part client.StatementPreview) (client.StatementLayout, error) {
+	settings, err := s.InvoiceSettings(ctx, account)
+	if isHidden(err) && part.Entity != "" {
+		var text bytes.Buffer
+		var statement client.Statement
+		if err = s.WritePreview(ctx, account, part, "application/json", &text); err == nil {
+			err = json.Unmarshal(text.Bytes(), &statement)
+		}
+		return statement.Layout, err
+	}
+	return *cmp.Or(settings.Layout, &client.StatementLayout{}), err
 }
 
 type statementPreviewCmd struct {
@@ -264,7 +285,12 @@ type statementPreviewCmd struct {
 func (c *statementPreviewCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.write(k, func(s *Conn, contentType string, w io.Writer) error {
 		s.warnOfInvoiceSettings(ctx, c.Account)
-		p := client.StatementPreview{Month: c.Month, From: c.From.Time, To: c.To.Time, Entity: c.Entity, Layout: c.layout()}
+		p := client.StatementPreview{Month: c.Month, From: c.From.Time, To: c.To.Time, Entity: c.Entity}
+		layout, err := c.layout(ctx, s, c.Account, p)
+		if err != nil {
+			return err
+		}
+		p.Layout = layout
 		return s.WritePreview(ctx, c.Account, p, contentType, w)
 	})
 }
@@ -296,13 +322,18 @@ passed, and only after the months before it. Finalizing it again returns the exi
 
 func (c *statementFinalizeCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.write(k, func(s *Conn, contentType string, w io.Writer) error {
-		asked := client.FinalizeStatement{Month: c.Month, Number: c.Number, Layout: c.layout(), OpeningBalance: c.OpeningBalance}
+		layout, err := c.layout(ctx, s, c.Account, client.StatementPreview{})
+		if err != nil {
+			return err
+		}
+		asked := client.FinalizeStatement{Month: c.Month, Number: c.Number, Layout: layout, OpeningBalance: c.OpeningBalance}
 		done, err := s.FinalizeStatement(ctx, c.Account, asked)
 		if err != nil {
 			return err
 		}
 		if err := s.WriteStatement(ctx, c.Account, text(done.ID), contentType, w); err != nil {
-			fmt.Fprintf(s.warnings, "%s is finalized. Get it with `bursar statement show %s %[1]s`.\n", visible(text(done.ID)), c.Account)
+			show := input.Command("statement show %s %s", c.Account, text(done.ID))
+			fmt.Fprintf(s.warnings, "%s is finalized. Get it with `%s`.\n", visible(text(done.ID)), show)
 			return err
 		}
 		return nil
@@ -311,10 +342,10 @@ func (c *statementFinalizeCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type statementSettingsCmd struct {
 	Account string   `arg:"" help:"ID of the account."`
-	File    string   `arg:"" optional:"" help:"YAML or JSON with all settings, as the command shows them; - reads standard input. If omitted: they are shown." placeholder:"FILE"`
+	File    string   `arg:"" optional:"" help:"YAML or JSON with the settings to change, as the command shows them; - reads standard input. If omitted: they are shown." placeholder:"FILE"`
 	Admin   []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
 	TokenFlags
-	keepFlag
+	changeFlags[client.InvoiceSettings]
 }
 
 // maxSettings is more bytes than any settings have.
@@ -323,6 +354,9 @@ const maxSettings = 1 << 20
 func (c *statementSettingsCmd) Run(ctx context.Context, k *kong.Context) error {
 	var settings client.InvoiceSettings
 	var named []string
+	if c.File == "" && replaces(k) {
+		return UsageError{errors.New("--replace needs a file with all settings")}
+	}
 	if c.File != "" {
 		var err error
 		if settings, named, err = readInvoiceSettings(c.File); err != nil {
@@ -331,10 +365,15 @@ func (c *statementSettingsCmd) Run(ctx context.Context, k *kong.Context) error {
 	}
 	return withAdmin(c.Admin, &c.TokenFlags, OutputJSON, k, func(s *Conn) error {
 		var err error
-		if c.File == "" {
+		if c.File == "" && len(c.Remove) == 0 {
 			settings, err = s.InvoiceSettings(ctx, c.Account)
 		} else {
-			s.changes.named = named
+			e := s.changes.edit
+			e.named = named
+			e.inspect = func(stored change.Object) error {
+				e.named = append(e.named, outdatedSettings(stored, settings, named)...)
+				return nil
+			}
 			settings, err = s.PutInvoiceSettings(ctx, c.Account, settings)
 		}
 		if err != nil {
@@ -342,6 +381,19 @@ func (c *statementSettingsCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		return WriteJSON(s.Out, settings)
 	})
+}
+
+// outdatedSettings returns the stored fields that cannot stay beside those that a file names.
+func outdatedSettings(stored change.Object, given client.InvoiceSettings, named []string) (fields []string) {
+	if slices.Contains(named, "layout.entity_type") || slices.Contains(named, "layout.depth") { // rows go by one of them
+		fields = append(fields, "layout.entity_type", "layout.depth")
+	}
+	changesCurrency := slices.Contains(named, "currency") && stored["currency"] != given.Currency
+	changesMetric := slices.Contains(named, "capability") && stored["capability"] != given.Capability
+	if changesCurrency || changesMetric {
+		fields = append(fields, "exchange_rate")
+	}
+	return fields
 }
 
 // readInvoiceSettings also returns the fields that the file names.

@@ -13,17 +13,17 @@ type statementBuyerCmd struct {
 	Account string   `arg:"" help:"ID of the account."`
 	Entity  string   `arg:"" help:"ID of the org, or of another entity that is billed."`
 	Name    string   `help:"Legal name." env:"-" xor:"name"`
-	Address []string `help:"A line of the address; repeatable." sep:"none" placeholder:"LINE" env:"-" xor:"address"`
+	Address []string `list:"whole" help:"A line of the address; repeatable." sep:"none" placeholder:"LINE" env:"-" xor:"address"`
 	TaxID   string   `help:"Tax number." placeholder:"ID" env:"-" xor:"tax"`
 	Contact string   `help:"An email address, a telephone number or a department." env:"-" xor:"contact"`
 	Clear   bool     `names:"name address tax_id contact" help:"Address it to the account's buyer again." env:"-" xor:"name,address,tax,contact"`
 	AdminFlags
-	keepFlag
+	changeFlags[client.Party]
 }
 
 // Help implements kong's HelpProvider.
 func (*statementBuyerCmd) Help() string {
-	return "Without flags, it shows the buyer. With any, it replaces all of it. Finalized statements do not change."
+	return "Without flags, it shows the buyer. Finalized statements do not change."
 }
 
 var buyerColumns = []column[client.Party]{
@@ -35,7 +35,7 @@ var buyerColumns = []column[client.Party]{
 
 func (c *statementBuyerCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
-		if !c.Clear && c.Name+c.TaxID+c.Contact == "" && len(c.Address) == 0 {
+		if !asksForChange(k) {
 			return table(s, buyerColumns).one(s.Buyer(ctx, c.Account, c.Entity))
 		}
 		return table(s, buyerColumns).one(s.PutBuyer(ctx, c.Account, c.Entity, client.Party{Name: c.Name, Address: c.Address, TaxID: c.TaxID, Contact: c.Contact}))

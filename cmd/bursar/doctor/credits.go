@@ -116,7 +116,7 @@ func (x twin) fix(account string) string {
 		return fmt.Sprintf("move any credits of the twin by a void and a grant, then run `%s`", input.Command("budget delete %s %s", account, x.other.Assignment))
 	}
 	if x.credited.Entity != x.other.Entity {
-		return fmt.Sprintf("run `%s`", input.Command("default set %s %s --under %s --keep", account, x.other.Default, x.credited.Entity))
+		return fmt.Sprintf("run `%s`", input.Command("default set %s %s --under %s", account, x.other.Default, x.credited.Entity))
 	}
 	return fmt.Sprintf("write default %s again with the time zone %s for its budget that never resets; or move the credits to the twin by a void and a grant, and delete budget %s",
 		x.other.Default, cmp.Or(x.credited.Cadence.Timezone, "UTC"), x.credited.Assignment)

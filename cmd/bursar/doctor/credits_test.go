@@ -14,7 +14,7 @@ func TestTwinsOfBudgetsWithCreditsAreFound(t *testing.T) {
 	}{
 		"another zone":              {func(b *client.Balance) { b.Cadence.Timezone = "Europe/Berlin" }, "with the time zone UTC"},
 		"another zone, of its own":  {func(b *client.Balance) { b.Cadence.Timezone, b.Default = "Europe/Berlin", "" }, "bursar budget delete acme twin"},
-		"a default that has moved":  {func(b *client.Balance) { b.Entity = "web" }, "`bursar default set acme users --under acme --keep`"},
+		"a default that has moved":  {func(b *client.Balance) { b.Entity = "web" }, "`bursar default set acme users --under acme`"},
 		"a cap in a project":        {func(b *client.Balance) { b.Entity, b.Limit = "web", new(int64(50)) }, ""},
 		"another end user":          {func(b *client.Balance) { b.Subject = "end_user:u-18" }, ""},
 		"a limit for other models":  {func(b *client.Balance) { b.Models = []string{"o*"} }, ""},

@@ -61,9 +61,9 @@ func checkProviders(ctx context.Context, r *Report, admin *client.Admin, account
 		for _, p := range all {
 			c := r.Check("providers", strings.TrimPrefix(account+"/"+p.ID, "/"))
 			checkProvider(ctx, c, admin, account, p.ID)
-			listModels := input.Command("provider set %s --models NAMES --keep", p.ID)
+			listModels := input.Command("provider set %s --models NAMES", p.ID)
 			if account != "" {
-				listModels = input.Command("provider set %s --models NAMES --keep --account %s", p.ID, account)
+				listModels = input.Command("provider set %s --models NAMES --account %s", p.ID, account)
 			}
 			for _, warning := range p.Warnings {
 				fix := "run `" + listModels + "`"

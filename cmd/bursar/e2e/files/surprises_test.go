@@ -94,7 +94,7 @@ func TestACommandSaysWhatItLiftsAndWhatGoesOn(t *testing.T) {
 		`PUT /policies/weekly {"allowance":{"capability":"credits","amount":90,"cadence":"week"}}`,
 		`PUT /v1/providers/openai {"kind":"openai","base_url":"http://127.0.0.1:1/v1","models":["gpt-4o"],"price_factor":"0.85"}`)
 	for _, c := range [][2]string{
-		{"guardrail set acme pii --keep --mode observe", "The guardrail pii on requests no longer applies to the whole account."},
+		{"guardrail set acme pii --mode observe", "The guardrail pii on requests no longer applies to the whole account."},
 		{"policy set acme second --default", "The expiry of new keys after 90 days no longer applies to the whole account."},
 		{"policy delete acme first --yes", "per minute no longer applies to data."},
 		{"default delete acme everybody --yes", "($20.00) no longer limits each member"},
@@ -102,7 +102,7 @@ func TestACommandSaysWhatItLiftsAndWhatGoesOn(t *testing.T) {
 		{"entity plan acme data weekly", "the credits of \"weekly\" begin only on"},
 		{"entity archive acme data", "bursar entity plan acme data --cancel"},
 		{"prices discount openai 15", "the price factor 0.85 of provider openai multiply"},
-		{"provider set openai --keep --price-factor 0.8", "the price factor 0.8 of provider openai multiply"},
+		{"provider set openai --price-factor 0.8", "the price factor 0.8 of provider openai multiply"},
 		{"provider delete openai", "No provider is left for gpt-4o"},
 	} {
 		_, said, status := s.run(strings.Fields(c[0])...)

@@ -123,10 +123,10 @@ func TestPremiumTiersAreRefusedInEveryAPI(t *testing.T) {
 func TestAnAliasWithoutASpareSaysHowToGetOne(t *testing.T) {
 	v := startVendors(t)
 	v.add("down", "openai", client.Provider{})
-	if out := v.prints("provider set down --alias smart=gpt-5.5 --keep"); strings.Contains(out, "spare") {
+	if out := v.prints("provider set down --alias smart=gpt-5.5"); strings.Contains(out, "spare") {
 		t.Errorf("the only provider is warned: %s", out)
 	}
-	const step = "provider set second --alias smart=gpt-5.5 --keep"
+	const step = "provider set second --alias smart=gpt-5.5"
 	add := "provider set second --kind openai --priority 1 --alias own=house-model --base-url " + v.url + "/second"
 	for _, command := range []string{add, "doctor"} {
 		if out := v.prints(command); !strings.Contains(out, step) || strings.Contains(out, "alias own has") {

@@ -267,7 +267,7 @@ func TestEnvoyKeepsAHardBudget(t *testing.T) {
 	}
 
 	r.expect(r.open(http.MethodGet, url+"/v1/responses", key, "", "Connection", "Upgrade", "Upgrade", "websocket"), 426, "Use HTTP")
-	r.MustBursar(0, "policy", "set", "acme", "models", "--default", "--strict")
+	r.MustBursar(0, "policy", "set", "acme", "models", "--replace", "--default", "--strict")
 	r.expectRetryToPass(chats, key, "no options", true)
 	r.expectRetryToPass(chats, key, "small window", false)
 	r.expectRetryToPass(chats, r.keyWith("usd=1000/never"), "no options", true) // one key's rejections teach nothing about another's

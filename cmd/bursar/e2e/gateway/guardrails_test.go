@@ -45,7 +45,7 @@ func TestBothGatewaysApplyAPolicysGuardrail(t *testing.T) {
 		return nil
 	})
 
-	g.MustBursar(0, "policy", "set", "acme", "all", "--default", "--guardrail", "pii", "--allow-model", "*")
+	g.MustBursar(0, "policy", "set", "acme", "all", "--default", "--guardrail", "pii", "--enforce", "--allow-model", "*")
 	for _, gateway := range []string{g.inside, g.addr} {
 		g.post("acme", gateway+chat, say("merger"), http.StatusBadRequest)
 		g.post("globex", gateway+chat, say("merger"), http.StatusOK)
@@ -57,6 +57,6 @@ func TestBothGatewaysApplyAPolicysGuardrail(t *testing.T) {
 	}
 
 	// A masked call is reserved again, and must count only once.
-	g.MustBursar(0, "policy", "set", "acme", "all", "--default", "--guardrail", "pii", "--rate", "requests=1/day")
+	g.MustBursar(0, "policy", "set", "acme", "all", "--remove", "allow-model", "--rate", "requests=1/day")
 	g.post("acme", g.inside+chat, say("4111"), http.StatusOK)
 }

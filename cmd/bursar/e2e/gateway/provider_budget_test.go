@@ -23,7 +23,7 @@ func TestAProvidersBudgetReplacesOnlyThatOfItsMetric(t *testing.T) {
 		{"usd=3/week", "tokens 900 day, usd 3000000000 week"},
 		{"none", ""},
 	} {
-		printed := g.MustBursar(0, "provider", "set", "company", "--keep", "--budget", step.budget, "--budget-account", "acme", "-o", "json")
+		printed := g.MustBursar(0, "provider", "set", "company", "--budget", step.budget, "--budget-account", "acme", "-o", "json")
 		var budgets struct{ Items []client.Assignment }
 		if err := json.Unmarshal([]byte(printed), &budgets); err != nil {
 			t.Fatalf("%v: %s", err, printed)
@@ -44,7 +44,7 @@ func TestANewPeriodReplacesOneBudgetOfAProvider(t *testing.T) {
 	e2e.NotShort(t)
 	g := startTwoGateways(t)
 	set := func(budget string) (stderr string, code int) {
-		_, stderr, code = g.Bursar(0, "provider", "set", "company", "--keep", "--budget", budget, "--budget-account", "acme")
+		_, stderr, code = g.Bursar(0, "provider", "set", "company", "--budget", budget, "--budget-account", "acme")
 		return stderr, code
 	}
 	set("requests=1/month")

@@ -18,14 +18,14 @@ func TestThePlanCommandKeepsWhatStillFits(t *testing.T) {
 	run("account create shop Shop")
 	run("policy set shop pro --allowance requests=1000/month --price 25")
 	run("policy set shop max --allowance requests=1/month")
-	run("policy set shop max --keep --allowance requests=2000/month")
+	run("policy set shop max --allowance requests=2000/month")
 	for _, step := range [][2]string{
 		{"pro --quantity 5 --price 10 --used 300", "pro 5 10 active 4700 false"},
-		{"--keep --then max", "pro 5 10 active 4700 true"},
-		{"--keep --cancel", " 5 10 ending 4700 false"},
-		{"--keep pro", "pro 5 10 active 4700 false"},
-		{"--keep --paused --then-cancel", "pro 5 10 paused 0 true"},
-		{"--keep --no-paused max", "max 5  active 9700 false"},
+		{"--then max", "pro 5 10 active 4700 true"},
+		{"--cancel", " 5 10 ending 4700 false"},
+		{"pro", "pro 5 10 active 4700 false"},
+		{"--paused --then-cancel", "pro 5 10 paused 0 true"},
+		{"--no-paused max", "max 5  active 9700 false"},
 	} {
 		var p client.EntityPlan
 		if err := json.Unmarshal([]byte(run("entity plan shop shop -o json "+step[0])), &p); err != nil {

@@ -28,7 +28,7 @@ sign_up() { bursar entity set acme "$1" customer; bursar entity plan acme "$1" p
 `
 
 const beforeTheBackup = `
-bursar account set acme --pseudonymize member,end_user --keep
+bursar account set acme --pseudonymize member,end_user
 bursar metric set credits --unit credit --decimals 2 --per-usd 100
 bursar provider set demo --kind demo --models demo
 bursar prices set demo --in 1000 --out 4000

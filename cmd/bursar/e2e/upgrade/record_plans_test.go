@@ -2,6 +2,7 @@ package upgrade
 
 import (
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
@@ -16,7 +17,7 @@ func (r *recorder) fillPlans(north string) {
 	r.run("policy", "set", "north", "pro", "--budget", "requests=2000000/never")
 	r.run("policy", "set", "north", "sessions", "--budget", "usd=5/5h")
 	r.run("entity", "policies", "north", "sales", "free")
-	r.run("entity", "policies", "north", "sales", "pro")
+	r.replacePolicies("sales", "pro")
 	var budgets client.List[client.Assignment]
 	if err := r.Get(r.via, north+"assignments?entity=sales&capability=requests", &budgets); err != nil {
 		r.T.Fatal(err)
@@ -39,7 +40,7 @@ func (r *recorder) fillAuthority(north string) {
 	r.run("entity", "set", "north", "returner", "team")
 	r.run("entity", "policies", "north", "returner", "trial", "own-entities")
 	r.run("ingest", "north", "returner", "--usage", "requests=3", "--usage", "tokens=5")
-	r.run("entity", "policies", "north", "returner", "own-entities")
+	r.replacePolicies("returner", "own-entities")
 	r.run("entity", "policies", "north", "returner", "own-entities", "free")
 	r.paths = append(r.paths, north+"policies/own-entities", north+"entities/returner/policies")
 }
@@ -63,4 +64,13 @@ func (r *recorder) fillPayments(north string, inPeriod time.Time) {
 		return errors.New("the period has no row")
 	})
 	r.paths = append(r.paths, north+"entities/subscriber/plan/totals", north+"closed-periods")
+}
+
+// replacePolicies binds only one policy to an entity.
+func (r *recorder) replacePolicies(entity, policy string) {
+	command := []string{"entity", "policies", "north", entity, policy}
+	if strings.Contains(r.help("entity", "policies"), "--replace") {
+		command = append(command, "--replace")
+	}
+	r.run(command...)
 }

@@ -1,0 +1,297 @@
+package ctl
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/client"
+)
+
+// A command that sets a resource builds a PUT from its flags alone. Unless it has --replace, changeTransport turns that
+// PUT into an edit of the stored resource, so no command merges anything itself.
+
+// changeFlags are the flags of each command that sets a resource of the wire type T.
+type changeFlags[T any] struct {
+	Keep    bool          `env:"-" xor:"keep" help:"Change only what the command names. This is the default."`
+	Replace bool          `env:"-" xor:"keep,remove" help:"Clear what the command does not name."`
+	Remove  removeFlag[T] `env:"-" xor:"remove" sep:"none" help:"Take out what a flag has set, or one item of it, such as budget=usd/day; repeatable." placeholder:"FIELD[=ITEM]"`
+}
+
+// removeFlag has the values of --remove, and knows the resource that they are about.
+type removeFlag[T any] []string
+
+func (r removeFlag[T]) edit(k *kong.Context) *edit {
+	return &edit{k: k, setting: change.Of[T](), named: namedFields(k), removals: slices.Clone(r)}
+}
+
+// replaces reports whether the command line asks to clear what it does not name.
+func replaces(k *kong.Context) bool {
+	return slices.ContainsFunc(k.Selected().Flags, func(f *kong.Flag) bool {
+		deniesKeep := f.Name == "keep" && isGiven(k, "keep") && !f.Target.Bool()
+		asksToReplace := f.Name == "replace" && f.Target.Bool()
+		return deniesKeep || asksToReplace
+	})
+}
+
+// asksForChange reports whether a command that otherwise shows its resource is to write it.
+func asksForChange(k *kong.Context) bool {
+	return len(namedFields(k)) > 0 || isGiven(k, "remove") || replaces(k)
+}
+
+// edit is what a command line asks to change in a resource.
+type edit struct {
+	k        *kong.Context
+	setting  *change.Setting
+	named    []string // the paths of the fields that it gives a value, or clears
+	removals []string // as --remove has them
+
+	// resets has every field with a flag cleared first. It is --replace for a resource whose PUT keeps what it omits.
+	resets bool
+
+	// incomplete says what the command lacks to create or replace the resource. It is nil if it lacks nothing.
+	incomplete error
+
+	// inspect sees the stored resource before the edit is made. It may name further fields, or refuse. It may be nil.
+	inspect func(stored change.Object) error
+
+	// planned is what was first sent. A retry sends it again, because its removals may have taken effect.
+	planned *client.Write
+}
+
+// editOf returns the edit of a command that has changeFlags, or nil.
+func editOf(k *kong.Context) *edit {
+	for _, f := range k.Selected().Flags {
+		if flag, ok := f.Target.Interface().(interface{ edit(*kong.Context) *edit }); ok {
+			return flag.edit(k)
+		}
+	}
+	return nil
+}
+
+// checkComplete refuses a resource that cannot stand without a stored one.
+func (e *edit) checkComplete(given change.Object) error {
+	var missing []string
+	for _, f := range e.k.Selected().Flags {
+		isSet := func(path string) bool { return e.setting.Find(path).Says(change.At(given, path)) }
+		if f.Tag.Has("needed") && !slices.ContainsFunc(fieldsOf(e.k.Selected(), f), isSet) {
+			missing = append(missing, strings.TrimSpace("--"+f.Name+" "+f.Tag.Get("needed")))
+		}
+	}
+	if len(missing) > 0 {
+		return fmt.Errorf("to create or replace it, add %s", strings.Join(missing, ", "))
+	}
+	return e.incomplete
+}
+
+// write returns the edit that takes the place of a PUT. bulk is the field of its body that lists the resource, if any.
+func (e *edit) write(put client.Write, bulk string, stored, given change.Object) (client.Write, error) {
+	if slices.Contains(e.named, "kind") {
+		e.named = append(e.named, e.setting.DefaultsOfKind(stored, given)...)
+	}
+	after := change.ObjectOf(stored)
+	if err := e.remove(after); err != nil {
+		return put, err
+	}
+	changesList, err := e.combineLists(after, given)
+	if err != nil {
+		return put, err
+	}
+	after = e.setting.Merged(after, given, e.named)
+	if err := errors.Join(e.checkLastItems(after), e.checkSecrets(stored, after)); err != nil {
+		return put, err
+	}
+	hasRemovals := len(e.removals) > 0 || e.resets
+	if !changesList && !hasRemovals && len(e.named) > 0 {
+		put.Only = e.named
+		return put, nil
+	}
+	for _, f := range e.setting.Fields {
+		if f.Tag("merge") == "add" { // bindings may be too many to send
+			was, is := change.Texts(stored[f.Name]), change.Texts(after[f.Name])
+			stored[f.Name] = textsWithout(was, is)
+			after[f.Name] = textsWithout(is, was)
+		}
+	}
+	put.From = change.Encode(inBody(bulk, stored))
+	put.Body = change.Encode(inBody(bulk, after))
+	return put, nil
+}
+
+func inBody(bulk string, resource change.Object) change.Object {
+	if bulk == "" {
+		return resource
+	}
+	return change.Object{bulk: []any{resource}}
+}
+
+func textsWithout(texts, others []string) []string {
+	isOther := map[string]bool{}
+	for _, text := range others {
+		isOther[text] = true
+	}
+	return slices.DeleteFunc(append([]string{}, texts...), func(text string) bool { return isOther[text] })
+}
+
+// pathOf returns the field that --remove names, by its name in the API or by its flag or argument. It is empty for none.
+func (e *edit) pathOf(name string) string {
+	path := strings.ReplaceAll(name, "-", "_")
+	if f := e.setting.Find(path); f != nil && !f.ReadOnly {
+		return path
+	}
+	var fields []string
+	for _, argument := range e.k.Selected().Positional {
+		if argument.Name == name {
+			fields = strings.Fields(argument.Tag.Get("names"))
+		}
+	}
+	for _, f := range e.k.Selected().Flags {
+		if f.Name == name {
+			fields = fieldsOf(e.k.Selected(), f)
+		}
+	}
+	return ownField(fields)
+}
+
+// ownField returns, of the fields that a flag names, the one that gets its value.
+func ownField(fields []string) string {
+	if len(fields) == 0 {
+		return ""
+	}
+	return fields[len(fields)-1]
+}
+
+// takeRemovals returns the items that --remove names of a field, and leaves their removal to the caller. An empty item
+// stands for all.
+func (e *edit) takeRemovals(names ...string) (items []string) {
+	e.removals = slices.DeleteFunc(e.removals, func(text string) bool {
+		name, item, _ := strings.Cut(text, "=")
+		isTaken := slices.Contains(names, name) && !strings.HasSuffix(text, "=")
+		if isTaken {
+			items = append(items, item)
+		}
+		return isTaken
+	})
+	return items
+}
+
+// nameAllOptions has the budgets that the command lists lose the options that it does not give.
+func (e *edit) nameAllOptions() {
+	for _, f := range e.k.Selected().Flags {
+		if f.Tag.Has("option") && slices.Contains(e.named, "budgets") {
+			e.named = append(e.named, fieldsOf(e.k.Selected(), f)...)
+		}
+	}
+}
+
+// remove takes out of a resource what --remove names.
+func (e *edit) remove(resource change.Object) error {
+	for _, f := range e.k.Selected().Flags {
+		path := ownField(fieldsOf(e.k.Selected(), f))
+		if e.resets && path != "" && !strings.HasPrefix(path, "budgets") {
+			_ = e.setting.Remove(resource, path, "") // it need not be set
+		}
+	}
+	listsBudgets := slices.Contains(e.named, "budgets")
+	for _, text := range e.removals {
+		name, item, hasItem := strings.Cut(text, "=")
+		path := e.pathOf(name)
+		switch {
+		case path == "":
+			return fmt.Errorf("--remove %s: there is no such field; name it by its flag, without the dashes", name)
+		case hasItem && item == "":
+			return fmt.Errorf("--remove %s names no item; to remove the whole field, leave out the equals sign", text)
+		case listsBudgets && strings.HasPrefix(path, "budgets.") && !hasItem: // an option is for the budgets beside it
+			e.named = append(e.named, path)
+		default:
+			if err := e.setting.Remove(resource, path, item); err != nil {
+				return fmt.Errorf("--remove %s: %w", text, err)
+			}
+		}
+	}
+	return nil
+}
+
+// checkSecrets refuses an edit that would send a stored secret to another URL.
+func (e *edit) checkSecrets(stored, after change.Object) error {
+	urlOf := func(o change.Object) string {
+		return strings.TrimRight(change.Text(o["url"])+change.Text(o["base_url"]), "/")
+	}
+	if urlOf(stored) == urlOf(after) {
+		return nil
+	}
+	if stored["credential_set"] == true && after["credential"] == nil {
+		return errors.New("the stored credential is not sent to another address; give it again with --credential-file")
+	}
+	headers, isNamed := after["headers"].(change.Object)
+	kept := slices.DeleteFunc(change.Texts(stored["header_names"]), func(name string) bool {
+		return isNamed && headers[name] != change.KeptSecret
+	})
+	if len(kept) > 0 {
+		return fmt.Errorf("the stored headers (%s) are not sent to another address; give each again with --header, or add --remove header", visible(change.Some(kept)))
+	}
+	return nil
+}
+
+// plan returns what is sent in place of a command's PUT: the PUT itself if there is nothing to keep, or else an edit.
+func (t *changeTransport) plan(r *http.Request, put client.Write) (client.Write, error) {
+	e := t.edit
+	if e.planned != nil {
+		return *e.planned, nil
+	}
+	bulk, given := e.resourceIn(put.Body)
+	if !t.keep {
+		return put, asUsageError(e.checkComplete(given))
+	}
+	stored, err := e.stored(r, bulk, given)
+	switch {
+	case err != nil:
+		return put, err
+	case stored == nil && len(e.removals) > 0:
+		return put, UsageError{errors.New("there is nothing of this name to remove anything from; check its spelling")}
+	case stored == nil && t.isTaken: // the cluster says why it cannot be read
+		put.Only = e.named
+		return put, nil
+	case stored == nil:
+		return put, asUsageError(e.checkComplete(given))
+	}
+	if e.inspect != nil {
+		if err := e.inspect(stored); err != nil {
+			return put, UsageError{err}
+		}
+	}
+	if len(e.named)+len(e.removals) == 0 && !e.resets {
+		if err := t.checkRepeats(r, put, given); err != nil {
+			return put, UsageError{err}
+		}
+	}
+	w, err := e.write(put, bulk, stored, given)
+	if err == nil {
+		e.planned = &w
+	}
+	return w, asUsageError(err)
+}
+
+// checkRepeats refuses a command that names nothing, unless the resource is as that command would create it. Otherwise
+// its author may mean to clear the resource.
+func (t *changeTransport) checkRepeats(r *http.Request, put client.Write, given change.Object) error {
+	if t.edit.checkComplete(given) != nil {
+		return errors.New("the command names nothing to change; give a flag for what you want to change")
+	}
+	if preview := t.preview(r, client.PreviewRequest{Write: put}); t.answered && len(preview.Changes) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the command names nothing to change. To clear what it leaves out, run:\n  %s", commandWith(t.edit.k, "--replace"))
+}
+
+func asUsageError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return UsageError{err}
+}
