@@ -8,7 +8,7 @@ import { useAccount, useAsk, useChange, type Kin } from "../api/queries";
 import { limitText } from "../api/words";
 import { AlreadyUsed } from "./AlreadyUsed";
 import { FormDialog, SaveButtons } from "./Form";
-import { quote, Same } from "./Same";
+import { quote, replacing, Same } from "./Same";
 import { Failure, SavedWith } from "./Say";
 
 export function ChangePlan({ of: k, close }: { of: Kin; close: () => void }) {
@@ -31,7 +31,7 @@ export function ChangePlan({ of: k, close }: { of: Kin; close: () => void }) {
       {chosen && <AlreadyUsed entity={k.id} budgets={budgets} backfill />}
       <Failure error={all.error ?? bound.error} />
       <SaveButtons save={change} label="Save" disabled={!chosen} close={close} />
-      <Same cli={`entity policies ${quote(account)} ${quote(k.id)} ${body.policies.map(quote).join(" ") || "--none"}`} call={{ method: "PUT", path: `/v1/accounts/${account}/entities/${k.id}/policies`, from: form.from, body }} />
+      <Same cli={`entity policies ${quote(account)} ${quote(k.id)} ${body.policies.map(quote).join(" ") || "--none"}${replacing(form)}`} call={{ method: "PUT", path: `/v1/accounts/${account}/entities/${k.id}/policies`, from: form.from, body }} />
     </FormDialog>
   );
 }

@@ -9,7 +9,7 @@ import { useProviders } from "../api/providers";
 import { useAccount, useChange } from "../api/queries";
 import { Check, Field } from "./controls";
 import { FormDialog, SaveButtons } from "./Form";
-import { flags, quote, Same } from "./Same";
+import { flags, quote, replacing, Same } from "./Same";
 import { Taken } from "./Taken";
 
 export function CostReportForm({ of: r, close }: { of?: CostReport; close: () => void }) {
@@ -47,7 +47,7 @@ export function CostReportForm({ of: r, close }: { of?: CostReport; close: () =>
         <Field label="Base URL" placeholder="The provider’s public API" value={url} onChange={setURL} />
       </Group>
       <SaveButtons save={save} label={r ? "Save" : "Create"} disabled={!id || (!r && !key)} close={close} />
-      <Same cli={cli} call={{ method: "PUT", path: pathOf(own, account, id || "ID"), ...form.how, body: { ...body, admin_key: key ? "…" : undefined } }} />
+      <Same cli={cli + replacing(form.how)} call={{ method: "PUT", path: pathOf(own, account, id || "ID"), ...form.how, body: { ...body, admin_key: key ? "…" : undefined } }} />
     </FormDialog>
   );
 }

@@ -16,7 +16,7 @@ import { Check, Field, SmallButton } from "./controls";
 import { FormDialog, SaveButtons } from "./Form";
 import { useToolPrices } from "./MCPToolPrices";
 import { useCredential } from "./ProviderCredential";
-import { flags, quote, Same } from "./Same";
+import { flags, quote, replacing, Same } from "./Same";
 import { Failure } from "./Say";
 import { Taken } from "./Taken";
 
@@ -84,7 +84,7 @@ export function MCPServerForm({ of: was, taken, close }: { of?: MCPServer; taken
         </Stack>
       </details>
       <SaveButtons save={save} label="Test and save" disabled={!id || exists || !url || !valid || !headersValid} close={close} />
-      <Same cli={cli} call={{ method: "PUT", path: `${own ? `/v1/accounts/${account}` : "/v1"}/mcp-servers/${id || "ID"}`, ...form.how, body: shown }} />
+      <Same cli={cli + replacing(form.how)} call={{ method: "PUT", path: `${own ? `/v1/accounts/${account}` : "/v1"}/mcp-servers/${id || "ID"}`, ...form.how, body: shown }} />
     </FormDialog>
   );
 }

@@ -221,6 +221,7 @@ function commandOf(p: Plan, capability: string): string {
     paused: p.paused,
     "overage-limit": !!p.overage_limit && typed(capability, p.overage_limit),
     price: p.price?.toString(),
+    replace: true,
   });
   return (p.plan ? quote(p.plan) : "--cancel") + options;
 }

@@ -14,7 +14,7 @@ import { useProviderBudget } from "./ProviderBudget";
 import { useCredential } from "./ProviderCredential";
 import { incomplete, pair, useProviderOptions } from "./ProviderOptions";
 import { useProviderPrice } from "./ProviderPrice";
-import { flags, quote, Same } from "./Same";
+import { flags, quote, replacing, Same } from "./Same";
 import { Taken } from "./Taken";
 
 /** What each cloud calls `project` and `region`. One of the required ones, or a base URL, says where it is. */
@@ -214,7 +214,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
       {!tested && <ConnectionTest account={own ? account : undefined} id={id} provider={body} disabled={!ready} />}
       <SaveButtons save={save} label={tested ? "Test and save" : "Save"} disabled={!ready} close={close} />
       {asksAddress && <Text size="xs" c="dimmed">A private or loopback address works only if the operator allows its network with <Code>{own ? "--outbound-allow" : "--provider-allow"}</Code>.</Text>}
-      <Same cli={cli} call={{ method: "PUT", path: `${own ? `/v1/accounts/${account}` : "/v1"}/providers/${id || "ID"}`, ...form.how, body: { ...body, ...options.shown, credential: credential.value && "…" } }} />
+      <Same cli={cli + replacing(form.how)} call={{ method: "PUT", path: `${own ? `/v1/accounts/${account}` : "/v1"}/providers/${id || "ID"}`, ...form.how, body: { ...body, ...options.shown, credential: credential.value && "…" } }} />
     </Form>
   );
 }

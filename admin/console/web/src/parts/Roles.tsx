@@ -8,7 +8,7 @@ import { nameOfRole, oneOf, permissions, permissionsAt, useRoles, type Role } fr
 import { Confirm } from "./Confirm";
 import { EditOrDelete, Field, SmallButton } from "./controls";
 import { FormDialog, SaveButtons } from "./Form";
-import { quote, Same } from "./Same";
+import { quote, replacing, Same } from "./Same";
 import { Note } from "./Say";
 import { useOfferedTypes, useTypes, useUnusedTypes } from "./useTypes";
 import { Taken } from "./Taken";
@@ -76,7 +76,7 @@ function RoleForm({ of: r, close }: { of?: Role; close: () => void }) {
       <MultiSelect label="Permissions" description="A permission includes seeing what it acts on: who may approve requests also sees them." searchable placeholder={chosen.length ? "" : "Find a permission"} value={chosen} onChange={setChosen}
         data={[...new Set([...permissionsAt(tier), ...chosen])].map((value) => ({ value, label: permissions[value] ?? value }))} />
       <SaveButtons save={save} label={r ? "Save" : "Create"} disabled={!id || !chosen.length} close={close} />
-      <Same cli={`role set ${quote(account)} ${quote(id || "ID")} --name ${quote(name || "NAME")} --tier ${quote(tier)} --allow ${quote(chosen.join(","))}`} call={{ method: "PUT", path: `/v1/accounts/${account}/roles/${id || "ID"}`, ...form.how, body }} />
+      <Same cli={`role set ${quote(account)} ${quote(id || "ID")} --name ${quote(name || "NAME")} --tier ${quote(tier)} --allow ${quote(chosen.join(","))}${replacing(form.how)}`} call={{ method: "PUT", path: `/v1/accounts/${account}/roles/${id || "ID"}`, ...form.how, body }} />
     </FormDialog>
   );
 }

@@ -18,6 +18,9 @@ export const lastArgument = (word: string) => `${word.startsWith("-") ? "-- " : 
 export const flags = (all: Record<string, string | string[] | number | boolean | null | undefined>) =>
   Object.entries(all).flatMap(([name, values]) => [values].flat().filter(Boolean).map((v) => ` --${name}${v === true ? "" : `${String(v).startsWith("-") ? "=" : " "}${quote(String(v))}`}`)).join("");
 
+/** The flag for a command that states all of a form. `from` is what the form began with, if it changes a stored setting. */
+export const replacing = ({ from }: { from?: unknown }) => flags({ replace: from !== undefined });
+
 const curl = ({ method, path, body, data, create_only: createOnly }: Call, dataPlane = "http://DATA_PLANE") =>
   `curl -s ${method === "GET" ? "" : `-X ${method} `}${quote((data ? dataPlane : node) + path)} -H "Authorization: Bearer $BURSAR_TOKEN"${createOnly ? " -H 'If-None-Match: *'" : ""}${body === undefined ? "" : ` -d ${quote(toJSON(body))}`}`;
 

@@ -16,6 +16,7 @@ export function SameBudget({ id, change }: { id: string; change: Partial<Schemas
     every: periodOf(cadence), timezone: (cadence.timezone !== "UTC" || !!b.subject) && cadence.timezone, anchor: cadence.anchor, soft: b.enforcement === "soft", mode: b.mode !== "cap" && b.mode, scope: b.scope?.join(), models: b.models?.join(), subject: b.subject,
     "alert-thresholds": b.alert_thresholds?.join(), "carry-over": b.carry_over && typed(b.capability, b.carry_over.max), debt: b.carry_over?.debt, "guarantee-allocations": b.guarantee_allocations,
     "low-balance": !!b.low_balance && typed(b.capability, b.low_balance),
+    replace: true,
   });
   return <Same cli={`budget set ${quote(account)} ${quote(b.entity)} ${quote(b.capability)} ${b.limit == null ? "unlimited" : typed(b.capability, b.limit)}${rest}`}
     call={{ method: "PUT", path: `/v1/accounts/${account}/assignments`, from: { assignments: [was] }, body: { assignments: [b] } }} />;

@@ -13,7 +13,7 @@ import { EntityField } from "./EntityField";
 import { FormDialog } from "./Form";
 import { HealthCell } from "./ProviderHealth";
 import { Failure, Loading, Note } from "./Say";
-import { quote, Same } from "./Same";
+import { quote, replacing, Same } from "./Same";
 import { Taken } from "./Taken";
 
 type Sink = Schemas["Sink"];
@@ -109,7 +109,7 @@ function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
       <Check label="Include prompts and responses" description={content ? `Every prompt and response goes to ${url || "that URL"}, with the member’s and the end user’s names. The audit trail records that you chose this.` : withoutContent} checked={content} onChange={setContent} color="orange" />
       <Failure error={save.error} />
       <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" color={content ? "orange" : undefined} loading={save.isPending} disabled={!id || !url || !headersValid}>{s ? "Save" : "Create"}</Button></Group>
-      <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/sinks/${id || "ID"}`, ...form.how, body: { ...body, headers: headers.length ? Object.fromEntries(headers.map((h) => [headerOf(h)[0], "…"])) : undefined } }} />
+      <Same cli={cli + replacing(form.how)} call={{ method: "PUT", path: `/v1/accounts/${account}/sinks/${id || "ID"}`, ...form.how, body: { ...body, headers: headers.length ? Object.fromEntries(headers.map((h) => [headerOf(h)[0], "…"])) : undefined } }} />
     </FormDialog>
   );
 }

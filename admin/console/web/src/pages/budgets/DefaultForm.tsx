@@ -14,7 +14,7 @@ import { Check, Field } from "../../parts/controls";
 import { DefaultReplay } from "../../parts/DefaultReplay";
 import { EntityField } from "../../parts/EntityField";
 import { FormDialog, SaveButtons } from "../../parts/Form";
-import { flags, quote, Same } from "../../parts/Same";
+import { flags, quote, replacing, Same } from "../../parts/Same";
 import { useOfferedTypes, useTypesInView } from "../../parts/useTypes";
 import { FollowsPeriod } from "../../parts/FollowsPeriod";
 import { place } from "../../place";
@@ -129,7 +129,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
       {!was && !place.root && <Field label="ID" required value={id} onChange={setID} error={nameError} />}
       {list.valid && name && <Text size="sm" role="status">Each {each(who)} gets <b>{budgets.map(limitText).join(" and ")}</b>, new ones included.{was && " The change applies at once. Usage so far is kept."}</Text>}
       <SaveButtons save={save} label={was ? "Save" : "Create"} disabled={!id || !list.valid || wrongTag || wrongLead || duplicate || tooHigh || (!whole && !under)} close={() => close()} />
-      {list.valid && <Same cli={budget && `default set ${quote(account)} ${quote(id || "ID")}${flags({ type: body.type, subject: body.subject, under, ...budget, timezone: (zones[0] !== "UTC" || !!was) && zones[0], "customer-managed": was?.customer_managed, "no-backfill": backfill === false, max: body.max, "idle-days": body.idle_days, "approval-limit": limits.map(([capability, n]) => `${capability}=${typed(capability, n)}`) })}`}
+      {list.valid && <Same cli={was?.team_limits?.length ? undefined : budget && `default set ${quote(account)} ${quote(id || "ID")}${flags({ type: body.type, subject: body.subject, under, ...budget, timezone: (zones[0] !== "UTC" || !!was) && zones[0], "customer-managed": was?.customer_managed, "no-backfill": backfill === false, max: body.max, "idle-days": body.idle_days, "approval-limit": limits.map(([capability, n]) => `${capability}=${typed(capability, n)}`) })}${replacing(form.how)}`}
         call={{ method: "PUT", path: `/v1/accounts/${account}/defaults/${id || "ID"}`, ...form.how, body }} />}
     </FormDialog>
   );

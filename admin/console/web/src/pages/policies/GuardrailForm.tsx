@@ -10,7 +10,7 @@ import { objectionOf } from "../../parts/ConnectionTest";
 import { Check, Field } from "../../parts/controls";
 import { FormDialog, SaveButtons } from "../../parts/Form";
 import { useCredential } from "../../parts/ProviderCredential";
-import { flags, quote, Same } from "../../parts/Same";
+import { flags, quote, replacing, Same } from "../../parts/Same";
 import { Taken } from "../../parts/Taken";
 
 export type Guardrail = Schemas["Guardrail"];
@@ -102,7 +102,7 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
         </Stack>
       </details>
       <SaveButtons save={save} label="Test and save" disabled={!id || exists || !addressed || !credential.valid || !headersValid || params === null} close={close} />
-      <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/guardrails/${id || "ID"}`, ...form.how, body: shown }} />
+      <Same cli={cli + replacing(form.how)} call={{ method: "PUT", path: `/v1/accounts/${account}/guardrails/${id || "ID"}`, ...form.how, body: shown }} />
     </FormDialog>
   );
 }

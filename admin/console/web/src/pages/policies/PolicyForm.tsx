@@ -73,7 +73,7 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
     if (binding) await send(binding);
   }
   const steps = [
-    { cli: command(account, id || "ID", body), call: { ...put(path, body), ...form.how } },
+    { cli: command(account, id || "ID", body, !!was), call: { ...put(path, body), ...form.how } },
     ...(applies.step ? [applies.step] : []),
   ];
   const save = useCheckedSave({
@@ -248,11 +248,12 @@ export function OnePot() {
 }
 
 /** The command that sets a policy. It is left out where flags might not say all of it. */
-function command(account: string, id: string, p: Policy): string | undefined {
+function command(account: string, id: string, p: Policy, replace: boolean): string | undefined {
   const budget = budgetOptions(p.budgets ?? []);
   const rate = rateFlags(p.rate_limits);
   if (!budget || !rate) return undefined;
   return `policy set ${quote(account)} ${quote(id)}${flags({
+    replace,
     name: p.name, "allow-model": p.models?.allow, "block-model": p.models?.block, "allow-provider": p.providers?.allow, "block-provider": p.providers?.block, "allow-tool": p.tools?.allow, "block-tool": p.tools?.block, "allow-ip": p.ips?.allow, "block-ip": p.ips?.block, "allow-member": p.members?.allow, "deny-member": p.members?.deny,
     rate, ...budget,
     ...(p.allowance && allowanceFlags(p.allowance)),

@@ -74,8 +74,8 @@ export function PriceForm({ of, close }: { of?: string; close: () => void }) {
   const ready = !!now && (isAlias ? !!body.alias_of : numbersOf(body).length > 0 && !malformed && fields.every((f) => f.price || !f.text.trim()));
   const save = useChange<void, unknown>(() => take(api.PUT("/v1/prices/overrides/{model}", { params: { path: { model }, query: { effective_at: from } }, body })), () => set({ new: undefined, edit: undefined, q: model, source: undefined }, { replace: true }));
   const keeps = !isAlias && keep && others > 0;
-  const noCommand = keeps && fields.some((f) => !f.price && f.key in base); // --keep would bring a cleared price back
-  const options = isAlias ? { "alias-of": alias.trim() || "MODEL" } : { ...Object.fromEntries(fields.map((f) => [f.flag, f.price])), price: further.map((f) => `${f.key}=${f.price ?? "USD"}`), keep: keeps };
+  const noCommand = keeps && fields.some((f) => !f.price && f.key in base); // the command would bring a cleared price back
+  const options = isAlias ? { "alias-of": alias.trim() || "MODEL" } : { ...Object.fromEntries(fields.map((f) => [f.flag, f.price])), price: further.map((f) => `${f.key}=${f.price ?? "USD"}`), replace: !keeps };
   return (
     <FormDialog title={of ? `Set the price of “${of}”` : "Set a price"} size="lg" close={close} submit={() => ready && save.mutate()}>
       {!of && <TextInput label="Model" description="A star matches any text, as in ollama/*" placeholder="my-llama" maxLength={256} required data-autofocus value={name} onChange={(e) => setName(e.currentTarget.value)} />}

@@ -8,7 +8,7 @@ import { useCapabilities, useChange } from "../../api/queries";
 import { Box } from "../../parts/Card";
 import { Field } from "../../parts/controls";
 import { Form } from "../../parts/Form";
-import { flags, quote, Same } from "../../parts/Same";
+import { flags, quote, replacing, Same } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
 import { FeatureRates } from "./FeatureRates";
 import { Taken } from "../../parts/Taken";
@@ -61,7 +61,7 @@ function Rates({ of, saved }: { of?: Schemas["Capability"]; saved: (id: string) 
       <FeatureRates metric={c.id} rates={features} change={setFeatures} />
       <Failure error={save.error} />
       {operates && <Group><Button type="submit" loading={save.isPending}>Save</Button>{rate && <Button variant="default" onClick={() => setExceptions([...exceptions, { models: [], rate }])}>Add exception</Button>}</Group>}
-      <Same cli={cli} call={{ method: "PUT", path: "/v1/capabilities", ...form.how, body }} />
+      <Same cli={cli + replacing(form.how)} call={{ method: "PUT", path: "/v1/capabilities", ...form.how, body }} />
     </Form>
   );
 }

@@ -10,7 +10,7 @@ import { costUnit, InvoiceWarnings } from "../../parts/Billed";
 import { Box } from "../../parts/Card";
 import { Check, Field } from "../../parts/controls";
 import { Form } from "../../parts/Form";
-import { quote, Same } from "../../parts/Same";
+import { quote, replacing, Same } from "../../parts/Same";
 import { Failure, Loading } from "../../parts/Say";
 import { GroupPicker } from "../../parts/StatementGroups";
 import { Markups } from "./Markups";
@@ -62,7 +62,7 @@ export function Invoice() {
         />
         <Failure error={save.error} />
         {may && <Group><Button type="submit" loading={save.isPending} disabled={!Object.keys(changes).length}>Save</Button>{save.isSuccess && <Text size="sm" role="status">Saved.</Text>}</Group>}
-        <Same cli={`statement settings ${quote(account)} - <<< ${quote(toJSON(body))}`} call={{ method: "PUT", path: `/v1/accounts/${account}/invoice`, from: form.from, body }} />
+        <Same cli={`statement settings ${quote(account)} -${replacing(form)} <<< ${quote(toJSON(body))}`} call={{ method: "PUT", path: `/v1/accounts/${account}/invoice`, from: form.from, body }} />
       </Form>
     </Box>
   );

@@ -10,7 +10,7 @@ import { Box } from "../../parts/Card";
 import { Check } from "../../parts/controls";
 import { Form } from "../../parts/Form";
 import { Failure, Loading } from "../../parts/Say";
-import { quote, Same } from "../../parts/Same";
+import { quote, replacing, Same } from "../../parts/Same";
 
 const size = (bytes: number) => (bytes < 1e6 ? `${Math.round(bytes / 1e3)} kB` : bytes < 1e9 ? `${(bytes / 1e6).toFixed(1)} MB` : `${(bytes / 1e9).toFixed(1)} GB`);
 
@@ -37,7 +37,7 @@ function Keep({ of: r }: { of: Schemas["Retention"] }) {
         {days !== null && <Check label="Only drop what was exported and acknowledged" checked={exported} disabled={!me.holds("ledger:write")} onChange={setExported} />}
         <Failure error={save.error} />
         {me.holds("ledger:write") && <Group><Button type="submit" loading={save.isPending} disabled={days === r.days && exported === (r.require_export ?? false)}>Save</Button></Group>}
-        <Same cli={`retention set ${quote(account)} ${days === null ? "--for-ever" : `--days ${days}${exported ? " --require-export" : ""}`}`} call={{ method: "PUT", path: `/v1/accounts/${account}/retention`, from: form.from, body }} />
+        <Same cli={`retention set ${quote(account)} ${days === null ? "--for-ever" : `--days ${days}${exported ? " --require-export" : ""}`}${replacing(form)}`} call={{ method: "PUT", path: `/v1/accounts/${account}/retention`, from: form.from, body }} />
       </Form>
     </Box>
   );

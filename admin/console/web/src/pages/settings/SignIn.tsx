@@ -13,7 +13,7 @@ import { EntityField } from "../../parts/EntityField";
 import { FormDialog, SaveButtons } from "../../parts/Form";
 import { objectionTo, previewOf } from "../../parts/Preview";
 import { Failure, Loading } from "../../parts/Say";
-import { Copyable, flags, lastArgument, quote, Same } from "../../parts/Same";
+import { Copyable, flags, lastArgument, quote, replacing, Same } from "../../parts/Same";
 import { Warning } from "../../parts/Warning";
 import { Taken } from "../../parts/Taken";
 
@@ -150,7 +150,7 @@ function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
         {groups.length > 0 && <TextInput size="xs" label="Groups claim" value={claim} onChange={(e) => setClaim(e.currentTarget.value)} w={220} />}
       </div>
       <SaveButtons save={save} label={p ? "Save" : "Create"} disabled={!id || !issuer || !client || !domains.length} close={close} />
-      <Same cli={`identity-provider set ${quote(account)} ${quote(id || "ID")}${flags({ issuer, "client-id": client, "secret-file": secret && "-", domain: domains, "groups-claim": claim, "move-keys": moves && groups.length > 0, group: groups.map((g) => `${g.group}=${g.role}=${g.entity}`) })}`}
+      <Same cli={`identity-provider set ${quote(account)} ${quote(id || "ID")}${flags({ issuer, "client-id": client, "secret-file": secret && "-", domain: domains, "groups-claim": claim, "move-keys": moves && groups.length > 0, group: groups.map((g) => `${g.group}=${g.role}=${g.entity}`) })}${replacing(form.how)}`}
         call={{ method: "PUT", path: `/v1/accounts/${quote(account)}/identity-providers/${id || "ID"}`, ...form.how, body: { ...body, client_secret: secret ? "…" : undefined } }} />
     </FormDialog>
   );

@@ -13,7 +13,7 @@ import { EditOrDelete, Field, SmallButton } from "../../parts/controls";
 import { EntityField } from "../../parts/EntityField";
 import { FormDialog } from "../../parts/Form";
 import { Name } from "../../parts/Name";
-import { flags, quote, Same } from "../../parts/Same";
+import { flags, quote, replacing, Same } from "../../parts/Same";
 import { Failure, Loading, Note } from "../../parts/Say";
 import { Taken } from "../../parts/Taken";
 
@@ -135,7 +135,7 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
       <JsonInput label="Public keys (JWKS)" description="Only for an issuer that the nodes cannot reach, such as a private Kubernetes cluster." placeholder='{"keys":[…]}' rows={2} value={pasted} onChange={setPasted} error={jwks === null && "Paste a JSON object with keys"} />
       <Failure error={save.error ?? keys.error} />
       <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!complete}>{t ? "Save" : "Create"}</Button></Group>
-      <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/trusts/${id || "ID"}`, ...form.how, body }} />
+      <Same cli={cli + replacing(form.how)} call={{ method: "PUT", path: `/v1/accounts/${account}/trusts/${id || "ID"}`, ...form.how, body }} />
     </FormDialog>
   );
 }

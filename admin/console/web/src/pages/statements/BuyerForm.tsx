@@ -6,7 +6,7 @@ import { useEdit } from "../../api/edit";
 import { useName } from "../../api/names";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { FormDialog } from "../../parts/Form";
-import { flags, quote, Same } from "../../parts/Same";
+import { flags, quote, replacing, Same } from "../../parts/Same";
 import { Failure, Waiting } from "../../parts/Say";
 import { Party } from "../settings/Invoice";
 
@@ -25,7 +25,7 @@ export function BuyerForm({ entity, close }: { entity: string; close: () => void
       {data ? <Party legend="Bill to" of={body} may change={change} /> : !error && <Waiting />}
       <Failure error={error ?? save.error} />
       <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!changed}>Save</Button></Group>
-      <Same cli={`statement buyer ${quote(account)} ${quote(entity)}${flags({ name: body.name, address: body.address, "tax-id": body.tax_id, contact: body.contact }) || " --clear"}`} call={{ method: "PUT", path: `/v1/accounts/${account}/buyers/${entity}`, from: form.from, body }} />
+      <Same cli={`statement buyer ${quote(account)} ${quote(entity)}${flags({ name: body.name, address: body.address, "tax-id": body.tax_id, contact: body.contact }) || " --clear"}${replacing(form)}`} call={{ method: "PUT", path: `/v1/accounts/${account}/buyers/${entity}`, from: form.from, body }} />
     </FormDialog>
   );
 }

@@ -36,7 +36,6 @@ export function setStep(
     [enforcement]: true,
     mode,
     "alert-thresholds": fresh?.alert_thresholds?.join(),
-    keep: !fresh,
   });
   const amount = limit === null ? "unlimited" : typed(capability, limit);
   return {
