@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"crypto/sha256"
+	"maps"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
@@ -23,6 +24,25 @@ func (s *state) backfills(d *Default, b *Assignment) bool {
 	// A value gets its budgets with its first call. So under a default that is older than the period, a new value has used nothing.
 	start, _ := s.period(b.Cadence, s.now)
 	return d.UpdatedAt+unawareMS >= start
+}
+
+// backfillSubjectDefaults gives Backfill to the stored defaults of subjects, which could not have it. Their stored budgets
+// keep their counts.
+func (t *txn) backfillSubjectDefaults() {
+	for _, account := range slices.Sorted(maps.Keys(t.s.accounts)) {
+		tn := t.s.accounts[account]
+		for _, id := range slices.Sorted(maps.Keys(tn.defaults.byID)) {
+			old := tn.defaults.byID[id]
+			if old.Subject == "" {
+				continue
+			}
+			d := *old
+			d.Backfill = true
+			tn.defaults.remove(old)
+			tn.defaults.add(&d)
+			t.put(defaultKey(account, id), &d)
+		}
+	}
 }
 
 // mayLackUsage reports whether a step has a default with Backfill take over a budget that has begun during its period, and

@@ -302,3 +302,24 @@ func TestANewBudgetCountsOnlyThePresentCustomer(t *testing.T) {
 		s.verify("seller")
 	})
 }
+
+func TestANewBudgetOfAStoredDefaultCountsItsPeriod(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := newCappedTenant(t, fsm.Version12)
+		budgets := []object{{"capability": "requests", "limit": 100, "cadence": "day"}}
+		x.do("PUT "+markedPath+"/defaults/users", object{"subject": "end_user", "budgets": budgets})
+		call := func(usd int) object {
+			return object{"account": "acme", "entities": []string{"hooli"}, "subjects": object{"end_user": "u"}, "usage": object{"usd": usd}}
+		}
+		event := call(8)
+		event["id"] = "earlier"
+		x.ingest(event)
+		x.version = fsm.LatestVersion
+		x.restartAt(time.Now().Add(time.Minute), true)
+		budgets = append(budgets, object{"capability": "usd", "limit": 10, "cadence": "month"})
+		x.do("PUT "+markedPath+"/defaults/users", object{"subject": "end_user", "budgets": budgets})
+		if fits, exceeds := x.check(call(2)), x.check(call(3)); !fits.Allowed || exceeds.Allowed {
+			t.Errorf("with 2 of 10 left, 2 get %s and 3 get %s", fits.Code, exceeds.Code)
+		}
+	})
+}
