@@ -35,7 +35,7 @@ type Entity struct {
 	CreatedAt *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
 
-	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared; to an archiving: the plans that go on; or to a move: a used budget that reaches another customer"`
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared; or to an archiving: the plans that go on"`
 }
 
 // Entities is the body of PUT …/entities and its answer.

@@ -165,9 +165,12 @@ type CheckResponse struct {
 // HoldsFull is the value of Policy.Holds and CheckResponse.Holds. There is no other.
 const HoldsFull = "full"
 
+// WarningEntityForeign is the code of a warning about a name outside the customer that pays. That name is not charged.
+const WarningEntityForeign = "entity_foreign"
+
 // Warning is a soft limit that is exceeded (soft_limit_exceeded), or a hard limit that cannot count a call because
-// its model has no price (model_unpriced). With entity_unknown, one of the check's entities does not exist, and only
-// Entity is set.
+// its model has no price (model_unpriced). With entity_unknown and entity_foreign, it is about one of the check's
+// names, and only Entity is set.
 type Warning struct {
 	Code       string `json:"code"`
 	Entity     string `json:"entity"`

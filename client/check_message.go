@@ -53,6 +53,8 @@ func explainRefusal(why *CheckResponse) string {
 		return "This call is refused, because " + why.Detail + "."
 	case why.Code == CodeEntityArchived && why.Detail != "":
 		return "This call is refused, because " + why.Detail + "."
+	case why.Code == CodeEntityUnknown && why.Detail != "":
+		return "This call is refused, because " + why.Detail + "."
 	case mayBeToken && why.Detail != "":
 		return "This token is refused: " + why.Detail + "."
 	case why.Code == CodeTooManySubjects && why.Detail != "":
@@ -73,7 +75,7 @@ var reasons = map[Code]string{
 	CodeKeyDisabled:    "This API key is disabled.",
 	CodeAccountFrozen:  "The account is frozen.",
 	CodeEntityArchived: "This call is refused, because it is charged to something that is archived.",
-	CodeEntityUnknown:  "Nothing that this request names exists. Create it first, or name its customer beside it.",
+	CodeEntityUnknown:  "This request names an entity that does not exist.",
 	CodeModelBlocked:   "This API key may not use this model.",
 	CodeTierBlocked:    "This API key may not use this service tier.",
 	CodeToolBlocked:    "This API key may not use this tool.",

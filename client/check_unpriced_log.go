@@ -10,13 +10,14 @@ import (
 const maxUnpricedLogged = 100
 
 // unpricedLog logs each model that a decision warns of as unpriced, once an hour. It also logs
-// the first check that names no existing entity.
+// the first unknown name, and the first foreign one.
 type unpricedLog struct {
 	mu     sync.Mutex
 	since  time.Time
 	models map[string]bool
 
 	unknownEntity sync.Once
+	foreignEntity sync.Once
 }
 
 func (l *unpricedLog) note(log *slog.Logger, model string, d *CheckResponse) {
@@ -27,8 +28,13 @@ func (l *unpricedLog) note(log *slog.Logger, model string, d *CheckResponse) {
 		}
 		if w.Code == string(CodeEntityUnknown) {
 			l.unknownEntity.Do(func() {
-				log.Warn("bursar: a check names no existing entity, so no customer's budget applies; create the entity first, or name its customer beside it. This is logged once",
+				log.Warn("bursar: a check names no existing entity, so at most a default's limit applies; create the entity first, or correct the name. This is logged once",
 					"entity", w.Entity)
+			})
+		}
+		if w.Code == WarningEntityForeign {
+			l.foreignEntity.Do(func() {
+				log.Warn("bursar: a check has a name outside the customer that pays, and that name is not charged. This is logged once", "entity", w.Entity)
 			})
 		}
 	}

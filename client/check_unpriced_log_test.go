@@ -6,13 +6,15 @@ import (
 	"testing"
 )
 
-func TestAnUnknownEntityIsLoggedOnce(t *testing.T) {
-	var logged strings.Builder
+func TestANameThatIsWarnedOfIsLoggedOnce(t *testing.T) {
 	var l unpricedLog
-	for _, id := range []string{"ada", "ada", "bo"} {
-		l.note(slog.New(slog.NewTextHandler(&logged, nil)), "", &CheckResponse{Warnings: []Warning{{Code: "entity_unknown", Entity: id}}})
-	}
-	if strings.Count(logged.String(), "\n") != 1 || !strings.Contains(logged.String(), "entity=ada") {
-		t.Errorf("the log is %q", &logged)
+	for _, code := range []string{"entity_unknown", "entity_foreign"} {
+		var logged strings.Builder
+		for _, id := range []string{"ada", "ada", "bo"} {
+			l.note(slog.New(slog.NewTextHandler(&logged, nil)), "", &CheckResponse{Warnings: []Warning{{Code: code, Entity: id}}})
+		}
+		if strings.Count(logged.String(), "\n") != 1 || !strings.Contains(logged.String(), "entity=ada") {
+			t.Errorf("%s: the log is %q", code, &logged)
+		}
 	}
 }

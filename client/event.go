@@ -55,6 +55,15 @@ type IngestResponse struct {
 	Duplicates int         `json:"duplicates"` // had been recorded before; not counted again
 	Rejected   []Rejection `json:"rejected"`
 	Durability string      `json:"durability"`
+
+	Warnings []EventWarning `json:"warnings,omitempty"`
+}
+
+// EventWarning is about an event that was recorded. Its code is WarningEntityForeign.
+type EventWarning struct {
+	ID     string `json:"id"`
+	Code   string `json:"code"`
+	Entity string `json:"entity"`
 }
 
 // Rejection is one event that was not recorded, and never will be as it is.

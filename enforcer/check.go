@@ -113,10 +113,16 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 		return nil
 	}
 	if ap.refusesUnknown && sc.namesNoEntity() {
+		d.Detail = noEntityDetail
 		return e.refuseUnprovisioned(ctx, c, d, sc, ap, at)
 	}
+	d.ForeignEntities = append(d.ForeignEntities, sc.foreignNames...)
 	if len(c.key) == 0 {
 		sc.warnOfUnprovisioned(d)
+		d.Detail = sc.misspeltDetail(e, cat, ap, d.UnknownEntities)
+		if d.Detail != "" {
+			return e.refuseUnprovisioned(ctx, c, d, sc, ap, at)
+		}
 	}
 	if c.identifiesKey() || c.asksAboutLimit() {
 		c.asked = true
@@ -243,6 +249,7 @@ func (e *Enforcer) readUsage(c *Call, sc *scratch) error {
 func (sc *scratch) addCaller(e *Enforcer, cat *catalog, ap *accountPlans, c *Call) {
 	if len(c.chain) > 0 {
 		sc.keyGone = sc.addChain(e, cat, ap, c.chain)
+		sc.recallForeign(c)
 		return
 	}
 	if len(c.key) > 0 {
@@ -251,6 +258,7 @@ func (sc *scratch) addCaller(e *Enforcer, cat *catalog, ap *accountPlans, c *Cal
 	for _, id := range c.Entities {
 		sc.addName(e, cat, ap, id)
 	}
+	sc.keepOneCustomer(0)
 }
 
 // gate returns the refusal that follows from the configuration alone. It is empty if the budgets

@@ -172,6 +172,7 @@ type Decision struct {
 	Help string `msgpack:",omitempty"` // of a refusal: the account's help text and link
 
 	UnknownEntities []string `msgpack:"-"` // the names of a check without a key that do not exist
+	ForeignEntities []string `msgpack:"-"` // the names that are not charged; see check_customer.go
 
 	// Of a call that a budget has refused; see advise.
 	DeniedName string `msgpack:",omitempty"` // of the budget's entity

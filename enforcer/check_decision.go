@@ -19,6 +19,7 @@ func (d *Decision) Reset() {
 	clear(d.Chain)
 	remaining, warnings, chain, derived := d.Remaining[:0], d.Warnings[:0], d.Chain[:0], d.Derived[:0]
 	guardrails, observed, unknown := d.Guardrails[:0], d.ObservedGuardrails[:0], d.UnknownEntities[:0]
+	foreign := d.ForeignEntities[:0]
 	*d = Decision{} // in place; a literal with fields would be built on the stack and copied
 	d.Remaining = remaining
 	d.Warnings = warnings
@@ -27,6 +28,7 @@ func (d *Decision) Reset() {
 	d.Guardrails = guardrails
 	d.ObservedGuardrails = observed
 	d.UnknownEntities = unknown
+	d.ForeignEntities = foreign
 }
 
 // fill completes a granted decision with what remains, the soft limits that are exceeded, and the

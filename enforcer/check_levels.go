@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
 // level is one entity as calls see it. A call walks level by level from the entity that it names to
@@ -48,6 +49,8 @@ type compiled struct {
 	ready uint64
 	// pools has one entry for each subject, such as the end user, whose values have budgets at this entity.
 	pools []*pool
+	// defaultTypes has the entity types that have defaults under this entity.
+	defaultTypes []string
 	// idleFrom is when a subject's value, such as an end user, must have its defaults applied again; see fsm.Value.
 	idleFrom int64
 	// up is the parent's level. It is nil at the account's root.
@@ -58,6 +61,8 @@ type compiled struct {
 	stale atomic.Bool
 	// provisioned is false for a name that a call has used although no such entity exists.
 	provisioned bool
+	// mayBeCustomer is fsm.View.MayBeCustomer.
+	mayBeCustomer bool
 	// defaulted is set if ready or pools is set, so that most calls need to look at neither.
 	defaulted bool
 	// costs is set if a budget here is in dollars, or in a capability that can be derived from dollars.
@@ -154,6 +159,8 @@ type accountPlans struct {
 	pools *lookup[pool]
 	// unprovisioned has the names that calls have used although no such entity exists.
 	unprovisioned *lookup[level]
+	// spellings caches fsm.View.Spelling for those names, by their lower case.
+	spellings *lookup[atomic.Pointer[string]]
 
 	// refusesUnknown is fsm.Account.RefuseUnknownEntities.
 	refusesUnknown bool
@@ -198,6 +205,9 @@ func (c *catalog) forgetEntity(id fsm.EntityID) {
 			l.forget()
 		}
 	}
+	if spelling := ap.spellings.get([]byte(modelname.Fold(id.ID))); spelling != nil {
+		spelling.Store(nil)
+	}
 }
 
 // account returns an account's plans, or nil if it does not exist.
@@ -222,6 +232,7 @@ func (e *Enforcer) account(c *catalog, id []byte) *accountPlans {
 			levels:         newLookup[level](),
 			pools:          newLookup[pool](),
 			unprovisioned:  newLookup[level](),
+			spellings:      newLookup[atomic.Pointer[string]](),
 			refusesUnknown: a.RefuseUnknownEntities,
 			stopped:        people.Of(v).StoppedNames(a.ID),
 			addresses:      people.Of(v).ChangedAddresses(a.ID),
@@ -302,6 +313,8 @@ func (e *Enforcer) compile(v *fsm.View, ap *accountPlans, l *level, en *fsm.Enti
 	at := e.compileItems(v, ap, fsm.Spender{Entity: en.ID})
 	at.id = en.ID
 	at.provisioned = true
+	at.mayBeCustomer = v.MayBeCustomer(en)
+	at.defaultTypes = v.DefaultTypes(ap.id, en.ID)
 	at.kind = en.Type
 	at.parent = en.Parent
 	at.guard = e.guardOf(v, e.catalog.Load(), en)

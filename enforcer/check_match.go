@@ -95,6 +95,9 @@ type scratch struct {
 	// would forbid it, but only observes. See keepsName.
 	namesRefusedBy, namesObservedBy *bound
 
+	// foreignNames has the names that are not charged because they are outside the call's customer.
+	foreignNames []string
+
 	// call is the check that is being matched, unless event is set.
 	call *Call
 	// event is the event that is being matched; see share.
@@ -174,6 +177,7 @@ func putScratch(sc *scratch) {
 	sc.facts = policy.Facts{}
 	sc.namesRefusedBy = nil
 	sc.namesObservedBy = nil
+	sc.foreignNames = sc.foreignNames[:0]
 
 	sc.call = nil
 	sc.event = nil
@@ -302,8 +306,8 @@ func (sc *scratch) match(e *Enforcer) (err error) {
 					sc.seen[it.meter.num] = struct{}{}
 				}
 				reserved := n < sc.reserved.count[list]
-				if reserved && !it.terms.Backfill && e.firstNumber(it) > sc.reserved.newest {
-					// The assignment was made while the call ran, and does not count earlier usage.
+				if reserved && !sc.isBackfilledBy(it) && e.firstNumber(it) > sc.reserved.newest {
+					// The assignment was made while the call ran, and does not count such earlier usage.
 					continue
 				}
 
@@ -347,6 +351,13 @@ func (sc *scratch) match(e *Enforcer) (err error) {
 		}
 	}
 	return nil
+}
+
+// isBackfilledBy reports whether a budget counts the call even if that is older. It counts none of another customer.
+func (sc *scratch) isBackfilledBy(it *planItem) bool {
+	within := it.terms.BackfillWithin
+	isOfCustomer := within == "" || sc.chainHas(within)
+	return it.terms.Backfill && isOfCustomer
 }
 
 // find returns the index of a capability in usage, or −1.

@@ -29,6 +29,9 @@ func (sc *scratch) addName(e *Enforcer, cat *catalog, ap *accountPlans, id []byt
 func (sc *scratch) judgeName(e *Enforcer) {
 	last := len(sc.named) - 1
 	if from := sc.named[last]; !sc.keepsName(e, from) {
+		if !sc.isOwn(from) {
+			sc.noteIfOutsideCustomer()
+		}
 		sc.path, sc.named = sc.path[:from], sc.named[:last]
 	}
 }

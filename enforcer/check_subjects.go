@@ -42,12 +42,19 @@ func (e *Enforcer) poolsOf(v *fsm.View, ap *accountPlans, entity string) (pools 
 		if name == fsm.SubjectProvider && entity != ap.id { // only the root has such budgets; older data may have more
 			continue
 		}
-		pools = append(pools, ap.pools.put(poolKey(entity, name), func(p *pool) {
-			p.name = name
-			p.reset(e.now())
-		}))
+		if !fsm.IsUnknownSubject(name) { // no tag reaches those
+			pools = append(pools, e.pool(ap, entity, name))
+		}
 	}
 	return pools
+}
+
+// pool returns the pool of a subject at an entity, which it makes if need be.
+func (e *Enforcer) pool(ap *accountPlans, entity, name string) *pool {
+	return ap.pools.put(poolKey(entity, name), func(p *pool) {
+		p.name = name
+		p.reset(e.now())
+	})
 }
 
 // forgetValue makes the next call compile a value's level again. See forget.
@@ -122,6 +129,9 @@ func (sc *scratch) addSpenders(e *Enforcer, ap *accountPlans, subjects fsm.Subje
 			}
 		}
 	}
+	if len(sc.foreignNames) > 0 || sc.namesUnprovisioned() {
+		sc.addUnknownNames(e, ap, now)
+	}
 }
 
 // limitsSubject reports whether values of a subject have budgets on the call's chain.
@@ -172,13 +182,23 @@ func (sc *scratch) addValue(e *Enforcer, ap *accountPlans, under *compiled, p *p
 	sc.values, sc.ready = append(sc.values, at), max(sc.ready, at.ready)
 }
 
+// mayTakePlace reports whether the call may add a value to a pool. A question may only where that locks nobody out.
+func (sc *scratch) mayTakePlace(p *pool) bool {
+	if !sc.trial {
+		return true
+	}
+	isOwner := p.name == fsm.SubjectMember && len(sc.member(nil)) > 0
+	isHarmless := isOwner || fsm.IsUnknownSubject(p.name)
+	return isHarmless && !sc.call.probe
+}
+
 // compileValue compiles the level of a value, unless the value is behind or has no place. Neither is
 // cached: both can end without an entry that names the value.
 func (sc *scratch) compileValue(e *Enforcer, ap *accountPlans, under *compiled, p *pool, sp fsm.Spender, now int64) (at *compiled) {
 	e.m.View(func(v *fsm.View) {
 		value := v.Value(ap.id, sp)
 		switch {
-		case !value.Known && value.Max > 0 && sc.trial && !value.Full && (sc.call.probe || p.name != fsm.SubjectMember || len(sc.member(nil)) == 0):
+		case !value.Known && value.Max > 0 && !value.Full && !sc.mayTakePlace(p):
 			return // a question must not use up a place
 		case value.Full:
 			sc.full = fmt.Sprintf("the tag %s has %d values, the most that its default allows; raise the default's max, or lower its idle_days", p.name, value.Values)

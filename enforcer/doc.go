@@ -17,7 +17,8 @@
 //	  check.go, check_call.go             read the call
 //	  check_key.go, check_owner.go        which API key it shows, and whose call it is
 //	  check_named.go                      which of the entities that it names it may charge
-//	  check_unprovisioned.go              what follows if none of them exists
+//	  check_customer.go                   the one customer that it pays
+//	  check_unprovisioned.go              what follows for a name that does not exist
 //	  check_policy.go                     what may refuse it before any budget is asked
 //	  check_levels.go, check_match.go     the entity's levels, and the assignments that the call charges
 //	  check_unknown.go                    the budgets that need something left for an unknown amount

@@ -179,6 +179,9 @@ func (e *Enforcer) resolveItems(ctx context.Context, items []IngestItem) error {
 			it.Event.Unprice()
 			behind, err = e.resolve(it.Event)
 		}
+		if name := it.Event.Metadata[MetadataForeign]; name != "" && !e.decidedElsewhere(it.Event) {
+			it.Foreign = name
+		}
 		if err != nil {
 			if errors.Is(err, ErrUnavailable) {
 				return err

@@ -33,9 +33,11 @@ func namedReservation(ev *fsm.Event) (hold.ID, bool) {
 
 // reservedLevels says which levels of an event are those of its reservation.
 type reservedLevels struct {
-	count  [2]int // of scratch.values and of scratch.path, from their beginnings
-	newest uint64 // see chain
-	added  bool   // the event has further levels, which may repeat these
+	count   [2]int // of scratch.values and of scratch.path, from their beginnings
+	chains  int    // of scratch.named
+	foreign int    // of scratch.foreignNames
+	newest  uint64 // see chain
+	added   bool   // the event has further levels, which may repeat these
 }
 
 // reservedCall reads the call whose reservation an event names, and returns when it was admitted. ok is false if
@@ -90,13 +92,16 @@ func (e *Enforcer) inherit(ev *fsm.Event, c *Call, at int64) {
 // addReserved adds the levels of the call that an event settles.
 func (sc *scratch) addReserved(e *Enforcer, cat *catalog, ap *accountPlans, c *Call) {
 	sc.addChain(e, cat, ap, c.chain)
+	sc.recallForeign(c)
 	sc.addSpenders(e, ap, c.Subjects, sc.member(c.Member), e.now())
 	sc.reserved = reservedLevels{count: [2]int{len(sc.values), len(sc.path)}, newest: c.chain.newest()}
+	sc.reserved.chains = len(sc.named)
+	sc.reserved.foreign = len(sc.foreignNames)
 }
 
 // additions returns what an event names beyond the call that it settles.
 func (sc *scratch) additions(ev *fsm.Event, c *Call) (kinds []string) {
-	if len(sc.path) > sc.reserved.count[1] {
+	if len(sc.path) > sc.reserved.count[1] || len(sc.foreignNames) > sc.reserved.foreign {
 		kinds = append(kinds, "entity")
 	}
 	if !slices.Equal(ev.Subjects, c.Subjects) {

@@ -46,6 +46,7 @@ type IngestItem struct {
 	Detail  string
 	Outcome fsm.EventOutcome // Settled also stands for accepted; 0: not known yet
 	Quorum  bool
+	Foreign string // a name that is not charged; see check_customer.go
 
 	Keyed  bool     // the event came with an API key
 	Digest [32]byte // of the key's secret

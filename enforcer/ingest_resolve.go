@@ -108,6 +108,8 @@ func (sc *scratch) matchEvent(e *Enforcer, cat *catalog, ap *accountPlans, ev *f
 	if err := sc.addNamed(e, cat, ap, ev, checked); err != nil {
 		return err
 	}
+	sc.keepOneCustomer(sc.reserved.chains)
+	sc.markForeign(ev)
 	if owner := sc.owner(); len(owner) > 0 {
 		ev.Member = view(owner) // which never changes
 	} else if all := ap.knownAs(ev.Member); all != nil {

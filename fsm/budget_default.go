@@ -187,24 +187,32 @@ func (t *txn) defaultChanged(tn *tenant, d *Default) {
 // fewSpendersOf returns those to whom a default gives budgets, unless that takes a look at more than MaxBulk.
 func (tn *tenant) fewSpendersOf(d *Default) (all []Spender, areFew bool) {
 	if d.Subject != "" {
-		values := tn.pools[Spender{Entity: d.Under, Subject: d.Subject + ":"}.pool()]
-		if len(values) > MaxBulk {
-			return nil, false
-		}
-		for _, key := range slices.Sorted(maps.Keys(values)) {
-			all = append(all, Spender{Entity: d.Under, Subject: values[key].subject})
-		}
-		return all, true
+		return tn.fewValues(poolKey{d.Under, d.Subject})
 	}
 	visits := 0
 	tn.walk(d.Under, func(e *Entity, _ int) bool {
 		if e.Type == d.Type {
 			all = append(all, Spender{Entity: e.ID})
 		}
-		visits++
+		unknown := poolKey{e.ID, UnknownSubjectFor(d.Type)}
+		values, _ := tn.fewValues(unknown)
+		all = append(all, values...)
+		visits += 1 + len(tn.pools[unknown])
 		return visits <= MaxBulk
 	})
 	return all, visits <= MaxBulk
+}
+
+// fewValues returns the values of a pool, unless they are more than MaxBulk.
+func (tn *tenant) fewValues(k poolKey) (all []Spender, areFew bool) {
+	values := tn.pools[k]
+	if len(values) > MaxBulk {
+		return nil, false
+	}
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		all = append(all, Spender{Entity: k.entity, Subject: values[key].subject})
+	}
+	return all, true
 }
 
 func (d *Default) coversSame(o *Default) bool {

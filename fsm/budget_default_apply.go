@@ -8,6 +8,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -105,7 +106,8 @@ func (s *state) dues(tn *tenant, sp Spender) (all []due) {
 	if tn.defaults.withTeams > 0 {
 		team = s.teamOf(tn, sp)
 	}
-	tn.eachDefaultFor(sp, func(d *Default) {
+	isUnknown := IsUnknownSubject(sp.SubjectName()) && !s.old(replay.UnknownNamesHaveNoLimits)
+	add := func(d *Default) {
 		for i := range d.Budgets {
 			b, limitedBy := tn.budgetForTeam(d, i, team)
 			b = s.defaultBudget(tn, sp, d, b)
@@ -113,13 +115,19 @@ func (s *state) dues(tn *tenant, sp Spender) (all []due) {
 			if !d.CustomerManaged {
 				next.ceiling = b
 			}
-			if nearer := slices.IndexFunc(all, func(x due) bool { return x.measuresSame(b) }); nearer >= 0 {
+			isAlike := func(x due) bool { return x.from.Type == d.Type && x.measuresSame(b) }
+			if nearer := slices.IndexFunc(all, isAlike); nearer >= 0 {
 				all[nearer] = all[nearer].meet(next)
 			} else {
 				all = append(all, next)
 			}
 		}
-	})
+	}
+	tn.eachDefaultFor(sp, add)
+	if isUnknown {
+		tn.eachDefaultForUnknown(sp.pool(), add)
+		return lowestDues(all)
+	}
 	return all
 }
 

@@ -110,6 +110,9 @@ func (tn *tenant) bounds(k poolKey) (most, idleDays int) {
 			idleDays = max(idleDays, d.IdleDays)
 		}
 	}
+	if most == 0 {
+		tn.eachDefaultForUnknown(k, func(*Default) { most, idleDays = DefaultMaxValues, DefaultIdleDays })
+	}
 	return most, idleDays
 }
 
@@ -119,6 +122,9 @@ func (s *state) admits(tn *tenant, sp Spender) bool {
 	most, _ := tn.bounds(sp.pool())
 	if len(tn.pools[sp.pool()]) < most {
 		return len(sp.Subject) <= MaxSubjectNameBytes+1+MaxSubjectValueBytes
+	}
+	if sp.isSharedByUnknownNames() {
+		return most > 0
 	}
 	email, isMember := sp.memberEmail()
 	directory, _ := s.memberDirectory()

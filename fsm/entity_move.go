@@ -1,6 +1,10 @@
 package fsm
 
-import "github.com/bursar-dev/bursar/fsm/replay"
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/replay"
+)
 
 // applyMoveEntity puts an entity with everything below it under another parent (empty: the root).
 // Usage that was charged already stays where it is, because charges name budgets.
@@ -58,6 +62,7 @@ func (t *txn) moveKey(c *MoveEntity) *Error {
 func (t *txn) move(tn *tenant, e *Entity, parent string) {
 	tn.forgetGiven()
 	from, to := e.document(), *e
+	formerParent := e.Parent
 	to.Parent, to.UpdatedAt = parent, t.s.now
 	t.subtreeChanged(tn, to.ID)
 	t.storeEntity(tn, &to)
@@ -67,6 +72,50 @@ func (t *txn) move(tn *tenant, e *Entity, parent string) {
 		t.defaultsChanged(tn)
 	}
 	t.audit(actionEntityMove, tn.ID, to.ID, from, to.document())
+	if !t.old(replay.MovesKeepUsage) {
+		t.restartAtNewCustomer(tn, to.ID, formerParent)
+	}
+}
+
+// restartAtNewCustomer replaces the budgets that a move has brought to another customer, who could otherwise work out
+// the earlier usage from what is left. The new ones have the same ids and terms, no raises, and count only within that
+// customer. Credits belong to their entity, so their budgets stay.
+func (t *txn) restartAtNewCustomer(tn *tenant, moved, formerParent string) {
+	v := &View{s: t.s}
+	customer := v.CustomerOf(tn.ID, moved)
+	if customer == nil || customer.ID == moved || tn.within(formerParent, customer.ID) {
+		return
+	}
+	var brought []*Assignment // pools before their allocations
+	tn.walk(moved, func(e *Entity, _ int) bool {
+		if v.CustomerOf(tn.ID, e.ID).ID != customer.ID {
+			return true
+		}
+		for _, sp := range tn.spendersAt(e.ID) {
+			for r := range tn.records(sp) {
+				if r.credits() == nil {
+					brought = append(brought, t.s.assignment(r))
+				}
+			}
+		}
+		return true
+	})
+	for _, a := range slices.Backward(brought) {
+		t.deleteAssignment(tn, t.s.records.get(a.Num))
+		if a.Policy != "" {
+			t.del(leftBudgetsKey(tn.ID, a.Entity))
+		}
+	}
+	for _, a := range brought {
+		a.BirthFrom = t.s.now
+		a.CreatedAt = t.s.now
+		a.UpdatedAt = t.s.now
+		a.Raises = nil
+		a.Backfill = a.Cadence.Every != EveryNever
+		a.BackfillWithin = ""
+		t.createAssignment(tn, a, 0)
+	}
+	tn.forgetGiven()
 }
 
 func (t *txn) checkMove(tn *tenant, e *Entity, parent string) *Error {

@@ -82,6 +82,7 @@ func (t *tenant) addEntity(e *Entity) *treeNode {
 		m = &treeNode{Entity: *e}
 		t.entities[e.ID] = m
 		t.order.insert(m)
+		t.capitals.add(e)
 	} else if e.ID != t.ID && m.Parent != e.Parent {
 		t.entities[m.Parent].children.remove(m)
 		m.Entity = *e
@@ -109,6 +110,7 @@ func (t *tenant) removeEntity(id string) {
 	t.entities[m.Parent].children.remove(m)
 	t.forgetNames(id)
 	t.order.remove(m)
+	t.capitals.remove(id)
 	delete(t.entities, id)
 }
 

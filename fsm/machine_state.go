@@ -89,6 +89,7 @@ type tenant struct {
 	entities  map[string]*treeNode
 	order     byID // all entities, by id
 	names     runFilters
+	capitals  capitalIDs
 	orphans   []*treeNode        // entities whose parent comes later in the same command; empty between entries
 	carved    carved             // the allocated assignments
 	given     map[meter]*given   // sums over these since the last change of the tree; see budget_allocation_sum.go
@@ -101,7 +102,7 @@ type tenant struct {
 
 	capitalized capitalized
 
-	alerts    alertIndex
+	alerts alertIndex
 	// unawareUntil is at least the record.unawareUntil of each budget with a count. It only saves work, and is not replicated.
 	unawareUntil int64
 

@@ -3,6 +3,7 @@ package server
 import (
 	"time"
 
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
@@ -249,9 +250,7 @@ func (w *encoder) granted(d *enforcer.Decision) {
 		w.intField("used", r.Used)
 		w.end(true)
 	}
-	for _, id := range d.UnknownEntities {
-		w.unknownEntity(id)
-	}
+	w.nameWarnings(d)
 	w.end(false)
 	if d.CostlyReasoning {
 		w.boolField("costly_reasoning", true)
@@ -270,11 +269,21 @@ func (w *encoder) granted(d *enforcer.Decision) {
 	}
 }
 
-// unknownEntity writes a warning that is about no budget. Released programs expect every field.
-func (w *encoder) unknownEntity(id string) {
+// nameWarnings writes the warnings about a call's names.
+func (w *encoder) nameWarnings(d *enforcer.Decision) {
+	for _, id := range d.UnknownEntities {
+		w.nameWarning(string(enforcer.CodeEntityUnknown), id)
+	}
+	for _, id := range d.ForeignEntities {
+		w.nameWarning(client.WarningEntityForeign, id)
+	}
+}
+
+// nameWarning writes a warning that is about no budget. Released programs expect every field.
+func (w *encoder) nameWarning(code, id string) {
 	w.item()
 	w.begin(true)
-	w.stringField("code", string(enforcer.CodeEntityUnknown))
+	w.stringField("code", code)
 	w.stringField("entity", id)
 	w.stringField("capability", "")
 	w.intField("limit", 0)
@@ -283,6 +292,12 @@ func (w *encoder) unknownEntity(id string) {
 }
 
 func (w *encoder) refused(d *enforcer.Decision) {
+	if len(d.UnknownEntities)+len(d.ForeignEntities) > 0 {
+		w.key("warnings")
+		w.begin(false)
+		w.nameWarnings(d)
+		w.end(false)
+	}
 	if d.RetryAfter > 0 {
 		w.intField("retry_after_ms", d.RetryAfter)
 	}
@@ -491,9 +506,35 @@ func (w *encoder) ingested(items []enforcer.IngestItem) (quorum bool) {
 		}
 	}
 	w.end(false)
+	w.eventWarnings(items)
 	w.stringField("durability", durability(quorum))
 	w.end(true)
 	return quorum
+}
+
+// eventWarnings lists the new events that have a foreign name, if there are any.
+func (w *encoder) eventWarnings(items []enforcer.IngestItem) {
+	hasBegun := false
+	for i := range items {
+		it := &items[i]
+		if it.Foreign == "" || it.Code != "" || it.Outcome == fsm.Duplicate {
+			continue
+		}
+		if !hasBegun {
+			hasBegun = true
+			w.key("warnings")
+			w.begin(false)
+		}
+		w.item()
+		w.begin(true)
+		w.stringField("id", it.SentID)
+		w.stringField("code", client.WarningEntityForeign)
+		w.stringField("entity", it.Foreign)
+		w.end(true)
+	}
+	if hasBegun {
+		w.end(false)
+	}
 }
 
 func durability(quorum bool) string {

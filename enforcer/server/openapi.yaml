@@ -492,7 +492,7 @@ components:
           type: object
           additionalProperties: {type: integer, format: int64}
           description: If allowed, the least that remains in any matching budget, for each limited capability.
-        warnings: {type: array, items: {$ref: '#/components/schemas/Warning'}, description: 'If allowed, the soft limits that are exceeded, and a hard limit that cannot count the call.'}
+        warnings: {type: array, items: {$ref: '#/components/schemas/Warning'}, description: 'The names that are unknown or foreign. If allowed, also the soft limits that are exceeded, and a hard limit that cannot count the call.'}
         denied_by: {$ref: '#/components/schemas/Denial', description: With `budget_exhausted` and `exceeds_limit`.}
         retry_after_ms: {type: integer, format: int64, description: 'If denied, when a retry may succeed.'}
         policy: {type: string, description: The policy that denied the call.}
@@ -566,7 +566,7 @@ components:
         key_disabled: The key is disabled, or the member who owns it is suspended or removed.
         account_frozen: The account is frozen.
         entity_archived: An entity of the call is archived.
-        entity_unknown: The check has no key, none of its entities exists, and the account has `refuse_unknown_entities`.
+        entity_unknown: The check has no key. A name differs only in case from an entity's id, or none of its entities exists and the account has `refuse_unknown_entities`.
         too_many_subjects: A default budget already tracks as many values of a subject as it may.
 
     Denial:
@@ -649,7 +649,8 @@ components:
       x-enumDescriptions:
         soft_limit_exceeded: A soft limit is exceeded.
         model_unpriced: The model, its service tier or its speed has no price, so this hard limit cannot count the call.
-        entity_unknown: The check has no key and names an entity that does not exist, so no limit meant for that entity applies. Each such name has a warning. `entity` is the name, `capability` is empty, and the amounts are 0.
+        entity_unknown: The check has no key and names an entity that does not exist, so at most a default's limit applies to that name. Each such name has a warning. `entity` is the name, `capability` is empty, and the amounts are 0.
+        entity_foreign: The name in `entity` is outside the customer that pays for the call, and is not charged. The other fields are as for `entity_unknown`.
 
     QuoteRequest:
       type: object
@@ -740,7 +741,16 @@ components:
         accepted: {type: integer, description: Events that were new.}
         duplicates: {type: integer, description: Events that were already recorded.}
         rejected: {type: array, items: {$ref: '#/components/schemas/Rejection'}, description: Events that were not recorded. A retry does not help.}
+        warnings: {type: array, items: {$ref: '#/components/schemas/EventWarning'}, description: New events with a name that was not charged.}
         durability: {type: string, enum: [quorum, node], description: '`quorum` with 200, `node` with 202.'}
+
+    EventWarning:
+      type: object
+      required: [id, code, entity]
+      properties:
+        id: {type: string, description: The event's id.}
+        code: {$ref: '#/components/schemas/WarningCode', description: Always `entity_foreign`.}
+        entity: {type: string, description: The event's first such name.}
 
     Rejection:
       type: object

@@ -218,7 +218,8 @@ func (t *typedRequest) required(s string, limit int) []byte {
 // allowed makes the response of a decision, and reports whether it has. Refusals, warnings and explanations are rare,
 // and left to the encoder. t may be nil.
 func (t *typedRequest) allowed(d *enforcer.Decision) bool {
-	if t == nil || !d.Allowed || t.call.Explain || len(d.Warnings)+len(d.UnknownEntities)+len(d.ToolLists) > 0 {
+	warnings := len(d.Warnings) + len(d.UnknownEntities) + len(d.ForeignEntities)
+	if t == nil || !d.Allowed || t.call.Explain || warnings > 0 || len(d.ToolLists) > 0 {
 		return false
 	}
 	r := &client.CheckResponse{

@@ -134,7 +134,7 @@ func TestATypedDecisionIsWhatItsJSONSays(t *testing.T) {
 		fillOut(reflect.ValueOf(&d).Elem().Field(i))
 		name, typed := reflect.TypeOf(d).Field(i).Name, new(typedRequest)
 		if !typed.allowed(&d) {
-			if name != "Warnings" && name != "UnknownEntities" && name != "ToolLists" {
+			if name != "Warnings" && name != "UnknownEntities" && name != "ForeignEntities" && name != "ToolLists" {
 				t.Errorf("a decision with %s is encoded", name)
 			}
 			continue

@@ -29,6 +29,17 @@ func Verdict(d *enforcer.Decision) client.CheckResponse {
 	return out
 }
 
+// NameWarnings returns the warnings of a decision that are about the call's names.
+func NameWarnings(d *enforcer.Decision) (all []client.Warning) {
+	for _, name := range d.UnknownEntities {
+		all = append(all, client.Warning{Code: string(client.CodeEntityUnknown), Entity: name})
+	}
+	for _, name := range d.ForeignEntities {
+		all = append(all, client.Warning{Code: client.WarningEntityForeign, Entity: name})
+	}
+	return all
+}
+
 // denial returns nil unless a budget has refused.
 func denial(d *enforcer.Decision) *client.Denial {
 	row, a := &d.Denied, d.Denied.Assignment

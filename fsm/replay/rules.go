@@ -300,6 +300,10 @@ const (
 	ChildKeysOutliveTrusts Rule = 13
 	// InvitationsAreNotPaced: An address gets any number of invitations.
 	InvitationsAreNotPaced Rule = 13
+	// MovesKeepUsage: The budgets of an entity that comes to another customer keep what they have used.
+	MovesKeepUsage Rule = 13
+	// UnknownNamesHaveNoLimits: A name without an entity gets nothing of a default.
+	UnknownNamesHaveNoLimits Rule = 13
 	// OldKeysAreExempt: A key keeps working if its owner left before cluster version 5, or had no role before version 12.
 	OldKeysAreExempt Rule = 13
 	// RateLimitsUseAttempts: A receiver's 429 uses one of a delivery's attempts.

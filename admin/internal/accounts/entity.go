@@ -3,7 +3,6 @@ package accounts
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/http"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
@@ -149,12 +148,8 @@ func (h *Handlers) moveEntity(ctx context.Context, in *moveEntityInput) (*api.Re
 	if err := h.AllowBelow(ctx, in.Account, "entity:write", cmp.Or(in.Body.Parent, in.Account)); err != nil {
 		return nil, err
 	}
-	var from string
 	_, err := h.View(func(v *fsm.View) error {
 		who, e := api.Caller(ctx), v.Entity(in.Account, in.ID)
-		if e != nil {
-			from = e.Parent
-		}
 		if who.Token() != nil || e == nil {
 			return nil
 		}
@@ -166,39 +161,8 @@ func (h *Handlers) moveEntity(ctx context.Context, in *moveEntityInput) (*api.Re
 	if err := h.Propose(ctx, fsm.MoveEntity{Account: in.Account, ID: in.ID, Parent: in.Body.Parent}); err != nil {
 		return nil, err
 	}
-	warnings := h.usedBudgetWarnings(in.Account, in.ID, from) // first, because a budget that it gets here brings nothing along
 	h.budgets.BackfillDefaults(ctx, in.Account, h.Machine().Subtree(in.Account, in.ID))
-	out, err := h.readEntity(in.Account, in.ID)
-	if err == nil {
-		out.Body.Warnings = warnings
-	}
-	return out, err
-}
-
-// usedBudgetWarnings says so if an entity that has left the parent from has brought a used budget to another customer. The
-// budget goes on counting, so that customer's embedded view can work out its earlier usage.
-func (h *Handlers) usedBudgetWarnings(account, id, from string) (warnings []string) {
-	const warning = "%q brings a used budget to customer %q, whose embedded view can infer the earlier usage from what is left; " +
-		"to prevent that, delete the budget, and create it again"
-	var customer string
-	h.Machine().View(func(v *fsm.View) {
-		if c := v.CustomerOf(account, id); c != nil && c.ID != id && !v.Within(account, from, c.ID) {
-			customer = c.ID
-		}
-	})
-	if customer == "" {
-		return nil
-	}
-	now := api.Now()
-	h.Machine().EachEntity(fsm.EntityQuery{Account: account, Part: fsm.PartAt(id)}, func(v *fsm.View, e *fsm.Entity) bool {
-		for r := range v.UpcomingRows(e, now) {
-			if r.Budget.Used > 0 || r.Budget.Carried != 0 {
-				warnings = []string{fmt.Sprintf(warning, e.ID, customer)}
-			}
-		}
-		return warnings == nil
-	})
-	return warnings
+	return h.readEntity(in.Account, in.ID)
 }
 
 func (h *Handlers) readEntity(account, id string) (*api.Response[client.Entity], error) {

@@ -72,6 +72,7 @@ func (h *Handlers) askCheck(ctx context.Context, in *askInput) (*api.Response[cl
 	}
 	var out client.CheckResponse
 	h.Machine().View(func(v *fsm.View) { out = decisionSeen(ctx, v, in.Account, d) })
+	out.Warnings = wire.NameWarnings(d)
 	return &api.Response[client.CheckResponse]{Index: d.Index, Body: out}, nil
 }
 

@@ -218,7 +218,7 @@ func TestNoRouteShowsAViewThePastOfAUserWhoHasMoved(t *testing.T) {
 		isApprovedLater bool // the vendor approves the request that is pending at the move
 		spendable       int64
 	}{
-		"with something left": {`"limit":1000000000,"alert_thresholds":[50]`, true, 1_000_000_000 + 5 - markedAmount - 4},
+		"with something left": {`"limit":1000000000,"alert_thresholds":[50]`, true, 1_000_000_000 + 3 - 4},
 		"beyond the limit":    {`"limit":1`, false, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -238,10 +238,7 @@ func TestNoRouteShowsAViewThePastOfAUserWhoHasMoved(t *testing.T) {
 			x.Must("POST", requests+ask(2, "okapi")+"/approve", `{}`)
 			pending := ask(3, "okapi")
 			x.tick()
-			moved := x.Must("POST", "/v1/accounts/acme/entities/u0/move", `{"parent":"t1"}`)
-			if warnings := admintest.Decoded[client.Entity](t, moved.Body).Warnings; len(warnings) != 1 {
-				t.Errorf("the move has the warnings %q, want one", warnings)
-			}
+			x.Must("POST", "/v1/accounts/acme/entities/u0/move", `{"parent":"t1"}`)
 			x.parent["u0"] = "t1"
 			x.tick()
 			view := x.fullView("c1")
@@ -341,23 +338,6 @@ func TestNoRouteShowsAViewTheEarlierGrantsAndDebitsOfAUserWhoHasMoved(t *testing
 	}
 	if got := listed[client.CreditStatement](t, get("credit-statements")); len(got) > 0 {
 		t.Errorf("the view has a statement of a month that began at the old customer: %+v", got)
-	}
-}
-
-func TestOnlyAMoveThatTakesAUsedBudgetToAnotherCustomerHasAWarning(t *testing.T) {
-	t.Parallel()
-	x := newChangingTree(t)
-	x.limit("u0", `"limit":500`)
-	x.limit("u2", `"limit":500`)
-	x.charge(x.call(444, "u0"), "u0")
-	for _, c := range []struct {
-		entity, parent string
-		warnings       int
-	}{{"u2", "t1", 0}, {"u0", "t2", 0}, {"t2", "c1", 1}} {
-		r := x.Must("POST", "/v1/accounts/acme/entities/"+c.entity+"/move", `{"parent":"`+c.parent+`"}`)
-		if got := admintest.Decoded[client.Entity](t, r.Body).Warnings; len(got) != c.warnings {
-			t.Errorf("moving %s to %s has the warnings %q, want %d", c.entity, c.parent, got, c.warnings)
-		}
 	}
 }
 

@@ -205,11 +205,12 @@ def test_an_unpriced_model_is_logged_once(caplog):
     assert [record.args[0] for record in caplog.records] == ["gpt4o", "other"]
 
 
-def test_an_unknown_entity_is_logged_once(caplog):
+@pytest.mark.parametrize("code", ["entity_unknown", "entity_foreign"])
+def test_a_name_that_is_warned_of_is_logged_once(caplog, code):
     names = iter(["ada", "ada", "bo"])
 
     def warned(_):
-        warning = {"code": "entity_unknown", "entity": next(names)}
+        warning = {"code": code, "entity": next(names)}
         return httpx.Response(200, json={"allowed": True, "warnings": [warning]})
 
     client = Cluster(warned).client()

@@ -32,6 +32,7 @@ export class Core {
   readonly #lostChecks = new Map<string, number>(); // when each one's reservation would expire
   readonly #unpriced = new Set<string | undefined>();
   #loggedUnknownEntity = false;
+  #loggedForeignEntity = false;
   #sweepAt = minOpenToSweep;
   #releasing?: Promise<void>;
   #releaseFailures = 0;
@@ -58,8 +59,16 @@ export class Core {
     if (unknown && !this.#loggedUnknownEntity) {
       this.#loggedUnknownEntity = true;
       this.options.log(
-        `a check names no existing entity (${JSON.stringify(unknown.entity)}), so no customer's budget applies: ` +
-          "create the entity first, or name its customer beside it. This is logged once",
+        `a check names no existing entity (${JSON.stringify(unknown.entity)}), so at most a default's limit applies: ` +
+          "create the entity first, or correct the name. This is logged once",
+      );
+    }
+    const foreign = decision.warnings?.find((warning) => warning.code === "entity_foreign");
+    if (foreign && !this.#loggedForeignEntity) {
+      this.#loggedForeignEntity = true;
+      this.options.log(
+        `a check has a name outside the customer that pays (${JSON.stringify(foreign.entity)}), ` +
+          "and that name is not charged. This is logged once",
       );
     }
     const unpriced = decision.warnings?.find((warning) => warning.code === "model_unpriced");

@@ -157,6 +157,16 @@ test("an unknown entity is logged once", async () => {
   assert.match(logged[0], /no existing entity \("ada"\)/);
 });
 
+test("a foreign entity is logged once", async () => {
+  const logged = [];
+  const warned = () => Response.json({ allowed: true, warnings: [{ code: "entity_foreign", entity: "ada" }] });
+  const { client } = setUp(warned, { log: (line) => logged.push(line) });
+  await client.check(call);
+  await client.check(call);
+  assert.equal(logged.length, 1);
+  assert.match(logged[0], /outside the customer that pays \("ada"\)/);
+});
+
 test("an unpriced model is logged once", async () => {
   const logged = [];
   const warned = () => Response.json({ allowed: true, warnings: [{ code: "model_unpriced", entity: "acme" }] });

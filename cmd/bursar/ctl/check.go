@@ -133,7 +133,11 @@ func showDecision(ctx context.Context, s *Conn, d *client.CheckResponse) error {
 			continue
 		}
 		if w.Code == string(client.CodeEntityUnknown) {
-			fmt.Fprintf(s.Out, "warning: %s: %s does not exist, so no limit meant for it applies; compare the entity IDs with bursar tree\n", w.Code, visible(w.Entity))
+			fmt.Fprintf(s.Out, "warning: %s: %s does not exist, so at most a default's limit applies; compare the entity IDs with bursar tree\n", w.Code, visible(w.Entity))
+			continue
+		}
+		if w.Code == client.WarningEntityForeign {
+			fmt.Fprintf(s.Out, "warning: %s: %s is outside the customer that pays, and is not charged\n", w.Code, visible(w.Entity))
 			continue
 		}
 		dec := s.decimals(ctx, w.Capability).Decimals

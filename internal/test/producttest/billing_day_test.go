@@ -130,7 +130,8 @@ func TestEveryMonthlyLimitFollowsTheBillingDayAndKeepsItsUsage(t *testing.T) {
 				case step == 2 && maker != "plan":
 					customer = other
 					renews = subscribe(customer, someDay())
-					across(func() { o.do("POST "+officePath+"/entities/"+team+"/move", object{"parent": customer}) })
+					o.do("POST "+officePath+"/entities/"+team+"/move", object{"parent": customer})
+					used = 0 // all was the other customer's
 					expect("at another customer", renews)
 				}
 			}

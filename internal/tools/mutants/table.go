@@ -49,6 +49,7 @@ var bugs = slices.Concat(
 	featureBugs,
 	treeBugs,
 	placeBugs,
+	customerBugs,
 	neighbourBugs,
 	logTailBugs,
 	damageBugs,

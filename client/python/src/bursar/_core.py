@@ -35,10 +35,15 @@ UNPRICED_MODEL = (
     "model %r has no price, so the hard budget of %r does not count its calls: "
     "correct the name, or add a price with `bursar prices set`"
 )
-UNKNOWN_ENTITY = (
-    "a check names no existing entity (%r), so no customer's budget applies: "
-    "create the entity first, or name its customer beside it. This is logged once"
-)
+NAME_WARNINGS = {
+    "entity_unknown": (
+        "a check names no existing entity (%r), so at most a default's limit applies: "
+        "create the entity first, or correct the name. This is logged once"
+    ),
+    "entity_foreign": (
+        "a check has a name outside the customer that pays (%r), and that name is not charged. This is logged once"
+    ),
+}
 
 
 class Options(TypedDict, total=False):
@@ -106,7 +111,7 @@ class Core:
         self._sweep_at = MIN_HOLDS_TO_SWEEP
         self._lost_checks: deque[tuple[str, float]] = deque()  # each id, and when its reservation would expire
         self._unpriced: set[str] = set()
-        self._logged_unknown_entity = False
+        self._logged_codes: set[str] = set()
         self._gave_up_at: int | None = None  # the number of events added when an exit last gave up
         self._ending_holds = False
         _cores.add(self)
@@ -128,9 +133,9 @@ class Core:
         for warning in decision.get("warnings") or []:
             if warning["code"] == "model_unpriced":
                 self._log_unpriced(str(request.get("model")), warning["entity"])
-            elif warning["code"] == "entity_unknown" and not self._logged_unknown_entity:
-                self._logged_unknown_entity = True
-                log.warning(UNKNOWN_ENTITY, warning["entity"])
+            elif warning["code"] in NAME_WARNINGS and warning["code"] not in self._logged_codes:
+                self._logged_codes.add(warning["code"])
+                log.warning(NAME_WARNINGS[warning["code"]], warning["entity"])
         return decision
 
     def _log_unpriced(self, model: str, entity: str) -> None:

@@ -27,8 +27,54 @@ func (v version) blocks(c *Call) bool {
 	return v.OwnNames && slices.ContainsFunc(c.Entities[1:], func(named string) bool { return !v.isOwn(c.Entities[0], named) })
 }
 
-// chargedNames returns those of a call's entities whose budgets count it.
-func (v version) chargedNames(c *Call) []string {
+// CustomerOf returns the highest entity at or above one, and below the root, that has had credits; or "".
+func (s Setup) CustomerOf(entity string) (customer string) {
+	for _, above := range s.Chain(entity) {
+		if above != Root && slices.ContainsFunc(s.Prepaid, func(b Budget) bool { return b.Entity == above && b.Subject == "" }) {
+			customer = above
+		}
+	}
+	return customer
+}
+
+// chargedNames returns those of a call's entities whose budgets count it. Each credit is charged to one customer of a
+// type: the key's, or else the first that is named, or else that of the first name.
+func (v version) chargedNames(c *Call) (charged []string) {
+	names := v.permittedNames(c)
+	rank := func(name string) int {
+		isCallersKey := name == c.Entities[0] && v.isKey(name)
+		if isCallersKey || v.CustomerOf(name) == name {
+			return 0
+		}
+		return 1
+	}
+	byPrecedence := slices.SortedStableFunc(slices.Values(names), func(a, b string) int { return rank(a) - rank(b) })
+	payers := map[string]string{} // by type
+	for _, name := range byPrecedence {
+		customer := v.CustomerOf(name)
+		if kind := v.Entities[customer].Type; payers[kind] == "" {
+			payers[kind] = customer
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		customer := v.CustomerOf(name)
+		return customer != "" && customer != payers[v.Entities[customer].Type]
+	})
+}
+
+// mayMeetDefaultAsStranger reports whether a refusal is by the limit of a name that may have been foreign. The amounts of
+// such limits have a test of their own.
+func (j *judge) mayMeetDefaultAsStranger(r Refusal) bool {
+	if r.By == nil {
+		return false
+	}
+	name, isStrangers := strings.CutPrefix(r.By.Subject, "unknown_entity:")
+	isForeign := func(v version) bool { return !slices.Contains(v.chargedNames(r.Call), name) }
+	return isStrangers && slices.Contains(r.Call.Entities, name) && j.sometimes(r.Call.Admitted, isForeign)
+}
+
+// permittedNames returns those of a call's entities that its key may charge.
+func (v version) permittedNames(c *Call) []string {
 	if c.ByOwner {
 		return c.Entities[:1]
 	}

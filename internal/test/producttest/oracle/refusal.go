@@ -52,7 +52,7 @@ func (j *judge) mostTaken(p budgetPeriod, s Span, apart *Call) int64 {
 // checkRefusals looks for a hard budget that may have had too little left for each refused call.
 func (j *judge) checkRefusals() {
 	for _, r := range j.Refusals {
-		if left, ok := j.explains(r); !ok {
+		if left, ok := j.explains(r); !ok && !j.mayMeetDefaultAsStranger(r) {
 			j.report(FalseRefusal, "%s was refused at %v: %s", r.Call.Name, r.To, left)
 		}
 	}

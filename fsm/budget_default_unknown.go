@@ -1,0 +1,100 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// The hazard: a name without an entity has no budgets, so a misspelt user would escape the limit that each user has.
+//
+// So a node counts such a name as a value of a built-in subject, at the call's customer or else at the root. The value
+// gets what the defaults would give an entity in that place. Its type is not known, so the lowest limit of any type applies.
+
+// The subjects whose values are names without an entity.
+const (
+	// SubjectUnknownEntity gets the defaults of what may stand within a customer.
+	SubjectUnknownEntity = "unknown_entity"
+	// SubjectUnknownCustomer gets the defaults of customers. Only a call that names nothing that exists has it.
+	SubjectUnknownCustomer = "unknown_customer"
+)
+
+// SharedUnknownName is the value of the names that find no place. It is admitted beyond the bound on values.
+const SharedUnknownName = "*"
+
+// IsUnknownSubject reports whether a subject's values are names without an entity.
+func IsUnknownSubject(name string) bool {
+	return name == SubjectUnknownEntity || name == SubjectUnknownCustomer
+}
+
+// UnknownSubjectFor returns the subject whose values get the defaults for an entity type, or "".
+func UnknownSubjectFor(entityType string) string {
+	switch entityType {
+	case "", TypeKey:
+		return ""
+	case TypeCustomer:
+		return SubjectUnknownCustomer
+	}
+	return SubjectUnknownEntity
+}
+
+func (sp Spender) isSharedByUnknownNames() bool {
+	name, value, _ := strings.Cut(sp.Subject, ":")
+	return IsUnknownSubject(name) && value == SharedUnknownName
+}
+
+// eachDefaultForUnknown visits the defaults for entities that cover a pool of unknown names, the nearest first. It leaves
+// out the types of the pool's entity and of those above it: a name within an org is not another org.
+func (tn *tenant) eachDefaultForUnknown(k poolKey, visit func(*Default)) {
+	if !IsUnknownSubject(k.name) {
+		return
+	}
+	var places []*treeNode
+	for m := tn.entities[k.entity]; m != nil; m = tn.entities[m.Parent] {
+		places = append(places, m)
+	}
+	for _, place := range places {
+		for _, d := range tn.defaults.under[place.ID] {
+			isTypeOfPlace := slices.ContainsFunc(places, func(m *treeNode) bool { return m.Type == d.Type })
+			if UnknownSubjectFor(d.Type) == k.name && !isTypeOfPlace {
+				visit(d)
+			}
+		}
+	}
+}
+
+// lowestDues returns the lowest due of each meter, for an unknown name. No line has the name as a subject, so its
+// budgets have no earlier usage to count.
+func lowestDues(all []due) (lowest []due) {
+	slices.SortStableFunc(all, func(a, b due) int {
+		return cmp.Or(cmp.Compare(a.leniency(), b.leniency()), cmp.Compare(a.Limit, b.Limit))
+	})
+	for _, x := range all {
+		x.backfills = false
+		if !slices.ContainsFunc(lowest, func(o due) bool { return o.measuresSame(x.Assignment) }) {
+			lowest = append(lowest, x)
+		}
+	}
+	return lowest
+}
+
+// leniency ranks a hard limit before a soft one, and that before none.
+func (x due) leniency() int {
+	switch {
+	case x.Unlimited:
+		return 2
+	case x.Enforcement == Soft:
+		return 1
+	}
+	return 0
+}
+
+// DefaultTypes returns the entity types that have defaults under an entity.
+func (v *View) DefaultTypes(account, entity string) (types []string) {
+	for _, d := range v.DefaultsUnder(account, entity) {
+		if d.Type != "" && !slices.Contains(types, d.Type) {
+			types = append(types, d.Type)
+		}
+	}
+	return types
+}
