@@ -344,7 +344,7 @@ func TestALaterDefaultOfTheVendorEndsAViewsAllocation(t *testing.T) {
 	admin := w.view("globex", "entity:read", "assignment:read", "assignment:write")
 	w.put("/entities", `{"entities":[{"id":"bot","type":"user","parent":"sales"}]}`)
 	w.want(200, admin, "PUT", "/assignments", budgetOf("sales", 900, `,"guarantee_allocations":true`))
-	w.want(200, admin, "PUT", "/assignments", budgetOf("bot", 800, `,"guarantee_allocations":true`))
+	w.want(200, admin, "PUT", "/assignments", budgetOf("bot", 800, `,"mode":"allocated","guarantee_allocations":true`))
 	w.put("/defaults/later", `{"type":"user","under":"globex","budgets":[`+monthly(30, "")+`]}`)
 	a, pool := w.budget("bot", ""), w.budget("sales", "")
 	w.Machine.View(func(v *fsm.View) {

@@ -50,7 +50,7 @@ type Assignment struct {
 	Limit           *int64     `json:"limit" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"in the capability's smallest unit; null: unlimited but metered"`
 	Cadence         Cadence    `json:"cadence" identity:"" label:"period"`
 	Enforcement     string     `json:"enforcement,omitempty" unset:"hard" cleared:"Calls are now refused at the limit." enum:"hard,soft" doc:"default hard"`
-	Mode            string     `json:"mode,omitempty" unset:"cap" cleared:"The budget is no longer set aside from its parent's." enum:"cap,allocated" doc:"default cap; in an embedded view, allocated if there is a pool above"`
+	Mode            string     `json:"mode,omitempty" unset:"cap" cleared:"The budget is no longer set aside from its parent's." enum:"cap,allocated" doc:"default cap. allocated: it is set aside from the nearest budget above with the same period, or from a balance of credits"`
 	Scope           []string   `json:"scope" entity:"entity" identity:"" required:"false" nullable:"false" doc:"it applies only to calls that are charged to all of these entities"`
 	AlertThresholds []int      `json:"alert_thresholds" unit:"percent" label:"alerts" required:"false" nullable:"false" doc:"percent"`
 	CarryOver       *CarryOver `json:"carry_over,omitempty" label:"carry-over" required:"false" doc:"absent: unused budget does not carry over"`
@@ -63,7 +63,7 @@ type Assignment struct {
 	Subject string   `json:"subject,omitempty" address:"subject" identity:"" doc:"it is for one value of a subject in calls of the entity, such as member:ada@example.com"`
 	Default string   `json:"default,omitempty" file:"-" doc:"the default that it comes from; sent back with other terms, it becomes an exception"`
 
-	GuaranteeAllocations bool `json:"guarantee_allocations,omitempty" label:"guarantee of allocations" doc:"calls without one of the budgets that are allocated from it share only the unallocated rest; needs a hard limit"`
+	GuaranteeAllocations *bool `json:"guarantee_allocations,omitempty" omitted:"stays" replace:"keeps" label:"guarantee of allocations" doc:"calls without one of the budgets that are allocated from it share only the unallocated rest; needs a hard limit. If it was never set, the first allocation turns it on, unless that allocation has false here"`
 
 	LowBalance int64 `json:"low_balance,omitempty" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"with credit grants: the alert credit.low is raised when this much or less remains"`
 
@@ -123,9 +123,10 @@ type Balance struct {
 	CountsFrom *time.Time `json:"counts_from,omitempty" doc:"since when the budget counts, if used lacks earlier usage of its period: retention had dropped the lines, or, in the tree, children and chains, it has started at zero"`
 	Counting   bool       `json:"counting,omitempty" doc:"the budget is new, and the earlier usage of its period is still being counted. Until then it limits new usage"`
 
-	Unallocated *int64 `json:"unallocated,omitempty" doc:"of a pool, in an entity's chain: its limit less what is allocated below it"`
-	Assigned    *int64 `json:"assigned,omitempty" doc:"of a prepaid budget at the top of an embedded view, in its chain: the sum of the highest limits below it that are as long as its billing period, or else monthly. They are caps, so it may exceed the credits"`
+	Unallocated *int64 `json:"unallocated,omitempty" doc:"of a pool, in an entity's chain: its limit less what is allocated below it. Of a balance: the unspent credits that are not set aside"`
+	Assigned    *int64 `json:"assigned,omitempty" doc:"of a prepaid budget at the top of an embedded view, in its chain: the sum of the highest limits below it that are as long as its billing period, or else monthly. Caps set nothing aside, so it may exceed the credits"`
 
+	Allocated            bool   `json:"allocated,omitempty" doc:"its mode is allocated"`
 	GuaranteeAllocations bool   `json:"guarantee_allocations,omitempty" doc:"calls without an allocation share only the unallocated rest"`
 	UnallocatedUsed      *int64 `json:"unallocated_used,omitempty" doc:"with guarantee_allocations, in an entity's chain: the part of used that no allocation covers"`
 

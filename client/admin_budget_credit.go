@@ -69,6 +69,7 @@ type CreditAlert struct {
 	LowBalance      int64  `json:"low_balance,omitempty"` // of credit.low
 	Grant           string `json:"grant,omitempty"`       // of credit.expired
 	Expired         int64  `json:"expired,omitempty"`     // of credit.expired
+	Allocated       int64  `json:"allocated,omitempty"`   // of credit.allocations_short: what the allocations have left
 
 	Overage      int64 `json:"overage,omitempty"`       // of a plan: the part of Overdraft that the period's close will invoice
 	OverageLimit int64 `json:"overage_limit,omitempty"` // of a plan that permits overage

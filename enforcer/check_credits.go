@@ -75,6 +75,23 @@ func (e *Enforcer) awaitCredits(ctx context.Context, c *Call, sc *scratch, until
 	return errOutdated
 }
 
+// untilRenewal returns in how many milliseconds one of a call's balances is renewed, or 0 if it is not.
+func (sc *scratch) untilRenewal(balance uint64, now int64) int64 {
+	i := slices.IndexFunc(sc.targets, func(t target) bool { return t.item.meter.num == balance })
+	if i < 0 {
+		return 0
+	}
+	s := sc.targets[i].slot
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if credits := s.Budget().Credits; credits != nil {
+		if at, amount := credits.NextRenewal(); amount > 0 {
+			return max(1, at-now)
+		}
+	}
+	return 0
+}
+
 // renewalBatch is one RenewCredits.
 type renewalBatch struct {
 	assignments []uint64

@@ -137,6 +137,9 @@ func (e *Enforcer) deny(c *Call, d *Decision, sc *scratch, t *target, p proof, v
 	if row.Credits != nil && row.Credits.Renewing > 0 {
 		d.RetryAfter = max(1, row.Credits.RenewsAt-e.now())
 	}
+	if t.slot.isRestOfBalance {
+		d.RetryAfter = sc.untilRenewal(t.item.terms.RestOf, e.now())
+	}
 	d.Denied, d.Requested = row, t.amount
 	if c.growth != nil {
 		d.Own = min(row.Reserved, c.growth.holdsOf(e, t.item))

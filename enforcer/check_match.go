@@ -293,7 +293,7 @@ func (sc *scratch) match(e *Enforcer) (err error) {
 				if at.endUser && sc.skipsEndUserBudget(e, it) {
 					continue
 				}
-				if it.rest && sc.hasAllocation(at, it.terms) {
+				if it.rest && sc.hasAllocation(it.terms) {
 					continue
 				}
 				if !single {
@@ -411,20 +411,19 @@ func (sc *scratch) place(e *Enforcer, at int64) {
 	}
 }
 
-// hasAllocation reports whether the caller may spend an allocation from the pool at a level. Such a call does not
-// charge the pool's unallocated rest; see fsm/budget_allocation_guarantee.go. In a chain, only the highest budget below
-// the pool can be allocated from it.
-func (sc *scratch) hasAllocation(pool *compiled, rest *fsm.Terms) bool {
-	allocated := false
+// hasAllocation reports whether the caller may spend an allocation from the pool of a rest. Such a call does not
+// charge the rest; see fsm/budget_allocation_guarantee.go.
+func (sc *scratch) hasAllocation(rest *fsm.Terms) bool {
 	for n, at := range sc.path {
-		if allocated && at.id == pool.id {
-			return true
+		for i := range at.items {
+			own := at.items[i].terms
+			if own.Mode != fsm.Allocated {
+				continue
+			}
+			if pool := sc.poolAbove(n, own); pool != nil && pool.meter.num == rest.RestOf && sc.mayLoosen(n) {
+				return true
+			}
 		}
-		if t := at.dividing(rest); t != nil {
-			allocated = t.Mode == fsm.Allocated && sc.mayLoosen(n)
-		}
-		// The root ends a chain, and the next chain begins without an allocation.
-		allocated = allocated && at.up != nil
 	}
 	return false
 }
@@ -433,27 +432,31 @@ func (sc *scratch) hasAllocation(pool *compiled, rest *fsm.Terms) bool {
 // that the caller may not spend. The call pays from the pool's rest, and must not use up the allocation as well.
 func (sc *scratch) guaranteedToOthers(n int, it *planItem) bool {
 	own := it.terms
-	if it.rest {
-		own = sc.path[n].dividing(it.terms)
+	for i := 0; it.rest && i < len(sc.path[n].items); i++ {
+		if pool := &sc.path[n].items[i]; pool.meter.num == it.terms.RestOf {
+			own = pool.terms
+		}
 	}
 	if own.Mode != fsm.Allocated || sc.mayLoosen(n) {
 		return false
 	}
-	for ; sc.path[n].up != nil && n+1 < len(sc.path); n++ {
-		if pool := sc.path[n+1].dividing(own); pool != nil {
-			return pool.Guarantee
-		}
-	}
-	return false
+	pool := sc.poolAbove(n, own)
+	return pool != nil && pool.terms.Guarantee
 }
 
-// dividing returns the terms of the level's budget that belongs to the same tree of pools and allocations as the
-// budget with the terms like. It returns nil if the level has no such budget.
-func (at *compiled) dividing(like *fsm.Terms) *fsm.Terms {
-	for i := range at.items {
-		if t := at.items[i].terms; t.Divides(like) {
-			return t
+// poolAbove returns the budget from which one at a level of the path is allocated, or nil.
+func (sc *scratch) poolAbove(n int, own *fsm.Terms) (pool *planItem) {
+	// The root ends a chain.
+	for ; pool == nil && sc.path[n].up != nil && n+1 < len(sc.path); n++ {
+		for i := range sc.path[n+1].items {
+			it := &sc.path[n+1].items[i]
+			if it.terms.IsBalanceFor(own) {
+				return it
+			}
+			if it.terms.Divides(own) {
+				pool = it
+			}
 		}
 	}
-	return nil
+	return pool
 }

@@ -63,13 +63,14 @@ func (s *slot) judge(a int64, via route) (verdict, proof) {
 		credits: b.Credits,
 	}
 	p.limit, _, _ = s.Shown()
+	followsCredits := b.Credits != nil || s.isRestOfBalance
 	leaseCovers := !tight && s.Avail() >= a
 	switch {
 	case !b.Leased || a == 0 || leaseCovers:
 		return fits, p
 	case b.Open:
 		// The next log entry decides what is carried into this period. Until then nothing is proven (rule N9).
-	case a > p.limit && b.Credits == nil:
+	case a > p.limit && !followsCredits:
 		// With credits no amount is too large, because the next grant raises the limit.
 		return tooLarge, p
 	case a > b.Unheld():

@@ -216,6 +216,7 @@ func (e *Enforcer) slot(key fsm.BudgetKey) *slot {
 		}
 		_, end := e.m.ZoneRules().Period(a.Cadence, key.Start)
 		fresh := newSlot(key, end, a.Account)
+		fresh.isRestOfBalance = a.RestOf != 0 && a.SharesCredits
 		budget := v.Budget(a, key.Start)
 		fresh.slice = v.SliceCap(&budget, end)
 		fresh.Open(e.c.Node, budget, v.Index(), &e.roster.Load().Roster)
@@ -274,6 +275,9 @@ type slot struct {
 	key     fsm.BudgetKey
 	account string
 	next    *slot // slot of another period of the assignment; guarded by the shard of the book
+
+	// isRestOfBalance is set if the limit follows the credits of another budget.
+	isRestOfBalance bool
 
 	replaced []*slot // of its predecessors; see lease_successor.go
 

@@ -41,6 +41,8 @@ const (
 	EventCreditLow     = "credit.low"
 	EventCreditExpired = "credit.expired"
 
+	EventAllocationsShort = "credit.allocations_short"
+
 	EventPriceMissing = "price.missing"
 	EventPriceChanged = "price.changed"
 
@@ -66,7 +68,7 @@ var AlertEvents = []string{
 	EventBackupFailed, EventReconciliationDiffers, EventReconciliationFailed, EventKeyOwnerLeft, EventSpike, EventTrustUnsafe,
 	EventCreditLow, EventCreditExpired, EventPriceMissing, EventPriceChanged, EventWeeklySummary, EventCacheFailing,
 	EventCertificateExpiring, EventTokenExpiring, EventCapacityLow, EventCapacityFull, EventNodeLost, EventPeriodClosed,
-	EventKeyExpiring,
+	EventKeyExpiring, EventAllocationsShort,
 }
 
 // MatchEvent reports whether an event is the named one, or one of a group, as budget.* and *.

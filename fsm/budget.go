@@ -27,7 +27,8 @@ type Mode string
 const (
 	// Cap is a limit of its own, whatever the ancestors' limits are.
 	Cap Mode = "cap"
-	// Allocated is a share of the nearest ancestor's assignment with the same capability, scope and cadence.
+	// Allocated is a share of the nearest ancestor's assignment with the same capability, scope and cadence, or of
+	// a nearer balance of credits.
 	Allocated Mode = "allocated"
 )
 
@@ -78,6 +79,12 @@ type Assignment struct {
 	Default string `msgpack:"default,omitempty"`
 	// Guarantee is true if the amounts that are allocated from the assignment are kept for those allocations.
 	Guarantee bool `msgpack:"guarantee,omitempty"`
+	// NoGuarantee is true if the guarantee is turned off. With neither, the first allocation decides, and a write keeps
+	// what is stored. It is zero in older records.
+	NoGuarantee bool `msgpack:"no_guarantee,omitempty"`
+	// SharesCredits is true of a balance that has had an allocation, and of its rest; see budget_allocation_balance.go.
+	// It is zero in older records.
+	SharesCredits bool `msgpack:"shares_credits,omitempty"`
 	// RestOf is set in the hidden assignment for the unallocated rest of a pool. It is the pool's Num; see
 	// budget_allocation_guarantee.go.
 	RestOf uint64 `msgpack:"rest_of,omitempty"`

@@ -72,6 +72,9 @@ func (p prospect) fits(changes []assignmentChange) (_ map[meter]*givenChange, ok
 	for i := range changes {
 		old, next := changes[i].old, changes[i].next
 		m := next.meter()
+		if p.touchesBalance(next) {
+			return nil, false // allocations of other periods count too
+		}
 		if len(p.tn.carved[m]) == 0 && next.Mode != Allocated {
 			continue // it has no children, unless they are in the same command, and those look at their parent
 		}

@@ -77,7 +77,12 @@ func (h *History) needs() Version {
 }
 
 // Needs implements Versioned.
-func (c PutAssignments) Needs() Version { return c.History.needs() }
+func (c PutAssignments) Needs() Version {
+	if slices.ContainsFunc(c.Items, func(put AssignmentPut) bool { return put.Assignment.NoGuarantee }) {
+		return Version13
+	}
+	return c.History.needs()
+}
 
 // Needs implements Versioned.
 func (c ApplyDefaults) Needs() Version { return c.History.needs() }

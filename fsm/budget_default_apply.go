@@ -232,6 +232,9 @@ func (x due) assignment(sp Spender, old *Assignment, now int64) *Assignment {
 	if old != nil {
 		a.ID, a.Num, a.BirthFrom, a.CreatedAt, a.Raises = old.ID, old.Num, old.BirthFrom, old.CreatedAt, old.Raises
 		a.keepCountOf(old)
+		if old.SharesCredits {
+			a.keepDivisionOf(old)
+		}
 	}
 	return &a
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // A budget that never resets has no time zone. But a zone is part of a budget's identity, and releases up to 0.5.0
@@ -69,7 +70,14 @@ func (v *View) OwnBudgetsOf(account string, sp Spender) []*Assignment {
 func (v *View) BudgetsMeantBy(a *Assignment) [][]*Assignment {
 	stored := [][]*Assignment{v.OwnBudgetsOf(a.Account, a.Spender())}
 	for e := v.Entity(a.Account, a.Entity); a.Mode == Allocated && e != nil && e.Parent != ""; e = v.Entity(a.Account, e.Parent) {
+		balance := v.BalanceFor(e.Parent, a)
+		if balance != nil && balance.SharesCredits {
+			return append(stored, []*Assignment{balance})
+		}
 		stored = append(stored, v.OwnBudgetsOf(a.Account, Spender{Entity: e.Parent}))
+		if balance != nil && !v.Old(replay.PoolsAreNotGuaranteed) { // no pool further up is meant
+			break
+		}
 	}
 	return stored
 }

@@ -48,6 +48,9 @@ type Terms struct {
 	OfView      bool
 	OfOperator  bool
 
+	NoGuarantee   bool
+	SharesCredits bool
+
 	BackfillWithin string
 	Count          Count
 	CountsFrom     int64
@@ -87,6 +90,7 @@ func (s *state) assignment(r *record) *Assignment {
 		BirthFrom: r.birthFrom(), CreatedAt: r.created, UpdatedAt: r.created, Models: r.terms.Models, Default: r.terms.Default,
 		Guarantee: r.terms.Guarantee, RestOf: r.terms.RestOf, LowBalance: r.terms.LowBalance, OfView: r.terms.OfView,
 		BackfillWithin: r.terms.BackfillWithin, OfOperator: r.terms.OfOperator, Count: r.terms.Count, CountsFrom: r.terms.CountsFrom,
+		NoGuarantee: r.terms.NoGuarantee, SharesCredits: r.terms.SharesCredits,
 	}
 	if r.value != nil {
 		a.Subject = r.value.subject
@@ -162,6 +166,8 @@ type termsKey struct {
 	carryMax, lowBalance int64
 	carryDebt, guarantee bool
 	ofView, ofOperator   bool
+	noGuarantee bool
+	sharesCredits bool
 	backfillWithin       string
 	count                Count
 	countsFrom           int64
@@ -178,6 +184,8 @@ func newTermsKey(a *Assignment) (k termsKey, ok bool) {
 	k.ofOperator = a.OfOperator
 	k.count = a.Count
 	k.countsFrom = a.CountsFrom
+	k.noGuarantee = a.NoGuarantee
+	k.sharesCredits = a.SharesCredits
 	for i, percent := range a.Thresholds {
 		k.thresholds[i] = uint16(percent)
 	}
@@ -195,6 +203,7 @@ func newTerms(a *Assignment) *Terms {
 		CarryMax: a.CarryMax, CarryDebt: a.CarryDebt, Models: a.Models, Default: a.Default, Guarantee: a.Guarantee, RestOf: a.RestOf,
 		LowBalance: a.LowBalance, OfView: a.OfView, OfOperator: a.OfOperator, BackfillWithin: a.BackfillWithin,
 		Count: a.Count, CountsFrom: a.CountsFrom,
+		NoGuarantee: a.NoGuarantee, SharesCredits: a.SharesCredits,
 	}
 }
 

@@ -158,6 +158,10 @@ func (r *hotReader) assignment(a *Assignment) {
 			a.Default = r.word()
 		case "guarantee":
 			a.Guarantee = r.flag()
+		case "no_guarantee":
+			a.NoGuarantee = r.flag()
+		case "shares_credits":
+			a.SharesCredits = r.flag()
 		case "rest_of":
 			a.RestOf = uint64(r.number())
 		case "low_balance":

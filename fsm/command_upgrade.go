@@ -57,6 +57,9 @@ func (t *txn) applyUpgrade(c Upgrade) *Error {
 	if ends(replay.BudgetsStartAtZero) {
 		t.backfillSubjectDefaults()
 	}
+	if ends(replay.PoolsAreNotGuaranteed) {
+		t.markUnguaranteedPools()
+	}
 	t.audit(actionClusterUpgrade, "", s.ClusterID, versionDocument{from}, versionDocument{c.To})
 	notify(t, func(l UpgradeListener, t *Txn, v ModuleView) { l.Upgraded(t, v, from) })
 	return nil

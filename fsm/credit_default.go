@@ -29,7 +29,8 @@ func (s *state) outlivesDefault(r *record) bool {
 	if s.old(replay.DefaultsMayStrandCredits) {
 		return r.holdsCredits(s.zoneRules(), s.now)
 	}
-	return r.hasCreditBalance(s.zoneRules(), s.now)
+	isPool := r.terms.SharesCredits && s.isDivided(s.assignment(r))
+	return isPool || r.hasCreditBalance(s.zoneRules(), s.now)
 }
 
 // prepaid yields the account's assignments that have had a credit grant, in no order.

@@ -154,6 +154,9 @@ func (p *assignmentPut) checkView() *Error {
 // isDivided reports whether a budget is a pool with allocations. Only a checked write may change its limit.
 func (s *state) isDivided(a *Assignment) bool {
 	p := prospect{s: s, tn: s.accounts[a.Account]}
+	if a.SharesCredits {
+		return len(p.tn.allocationsOf(s.records.get(a.Num))) > 0
+	}
 	for _, child := range p.tn.carved[a.meter()] {
 		if from := p.carvedFrom(child); from != nil && from.Num == a.Num {
 			return true

@@ -105,10 +105,10 @@ func (tn *tenant) ceilingOfDefault(d *Default, b *Assignment) *Assignment {
 	return nil
 }
 
-// checkViewGuarantees refuses to make a pool of a prepaid budget, which would then take no grant.
+// checkViewGuarantees leaves a prepaid budget to the vendor until its credits are divided.
 func (t *txn) checkViewGuarantees(tn *tenant, assignment string) *Error {
 	r, err := t.assignmentNamed(tn, assignment)
-	if err == nil && t.s.isForCredits(t.s.assignment(r)) {
+	if err == nil && !r.terms.SharesCredits && t.s.isForCredits(t.s.assignment(r)) {
 		return setFromAbove("the prepaid budget of %q", r.of.ID)
 	}
 	return err

@@ -64,6 +64,7 @@ func (t *txn) unarchive(tn *tenant, e *Entity) *Error {
 		return err
 	}
 	t.setArchived(tn, e, e.ID, "", actionEntityUnarchive)
+	t.guaranteeNewPools(tn, e.ID)
 	return nil
 }
 

@@ -67,6 +67,7 @@ func (t *txn) move(tn *tenant, e *Entity, parent string) {
 	t.subtreeChanged(tn, to.ID)
 	t.storeEntity(tn, &to)
 	t.subtreeChanged(tn, to.ID)
+	t.guaranteeNewPools(tn, to.ID)
 	mayHoldTeams := tn.defaults.withTeams > 0 && !t.isKey(to.Type)
 	if tn.defaults.typed > 0 || mayHoldTeams { // other defaults may apply to what is below it
 		t.defaultsChanged(tn)

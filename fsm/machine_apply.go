@@ -184,6 +184,7 @@ func (s *state) apply(entry Entry, tail *tail, batch *pending) (Outcome, error) 
 	if _, restores := cmd.Body.(Restore); !restores {
 		t.endRaises()
 		t.endCredits()
+		t.recountBalances()
 	}
 	// A command whose ID is remembered was proposed twice. It gets its first outcome again, and has no second effect.
 	if r := s.memory.byID[cmd.ID]; r != nil {

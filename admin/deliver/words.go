@@ -124,6 +124,9 @@ func creditWording(a *client.Alert, n Names) wording {
 	switch a.Event {
 	case fsm.EventCreditLow:
 		return say(is+" low on credits", ": %s.", balance)
+	case fsm.EventAllocationsShort:
+		return say(is+" short of credits for "+their+" allocations", ": %s, and the allocations have %s left. They share the balance, and other calls are refused.",
+			balance, n.amount(&x.Allocated))
 	case fsm.EventPeriodClosed:
 		var p client.PlanPeriod
 		_ = json.Unmarshal(a.Details, &p) // it is an object, as was seen above

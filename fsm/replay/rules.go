@@ -291,6 +291,8 @@ const (
 	// ProtectionsNeedPolicies: Only policies keep keys to their own names and objects, and refuse checks without a price.
 	// Budgets follow the account's zone only if it has AlignBudgets.
 	ProtectionsNeedPolicies Rule = 13
+	// PoolsAreNotGuaranteed: A pool guarantees its allocations only if its latest write says so, and no balance is a pool.
+	PoolsAreNotGuaranteed Rule = 13
 	// AlertsOutliveAccess: A channel mails its addresses whatever has become of their members, and no channel or sink records its author.
 	AlertsOutliveAccess Rule = 13
 	// BudgetsStartAtZero: Only an entity's budget for all its calls has a backfill, and not one of a key or a policy.

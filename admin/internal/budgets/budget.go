@@ -91,9 +91,10 @@ func (h *Handlers) putAssignments(ctx context.Context, in *putAssignmentsInput) 
 			FollowBillingPeriod(ctx, v, fsm.EntityID{Account: in.Account, ID: a.Entity}, a, in.Body.Assignments[i].Cadence, slices.Concat(stored...))
 		}
 	})
-	if err := cmp.Or(h.allowAtTop(ctx, &put), h.allocateFromPools(ctx, &put, in.Body.Assignments)); err != nil {
+	if err := cmp.Or(h.allowAtTop(ctx, &put), h.allocateFromPools(ctx, &put)); err != nil {
 		return nil, err
 	}
+	h.Machine().View(func(v *fsm.View) { keepGuarantees(v, &put) })
 	var given struct{ Assignments []struct{ Backfill *bool } } // false and a missing field differ
 	if err := json.Unmarshal(in.RawBody, &given); err != nil {
 		return nil, err

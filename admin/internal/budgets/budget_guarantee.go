@@ -27,3 +27,17 @@ func (h *Handlers) putGuarantee(ctx context.Context, in *putGuaranteeInput) (*ap
 	}
 	return h.getAssignment(ctx, &assignmentInput{Account: in.Account, ID: in.ID})
 }
+
+// keepGuarantees has the stored guarantees stay as far as they can. One ends with its pool's hard limit, also if the
+// write is an edit that repeats it.
+func keepGuarantees(v *fsm.View, put *fsm.PutAssignments) {
+	for i := range put.Items {
+		a := &put.Items[i].Assignment
+		if stored := findAssignment(v, a); stored != nil && stored.Guarantee && !a.NoGuarantee {
+			a.Guarantee = a.Leased()
+		}
+		if v.Version() < fsm.Version13 {
+			a.NoGuarantee = false
+		}
+	}
+}

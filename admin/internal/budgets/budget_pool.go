@@ -11,9 +11,8 @@ import (
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// allocateFromPools makes the budgets that an embedded view writes allocations of their pools, so the state
-// machine refuses a sum beyond the pool. A budget without a pool in the view is a cap, and so is one that was sent as a cap.
-func (h *Handlers) allocateFromPools(ctx context.Context, put *fsm.PutAssignments, given []client.Assignment) (err error) {
+// allocateFromPools keeps the allocations that an embedded view writes to the pools and balances in the view.
+func (h *Handlers) allocateFromPools(ctx context.Context, put *fsm.PutAssignments) (err error) {
 	who := api.Caller(ctx)
 	if who.Actor().Type != fsm.ActorEmbed {
 		return nil
@@ -22,25 +21,32 @@ func (h *Handlers) allocateFromPools(ctx context.Context, put *fsm.PutAssignment
 	h.Machine().View(func(v *fsm.View) {
 		for i := range put.Items {
 			x := &put.Items[i].Assignment
+			if x.Mode != fsm.Allocated {
+				continue
+			}
 			was := findAssignment(v, x)
 			pool := poolOf(v, x, top, was == nil)
+			asksForMore := was == nil || was.Mode != fsm.Allocated || x.Unlimited || x.Limit > was.Limit
 			switch {
-			case given[i].Mode == string(fsm.Cap):
-			case pool != nil:
-				x.Mode, x.Cadence = fsm.Allocated, pool.Cadence
-			case x.Mode == fsm.Allocated && (was == nil || was.Mode != fsm.Allocated || x.Unlimited || x.Limit > was.Limit):
+			case pool == nil && asksForMore:
 				err = api.Forbidden("this view has no budget of %s above %q to allocate from; use mode cap", x.Capability, x.Entity)
+			case pool != nil && !prepaid(v, pool):
+				x.Cadence = pool.Cadence
 			}
 		}
 	})
 	return err
 }
 
-// poolOf returns the nearest limited budget above x, up to the entity top, that measures the same. A fresh
+// poolOf returns the nearest limited budget above x, up to the entity top, that measures the same or is a balance. A fresh
 // budget needs only the same length of period, so another time zone is no way around the pool.
 func poolOf(v *fsm.View, x *fsm.Assignment, top string, fresh bool) *fsm.Assignment {
 	for e := v.Entity(x.Account, x.Entity); x.Subject == "" && e != nil && e.ID != top; e = v.Entity(x.Account, e.Parent) {
-		var like *fsm.Assignment
+		balance := v.BalanceFor(e.Parent, x)
+		if balance != nil && balance.SharesCredits {
+			return balance
+		}
+		like := balance
 		for _, p := range v.BudgetsOf(x.Account, fsm.Spender{Entity: e.Parent}) {
 			if p.Capability != x.Capability || p.Unlimited || p.Policy != "" || p.Default != "" || !slices.Equal(p.Scope, x.Scope) || !slices.Equal(p.Models, x.Models) {
 				continue
@@ -62,20 +68,26 @@ func poolOf(v *fsm.View, x *fsm.Assignment, top string, fresh bool) *fsm.Assignm
 	return nil
 }
 
-// prepaid reports whether a budget has credit grants, or is useless without. It is no pool: that would bar grants.
+// prepaid reports whether a budget has credit grants, or is useless without.
 func prepaid(v *fsm.View, x *fsm.Assignment) bool {
 	return x.Cadence.Every == fsm.EveryNever && (v.LimitOf(x) == 0 || v.Budget(x, 0).Credits != nil)
 }
 
 // addUnallocated says of each pool what is left to allocate. To an embedded view, every budget that can be
-// one is a pool.
+// one is a pool, but for a balance.
 func (h *Handlers) addUnallocated(ctx context.Context, account string, items []client.Kin) {
 	embedded := api.Caller(ctx).Actor().Type == fsm.ActorEmbed
 	h.Machine().View(func(v *fsm.View) {
 		for _, kin := range items {
 			for _, x := range v.BudgetsOf(account, fsm.Spender{Entity: kin.ID}) {
 				i := slices.IndexFunc(kin.Budgets, func(b client.Balance) bool { return b.Assignment == x.ID })
-				if i < 0 || x.Unlimited || x.Policy != "" || x.Default != "" || prepaid(v, x) {
+				if i < 0 || x.Unlimited || x.Policy != "" {
+					continue
+				}
+				if x.SharesCredits {
+					addUnallocatedCredits(v, x, &kin.Budgets[i])
+				}
+				if x.Default != "" || prepaid(v, x) {
 					continue
 				}
 				if left, given := v.Unallocated(x, api.Now()); given > 0 || x.Guarantee || embedded && kin.Children > 0 {
@@ -91,6 +103,13 @@ func (h *Handlers) addUnallocated(ctx context.Context, account string, items []c
 			}
 		}
 	})
+}
+
+// addUnallocatedCredits says of a balance that has allocations how many of its credits are not set aside.
+func addUnallocatedCredits(v *fsm.View, balance *fsm.Assignment, shown *client.Balance) {
+	if left, given := v.Unallocated(balance, api.Now()); given > 0 {
+		shown.Unallocated = &left
+	}
 }
 
 // addAssigned says of each prepaid budget what the shares below it add up to. One within another does not count again.

@@ -14,10 +14,18 @@ func wireAssignment(x *fsm.Assignment) client.Assignment {
 		ID: x.ID, Entity: x.Entity, Capability: x.Capability, Limit: wireLimit(x.Limit, x.Unlimited),
 		Cadence: wire.Cadence(x.Cadence), Enforcement: string(x.Enforcement), Mode: string(x.Mode),
 		Scope: api.OrNone(x.Scope), AlertThresholds: api.OrNone(x.Thresholds), Backfill: x.Backfill, Policy: x.Policy, CarryOver: wireCarryOver(x),
-		Models: x.Models, Subject: x.Subject, Default: x.Default, GuaranteeAllocations: x.Guarantee, LowBalance: x.LowBalance,
+		Models: x.Models, Subject: x.Subject, Default: x.Default, GuaranteeAllocations: wireGuarantee(x), LowBalance: x.LowBalance,
 		CreatedAt: api.MomentOrNull(x.CreatedAt), UpdatedAt: api.MomentOrNull(x.UpdatedAt), CustomerManaged: x.OfView,
 		OperatorManaged: x.OfOperator,
 	}
+}
+
+// wireGuarantee is nil until the guarantee is turned on or off.
+func wireGuarantee(x *fsm.Assignment) *bool {
+	if !x.Guarantee && !x.NoGuarantee {
+		return nil
+	}
+	return new(x.Guarantee)
 }
 
 func wireCarryOver(x *fsm.Assignment) *client.CarryOver {
@@ -33,11 +41,15 @@ func DomainAssignment(account, id string, x *client.Assignment) fsm.Assignment {
 		ID: id, Account: account, Entity: x.Entity, Capability: x.Capability, Cadence: api.DomainCadence(x.Cadence),
 		Unlimited: x.Limit == nil, Enforcement: fsm.Enforcement(x.Enforcement), Mode: fsm.Mode(x.Mode),
 		Scope:  slices.Compact(slices.Sorted(slices.Values(x.Scope))),
-		Models: fsm.NewModels(x.Models), Subject: fsm.NormalSubject(x.Subject), Default: x.Default, Guarantee: x.GuaranteeAllocations, LowBalance: x.LowBalance,
+		Models: fsm.NewModels(x.Models), Subject: fsm.NormalSubject(x.Subject), Default: x.Default, LowBalance: x.LowBalance,
 		Thresholds: slices.Compact(slices.Sorted(slices.Values(x.AlertThresholds))),
 	}
 	if x.Limit != nil {
 		d.Limit = *x.Limit
+	}
+	if on := x.GuaranteeAllocations; on != nil {
+		d.Guarantee = *on
+		d.NoGuarantee = !*on
 	}
 	if c := x.CarryOver; c != nil {
 		d.CarryMax, d.CarryDebt = c.Max, c.Debt

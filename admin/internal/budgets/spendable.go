@@ -32,6 +32,7 @@ type spenderLimits struct {
 type gate struct {
 	client.LimitingBudget
 	balance     int // index in limitReader.budgets
+	pool int // the same, but for a rest that of its pool
 	isConcealed bool
 }
 
@@ -85,6 +86,7 @@ func (r *limitReader) limitsOf(ctx context.Context, v *fsm.View, sp fsm.Spender)
 			g.Assignment, g.Subject = held.ID, held.Subject
 		}
 		g.balance = r.add(v, held.Assignment)
+		g.pool = g.balance
 		limits.gates = append(limits.gates, g)
 		if rest := held.Rest(); rest != nil {
 			g.balance = r.add(v, rest)
@@ -139,8 +141,8 @@ func (r *limitReader) spending(spender int, capability string) (s client.Spendin
 		case !applies, isNoTighter:
 		case !g.isConcealed:
 			g.ResetsAt = balance.ResetsAt
-			if balance.NextRenewal != nil {
-				g.ResetsAt = &balance.NextRenewal.At
+			if renewal := r.balances[g.pool].NextRenewal; renewal != nil {
+				g.ResetsAt = &renewal.At
 			}
 			s = client.Spending{Spendable: &most, LimitedBy: &g.LimitingBudget}
 		case most == 0:

@@ -129,14 +129,14 @@ func TestAViewAllocatesNoMoreThanItsPool(t *testing.T) {
 		budget string
 		status int
 	}{
-		{`"entity":"alice","capability":"credits","limit":60,"cadence":"month"`, 200},
+		{`"entity":"alice","capability":"credits","limit":60,"cadence":"month","mode":"allocated"`, 200},
 		{`"entity":"bob","capability":"credits","limit":41,"cadence":"month","mode":"allocated"`, 409},
-		{`"entity":"bob","capability":"credits","limit":41,"cadence":"month"`, 409},
-		{`"entity":"bob","capability":"credits","limit":41,"cadence":{"every":"month","timezone":"Asia/Tokyo"}`, 409},
-		{`"entity":"bob","capability":"credits","limit":null,"cadence":"month"`, 400},
+		{`"entity":"bob","capability":"credits","limit":41,"cadence":{"every":"month","timezone":"Asia/Tokyo"},"mode":"allocated"`, 409},
+		{`"entity":"bob","capability":"credits","limit":41,"cadence":"month"`, 200},
+		{`"entity":"bob","capability":"credits","limit":null,"cadence":"month","mode":"allocated"`, 400},
 		{`"entity":"bob","capability":"credits","limit":1,"cadence":"day","mode":"allocated"`, 403},
 		{`"entity":"bob","capability":"usd","limit":1,"cadence":"month"`, 403},
-		{`"entity":"bob","capability":"credits","limit":15,"cadence":"month"`, 200},
+		{`"entity":"bob","capability":"credits","limit":15,"cadence":"month","mode":"allocated"`, 200},
 	} {
 		if r := p.Call(view, "PUT", "/v1/accounts/acme/assignments", fmt.Sprintf(`{"assignments":[{%s}]}`, step.budget)); r.Status != step.status {
 			t.Errorf("%s: %d %s, want %d", step.budget, r.Status, r.Body, step.status)

@@ -51,6 +51,37 @@ func (b *specBuilder) has(entity string) bool {
 	return ok
 }
 
+// allocationsOfCredits returns the ids of the allocations that have no pool above them but a balance.
+func (b *specBuilder) allocationsOfCredits(ctx context.Context, stored []client.Assignment) map[string]bool {
+	name := func(a client.Assignment, entity string) string {
+		a.Entity = entity
+		return budgetName(change.ObjectOf(a))
+	}
+	isPool, found := map[string]bool{}, map[string]bool{}
+	for _, a := range stored {
+		isPrepaid := a.Cadence.Every == string(fsm.EveryNever) && a.Limit != nil && *a.Limit == 0
+		if a.Policy == "" && a.Default == "" && !isPrepaid {
+			isPool[name(a, a.Entity)] = true
+		}
+	}
+	for _, a := range stored {
+		if a.Mode != string(fsm.Allocated) || !b.has(a.Entity) {
+			continue
+		}
+		above := b.tree.get(ctx, a.Entity).Parent
+		for above != nil && !isPool[name(a, *above)] {
+			above = b.tree.get(ctx, *above).Parent
+		}
+		if above == nil {
+			found[a.ID] = true
+		}
+	}
+	if len(found) > 0 {
+		b.notApplied("what allocations set aside of credits (%d); the file has them as caps", len(found))
+	}
+	return found
+}
+
 // budgets returns those that no policy, default or key brings along. A pool comes before its allocations.
 func (b *specBuilder) budgets(ctx context.Context, stored []any) any {
 	setting := change.Of[client.Assignment]()
@@ -62,6 +93,7 @@ func (b *specBuilder) budgets(ctx context.Context, stored []any) any {
 		entry fileObject
 	}
 	var all []budget
+	ofCredits := b.allocationsOfCredits(ctx, valuesOf[client.Assignment](stored))
 	for _, a := range valuesOf[client.Assignment](stored) {
 		address, isMembers := strings.CutPrefix(a.Subject, fsm.SubjectMember+":")
 		if m, found := members[address]; isMembers && found { // another cluster does not know their first address
@@ -70,13 +102,16 @@ func (b *specBuilder) budgets(ctx context.Context, stored []any) any {
 		if a.Policy != "" || a.Default != "" {
 			continue
 		}
+		if ofCredits[a.ID] { // where the file restores the account, there are no credits to allocate yet
+			a.Mode = string(fsm.Cap)
+		}
 		o := change.ObjectOf(a)
 		b.ofCustomers[budgetName(o)] = a.CustomerManaged
 		if !b.dropReferences(ctx, setting, o) {
 			continue
 		}
 		entry := b.form.object(setting, o, "")
-		entry.set(createOnly, a.CustomerManaged)
+		entry.set(createOnly, a.CustomerManaged || ofCredits[a.ID])
 		entry["backfill"] = a.Backfill // left out, it would be on
 		all = append(all, budget{b.depth[a.Entity], a.Entity + " " + budgetName(o), entry})
 	}

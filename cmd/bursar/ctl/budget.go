@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"strconv"
@@ -40,10 +39,13 @@ var assignmentColumns = []column[assignmentRow]{
 	{title: "EVERY", cell: func(r assignmentRow) string { return describeCadence(r.Cadence) }},
 	{title: "ENFORCEMENT", cell: func(r assignmentRow) string { return r.Enforcement }},
 	{title: "MODE", cell: func(r assignmentRow) string {
-		if r.GuaranteeAllocations {
+		switch {
+		case r.GuaranteeAllocations == nil:
+			return r.Mode
+		case *r.GuaranteeAllocations:
 			return r.Mode + ", guarantees allocations"
 		}
-		return r.Mode
+		return r.Mode + ", no guarantee"
 	}},
 	{title: "SCOPE", cell: func(r assignmentRow) string { return strings.Join(r.Scope, ",") }},
 	{title: "ALERTS", cell: func(r assignmentRow) string { return describeThresholds(r.AlertThresholds) }},
@@ -104,13 +106,13 @@ type assignmentSetCmd struct {
 	Limit      string `names:"limit" arg:"" help:"Amount per period, such as 250.00 or 1_000_000, or unlimited."`
 
 	Every    periodFlag `names:"-" required:"" enum:"minute,hour,day,week,month,quarter,year,never" help:"How often the budget resets: ${enum}, or several as 15m, 5h, 3d, 2w or 6mo." placeholder:"PERIOD"`
-	Mode     string     `enum:"cap,allocated" default:"cap" help:"cap: an independent limit; allocated: taken out of the nearest ancestor's budget."`
+	Mode     string     `enum:"cap,allocated" default:"cap" help:"cap: an independent limit; allocated: set aside from the nearest ancestor's budget or credits."`
 	Scope    []string   `names:"-" help:"Apply only to calls that are charged to all of these entities." placeholder:"ENTITY"`
 	Models   []string   `names:"-" help:"Count only these models, such as claude-opus-*." placeholder:"PATTERN"`
 	Subject  subject    `names:"-" help:"Only for one member or value of a subject, such as member:ada@example.com." placeholder:"NAME:VALUE"`
 	Backfill bool       `negatable:"" help:"Count usage so far this period. Only for a new budget. Default: on, unless it never resets."`
 
-	GuaranteeAllocations *bool `negatable:"" help:"Keep what is allocated from this budget for those allocations. Other calls share only the rest. If omitted, it stays as it is."`
+	GuaranteeAllocations *bool `negatable:"" help:"Keep what is allocated from this budget for those allocations. Other calls share only the rest. If it was never set, the first allocation turns it on."`
 
 	Options budgetOptions `embed:"" envprefix:"BURSAR_"`
 	AdminFlags
@@ -142,11 +144,6 @@ func (c *assignmentSetCmd) Run(ctx context.Context, k *kong.Context) error {
 		put := one[0]
 		if strings.HasPrefix(put.Subject, "member:") && !isGiven(k, "alert-thresholds") {
 			put.AlertThresholds = s.thresholdsOfDefault(ctx, c.Account, put)
-		}
-		if c.GuaranteeAllocations == nil {
-			if put.GuaranteeAllocations, err = keepsGuarantee(ctx, s, c.Account, put); err != nil {
-				return err
-			}
 		}
 		return assignmentTable(ctx, s).list(s.PutAssignments(ctx, c.Account, []client.Assignment{put}))
 	})
@@ -223,23 +220,4 @@ type assignmentDeleteCmd struct {
 func (c *assignmentDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
 	question := fmt.Sprintf("Delete budget %s and its usage count?", c.Assignment)
 	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error { return s.DeleteAssignment(ctx, c.Account, c.Assignment) })
-}
-
-// keepsGuarantee reports whether the budget that a replaces guarantees its allocations, and a can go on doing so. A
-// customer's admin may have turned that on, so a vendor who only changes the limit must not turn it off.
-func keepsGuarantee(ctx context.Context, s *Conn, account string, a client.Assignment) (bool, error) {
-	if a.Limit == nil || a.Enforcement == "soft" || a.Subject != "" {
-		return false, nil
-	}
-	for old, err := range s.Assignments(ctx, account, client.AssignmentFilter{Entity: a.Entity, Capability: a.Capability}) {
-		if errors.Is(err, client.ErrForbidden) || errors.Is(err, client.ErrNotFound) { // the write says what is wrong, if anything is
-			return false, nil
-		} else if err != nil {
-			return false, fmt.Errorf("reading whether the budget guarantees its allocations: %w", err)
-		}
-		if old.GuaranteeAllocations && identityOf(&old).Name() == identityOf(&a).Name() {
-			return true, nil
-		}
-	}
-	return false, nil
 }

@@ -44,7 +44,8 @@ func budgetBody(b oracle.Budget, terms oracle.Terms) object {
 // allocation that does not fit; then nothing changes.
 func (t *tenant) change(method, path string, body any, apply func(oracle.Setup)) {
 	next := t.Setup().Clone()
-	if apply(next); t.Revives(next) {
+	apply(next)
+	if t.Revives(next) || t.dividesCredits(next, oracle.Budget{}) {
 		return
 	}
 	var status int
@@ -57,6 +58,25 @@ func (t *tenant) change(method, path string, body any, apply func(oracle.Setup))
 	if status < http.StatusBadRequest || method == http.MethodDelete && status == http.StatusNotFound { // an earlier try has deleted it
 		t.WriteAs(t.actor.reach, next, span)
 	}
+}
+
+// dividesCredits reports whether a setup has an allocation that resets below a balance, or below a budget that is about
+// to become one. The oracle of scripts judges a pool period by period, so allocated_credits_test.go has those.
+func (t *tenant) dividesCredits(setup oracle.Setup, credited oracle.Budget) bool {
+	for b, terms := range setup.Written {
+		if !terms.Allocated || b.Every == "never" {
+			continue
+		}
+		for _, entity := range setup.Chain(b.Entity)[1:] {
+			balance := b
+			balance.Entity = entity
+			balance.Every = "never"
+			if t.Wallets[balance] != nil || balance == credited {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (t *tenant) putBudget(s step) {
@@ -79,9 +99,7 @@ func (t *tenant) putBudget(s step) {
 	if terms.Allocated {
 		body["mode"] = "allocated"
 	}
-	if terms.Guarantee {
-		body["guarantee_allocations"] = true
-	}
+	body["guarantee_allocations"] = terms.Guarantee
 	t.change(http.MethodPut, "/assignments", object{"assignments": []object{body}}, func(setup oracle.Setup) { setup.Written[b] = terms })
 }
 

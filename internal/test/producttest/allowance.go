@@ -15,7 +15,7 @@ func (t *tenant) subscribe(s step) {
 	w, g := t.grantNamed(oracle.PlanGrant)
 	isFirst := g == nil && t.Wallets[b] == nil && t.Setup().Written[b] == termsOf("0", s)
 	isMove := g != nil && w == t.Wallets[b]
-	if isFit := isFirst || isMove; !exists || !isFit {
+	if isFit := isFirst || isMove; !exists || !isFit || t.dividesCredits(t.Setup(), b) {
 		return
 	}
 	if isFirst {

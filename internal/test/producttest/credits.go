@@ -25,7 +25,7 @@ func (t *tenant) decided(method, path string, body any) (span oracle.Span, made 
 func (t *tenant) grantCredits(s step) {
 	b := budgetOf(s.args[0], s.args[1], s)
 	balance, exists := t.balances()[b]
-	if !exists {
+	if !exists || t.dividesCredits(t.Setup(), b) {
 		return
 	}
 	g := &oracle.CreditGrant{ID: s.args[2], Amount: number(s.args[3]), Priority: s.number("priority", 50), Expires: oracle.Never, Renews: s.has("renews")}

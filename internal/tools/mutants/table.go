@@ -60,6 +60,7 @@ var bugs = slices.Concat(
 	positionBugs,
 	backlogBugs,
 	limitMakerBugs,
+	allocationBugs,
 	logExportBugs,
 )
 

@@ -87,7 +87,7 @@ var productBugs = []bug{
 		name:   "product: no call matches a pool's rest",
 		breaks: "a sibling uses up a guaranteed allocation",
 		file:   "enforcer/check_match.go",
-		old:    "it.rest && sc.hasAllocation(at, it.terms)",
+		old:    "it.rest && sc.hasAllocation(it.terms)",
 		new:    "it.rest",
 		test:   "TestScripts",
 		in:     "internal/test/producttest",

@@ -22,6 +22,7 @@ var alertEvents = map[string]string{
 	"key.expiring":               "An API key [expires](../keys-and-policies.md#let-keys-expire) in 14 days, in 3 days, or in 12 hours.",
 	"credit.low":                 "A [prepaid balance](credits.md#the-balance) falls to its `low_balance`.",
 	"credit.period_closed":       "A customer's [billing period](credits.md#closed-periods) has ended.",
+	"credit.allocations_short":   "A balance has less left than its [allocations](credits.md#allocated-credits) have. Once in each of their periods.",
 	"credit.expired":             "A credit grant ends with credits left.",
 	"trust.unsafe":               "An upgrade stops a [trust whose tokens strangers can get](trusted-tokens.md#public-issuers).",
 	"member.invited":             "A member is invited.",

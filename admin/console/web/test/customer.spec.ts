@@ -177,3 +177,71 @@ test("a customer's admin limits everybody, approves, is alerted and downloads us
     site.closeAllConnections();
   }
 });
+
+test("a customer's admin sets a plan's credits aside for a team, and undoes it", async ({ page }) => {
+  const account = await sell();
+  const base = `/v1/accounts/${account}`;
+  await ask(`${base}/entities`, "PUT", { entities: [{ id: "lab", type: "squad", parent: "globex", name: "Lab" }] });
+  const plan = (more: object) => ask(`${base}/entities/globex/plan`, "PUT", { plan: "pro", ...more });
+  const documented = JSON.parse(/-d '(.*)'/.exec(doc("reference/embedding.md"))![1]!) as object;
+  const { token } = (await ask(`${base}/embeds`, "POST", { ...documented, entity: "globex" })) as { token: string };
+  const html = doc("embedding.html")
+    .replace("https://bursar.example", url)
+    .replace('"acme"', `"${account}"`)
+    .replace('"hooli"', '"globex"');
+  const site = createServer(
+    (asked, answer) =>
+      void answer.setHeader("Content-Type", "text/html").end(asked.url === "/bursar-token" ? token : html),
+  ).listen(0, "127.0.0.1");
+  const may = async (entity: string, credits: number) =>
+    (
+      (await check({ account, entities: [entity], usage: { credits: credits * 100 }, wait_ms: 9000 })) as {
+        allowed: boolean;
+      }
+    ).allowed;
+  const hasExactly = (entity: string, credits: number) =>
+    expect.poll(async () => [await may(entity, credits), await may(entity, credits + 1)]).toEqual([true, false]);
+  try {
+    await new Promise((up) => site.once("listening", up));
+    const origin = `http://localhost:${(site.address() as AddressInfo).port}`;
+    await ask(base, "PUT", { embed_origins: [origin] });
+    await page.goto(origin);
+    const frame = page.frameLocator("iframe");
+    const form = frame.getByRole("dialog");
+    const press = (name: string) => frame.getByRole("button", { name, exact: true }).last().click();
+    const setAside = form.getByLabel("Set it aside from the credits of Globex");
+    await frame.getByRole("row", { name: "Sales" }).click();
+    await press("New budget");
+    await form.getByLabel("Limit", { exact: true }).fill("600");
+    await expect(setAside).not.toBeChecked();
+    await setAside.check();
+    await form.getByLabel("Count usage so far this period").uncheck();
+    await press("Create");
+    await expect(frame.getByText(/370.* of 970.* unallocated/)).toBeVisible();
+    await expect(frame.getByRole("switch", { name: "Guarantee allocations" })).toBeChecked();
+    await hasExactly("lab", 370);
+
+    await plan({ quantity: 2 });
+    await hasExactly("ann", 600);
+    expect(await may("lab", 1000)).toBe(true);
+    await plan({ quantity: 2, anchor: new Date(Date.now() + 4000).toISOString() });
+    await ingest({ account, id: "before the renewal", entities: ["ann"], usage: { credits: 500_00 } });
+    await page.waitForTimeout(4000);
+    await hasExactly("ann", 600);
+    await hasExactly("lab", 1400);
+
+    await page.reload();
+    await frame.getByRole("row", { name: "Sales" }).click();
+    await press("Change limit");
+    await setAside.uncheck();
+    await press("Save");
+    await expect(form).toBeHidden();
+    await expect(frame.getByText("unallocated")).toHaveCount(0);
+    await hasExactly("lab", 2000);
+    await hasExactly("ann", 600);
+  } finally {
+    site.close();
+    site.closeAllConnections();
+    await ask(base, "PUT", { embed_origins: [] });
+  }
+});

@@ -34,6 +34,7 @@ test("a customer's admin allocates credits in the documented page, and sees no d
     await frame.getByRole("button", { name: "New budget" }).last().click();
     const form = frame.getByRole("dialog", { name: "New budget" });
     await form.getByLabel("Limit", { exact: true }).fill("900000");
+    await form.getByLabel("Set it aside from the budget of Search Inc.").check();
     await expect(form.getByRole("alert")).toContainText("Only 100,000");
     await expect(form.getByRole("button", { name: "Create" })).toBeDisabled();
     await expect(form).not.toContainText(/bursar |curl|Dollars/);
@@ -41,7 +42,7 @@ test("a customer's admin allocates credits in the documented page, and sees no d
     await form.getByRole("button", { name: "Create" }).click();
     await expect(frame.getByText(/40,000.* of 100,000.* unallocated/)).toBeVisible();
     await expect(row("Design")).toContainText("350");
-    await frame.getByRole("switch", { name: "Guarantee allocations" }).click();
+    await expect(frame.getByRole("switch", { name: "Guarantee allocations" })).toBeChecked();
     await expect(frame.getByText(/Calls without an allocation share the unallocated 40,000/)).toBeVisible();
     expect(await check({ account: "vendor", entities: ["sales"], usage: { credits: 90_000_00 } })).toMatchObject({ allowed: false, denied_by: { entity: "search", unallocated: true } });
     await expect(frame.locator("main")).not.toContainText("$");

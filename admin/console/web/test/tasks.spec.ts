@@ -99,7 +99,7 @@ test("one form gives everybody a coding agent, and the tree then shows their bud
 test("a policy, a default, a budget and a guarantee say first whom they stop", async ({ open }) => {
   const account = await emptyAccount("stops"), path = `/v1/accounts/${account}`;
   await ask(`${path}/entities`, "PUT", { entities: [{ id: "sales", type: "project", parent: "eng", name: "Sales" }] });
-  await ask(`${path}/assignments`, "PUT", { assignments: [{ entity: "eng", capability: "usd", limit: dollars(100), cadence: "year" }, { entity: "search", capability: "usd", limit: dollars(95), cadence: "year", mode: "allocated" }] });
+  await ask(`${path}/assignments`, "PUT", { assignments: [{ entity: "eng", capability: "usd", limit: dollars(100), cadence: "year", guarantee_allocations: false }, { entity: "search", capability: "usd", limit: dollars(95), cadence: "year", mode: "allocated" }] });
   await ask(`${path}/defaults/users`, "PUT", { subject: "end_user", budgets: [{ capability: "usd", limit: dollars(50), cadence: "year" }] });
   await ask(`${path}/policies/no-4o`, "PUT", { models: { block: ["gpt-4o"] } });
   await ingest({ id: "first", account, entities: ["sales"], model: "gpt-4o", subjects: { end_user: "u-1" }, usage: { usd: dollars(12) } });

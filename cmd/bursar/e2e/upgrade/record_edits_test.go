@@ -48,6 +48,8 @@ func (r *recorder) fillPeriods() {
 	r.run("ingest", "east", "buyer-ada", "--id", "before-the-tag", "--usage", "requests=2", "--subject", "task=t1")
 	r.run("default", "set", "east", "tasks", "--subject", "task", "--under", "buyer", "--budget", "requests=30/year")
 	r.paths = append(r.paths, "/v1/accounts/east/defaults/tasks")
+	r.run("credit", "grant", "east", "buyer", "100", "--id", "to-divide")
+	r.run("budget", "set", "east", "buyer-ada", "requests", "20", "--every", "month", "--mode", "allocated", "--no-guarantee-allocations")
 }
 
 // fillOptOuts writes a policy that lifts an account's protections.

@@ -22,6 +22,7 @@ export const events: Record<string, string> = {
   "capacity.full": "A limit of Bursar is reached",
   "credit.*": "All credit events", "credit.low": "Low credit balance", "credit.expired": "Credits expired",
   "credit.period_closed": "Billing period closed",
+  "credit.allocations_short": "Credits short of allocations",
 };
 
 const others: Record<string, string> = {
@@ -54,7 +55,7 @@ export const nameOfEvent = (id: string) => (id === "channel.test" ? "A test" : e
 export function says(a: Alert, zone: string): string {
   const over = a.period_start && a.resets_at && new Date(a.resets_at) <= new Date(a.at) ? ` (${shortDate(a.period_start, zone)})` : ""; // told of a period that was over, as by late events
   const budget = a.capability ? `${limitText({ ...a, capability: a.capability, cadence: a.cadence ?? "never" })}${over}` : "";
-  const credits = a.capability ? (a.details as { credit_remaining: Amount; grant?: string; expired?: Amount; overage?: Amount } | undefined) : undefined;
+  const credits = a.capability ? (a.details as { credit_remaining: Amount; grant?: string; expired?: Amount; allocated?: Amount; overage?: Amount } | undefined) : undefined;
   if (a.event === "credit.period_closed") {
     const p = a.details as Schemas["PlanPeriod"];
     const overage = p.overage > 0 ? `, with an overage of ${quantity(p.capability, p.overage)}` : "";
@@ -70,6 +71,8 @@ export function says(a: Alert, zone: string): string {
     if (a.event === "budget.pace") return `is on pace ${outlook} ${shortDate(a.exhausted_at!, zone)}: ${left}`;
     if (a.event === "budget.soft_limit_exceeded" && credits.overage)
       return `is in overage, which will be invoiced: ${quantity(a.capability!, credits.overage)} so far`;
+    if (a.event === "credit.allocations_short")
+      return `has less than the ${quantity(a.capability!, credits.allocated ?? 0)} that are set aside: ${left}`;
     if (a.event === "credit.expired") return `had ${quantity(a.capability!, credits.expired ?? 0)} of the grant ${credits.grant} expire: ${left}`;
     return `is ${a.event === "credit.low" ? "low on" : "out of"} credits: ${left}`;
   }

@@ -23,7 +23,7 @@ import { PolicyLink } from "./PolicyLink";
 import { forecast } from "./forecast";
 import { LessAbove } from "./Inherited";
 import { Overspend } from "./Overspend";
-import { Guarantee, usePoolOf } from "./Pool";
+import { Guarantee } from "./Pool";
 import { quote } from "./Same";
 import { Note } from "./Say";
 
@@ -35,7 +35,7 @@ function BudgetDetails({ budget: b }: { budget: Balance }) {
   const [alerting, setAlerting] = useState(false);
   const may = useMayBudget(b.entity, b.subject) && !isVendors(b);
   const prepaid = hasCredits(b);
-  const takesCredits = !place.root && periodOf(b.cadence) === "never" && b.limit != null && !b.policy && b.unallocated == null;
+  const takesCredits = !place.root && periodOf(b.cadence) === "never" && b.limit != null && !b.policy && !b.allocated;
   const isForCredits = prepaid || (takesCredits && Number(b.limit) === 0);
   const mayGrant = useMay("credit:grant", isForCredits ? b.entity : undefined) && !place.root;
   const ownLimit = BigInt(b.limit ?? 0) - credited(b);
@@ -43,7 +43,6 @@ function BudgetDetails({ budget: b }: { budget: Balance }) {
   const name = budgetName(b);
   const names = useNames([b.entity, ...b.scope]);
   const f = forecast(b, zone);
-  const pool = usePoolOf(b);
   return (
     <section className="budget" aria-label={`${name} of ${b.subject ?? names.name(b.entity)}`}>
       <header>
@@ -51,7 +50,7 @@ function BudgetDetails({ budget: b }: { budget: Balance }) {
         <span className="note">{b.enforcement === "soft" ? "only warns" : ""}{b.scope.length ? ` with ${b.scope.map(names.name).join(", ")}` : ""}</span>
         <span className={`soon-when ${f.tone}`}>{f.text}</span>
         <Actions of={name} items={[
-          { may: may && takesCredits && !pool, label: "Grant credits", run: () => setGranting(true) },
+          { may: may && takesCredits, label: "Grant credits", run: () => setGranting(true) },
           { may: may && prepaid, label: "Alert on a low balance", run: () => setAlerting(true) },
           { may: may && !b.default && !b.policy, label: "Delete", run: () => setDeleting(true), danger: true },
         ]} />
@@ -59,6 +58,7 @@ function BudgetDetails({ budget: b }: { budget: Balance }) {
       {b.default && place.root && <div className="note">From a default for everyone</div>}
       {b.default && !place.root && <div className="note">From the default budget <To page="budgets" q={{ view: "defaults", default: b.default }} underline="always">{b.default}</To></div>}
       {b.subject && !b.default && <div className="note">An exception. Delete it to return to the default.</div>}
+      {b.allocated && <div className="note">Set aside from the budget or the credits above it</div>}
       {b.policy && <div className="note">From <PolicyLink id={b.policy} /></div>}
       {prepaid ? <CreditBalance of={b} /> : <Bar budget={b} big />}
       {prepaid && b.limit != null && ownLimit > 0n && <Note>It may be overdrawn by {show(b.capability, ownLimit)}.</Note>}

@@ -167,7 +167,7 @@ function Assigned({ of: b }: { of: Balance }) {
   return (
     <Text size="sm" className={isOver ? "warm" : undefined} mb={4}>
       <b>{show(b.capability, b.assigned)}</b> of {show(b.capability, total)} assigned.
-      {isOver && " Limits reserve nothing, so the credits can run out before a limit does."}
+      {isOver && " The credits can run out before a limit does."}
     </Text>
   );
 }

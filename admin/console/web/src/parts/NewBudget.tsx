@@ -2,6 +2,7 @@ import { Text } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../address";
 import { parseAmount, show, typed, toJSON } from "../api/amount";
+import { hasCredits } from "../api/credits";
 import { useMay } from "../api/me";
 import { useAccount, useChange, useMainCapability } from "../api/queries";
 import { periodOf } from "../api/time";
@@ -11,8 +12,7 @@ import { blank, BudgetFields, budgetOf, thresholdsOf, type Draft } from "./Budge
 import { Check } from "./controls";
 import { EntityField } from "./EntityField";
 import { FormDialog, SaveButtons } from "./Form";
-import { Name } from "./Name";
-import { allocatable, Available, measures, useBudgetAbove, usePools } from "./Pool";
+import { allocatable, Available, measures, SetAside, useBudgetAbove, usePools } from "./Pool";
 import { flags, quote, Same } from "./Same";
 import { makeStrict, StrictBox, strictCommands } from "./Strict";
 import { WhatIf } from "./WhatIf";
@@ -27,7 +27,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   const mayGiven = useMay("assignment:write", given); // a project's own budget is for the level above to set
   const entity = chosen ?? (given && mayGiven ? given : "");
   const main = useMainCapability();
-  const first = usePools(place.root).own.find((b) => b.unallocated != null);
+  const first = usePools(place.root).own.find((b) => b.unallocated != null && !hasCredits(b));
   const [typedIn, setDraft] = useState<Draft>();
   const draft = typedIn ?? { ...blank(first && periodOf(first.cadence)), capability: first?.capability ?? main };
   const [ticked, setBackfill] = useState(true);
@@ -35,14 +35,16 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   const wanted = ticked && mayBackfill;
   const limit = parseAmount(draft.capability, draft.text);
   const { pools, own } = usePools(entity);
-  const [pool, had] = [pools, own].map((all) => all.find((b) => measures(b, draft.capability, draft.every, draft.models)));
+  const had = own.find((b) => measures(b, draft.capability, draft.every, draft.models));
+  const above = useBudgetAbove(entity, draft.capability, draft.every, draft.models);
+  const [allocating, setAllocating] = useState(false);
+  const pool = allocating ? pools.find((b) => b.assignment === above?.assignment) : undefined;
   // A new allocation that counts its usage so far takes that usage off the rest.
   const most = pool && (wanted && !had ? BigInt(pool.unallocated!) : allocatable(pool)) + BigInt(had?.limit ?? 0);
   const top = !!place.root && entity === place.root;
   const refused = top || (most !== undefined && limit !== undefined && limit > most);
-  const above = useBudgetAbove(entity, draft.capability, draft.every, draft.models);
-  const [allocating, setAllocating] = useState(false);
-  const allocation = allocating && above ? { mode: "allocated" as const, cadence: above.cadence } : undefined;
+  const ofPool = allocating && above && !hasCredits(above) ? { cadence: above.cadence } : undefined;
+  const allocation = allocating && above ? { mode: "allocated" as const, ...ofPool } : undefined;
   const budget = { ...budgetOf(draft, zone), entity, backfill: mayBackfill && !wanted ? false : undefined, ...allocation };
   const { timezone, anchor } = (typeof budget.cadence === "string" ? {} : budget.cadence) as { timezone?: string; anchor?: string };
   const body = { assignments: [budget] };
@@ -65,10 +67,9 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
     <FormDialog title="New budget" size="lg" close={close} submit={() => create.mutate()}>
       <EntityField label="For" placeholder="A team, a key, a customer…" value={entity} onChange={setEntity} error={top ? "Choose a team or user below it" : taken} required data-autofocus={!given || undefined} />
       <BudgetFields value={draft} onChange={setDraft} autoFocus={!!given} />
-      {!pool && !had && !allocation && <FollowsPeriod entity={entity} budgets={[budget]} />}
+      {!had && !ofPool && <FollowsPeriod entity={entity} budgets={[budget]} />}
+      {above && <SetAside from={above} checked={allocating} onChange={setAllocating} />}
       {pool && <Available pool={pool} most={most!} asked={limit} />}
-      {above && <Check label={<>Allocate it from the budget of <Name id={above.entity} /></>} checked={allocating} onChange={setAllocating}
-        description={`${show(above.capability, above.unallocated ?? above.limit!)} is unallocated.${above.guarantee_allocations ? ` ${show(above.capability, allocatable(above))} of that is unspent. Other calls cannot use an allocation up.` : ""}`} />}
       <Check
         label="Count usage so far this period"
         description={!mayBackfill && "A budget that never resets counts calls from now on."}

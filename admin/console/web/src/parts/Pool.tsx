@@ -1,7 +1,8 @@
-// Pools and their allocations. In an embedded view, a budget below a pool is one unless it is sent as a cap; admin/internal/budgets/budget_pool.go has the rule.
+// Pools and their allocations. A balance of credits is a pool for allocations of any period.
 import { Button, Group, Switch, Text } from "@mantine/core";
 import { show } from "../api/amount";
 import { api, take } from "../api/client";
+import { hasCredits } from "../api/credits";
 import { useChain, useMayBelow } from "../api/me";
 import type { Balance } from "../api/queries";
 import { stoppedByGuarantee } from "../api/stops";
@@ -9,12 +10,15 @@ import { periodOf } from "../api/time";
 import { budgetName } from "../api/words";
 import { place } from "../place";
 import { Objected, useCheckedSave } from "./CheckedSave";
+import { Check } from "./controls";
+import { Name } from "./Name";
 import { Failure } from "./Say";
 
 /** The pools above an entity, the nearest first, and the entity's own budgets. */
 export function usePools(entity: string | undefined) {
   const chain = useChain(place.root ? entity : undefined).data?.items ?? [];
-  return { pools: chain.slice(0, -1).reverse().flatMap((k) => k.budgets).filter((b) => b.unallocated != null), own: chain.at(-1)?.budgets ?? [] };
+  const above = chain.slice(0, -1).reverse().flatMap((k) => k.budgets);
+  return { pools: above.filter((b) => b.unallocated != null && !hasCredits(b)), own: chain.at(-1)?.budgets ?? [] };
 }
 
 /** Whether a budget measures this. */
@@ -51,7 +55,10 @@ export function Unallocated() {
   const pools = usePools(place.root).own.filter((b) => b.unallocated != null);
   return pools.map((b) => (
     <div key={b.assignment} className="pool">
-      <Text size="sm">{budgetName(b)}: <b>{show(b.capability, b.unallocated!)}</b> of {show(b.capability, b.limit!)} unallocated</Text>
+      <Text size="sm">
+        {budgetName(b)}: <b>{show(b.capability, b.unallocated!)}</b> of{" "}
+        {show(b.capability, b.credit_remaining ?? b.limit!)} unallocated
+      </Text>
       <Guarantee pool={b} />
     </div>
   ));
@@ -62,12 +69,13 @@ export function Guarantee({ pool: b }: { pool: Balance }) {
   const may = useMayBelow("assignment:write", b.entity);
   const on = !b.guarantee_allocations;
   const save = useCheckedSave({
-    of: [b.assignment, on], check: on ? (account) => stoppedByGuarantee(account, b) : undefined,
+    of: [b.assignment, on], check: on && !hasCredits(b) ? (account) => stoppedByGuarantee(account, b) : undefined,
     save: (account) => take(api.PUT("/v1/accounts/{account}/assignments/{id}/guarantee", { params: { path: { account, id: b.assignment } }, body: { guarantee_allocations: on } })),
   });
   if (b.unallocated == null || b.enforcement !== "hard") return null;
+  const used = hasCredits(b) ? " that are left" : `, and have used ${show(b.capability, b.unallocated_used ?? 0)}`;
   const says = b.guarantee_allocations
-    ? `Calls without an allocation share the unallocated ${show(b.capability, b.unallocated)}, and have used ${show(b.capability, b.unallocated_used ?? 0)}.`
+    ? `Calls without an allocation share the unallocated ${show(b.capability, b.unallocated)}${used}.`
     : "Allocations are only ceilings: calls without one can use up the whole budget.";
   if (!may) return <Text size="xs" c="dimmed" my={6}>{says}</Text>;
   return (
@@ -79,10 +87,39 @@ export function Guarantee({ pool: b }: { pool: Balance }) {
   );
 }
 
-/** The nearest budget above an entity from which the reader could allocate a new one. An embedded view has no choice. */
-export function useBudgetAbove(entity: string, capability: string, every: string, models: string[]) {
-  const chain = useChain(place.root ? undefined : entity).data?.items ?? [];
-  const nearest = chain.slice(0, -1).reverse().flatMap((k) => k.budgets).find((b) => measures(b, capability, every, models) && !b.default && !b.policy);
-  const may = useMayBelow("assignment:write", nearest?.entity ?? entity);
+/** The nearest budget or balance above an entity from which the reader could allocate a limit. */
+export function useBudgetAbove(entity: string | undefined, capability: string, every: string, models?: string[] | null) {
+  const chain = useChain(entity).data?.items ?? [];
+  function poolAmong(budgets: Balance[]) {
+    const balance = budgets.find((b) => hasCredits(b) && measures(b, capability, "never", models));
+    const alike = budgets.find((b) => measures(b, capability, every, models) && !b.default && !b.policy);
+    return balance?.unallocated != null ? balance : (alike ?? balance);
+  }
+  const pools = chain.slice(0, -1).map((k) => poolAmong(k.budgets));
+  const nearest = pools.findLast((b) => b);
+  const may = useMayBelow("assignment:write", nearest?.entity ?? entity ?? "");
   return nearest?.limit == null || !may ? undefined : nearest;
+}
+
+type SetAsideProps = { from: Balance; checked: boolean; onChange: (checked: boolean) => void };
+
+/** The choice between a cap and an allocation. */
+export function SetAside({ from: pool, checked, onChange }: SetAsideProps) {
+  const unallocated = pool.unallocated ?? pool.credit_remaining ?? pool.limit!;
+  const isUnguaranteed = pool.unallocated != null && !pool.guarantee_allocations && pool.unallocated !== pool.limit;
+  const facts = [`${show(pool.capability, unallocated)} is unallocated.`];
+  if (pool.guarantee_allocations && !hasCredits(pool)) facts.push(`${show(pool.capability, allocatable(pool))} of that is unspent.`);
+  if (pool.enforcement === "hard" && !isUnguaranteed) facts.push("Other calls cannot use up what is set aside.");
+  return (
+    <Check
+      label={
+        <>
+          Set it aside from the {hasCredits(pool) ? "credits" : "budget"} of <Name id={pool.entity} />
+        </>
+      }
+      description={facts.join(" ")}
+      checked={checked}
+      onChange={onChange}
+    />
+  );
 }

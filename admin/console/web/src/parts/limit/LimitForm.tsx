@@ -7,7 +7,7 @@ import { useChange } from "../../api/queries";
 import { limitText, perPeriod, quantity } from "../../api/words";
 import { Field, SmallButton } from "../controls";
 import { Form, SaveButtons } from "../Form";
-import { Available } from "../Pool";
+import { Available, SetAside } from "../Pool";
 import { Same } from "../Same";
 import { Failure } from "../Say";
 import { Outcome } from "./Outcome";
@@ -99,6 +99,9 @@ export function LimitForm({ limit, limits, needs, close, children }: Props) {
         </Group>
       )}
       <Failure error={exempt.error} />
+      {change.above && (
+        <SetAside from={change.above} checked={change.setAside} onChange={(setAside) => set({ setAside })} />
+      )}
       {change.pool && <Available pool={change.pool} most={change.most!} asked={change.amount} />}
       {call && <Outcome limit={limit} limits={limits} change={change} />}
       <SaveButtons save={save} label="Save" disabled={!call} close={close} />

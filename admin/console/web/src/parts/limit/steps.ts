@@ -5,11 +5,9 @@ import { put, send, type Write } from "../../api/edit";
 import type { Cadence, Limit } from "../../api/limits";
 import { usualThresholds } from "../../api/thresholds";
 import { periodOf } from "../../api/time";
-import { place } from "../../place";
 import { flags, quote } from "../Same";
 
 export type LimitStep = { cli: string; write: Write };
-/** Only an embedded view states the mode. There, a budget without one would be allocated from its pool. */
 type Terms = { limit: bigint | null; soft?: boolean; mode?: "cap" | "allocated" };
 
 const pathOf = (account: string, l: Limit) => `/v1/accounts/${account}/assignments/${l.id}`;
@@ -51,11 +49,9 @@ export function createStep(account: string, like: Limit, cadence: Cadence, terms
   return setStep(account, { ...like, cadence }, terms, fresh);
 }
 
-const capInView = () => (place.root ? "cap" : undefined);
-
 /** A default would give a deleted budget again, so such a budget becomes an exception without a limit. */
 export function endStep(account: string, l: Limit, hasDefault: boolean): LimitStep {
-  if (hasDefault) return setStep(account, l, { limit: null, soft: l.soft, mode: capInView() });
+  if (hasDefault) return setStep(account, l, { limit: null, soft: l.soft });
   return {
     cli: `budget delete ${quote(account)} ${quote(l.id)}`,
     write: { method: "DELETE", path: pathOf(account, l) },
@@ -80,7 +76,7 @@ export function raiseStep(account: string, l: Limit, body: Raise): LimitStep {
  */
 export async function raise(account: string, l: Limit, body: Raise) {
   if (!l.id.startsWith("due_") || !l.may.sets) return send(raiseStep(account, l, body).write);
-  const exception = setStep(account, l, { limit: l.base!, soft: l.soft, mode: capInView() }, {}).write
+  const exception = setStep(account, l, { limit: l.base!, soft: l.soft }, {}).write
     .body as Schemas["Assignments"];
   const params = { path: { account } };
   const { assignments } = await take(api.PUT("/v1/accounts/{account}/assignments", { params, body: exception }));

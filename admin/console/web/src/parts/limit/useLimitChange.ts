@@ -11,12 +11,20 @@ import { sameMeasure } from "../../api/stops";
 import { bucketAt, periodOf, startOfTyped } from "../../api/time";
 import { periods } from "../../api/words";
 import { place } from "../../place";
-import { allocatable, measures, usePools } from "../Pool";
+import { allocatable, useBudgetAbove, usePools } from "../Pool";
 import { createStep, endStep, raise, raiseStep, setStep } from "./steps";
 
 export type Limits = ReturnType<typeof useLimits>;
 type Duration = "today" | "period" | "date" | "always";
-type Draft = { text?: string; period?: string; soft?: boolean; duration?: Duration; day: string; reason: string };
+type Draft = {
+  text?: string;
+  period?: string;
+  soft?: boolean;
+  setAside?: boolean;
+  duration?: Duration;
+  day: string;
+  reason: string;
+};
 
 /** For how long the caller may change a limit. */
 function durationsOf({ may, total, prepaid, policy, cadence, resetsAt }: Limit): Duration[] {
@@ -61,12 +69,14 @@ export function useLimitChange(limit: Limit, { own, chain }: Limits, needs?: big
     placeholderData: undefined,
   });
   const defaults = useInheritedDefaults(me.can("assignment:read"));
-  const above = usePools(limit.subject ? undefined : limit.entity).pools.find((p) =>
-    measures(p, limit.capability, period, limit.models),
-  );
-  // A limit is a cap, unless it is an allocation already, or its pool keeps what is allocated.
-  const pool = stored.data?.mode === "allocated" || above?.guarantee_allocations ? above : undefined;
-  const mode = place.root ? (pool || stored.data?.mode === "allocated" ? "allocated" : "cap") : undefined;
+  const canBeAllocation = !limit.subject && !limit.prepaid && !limit.scope?.length;
+  const entity = canBeAllocation ? limit.entity : undefined;
+  const above = useBudgetAbove(entity, limit.capability, period, limit.models);
+  const wasSetAside = stored.data?.mode === "allocated";
+  const setAside = (lasts && above ? draft.setAside : undefined) ?? wasSetAside;
+  const pool = usePools(entity).pools.find((p) => setAside && p.assignment === above?.assignment);
+  const chosenMode = setAside ? "allocated" : "cap";
+  const mode = setAside === wasSetAside ? undefined : chosenMode;
 
   /** The holder's budgets that count what this one does, in some period. A person may have one at several levels. */
   const counting = (cadence: string) =>
@@ -80,7 +90,7 @@ export function useLimitChange(limit: Limit, { own, chain }: Limits, needs?: big
   const isNew = !limit.id || period !== periodOf(limit.cadence);
   const meter = isNew ? counting(period)[0] : limit; // the budget whose usage goes on
   const isFree = (p: string) => p === periodOf(limit.cadence) || counting(p).every((l) => l.total === undefined);
-  const isTied = limit.prepaid || limit.isPool || stored.data?.mode === "allocated";
+  const isTied = limit.prepaid || limit.isPool || wasSetAside;
   const usual = isTied ? [] : Object.keys(periods).filter((p) => p !== "minute" && isFree(p));
   const inZone = (period === "never" ? period : { every: period, timezone: zone }) as Cadence;
   const cadence = isNew ? inZone : limit.cadence;
@@ -103,7 +113,7 @@ export function useLimitChange(limit: Limit, { own, chain }: Limits, needs?: big
   function differs(l: Limit): boolean {
     const was = present(l);
     if (amount === undefined) return false;
-    if (l === limit) return was !== amount || soft !== !!l.soft;
+    if (l === limit) return was !== amount || soft !== !!l.soft || !!mode;
     return was !== undefined && !l.soft && (was < amount || soft);
   }
   const targets = isNew ? alike : alike.filter(differs);
@@ -125,7 +135,8 @@ export function useLimitChange(limit: Limit, { own, chain }: Limits, needs?: big
     else for (const l of targets) await raise(account, l, raiseOf(l));
   }
 
-  const most = pool && allocatable(pool) + (isNew ? 0n : (now ?? 0n));
+  const hasOfPool = wasSetAside && !isNew ? (now ?? 0n) : 0n;
+  const most = pool && allocatable(pool) + hasOfPool;
   const isOverPool = most !== undefined && amount !== undefined && amount > most;
   const unreadable = text !== "" && amount === undefined ? "Enter a number, such as 250" : undefined;
   const fault = unreadable ?? beyondLead(limit, (amount ?? now ?? 0n) - (now ?? 0n), duration);
@@ -137,6 +148,8 @@ export function useLimitChange(limit: Limit, { own, chain }: Limits, needs?: big
   return {
     ...draft,
     ...{ text, amount, soft, period, cadence, duration, until, fault, pool, most, isNew, meter, targets },
+    setAside,
+    above: lasts && limit.may.sets ? above : undefined,
     durations: isNew ? durations.slice(-1) : durations,
     set: (to: Partial<Draft>) => setDraft({ ...draft, ...to }),
     periods: [...new Set([periodOf(limit.cadence), ...usual].sort((a, b) => usual.indexOf(a) - usual.indexOf(b)))],
