@@ -35,6 +35,9 @@ type Entity struct {
 	CreatedAt *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
 
+	Observe      *bool      `json:"observe,omitempty" omitted:"stays" doc:"true: no budget, balance or rate limit at or below it refuses a call; false: they do, also below an entity that observes; absent: as its parent. Changing it needs assignment:write above the entity"`
+	ObserveSince *time.Time `json:"observe_since,omitempty" readOnly:"true" doc:"when observe got its value"`
+
 	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared; or to an archiving: the plans that go on"`
 }
 
@@ -150,6 +153,9 @@ type Kin struct {
 
 	Spending []MetricSpending `json:"spending,omitempty" doc:"what it can spend now of each capability that a hard budget at or above it has"`
 
+	Observe      *bool      `json:"observe,omitempty" doc:"as of the entity"`
+	ObserveSince *time.Time `json:"observe_since,omitempty"`
+
 	Stopped bool `json:"stopped,omitempty" doc:"all its calls are refused, whatever its budgets: the account is frozen, it is archived, or it is a key that does not work"`
 
 	MovedAt *time.Time `json:"moved_at,omitempty" doc:"when it was moved to its parent, if that was in period, or without one in this month"`
@@ -185,6 +191,11 @@ func (a *Admin) PutEntities(ctx context.Context, account string, entities []Enti
 // Entities lists an account's entities by id, the root and archived ones included.
 func (a *Admin) Entities(ctx context.Context, account string) iter.Seq2[Entity, error] {
 	return pages[Entity](ctx, a, accountPath(account)+"/entities", nil)
+}
+
+// ObservingEntities lists the entities whose Observe is true, by id.
+func (a *Admin) ObservingEntities(ctx context.Context, account string) iter.Seq2[Entity, error] {
+	return pages[Entity](ctx, a, accountPath(account)+"/entities", url.Values{"observing": {"true"}})
 }
 
 // Entity returns one entity.

@@ -159,7 +159,7 @@ type RefusedCheck struct {
 	Policy    *string          `json:"policy"`
 	BoundTo   *string          `json:"bound_to"`
 	Detail    *string          `json:"detail"`
-	Observed  bool             `json:"observed" doc:"the policy observes only, and refused nothing"`
+	Observed  bool             `json:"observed" doc:"the limit or the policy is only observed, so the call was allowed"`
 	RequestID string           `json:"request_id,omitempty" doc:"of a call that failed at its provider, or that was looked up by it: the Bursar-Request-Id of its response"`
 	Provider  string           `json:"provider,omitempty" doc:"at which the call failed"`
 	Message   string           `json:"message,omitempty" doc:"why, in the sentence of the decision"`

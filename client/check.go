@@ -126,6 +126,9 @@ type CheckResponse struct {
 	Chain        []ChainRow `json:"chain,omitempty"`    // only with Explain
 	Index        uint64     `json:"index,omitempty"`    // log index of the state decided on
 
+	// WouldRefuse says why an allowed call would have been refused, if its limits and policies were not only observed.
+	WouldRefuse *WouldRefuse `json:"would_refuse,omitempty"`
+
 	Priced              bool `json:"priced,omitempty"`                // the price book has a price for all of the usage; if not set, Quote says what it lacks
 	CostlyReasoning     bool `json:"costly_reasoning,omitempty"`      // the output would cost more as reasoning
 	AllowUnpriced       bool `json:"allow_unpriced,omitempty"`        // a policy allows calls without a price under a hard dollar budget
@@ -160,6 +163,18 @@ type CheckResponse struct {
 	// Degraded says that no node of Bursar answered and this client granted the
 	// call by itself, because its options say FailOpen.
 	Degraded bool `json:"-"`
+}
+
+// WouldRefuse is a refusal that was only observed. Its fields are those of a refused CheckResponse.
+type WouldRefuse struct {
+	Code          Code    `json:"code"`
+	DeniedBy      *Denial `json:"denied_by,omitempty"`
+	Message       string  `json:"message,omitempty"`
+	Detail        string  `json:"detail,omitempty"`
+	Policy        string  `json:"policy,omitempty"`
+	BoundTo       string  `json:"bound_to,omitempty"`
+	Foreign       bool    `json:"foreign,omitempty"`
+	AboveCustomer bool    `json:"above_customer,omitempty"`
 }
 
 // HoldsFull is the value of Policy.Holds and CheckResponse.Holds. There is no other.

@@ -240,6 +240,7 @@ const (
 	HeaderFallback = "Bursar-Fallback"  // the model that a gateway has called in place of the requested one
 	HeaderWarnings = "Bursar-Warnings"  // soft limits that are exceeded
 
+	HeaderWouldRefuse = "Bursar-Would-Refuse" // the code with which a limit that is only observed would have refused the call
 	HeaderOutputLimit = "Bursar-Output-Limit" // the output limit that has been lowered or added to fit the budgets
 
 	HeaderTranslated = "Bursar-Translated" // the provider's API, if a gateway has translated the call

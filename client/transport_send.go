@@ -113,6 +113,9 @@ func (g *Governed) describeAdmission(h http.Header) {
 	if w := warnings(g.decision); w != "" {
 		h.Set(HeaderWarnings, w)
 	}
+	if why := g.decision.WouldRefuse; why != nil {
+		h.Set(HeaderWouldRefuse, string(why.Code))
+	}
 }
 
 // vendorOf returns whose rules say what an error of the request out costs.

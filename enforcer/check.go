@@ -66,6 +66,10 @@ func (e *Enforcer) checkOnce(ctx context.Context, c *Call, d *Decision, at time.
 		return err
 	}
 	e.advise(c, d, sc)
+	if sc.wouldRefuse != nil && d.Allowed {
+		d.WouldRefuse = sc.wouldRefuse
+		e.advise(c, d.WouldRefuse, sc)
+	}
 	if !d.Allowed && !c.asked {
 		e.refuse(c, d, sc)
 	} else if name := c.name(); len(name) > 0 {
@@ -173,7 +177,7 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 		}
 	}
 	d.Code = CodeOK
-	if len(sc.targets) == 0 {
+	if len(sc.targets)+len(sc.observed) == 0 {
 		d.Code = CodeUngoverned
 	}
 

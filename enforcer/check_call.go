@@ -171,6 +171,9 @@ type Decision struct {
 
 	Help string `msgpack:",omitempty"` // of a refusal: the account's help text and link
 
+	// WouldRefuse is the refusal that an allowed check would have got if nothing were only observed. It may be nil.
+	WouldRefuse *Decision `msgpack:"-"`
+
 	UnknownEntities []string `msgpack:"-"` // the names of a check without a key that do not exist
 	ForeignEntities []string `msgpack:"-"` // the names that are not charged; see check_customer.go
 

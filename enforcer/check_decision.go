@@ -50,12 +50,6 @@ func (e *Enforcer) fill(c *Call, d *Decision, sc *scratch) {
 		if sc.logged != 0 {
 			left = t.leftAfter(sc.logged)
 		}
-		if t.item.observed {
-			if kind == room.Soft && c.growth == nil && t.exceeds(c, sc, left) {
-				e.observeBudget(c, sc, t)
-			}
-			continue
-		}
 		if u := &sc.usage[t.use]; !u.unstated { // a proxy hands these amounts on, so they are only those that it asked about
 			d.remain(t, u, max(0, left))
 		}
@@ -65,6 +59,9 @@ func (e *Enforcer) fill(c *Call, d *Decision, sc *scratch) {
 	}
 	if c.Explain {
 		d.explain(e, sc, nil, Row{})
+	}
+	if len(sc.observed) > 0 && c.growth == nil {
+		e.judgeObserved(c, d, sc)
 	}
 }
 
@@ -76,20 +73,6 @@ func (t *target) leftAfter(index uint64) int64 {
 		return t.slot.Remaining() - t.amount
 	}
 	return t.slot.Remaining()
-}
-
-// observeBudget notes that a budget would have refused a call, if its policy did more than observe.
-func (e *Enforcer) observeBudget(c *Call, sc *scratch, t *target) {
-	row, code := t.row(e), CodeBudgetExhausted
-	amount := t.amount
-	if c.limited {
-		amount = sc.amountWithoutPadding(t)
-	}
-	if amount > row.Limit {
-		code = CodeExceedsLimit
-	}
-	refusal := Refusal{Code: code, Policy: row.Assignment.Policy, BoundTo: row.Assignment.Entity, DeniedBy: row.denied(amount)}
-	e.observed(c, sc, refusal)
 }
 
 // exceeds reports whether a soft limit is exceeded, by this call or before it.

@@ -56,6 +56,7 @@ func (e *Enforcer) tryWithoutPlace(ctx context.Context, call *Call, d *Decision,
 		return false, err
 	}
 	*d, sc.targets = *answer, append(sc.targets, trial.targets...)
+	sc.observed = append(sc.observed, trial.observed...)
 	e.m.View(func(v *fsm.View) { // a gateway shows no dollars to a caller who has a budget of credits
 		for _, sp := range sc.behind {
 			for _, def := range v.DefaultsUnder(string(c.Account), sp.Entity) {

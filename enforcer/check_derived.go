@@ -184,7 +184,7 @@ func (e *Enforcer) noteDerived(c *Call, d *Decision, sc *scratch) {
 		if x.FromCost == nil {
 			continue
 		}
-		hasBudget := slices.ContainsFunc(sc.targets, func(t target) bool { return t.item.unit == x.unit })
+		hasBudget := sc.countsUnit(x.unit)
 		if d.Code == CodeProviderBlocked { // no budget was matched, and the refusal must not name the provider
 			hasBudget = sc.pathCounts(x.unit)
 		}

@@ -105,7 +105,7 @@ type planItem struct {
 	terms *fsm.Terms
 	// unit is the number of the assignment's capability; see units.
 	unit uint32
-	// observed is set if the assignment belongs to a policy that only observes, so that it refuses nothing.
+	// observed is set if the assignment would refuse calls, were its policy or plan enforced; see check_observe.go.
 	observed bool
 	// scoped is set if the assignment applies only to calls whose chain has every id of its scope.
 	scoped bool
@@ -121,9 +121,9 @@ type planItem struct {
 	shown atomic.Pointer[fsm.Assignment]
 }
 
-// refuses reports whether the budget can refuse a call.
+// refuses reports whether the budget can refuse a call, unless it is observed.
 func (it *planItem) refuses() bool {
-	return it.terms.Enforcement == fsm.Hard && !it.terms.Unlimited && !it.observed
+	return it.terms.Enforcement == fsm.Hard && !it.terms.Unlimited
 }
 
 // catalog is the compiled configuration, account by account.
@@ -352,9 +352,9 @@ func (e *Enforcer) compileItems(v *fsm.View, ap *accountPlans, sp fsm.Spender) *
 		follows := t.Default != ""
 		if t.Policy != "" {
 			p := access.Of(v).Policy(ap.id, t.Policy)
-			it.observed = p != nil && p.Observe
 			follows = p != nil && p.Deferred
 		}
+		it.observed = v.PolicyObserves(num)
 		if follows || t.Count != fsm.CountNone {
 			at.ready = v.Index()
 		}

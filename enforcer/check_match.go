@@ -46,6 +46,10 @@ type scratch struct {
 	named []int
 	// targets has the assignments that the call charges. match fills it.
 	targets []target
+	// observed has the assignments that the call charges, but that are not asked; see check_observe.go.
+	observed []target
+	// wouldRefuse is the first refusal that was only observed.
+	wouldRefuse *Decision
 	// unknown has the parts of the call whose amounts the check cannot know; see check_unknown.go.
 	unknown []unknownPart
 	// seen has the assignments that match has visited. It is used only if chains can overlap.
@@ -72,13 +76,15 @@ type scratch struct {
 
 	// guarded is set if some level of path has a guard.
 	guarded bool
+	// mayObserve is set if some level of a check's path observes. It stays unset when an event is matched.
+	mayObserve bool
 	// bound has the policies that apply to the call, in the order in which they are asked.
 	bound []*bound
 	// foreign has the policies of bound that apply only through an entity that the call names; see mayLoosen.
 	foreign []*bound
 	// claimed says which policy each of the claims belongs to.
 	claimed []claimed
-	// watched and watchedBy are claims and claimed for the policies that only observe.
+	// watched and watchedBy are claims and claimed for the rate limits that are only observed.
 	watched   []rate.Claim
 	watchedBy []claimed
 	// facts is what policies know of the call. It is filled when the first policy needs it.
@@ -169,6 +175,9 @@ func putScratch(sc *scratch) {
 	sc.logged = 0
 
 	sc.guarded = false
+	sc.mayObserve = false
+	sc.observed = sc.observed[:0]
+	sc.wouldRefuse = nil
 	sc.bound = sc.bound[:0]
 	sc.foreign = sc.foreign[:0]
 	sc.claimed = sc.claimed[:0]
@@ -349,6 +358,9 @@ func (sc *scratch) match(e *Enforcer) (err error) {
 				t.unknown = unknown
 			}
 		}
+	}
+	if sc.mayObserve {
+		sc.setObservedAside()
 	}
 	return nil
 }

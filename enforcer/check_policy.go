@@ -24,6 +24,9 @@ type guard struct {
 	bound    []*bound    // ascending by policy
 	floor    *bound      // the account's default policy; only at the root
 
+	observe    fsm.Switch
+	mayObserve bool // the switch, or a policy that is bound here, observes
+
 	oldUseNotedAt atomic.Int64 // see noteOldSecret
 }
 
@@ -58,7 +61,7 @@ type rulesRef struct{ now atomic.Pointer[rules] }
 // a call.
 func (e *Enforcer) guardOf(v *fsm.View, c *catalog, en *fsm.Entity) *guard {
 	s := access.Of(v)
-	g := &guard{archived: en.Archived, key: s.Key(en.Account, en.ID)}
+	g := &guard{archived: en.Archived, key: s.Key(en.Account, en.ID), observe: en.Observe}
 	if g.key != nil {
 		g.member = []byte(strings.ToLower(people.Of(v).Email(en.Account, g.key.Member)))
 		if len(g.member) > 0 && g.key.Parent == "" {
@@ -77,9 +80,11 @@ func (e *Enforcer) guardOf(v *fsm.View, c *catalog, en *fsm.Entity) *guard {
 			g.floor = e.bind(c, p, en.ID, access.PerKey)
 		}
 	}
-	if !g.archived && g.key == nil && len(g.bound) == 0 && g.floor == nil {
+	if !g.archived && g.key == nil && len(g.bound) == 0 && g.floor == nil && g.observe == fsm.SwitchUnset {
 		return nil
 	}
+	observes := func(b *bound) bool { return b != nil && b.rules.Observe }
+	g.mayObserve = g.observe == fsm.SwitchObserve || observes(g.floor) || slices.ContainsFunc(g.bound, observes)
 	return g
 }
 
@@ -118,6 +123,7 @@ func (sc *scratch) chainRefusal(now int64) Code {
 			}
 		}
 		sc.guarded = true
+		sc.mayObserve = sc.mayObserve || g.mayObserve
 	}
 	return ""
 }

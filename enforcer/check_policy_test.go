@@ -128,8 +128,12 @@ func TestAnObservingPolicyRefusesNothingAndSaysWhatItWouldHave(t *testing.T) {
 						t.Errorf("%+v", x)
 					}
 				}
-				if !slices.Equal(got, tc.want) || int(n.e.Stats().Observed.Load()) != len(tc.want) {
-					t.Errorf("observed %q and counted %d, want %q", got, n.e.Stats().Observed.Load(), tc.want)
+				counted := 0
+				for _, times := range n.e.Observed() {
+					counted += int(times)
+				}
+				if !slices.Equal(got, tc.want) || counted != len(tc.want) {
+					t.Errorf("observed %q and counted %d, want %q", got, counted, tc.want)
 				}
 				if p.Concurrent+int64(len(p.RateLimits)) == 0 {
 					return

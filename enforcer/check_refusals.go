@@ -26,7 +26,7 @@ const (
 	retriesWithin       = 15 * time.Second // a gateway tries a refused call again within this time, or never
 )
 
-// Refusal is a check that was refused, or that an observing policy would have refused.
+// Refusal is a check that was refused, or that an observed limit or policy would have refused.
 type Refusal struct {
 	At        int64          `msgpack:"t"` // Unix milliseconds, of the node's clock
 	Code      Code           `msgpack:"c"`
@@ -39,7 +39,7 @@ type Refusal struct {
 	BoundTo   string         `msgpack:"b,omitempty"`
 	Detail    string         `msgpack:"w,omitempty"`
 	Event     string         `msgpack:"v,omitempty"` // see Call.name
-	Observed  bool           `msgpack:"o,omitempty"` // the policy only observes, and has not refused the call
+	Observed  bool           `msgpack:"o,omitempty"` // the call was not refused, because the cause only observes
 	Path      []string       `msgpack:"h,omitempty"` // the call's entities with all above them, as the tree stood
 	owner     string         // see displacedRefusals
 
@@ -250,17 +250,6 @@ func (r *Row) denied(amount int64) *Denied {
 		HasBookings: r.HasBookings,
 		Credits:     r.Credits,
 	}
-}
-
-// observed keeps and counts what an observing policy would have refused.
-func (e *Enforcer) observed(c *Call, sc *scratch, why Refusal) {
-	if c.asked {
-		return
-	}
-	e.counters.Observed.Add(1)
-	x := e.refusal(c, sc, why.Code)
-	x.Policy, x.BoundTo, x.Detail, x.DeniedBy, x.Observed = why.Policy, why.BoundTo, why.Detail, why.DeniedBy, true
-	e.refusals.add(string(c.Account), x)
 }
 
 func (e *Enforcer) refusal(c *Call, sc *scratch, code Code) Refusal {

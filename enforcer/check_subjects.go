@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -200,6 +201,9 @@ func (sc *scratch) compileValue(e *Enforcer, ap *accountPlans, under *compiled, 
 		switch {
 		case !value.Known && value.Max > 0 && !value.Full && !sc.mayTakePlace(p):
 			return // a question must not use up a place
+		case value.Full && sc.observesAt(under.id):
+			sc.wouldRefuse = cmp.Or(sc.wouldRefuse, &Decision{Code: CodeTooManySubjects})
+			return
 		case value.Full:
 			sc.full = fmt.Sprintf("the tag %s has %d values, the most that its default allows; raise the default's max, or lower its idle_days", p.name, value.Values)
 			return

@@ -130,7 +130,7 @@ func (e *Enforcer) unknownOf(c *Call, sc *scratch, n int, allowUnpriced bool, no
 // countsUnknown reports whether a budget is hard, and would count an amount that the check does not know.
 // Errors: ErrUnavailable.
 func (sc *scratch) countsUnknown(e *Enforcer, it *planItem) (bool, error) {
-	if !it.refuses() {
+	if !it.refuses() && !it.observed {
 		return false, nil
 	}
 	countsTokens := it.unit == unitTokens || it.unit == unitInput || it.unit == unitOutput

@@ -21,6 +21,7 @@
 //	  check_unprovisioned.go              what follows for a name that does not exist
 //	  check_policy.go                     what may refuse it before any budget is asked
 //	  check_levels.go, check_match.go     the entity's levels, and the assignments that the call charges
+//	  check_observe.go                    the limits that only say what they would have refused
 //	  check_unknown.go                    the budgets that need something left for an unknown amount
 //	  check_output_limit.go               the output that a call needs in order to finish
 //	  check_decide.go                     grants on the leases, or goes the slow way

@@ -95,7 +95,7 @@ func (e *Enforcer) Overspent() map[Overspent]float64 {
 	sums := map[Overspent]float64{}
 	e.m.View(func(v *fsm.View) { // not under mu: the observer takes that while it has the state
 		for key, amount := range recent {
-			if a := v.AssignmentByNum(key.assignment); a != nil {
+			if a := v.AssignmentByNum(key.assignment); a != nil && !v.IsObserved(a) {
 				sums[Overspent{a.Capability, key.cause}] += float64(amount)
 			}
 		}

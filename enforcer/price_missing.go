@@ -37,6 +37,12 @@ func (e *Enforcer) judgeUnpriced(c *Call, d *Decision, sc *scratch, now int64) (
 		if !ok {
 			continue
 		}
+		if sc.observesBudget(&t) {
+			if !counted && !d.AllowUnpriced {
+				e.observed(c, sc, Refusal{Code: CodeModelUnpriced, Detail: whyUnpriced(c, d, &p, cost, counted)})
+			}
+			continue
+		}
 		if e.refuseUnpriced(c, d, sc, &p, cost, counted) {
 			return true, nil
 		}
@@ -65,6 +71,7 @@ func (sc *scratch) mayMeetCostBudget() bool {
 }
 
 // costBudget returns the nearest hard budget in dollars, or in a capability derived from cost, that applies to a part.
+// It returns an observed budget only if there is no other.
 func (e *Enforcer) costBudget(sc *scratch, book *price.Book, p *CallPart, now int64) (t target, ok bool) {
 	for _, levels := range [...][]*compiled{sc.values, sc.path} {
 		for _, at := range levels {
@@ -86,12 +93,15 @@ func (e *Enforcer) costBudget(sc *scratch, book *price.Book, p *CallPart, now in
 					continue
 				}
 				if slot := e.slotAt(&it.meter, terms, now); slot != nil {
-					return target{item: it, level: at, slot: slot}, true
+					t, ok = target{item: it, level: at, slot: slot}, true
+				}
+				if ok && !sc.observesBudget(&t) {
+					return t, true
 				}
 			}
 		}
 	}
-	return target{}, false
+	return t, ok
 }
 
 // refuseUnpriced lets the first policy that refuses calls without a price decide, unless another allows them.

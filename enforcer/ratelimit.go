@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -65,6 +66,10 @@ func (l *limiter) pool(e *Enforcer, b *bound, sc *scratch, member string) *rate.
 			subject = first.id
 		}
 	}
+	if !b.rules.Observe && sc.observesAt(b.to) { // a bucket of its own leaves no debt to the enforced one
+		sc.subject = append(append(sc.subject[:0], subject...), "\x00observed"...)
+		return e.rates.node.PoolFor(l.key, sc.subject, l.limit)
+	}
 	if subject != "" && subject != b.to {
 		sc.subject = append(sc.subject[:0], subject...)
 		return e.rates.node.PoolFor(l.key, sc.subject, l.limit)
@@ -77,12 +82,13 @@ func (l *limiter) pool(e *Enforcer, b *bound, sc *scratch, member string) *rate.
 	return p
 }
 
-// countLimits collects what the rate limits of the call's policies cost it. Those of policies that
-// only observe go to sc.watched.
+// countLimits collects what the rate limits of the call's policies cost it. Those that are only
+// observed go to sc.watched.
 func (e *Enforcer) countLimits(c *Call, sc *scratch) error {
 	for _, b := range sc.bound {
 		claims, by := &sc.claims, &sc.claimed
-		if b.rules.Observe {
+		isObserved := b.rules.Observe || sc.observesAt(b.to)
+		if isObserved {
 			claims, by = &sc.watched, &sc.watchedBy
 		}
 		for i := range b.limits {
@@ -106,7 +112,7 @@ func (e *Enforcer) countLimits(c *Call, sc *scratch) error {
 				}
 			}
 			if len(*claims) == maxCallLimits {
-				if b.rules.Observe {
+				if isObserved {
 					break
 				}
 				return tooManyLimits()
@@ -116,7 +122,7 @@ func (e *Enforcer) countLimits(c *Call, sc *scratch) error {
 				sc.facts.Member = view(sc.text)
 			}
 			if claim.Pool = l.pool(e, b, sc, sc.facts.Member); claim.Pool == nil {
-				if b.rules.Observe {
+				if isObserved {
 					break
 				}
 				return ErrOverloaded
@@ -151,6 +157,7 @@ func (e *Enforcer) limitsUsed(ev *fsm.Event) (used []rate.Claim) {
 	}
 	_ = sc.addNamed(e, cat, ap, ev, nil) // a store that fails leaves only a rate limit uncounted
 	sc.policies()
+	sc.mayObserve = slices.ContainsFunc(sc.path, (*compiled).mayObserve)
 	age := e.now() - ev.At
 	for _, b := range sc.bound {
 		for i := range b.limits {
@@ -263,7 +270,7 @@ func (e *Enforcer) limitedBefore(ctx context.Context, c *Call, d *Decision, sc *
 	return nil
 }
 
-// observeLimits tries the rate limits of policies that only observe. They have buckets of their own,
+// observeLimits tries the rate limits that are only observed. They have buckets of their own,
 // which nothing else is refused by. What has room there is taken, so that the next call finds less. A
 // call waits for patienceFor at most, and what nobody knows by then is not counted.
 func (e *Enforcer) observeLimits(ctx context.Context, c *Call, sc *scratch, at time.Time) {

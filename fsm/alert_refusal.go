@@ -53,7 +53,7 @@ func (t *txn) applyNoteRefusal(c NoteRefusal) *Error {
 		return nil
 	}
 	r := t.s.records.get(c.Budget.Assignment)
-	if r.terms.RestOf != 0 {
+	if r.terms.RestOf != 0 || t.s.isObserved(r, Forever) {
 		return nil
 	}
 	var alerts lease.AlertState

@@ -57,13 +57,14 @@ type entityDocument struct {
 	Metadata   map[string]string `json:"metadata,omitempty"`
 	Archived   bool              `json:"archived"`
 	ArchivedBy string            `json:"archived_by,omitempty"`
+	Observe    *bool             `json:"observe,omitempty"`
 	CreatedAt  string            `json:"created_at"`
 	UpdatedAt  string            `json:"updated_at"`
 }
 
 func (e *Entity) document() any {
 	return entityDocument{
-		ID: e.ID, Type: e.Type, Parent: e.Parent, Name: e.Name, Metadata: e.Metadata,
+		ID: e.ID, Type: e.Type, Parent: e.Parent, Name: e.Name, Metadata: e.Metadata, Observe: e.Observe.Observes(),
 		Archived: e.Archived, ArchivedBy: e.ArchivedBy, CreatedAt: timestamp(e.CreatedAt), UpdatedAt: timestamp(e.UpdatedAt),
 	}
 }

@@ -25,6 +25,8 @@ type PolicySource interface {
 	Budgets(account, policy string) []Assignment
 	// Allowance returns a policy's allowance, or nil.
 	Allowance(account, policy string) *plan.Allowance
+	// Observes reports whether a policy exists, and only observes.
+	Observes(account, policy string) bool
 	// Swap plans that the policy to.Bound replaces another of an entity's. Either may be empty.
 	Swap(v ModuleView, entity EntityID, from string, to *CustomerPlan) Plan
 }

@@ -106,6 +106,12 @@ func (r *hotReader) entity(e *Entity) {
 			e.CreatedAt = r.number()
 		case "updated_at":
 			e.UpdatedAt = r.number()
+		case "switched_at":
+			e.SwitchedAt = r.number()
+		case "observe":
+			e.Observe = Switch(r.number())
+		case "was_observed":
+			e.WasObserved = r.flag()
 		default:
 			r.strange = true
 			return

@@ -60,6 +60,11 @@ func (t *txn) applyUpgrade(c Upgrade) *Error {
 	if ends(replay.PoolsAreNotGuaranteed) {
 		t.markUnguaranteedPools()
 	}
+	if ends(replay.ObservingPlansRefuse) {
+		for account := range t.s.accounts {
+			t.changes.account(account) // nodes compile their plans again
+		}
+	}
 	t.audit(actionClusterUpgrade, "", s.ClusterID, versionDocument{from}, versionDocument{c.To})
 	notify(t, func(l UpgradeListener, t *Txn, v ModuleView) { l.Upgraded(t, v, from) })
 	return nil

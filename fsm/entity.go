@@ -36,6 +36,13 @@ type Entity struct {
 	ArchivedBy string `msgpack:"archived_by,omitempty"`
 	CreatedAt  int64  `msgpack:"created_at"`
 	UpdatedAt  int64  `msgpack:"updated_at"`
+
+	// SwitchedAt is when Observe last changed. It and the next two fields are zero in older records.
+	SwitchedAt int64 `msgpack:"switched_at,omitempty"`
+	// Observe says whether the limits at and below the entity refuse calls; see entity_observe.go.
+	Observe Switch `msgpack:"observe,omitempty"`
+	// WasObserved is true if the entity's limits were observed until SwitchedAt.
+	WasObserved bool `msgpack:"was_observed,omitempty"`
 }
 
 // Capability is something that is metered. Amounts are integers in its smallest unit; 10^Decimals

@@ -41,7 +41,7 @@ func (p *entityPut) check() *Error {
 		return err
 	}
 	for i := range p.items {
-		if err := p.checkExisting(&p.items[i]); err != nil {
+		if err := cmp.Or(p.checkExisting(&p.items[i]), p.checkSwitch(&p.items[i])); err != nil {
 			return err
 		}
 	}
@@ -201,9 +201,10 @@ func (p *entityPut) store(e *Entity) {
 		Account: e.Account, ID: e.ID, Type: e.Type, Parent: e.Parent, Name: e.Name, Metadata: e.Metadata,
 		CreatedAt: p.t.s.now, UpdatedAt: p.t.s.now,
 	}
+	p.turnSwitch(to, p.tn.entities[e.ID], e.Observe)
 	var from any
 	if old := p.tn.entities[e.ID]; old != nil {
-		if old.Name == e.Name && maps.Equal(old.Metadata, e.Metadata) {
+		if old.Name == e.Name && maps.Equal(old.Metadata, e.Metadata) && old.Observe == to.Observe {
 			return
 		}
 		from = old.document()

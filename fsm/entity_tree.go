@@ -74,6 +74,7 @@ func (s *state) assignmentsOf(m *treeNode) []*Assignment {
 // addEntity adds e to the tree, or replaces the entity with the same id, even if that has another
 // parent.
 func (t *tenant) addEntity(e *Entity) *treeNode {
+	t.hasSwitch = t.hasSwitch || e.SwitchedAt != 0
 	m := t.entities[e.ID]
 	if m == nil || m.Name != e.Name || m.Type != e.Type || !maps.Equal(m.Metadata, e.Metadata) {
 		t.forgetNames(e.ID)

@@ -95,7 +95,7 @@ func (s Subjects) With(name, value []byte) (Subjects, error) {
 		}
 		n++
 	}
-	if n == MaxSubjects {
+	if n >= MaxSubjects {
 		return s, errSubjectCount
 	}
 	size := len(name) + len(value) + 2
@@ -179,6 +179,9 @@ func (s Subjects) Valid() bool {
 		}
 		last, size, n = name, size+len(name)+len(value)+2, n+1
 	}
+	if s.Pair(SubjectWouldRefuse) != nil {
+		n--
+	}
 	return size == len(s) && n <= MaxSubjects
 }
 
@@ -213,3 +216,7 @@ func subjectsIn(text string) Subjects { return unsafe.Slice(unsafe.StringData(te
 
 // SubjectProvider is the subject under which gateways name the provider of a call, if providers have budgets.
 const SubjectProvider = "bursar_provider"
+
+// SubjectWouldRefuse is the tag of a ledger line that an observed budget had no room for. Its value is that budget's
+// entity. Only the state machine sets it, and it does not count towards MaxSubjects.
+const SubjectWouldRefuse = "would_refuse"

@@ -86,6 +86,7 @@ type scratch struct {
 type tenant struct {
 	Account
 	purging   bool // see account_delete.go
+	hasSwitch bool // some entity has had a Switch
 	entities  map[string]*treeNode
 	order     byID // all entities, by id
 	names     runFilters

@@ -215,6 +215,9 @@ func (w *encoder) granted(d *enforcer.Decision) {
 		w.key("expires_at")
 		w.time(d.ExpiresAt)
 	}
+	if d.WouldRefuse != nil {
+		w.wouldRefuse(d.WouldRefuse)
+	}
 	if d.AllowUnpriced {
 		w.boolField("allow_unpriced", true)
 	}
@@ -307,6 +310,22 @@ func (w *encoder) refused(d *enforcer.Decision) {
 	if d.ConcurrencyLimited {
 		w.boolField("concurrency_limited", true)
 	}
+	w.optional("request_url", d.RequestURL)
+	w.optional("help", d.Help)
+	w.optional("fallback", d.Fallback)
+	w.cause(d)
+}
+
+func (w *encoder) wouldRefuse(refusal *enforcer.Decision) {
+	w.key("would_refuse")
+	w.begin(true)
+	w.stringField("code", string(refusal.Code))
+	w.cause(refusal)
+	w.end(true)
+}
+
+// cause writes what has refused a call, or would have.
+func (w *encoder) cause(d *enforcer.Decision) {
 	if d.Foreign {
 		w.boolField("foreign", true)
 	}
@@ -319,9 +338,6 @@ func (w *encoder) refused(d *enforcer.Decision) {
 	}
 	w.stringField("message", wire.Verdict(d).Message)
 	w.optional("detail", d.Detail)
-	w.optional("request_url", d.RequestURL)
-	w.optional("help", d.Help)
-	w.optional("fallback", d.Fallback)
 	a := d.Denied.Assignment
 	if a == nil {
 		return

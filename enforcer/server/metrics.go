@@ -46,7 +46,7 @@ var (
 	descEstimated  = describe("ingest_estimated_total", "Events recorded here that are uncertain only because their usage is an estimate, as of an abandoned stream. They are not in ingest_uncertain_total.")
 	descUnpriced   = describe("ingest_unpriced_total", "Events recorded here whose model, or some of whose usage, has no price.")
 	descUnattr     = describe("ingest_unattributed_total", "Unattributed events recorded here: none of their entities exists, so they are charged to the account's root.")
-	descObserved   = describe("policy_observed_total", "Times that a policy in mode observe would have refused a check; /v1/accounts/{account}/refusals lists the latest.")
+	descObserved   = describe("policy_observed_total", "Times that an observed limit or policy would have refused a check, by code; /v1/accounts/{account}/refusals lists the latest.", "code")
 	descBudgets    = describe("lease_budgets", "Budgets that this node tracks, by state: leased, low and decided through the log (held_elsewhere), or not_leased. The state held is always 0.", "state")
 	descLive       = describe("reservations_live", "Open reservations on this node.")
 	descOutbox     = describe("outbox_events", "Accepted events that are not settled yet.")
@@ -190,7 +190,9 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 	counter(descUncertain, stats.Uncertain.Load())
 	counter(descEstimated, stats.Estimated.Load())
 	counter(descUnattr, stats.Unattributed.Load())
-	counter(descObserved, stats.Observed.Load())
+	for code, times := range m.e.Observed() {
+		counter(descObserved, times, string(code))
+	}
 	for of, amount := range m.e.Overspent() {
 		out <- prometheus.MustNewConstMetric(descOverspent, prometheus.CounterValue, amount, of.Capability, of.Cause)
 	}

@@ -494,6 +494,7 @@ components:
           description: If allowed, the least that remains in any matching budget, for each limited capability.
         warnings: {type: array, items: {$ref: '#/components/schemas/Warning'}, description: 'The names that are unknown or foreign. If allowed, also the soft limits that are exceeded, and a hard limit that cannot count the call.'}
         denied_by: {$ref: '#/components/schemas/Denial', description: With `budget_exhausted` and `exceeds_limit`.}
+        would_refuse: {$ref: '#/components/schemas/WouldRefuse', description: 'If allowed, what would have refused the call, were it not only observed.'}
         retry_after_ms: {type: integer, format: int64, description: 'If denied, when a retry may succeed.'}
         policy: {type: string, description: The policy that denied the call.}
         bound_to: {type: string, description: The entity or key through which that policy applies.}
@@ -531,6 +532,19 @@ components:
         account: {type: string, description: 'With `explain`, the key''s account.'}
         key: {type: string, description: 'With `explain`, the key''s id.'}
         owner: {type: string, description: 'With `explain`, the email of the member who owns the key.'}
+
+    WouldRefuse:
+      type: object
+      required: [code]
+      properties:
+        code: {$ref: '#/components/schemas/DecisionCode'}
+        denied_by: {$ref: '#/components/schemas/Denial', description: With `budget_exhausted` and `exceeds_limit`.}
+        message: {type: string, description: The sentence that the refusal would have had.}
+        detail: {type: string, description: 'The reason, for people.'}
+        policy: {type: string, description: The policy that would have refused the call.}
+        bound_to: {type: string, description: The entity or key through which that policy applies.}
+        foreign: {type: boolean, description: As in a refusal.}
+        above_customer: {type: boolean, description: As in a refusal.}
 
     ToolLists:
       type: object

@@ -219,7 +219,7 @@ func (t *typedRequest) required(s string, limit int) []byte {
 // and left to the encoder. t may be nil.
 func (t *typedRequest) allowed(d *enforcer.Decision) bool {
 	warnings := len(d.Warnings) + len(d.UnknownEntities) + len(d.ForeignEntities)
-	if t == nil || !d.Allowed || t.call.Explain || warnings > 0 || len(d.ToolLists) > 0 {
+	if t == nil || !d.Allowed || t.call.Explain || warnings > 0 || d.WouldRefuse != nil || len(d.ToolLists) > 0 {
 		return false
 	}
 	r := &client.CheckResponse{

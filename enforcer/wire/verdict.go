@@ -13,6 +13,7 @@ import (
 func Verdict(d *enforcer.Decision) client.CheckResponse {
 	out := client.CheckResponse{Allowed: d.Allowed, Code: client.Code(d.Code), Index: d.Index}
 	if d.Allowed {
+		out.WouldRefuse = wouldRefuse(d.WouldRefuse)
 		return out
 	}
 	out.Policy, out.BoundTo, out.Detail = d.Policy, d.BoundTo, d.Detail
@@ -38,6 +39,18 @@ func NameWarnings(d *enforcer.Decision) (all []client.Warning) {
 		all = append(all, client.Warning{Code: client.WarningEntityForeign, Entity: name})
 	}
 	return all
+}
+
+// wouldRefuse converts a refusal that was only observed, or nil.
+func wouldRefuse(d *enforcer.Decision) *client.WouldRefuse {
+	if d == nil {
+		return nil
+	}
+	why := Verdict(d)
+	return &client.WouldRefuse{
+		Code: why.Code, DeniedBy: why.DeniedBy, Message: why.Message, Detail: why.Detail,
+		Policy: why.Policy, BoundTo: why.BoundTo, Foreign: why.Foreign, AboveCustomer: why.AboveCustomer,
+	}
 }
 
 // denial returns nil unless a budget has refused.

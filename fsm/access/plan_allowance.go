@@ -16,6 +16,12 @@ func (s *State) Allowance(account, policy string) *plan.Allowance {
 	return nil
 }
 
+// Observes implements fsm.PolicySource.
+func (s *State) Observes(account, policy string) bool {
+	p := s.Policy(account, policy)
+	return p != nil && p.Observe
+}
+
 // Budgets implements fsm.PolicySource.
 func (s *State) Budgets(account, policy string) []fsm.Assignment {
 	if p := s.Policy(account, policy); p != nil {

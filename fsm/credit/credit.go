@@ -138,6 +138,10 @@ type Credits struct {
 	OverageReported uint64 `msgpack:"or,omitempty"`
 	// PaceReported is the Seq of the latest period whose pace an alert has reported. It is zero in older records.
 	PaceReported uint64 `msgpack:"pr,omitempty"`
+
+	// Waived is the overage that the period with the Seq WaivedIn was not charged; see observed.go. Both are zero in older records.
+	Waived   int64  `msgpack:"wv,omitempty"`
+	WaivedIn uint64 `msgpack:"wi,omitempty"`
 }
 
 // LowReported is the LowBelow of a balance that was reported as low, and has had no grant since.

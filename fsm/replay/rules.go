@@ -306,6 +306,8 @@ const (
 	MovesKeepUsage Rule = 13
 	// UnknownNamesHaveNoLimits: A name without an entity gets nothing of a default.
 	UnknownNamesHaveNoLimits Rule = 13
+	// ObservingPlansRefuse: The balance of an observing plan refuses calls and goes into debt, and no line gets the tag would_refuse.
+	ObservingPlansRefuse Rule = 13
 	// OldKeysAreExempt: A key keeps working if its owner left before cluster version 5, or had no role before version 12.
 	OldKeysAreExempt Rule = 13
 	// RateLimitsUseAttempts: A receiver's 429 uses one of a delivery's attempts.

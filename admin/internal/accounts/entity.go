@@ -33,6 +33,8 @@ type listEntitiesInput struct {
 	Type    string `query:"type" maxLength:"128" doc:"only entities of this type, such as team"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
 	After   string `query:"after" doc:"the next cursor of the previous page"`
+
+	Observing bool `query:"observing" doc:"true: only entities whose own observe is true"`
 }
 
 func (h *Handlers) listEntities(ctx context.Context, in *listEntitiesInput) (*api.Response[client.List[client.Entity]], error) {
@@ -41,10 +43,16 @@ func (h *Handlers) listEntities(ctx context.Context, in *listEntitiesInput) (*ap
 		return nil, err
 	}
 	q := fsm.EntityQuery{Account: in.Account, Part: h.PartSeen(ctx, in.Account, "entity:read"), Type: in.Type}
+	pick := func(_ *fsm.View, e *fsm.Entity) *fsm.Entity {
+		if in.Observing && e.Observe != fsm.SwitchObserve {
+			return nil
+		}
+		return e
+	}
 	items, next, err := api.ListPart(ctx, h.API, in.Account, "entity:read", in.After, in.Limit, func(_ *fsm.View, e *fsm.Entity, may func(string) bool) bool { return may(e.ID) },
 		func(after string, limit int) ([]fsm.Entity, string, error) {
 			q.After = after
-			return fsm.PageOfEntities(h.Machine(), q, limit, func(_ *fsm.View, e *fsm.Entity) *fsm.Entity { return e })
+			return fsm.PageOfEntities(h.Machine(), q, limit, pick)
 		})
 	if err != nil {
 		return nil, err
@@ -58,13 +66,16 @@ type putEntitiesInput struct {
 }
 
 func (h *Handlers) putEntities(ctx context.Context, in *putEntitiesInput) (*api.Response[client.Entities], error) {
+	if err := h.keepSwitches(ctx, in.Account, &in.Body); err != nil {
+		return nil, err
+	}
 	put := fsm.PutEntities{Account: in.Account, Items: make([]fsm.Entity, len(in.Body.Entities))}
 	for i, e := range in.Body.Entities {
 		put.Items[i] = fsm.Entity{
 			Account: in.Account, ID: e.ID, Type: e.Type, Parent: api.OrEmpty(e.Parent), Name: e.Name, Metadata: e.Metadata,
 		}
 	}
-	if err := h.allowEntities(ctx, &put); err != nil {
+	if err := cmp.Or(h.allowEntities(ctx, &put), h.turnSwitches(ctx, &put, in.Body.Entities)); err != nil {
 		return nil, err
 	}
 	h.Machine().View(func(v *fsm.View) {
@@ -148,6 +159,9 @@ func (h *Handlers) moveEntity(ctx context.Context, in *moveEntityInput) (*api.Re
 	if err := h.AllowBelow(ctx, in.Account, "entity:write", cmp.Or(in.Body.Parent, in.Account)); err != nil {
 		return nil, err
 	}
+	if err := h.allowMoveToObserved(ctx, in.Account, in.ID, cmp.Or(in.Body.Parent, in.Account)); err != nil {
+		return nil, err
+	}
 	_, err := h.View(func(v *fsm.View) error {
 		who, e := api.Caller(ctx), v.Entity(in.Account, in.ID)
 		if who.Token() != nil || e == nil {
@@ -187,6 +201,7 @@ func wireEntity(x *fsm.Entity) client.Entity {
 		ID: x.ID, Type: x.Type, Parent: api.OrNull(x.Parent), Name: x.Name, Metadata: x.Metadata, Archived: x.Archived,
 		CreatedAt: api.MomentOrNull(x.CreatedAt), UpdatedAt: api.MomentOrNull(x.UpdatedAt),
 	}
+	e.Observe, e.ObserveSince = api.SwitchOf(x)
 	if e.Metadata == nil {
 		e.Metadata = map[string]string{}
 	}

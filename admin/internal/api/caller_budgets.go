@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
@@ -116,4 +117,12 @@ const MemberPrefix = fsm.SubjectMember + ":"
 // MemberAt returns a member as the spender of the budgets that the member has at an entity.
 func MemberAt(entity string, o *client.Owner) fsm.Spender {
 	return fsm.Spender{Entity: entity, Subject: MemberPrefix + BookedAs(o)}
+}
+
+// SwitchOf returns an entity's observe and observe_since.
+func SwitchOf(e *fsm.Entity) (observe *bool, since *time.Time) {
+	if e.Observe == fsm.SwitchUnset {
+		return nil, nil
+	}
+	return e.Observe.Observes(), MomentOrNull(e.SwitchedAt)
 }

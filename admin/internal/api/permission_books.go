@@ -19,6 +19,7 @@ func WithCostCenter(e fsm.Entity, center string) fsm.Entity {
 	maps.Copy(metadata, e.Metadata)
 	metadata[CostCenterKey] = center
 	e.Metadata = metadata
+	e.Observe = fsm.SwitchUnset // a write of the copy leaves the switch alone
 	return e
 }
 

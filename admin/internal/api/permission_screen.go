@@ -73,7 +73,11 @@ func (s *Screen) HidesCosts() bool { return s != nil && !s.costs }
 
 // HidesSubject reports whether the caller must not learn of a subject, given by its name or with a value.
 func (s *Screen) HidesSubject(subject string) bool {
-	return s.HidesCosts() && fsm.Spender{Subject: subject}.SubjectName() == fsm.SubjectProvider
+	name := fsm.Spender{Subject: subject}.SubjectName()
+	if name == fsm.SubjectWouldRefuse { // it may name the vendor's own limits
+		return s != nil
+	}
+	return s.HidesCosts() && name == fsm.SubjectProvider
 }
 
 // HidesBudget reports whether the caller must not learn of a budget, wherever it is.
@@ -268,6 +272,7 @@ func (s *Screen) Line(l *client.LedgerLine) {
 		maps.DeleteFunc(part.Usage, isHidden)
 	}
 	l.Charges = []client.LedgerCharge{} // they do not say their capability
+	delete(l.Subjects, fsm.SubjectWouldRefuse)
 	if !s.HidesCosts() {
 		return
 	}

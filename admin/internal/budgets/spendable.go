@@ -32,7 +32,7 @@ type spenderLimits struct {
 type gate struct {
 	client.LimitingBudget
 	balance     int // index in limitReader.budgets
-	pool int // the same, but for a rest that of its pool
+	pool        int // the same, but for a rest that of its pool
 	isConcealed bool
 }
 
@@ -75,7 +75,7 @@ func (r *limitReader) limitsOf(ctx context.Context, v *fsm.View, sp fsm.Spender)
 	who := api.Caller(ctx)
 	top := api.TopOfView(v, who, r.account)
 	for _, held := range api.HeldBySpender(v, r.account, sp) {
-		if !held.Leased() || len(held.Models) > 0 {
+		if !held.Leased() || len(held.Models) > 0 || v.IsObserved(held.Assignment) {
 			continue
 		}
 		g := gate{

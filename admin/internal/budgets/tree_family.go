@@ -188,6 +188,7 @@ func (h *Handlers) wireKin(ctx context.Context, items []fsm.Kin, known api.Nodes
 			ID: e.ID, Type: e.Type, Parent: api.OrNull(e.Parent), Name: e.Name, Archived: e.Archived, Depth: items[i].Depth,
 			Children: items[i].Children, CreatedAt: api.MomentOrNull(e.CreatedAt), Budgets: balances[:n:n],
 		}
+		out[i].Observe, out[i].ObserveSince = api.SwitchOf(e)
 		balances = balances[n:]
 	}
 	return out, nil

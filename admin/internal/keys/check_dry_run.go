@@ -108,6 +108,7 @@ func decisionSeen(ctx context.Context, v *fsm.View, account string, d *enforcer.
 	if who.IsView() && d.AboveCustomer && d.Denied.Assignment == nil {
 		d.Policy, d.BoundTo = "", ""
 	}
+	d.WouldRefuse = wouldRefuseSeen(ctx, v, account, d.WouldRefuse)
 	var shown, hidden []enforcer.Row
 	for _, r := range d.Chain {
 		if sight.Budget(r.Assignment) {
@@ -124,6 +125,7 @@ func decisionSeen(ctx context.Context, v *fsm.View, account string, d *enforcer.
 
 	// The answer is made anew, so that no field depends on a hidden amount.
 	seen := &enforcer.Decision{Index: d.Index, Help: d.Help, Chain: shown, Code: enforcer.CodeBudgetExhausted}
+	seen.WouldRefuse = d.WouldRefuse
 	if i := slices.IndexFunc(shown, func(r enforcer.Row) bool { return !r.Allowed }); i >= 0 {
 		if sight.Budget(d.Denied.Assignment) && !who.IsView() {
 			return wireDecision(d)
@@ -150,6 +152,18 @@ func decisionSeen(ctx context.Context, v *fsm.View, account string, d *enforcer.
 		}
 	}
 	return out
+}
+
+// wouldRefuseSeen returns an observed refusal, or nil if there is none that the caller may read.
+func wouldRefuseSeen(ctx context.Context, v *fsm.View, account string, d *enforcer.Decision) *enforcer.Decision {
+	if d == nil || api.Caller(ctx).IsView() {
+		return nil
+	}
+	sight := api.SightOf(ctx, v, account)
+	if budget := d.Denied.Assignment; budget != nil && !sight.Budget(budget) {
+		return nil
+	}
+	return d
 }
 
 // refuseBy makes a budget the cause of a refusal.

@@ -35,6 +35,7 @@ type caller struct {
 	fsm.Entity
 	policies []boundPolicy // its own, and those from above
 	plan     string        // that renews, or is still to begin
+	observes bool          // by its own switch, or one above
 
 	key      *access.Key // nil: it is none
 	status   access.Status
@@ -92,6 +93,7 @@ func readCaller(v *fsm.View, e fsm.Entity, now int64) *caller {
 	}
 	add(s.Default(e.Account), "")
 	c.plan = v.PlanToRenew(e.Account, e.ID)
+	c.observes = v.Observes(e.Account, e.ID)
 	if c.key == nil {
 		return c
 	}

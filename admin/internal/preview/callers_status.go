@@ -36,6 +36,11 @@ func (p *run) compareEntities(ctx context.Context, before, after *rulesInEffect)
 			byEntity[id] = []finding{found("stops_callers", "All calls of "+whoMark+" are refused at once.").expected()}
 		case wasOff && !isOff:
 			byEntity[id] = []finding{found("frees_callers", "Calls of "+whoMark+" are accepted again.").expected()}
+		case is.observes && !was.observes:
+			lifted := found("lifts_limit", "No budget, balance or rate limit at or below "+whoMark+" refuses calls any more.")
+			byEntity[id] = []finding{lifted.expectedIf(was.Parent == is.Parent)}
+		case was.observes && !is.observes:
+			byEntity[id] = []finding{found("stops_callers", "The limits at and below "+whoMark+" refuse calls again.").expected()}
 		}
 		if is.Archived && !was.Archived && is.plan != "" && readsPlan[id] {
 			plans++

@@ -88,7 +88,7 @@ func (t *target) complete(ctx context.Context, a *api.API) (body json.RawMessage
 			return nil, read, err
 		}
 		t.noteRead(&read, id, item)
-		endsOverage := t.endsOverage(a, stored, item)
+		endsOverage := t.endsOverage(a, stored, item, from)
 		switch {
 		case len(t.Only) > 0:
 			items[i] = t.setting.Merge(stored, item, t.Only)

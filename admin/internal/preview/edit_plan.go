@@ -2,6 +2,7 @@ package preview
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 
 	"github.com/bursar-dev/bursar/admin/change"
@@ -13,13 +14,13 @@ import (
 const overageLimit = "overage_limit"
 
 // endsOverage reports whether an edit moves a customer to a plan on which overage would be free, and names no limit for it.
-// stored may be nil.
-func (t *target) endsOverage(a *api.API, stored, item object) (ends bool) {
+// An edit from an earlier form names what it changes. stored may be nil.
+func (t *target) endsOverage(a *api.API, stored, item object, from []object) (ends bool) {
 	names := func(field string) bool {
 		if len(t.Only) > 0 {
 			return slices.Contains(t.Only, field)
 		}
-		return item[field] != nil
+		return !reflect.DeepEqual(item[field], from[0][field])
 	}
 	if t.kind != kindPlan || !names("plan") || names(overageLimit) {
 		return false

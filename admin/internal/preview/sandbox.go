@@ -68,6 +68,8 @@ func (t *target) widen(scope *fsm.SandboxScope, m *fsm.Machine) {
 			scope.Members = append(scope.Members, people.Of(v).Email(t.account, t.id))
 		case t.kind == "entity" && t.acts, t.kind == kindPlan: // budgets below a customer follow its billing day
 			scope.Moved = append(scope.Moved, t.id)
+		case t.kind == "entity":
+			scope.Switched = append(scope.Switched, t.switched(v)...)
 		case t.kind == kindDefault:
 			scope.Below = true
 			if d := v.Default(t.account, t.id); d != nil { // those who would lose its budgets
@@ -76,6 +78,20 @@ func (t *target) widen(scope *fsm.SandboxScope, m *fsm.Machine) {
 			}
 		}
 	})
+}
+
+// switched returns the entities of a write whose switch it may change.
+func (t *target) switched(v *fsm.View) (ids []string) {
+	for _, item := range change.Objects(change.Decode(t.Body)["entities"]) {
+		stored := v.Entity(t.account, change.Text(item["id"]))
+		if stored == nil {
+			continue
+		}
+		if item["observe"] != nil || stored.Observe != fsm.SwitchUnset {
+			ids = append(ids, stored.ID)
+		}
+	}
+	return ids
 }
 
 // call makes the write, whose body is complete.

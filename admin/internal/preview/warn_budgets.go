@@ -66,7 +66,9 @@ func identityOf(b *fsm.BudgetState) change.Budget {
 	return change.Budget{Entity: b.Entity, Subject: b.Subject, Capability: b.Capability, Cadence: wire.Cadence(b.Cadence), Models: b.Models, Scope: b.Scope}
 }
 
-func exhausted(b *fsm.BudgetState) bool { return b != nil && b.Leased() && b.Current.Left() <= 0 }
+func exhausted(b *fsm.BudgetState) bool {
+	return b != nil && b.Leased() && !b.Observed && b.Current.Left() <= 0
+}
 
 // compareBudgets notes what new and changed budgets mean for their spenders.
 func (p *run) compareBudgets(ctx context.Context, was, is *rulesInEffect) {

@@ -63,7 +63,7 @@ var samples = map[string]sample{
 		full: `{"subject":"member","under":"team-a","max":7,"idle_days":9,"approval_limits":{"usd":1000000000},
 			"team_limits":[{"entity":"alice","capability":"usd","limit":6000000000,"cadence":{"every":"month","timezone":"Asia/Tokyo"},"models":["gpt-*"]}],"budgets":` + budgets + `}`},
 	"put-entities": {path: "accounts/acme/entities", bulk: "entities", only: "name", one: `{"id":"dora","type":"user","parent":"team-a","name":"Other"}`,
-		full: `{"id":"dora","type":"user","parent":"team-a","name":"Dora","metadata":{"cost_center":"7"}}`},
+		full: `{"id":"dora","type":"user","parent":"team-a","name":"Dora","metadata":{"cost_center":"7"},"observe":true}`},
 	"put-entity-policies": {path: "accounts/acme/entities/bob/policies", full: `{"policies":["careful"]}`, only: "policies", one: `{"policies":["other"]}`},
 	"put-guardrail": {path: "accounts/acme/guardrails/x", only: "timeout_ms", one: `{"type":"http","url":"https://scan.example/","timeout_ms":800}`, except: "region guardrail_id guardrail_version",
 		full: `{"type":"http","url":"https://scan.example/","credential":"k","headers":{"X-Org":"7"},"params":{"language":"en"},"providers":["x"],"timeout_ms":900}`},

@@ -171,6 +171,7 @@ var nullCleared = []struct{ field, path, body, value string }{
 	{"forbid_premium_tiers", "policies/e", `{"name":"E"%s}`, `true`},
 	{"max_key_days", "policies/f", `{"name":"F"%s}`, `90`},
 	{"share_objects", "policies/g", `{"name":"G"%s}`, `true`},
+	{"observe", "entities", `{"entities":[{"id":"pilot","type":"team"%s}]}`, `false`},
 	{"providers", "policies/h", `{"name":"H"%s}`, `{"block":["x"]}`},
 }
 

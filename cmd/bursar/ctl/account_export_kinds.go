@@ -14,6 +14,12 @@ import (
 
 // These kinds are not exported just as the API has them.
 
+// isUnlistedEntity reports whether files leave an entity out. They list the root only for its switch.
+func isUnlistedEntity(e *client.Entity) bool {
+	isPlainRoot := e.Parent == nil && e.Observe == nil
+	return isPlainRoot || e.Type == fsm.TypeKey || e.Archived
+}
+
 // entities returns those that are neither archived nor keys, parents first.
 func (b *specBuilder) entities(_ context.Context, stored []any) any {
 	var out []fileObject
@@ -22,6 +28,8 @@ func (b *specBuilder) entities(_ context.Context, stored []any) any {
 	children, archived := map[string][]client.Entity{}, 0
 	for _, x := range all {
 		switch {
+		case x.Parent == nil && x.Observe != nil:
+			out = append(out, objectIn(b.form, x))
 		case x.Parent == nil || x.Type == fsm.TypeKey:
 		case x.Archived:
 			archived++

@@ -241,7 +241,9 @@ func (c *fileCheck) accountEntry(ctx context.Context, where string, a *accountEn
 
 func (c *fileCheck) entity(ctx context.Context, where string, e *client.Entity) {
 	c.fields(where, func(f *fsm.Faults) { f.Name("name", e.Name) })
-	c.refers(ctx, where, "the type", e.Type, "entity_types")
+	if e.Type != fsm.TypeAccount { // the root's is built in
+		c.refers(ctx, where, "the type", e.Type, "entity_types")
+	}
 }
 
 func (c *fileCheck) defaultEntry(ctx context.Context, where string, d *defaultEntry) {

@@ -3,7 +3,6 @@ package ctl
 import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 )
 
 // configuration is the file. Its entries are wire types, and some have further keys; see fileReader.
@@ -75,7 +74,7 @@ func kinds() []*kind {
 		source:  listOf((*Conn).Entities),
 		check:   checkBy((*fileCheck).entity),
 		putAll:  batchesOf((*Conn).PutEntities),
-		omits:   omitIf(func(e *client.Entity) bool { return e.Parent == nil || e.Type == fsm.TypeKey || e.Archived }),
+		omits:   omitIf(isUnlistedEntity),
 		arrange: (*specBuilder).entities,
 	}, {
 		key: "assignments", noun: "budget", route: "assignments", previewed: true, record: "budgets",

@@ -107,6 +107,9 @@ func showDecision(ctx context.Context, s *Conn, d *client.CheckResponse) error {
 		verdict = "allowed"
 	}
 	fmt.Fprintf(s.Out, "%s: %s\n", verdict, d.Code)
+	if why := d.WouldRefuse; why != nil {
+		fmt.Fprintf(s.Out, "would refuse: %s: %s\n", visible(string(why.Code)), visible(why.Message))
+	}
 	if n := d.DeniedBy; n != nil {
 		if !d.DeniedUnknownAmount() {
 			writeDenial(ctx, s, n)

@@ -63,6 +63,7 @@ func Cluster(ctx context.Context, o Options) *Report {
 			checkCustomerKeys(ctx, r, admin, accounts)
 			checkUnattributed(ctx, r, admin, accounts)
 			checkCredits(ctx, r, admin, accounts)
+			checkObserving(ctx, r, admin, accounts)
 			checkWebhooks(ctx, r, admin, accounts)
 			checkSinks(ctx, r, admin, accounts)
 			checkGroups(ctx, r, admin, accounts)

@@ -15,6 +15,7 @@
 //	capacity.go  limits that growth is about to reach
 //	keys.go      customers' keys that may name other entities; personal keys without a role
 //	unattributed.go   calls that named no existing entity
+//	observing.go   entities whose limits refuse nothing
 //	credits.go   second budgets that stand in the way of credits
 //	credits_forfeited.go   credits that a forfeit has taken
 //	credits_debt.go   what customers owe after their last period

@@ -37,7 +37,7 @@ func (all *Corrections) Event(l *client.LedgerLine) client.Event {
 		e.Entities = []string{l.Account}
 	}
 	for subject, stored := range l.Subjects {
-		if name := nameOf(l, stored); name != "" {
+		if name := nameOf(l, stored); name != "" && subject != fsm.SubjectWouldRefuse {
 			e.Subjects[subject] = name
 		}
 	}

@@ -136,6 +136,13 @@ var controls = []control{
 		c.insist(http.MethodPut, c.path("/entities/kim/plan"), object{"plan": "pro"}, nil)
 		c.stopsAt(0.01, longAnswer)
 	}},
+	{name: "a project that observes", holds: func(c *cell) {
+		c.budget("kim", 0.0001)
+		c.insist(http.MethodPut, c.path("/entities"), setSwitch("web", "project", true), nil)
+		o := c.passes(longAnswer)
+		isTold := o.header == nil || o.header.Get(client.HeaderWouldRefuse) == string(client.CodeExceedsLimit)
+		c.expect(isTold && o.header.Get(client.HeaderOutputLimit) == "", "the client has %v", o.header)
+	}},
 	{name: "a project's budget", holds: func(c *cell) {
 		c.budget("web", 0.01)
 		c.stopsAt(0.01, longAnswer)

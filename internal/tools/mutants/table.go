@@ -61,6 +61,7 @@ var bugs = slices.Concat(
 	backlogBugs,
 	limitMakerBugs,
 	allocationBugs,
+	observingBugs,
 	logExportBugs,
 )
 

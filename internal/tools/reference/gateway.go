@@ -25,6 +25,7 @@ var responseHeaders = map[string]string{
 	"Bursar-Code":         "The [reason](data-api.md#decisioncode-values) of a refusal.",
 	"Bursar-Resets-At":    "When the budget that has refused the call resets, in RFC 3339.",
 	"Bursar-Warnings":     "The soft limits that are exceeded, and the names that are [outside the paying customer](clients.md#one-call-one-customer).",
+	"Bursar-Would-Refuse": "The reason for which the call would have been refused, if a limit were not [only observed](../budgets.md#try-limits-without-refusing).",
 	"Bursar-Fallback":     "The model that was [called in place of the requested one](../keys-and-policies.md#fallbacks).",
 	"Bursar-Output-Limit": "The output limit that was lowered or added, under a [strict policy](../gateway.md#strict-limits) or for [a budget's last call](charges.md#a-budgets-last-call).",
 	"Bursar-Translated":   "The provider's API, if the call was [translated](translation.md).",

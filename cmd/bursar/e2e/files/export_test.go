@@ -20,6 +20,7 @@ import (
 // writes are requests in which <a|b> is a choice, with the text by which an export shows each. Secrets have "hush".
 var writes = [][2]string{
 	{"help_text", `PUT / {"help_text":"Ask <Ada|Bo>","refuse_unknown_entities":<true|false>}`},
+	{"observe:", `PUT /entities {"entities":[{"id":"shop","type":"project","observe":<true|false>},{"id":"acme","type":"account","name":"Acme","observe":<true|null>}]}`},
 	{"assignments:", `PUT /assignments {"assignments":[{"entity":"<web|data>",TERMS<|,"scope":["ops"]|,"subject":"member:ada@example.com">}]}`},
 	{"team_limits:", `PUT /defaults/people {"subject":"member","under":"shop","budgets":[{DAILY}],"team_limits":[{"entity":"TEAM",DAILY}]}`},
 	{"approval_limits:", `PUT /defaults/<d1|d2> {"type":"key","under":"TEAM","budgets":[{DAILY}],"approval_limits":{"usd":5}}`},

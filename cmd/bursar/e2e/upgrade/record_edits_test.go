@@ -57,3 +57,13 @@ func (r *recorder) fillOptOuts() {
 	r.run("policy", "set", "north", "backends", "--named-entities", "any", "--no-confine-objects")
 	r.paths = append(r.paths, "/v1/accounts/north/policies/backends")
 }
+
+// fillObserving leaves both positions of the switch, a line with the tag would_refuse, and overage that was not charged.
+func (r *recorder) fillObserving() {
+	r.run("entity", "set", "east", "pilot", "team", "--observe")
+	r.run("entity", "plan", "east", "pilot", "metered", "--overage-limit", "5")
+	r.run("ingest", "east", "pilot", "--id", "observed", "--usage", "requests=40")
+	r.run("entity", "set", "east", "pilot", "--enforce")
+	r.run("entity", "set", "east", "shop", "--observe")
+	r.paths = append(r.paths, "/v1/accounts/east/entities")
+}

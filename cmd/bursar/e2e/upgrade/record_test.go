@@ -183,6 +183,7 @@ func (r *recorder) fill() {
 	}
 	if strings.Contains(r.help("policy", "set"), "no-confine-objects") {
 		r.fillOptOuts()
+		r.fillObserving()
 	}
 	if strings.Contains(r.help("account", "set"), "refuse-unknown-entities") {
 		r.fillUnknownEntities()

@@ -32,6 +32,7 @@ import { PlacePicker } from "../parts/PlacePicker";
 import { RangePicker, useSpan, useZoom } from "../parts/RangePicker";
 import { Ranking } from "../parts/Ranking";
 import { Empty, Failure, Loading, Waiting } from "../parts/Say";
+import { AllObserving } from "../parts/Observing";
 import { Archived } from "../parts/Stopped";
 import { useTypesInUse } from "../parts/useTypes";
 import { Tasks } from "../tasks";
@@ -98,6 +99,7 @@ const Page = ({ children, range }: { children: ReactNode; range?: string }) => (
       {range && <RangePicker standard={range} />}
     </Head>
     <Archived entity={useScope("ledger:read")} />
+    <AllObserving />
     <KnownBills />
     <Tasks />
     {children}

@@ -17,11 +17,12 @@ import { Field } from "./controls";
 import { CostCenter } from "./CostCenter";
 import { EntityField } from "./EntityField";
 import { FormDialog, SaveButtons } from "./Form";
+import { SwitchForm, useMaySwitch } from "./Observing";
 import { quote, Same } from "./Same";
 import { useStructure, useTypes, useUnusedTypes } from "./useTypes";
 import { Taken } from "./Taken";
 
-type Doing = "add" | "rename" | "center" | "plan" | "move" | "archive";
+type Doing = "add" | "rename" | "center" | "plan" | "move" | "switch" | "archive";
 
 export function EntityMenu({ of: k }: { of: Kin }) {
   const { id: account } = useAccount();
@@ -30,6 +31,7 @@ export function EntityMenu({ of: k }: { of: Kin }) {
   const mayBind = useMay("policy:write", k.id);
   const writes = useMay("entity:write", k.id) && !!k.parent;
   const books = useMe().holds("ledger:book") && !!k.parent;
+  const maySwitch = useMaySwitch(k.id) && !k.archived;
   const { usual } = useChildTypes(k);
   const mayAdd = useMayBelow("entity:write", k.id) && !!usual && !k.archived && (k.type !== "team" || !!place.root);
   return (
@@ -39,6 +41,7 @@ export function EntityMenu({ of: k }: { of: Kin }) {
         { may: writes, label: "Rename", run: () => setDoing("rename") },
         { may: writes || books, label: "Cost center", run: () => setDoing("center") },
         { may: writes && mayBind, label: "Policies", run: () => setDoing("plan") },
+        { may: maySwitch, label: "Enforcement", run: () => setDoing("switch") },
         { may: writes && !k.archived, label: "Move", run: () => setDoing("move") },
         { may: writes && !k.archived, label: "Archive", run: () => setDoing("archive"), danger: true },
       ]} />
@@ -46,6 +49,7 @@ export function EntityMenu({ of: k }: { of: Kin }) {
       {doing === "rename" && <Rename of={k} close={close} />}
       {doing === "center" && <CostCenter of={k} close={close} />}
       {doing === "plan" && <ChangePlan of={k} close={close} />}
+      {doing === "switch" && <SwitchForm of={k} close={close} />}
       {doing === "move" && <Move of={k} close={close} />}
       {doing === "archive" && (
         <Confirm title={`Archive ${k.name || k.id}?`} action="Archive" close={close} same={{ cli: `entity archive ${quote(account)} ${quote(k.id)}`, call: { method: "POST", path: `/v1/accounts/${account}/entities/${k.id}/archive` } }}>

@@ -22,6 +22,7 @@ import { ChangeLimit } from "./limit/ChangeLimit";
 import { Loading, Note } from "./Say";
 import { SpendableList } from "./Spendable";
 import { usageOf } from "../api/plans";
+import { Observing } from "./Observing";
 import { PlanCard } from "./Plan";
 import { Archived } from "./Stopped";
 
@@ -47,6 +48,7 @@ export function EntityPanel({ id, close }: { id: string; close: () => void }) {
   return (
     <Beside title={self?.name || name} sub={self && <>{kindOf(self)} {self.type !== "key" && <code>{self.id}</code>}</>} tools={self && self.type !== "key" && <EntityMenu of={self} />} close={close}>
       {id !== place.root && <Archived entity={id} />}
+      <Observing entity={id} />
       <Loading of={data} error={error} />
       {data && self && (
         <>

@@ -14,6 +14,7 @@ import { ChangeLimit } from "../../parts/limit/ChangeLimit";
 import { Name } from "../../parts/Name";
 import { PlanCard } from "../../parts/Plan";
 import { Failure, Loading, Note } from "../../parts/Say";
+import { Observing } from "../../parts/Observing";
 import { Archived } from "../../parts/Stopped";
 import { Calls } from "./Calls";
 import { WhoUsed } from "./WhoUsed";
@@ -47,6 +48,7 @@ export function Customer({ id }: { id: string }) {
         {customer && <EntityMenu of={customer} />}
       </Head>
       <Archived entity={id} />
+      <Observing entity={id} />
       <Text size="sm" c="dimmed" mb="sm" style={{ overflowWrap: "anywhere" }}>
         {[id, ...metadata].join(" · ")}
       </Text>

@@ -19,6 +19,7 @@ import { EntityMenu } from "../../parts/EntityMenu";
 import { ChangeLimit } from "../../parts/limit/ChangeLimit";
 import { Ranking } from "../../parts/Ranking";
 import { Failure, Loading, Note, Waiting } from "../../parts/Say";
+import { Observing } from "../../parts/Observing";
 import { Archived } from "../../parts/Stopped";
 import { usePaged } from "../../parts/usePaged";
 import { AddMembers } from "../../tasks/AddMembers";
@@ -54,6 +55,7 @@ export function Team({ id }: { id: string }) {
         {team && <EntityMenu of={team} />}
       </Head>
       <Archived entity={id} />
+      <Observing entity={id} />
       <KnownBills />
       <Loading card of={team} error={chain.error ?? members.error} />
       {team && chain.data && (
