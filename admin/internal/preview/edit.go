@@ -88,7 +88,11 @@ func (t *target) complete(ctx context.Context, a *api.API) (body json.RawMessage
 			return nil, read, err
 		}
 		t.noteRead(&read, id, item)
-		endsOverage := t.endsOverage(a, stored, item, from)
+		var earlier object
+		if len(from) > 0 {
+			earlier = from[i]
+		}
+		endsOverage := t.endsOverage(a, stored, item, earlier)
 		switch {
 		case len(t.Only) > 0:
 			items[i] = t.setting.Merge(stored, item, t.Only)

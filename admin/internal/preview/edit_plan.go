@@ -15,12 +15,12 @@ const overageLimit = "overage_limit"
 
 // endsOverage reports whether an edit moves a customer to a plan on which overage would be free, and names no limit for it.
 // An edit from an earlier form names what it changes. stored may be nil.
-func (t *target) endsOverage(a *api.API, stored, item object, from []object) (ends bool) {
+func (t *target) endsOverage(a *api.API, stored, item, earlier object) (ends bool) {
 	names := func(field string) bool {
 		if len(t.Only) > 0 {
 			return slices.Contains(t.Only, field)
 		}
-		return !reflect.DeepEqual(item[field], from[0][field])
+		return !reflect.DeepEqual(item[field], earlier[field])
 	}
 	if t.kind != kindPlan || !names("plan") || names(overageLimit) {
 		return false

@@ -3,7 +3,7 @@ import { NumberInput, Select, SimpleGrid } from "@mantine/core";
 import { useState } from "react";
 import { parseAmount, typed } from "../api/amount";
 import type { Schemas } from "../api/client";
-import { useEdit } from "../api/edit";
+import { put, send, useEdit } from "../api/edit";
 import { longPicker } from "../api/lists";
 import { allowanceText, hasPlan, priceError, priceOf, type Plan } from "../api/plans";
 import { useAccount, useChange } from "../api/queries";
@@ -58,7 +58,11 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
     price: priceOf(price),
   };
   const form = useEdit(hasPlan(was), body);
-  const save = useChange<void, Plan>(() => form.save(["accounts", account, "entities", entity, "plan"]), close);
+  // Overage ends with its price, so a limit that is typed again must count as a change.
+  const endsOverage = losesOveragePrice(was.plan || was.period?.plan, plan);
+  const from = form.from && endsOverage ? { ...form.from, overage_limit: undefined } : form.from;
+  const write = { ...put(["accounts", account, "entities", entity, "plan"], body), from };
+  const save = useChange<void, Plan>(() => send(write) as Promise<Plan>, close);
   const plans = offered.map((p) => ({ value: p.id!, label: p.name || p.id! }));
   function chooseNext(choice: string | null) {
     const at = then?.at ?? was.period?.end ?? "";
@@ -162,7 +166,7 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
       />
       <Same
         cli={`entity plan ${quote(account)} ${quote(entity)} ${commandOf(body, capability)}`}
-        call={{ method: "PUT", path: `/v1/accounts/${account}/entities/${entity}/plan`, from: form.from, body }}
+        call={{ method: "PUT", path: `/v1/accounts/${account}/entities/${entity}/plan`, from, body }}
       />
     </FormDialog>
   );
