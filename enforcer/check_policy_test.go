@@ -117,9 +117,12 @@ func TestAnObservingPolicyRefusesNothingAndSaysWhatItWouldHave(t *testing.T) {
 				p.Observe = true
 				n.policies(map[string][]string{"p": {"alice"}}, p)
 				const call = `{"account":"acme","entities":["alice"],"model":"m","reserve_ttl_ms":60000}`
-				for range 2 {
+				for i := range 2 {
 					if a := n.post("/v1/check", call); a.code() != "ok" || !strings.Contains(a.text, `"warnings":[]`) {
 						t.Fatalf("%s", a.text)
+					}
+					if i == 0 && len(p.Budgets) > 0 { // a running call holds nothing of an observed budget
+						n.post("/v1/ingest", events(event("e", `,"usage":{"requests":1}`)))
 					}
 				}
 				var got []Code

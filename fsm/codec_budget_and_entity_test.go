@@ -30,6 +30,8 @@ func everyField(t *testing.T, v reflect.Value) {
 		v.SetInt(-1 << 40)
 	case reflect.Int32:
 		v.SetInt(-1 << 20)
+	case reflect.Uint8:
+		v.SetUint(200)
 	case reflect.Uint16, reflect.Uint32, reflect.Uint64:
 		v.SetUint(60_000)
 	default:

@@ -277,7 +277,7 @@ func TestParsersAndDocumentAgreeAtEveryLimit(t *testing.T) {
 // fillAll sets every exported field below v to something other than zero.
 func fillAll(v reflect.Value) {
 	switch kind := v.Kind(); {
-	case !v.CanSet():
+	case !v.CanSet(), v.Type() == reflect.TypeFor[*enforcer.Decision](): // a decision has another within it
 	case kind == reflect.Bool:
 		v.SetBool(true)
 	case kind == reflect.String:
@@ -324,6 +324,8 @@ func TestDecisionsHaveTheDocumentsFieldsAndNoOthers(t *testing.T) {
 		var d enforcer.Decision
 		fillAll(reflect.ValueOf(&d).Elem())
 		d.Allowed, d.Code = allowed, enforcer.CodeOK
+		d.WouldRefuse = new(d)
+		d.WouldRefuse.Allowed = false
 		for _, r := range []*enforcer.Row{&d.Denied, &d.Chain[0]} {
 			r.Assignment.Cadence.Every, r.Assignment.Enforcement, r.Assignment.Unlimited = fsm.EveryMonth, fsm.Hard, allowed
 			r.Assignment.Cadence.Count = 3

@@ -127,7 +127,7 @@ func (x *changingTree) compareView(customer string, want map[string]int64) {
 	}
 }
 
-func TestABudgetThatAUserBringsAlongStillLimitsThem(t *testing.T) {
+func TestABudgetThatAUserBringsAlongCountsOnlyAtTheNewCustomer(t *testing.T) {
 	t.Parallel()
 	x := newChangingTree(t)
 	x.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"u0","capability":"tokens","limit":500,"cadence":"month","alert_thresholds":[80]}]}`)
@@ -145,18 +145,18 @@ func TestABudgetThatAUserBringsAlongStillLimitsThem(t *testing.T) {
 	x.wait(time.Second)
 	x.move("u0", "t1")
 	spend(4)
-	if got, want := describeRows(x.Plane, "&subtree=u0"), "u0 tokens 448/500 52"; got != want {
+	if got, want := describeRows(x.Plane, "&subtree=u0"), "u0 tokens 4/500 496"; got != want {
 		t.Errorf("the vendor has %s, want %s", got, want)
 	}
 	for _, entity := range []string{"c1", "u0"} {
 		get := x.viewOf(entity)
 		for _, query := range []string{"rows=entities", "spendable=true"} {
-			if r := listed[client.EntityRow](t, get("tree?subtree=u0&"+query))[0]; r.Used != 4 || *r.Limit != 500 || *r.Spendable != 52 {
-				t.Errorf("%s in the view of %s: %d of %d, and %d to spend; want 4, 500 and 52", query, entity, r.Used, *r.Limit, *r.Spendable)
+			if r := listed[client.EntityRow](t, get("tree?subtree=u0&"+query))[0]; r.Used != 4 || *r.Limit != 500 || *r.Spendable != 496 {
+				t.Errorf("%s in the view of %s: %d of %d, and %d to spend; want 4, 500 and 496", query, entity, r.Used, *r.Limit, *r.Spendable)
 			}
 		}
-		if b := listed[client.Balance](t, get("balances?entity=u0"))[0]; b.Used != 4 || *b.Available != 52 {
-			t.Errorf("the view of %s has a balance of %d used and %d available, want 4 and 52", entity, b.Used, *b.Available)
+		if b := listed[client.Balance](t, get("balances?entity=u0"))[0]; b.Used != 4 || *b.Available != 496 {
+			t.Errorf("the view of %s has a balance of %d used and %d available, want 4 and 496", entity, b.Used, *b.Available)
 		}
 		if alerts := listed[client.Alert](t, get("alerts")); len(alerts) > 0 {
 			t.Errorf("the view of %s has the old customer's alerts: %+v", entity, alerts)

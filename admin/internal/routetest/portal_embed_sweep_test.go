@@ -214,11 +214,11 @@ func TestAViewNoticesAnEarlyCallThatIsSettledAfterItsFirstRead(t *testing.T) {
 func TestNoRouteShowsAViewThePastOfAUserWhoHasMoved(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		limit           string
-		isApprovedLater bool // the vendor approves the request that is pending at the move
-		spendable       int64
+		limit          string
+		isDecidedLater bool // the vendor decides the request that is pending at the move
+		spendable      int64
 	}{
-		"with something left": {`"limit":1000000000,"alert_thresholds":[50]`, true, 1_000_000_000 + 3 - 4},
+		"with something left": {`"limit":1000000000,"alert_thresholds":[50]`, true, 1_000_000_000 - 4},
 		"beyond the limit":    {`"limit":1`, false, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -243,8 +243,9 @@ func TestNoRouteShowsAViewThePastOfAUserWhoHasMoved(t *testing.T) {
 			x.tick()
 			view := x.fullView("c1")
 			admintest.WantStatus(t, "deciding an earlier request", x.Call(view, "POST", requests+pending+"/deny", `{"reason":"no"}`), 404)
-			if c.isApprovedLater {
-				x.Must("POST", requests+pending+"/approve", `{}`)
+			if c.isDecidedLater {
+				admintest.WantStatus(t, "raising the old customer's budget", x.Call(x.Root, "POST", requests+pending+"/approve", `{}`), 409)
+				x.Must("POST", requests+pending+"/deny", `{"reason":"okapi"}`)
 			}
 			x.charge(x.call(4, "u0"), "u0")
 			fresh := ask(6, "a launch")
