@@ -72,7 +72,7 @@ func (p *put) losses(scope change.Scope, before replaced, after any, given chang
 	scope.Capability = change.Text(change.ObjectOf(after)["capability"])
 	for _, loss := range scope.Losses(p.setting, shown(before.stored), shown(after), given) {
 		becomesException := loss.From.Of.IsBudget() && loss.From.Setting.Name == "default"
-		if becomesException || len(sentences) == maxClearedWarnings {
+		if becomesException || isStated(change.At(given, loss.Path)) || len(sentences) == maxClearedWarnings {
 			continue
 		}
 		isInObjectThatStays := loss.From.Of.Stays && loss.From.Of.Shape == change.Group
@@ -82,6 +82,15 @@ func (p *put) losses(scope change.Scope, before replaced, after any, given chang
 		sentences = append(sentences, Shown(scope.Sentence(p.title(scope, before), loss)))
 	}
 	return sentences
+}
+
+// isStated reports whether a body's value is a switch or a number. False and 0 are values, and so no losses.
+func isStated(value any) bool {
+	switch value.(type) {
+	case bool, json.Number:
+		return true
+	}
+	return false
 }
 
 // addWarnings appends to a field Warnings, which is a pointer in the types that must stay comparable.

@@ -216,6 +216,7 @@ export type BackupStatus = {
 };
 
 export type Balance = {
+  "allocated"?: boolean;
   "assigned"?: Integer;
   "assignment": string;
   "available": Integer | null;
@@ -526,6 +527,7 @@ export type CheckResponse = {
   "strict"?: boolean;
   "tool_lists"?: Array<ToolLists> | null;
   "warnings"?: Array<Warning> | null;
+  "would_refuse"?: WouldRefuse;
 };
 
 export type Choices = {
@@ -876,6 +878,8 @@ export type Entity = {
   "id": string;
   "metadata"?: Record<string, string>;
   "name"?: string;
+  "observe"?: boolean | null;
+  "observe_since"?: string;
   "parent"?: string | null;
   "type": string;
   "updated_at"?: string;
@@ -1324,6 +1328,8 @@ export type Kin = {
   "id": string;
   "moved_at"?: string;
   "name": string;
+  "observe"?: boolean;
+  "observe_since"?: string;
   "parent": string | null;
   "period"?: UsagePeriod;
   "spending"?: Array<MetricSpending> | null;
@@ -3177,6 +3183,7 @@ export type TransferLeadership = {
 };
 
 export type TreeRow = {
+  "allocated"?: boolean;
   "assigned"?: Integer;
   "assignment": string;
   "available": Integer | null;
@@ -3351,7 +3358,18 @@ export type Warning = {
   "used": Integer;
 };
 
-export type WarningCode = "entity_unknown" | "model_unpriced" | "soft_limit_exceeded";
+export type WarningCode = "entity_foreign" | "entity_unknown" | "model_unpriced" | "soft_limit_exceeded";
+
+export type WouldRefuse = {
+  "above_customer"?: boolean;
+  "bound_to"?: string;
+  "code": string;
+  "denied_by"?: Denial;
+  "detail"?: string;
+  "foreign"?: boolean;
+  "message"?: string;
+  "policy"?: string;
+};
 
 export type Write = {
   "body"?: unknown;

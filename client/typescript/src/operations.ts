@@ -861,7 +861,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. List an account's entities by id, the root and archived ones included. */
-  iterEntities(account: string, query?: { "consistency"?: "linearizable" | "stale"; "type"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Entity, void> {
+  iterEntities(account: string, query?: { "consistency"?: "linearizable" | "stale"; "type"?: string; "limit"?: c.Integer; "after"?: string; "observing"?: boolean }): AsyncGenerator<c.Entity, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/entities", ids: { "account": account }, query });
   }
 
@@ -1221,7 +1221,7 @@ export class Operations extends ControlPlane {
   }
 
   /** List an account's entities by id, the root and archived ones included. */
-  listEntities(account: string, query?: { "consistency"?: "linearizable" | "stale"; "type"?: string; "limit"?: c.Integer; "after"?: string }): Promise<c.ListEntity> {
+  listEntities(account: string, query?: { "consistency"?: "linearizable" | "stale"; "type"?: string; "limit"?: c.Integer; "after"?: string; "observing"?: boolean }): Promise<c.ListEntity> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/entities", ids: { "account": account }, query });
   }
 

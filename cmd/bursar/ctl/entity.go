@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"context"
+	"errors"
 
 	"github.com/alecthomas/kong"
 
@@ -9,7 +10,7 @@ import (
 )
 
 type entityCmd struct {
-	Set       entitySetCmd       `cmd:"" help:"Create an entity, or change its name and metadata."`
+	Set       entitySetCmd       `cmd:"" help:"Create an entity, or change its name, its metadata or whether its limits only observe."`
 	List      entityListCmd      `cmd:"" help:"List an account's entities."`
 	Summary   entitySummaryCmd   `cmd:"" help:"List entities, such as customers, with this month's spend, balance and utilization; search and sort them."`
 	Get       entityGetCmd       `cmd:"" help:"Show an entity."`
@@ -29,26 +30,45 @@ var entityColumns = []column[client.Entity]{
 	{title: "NAME", cell: func(e client.Entity) string { return e.Name }},
 	{title: "ARCHIVED", cell: func(e client.Entity) string { return yes(e.Archived) }},
 	{title: "CREATED", cell: func(e client.Entity) string { return at(e.CreatedAt) }},
+	{title: "LIMITS", cell: switchOf, optional: true},
 }
 
 type entitySetCmd struct {
 	Account  string            `arg:"" help:"ID of the account."`
 	Entity   string            `arg:"" help:"ID of the entity."`
-	Type     string            `names:"type" arg:"" help:"Its entity type."`
+	Type     string            `names:"type" arg:"" optional:"" help:"Its entity type. A new entity needs one."`
 	Parent   string            `help:"Parent entity. Default: the account's root."`
 	Name     string            `help:"Display name."`
 	Metadata map[string]string `help:"Your own metadata." placeholder:"KEY=VALUE"`
+	Observe  bool              `names:"observe" xor:"observe" env:"-" help:"Have the limits at and below it refuse nothing, and record what they would have refused."`
+	Enforce  bool              `names:"observe" xor:"observe" env:"-" help:"Have them refuse calls, also below an entity that observes."`
 	AdminFlags
 	changeFlags[client.Entity]
 }
 
 func (c *entitySetCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
-		stored, err := s.PutEntities(ctx, c.Account, []client.Entity{{
-			ID: c.Entity, Type: c.Type, Parent: nonEmpty(c.Parent), Name: c.Name, Metadata: c.Metadata,
-		}})
+		entity := client.Entity{ID: c.Entity, Type: c.Type, Parent: nonEmpty(c.Parent), Name: c.Name, Metadata: c.Metadata}
+		if c.Observe || c.Enforce {
+			entity.Observe = &c.Observe
+		}
+		if c.Type == "" {
+			s.changes.edit.incomplete = errors.New("to create or replace an entity, give its type after its ID")
+		}
+		stored, err := s.PutEntities(ctx, c.Account, []client.Entity{entity})
 		return table(s, entityColumns).list(stored, err)
 	})
+}
+
+// switchOf returns the position of an entity's own switch, or "".
+func switchOf(e client.Entity) string {
+	switch {
+	case e.Observe == nil:
+		return ""
+	case *e.Observe:
+		return "observe"
+	}
+	return "enforce"
 }
 
 type entityListCmd struct {

@@ -140,7 +140,8 @@ var controls = []control{
 		c.budget("kim", 0.0001)
 		c.insist(http.MethodPut, c.path("/entities"), setSwitch("web", "project", true), nil)
 		o := c.passes(longAnswer)
-		isTold := o.header == nil || o.header.Get(client.HeaderWouldRefuse) == string(client.CodeExceedsLimit)
+		hasNoHeaderPerCall := o.header == nil || o.header.Get("Upgrade") != ""
+		isTold := hasNoHeaderPerCall || o.header.Get(client.HeaderWouldRefuse) == string(client.CodeExceedsLimit)
 		c.expect(isTold && o.header.Get(client.HeaderOutputLimit) == "", "the client has %v", o.header)
 	}},
 	{name: "a project's budget", holds: func(c *cell) {

@@ -26,6 +26,8 @@ type orchard struct {
 	dice   *rand.Rand
 	serial int
 	seen   map[string]int // kinds of rows that were judged
+
+	countsWithin map[string]string // the customer of each budget that a move has begun anew
 }
 
 const (
@@ -40,7 +42,7 @@ func anyOf[T any](dice *rand.Rand, choices ...T) T { return choices[dice.IntN(le
 
 func newOrchard(t *testing.T, dice *rand.Rand) *orchard {
 	born := time.Date(2027, 1, 1+dice.IntN(365), 0, dice.IntN(24*60), 0, 0, time.UTC)
-	o := &orchard{install: newInstall(t, born, 0), dice: dice, seen: map[string]int{}}
+	o := &orchard{install: newInstall(t, born, 0), dice: dice, seen: map[string]int{}, countsWithin: map[string]string{}}
 	o.root = must(client.NewAdmin([]string{"http://localhost"}, rootToken, client.WithHTTPClient(&http.Client{Transport: o.install})))
 	o.do("PUT /v1/entity-types", object{"entity_types": []object{{"id": "project"}, {"id": "customer"}, {"id": "team"}, {"id": "user"}}})
 	o.do("PUT /v1/capabilities", object{"capabilities": []object{
@@ -145,7 +147,7 @@ func (o *orchard) change() {
 	case 5:
 		user := o.anyEntity("user")
 		o.spend(user)
-		o.try("POST", "/entities/"+user+"/move", object{"parent": o.anyEntity("team", "customer")})
+		o.move(user, o.anyEntity("team", "customer"))
 	case 6:
 		o.try("POST", "/entities/"+o.anyEntity("team", "user")+anyOf(o.dice, "/archive", "/unarchive"), nil)
 	case 7:
@@ -217,7 +219,8 @@ func (o *orchard) judgeUsage(r *client.EntityRow, lines []client.LedgerLine, bud
 	o.t.Helper()
 	var sum int64
 	for _, line := range lines {
-		if slices.Contains(line.Chain, r.ID) && !line.At.Before(r.PeriodStart) {
+		isWithin := slices.Contains(line.Chain, cmp.Or(o.countsWithin[r.Assignment], r.ID))
+		if slices.Contains(line.Chain, r.ID) && isWithin && !line.At.Before(r.PeriodStart) {
 			sum += line.Usage[r.Capability]
 		}
 	}
@@ -336,6 +339,24 @@ func (o *orchard) judgeView(all []client.EntityRow) {
 	}
 }
 
+// move moves a user. At another customer, its budgets begin anew, and count only that customer's lines.
+func (o *orchard) move(user, parent string) {
+	customerOfUser := func() string {
+		e := must(o.root.Entity(o.t.Context(), orchardAccount, user))
+		customer, _, _ := strings.Cut(*e.Parent, "-")
+		return customer
+	}
+	former := customerOfUser()
+	o.try("POST", "/entities/"+user+"/move", object{"parent": parent})
+	customer := customerOfUser()
+	if customer == former {
+		return
+	}
+	for _, b := range decoded[client.List[client.Assignment]](o.do("GET "+orchardPath+"/assignments?entity="+user, nil)).Items {
+		o.countsWithin[b.ID] = customer
+	}
+}
+
 func (o *orchard) judge() {
 	o.t.Helper()
 	ctx := o.t.Context()
@@ -402,7 +423,7 @@ func TestRowsAreExactAroundThePeriodsFirstHour(t *testing.T) {
 			o.ingest(object{"account": orchardAccount, "id": fmt.Sprint(i), "at": at, "entities": []string{o.anyEntity("user")}, "usage": usage})
 		}
 		for range 5 {
-			o.try("POST", "/entities/"+o.anyEntity("user")+"/move", object{"parent": anyOf(dice, "c0", "c1")})
+			o.move(o.anyEntity("user"), anyOf(dice, "c0", "c1"))
 		}
 		time.Sleep(3 * time.Second)
 		o.judge()

@@ -295,8 +295,9 @@ func TestOverageAndItsPaceAreReportedOnceInEachPeriod(t *testing.T) {
 			}
 			s.restartAt(began.AddDate(0, month, 10), true)
 		}
-		if n := len(s.alerts("capped", fsm.EventPace)) + len(s.alerts("capped", fsm.EventSoftExceeded)); n > 0 {
-			t.Errorf("a plan without overage has %d such alerts", n)
+		pace, overage := s.alerts("capped", fsm.EventPace), s.alerts("capped", fsm.EventSoftExceeded)
+		if len(pace) != 2 || len(overage) > 0 {
+			t.Errorf("in two months, a plan without overage has %d alerts of pace and %d of overage", len(pace), len(overage))
 		}
 	})
 }

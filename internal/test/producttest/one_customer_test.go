@@ -86,7 +86,9 @@ func chargeRandomNames(s *seller, reseller string) {
 	keys := map[string]string{}
 	for _, c := range customers {
 		s.customer(c)
-		s.do("POST "+sellerPath+"/entities/"+c+"/move", object{"parent": reseller})
+		if reseller != "" {
+			s.do("POST "+sellerPath+"/entities/"+c+"/move", object{"parent": reseller})
+		}
 		s.put("/entities/"+c+"/plan", object{"plan": "big"})
 		keys[c] = decoded[struct{ Secret string }](s.do("POST "+sellerPath+"/keys", object{"name": c, "entity": c + "-b"})).Secret
 		for _, name := range []string{c, c + "-a", c + "-ada", c + "-ben"} {
@@ -258,6 +260,7 @@ func TestUnknownNamesBeyondTheBoundShareOneBudget(t *testing.T) {
 		s.put("/defaults/seats", eachSeat("", 300))
 		s.put("/defaults/bound", object{"subject": "unknown_entity", "under": "x", "max": 2, "budgets": eachSeat("", 9000)["budgets"]})
 		for _, name := range []string{"first", "second", "third", "fourth", "a\nb"} {
+			t.Log(s.ingest(object{"id": "z", "account": "seller", "entities": []string{"x",name}, "usage": object{"requests": 0}}))
 			s.use(10, "x", name)
 		}
 		s.use(5, "x", "y-ada", "y-ben")

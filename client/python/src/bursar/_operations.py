@@ -697,9 +697,9 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. A channel's latest deliveries with their attempts, newest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/channels/{id}/deliveries", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_entities(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, type: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Entity]:
+    def iter_entities(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, type: str | None = None, limit: int | None = None, after: str | None = None, observing: bool | None = None) -> Iterator[c.Entity]:
         """Iterates over the items of all pages. List an account's entities by id, the root and archived ones included."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/entities", ids={"account": account}, query={"consistency": consistency, "type": type, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/entities", ids={"account": account}, query={"consistency": consistency, "type": type, "limit": limit, "after": after, "observing": observing}))
 
     def iter_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, period: Literal["current", "previous"] | None = None, plan: str | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Summary]:
         """Iterates over the items of all pages. List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted."""
@@ -985,9 +985,9 @@ class Operations(ControlPlane):
         """A channel's latest deliveries with their attempts, newest first."""
         return self._json(Operation("GET", "/v1/accounts/{account}/channels/{id}/deliveries", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def list_entities(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, type: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListEntity:
+    def list_entities(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, type: str | None = None, limit: int | None = None, after: str | None = None, observing: bool | None = None) -> c.ListEntity:
         """List an account's entities by id, the root and archived ones included."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/entities", ids={"account": account}, query={"consistency": consistency, "type": type, "limit": limit, "after": after}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/entities", ids={"account": account}, query={"consistency": consistency, "type": type, "limit": limit, "after": after, "observing": observing}))
 
     def list_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, period: Literal["current", "previous"] | None = None, plan: str | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListSummary:
         """List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted."""
@@ -2247,9 +2247,9 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. A channel's latest deliveries with their attempts, newest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/channels/{id}/deliveries", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_entities(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, type: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Entity]:
+    def iter_entities(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, type: str | None = None, limit: int | None = None, after: str | None = None, observing: bool | None = None) -> AsyncIterator[c.Entity]:
         """Iterates over the items of all pages. List an account's entities by id, the root and archived ones included."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/entities", ids={"account": account}, query={"consistency": consistency, "type": type, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/entities", ids={"account": account}, query={"consistency": consistency, "type": type, "limit": limit, "after": after, "observing": observing}))
 
     def iter_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, period: Literal["current", "previous"] | None = None, plan: str | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Summary]:
         """Iterates over the items of all pages. List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted."""
@@ -2535,9 +2535,9 @@ class AsyncOperations(AsyncControlPlane):
         """A channel's latest deliveries with their attempts, newest first."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/channels/{id}/deliveries", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    async def list_entities(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, type: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListEntity:
+    async def list_entities(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, type: str | None = None, limit: int | None = None, after: str | None = None, observing: bool | None = None) -> c.ListEntity:
         """List an account's entities by id, the root and archived ones included."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/entities", ids={"account": account}, query={"consistency": consistency, "type": type, "limit": limit, "after": after}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/entities", ids={"account": account}, query={"consistency": consistency, "type": type, "limit": limit, "after": after, "observing": observing}))
 
     async def list_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, period: Literal["current", "previous"] | None = None, plan: str | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListSummary:
         """List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted."""

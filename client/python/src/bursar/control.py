@@ -487,6 +487,7 @@ BackupStatus = TypedDict("BackupStatus", {
 })
 
 Balance = TypedDict("Balance", {
+    "allocated": NotRequired[bool],
     "assigned": NotRequired[int],
     "assignment": str,
     "available": int | None,
@@ -834,7 +835,7 @@ ToolLists = TypedDict("ToolLists", {
     "block": NotRequired[list[str]],
 })
 
-WarningCode = Literal["entity_unknown", "model_unpriced", "soft_limit_exceeded"]
+WarningCode = Literal["entity_foreign", "entity_unknown", "model_unpriced", "soft_limit_exceeded"]
 
 Warning = TypedDict("Warning", {
     "capability": str,
@@ -842,6 +843,17 @@ Warning = TypedDict("Warning", {
     "entity": str,
     "limit": int,
     "used": int,
+})
+
+WouldRefuse = TypedDict("WouldRefuse", {
+    "above_customer": NotRequired[bool],
+    "bound_to": NotRequired[str],
+    "code": str,
+    "denied_by": NotRequired[Denial],
+    "detail": NotRequired[str],
+    "foreign": NotRequired[bool],
+    "message": NotRequired[str],
+    "policy": NotRequired[str],
 })
 
 CheckResponse = TypedDict("CheckResponse", {
@@ -884,6 +896,7 @@ CheckResponse = TypedDict("CheckResponse", {
     "strict": NotRequired[bool],
     "tool_lists": NotRequired[list[ToolLists] | None],
     "warnings": NotRequired[list[Warning] | None],
+    "would_refuse": NotRequired[WouldRefuse],
 })
 
 Grouping = TypedDict("Grouping", {
@@ -1218,6 +1231,8 @@ Entity = TypedDict("Entity", {
     "id": str,
     "metadata": NotRequired[dict[str, str]],
     "name": NotRequired[str],
+    "observe": NotRequired[bool | None],
+    "observe_since": NotRequired[str],
     "parent": NotRequired[str | None],
     "type": str,
     "updated_at": NotRequired[str],
@@ -1722,6 +1737,8 @@ Kin = TypedDict("Kin", {
     "id": str,
     "moved_at": NotRequired[str],
     "name": str,
+    "observe": NotRequired[bool],
+    "observe_since": NotRequired[str],
     "parent": str | None,
     "period": NotRequired[UsagePeriod],
     "spending": NotRequired[list[MetricSpending] | None],
@@ -2617,6 +2634,7 @@ ListToken = TypedDict("ListToken", {
 })
 
 TreeRow = TypedDict("TreeRow", {
+    "allocated": NotRequired[bool],
     "assigned": NotRequired[int],
     "assignment": str,
     "available": int | None,
