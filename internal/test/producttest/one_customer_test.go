@@ -259,8 +259,7 @@ func TestUnknownNamesBeyondTheBoundShareOneBudget(t *testing.T) {
 		s.customer("y")
 		s.put("/defaults/seats", eachSeat("", 300))
 		s.put("/defaults/bound", object{"subject": "unknown_entity", "under": "x", "max": 2, "budgets": eachSeat("", 9000)["budgets"]})
-		for _, name := range []string{"first", "second", "third", "fourth", "a\nb"} {
-			t.Log(s.ingest(object{"id": "z", "account": "seller", "entities": []string{"x",name}, "usage": object{"requests": 0}}))
+		for _, name := range []string{"first", "second", "third", "fourth", "last"} {
 			s.use(10, "x", name)
 		}
 		s.use(5, "x", "y-ada", "y-ben")
