@@ -3,8 +3,8 @@ package fsm
 import (
 	"slices"
 	"strings"
-
-	"github.com/bursar-dev/bursar/internal/modelname"
+	"unicode"
+	"unicode/utf8"
 )
 
 // The hazard: if Ann@x.test and ann@x.test were two end users, a change of case would get a fresh budget.
@@ -25,7 +25,7 @@ func IsEndUserAddress(subject string) bool {
 // FoldedSubject returns a subject, given as "name:value", in the form that all its spellings share.
 func FoldedSubject(subject string) string {
 	if IsEndUserAddress(subject) {
-		return modelname.Fold(subject)
+		return foldAddress(subject)
 	}
 	return NormalSubject(subject)
 }
@@ -42,7 +42,7 @@ func (c *capitalized) set(subject string, hasBudgets bool) {
 	if !IsEndUserAddress(subject) {
 		return
 	}
-	folded := modelname.Fold(subject)
+	folded := foldAddress(subject)
 	if folded == subject {
 		return
 	}
@@ -88,11 +88,29 @@ func (s *state) spellEndUser(account string, subject []byte) {
 
 // LowerEndUser is SpellEndUser for an account without capitalized end users.
 func LowerEndUser(subject []byte) {
-	for i, c := range subject {
-		if c >= 'A' && c <= 'Z' {
-			subject[i] = c + 'a' - 'A'
+	for i := 0; i < len(subject); {
+		letter, size := utf8.DecodeRune(subject[i:])
+		if lower := unicode.ToLower(letter); lower != letter && capitalOf(lower) == letter {
+			utf8.EncodeRune(subject[i:], lower)
 		}
+		i += size
 	}
+}
+
+// capitalOf returns the capital of a letter, or else the letter. A capital of another length in UTF-8 does not count,
+// because an address is spelled in place.
+func capitalOf(letter rune) rune {
+	if capital := unicode.ToUpper(letter); utf8.RuneLen(capital) == utf8.RuneLen(letter) {
+		return capital
+	}
+	return letter
+}
+
+// foldAddress returns an end user's address in lower case.
+func foldAddress(address string) string {
+	lower := []byte(address)
+	LowerEndUser(lower)
+	return string(lower)
 }
 
 // SpelledSubject returns a subject, given as "name:value", as an account's budgets have it.
@@ -108,7 +126,7 @@ func (v *View) SpelledSubject(account, subject string) string {
 // spellingsToErase returns an end user's address in lower case, and then its other spellings that may have budgets or
 // pseudonyms.
 func (x *Erasure) spellingsToErase(tn *tenant) []string {
-	folded := modelname.Fold(x.Value)
+	folded := foldAddress(x.Value)
 	all := []string{x.Value, folded}
 	for _, subject := range tn.capitalized[endUserPrefix+folded] {
 		all = append(all, subject[len(endUserPrefix):])
@@ -123,9 +141,10 @@ func (x *Erasure) spellingsToErase(tn *tenant) []string {
 		case n == len(folded):
 			all = append(all, string(begun))
 		default:
-			follow(append(slices.Clip(begun), folded[n]))
-			if c := folded[n]; c >= 'a' && c <= 'z' {
-				follow(append(slices.Clip(begun), c+'A'-'a'))
+			letter, size := utf8.DecodeRuneInString(folded[n:])
+			follow(append(slices.Clip(begun), folded[n:n+size]...))
+			if capital := capitalOf(letter); capital != letter && unicode.ToLower(capital) == letter {
+				follow(utf8.AppendRune(slices.Clip(begun), capital))
 			}
 		}
 	}

@@ -30,6 +30,9 @@ type spelledSubject struct{ account, name string }
 
 func (s *spellings) note(of spelledSubject, value string) {
 	folded := modelname.Fold(value)
+	if of.name == SubjectEndUser {
+		folded = foldAddress(value)
+	}
 	if folded == value {
 		return
 	}

@@ -78,7 +78,7 @@ func (x *Erasure) Is(text string) bool {
 // isValue reports whether the value of a subject is the name.
 func (x *Erasure) isValue(subject, value string) bool {
 	if x.anyCase {
-		value = modelname.Fold(value)
+		value = foldAddress(value)
 	}
 	return subject == x.Subject && slices.Contains(x.values, normalValue(subject, value))
 }
@@ -250,7 +250,7 @@ func (x *Erasure) planBudgets(tn *tenant, value string) *Error {
 		// A caller has its subjects in their canonical form, and its member as it was sent.
 		caller := row.Caller
 		if x.anyCase {
-			caller = modelname.Fold(caller)
+			caller = foldAddress(caller)
 		}
 		bySubject := strings.Contains(caller, pair+"\n")
 		byEmail := strings.Contains(x.Email(), "@") && strings.Contains(modelname.Fold(row.Caller), value)

@@ -16,15 +16,15 @@ import (
 func TestEverySpellingOfAnAddressIsFoundAndErased(t *testing.T) {
 	t.Parallel()
 	const account = "/v1/accounts/acme"
-	spellings := []string{"Ann@x.test", "ANN@X.TEST", "ann@x.test"}
+	spellings := []string{"Änn@x.test", "ÄNN@X.TEST", "änn@x.test"}
 	for _, pseudonymize := range []string{`[]`, `["end_user"]`} {
 		p := admintest.NewPlane(t)
 		p.Company()
 		p.Must("PUT", account, `{"pseudonymize":`+pseudonymize+`}`)
 		p.Apply(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
-			ID: "asg_ann", Entity: "acme", Subject: "end_user:Ann@x.test", Capability: fsm.CapUSD, Limit: 1, Cadence: fsm.Cadence{Every: fsm.EveryNever},
+			ID: "asg_ann", Entity: "acme", Subject: "end_user:Änn@x.test", Capability: fsm.CapUSD, Limit: 1, Cadence: fsm.Cadence{Every: fsm.EveryNever},
 		}}}})
-		for i, user := range append([]string{"Anne@x.test", "uAb", "uab"}, spellings...) {
+		for i, user := range append([]string{"Änne@x.test", "uAb", "uab"}, spellings...) {
 			id := fmt.Sprint("e", i)
 			p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: []fsm.Event{{
 				Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: []string{"alice"}, Chain: []string{"alice", "team-a", "acme"},
@@ -32,7 +32,7 @@ func TestEverySpellingOfAnAddressIsFoundAndErased(t *testing.T) {
 				At: time.Now().UnixMilli(), ReceivedAt: time.Now().UnixMilli(), Node: 1,
 			}}}}})
 		}
-		for _, user := range append(spellings, "aNN@x.test") {
+		for _, user := range append(spellings, "äNN@x.test") {
 			filter := "subject=end_user:" + user
 			var lines client.List[client.LedgerLine]
 			admintest.Decode(t, p.Must("GET", account+"/ledger?"+filter, ""), &lines)
@@ -58,15 +58,15 @@ func TestEverySpellingOfAnAddressIsFoundAndErased(t *testing.T) {
 			}
 		}
 
-		p.Must("POST", account+"/erasures", `{"subject":"end_user:aNN@x.test"}`)
+		p.Must("POST", account+"/erasures", `{"subject":"end_user:äNN@x.test"}`)
 		left := string(p.Must("GET", account+"/assignments", "").Body)
 		if pseudonymize != `[]` {
 			left += string(p.Must("GET", account+"/ledger", "").Body)
-			if !strings.Contains(left, "Anne@x.test") {
+			if !strings.Contains(left, "Änne@x.test") {
 				t.Errorf("another user is erased: %s", left)
 			}
 		}
-		if strings.Contains(strings.ToLower(left), "ann@x.test") {
+		if strings.Contains(strings.ToLower(left), "änn@x.test") {
 			t.Errorf("%s: the erasure has left %s", pseudonymize, left)
 		}
 	}
