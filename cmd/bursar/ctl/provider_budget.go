@@ -58,15 +58,7 @@ func (c *providerSetCmd) putWithBudget(ctx context.Context, s *Conn, x client.Pr
 	if c.Account != "" && account != c.Account {
 		return UsageError{errors.New("only its own account calls a provider with --account; leave out --budget-account")}
 	}
-	var change providerBudgetChange
-	switch {
-	case c.Budget != "" && len(removals) > 0:
-		return UsageError{errors.New("give --budget or --remove budget, not both; another period replaces the budget by itself")}
-	case c.Budget != "":
-		change, err = s.planProviderBudget(ctx, account, c.ID, c.Budget)
-	default:
-		change.removed, err = s.budgetsToRemove(ctx, account, budgetsAt(account, c.ID), removals)
-	}
+	change, err := s.planProviderBudget(ctx, account, c.ID, c.Budget, removals)
 	if err != nil {
 		return err
 	}
@@ -98,10 +90,14 @@ type providerBudgetChange struct {
 	removed []client.Assignment
 }
 
-// planProviderBudget returns the change that --budget asks for. A budget that only gets another limit keeps its count and
-// options. Another period replaces the budget of that metric and those models, if there is just one.
-func (s *Conn) planProviderBudget(ctx context.Context, account, id, flag string) (providerBudgetChange, error) {
+// planProviderBudget returns the change that --budget and --remove ask for. A budget that only gets another limit keeps its
+// count and options. Any other is added.
+func (s *Conn) planProviderBudget(ctx context.Context, account, id, flag string, removals []string) (providerBudgetChange, error) {
 	at := budgetsAt(account, id)
+	removed, err := s.budgetsToRemove(ctx, account, at, removals)
+	if err != nil || flag == "" {
+		return providerBudgetChange{removed: removed}, err
+	}
 	stored, err := client.Collect(s.Assignments(ctx, account, at))
 	if err != nil {
 		return providerBudgetChange{}, err
@@ -116,19 +112,12 @@ func (s *Conn) planProviderBudget(ctx context.Context, account, id, flag string)
 	}
 	b := budgets[0]
 	put := client.Assignment{Entity: account, Subject: at.Subject, Capability: b.Capability, Cadence: b.Cadence, Models: b.Models, Limit: b.Limit}
-	for _, same := range stored {
-		if kindOfBudget(&same) == kindOfBudget(&put) {
-			same.Limit = b.Limit
-			return providerBudgetChange{put: &same}, nil
-		}
+	isAlike := func(a client.Assignment) bool { return kindOfBudget(&a) == kindOfBudget(&put) }
+	if i := slices.IndexFunc(stored, isAlike); i >= 0 {
+		put = stored[i]
+		put.Limit = b.Limit
 	}
-	replaced := slices.DeleteFunc(stored, func(a client.Assignment) bool { return isOfDefault(a) || !countsTheSame(a, put) })
-	if len(replaced) > 1 {
-		const format = "--budget: %s has %d budgets of %s, and a new period replaces only one; " +
-			"delete the others first with `bursar budget delete`"
-		return providerBudgetChange{}, UsageError{fmt.Errorf(format, id, len(replaced), b.Capability)}
-	}
-	return providerBudgetChange{put: &put, removed: replaced}, nil
+	return providerBudgetChange{put: &put, removed: slices.DeleteFunc(removed, isAlike)}, nil
 }
 
 // isNew reports whether the change makes a budget.
@@ -164,12 +153,6 @@ func deletionsOf(account string, budgets []client.Assignment) (writes []client.W
 		writes = append(writes, client.Write{Method: http.MethodDelete, Path: path})
 	}
 	return writes
-}
-
-// countsTheSame reports whether two budgets of one spender differ at most in their periods and limits.
-func countsTheSame(a, b client.Assignment) bool {
-	a.Cadence = b.Cadence
-	return kindOfBudget(&a) == kindOfBudget(&b)
 }
 
 // warnOfUnknownProvider warns of an id that may be mistyped. It may also be that of a provider which the caller cannot list.

@@ -12,15 +12,15 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 )
 
-func TestAProvidersBudgetReplacesOnlyThatOfItsMetric(t *testing.T) {
+func TestAProvidersBudgetChangesOnlyThatOfItsMetricAndPeriod(t *testing.T) {
 	t.Parallel()
 	e2e.NotShort(t)
 	g := startTwoGateways(t)
 	for _, step := range []struct{ budget, want string }{
 		{"usd=5/month", "usd 5000000000 month"},
 		{"tokens=900/day", "tokens 900 day, usd 5000000000 month"},
-		{"usd=2/week", "tokens 900 day, usd 2000000000 week"},
-		{"usd=3/week", "tokens 900 day, usd 3000000000 week"},
+		{"usd=2/week", "tokens 900 day, usd 2000000000 week, usd 5000000000 month"},
+		{"usd=3/week", "tokens 900 day, usd 3000000000 week, usd 5000000000 month"},
 		{"none", ""},
 	} {
 		printed := g.MustBursar(0, "provider", "set", "company", "--budget", step.budget, "--budget-account", "acme", "-o", "json")
@@ -39,12 +39,12 @@ func TestAProvidersBudgetReplacesOnlyThatOfItsMetric(t *testing.T) {
 	}
 }
 
-func TestANewPeriodReplacesOneBudgetOfAProvider(t *testing.T) {
+func TestASpentBudgetOfAProviderStaysUntilItIsRemoved(t *testing.T) {
 	t.Parallel()
 	e2e.NotShort(t)
 	g := startTwoGateways(t)
-	set := func(budget string) (stderr string, code int) {
-		_, stderr, code = g.Bursar(0, "provider", "set", "company", "--budget", budget, "--budget-account", "acme")
+	set := func(budget string, flags ...string) (stderr string, code int) {
+		_, stderr, code = g.Bursar(0, append([]string{"provider", "set", "company", "--budget", budget, "--budget-account", "acme"}, flags...)...)
 		return stderr, code
 	}
 	set("requests=1/month")
@@ -57,14 +57,12 @@ func TestANewPeriodReplacesOneBudgetOfAProvider(t *testing.T) {
 		}
 		return err
 	})
-	if said, code := set("requests=5/week"); code != e2e.ExitDone || strings.Contains(said, "still refused") {
+	const call = `{"model":"gpt-4o","messages":[{"role":"user","content":"Hello"}]}`
+	set("requests=9/day")
+	g.post("acme", g.addr+"/v1/chat/completions", call, http.StatusTooManyRequests)
+	said, code := set("requests=5/week", "--remove", "budget=requests/month")
+	if code != e2e.ExitDone || strings.Contains(said, "still refused") {
 		t.Errorf("the budget that is used up is replaced, and the command exits with %d and says: %s", code, said)
 	}
-	g.MustBursar(0, "budget", "set", "acme", "acme", "requests", "2", "--every", "day", "--subject", "bursar_provider:company")
-	if said, code := set("requests=9/month"); code == e2e.ExitDone || !strings.Contains(said, "has 2 budgets of requests") {
-		t.Errorf("either of two budgets may be meant, and the command exits with %d and says: %s", code, said)
-	}
-	if said, code := set("requests=3/day"); code != e2e.ExitDone {
-		t.Errorf("a new limit for one of two budgets is refused: %s", said)
-	}
+	g.post("acme", g.addr+"/v1/chat/completions", call, http.StatusOK)
 }

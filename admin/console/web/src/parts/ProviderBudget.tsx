@@ -85,7 +85,7 @@ export function useProviderBudget(stored: string | undefined, own: boolean) {
         w={150}
         aria-label="Budget period"
         value={period}
-        disabled={others.length > 0} // as in the CLI, a new period replaces only a sole budget
+        disabled={others.length > 0} // a new period replaces only a sole budget
         onChange={(value) => setChosen(value ?? period)}
         data={[...new Set([...periods, wasPeriod])].map((value) => ({
           value,
