@@ -208,8 +208,12 @@ func (c Scope) Losses(s *Setting, before, after, given Object) (all []Loss) {
 			rezoned[withoutZone(path)] = true
 		}
 	}
+	isSent := map[string]bool{} // without zones, because a budget that names none gets the account's
+	for path, f := range sent {
+		isSent[withoutZone(path)] = isSent[withoutZone(path)] || f.exists()
+	}
 	for _, d := range differences(was, is) {
-		loss := Loss{Difference: d, Omitted: !sent[d.Path].exists()}
+		loss := Loss{Difference: d, Omitted: !isSent[withoutZone(d.Path)]}
 		switch setting := d.From.Setting; {
 		case d.From.IsDefault:
 			continue
