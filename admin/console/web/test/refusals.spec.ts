@@ -50,7 +50,7 @@ test("a policy is made and bound, and shows whose calls it holds", async ({ open
   const page = await open("/acme/policies");
   await page.getByRole("button", { name: "New policy" }).first().click();
   const dialog = page.getByRole("dialog");
-  await dialog.getByLabel("Name").fill("Careful");
+  await dialog.getByRole("textbox", { name: "Name" }).fill("Careful");
   await dialog.getByText("Models", { exact: true }).click();
   await dialog.getByRole("combobox", { name: "Blocked models" }).fill("o3");
   await page.keyboard.press("Enter");
@@ -75,7 +75,7 @@ test("a policy is replayed against the ledger, and an edit keeps what the form d
   const { total } = await ask("/v1/accounts/acme/usage/top?model=claude-sonnet-4-5");
   await expect(details).toContainText(`would have refused ${total.events.toLocaleString("en")} of`);
   await details.getByRole("button", { name: "Edit" }).click();
-  await dialog.getByLabel("Name").fill("Renamed");
+  await dialog.getByRole("textbox", { name: "Name" }).fill("Renamed");
   await dialog.getByRole("button", { name: "Save" }).click();
   await expect(dialog).toHaveCount(0);
   expect(await ask("/v1/accounts/acme/policies/replayed")).toMatchObject({ ...policy, name: "Renamed" });

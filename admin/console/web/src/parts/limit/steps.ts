@@ -76,8 +76,7 @@ export function raiseStep(account: string, l: Limit, body: Raise): LimitStep {
  */
 export async function raise(account: string, l: Limit, body: Raise) {
   if (!l.id.startsWith("due_") || !l.may.sets) return send(raiseStep(account, l, body).write);
-  const exception = setStep(account, l, { limit: l.base!, soft: l.soft }, {}).write
-    .body as Schemas["Assignments"];
+  const exception = setStep(account, l, { limit: l.base!, soft: l.soft }, {}).write.body as Schemas["Assignments"];
   const params = { path: { account } };
   const { assignments } = await take(api.PUT("/v1/accounts/{account}/assignments", { params, body: exception }));
   const made = { ...l, id: assignments[0]!.id! };
