@@ -54,6 +54,9 @@ type edit struct {
 	// resets has every field with a flag cleared first. It is --replace for a resource whose PUT keeps what it omits.
 	resets bool
 
+	// ensures says that a command which names nothing only asks that the resource exist.
+	ensures bool
+
 	// incomplete says what the command lacks to create or replace the resource. It is nil if it lacks nothing.
 	incomplete error
 
@@ -265,7 +268,8 @@ func (t *changeTransport) plan(r *http.Request, put client.Write) (client.Write,
 			return put, UsageError{err}
 		}
 	}
-	if len(e.named)+len(e.removals) == 0 && !e.resets {
+	namesNothing := len(e.named)+len(e.removals) == 0 && !e.resets
+	if namesNothing && !e.ensures {
 		if err := t.checkRepeats(r, put, given); err != nil {
 			return put, UsageError{err}
 		}

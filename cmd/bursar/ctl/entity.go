@@ -152,6 +152,7 @@ type entityTypeSetCmd struct {
 
 func (c *entityTypeSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
+		s.changes.edit.ensures = true // the setup makes the usual types, and a script need not know which
 		return table(s, entityTypeColumns).list(s.PutEntityTypes(ctx, []client.EntityType{{ID: c.Type, Name: c.Name, Parents: c.Parents}}))
 	})
 }
