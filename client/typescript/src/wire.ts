@@ -89,4 +89,6 @@ export interface IngestResponse {
   duplicates: number;
   rejected: Rejection[];
   durability: "quorum" | "node";
+  /** Names of recorded events that are outside the customer who pays, and are not charged. */
+  warnings?: { id: string; code: "entity_foreign"; entity: string }[];
 }

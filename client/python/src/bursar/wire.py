@@ -98,8 +98,17 @@ class Rejection(TypedDict):
     detail: str
 
 
+class EventWarning(TypedDict):
+    """A name of a recorded event that is outside the customer who pays, and is not charged."""
+
+    id: str
+    code: Literal["entity_foreign"]
+    entity: str
+
+
 class IngestResponse(TypedDict):
     accepted: int
     duplicates: int
     rejected: list[Rejection]
     durability: Literal["quorum", "node"]
+    warnings: NotRequired[list[EventWarning]]
