@@ -53,7 +53,7 @@ func (t *txn) applyNoteRefusal(c NoteRefusal) *Error {
 		return nil
 	}
 	r := t.s.records.get(c.Budget.Assignment)
-	if r.terms.RestOf != 0 || t.s.isObserved(r, Forever) {
+	if r.terms.RestOf != 0 || t.s.isObserved(r, Forever) || t.s.isWithheld(&b.Budget) {
 		return nil
 	}
 	var alerts lease.AlertState
@@ -77,5 +77,10 @@ func (v *View) RefusalIsNews(c NoteRefusal) bool {
 		return false
 	}
 	b := v.Budget(a, c.Budget.Start)
-	return !c.wasReported(&b, v.Version())
+	return !c.wasReported(&b, v.Version()) && !v.s.isWithheld(&b)
+}
+
+// isWithheld reports whether a paused plan keeps a balance's credits back. Such a balance is not used up.
+func (s *state) isWithheld(b *Budget) bool {
+	return b.Credits != nil && b.Credits.IsPaused() && !s.old(replay.PausedPlansAreUsedUp)
 }

@@ -302,6 +302,8 @@ const (
 	ChildKeysOutliveTrusts Rule = 13
 	// InvitationsAreNotPaced: An address gets any number of invitations.
 	InvitationsAreNotPaced Rule = 13
+	// PausedPlansAreUsedUp: The balance of a paused plan has the alerts of one that is used up.
+	PausedPlansAreUsedUp Rule = 13
 	// MovesKeepUsage: The budgets of an entity that comes to another customer keep what they have used.
 	MovesKeepUsage Rule = 13
 	// UnknownNamesHaveNoLimits: A name without an entity gets nothing of a default.

@@ -1,7 +1,6 @@
 package preview
 
 import (
-	"cmp"
 	"reflect"
 	"slices"
 
@@ -25,8 +24,7 @@ func (t *target) endsOverage(a *api.API, stored, item, earlier object) (ends boo
 	if t.kind != kindPlan || !names("plan") || names(overageLimit) {
 		return false
 	}
-	period, _ := stored["period"].(object) // it names the plan of a customer who has cancelled
-	from := cmp.Or(change.Text(stored["plan"]), change.Text(period["plan"]))
+	from := change.Text(stored["plan"])
 	a.Machine().View(func(v *fsm.View) { ends = access.Of(v).LosesOveragePrice(t.account, from, change.Text(item["plan"])) })
 	return ends
 }

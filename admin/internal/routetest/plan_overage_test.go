@@ -47,6 +47,30 @@ func TestOverageEndsWithItsPrice(t *testing.T) {
 	}
 }
 
+func TestOverageEndsWithItsPriceAfterACancellation(t *testing.T) {
+	t.Parallel()
+	for plan, want := range map[string]int64{"flat": 0, "yearly": 500} {
+		w := newMeteredCustomer(t, `,"overage_limit":500`)
+		w.Must("PUT", customersPlan, `{"plan":"","overage_limit":500}`)
+		r := w.Must("POST", "/v1/edit", `{"method":"PUT","path":"`+customersPlan+`","only":["plan"],"body":{"plan":"`+plan+`"}}`)
+		if got := admintest.Decoded[client.EntityPlan](t, r.Body).OverageLimit; got != want {
+			t.Errorf("on %s the overage limit is %d, want %d", plan, got, want)
+		}
+	}
+}
+
+func TestAPausedPlanIsNotReportedAsUsedUp(t *testing.T) {
+	t.Parallel()
+	w := newMeteredCustomer(t, "")
+	balance := w.Assignment("alice", "tokens")
+	w.Settle("some", balance, 200)
+	w.Must("PUT", customersPlan, `{"plan":"metered","paused":true}`)
+	w.Apply(fsm.NoteRefusal{Budget: fsm.BudgetKey{Assignment: balance.Num}, Limit: 200})
+	if got := w.Must("GET", "/v1/accounts/acme/alerts?entity=alice&event="+fsm.EventExhausted, "").Items("event"); len(got) > 0 {
+		t.Errorf("the alerts are %q", got)
+	}
+}
+
 func TestOverageThatHasEndedIsStillCharged(t *testing.T) {
 	t.Parallel()
 	w := newMeteredCustomer(t, `,"overage_limit":500`)
