@@ -69,7 +69,7 @@ func (g *Governed) askOwnLimit(ctx context.Context) error {
 		g.meter.AskLimit(1, false) // to the meter, 0 stands for no limit
 		return nil
 	}
-	facts, _ := g.t.FactsAt(ctx, g.asked.Account, g.route, g.said) // a token that is not a gateway's gets none
+	facts, _ := g.t.FactsAt(ctx, g.asked.Account, g.route, g.said)  // a token that is not a gateway's gets none
 	if facts.MaxOutputTokens == 0 && g.meter.Mode != meter.Strict { // it gets a limit only if the budgets cannot pay for that
 		facts.MaxOutputTokens = meter.LongestOutput
 	}

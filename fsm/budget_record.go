@@ -166,8 +166,8 @@ type termsKey struct {
 	carryMax, lowBalance int64
 	carryDebt, guarantee bool
 	ofView, ofOperator   bool
-	noGuarantee bool
-	sharesCredits bool
+	noGuarantee          bool
+	sharesCredits        bool
 	backfillWithin       string
 	count                Count
 	countsFrom           int64

@@ -166,7 +166,7 @@ func balanceOf(r *budgetRow, reserved int64, known api.Nodes, zones period.Rules
 		Cadence: wire.Cadence(x.Cadence), Enforcement: string(x.Enforcement), Policy: x.Policy, Models: x.Models, Subject: x.Subject, Default: x.Default,
 		Limit: wireLimit(r.budget.Limit, r.budget.Unlimited), Raised: r.budget.Raised, Carried: r.budget.Carried, Used: r.budget.Used, Reserved: reserved,
 		Leased: map[string]int64{}, PeriodStart: api.Moment(r.start), GuaranteeAllocations: x.Guarantee,
-		Allocated: x.Mode == fsm.Allocated,
+		Allocated:     x.Mode == fsm.Allocated,
 		CreditBalance: wire.CreditBalance(enforcer.CreditBalanceOf(r.budget, zones, at)), LowBalance: x.LowBalance, CreditKept: r.budget.CreditsKept(),
 		Forfeited: r.budget.Forfeited, Counting: x.Count.IsUnfinished(),
 	}

@@ -244,4 +244,3 @@ func (h *Handlers) borrowed(ctx context.Context, account string, policies ...str
 	}
 	return borrowed, err
 }
-
