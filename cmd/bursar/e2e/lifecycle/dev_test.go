@@ -26,8 +26,8 @@ import (
 )
 
 // demoBudgets is how many budgets the demo account has: 13 of its own, and by default one for each of
-// three agents and one for the member who has spent, and three of the tour's keys.
-const demoBudgets = 20
+// three agents, for the member who has spent and for an unknown name, and three of the tour's keys.
+const demoBudgets = 21
 
 func TestDevPrintsCallsThatWorkWhenPasted(t *testing.T) {
 	t.Parallel()
