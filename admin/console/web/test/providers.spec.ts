@@ -62,7 +62,7 @@ test("a self-hosted provider is asked for its price, which may be 0", async ({ o
   await dialog.getByLabel("Output price").fill("0");
   await save.click();
   await expect(dialog).toHaveCount(0);
-  const provider = await ask(`/v1/accounts/${account}/providers/vllm`);
+  const provider: unknown = await ask(`/v1/accounts/${account}/providers/vllm`);
   expect(provider).toMatchObject({ own_prices: true });
   expect(JSON.stringify(provider)).not.toContain("needs a price");
 });

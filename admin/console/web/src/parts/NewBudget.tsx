@@ -1,7 +1,7 @@
 import { Text } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../address";
-import { parseAmount, show, typed, toJSON } from "../api/amount";
+import { parseAmount, typed, toJSON } from "../api/amount";
 import { hasCredits } from "../api/credits";
 import { useMay } from "../api/me";
 import { useAccount, useChange, useMainCapability } from "../api/queries";

@@ -44,14 +44,14 @@ export function SwitchForm({ of, first, close }: { of: Switched; first?: Positio
     only: ["observe"],
   };
   const call = { method: "POST", path: "/v1/edit", body: write };
-  const save = useChange((_: void) => send(write), close);
+  const save = useChange(() => send(write), close);
   const isChanged = position !== positionOf(of);
   return (
-    <FormDialog title={`Enforcement for ${of.name || of.id}`} close={close} submit={() => save.mutate()}>
+    <FormDialog title={`Enforcement for ${of.name || of.id}`} close={close} submit={() => save.mutate(undefined)}>
       <Radio.Group
         label="Budgets, credits and rate limits here and below"
         value={position}
-        onChange={(chosen) => setPosition(chosen as Position)}
+        onChange={(chosen) => setPosition(chosen)}
       >
         <Stack gap="xs" mt="xs">
           <Radio value="observe" label="Only record" description="Calls pass, and leave no debt and no alert." />
