@@ -23,6 +23,13 @@ func (a *Admin) ClearOmitted() *Admin {
 	return &clearing
 }
 
+// KeepOmitted undoes ClearOmitted.
+func (a *Admin) KeepOmitted() *Admin {
+	keeping := *a
+	keeping.clearsOmitted = false
+	return &keeping
+}
+
 // withNulls returns the JSON of a value of type t with null for each omitted field that null clears.
 func withNulls(encoded []byte, t reflect.Type) ([]byte, error) {
 	var document any

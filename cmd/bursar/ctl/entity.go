@@ -60,6 +60,11 @@ func (c *entitySetCmd) Run(ctx context.Context, k *kong.Context) error {
 	})
 }
 
+// PutEntities leaves the switch of an entity that omits it, because to clear it may refuse customers' calls.
+func (s *Conn) PutEntities(ctx context.Context, account string, entities []client.Entity) ([]client.Entity, error) {
+	return s.KeepOmitted().PutEntities(ctx, account, entities)
+}
+
 // switchOf returns the position of an entity's own switch, or "".
 func switchOf(e client.Entity) string {
 	switch {

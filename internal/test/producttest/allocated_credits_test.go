@@ -44,7 +44,7 @@ func (c *dividedPlan) openView() {
 	c.admin = decoded[struct{ Token string }](c.do("POST "+officePath+"/embeds", view)).Token
 }
 
-func (c *dividedPlan) note(args ...any) { c.history = append(c.history, fmt.Sprint(args)) }
+func (c *dividedPlan) note(args ...any) { c.history = append(c.history, fmt.Sprintln(args...)) }
 
 func (c *dividedPlan) changePlan(field string, value any) {
 	c.note("plan", field, value)

@@ -103,7 +103,7 @@ var setCases = []setCase{
 	{command: "entity set acme chat project", path: "~/entities/chat", setting: change.Of[client.Entity](), flags: `
 		parent   fixed --parent=acme  -
 		name     value --name=A       --name=B
-		observe  value --observe      --enforce
+		observe  fixed --observe      --enforce
 		metadata adds  --metadata=a=1 --metadata=b=2`},
 	{command: "entity-type set squad", path: "/v1/entity-types#squad", setting: change.Of[client.EntityType](), flags: `
 		name    value --name=A          --name=B
