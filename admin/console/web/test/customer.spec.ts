@@ -217,8 +217,8 @@ test("a customer's admin sets a plan's credits aside for a team, and undoes it",
     await setAside.check();
     await form.getByLabel("Count usage so far this period").uncheck();
     await press("Create");
-    await expect(frame.getByText(/370.* of 970.* unallocated/)).toBeVisible();
-    await expect(frame.getByRole("switch", { name: "Guarantee allocations" })).toBeChecked();
+    await expect(frame.getByText(/Prepaid credits.*370.* of 970.* unallocated/)).toBeVisible();
+    await expect(frame.getByRole("switch", { name: "Guarantee allocations" }).first()).toBeChecked();
     await hasExactly("lab", 370);
 
     await plan({ quantity: 2 });
@@ -236,7 +236,7 @@ test("a customer's admin sets a plan's credits aside for a team, and undoes it",
     await setAside.uncheck();
     await press("Save");
     await expect(form).toBeHidden();
-    await expect(frame.getByText("unallocated")).toHaveCount(0);
+    await expect(frame.getByText(/Prepaid credits.*unallocated/)).toHaveCount(0);
     await hasExactly("lab", 2000);
     await hasExactly("ann", 600);
   } finally {
