@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/credit"
 	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/internal/saturate"
@@ -80,7 +81,11 @@ func (v *View) RefusalIsNews(c NoteRefusal) bool {
 	return !c.wasReported(&b, v.Version()) && !v.s.isWithheld(&b)
 }
 
-// isWithheld reports whether a paused plan keeps a balance's credits back. Such a balance is not used up.
+// isWithheld reports whether a paused plan keeps all of a balance's credits back. Such a balance is not used up.
 func (s *state) isWithheld(b *Budget) bool {
-	return b.Credits != nil && b.Credits.IsPaused() && !s.old(replay.PausedPlansAreUsedUp)
+	if b.Credits == nil || !b.Credits.IsPaused() || s.old(replay.PausedPlansAreUsedUp) {
+		return false
+	}
+	isPack := func(g CreditGrant) bool { return !credit.IsPlanGrantID(g.ID) }
+	return !slices.ContainsFunc(b.Credits.Grants, isPack)
 }

@@ -25,8 +25,8 @@ type PolicySource interface {
 	Budgets(account, policy string) []Assignment
 	// Allowance returns a policy's allowance, or nil.
 	Allowance(account, policy string) *plan.Allowance
-	// Observes reports whether a policy exists, and only observes.
-	Observes(account, policy string) bool
+	// ObservesUntil returns Forever for a policy that only observes, or else when it ceased to, or 0.
+	ObservesUntil(account, policy string) int64
 	// Swap plans that the policy to.Bound replaces another of an entity's. Either may be empty.
 	Swap(v ModuleView, entity EntityID, from string, to *CustomerPlan) Plan
 }

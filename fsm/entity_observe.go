@@ -105,8 +105,9 @@ func (s *state) observesAt(tn *tenant, entity *treeNode, calledAt int64) bool {
 	return false
 }
 
-// observingPolicy returns the policy that gives a budget or its credits, if that policy observes. Otherwise it returns "".
-func (s *state) observingPolicy(r *record) string {
+// observingPolicy returns the policy that gives a budget or its credits, if that policy observes a call that began at a
+// time. Otherwise it returns "".
+func (s *state) observingPolicy(r *record, calledAt int64) string {
 	if r.terms.RestOf != 0 {
 		r = cmp.Or(s.records.get(r.terms.RestOf), r)
 	}
@@ -114,18 +115,20 @@ func (s *state) observingPolicy(r *record) string {
 	if plan := r.credits().PlanOrNil(); plan != nil && !s.old(replay.ObservingPlansRefuse) {
 		policy = plan.Bound
 	}
-	if policy == "" {
+	if policy == "" || s.policySource() == nil {
 		return ""
 	}
-	if source := s.policySource(); source == nil || !source.Observes(r.account(), policy) {
+	until := s.policySource().ObservesUntil(r.account(), policy)
+	beganBeforeSwitch := calledAt < until && until <= s.now
+	if until != Forever && !beganBeforeSwitch {
 		return ""
 	}
 	return policy
 }
 
 // isOfObservingPlan reports whether a plan that observes gives a budget or its credits.
-func (s *state) isOfObservingPlan(r *record) bool {
-	policy := s.observingPolicy(r)
+func (s *state) isOfObservingPlan(r *record, calledAt int64) bool {
+	policy := s.observingPolicy(r, calledAt)
 	return policy != "" && !s.old(replay.ObservingPlansRefuse) && s.policySource().Allowance(r.account(), policy) != nil
 }
 
@@ -134,7 +137,7 @@ func (s *state) isObserved(r *record, calledAt int64) bool {
 	if r.terms.OfOperator {
 		return false
 	}
-	return s.observesAt(s.accounts[r.account()], r.of, calledAt) || s.isOfObservingPlan(r)
+	return s.observesAt(s.accounts[r.account()], r.of, calledAt) || s.isOfObservingPlan(r, calledAt)
 }
 
 // Observes reports whether the nearest switch at or above an entity observes.
@@ -154,7 +157,7 @@ func (v *View) IsObserved(a *Assignment) bool {
 // PolicyObserves reports whether the assignment with a number would refuse calls if its policy or plan did not observe.
 func (v *View) PolicyObserves(num uint64) bool {
 	r := v.s.records.get(num)
-	return r != nil && v.s.observingPolicy(r) != "" && v.s.isMeantHard(r)
+	return r != nil && v.s.observingPolicy(r, Forever) != "" && v.s.isMeantHard(r)
 }
 
 // isMeantHard reports whether a budget is a hard limit, or is stored as soft only because its policy observes.
@@ -178,7 +181,7 @@ func (t *txn) observeCharge(event *Event, charge *Charge) (wouldRefuse string) {
 	}
 	calledAt := cmp.Or(charge.Admitted, event.At)
 	isObserved := t.s.isObserved(r, calledAt)
-	if !isObserved && t.s.observingPolicy(r) == "" {
+	if !isObserved && t.s.observingPolicy(r, calledAt) == "" {
 		return ""
 	}
 	b := t.budgetOfAccount(event.Account, r, charge.Budget)

@@ -14,7 +14,7 @@ type planCatalog map[string]*plan.Allowance
 func (c planCatalog) Load(ModuleReader) (Module, error)                 { return c, nil }
 func (planCatalog) Plan(ModuleView, []byte) (Plan, *Error)              { return Plan{}, nil }
 func (planCatalog) Deferred(string, string, func(string, []Assignment)) {}
-func (c planCatalog) Observes(_, _ string) bool                         { return false }
+func (c planCatalog) ObservesUntil(_, _ string) int64                   { return 0 }
 func (c planCatalog) Allowance(_, policy string) *plan.Allowance        { return c[policy] }
 func (planCatalog) Budgets(_, _ string) []Assignment                    { return nil }
 

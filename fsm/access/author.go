@@ -65,13 +65,3 @@ func (b *Binding) inherit(exchanged []Binding, chain []string) {
 		}
 	}
 }
-
-// LosesOveragePrice reports whether one plan has a price for overage, and another has none. A customer who has
-// cancelled comes from the plan "", which counts as having one.
-func (s *State) LosesOveragePrice(account, from, to string) bool {
-	before, next := s.Policy(account, from), s.Policy(account, to)
-	if from == "" {
-		return next != nil && next.Allowance != nil && !next.Allowance.OveragePrice.Known
-	}
-	return before != nil && next != nil && before.Allowance.LosesOveragePrice(next.Allowance)
-}

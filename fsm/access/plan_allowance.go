@@ -3,6 +3,7 @@ package access
 import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // A policy's allowance reaches a customer only through fsm.PutPlans, which also binds the policy. That binding is the
@@ -16,10 +17,16 @@ func (s *State) Allowance(account, policy string) *plan.Allowance {
 	return nil
 }
 
-// Observes implements fsm.PolicySource.
-func (s *State) Observes(account, policy string) bool {
-	p := s.Policy(account, policy)
-	return p != nil && p.Observe
+// ObservesUntil implements fsm.PolicySource.
+func (s *State) ObservesUntil(account, policy string) int64 {
+	switch p := s.Policy(account, policy); {
+	case p == nil:
+		return 0
+	case p.Observe:
+		return fsm.Forever
+	default:
+		return p.ObservedUntil
+	}
 }
 
 // Budgets implements fsm.PolicySource.
@@ -81,10 +88,15 @@ func checkSubscribers(v fsm.ModuleView, old *Policy, next *plan.Allowance) *fsm.
 		return nil
 	}
 	keepsMetric := next != nil && next.Capability == old.Allowance.Capability
-	for _, choice := range v.Subscribers(old.Account, old.ID) {
+	losesPrice := old.Allowance.LosesOveragePrice(next) && !v.Old(replay.OverageOutlivesItsPrice)
+	for customer, choice := range v.Subscribers(old.Account, old.ID) {
 		if !keepsMetric {
 			return conflict("customers are on plan %q or will move to it, so it must keep an allowance of %s; "+
 				"move them first with `bursar entity plan`, or repeat the allowance in an edit", old.ID, old.Allowance.Capability)
+		}
+		if losesPrice && v.PlanOf(old.Account, customer).PermitsOverageOn(old.ID) {
+			return conflict("customers of plan %q may use overage, which would be free without its price; "+
+				"keep the price, set it to 0, or first set their overage limits to 0", old.ID)
 		}
 		choice.Terms = *next
 		if choice.Quantity > fsm.MostSeats(&choice) {
@@ -105,4 +117,27 @@ func dateAllowance(old, next *Policy, now int64) (isEdited bool) {
 	}
 	next.Allowance.EditedAt = now
 	return old != nil && old.Allowance != nil
+}
+
+// LosesOveragePrice reports whether a customer's overage has a price, and would have none on another plan.
+func LosesOveragePrice(v fsm.ModuleView, account, customer, to string) bool {
+	present, next := v.PlanOf(account, customer), Of(v).Allowance(account, to)
+	if present == nil || next == nil || next.OveragePrice.Known {
+		return false
+	}
+	if hasCancelled := present.Choice.Plan == ""; hasCancelled {
+		return present.Period.OveragePrice.Known
+	}
+	return Of(v).Allowance(account, present.Choice.Plan).LosesOveragePrice(next)
+}
+
+// observedUntil returns the ObservedUntil of a policy that replaces old, which may be nil.
+func observedUntil(v fsm.ModuleView, old, next *Policy) int64 {
+	switch {
+	case old == nil || v.Old(replay.ObservingPlansRefuse):
+		return 0
+	case old.Observe && !next.Observe && old.Allowance != nil:
+		return v.Now()
+	}
+	return old.ObservedUntil
 }

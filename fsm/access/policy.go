@@ -66,6 +66,9 @@ type Policy struct {
 	Version   uint64 `msgpack:"version"` // log index of the last change
 	CreatedAt int64  `msgpack:"created_at"`
 	UpdatedAt int64  `msgpack:"updated_at"`
+
+	// ObservedUntil is when a plan last ceased to observe. Calls that began before that leave no debt.
+	ObservedUntil int64 `msgpack:"observed_until,omitempty"`
 }
 
 // MaxWaitForApproval bounds Policy.WaitForApproval: half an hour, which the proxies of deploy/ allow.

@@ -58,6 +58,7 @@ func (c PutPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Err
 	if err := checkSubscribers(v, old, p.Allowance); err != nil {
 		return plan, err
 	}
+	p.ObservedUntil = observedUntil(v, old, p)
 	hasNewTerms := dateAllowance(old, p, v.Now())
 	p.Version, p.UpdatedAt = v.Index(), v.Now()
 	writes := spread{s: s, v: v, seed: c.Seed, plan: &plan}

@@ -26,6 +26,12 @@ func (r Request) by(at int64) Request {
 	return r
 }
 
+// PermitsOverageOn reports whether a customer may use overage on a plan, now or after the pending change.
+func (r Request) PermitsOverageOn(plan string) bool {
+	permits := func(r Request) bool { return r.Choice.Plan == plan && r.OverageLimit > 0 }
+	return permits(r) || permits(r.by(period.Forever))
+}
+
 // Period is a customer's billing period, [Start, End).
 type Period struct {
 	Seq   uint64 `msgpack:"n,omitempty"` // counts the subscription's periods

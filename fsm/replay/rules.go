@@ -326,7 +326,8 @@ const (
 	NearRefusalsCountAsExhaustion Rule = 13
 	// OnlyOverageHasAPace: A plan without overage has no alert of its pace.
 	OnlyOverageHasAPace Rule = 13
-	// OverageOutlivesItsPrice: A pending change to a plan without a price for overage keeps the overage limit.
+	// OverageOutlivesItsPrice: A pending change to a plan without a price for overage keeps the overage limit, and a plan
+	// may lose that price while its customers have one.
 	OverageOutlivesItsPrice Rule = 13
 	// FewerVendorRules: Prices lack the rules of Bedrock's web search and of OpenAI's data residency.
 	FewerVendorRules Rule = 13

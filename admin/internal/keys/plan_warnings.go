@@ -75,7 +75,7 @@ func planWarnings(v *fsm.View, account string, given, stored *client.EntityPlan)
 	}
 	if then := stored.Then; then != nil && then.OverageLimit == nil && stored.OverageLimit > 0 {
 		swaps := stored.Plan != "" && then.Plan != "" && then.Plan != stored.Plan
-		if swaps && !access.Of(v).LosesOveragePrice(account, stored.Plan, then.Plan) {
+		if swaps && !access.LosesOveragePrice(v, account, given.Entity, then.Plan) {
 			warn("then.overage_limit: it is left out, so plan %q will permit the same overage; give 0 to end it", then.Plan)
 		}
 	}

@@ -92,7 +92,7 @@ func (t *target) complete(ctx context.Context, a *api.API) (body json.RawMessage
 		if len(from) > 0 {
 			earlier = from[i]
 		}
-		endsOverage := t.endsOverage(a, stored, item, earlier)
+		endsOverage := t.endsOverage(a, id, item, earlier)
 		switch {
 		case len(t.Only) > 0:
 			items[i] = t.setting.Merge(stored, item, t.Only)

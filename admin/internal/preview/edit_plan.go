@@ -13,8 +13,8 @@ import (
 const overageLimit = "overage_limit"
 
 // endsOverage reports whether an edit moves a customer to a plan on which overage would be free, and names no limit for it.
-// An edit from an earlier form names what it changes. stored may be nil.
-func (t *target) endsOverage(a *api.API, stored, item, earlier object) (ends bool) {
+// An edit from an earlier form names what it changes.
+func (t *target) endsOverage(a *api.API, customer string, item, earlier object) (ends bool) {
 	names := func(field string) bool {
 		if len(t.Only) > 0 {
 			return slices.Contains(t.Only, field)
@@ -24,7 +24,6 @@ func (t *target) endsOverage(a *api.API, stored, item, earlier object) (ends boo
 	if t.kind != kindPlan || !names("plan") || names(overageLimit) {
 		return false
 	}
-	from := change.Text(stored["plan"])
-	a.Machine().View(func(v *fsm.View) { ends = access.Of(v).LosesOveragePrice(t.account, from, change.Text(item["plan"])) })
+	a.Machine().View(func(v *fsm.View) { ends = access.LosesOveragePrice(v, t.account, customer, change.Text(item["plan"])) })
 	return ends
 }

@@ -59,6 +59,51 @@ func TestOverageEndsWithItsPriceAfterACancellation(t *testing.T) {
 	}
 }
 
+func TestOverageWithoutAPriceStaysThroughACancellation(t *testing.T) {
+	t.Parallel()
+	w := newMeteredCustomer(t, "")
+	const bob = "/v1/accounts/acme/entities/bob/plan"
+	w.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"bob","type":"user"}]}`)
+	w.Must("PUT", bob, `{"plan":"flat","overage_limit":500}`)
+	w.Must("PUT", bob, `{"plan":"","overage_limit":500}`)
+	r := w.Must("POST", "/v1/edit", `{"method":"PUT","path":"`+bob+`","only":["plan"],"body":{"plan":"flat"}}`)
+	if got := admintest.Decoded[client.EntityPlan](t, r.Body).OverageLimit; got != 500 {
+		t.Errorf("the overage limit is %d", got)
+	}
+}
+
+func TestAPlanKeepsItsOveragePriceWhileItsCustomersHaveOverage(t *testing.T) {
+	t.Parallel()
+	later := time.Now().Add(time.Hour).Format(time.RFC3339)
+	for plan, want := range map[string]int{
+		`{"plan":"metered"}`:                     200,
+		`{"plan":"yearly","overage_limit":500}`:  200,
+		`{"plan":"metered","overage_limit":500}`: 409,
+		`{"plan":"yearly","overage_limit":500,"then":{"plan":"metered","at":"` + later + `"}}`:                   409,
+		`{"plan":"yearly","overage_limit":500,"then":{"plan":"metered","overage_limit":0,"at":"` + later + `"}}`: 200,
+	} {
+		w := newMeteredCustomer(t, "")
+		w.Must("PUT", customersPlan, plan)
+		const allowance = `{"allowance":{"capability":"tokens","amount":10000,"cadence":"month","overage_price":`
+		w.Must("PUT", "/v1/accounts/acme/policies/metered", allowance+`0}}`)
+		if r := w.Call(w.Root, "PUT", "/v1/accounts/acme/policies/metered", allowance+`null}}`); r.Status != want {
+			t.Errorf("with %s, taking the price away gets %d: %s", plan, r.Status, r.Body)
+		}
+	}
+}
+
+func TestAPackThatRunsOutDuringAPauseIsReported(t *testing.T) {
+	t.Parallel()
+	w := newMeteredCustomer(t, "")
+	balance := w.Assignment("alice", "tokens")
+	w.Must("PUT", "/v1/accounts/acme/assignments/"+balance.ID+"/credit-grants/pack", `{"amount":300}`)
+	w.Must("PUT", customersPlan, `{"plan":"metered","paused":true}`)
+	w.Settle("all", balance, 300)
+	if got := w.Must("GET", "/v1/accounts/acme/alerts?entity=alice&event="+fsm.EventExhausted, "").Items("event"); len(got) != 1 {
+		t.Errorf("the alerts are %q", got)
+	}
+}
+
 func TestAPausedPlanIsNotReportedAsUsedUp(t *testing.T) {
 	t.Parallel()
 	w := newMeteredCustomer(t, "")

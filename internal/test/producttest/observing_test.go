@@ -282,6 +282,25 @@ func TestNoViewTurnsTheSwitch(t *testing.T) {
 	})
 }
 
+func TestACallThatAnObservingPlanHasAdmittedLeavesNoDebt(t *testing.T) {
+	t.Parallel()
+	eachSeed(t, 1, func(t *testing.T, _ *rand.Rand) {
+		s := newObservingSeller(t)
+		allowance := object{"capability": "requests", "amount": 100, "cadence": "month"}
+		s.put("/policies/watched", object{"mode": "observe", "allowance": allowance})
+		s.put("/entities", object{"entities": []object{{"id": "c", "type": "customer"}}})
+		s.put("/entities/c/plan", object{"plan": "watched"})
+		running := s.check(object{"account": "seller", "entities": []string{"c"}, "usage": object{"requests": 170}, "reserve_ttl_ms": 30_000})
+		time.Sleep(time.Second)
+		s.put("/policies/watched", object{"mode": "enforce", "allowance": allowance})
+		s.ingest(object{"id": "running", "account": "seller", "reservation": running.Reservation, "entities": []string{"c"}, "usage": object{"requests": 170}})
+		s.hasLeft("after the call", "c", 0)
+		s.put("/entities/c/plan", object{"plan": "watched", "quantity": 2})
+		s.hasLeft("with a second seat", "c", 100)
+		s.verify("seller")
+	})
+}
+
 func TestAnObservingPlanStopsRefusingWithTheUpgrade(t *testing.T) {
 	t.Parallel()
 	eachSeed(t, 1, func(t *testing.T, _ *rand.Rand) {
