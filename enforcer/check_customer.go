@@ -163,3 +163,30 @@ func (sc *scratch) markForeign(ev *fsm.Event) {
 	}
 	ev.Metadata = metadata
 }
+
+// addExpiredCustomer begins an event's path with the customer of its reservation, if this node remembers that it has expired.
+func (sc *scratch) addExpiredCustomer(e *Enforcer, cat *catalog, ap *accountPlans, ev *fsm.Event) {
+	id, ok := namedReservation(ev)
+	if !ok {
+		return
+	}
+	var reserved chain
+	e.table.with(id, func(_ *tableShard, _ *reservation, past *ending) {
+		if past != nil && past.account == ev.Account {
+			reserved = past.chain
+		}
+	})
+	if len(reserved) == 0 {
+		return
+	}
+	old := getScratch()
+	defer putScratch(old)
+	old.addChain(e, cat, ap, reserved)
+	for n := range old.named {
+		if customer := fromCustomer(old.chainAt(n)); customer != nil {
+			sc.addEntity(e, cat, ap, []byte(customer[0].id))
+			sc.reserved.chains = 1
+			return
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -38,5 +39,18 @@ func TestAnUnknownNameGetsItsLimitOnceTheClusterIsUpgraded(t *testing.T) {
 	n.commit(fsm.Upgrade{To: fsm.Version13})
 	if a := n.post("/v1/check", check); a.json["code"] != "exceeds_limit" {
 		t.Errorf("after the upgrade: %s", a.text)
+	}
+}
+
+func TestAnEventKeepsTheCustomerOfItsExpiredReservation(t *testing.T) {
+	for parent, want := range map[string][]string{"y": {"x", "acme"}, "x": {"x", "acme", "x-ada"}} {
+		n := newSoloNode(t).withCustomers()
+		text := n.post("/v1/check", `{"account":"acme","entities":["x-ada"],"reserve_ttl_ms":1000}`).json["reservation"].(string)
+		n.await("the expiry", n.e.table.empty)
+		n.commit(fsm.MoveEntity{Account: "acme", ID: "x-ada", Parent: parent})
+		n.post("/v1/ingest", `{"events":[{"id":"late","account":"acme","entities":["x-ada"],"usage":{"requests":1},"reservation":"`+text+`"}]}`)
+		if got := n.line("late").Event.Chain; !slices.Equal(got, want) {
+			t.Errorf("with the user below %s, the event charges %q", parent, got)
+		}
 	}
 }

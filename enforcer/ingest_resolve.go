@@ -99,6 +99,8 @@ func (sc *scratch) matchEvent(e *Enforcer, cat *catalog, ap *accountPlans, ev *f
 	if pinned {
 		sc.addReserved(e, cat, ap, c)
 		checked = c.Entities
+	} else if ev.Key == "" {
+		sc.addExpiredCustomer(e, cat, ap, ev)
 	}
 	if ev.Key != "" && !(pinned && (ev.Key == string(c.key) || c.chain.names(ev.Key))) {
 		if err := sc.addKey(e, cat, ap, ev.Key); err != nil {

@@ -130,6 +130,8 @@ type ending struct {
 	settled bool
 	// released has the amounts that a release has freed.
 	released []fsm.Quantity
+	// chain is that of a reservation that has expired. Its event may still come, and keeps its customer.
+	chain chain
 	// report numbers the rate report that returns the permits and refunds to the leader. It is 0 if there is none.
 	report uint64
 }
@@ -258,6 +260,9 @@ func (t *table) with(id hold.ID, f func(sh *tableShard, r *reservation, past *en
 func (t *table) end(sh *tableShard, r *reservation, how ending, used ...rate.Claim) {
 	how.report = max(r.report, t.untie(r.ties, used))
 	how.account = r.account
+	if how.code == CodeReservationExpired {
+		how.chain = r.caller.chain()
+	}
 	if r.ended != nil {
 		close(r.ended)
 	}

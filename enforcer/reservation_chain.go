@@ -149,3 +149,13 @@ func (sc *scratch) addChain(e *Enforcer, cat *catalog, ap *accountPlans, c chain
 	}
 	return keyGone
 }
+
+// chain returns a copy of the chain of a reservation's call, or nil.
+func (b caller) chain() chain {
+	if len(b) == 0 {
+		return nil
+	}
+	var c Call
+	b.read(&c)
+	return slices.Clone(c.chain)
+}

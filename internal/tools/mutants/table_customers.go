@@ -12,6 +12,15 @@ var customerBugs = []bug{
 		in:     "internal/test/producttest",
 	},
 	{
+		name:   "one customer: an expired reservation forgets its customer",
+		breaks: "a user's new customer pays for a call that the old one has made",
+		file:   "enforcer/reservation.go",
+		old:    "how.chain = r.caller.chain()",
+		new:    "how.chain = nil",
+		test:   "TestAnEventKeepsTheCustomerOfItsExpiredReservation",
+		in:     "enforcer",
+	},
+	{
 		name:   "one customer: an event's names displace its reservation's customer",
 		breaks: "one customer reserves a call, and another pays for it",
 		file:   "enforcer/ingest_resolve.go",
