@@ -90,7 +90,11 @@ func (b *boundedBuffer) Write(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	size := int64(b.kept.Len() + len(p))
-	if b.full = b.full || size > b.memory.ResponseLimit() || b.memory.Resize(2*size) != nil; !b.full { // the buffer grows by doubling
+	b.full = b.full || size > b.memory.ResponseLimit()
+	if !b.full {
+		b.full = b.memory.Resize(2*size) != nil // the buffer grows by doubling
+	}
+	if !b.full {
 		b.kept.Write(p)
 	}
 	return len(p), nil

@@ -108,6 +108,9 @@ func capitalOf(letter rune) rune {
 
 // foldAddress returns an end user's address in lower case.
 func foldAddress(address string) string {
+	if !strings.ContainsFunc(address, func(letter rune) bool { return unicode.ToLower(letter) != letter }) {
+		return address
+	}
 	lower := []byte(address)
 	LowerEndUser(lower)
 	return string(lower)

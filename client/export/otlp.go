@@ -134,7 +134,8 @@ func spans(calls []*queued) *tracepb.TracesData {
 		scope.Spans = append(scope.Spans, s.Span)
 	}
 	resource := &resourcepb.Resource{Attributes: []*commonpb.KeyValue{{Key: "service.name", Value: textValue("bursar-gateway")}}}
-	return &tracepb.TracesData{ResourceSpans: []*tracepb.ResourceSpans{{Resource: resource, ScopeSpans: []*tracepb.ScopeSpans{scope}}}}
+	spans := &tracepb.ResourceSpans{Resource: resource, ScopeSpans: []*tracepb.ScopeSpans{scope}}
+	return &tracepb.TracesData{ResourceSpans: []*tracepb.ResourceSpans{spans}}
 }
 
 // place puts the span below its caller's. A trace that the metadata names takes precedence.

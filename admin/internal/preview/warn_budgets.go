@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
@@ -118,7 +119,7 @@ func (p *run) effects(ctx context.Context, b *fsm.BudgetState, before, after, hi
 		case b.Current.Credits == nil:
 			all = append(all, p.refusal(b))
 		default:
-			add("stops_callers", p.kind == kindPlan, "Calls of "+whoMark+" are refused at once: no credits remain of the "+p.shortName(b)+".")
+			add("stops_callers", p.kind == kindPlan, "Calls of "+whoMark+" are refused at once: the "+p.shortName(b)+" is used up.")
 		}
 		return all
 	}
@@ -198,12 +199,18 @@ func (p *run) hasCallsSince(ctx context.Context, start int64, entity, capability
 
 // shortName names a budget without its spender.
 func (p *run) shortName(b *fsm.BudgetState) string {
+	if b.Current.Credits != nil {
+		return strings.ReplaceAll(b.Capability, "_", " ") + " balance"
+	}
 	identity := identityOf(b)
 	identity.Entity = ""
 	return p.scope.BudgetWords(identity) + origin(b)
 }
 
 func (p *run) fullName(b *fsm.BudgetState) string {
+	if b.Current.Credits != nil {
+		return p.shortName(b) + " of " + p.scope.Spender(b.Entity, b.Subject)
+	}
 	return p.scope.BudgetWords(identityOf(b)) + origin(b)
 }
 
