@@ -1,20 +1,24 @@
 import { Core } from "./core.js";
+import { ingest } from "./ingest.js";
 import { stringifyJSON } from "./json.js";
 import { Nodes } from "./nodes.js";
-import { decode, describeRejection, newEventID } from "./recorder.js";
+import { describeRejection, newEventID } from "./recorder.js";
 import { inBlock, reserve, type Reservation, type ReserveOptions } from "./reservation.js";
-import type { CheckRequest, Decision, IngestResponse, Rejection, UsageEvent } from "./wire.js";
+import { Token, type TokenSource } from "./token.js";
+import type { CheckRequest, Decision, DecisionReport, IngestResponse, Rejection, UsageEvent } from "./wire.js";
 
 export interface Options {
   /** Base URLs of the data plane: several nodes, or one load balancer. */
   endpoints: string | readonly string[];
   /** A service token. */
-  token: string;
+  token?: string;
+  /** In place of `token`, for one that changes. It is asked at the first request, and again after a 401. */
+  tokenSource?: TokenSource;
   /** Allow calls while no node responds. Limits do not hold then. Default: false. */
   failOpen?: boolean;
   /** For a check, or a step of a reservation, with all its tries. Default: 3,000. */
   timeoutMs?: number;
-  /** For an ingest with all its tries. Default: 10,000. */
+  /** For a batch of events with all its tries. Default: 10,000. */
   ingestTimeoutMs?: number;
   /** In the recorder. Default: 10,000. */
   maxEvents?: number;
@@ -22,10 +26,17 @@ export interface Options {
   maxBytes?: number;
   /** Called for each event of the recorder that Bursar rejects. Default: log it. */
   onRejected?: (event: UsageEvent, why: Rejection) => unknown;
+  /** Called once for each check and reserve, before its caller goes on. What it throws is logged. */
+  onDecision?: (report: DecisionReport) => unknown;
   /** Gets the failures that have no caller to throw to. Default: console.warn. */
   log?: (message: string) => void;
-  /** Replaces the global fetch, for a private CA or a proxy. */
+  /** Your own HTTP client, for a private CA or a proxy. Default: node:http, or else the global fetch. */
   fetch?: typeof fetch;
+}
+
+export interface Stats {
+  /** Settlements and releases that no node has confirmed yet. They are lost if the process dies. */
+  queuedCommits: number;
 }
 
 /** Calls the data plane. Make one for the process, and close it before the process exits. */
@@ -39,23 +50,26 @@ export class Client {
       if (!(value > 0 && value < 2 ** 31)) throw new RangeError(`${name} must be a number above 0 and below 2^31`);
     }
     const {
+      onDecision,
       log = (message: string) => console.warn(`bursar: ${message}`),
       onRejected = (event: UsageEvent, why: Rejection) => log(describeRejection(event, why)),
     } = options;
-    const nodes = new Nodes(options.endpoints, options.token, options.fetch, "data");
+    const nodes = new Nodes(options.endpoints, new Token(options.token, options.tokenSource), options.fetch, "data");
     const failOpen = options.failOpen === true;
-    this.#core = new Core(nodes, { timeoutMs, ingestTimeoutMs, maxEvents, maxBytes, failOpen, onRejected, log });
+    this.#core = new Core(nodes, { timeoutMs, ingestTimeoutMs, maxEvents, maxBytes, failOpen, onRejected, onDecision, log });
     this.#ingestTimeoutMs = ingestTimeoutMs;
   }
 
   /** Asks whether a call fits, and holds nothing. A denial is a decision, not an error. */
-  async check(request: CheckRequest): Promise<Decision> {
-    return this.#core.decide(request).catch((error: unknown) => this.#core.degrade(error));
+  check(request: CheckRequest): Promise<Decision> {
+    const core = this.#core;
+    return core.observe("check", request, () => core.decide(request).catch((error: unknown) => core.degrade(error)));
   }
 
   /**
-   * Holds the request's usage while `call` runs, or throws DeniedError. However `call` ends, what it has reported is
-   * charged; if it has reported nothing, the reservation is released.
+   * Holds the request's usage while `call` runs, for an hour at most, or throws DeniedError. However `call` ends, what
+   * it has reported is charged. If it returns with neither a report nor a release, the reserved amount is charged as
+   * an estimate. If it throws without a report, the reservation is released.
    */
   async withReservation<T>(
     request: CheckRequest,
@@ -63,34 +77,30 @@ export class Client {
     options?: ReserveOptions,
   ): Promise<T> {
     const reservation = await this.reserve(request, options);
-    inBlock.add(reservation);
-    let result: T;
-    try {
-      result = await call(reservation);
-    } catch (error) {
-      await reservation.close().catch((second: unknown) => {
-        this.#core.options.log(`event ${reservation.eventID} of a failed call could not be recorded: ${String(second)}`);
-      });
-      throw error;
-    }
-    await reservation.close();
-    return result;
+    return inBlock(reservation, call);
   }
 
-  /** Like withReservation. Declare the result with `await using`, or close it. */
+  /**
+   * Holds the request's usage, or throws DeniedError. Declare the result with `await using`, which renews it like
+   * withReservation. Otherwise it lasts for its ttl: settle or release it.
+   */
   reserve(request: CheckRequest, options: ReserveOptions = {}): Promise<Reservation> {
     return reserve(this.#core, request, options);
   }
 
-  /** Records 1 to 1,000 events and waits for the acknowledgement. After an error, send the same events again. */
+  /**
+   * Records any number of events and waits for the acknowledgement. A bad event fails alone, in `rejected`. After an
+   * error, send the same events again.
+   */
   async ingest(events: readonly (UsageEvent & { id: string })[]): Promise<IngestResponse> {
-    if (!events.every((event) => event.id)) {
-      throw new TypeError("id: each event needs one, so that a retry counts once; use newEventID()");
-    }
-    const sent = events.map(stringifyJSON);
-    const response = await this.#core.recorder.ingest(sent, this.#ingestTimeoutMs);
-    for (const why of response.rejected ?? []) this.#core.options.log(describeRejection(decode(sent[why.index]!), why));
+    const given = [...events];
+    const response = await ingest(this.#core.nodes, given, this.#ingestTimeoutMs);
+    for (const why of response.rejected) this.#core.options.log(describeRejection(given[why.index]!, why));
     return response;
+  }
+
+  stats(): Stats {
+    return { queuedCommits: this.#core.recorder.queuedCommits };
   }
 
   /** Queues an event for the background and returns its id. Throws RecorderFullError. */

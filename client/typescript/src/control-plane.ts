@@ -1,11 +1,14 @@
 import { UnavailableError } from "./errors.js";
 import { parseJSON, stringifyJSON } from "./json.js";
 import { Nodes, type Request } from "./nodes.js";
+import { Token, type TokenSource } from "./token.js";
 
 export interface AdminOptions {
   /** Base URLs of the control plane, such as http://127.0.0.1:7080. */
   endpoints: string | readonly string[];
-  token: string;
+  token?: string;
+  /** In place of `token`, for one that changes. It is asked at the first request, and again after a 401. */
+  tokenSource?: TokenSource;
   /** For a request with all its tries. Default: 60,000. */
   timeoutMs?: number;
   /** Replaces the global fetch, for a private CA or a proxy. */
@@ -48,9 +51,9 @@ export class ControlPlane {
   readonly #nodes: Nodes;
   readonly #timeoutMs: number;
 
-  constructor({ endpoints, token, timeoutMs = 60_000, fetch }: AdminOptions) {
+  constructor({ endpoints, token, tokenSource, timeoutMs = 60_000, fetch }: AdminOptions) {
     if (!(timeoutMs > 0 && timeoutMs < 2 ** 31)) throw new RangeError("timeoutMs must be a number above 0 and below 2^31");
-    this.#nodes = new Nodes(endpoints, token, fetch, "control");
+    this.#nodes = new Nodes(endpoints, new Token(token, tokenSource), fetch, "control");
     this.#timeoutMs = timeoutMs;
   }
 

@@ -1,9 +1,10 @@
 import { ProblemError, UnavailableError } from "./errors.js";
 import { setUnfinished } from "./exit.js";
 import { stringifyJSON } from "./json.js";
+import type { Clock } from "./lane.js";
 import { backoff, type Home, type Nodes } from "./nodes.js";
 import { Recorder, type RecorderOptions } from "./recorder.js";
-import type { CheckRequest, Decision } from "./wire.js";
+import type { CheckRequest, Decision, DecisionReport } from "./wire.js";
 
 const checkHeader = "Bursar-Check"; // an id by which a check's reservation can be released if its response is lost
 const maxLostChecks = 10_000; // waiting for their release
@@ -13,6 +14,7 @@ const minOpenToSweep = 1_024;
 export interface CoreOptions extends RecorderOptions {
   timeoutMs: number;
   failOpen: boolean;
+  onDecision?: (report: DecisionReport) => unknown;
 }
 
 /** A reservation that has not ended, as its client sees it. */
@@ -22,6 +24,8 @@ export interface Open {
   /** Lets go of it if it has expired. */
   sweep(): void;
 }
+
+type WireCheck = CheckRequest & { reserve_ttl_ms?: number; on_expiry?: object };
 
 export const isDecision = (response: Partial<Decision>) => typeof response.allowed === "boolean";
 
@@ -45,13 +49,40 @@ export class Core {
     this.recorder = new Recorder(nodes, options, () => this.#noteWork());
   }
 
-  async decide(request: CheckRequest & { reserve_ttl_ms?: number; on_expiry?: object }, checkID?: string, home?: Home) {
+  /** Returns what `decide` returns, and tells the hook. */
+  observe(operation: DecisionReport["operation"], request: CheckRequest, decide: () => Promise<Decision>): Promise<Decision> {
+    if (!this.options.onDecision) return decide();
+    const began = performance.now();
+    const decided = decide();
+    const tell = async (outcome: Pick<DecisionReport, "decision" | "error">) => {
+      try {
+        await this.options.onDecision?.({ operation, request, ...outcome, durationMs: performance.now() - began });
+      } catch (error) {
+        this.options.log(`onDecision failed: ${String(error)}`);
+      }
+    };
+    decided.then(
+      (decision) => void tell({ decision }),
+      (error: unknown) => void tell({ error }),
+    );
+    return decided;
+  }
+
+  /** Returns the time for a check with all its tries. */
+  timeoutOf(request: CheckRequest): number {
+    return Math.max(this.options.timeoutMs, request.wait_ms ? 2 * (request.wait_ms + 500) : 0);
+  }
+
+  async decide(request: WireCheck, checkID?: string, home?: Home, clock?: Clock) {
+    const timeoutMs = this.timeoutOf(request);
     const decision = await this.nodes.post<Decision>({
       path: "/v1/check",
       body: stringifyJSON(request),
       headers: checkID ? { [checkHeader]: checkID } : undefined,
       fits: isDecision,
-      timeoutMs: Math.max(this.options.timeoutMs, request.wait_ms ? 2 * (request.wait_ms + 500) : 0),
+      timeoutMs,
+      clock,
+      patient: timeoutMs > this.options.timeoutMs,
       once: request.reserve_ttl_ms !== undefined,
       home,
     });
@@ -91,10 +122,10 @@ export class Core {
   }
 
   /** Frees what a check whose response was lost has reserved. Returns false if no node responds. */
-  async releaseCheck(id: string): Promise<boolean> {
+  async releaseCheck(id: string, timeoutMs = this.options.timeoutMs / 2, clock?: Clock): Promise<boolean> {
     const path = `/v1/reservations/${id}/release`;
     try {
-      await this.nodes.post<object>({ path, fits: (r) => "released" in r, timeoutMs: this.options.timeoutMs / 2, share: 1 });
+      await this.nodes.post<object>({ path, fits: (r) => "released" in r, timeoutMs, clock, share: 1 });
     } catch (error) {
       if (!(error instanceof ProblemError)) return false;
       // As from a node that is older than ids of checks.

@@ -85,8 +85,10 @@ export class UnsentError extends BursarError {
   override name = "UnsentError";
   readonly #events: UsageEvent[];
 
-  constructor(events: UsageEvent[]) {
-    super(`${events.length} events are not acknowledged yet`);
+  /** `cause` is the failure of the latest try. */
+  constructor(events: UsageEvent[], cause?: unknown) {
+    const why = cause instanceof Error ? `: ${cause.message}` : "";
+    super(`${events.length} events are not acknowledged yet${why}`, { cause });
     this.#events = events;
   }
 

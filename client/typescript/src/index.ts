@@ -3,9 +3,13 @@
 //   client.ts            Client and its options
 //   core.ts, exit.ts     checks, and what closing or exiting has to finish
 //   reservation.ts       a reservation, from its check to its event
+//   renewal.ts           its renewal while its block runs
 //   usage.ts             the usage objects of the providers' SDKs
-//   recorder.ts          ingests, and the queue that retries them
+//   ingest.ts            batches of events, of which a bad one fails alone
+//   recorder.ts          the queue that retries events
 //   nodes.ts             the choice of a node, and retries
+//   lane.ts              the client's own backlog, and the time limit of a try
+//   http.ts, token.ts    node:http or fetch; a token that can be renewed
 //   wire.ts, errors.ts   the data plane's JSON; errors
 //   json.ts              JSON with exact 64-bit integers
 //   control.ts           the control plane's JSON, generated from its OpenAPI document
@@ -13,11 +17,12 @@
 //   admin.ts             Admin, which has those methods; control-plane.ts sends their requests
 
 export { Admin } from "./admin.js";
-export { Client, type Options } from "./client.js";
+export { Client, type Options, type Stats } from "./client.js";
 export type { AdminOptions, PutOptions } from "./control-plane.js";
 export * from "./errors.js";
 export { parseJSON, stringifyJSON } from "./json.js";
 export * from "./problems.js";
 export { newEventID } from "./recorder.js";
 export type { GrowOptions, Reservation, ReportDetails, ReserveOptions } from "./reservation.js";
+export type { TokenSource } from "./token.js";
 export type * from "./wire.js";

@@ -1,21 +1,25 @@
 import { ProblemError, UnavailableError } from "./errors.js";
+import { fastSender, fetchSender, type Exchange, type HTTPResponse, type Sender } from "./http.js";
 import { parseJSON } from "./json.js";
+import { Deadline, Lane, type Clock } from "./lane.js";
 import { problemClasses } from "./problems.js";
+import type { Token } from "./token.js";
 
 const avoidMs = 3000; // a node that failed gets one call in this time, until it responds
 const maxRetryAfterMs = 30_000;
 const maxControlPauseMs = 5000; // a control plane that asks for more has locked the caller out
-const stallMs = 100; // a timer that is this late shows that the event loop was blocked
-const maxStalls = 3; // after which a request gets its time again
 const retryBurst = 20;
 const retriesPerCall = 0.2; // so that retries add at most a fifth to the load of a cluster that is down
 const requestHeader = "Bursar-Request"; // echoed by the node, which exposes a response to another request
+const noResponse = "no response in time";
 
 // With these, no byte of the request was sent.
 const notConnected = ["ECONNREFUSED", "ENOTFOUND", "EAI_AGAIN", "UND_ERR_CONNECT_TIMEOUT"];
 
 interface Node {
   url: string;
+  send: Sender;
+  lanes: Record<"ingest" | "other" | "patient", Lane>; // so that no check waits behind slow requests
   failed: boolean;
   avoidUntil: number;
   busyUntil: { ingest: number; other: number }; // a node whose disk is behind still decides checks
@@ -33,9 +37,13 @@ export interface Request<T> {
   body?: string;
   headers?: Record<string, string>;
   /** Reads a good response, or throws if it is not the expected one. */
-  read: (response: Response) => Promise<T>;
+  read: (response: HTTPResponse) => Promise<T>;
   /** For all tries. */
   timeoutMs: number;
+  /** Shared by the requests of one operation, which then have timeoutMs together. */
+  clock?: Clock;
+  /** The node may keep it waiting for longer than others. */
+  patient?: boolean;
   /** Of the timeout, for each try. Default: half, so one node may hang. */
   share?: number;
   /** Retry only while no node can have acted on it. */
@@ -68,42 +76,38 @@ export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   });
 }
 
-/** Like setTimeout, but the time starts again after the event loop was blocked: the response may be waiting. */
-function setDeadline(expire: () => void, ms: number): () => void {
-  let timer: ReturnType<typeof setTimeout>;
-  const start = (stalls: number) => {
-    const due = performance.now() + ms;
-    timer = setTimeout(() => (performance.now() - due > stallMs && stalls < maxStalls ? start(stalls + 1) : expire()), ms);
-  };
-  start(0);
-  return () => clearTimeout(timer);
-}
+export const isRefusedToken = (error: unknown) => error instanceof ProblemError && error.status === 401;
 
 /** The choice of a node, and retries. */
 export class Nodes {
   readonly #nodes: Node[];
-  readonly #token: string;
-  readonly #fetch: typeof fetch;
+  readonly #token: Token;
   readonly #plane: "data" | "control";
   #retries = retryBurst;
 
-  constructor(endpoints: string | readonly string[], token: string, send: typeof fetch | undefined, plane: "data" | "control") {
+  constructor(endpoints: string | readonly string[], token: Token, custom: typeof fetch | undefined, plane: "data" | "control") {
     const urls = typeof endpoints === "string" ? [endpoints] : (endpoints ?? []);
     if (urls.length === 0) throw new TypeError("endpoints: give at least one, such as http://127.0.0.1:7070");
     this.#nodes = urls.map((url, i) => {
       if (!/^https?:\/\/[^/@?#]+(\/[^?#]*)?$/.test(url) || !URL.canParse(url)) {
         throw new TypeError(`endpoints: number ${i + 1} must be like http://host:port, without a user or a query`);
       }
-      return { url: url.replace(/\/+$/, ""), failed: false, avoidUntil: 0, busyUntil: { ingest: 0, other: 0 } };
+      const base = url.replace(/\/+$/, "");
+      return {
+        url: base,
+        send: custom || plane === "control" ? fetchSender(base, custom) : fastSender(base),
+        lanes: { ingest: new Lane(), other: new Lane(), patient: new Lane() },
+        failed: false,
+        avoidUntil: 0,
+        busyUntil: { ingest: 0, other: 0 },
+      };
     });
-    if (!/^[!-~]+$/.test(token ?? "")) throw new TypeError("token: give a token (bt_…), without spaces or line breaks");
     this.#token = token;
-    this.#fetch = (url, init) => (send ?? fetch)(url, init); // some runtimes refuse fetch as a method
     this.#plane = plane;
   }
 
   post<T>(post: Post<T>): Promise<T> {
-    const read = async (response: Response) => {
+    const read = async (response: HTTPResponse) => {
       const value = objectOf(await response.text());
       if (!post.fits(value)) throw new Error("the response is not from Bursar's data plane");
       return value as T;
@@ -111,25 +115,53 @@ export class Nodes {
     return this.send({ body: "", ...post, method: "POST", read });
   }
 
+  /** After a 401, it sends the request once more if there is a new token. */
   async send<T>(post: Request<T>): Promise<T> {
-    const deadline = performance.now() + post.timeoutMs;
+    const clock = post.clock ?? { spentMs: 0 };
+    const token = this.#token.value ?? (await this.#renewToken(undefined, post, clock));
+    try {
+      return await this.#sendWith(token, post, clock);
+    } catch (error) {
+      if (!isRefusedToken(error)) throw error;
+      const renewed = await this.#renewToken(token, post, clock).catch((cause: unknown) => {
+        (error as ProblemError).cause = cause;
+        return token;
+      });
+      if (renewed === token || clock.spentMs >= post.timeoutMs) throw error;
+      return this.#sendWith(renewed, post, clock);
+    }
+  }
+
+  async #renewToken<T>(refused: string | undefined, post: Request<T>, clock: Clock): Promise<string> {
+    const leftMs = post.timeoutMs - clock.spentMs;
+    const began = performance.now();
+    const token = await this.#token.renew(refused, leftMs);
+    // A slow source is not the cluster's absence, so the request keeps time for a try.
+    clock.spentMs += Math.min(performance.now() - began, leftMs / 2);
+    return token;
+  }
+
+  async #sendWith<T>(token: string, post: Request<T>, clock: Clock): Promise<T> {
     const kind = post.path === "/v1/ingest" ? "ingest" : "other";
     const maxTries = Math.min(Math.max(3, this.#nodes.length), 5);
     const tried: Node[] = [];
     let lost = false;
-    let last = "every node is overloaded";
+    let last = clock.spentMs < post.timeoutMs ? "every node is overloaded" : "no time is left";
     let reason: UnavailableError["reason"];
     while (tried.length < maxTries && !(post.once && lost) && !post.signal?.aborted) {
       const node = this.#pick(tried, kind, post.home);
       if (!node) break;
       const rest = Math.max(0, node.busyUntil[kind] - performance.now()) * (1 + Math.random() / 4);
       const pause = Math.max(rest, tried.includes(node) ? backoff(20, 1000, tried.length - 1) : 0);
-      const left = deadline - performance.now() - pause;
-      if (left <= 0) break;
+      const left = post.timeoutMs - clock.spentMs - pause;
+      if (left < 1) break;
       if (pause > 0) await sleep(pause, post.signal);
+      clock.spentMs += pause;
       tried.push(node);
+      const lane = node.lanes[post.patient ? "patient" : kind];
+      const timeoutMs = Math.min(left, post.timeoutMs * (post.share ?? 0.5));
       try {
-        const got: { value: T } | Refusal = await this.#try(node, post, Math.min(left, post.timeoutMs * (post.share ?? 0.5)), lost);
+        const got: { value: T } | Refusal = await tryOnce(post, { node, lane, token, timeoutMs, clock, lostBefore: lost });
         if ("value" in got) {
           node.failed = false;
           if (post.home) post.home.url ??= node.url;
@@ -145,17 +177,18 @@ export class Nodes {
           node.failed = false;
           throw problem;
         }
-        if (problem.problem.reason === "timeout" || problem.problem.reason === "lease_unreachable") {
-          node.failed = false; // it is one budget's trouble
-          reason = problem.problem.reason;
+        if (budgetTrouble(problem)) {
+          node.failed = false;
+          reason = budgetTrouble(problem);
           if (reason === "lease_unreachable") break; // every node says the same
           continue;
         }
         lost ||= !this.#didNothing(problem);
       } catch (error) {
         if (error instanceof ProblemError) throw error;
-        const code = (error as { cause?: { code?: string } }).cause?.code;
-        lost ||= !notConnected.includes(code ?? "");
+        const code = codeOf(error);
+        const wasNotSent = error instanceof NotSent || notConnected.includes(code ?? "");
+        lost ||= !wasNotSent;
         last = `${node.url}: ${code ?? String(error)}`;
       }
       node.failed = true;
@@ -187,29 +220,72 @@ export class Nodes {
     if (node.failed) node.avoidUntil = now + avoidMs;
     return node;
   }
+}
 
-  async #try<T>(node: Node, post: Request<T>, timeoutMs: number, lostBefore: boolean): Promise<{ value: T } | Refusal> {
-    const nonce = Math.random().toString(36).slice(2);
-    const limit = new AbortController();
-    const abort = () => limit.abort(new Error("no response in time"));
-    const clearDeadline = setDeadline(abort, timeoutMs);
-    post.signal?.addEventListener("abort", abort);
-    try {
-      const response = await this.#fetch(node.url + post.path, {
-        method: post.method,
-        headers: { Authorization: `Bearer ${this.#token}`, "Content-Type": "application/json", ...post.headers, [requestHeader]: nonce },
-        body: post.body,
-        redirect: "manual",
-        signal: limit.signal,
-      });
-      if ((response.headers.get(requestHeader) ?? nonce) !== nonce) throw new Error("the response is to another request");
-      const deleted = post.method === "DELETE" && response.status === 404 && lostBefore;
-      return response.ok || deleted ? { value: await post.read(response) } : await refusalOf(response);
-    } finally {
-      clearDeadline();
-      post.signal?.removeEventListener("abort", abort);
-    }
+/** A try has ended while it waited in its lane. */
+class NotSent extends Error {}
+
+interface Try {
+  node: Node;
+  lane: Lane;
+  token: string;
+  timeoutMs: number;
+  clock: Clock;
+  lostBefore: boolean;
+}
+
+async function tryOnce<T>(post: Request<T>, attempt: Try): Promise<{ value: T } | Refusal> {
+  const { node, lane, token, timeoutMs, clock, lostBefore } = attempt;
+  const nonce = Math.random().toString(36).slice(2);
+  const headers = { Authorization: `Bearer ${token}`, "Content-Type": "application/json", ...post.headers, [requestHeader]: nonce };
+  let exchange: Exchange | undefined;
+  let expired = false;
+  let resolve: (response: Promise<HTTPResponse>) => void;
+  let reject: (error: Error) => void;
+  const responded = new Promise<HTTPResponse>((...settlers) => ([resolve, reject] = settlers));
+  const abort = () => {
+    if (exchange) exchange.abort(new Error(noResponse));
+    else reject(new NotSent(noResponse));
+    expired = true;
+  };
+  const deadline = new Deadline(lane, timeoutMs, abort);
+  const start = () => {
+    if (expired || !deadline.dequeued()) return abort();
+    exchange = node.send(post.path, { method: post.method, headers, body: post.body });
+    resolve(exchange.response);
+  };
+  post.signal?.addEventListener("abort", abort);
+  try {
+    lane.enter(start);
+    const response = await responded;
+    if ((response.headers.get(requestHeader) ?? nonce) !== nonce) throw new Error("the response is to another request");
+    const isGood = response.status >= 200 && response.status < 300;
+    const deleted = post.method === "DELETE" && response.status === 404 && lostBefore;
+    const got = isGood || deleted ? { value: await post.read(response) } : await refusalOf(response);
+    if ("value" in got || clusterWorks(got.problem)) lane.answers++;
+    return got;
+  } finally {
+    clock.spentMs += deadline.stop();
+    lane.leave(start);
+    post.signal?.removeEventListener("abort", abort);
   }
+}
+
+/** Returns the reason why a cluster that works has left a request undecided. */
+function budgetTrouble({ problem: { reason } }: ProblemError): UnavailableError["reason"] {
+  return reason === "timeout" || reason === "lease_unreachable" ? reason : undefined;
+}
+
+function clusterWorks(problem: ProblemError): boolean {
+  if (budgetTrouble(problem)) return true;
+  return problem.status < 500 && ![408, 429].includes(problem.status);
+}
+
+/** Returns the system's code of a failure, such as ECONNREFUSED. fetch has it in the cause. */
+function codeOf(error: unknown): string | undefined {
+  const failure = error as { code?: unknown; cause?: { code?: unknown } } | undefined;
+  const code = failure?.cause?.code ?? failure?.code;
+  return typeof code === "string" ? code : undefined;
 }
 
 interface Refusal {
@@ -217,7 +293,7 @@ interface Refusal {
   waitMs: number;
 }
 
-async function refusalOf(response: Response): Promise<Refusal> {
+async function refusalOf(response: HTTPResponse): Promise<Refusal> {
   const text = await response.text();
   const isProblem = response.headers.get("Content-Type")?.startsWith("application/problem+json");
   const fields: ProblemError["problem"] = isProblem ? objectOf(text) : {};

@@ -1,18 +1,15 @@
-import { ProblemError, RecorderFullError, UnsentError } from "./errors.js";
-import { parseJSON } from "./json.js";
-import { backoff, sleep, type Home, type Nodes } from "./nodes.js";
-import type { ErrorCode, IngestResponse, Rejection, UsageEvent } from "./wire.js";
+import { RecorderFullError, UnsentError } from "./errors.js";
+import { decode, deliver, measure, nextBatch, type Encoded } from "./ingest.js";
+import { backoff, isRefusedToken, sleep, type Nodes } from "./nodes.js";
+import { askEveryMs } from "./token.js";
+import type { Rejection, UsageEvent } from "./wire.js";
 
-const maxBatchEvents = 500;
-const maxBatchBytes = 2 ** 20 - 1024; // the API's limit, less the commas and brackets
 const lingerMs = 50; // an event waits this long for others to share its request
 const flushPollMs = 10;
+const maxRefusalsAtClose = 2; // of the token; its source is asked between them
 
 /** Times the bounds. The caller of a settlement may be getting another error, and could not record it again. */
 export const settlementRoom = 2;
-
-// A refused token is not among these: it is not the events' fault.
-const refusesBody: ErrorCode[] = ["invalid_request", "too_large", "http_413", "not_found", "conflict"];
 
 export interface RecorderOptions {
   ingestTimeoutMs: number;
@@ -28,11 +25,13 @@ export function newEventID(): string {
   return Date.now().toString(16).padStart(12, "0") + random.join("");
 }
 
-export const decode = (event: string) => parseJSON(event) as UsageEvent;
-
 /** Names an event's caller for the log. Its key may be a secret, and is left out. */
 export function whose(event: UsageEvent): string {
-  return `account ${JSON.stringify(event.account ?? null)}, entities ${JSON.stringify(event.entities ?? [])}`;
+  try {
+    return `account ${JSON.stringify(event.account ?? null)}, entities ${JSON.stringify(event.entities ?? [])}`;
+  } catch {
+    return "its caller is not readable";
+  }
 }
 
 export function describeRejection(event: UsageEvent, why: Rejection): string {
@@ -46,12 +45,15 @@ export function describeRejection(event: UsageEvent, why: Rejection): string {
 export class Recorder {
   readonly #nodes: Nodes;
   readonly #options: RecorderOptions;
-  readonly #queue: { text: string; bytes: number }[] = [];
+  readonly #queue: (Encoded & { isCommit: boolean })[] = [];
   readonly #closed = new AbortController();
   readonly #changed: () => void;
   #bytes = 0;
   #resolved = 0;
+  #commits = 0;
   #sending = false;
+  #failure: unknown; // of the latest try
+  #refusals = 0; // tries whose token was refused
 
   /** `changed` is called when the queue has grown or shrunk. */
   constructor(nodes: Nodes, options: RecorderOptions, changed: () => void) {
@@ -62,6 +64,10 @@ export class Recorder {
 
   get queued(): number {
     return this.#queue.length;
+  }
+
+  get queuedCommits(): number {
+    return this.#commits;
   }
 
   /** Counts the queued events by whose they are. */
@@ -78,39 +84,16 @@ export class Recorder {
     return this.#closed.signal.aborted;
   }
 
-  ingest(events: string[], timeoutMs: number, signal?: AbortSignal, home?: Home): Promise<IngestResponse> {
-    return this.#nodes.post<IngestResponse>({
-      path: "/v1/ingest",
-      body: `{"events":[${events.join(",")}]}`,
-      fits: (r) => (r.accepted ?? 0) + (r.duplicates ?? 0) + (r.rejected?.length ?? 0) === events.length,
-      timeoutMs,
-      signal,
-      home,
-    });
-  }
-
-  /** Sends events and returns the rejections. A request that is invalid as a whole is halved. */
-  async deliver(events: string[], timeoutMs: number, signal?: AbortSignal, home?: Home): Promise<Rejection[]> {
-    try {
-      return (await this.ingest(events, timeoutMs, signal, home)).rejected ?? [];
-    } catch (error) {
-      if (!(error instanceof ProblemError && refusesBody.includes(error.code))) throw error;
-      if (events.length === 1) return [{ index: 0, id: decode(events[0]!).id!, code: error.code, detail: error.message }];
-    }
-    const half = events.length >> 1;
-    const first = await this.deliver(events.slice(0, half), timeoutMs, signal);
-    const second = await this.deliver(events.slice(half), timeoutMs, signal);
-    return [...first, ...second.map((why) => ({ ...why, index: why.index + half }))];
-  }
-
+  /** `room` is above 1 for an event that ends a reservation. */
   add(text: string, room = 1): void {
-    const bytes = new TextEncoder().encode(text).length;
-    if (bytes > maxBatchBytes) throw new RangeError(`the event has ${bytes} bytes, and the limit is ${maxBatchBytes}`);
+    const { bytes } = measure(text);
     if (this.#closed.signal.aborted) throw new UnsentError([decode(text)]);
     if (this.#queue.length >= room * this.#options.maxEvents || this.#bytes + bytes > room * this.#options.maxBytes) {
       throw new RecorderFullError(decode(text));
     }
-    this.#queue.push({ text, bytes });
+    const isCommit = room > 1;
+    this.#queue.push({ text, bytes, isCommit });
+    this.#commits += Number(isCommit);
     this.#bytes += bytes;
     this.#changed();
     if (!this.#sending) void this.#drain();
@@ -123,25 +106,26 @@ export class Recorder {
   async close(timeoutMs: number): Promise<void> {
     if (this.#closed.signal.aborted) return;
     const deadline = performance.now() + timeoutMs;
-    while (this.#queue.length > 0 && (await this.#flushed(deadline - performance.now()))) {
+    const maxRefusals = this.#refusals + maxRefusalsAtClose;
+    while (this.#queue.length > 0 && (await this.#flushed(deadline - performance.now(), maxRefusals))) {
       // More events may have come during the flush.
     }
     this.#closed.abort();
     if (this.#queue.length > 0) throw this.#unsent();
   }
 
-  async #flushed(timeoutMs: number): Promise<boolean> {
+  async #flushed(timeoutMs: number, maxRefusals = Infinity): Promise<boolean> {
     const target = this.#resolved + this.#queue.length;
     const deadline = performance.now() + timeoutMs;
     while (this.#resolved < target) {
-      if (this.#closed.signal.aborted || performance.now() >= deadline) return false;
+      if (this.#closed.signal.aborted || performance.now() >= deadline || this.#refusals >= maxRefusals) return false;
       await sleep(flushPollMs);
     }
     return true;
   }
 
   #unsent(): UnsentError {
-    return new UnsentError(this.#queue.map((event) => decode(event.text)));
+    return new UnsentError(this.#queue.map((event) => decode(event.text)), this.#failure);
   }
 
   async #drain(): Promise<void> {
@@ -149,20 +133,26 @@ export class Recorder {
     this.#sending = true;
     await sleep(lingerMs, signal);
     for (let failures = 0; this.#queue.length > 0 && !signal.aborted; ) {
-      let size = 0;
-      const head = this.#queue.slice(0, maxBatchEvents).filter((event) => (size += event.bytes) <= maxBatchBytes);
-      const batch = head.map((event) => event.text);
+      const batch = nextBatch(this.#queue).map((event) => event.text);
       try {
-        for (const why of await this.deliver(batch, this.#options.ingestTimeoutMs, signal)) void this.#reject(batch, why);
+        const { rejected } = await deliver(this.#nodes, batch, { timeoutMs: this.#options.ingestTimeoutMs, signal });
+        for (const why of rejected) void this.#reject(batch, why);
       } catch (error) {
+        this.#failure = error;
+        this.#refusals += Number(isRefusedToken(error));
         if (failures === 0 && !signal.aborted) {
           this.#options.log(`${batch.length} events could not be sent, and will be retried: ${String(error)}`);
         }
-        await sleep(backoff(50, 5000, failures++), signal);
+        await sleep(isRefusedToken(error) ? askEveryMs + lingerMs : backoff(50, 5000, failures), signal);
+        failures++;
         continue;
       }
       failures = 0;
-      for (const event of this.#queue.splice(0, batch.length)) this.#bytes -= event.bytes;
+      this.#failure = undefined;
+      for (const event of this.#queue.splice(0, batch.length)) {
+        this.#bytes -= event.bytes;
+        this.#commits -= Number(event.isCommit);
+      }
       this.#resolved += batch.length;
       this.#changed();
     }

@@ -1,11 +1,14 @@
 import { isDecision, type Core, type Open } from "./core.js";
 import { BursarError, DeniedError, ProblemError, RejectedError, UnavailableError } from "./errors.js";
 import { covered, mayBeAnthropics, own, statedIn } from "./fixed-price.js";
+import { decode, deliver } from "./ingest.js";
 import { stringifyJSON } from "./json.js";
-import type { Home } from "./nodes.js";
-import { decode, describeRejection, newEventID, settlementRoom, whose } from "./recorder.js";
+import type { Clock } from "./lane.js";
+import { isRefusedToken, type Home } from "./nodes.js";
+import { describeRejection, newEventID, settlementRoom, whose } from "./recorder.js";
+import { Renewal } from "./renewal.js";
 import { fieldsOf, read, type Fields } from "./usage.js";
-import type { Caller, CheckRequest, Decision, EventDetails, Pricing, ProviderUsage, Usage, UsageEvent } from "./wire.js";
+import type { Caller, CheckRequest, Decision, EventDetails, Part, Pricing, ProviderUsage, Usage, UsageEvent } from "./wire.js";
 
 declare global {
   // So that projects compile whose `lib` lacks esnext.disposable.
@@ -45,8 +48,8 @@ const forgottenMs = 3_600_000; // after its expiry, a reservation with a report 
 const callerFields = ["account", "entities", "key", "member", "subjects"] as const;
 const pricingFields = ["model", "service_tier", "price_as", "speed", "region", "size", "quality", "price_factor"] as const;
 
-/** The reservations that withReservation will end, so that no other process does. */
-export const inBlock = new WeakSet<Reservation>();
+/** Runs withReservation's call, and ends the reservation. The class sets it, which keeps it out of the public methods. */
+export let inBlock: <T>(reservation: Reservation, call: (reservation: Reservation) => T | Promise<T>) => Promise<T>;
 
 /** Copies the named fields that are set. */
 function pick<T extends object, K extends keyof T>(source: T, names = Object.keys(source) as readonly PropertyKey[] as readonly K[]) {
@@ -89,25 +92,30 @@ export async function reserve(core: Core, request: CheckRequest, options: Reserv
   const { ttlMs = 60_000, chargeOnExpiry = false } = options;
   if (!(ttlMs >= 1000 && ttlMs <= maxTTLMs)) throw new RangeError(`ttlMs must be 1000 to ${maxTTLMs}`);
   const home: Home = {};
-  for (let lost = false; ; lost = true) {
-    let eventID = newEventID();
-    let decision: Decision;
+  const clock: Clock = { spentMs: 0 };
+  const timeoutMs = core.timeoutOf(request);
+  let eventID = newEventID();
+  const decide = async (lost: boolean): Promise<Decision> => {
     const checkID = `chk_${newEventID()}`;
     try {
       const on_expiry = chargeOnExpiry ? { event_id: eventID } : undefined;
-      decision = await core.decide({ ...request, reserve_ttl_ms: Math.round(ttlMs), on_expiry }, checkID, home);
+      return await core.decide({ ...request, reserve_ttl_ms: Math.round(ttlMs), on_expiry }, checkID, home, clock);
     } catch (error) {
       if (!(error instanceof UnavailableError)) throw error;
       if (error.outcomeUnknown && chargeOnExpiry) voidEvent(core, request, eventID);
-      if (error.outcomeUnknown && (lost || !(await core.releaseCheck(checkID)))) core.releaseCheckLater(checkID, ttlMs);
-      if (error.outcomeUnknown && !lost) continue;
-      error.outcomeUnknown ||= lost;
-      decision = core.degrade(error);
       eventID = newEventID();
+      const retries = error.outcomeUnknown && !lost && clock.spentMs < timeoutMs;
+      const halfwayMs = (clock.spentMs + timeoutMs) / 2; // the release and the retry share the time that is left
+      const released = retries && (await core.releaseCheck(checkID, halfwayMs, clock));
+      if (error.outcomeUnknown && !released) core.releaseCheckLater(checkID, ttlMs);
+      if (retries) return decide(true);
+      error.outcomeUnknown ||= lost;
+      return core.degrade(error);
     }
-    if (!decision.allowed) throw new DeniedError(decision);
-    return new Reservation(core, request, decision, eventID, { ttlMs, chargeOnExpiry }, home);
-  }
+  };
+  const decision = await core.observe("reserve", request, () => decide(false));
+  if (!decision.allowed) throw new DeniedError(decision);
+  return new Reservation(core, request, decision, eventID, { ttlMs, chargeOnExpiry }, home);
 }
 
 /**
@@ -123,6 +131,7 @@ export class Reservation {
   readonly #home: Home;
   readonly #options: Required<ReserveOptions>;
   readonly #caller: Caller;
+  readonly #reservedParts?: Part[];
   readonly #granted = new Date().toISOString(); // a call that outlasts a period is charged to the period that holds it
   readonly #open: Open = { endEarly: (release) => this.#endEarly(release), sweep: () => this.#sweep() };
   #pricing: Pricing;
@@ -139,8 +148,14 @@ export class Reservation {
   #detached = false;
   #idRead = false; // the program may have given the id to another process
   #ended?: Promise<unknown>;
-  #growing: Promise<unknown> = Promise.resolve();
+  #inBlock = false; // the block will end it, so no other process does
+  #renewal?: Renewal;
+  #growing = Promise.resolve(false); // whether the latest growth has found no node
   #step = 0;
+
+  static {
+    inBlock = (reservation, call) => reservation.#run(call);
+  }
 
   constructor(
     core: Core,
@@ -158,10 +173,39 @@ export class Reservation {
     this.#home = home;
     this.#options = options;
     this.#caller = pick(request, callerFields);
+    this.#reservedParts = request.parts && structuredClone(request.parts);
     this.#pricing = pick(request, pricingFields);
     this.#reserved = { ...(request.usage ?? { requests: 1 }) };
     this.#expires = performance.now() + options.ttlMs;
     core.track(this.#open);
+  }
+
+  async #run<T>(call: (reservation: Reservation) => T | Promise<T>): Promise<T> {
+    this.#enterBlock();
+    let result: T;
+    try {
+      result = await call(this);
+    } catch (error) {
+      await this.close().catch((second: unknown) => {
+        this.#core.options.log(`event ${this.eventID} of a failed call could not be recorded: ${String(second)}`);
+      });
+      throw error;
+    }
+    if (this.#detached && !this.#reported) return result; // another process settles it
+    if (!this.#ended) this.report(undefined);
+    await this.close();
+    return result;
+  }
+
+  #enterBlock(): void {
+    this.#inBlock = true;
+    if (!this.#id || this.#ended || this.#detached) return;
+    this.#renewal ??= new Renewal({
+      ttlMs: this.#options.ttlMs,
+      expires: () => this.#expires,
+      extend: (ttlMs) => this.extend(ttlMs),
+      gone: (error) => this.#core.options.log(`reservation ${this.#id} has ended while its call runs: ${error.message}`),
+    });
   }
 
   /**
@@ -175,7 +219,7 @@ export class Reservation {
     if (this.#ended) throw new BursarError("the reservation has ended; record further usage as an event of its own");
     if (!usage && this.#reported && !fixed) return;
     if (usage) this.#reading = this.#read(usage, pick(given), fixed);
-    this.#reading ??= { usage: this.#reserved, details: { basis: "held", ...pick(given) } };
+    this.#reading ??= { usage: this.#reserved, details: { basis: "held", parts: this.#reservedParts, ...pick(given) } };
     Object.assign(this.#stated, pick(fixed ?? {}));
     const amounts = { ...this.#reading.usage, ...this.#stated };
     const details = { ...this.#reading.details };
@@ -214,21 +258,36 @@ export class Reservation {
   /** Keeps the reservation when the client closes or the process exits, for another process to settle by id. */
   detach(): void {
     this.#detached = true;
+    this.#renewal?.stop();
     this.#core.untrack(this.#open);
   }
 
   /** Holds `add` as well and renews the ttl, or throws DeniedError and keeps what was held. */
   grow(add: Usage, options: GrowOptions = {}): Promise<void> {
     // One at a time: a node ignores a step that is not above the last one it has made.
-    const grown = this.#growing.then(() => this.#grow(add, options));
-    this.#growing = grown.catch(() => {});
+    const called = performance.now();
+    const grown = this.#growing.then((wasAway) => this.#grow(add, options, { spentMs: wasAway ? performance.now() - called : 0 }));
+    this.#growing = grown.then(
+      () => false,
+      (error) => error instanceof UnavailableError,
+    );
     return grown;
   }
 
   /** Makes the reservation last for ttlMs from now; by default, for its original ttl. */
-  async extend(ttlMs = this.#options.ttlMs): Promise<void> {
-    if (this.#id) await this.#post("extend", { ttl_ms: Math.round(ttlMs) }, (response) => "expires_at" in response);
-    this.#expires = Math.max(this.#expires, performance.now() + ttlMs);
+  extend(ttlMs = this.#options.ttlMs): Promise<void> {
+    return this.#extend(ttlMs);
+  }
+
+  async #extend(ttlMs: number, clock?: Clock): Promise<void> {
+    const sent = performance.now();
+    if (this.#id) await this.#post("extend", { ttl_ms: Math.round(ttlMs) }, (response) => "expires_at" in response, clock);
+    this.#expires = Math.max(this.#expires, sent + ttlMs);
+  }
+
+  /** Frees the reservation of a call that was not made, uncharged. Usage that has been reported is still charged. */
+  release(): Promise<void> {
+    return this.close();
   }
 
   /** Charges usage and frees the rest. If no node responds, the recorder takes the event over. */
@@ -254,23 +313,27 @@ export class Reservation {
   /** Settles what was reported, or releases the reservation if nothing was. Later calls only wait for the first. */
   async close(): Promise<void> {
     if (this.#ended) return void (await this.#ended);
+    this.#renewal?.stop();
     const ending = this.#event !== undefined ? this.#settle(this.#event) : this.#charged ? Promise.resolve() : this.#release();
     this.#ended = ending.catch(() => {}).finally(() => this.#core.untrack(this.#open));
     await ending;
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
+  /** `await using` reads this at the beginning of its block, and so starts the renewal. */
+  get [Symbol.asyncDispose](): () => Promise<void> {
+    this.#enterBlock();
+    return () => this.close();
   }
 
   /** Gives a report to the recorder, or ends the reservation without one. Returns false if no node responds. */
   async #endEarly(release: boolean): Promise<boolean> {
     if (this.#ended) return this.#ended.then(() => true);
+    this.#renewal?.stop();
     const event = this.#event;
     const unused = event === undefined && !this.#charged;
     this.#core.untrack(this.#open);
     if (unused && this.#options.chargeOnExpiry) return true; // that call may have been made, and its expiry charges it
-    if (unused && this.#id && this.#idRead && !inBlock.has(this)) {
+    if (unused && this.#id && this.#idRead && !this.#inBlock) {
       this.#core.options.log(`reservation ${this.#id} is not released, because its id was read: close or detach it`);
       return true;
     }
@@ -304,53 +367,56 @@ export class Reservation {
     }
   }
 
-  async #grow(add: Usage, { ttlMs = this.#options.ttlMs, pricedAs }: GrowOptions): Promise<void> {
+  async #grow(add: Usage, { ttlMs = this.#options.ttlMs, pricedAs }: GrowOptions, clock: Clock): Promise<void> {
     const adds = Object.keys(add).length > 0;
-    if (!adds && !pricedAs) return this.extend(ttlMs);
+    if (!adds && !pricedAs) return this.#extend(ttlMs, clock);
+    const sent = performance.now();
     if (this.#id) {
       const body = { ttl_ms: Math.round(ttlMs), step: ++this.#step, add: adds ? add : undefined, as: pricedAs };
-      const decision = await this.#post<Decision>("extend", body, isDecision);
+      const decision = await this.#post<Decision>("extend", body, isDecision, clock);
       if (!decision.allowed) throw new DeniedError(decision);
     }
-    this.#expires = Math.max(this.#expires, performance.now() + ttlMs);
+    this.#expires = Math.max(this.#expires, sent + ttlMs);
     this.#reserved = sum(this.#reserved, add, 1n);
     if (pricedAs) this.#pricing = { model: this.#pricing.model, ...pick(pricedAs, pricingFields) };
   }
 
   async #settle(event: string): Promise<void> {
-    const { recorder, options } = this.#core;
+    const { nodes, recorder, options } = this.#core;
     if (this.decision.degraded && !recorder.closed) return this.#queue(event);
-    const [rejection] = await recorder.deliver([event], options.timeoutMs, undefined, this.#home).catch((error: unknown) => {
+    const clock: Clock = { spentMs: 0 };
+    const sending = { timeoutMs: options.timeoutMs, clock, home: this.#home };
+    const response = await deliver(nodes, [event], sending).catch((error: unknown) => {
       this.#queue(event);
-      if (error instanceof UnavailableError) return [];
-      throw error;
+      if (!(error instanceof UnavailableError)) throw error;
     });
+    const rejection = response?.rejected[0];
     if (!rejection) return;
     options.log(describeRejection(decode(event), rejection));
-    if (!this.#options.chargeOnExpiry && !this.#charged) await this.#release(); // otherwise the reserved amount stands in
+    if (!this.#options.chargeOnExpiry && !this.#charged) await this.#release(clock); // otherwise the reserved amount stands in
     throw new RejectedError(rejection);
   }
 
   /** Returns false if no node responds. */
-  async #release(): Promise<boolean> {
+  async #release(clock?: Clock): Promise<boolean> {
     if (!this.#id) return true;
     try {
-      await this.#post("release", undefined, (response) => "released" in response);
+      await this.#post("release", undefined, (response) => "released" in response, clock);
     } catch (error) {
-      const refused = error instanceof ProblemError;
+      const refused = error instanceof ProblemError && !isRefusedToken(error);
       if (refused && error.code !== "reservation_expired") {
         this.#core.options.log(`reservation ${this.#id} could not be released, and will expire: ${String(error)}`);
       }
-      // Without a response, the recorder ends the reservation: it might last for days.
+      // Without a response or a valid token, the recorder ends the reservation: it might last for days.
       if (!refused || this.#options.chargeOnExpiry) voidEvent(this.#core, this.#caller, this.eventID, this.#id);
       return refused;
     }
     return true;
   }
 
-  #post<T = object>(verb: string, body: object | undefined, fits: (response: Partial<T>) => boolean): Promise<T> {
+  #post<T = object>(verb: string, body: object | undefined, fits: (response: Partial<T>) => boolean, clock?: Clock): Promise<T> {
     const path = `/v1/reservations/${encodeURIComponent(this.#id)}/${verb}`;
     const { nodes, options } = this.#core;
-    return nodes.post({ path, body: body ? stringifyJSON(body) : "", fits, timeoutMs: options.timeoutMs, home: this.#home });
+    return nodes.post({ path, body: body ? stringifyJSON(body) : "", fits, timeoutMs: options.timeoutMs, clock, home: this.#home });
   }
 }

@@ -50,12 +50,26 @@ export interface CheckRequest extends Caller, Pricing {
   ip?: string;
   wait_ms?: number;
   explain?: boolean;
+  /** Your id of the request, by which `bursar refusals --request-id` finds its refusal. */
+  request_id?: string;
+  /** The check only asks: it raises no alert, is not listed as a refusal, and counts against no rate limit. */
+  quiet?: boolean;
   parts?: Part[];
   alternatives?: Part[];
 }
 
 /** The result of a check. It is degraded if no node responded and failOpen allowed the call. */
 export type Decision = CheckResponse & { degraded?: true };
+
+/** What onDecision gets for a check or a reserve: its decision, which may be a refusal or degraded, or else its error. */
+export interface DecisionReport {
+  operation: "check" | "reserve";
+  request: CheckRequest;
+  decision?: Decision;
+  error?: unknown;
+  /** As the caller has waited, with all tries. */
+  durationMs: number;
+}
 
 /** The fields of an event besides its id and usage. */
 export interface EventDetails extends Caller, Pricing {

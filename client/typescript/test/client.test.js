@@ -1,5 +1,6 @@
 // What the scenarios in cmd/bursar/e2e/clients cannot stage with a real cluster.
 import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
 import { readFileSync } from "node:fs";
 import { performance } from "node:perf_hooks";
 import { test } from "node:test";
@@ -7,32 +8,9 @@ import { setImmediate } from "node:timers/promises";
 import { URL } from "node:url";
 import { inspect } from "node:util";
 
-import { Client, parseJSON, RejectedError, stringifyJSON, UnavailableError, UnsentError } from "@bursar-dev/client";
+import { BursarError, parseJSON, RejectedError, stringifyJSON, UnavailableError, UnsentError } from "@bursar-dev/client";
 
-const call = { key: "bk_secret", usage: { tokens: 10 } };
-const lost = () => Promise.reject(new TypeError("fetch failed"));
-const problem = (status, code, headers) =>
-  new Response(JSON.stringify({ code }), { status, headers: { "Content-Type": "application/problem+json", ...headers } });
-
-/** A client whose nodes grant everything, unless `fault` returns a response. `seen` lists its requests. */
-function setUp(fault = () => {}, options = {}) {
-  const seen = [];
-  const fetch = async (url, init) => {
-    const request = { url, verb: url.split("/").at(-1), body: init.body && parseJSON(init.body), signal: init.signal };
-    request.checkID = init.headers["Bursar-Check"];
-    seen.push(request);
-    const good = {
-      check: { allowed: true, code: "ok", reservation: "rsv_1" },
-      extend: { allowed: true, expires_at: "" },
-      release: { released: {} },
-      ingest: { accepted: request.body.events?.length, duplicates: 0, rejected: [] },
-    };
-    return fault(request, seen) ?? Response.json(good[request.verb]);
-  };
-  const endpoints = ["http://127.0.0.1:1", "http://127.0.0.1:2"];
-  const client = new Client({ endpoints, token: "bt_secret", fetch, log() {}, timeoutMs: 60_000, ...options });
-  return { client, seen, events: () => seen.flatMap((request) => request.body.events ?? []) };
-}
+import { call, hang, lost, problem, setUp } from "./fake.js";
 
 test("a reservation whose response is lost is voided, and retried under another id", async () => {
   const { client, seen, events } = setUp((_, seen) => (seen.length === 1 ? lost() : undefined));
@@ -222,7 +200,7 @@ test("a release that is not confirmed goes to the recorder", async () => {
   for (const fault of [lost, () => problem(503, "unavailable")]) {
     for (const chargeOnExpiry of [false, true]) {
       const { client, events } = setUp((r) => (r.verb === "release" ? fault() : undefined));
-      const id = await client.withReservation(call, (r) => r.eventID, { chargeOnExpiry });
+      const id = await client.withReservation(call, (r) => r.release().then(() => r.eventID), { chargeOnExpiry });
       await client.close();
       assert.deepEqual(events(), [{ key: call.key, id, usage: { requests: 0 }, reservation: "rsv_1" }]);
     }
@@ -271,7 +249,6 @@ test("the event follows the model that the reservation grew as", async () => {
 });
 
 test("a node that hangs is left for another", async () => {
-  const hang = ({ signal }) => new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
   const { client, seen } = setUp((r, seen) => (seen.length === 1 ? hang(r) : undefined), { ingestTimeoutMs: 100 });
   client.record(call);
   await client.close();
@@ -369,5 +346,79 @@ test("one budget's trouble fails no node", async () => {
     const { client, seen } = setUp((_, seen) => (seen.length === 1 ? undecided(reason) : undefined));
     for (let i = 0; i < 50; i++) await client.check(call).catch(() => {});
     assert.ok(seen.slice(1).some((request) => request.url === seen[0].url), reason);
+  }
+});
+
+test("a block that ends with neither a report nor a release is charged what it has reserved", async () => {
+  const { client, seen, events } = setUp();
+  const parts = [{ model: "m", usage: { output_tokens: 2 } }];
+  await client.withReservation({ ...call, parts }, (r) => r.grow({ tokens: 5 }));
+  assert.deepEqual(events().map((e) => [e.basis, e.usage, e.parts]), [["held", { tokens: 15 }, parts]]);
+  seen.length = 0;
+  await client.withReservation(call, (r) => r.release());
+  await assert.rejects(client.withReservation(call, lost), TypeError);
+  assert.deepEqual(seen.map((r) => r.verb), ["check", "release", "check", "release"]);
+});
+
+test("the hook hears of each check and reserve once, and changes no result", async () => {
+  const outcomes = [
+    [() => undefined, "ok"],
+    [() => Response.json({ allowed: false, code: "budget_exhausted" }), "budget_exhausted"],
+    [lost, "unavailable"],
+    [() => problem(401, "unauthorized"), "error unauthorized"],
+  ];
+  for (const operation of ["check", "reserve"]) {
+    for (const [respond, want] of outcomes) {
+      const heard = [];
+      const logged = [];
+      const onDecision = (report) => Promise.reject(new Error(`broken ${heard.push(report)}`));
+      const { client } = setUp(respond, { onDecision, failOpen: true, log: (line) => logged.push(line) });
+      const result = await client[operation](call).catch((error) => error);
+      assert.equal((result.decision ?? result).code, want.replace("error ", ""));
+      const codeOf = (report) => report.decision?.code ?? `error ${report.error.code}`;
+      assert.deepEqual(heard.map((r) => [r.operation, r.request, codeOf(r), r.durationMs > 0]), [[operation, call, want, true]]);
+      await client.close();
+      assert.ok(logged.includes("onDecision failed: Error: broken 1"));
+    }
+  }
+});
+
+const notFound = (reason) => Response.json({ code: "not_found", reason }, { status: 404, headers: { "Content-Type": "application/problem+json" } });
+
+test("each bad event of a large ingest fails alone, under its own index", async () => {
+  const circular = {};
+  circular.itself = circular;
+  const flaws = [
+    [{ id: undefined }, "invalid_id"],
+    [{ account: "other" }, "not_found"],
+    [{ account: 1n, typo: 1 }, "invalid_request"],
+    [{ metadata: circular }, "invalid_request"],
+    [{ usage: { tokens: NaN } }, "invalid_request"],
+    [{ metadata: { note: "é".repeat(600_000) } }, "too_large"],
+    [{ at: "10000-01-01T00:00:00Z" }, "invalid_time"],
+  ];
+  const recorded = [];
+  const node = ({ body: { events } }) => {
+    assert.ok(events.length <= 1000 && Buffer.byteLength(stringifyJSON({ events })) <= 2 ** 20);
+    if (events.some((event) => event.typo)) return problem(400, "invalid_request");
+    if (events.some((event) => event.account)) return notFound("account_unknown");
+    const rejected = events.flatMap(({ id, at }, index) => (at ? { index, id, code: "invalid_time" } : []));
+    recorded.push(...events.filter((event) => !event.at).map((event) => event.id));
+    return Response.json({ accepted: events.length - rejected.length, duplicates: 0, rejected, durability: "node" });
+  };
+  for (const [size, every, bytes] of [[0, 1, 0], [7, 1, 0], [2500, 311, 1], [900, 127, 1500]]) {
+    const flawOf = (index) => (index % every === 0 ? flaws[(index / every) % flaws.length] : undefined);
+    const events = Array.from({ length: size }, (_, i) => ({ ...call, id: `e${i}`, metadata: { note: "é".repeat(bytes) }, ...flawOf(i)?.[0] }));
+    const response = await setUp(node).client.ingest(events);
+    assert.deepEqual(response.rejected.map((why) => [why.index, why.code]), events.flatMap((_, i) => (flawOf(i) ? [[i, flawOf(i)[1]]] : [])));
+    assert.deepEqual(recorded.splice(0), events.filter((_, i) => !flawOf(i)).map((event) => event.id));
+    assert.equal(response.accepted + response.rejected.length, size);
+    assert.equal(response.durability, size > 0 ? "node" : "quorum");
+  }
+});
+
+test("what is no event's fault fails the whole ingest", async () => {
+  for (const respond of [() => problem(401, "unauthorized"), () => problem(403, "forbidden"), () => notFound(), lost]) {
+    await assert.rejects(setUp(respond).client.ingest([{ ...call, id: "a" }]), BursarError);
   }
 });

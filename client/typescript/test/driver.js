@@ -5,6 +5,7 @@ import { once } from "node:events";
 import process from "node:process";
 import { createInterface } from "node:readline";
 import { setTimeout } from "node:timers";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parentPort, Worker, workerData } from "node:worker_threads";
 
 const bursar = await import(process.argv[2]);
@@ -13,6 +14,8 @@ class ProviderError extends Error {}
 
 let client;
 let opening; // the step that has made it
+let token; // what the token source returns
+let decisions = 0; // since the last result
 
 const logged = []; // since the last result; the lines of an exit are read from standard error
 
@@ -31,8 +34,20 @@ function report(reservation, step, result) {
 const verbs = {
   open(step) {
     opening = step;
-    const { endpoints, token, fail_open: failOpen, max_events: maxEvents, timeout_ms: timeoutMs } = step;
-    client = new bursar.Client({ endpoints, token, failOpen, maxEvents, timeoutMs, ingestTimeoutMs: timeoutMs, log });
+    token = step.token;
+    client = new bursar.Client({
+      endpoints: step.endpoints,
+      ...(step.renewable ? { tokenSource: () => token } : { token }),
+      failOpen: step.fail_open,
+      maxEvents: step.max_events,
+      timeoutMs: step.timeout_ms,
+      ingestTimeoutMs: step.ingest_timeout_ms ?? step.timeout_ms,
+      onDecision: () => decisions++,
+      log,
+    });
+  },
+  token(step) {
+    token = step.token;
   },
   async check(step, result) {
     const decision = await client.check(step.request);
@@ -42,10 +57,14 @@ const verbs = {
   call(step, result) {
     const call = async (reservation) => {
       report(reservation, step, result);
+      if (step.sleep_ms) await sleep(step.sleep_ms);
       for (const add of step.grow ?? []) await reservation.grow(add);
       if (step.extend) await reservation.extend();
+      if (step.release) await reservation.release();
       if (step.cancel) globalThis.AbortSignal.abort().throwIfAborted();
       if (step.fail) throw new ProviderError();
+      const isHeld = !step.report && !step.provider_usage && !step.release;
+      if (isHeld) result.ids.push(reservation.eventID);
       return reservation.decision.degraded ? "degraded" : "ok";
     };
     return client.withReservation(step.request, call, { ttlMs: step.ttl_ms });
@@ -74,6 +93,11 @@ const verbs = {
     result.ids.push(client.record(step.event));
   },
   async ingest(step, result) {
+    if (step.events) {
+      result.rejected = (await client.ingest(step.events)).rejected.map((why) => why.index);
+      result.ids.push(...step.events.filter((_, index) => !result.rejected.includes(index)).map((event) => event.id));
+      return;
+    }
     const response = await client.ingest([step.event]);
     if (response.rejected.length > 0) return response.rejected[0].code;
     result.ids.push(step.event.id);
@@ -115,6 +139,9 @@ async function perform(step) {
   };
   if (step.stall_ms) setTimeout(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, step.stall_ms), 100);
   await Promise.all(Array.from({ length: step.workers ?? 1 }, step.in === "pool" ? workInThread : work));
+  result.decisions = decisions;
+  decisions = 0;
+  result.queued = client?.stats().queuedCommits;
   result.log = logged.splice(0).join("\n");
   return result;
 }

@@ -55,6 +55,11 @@ for (const [module, ...files] of [["commonjs", "a.ts"], ["node16", "b.cts", "c.m
   });
 }
 
+test("a block that never ends keeps no process alive", () => {
+  const source = `const { Client } = require("@bursar-dev/client"); ${client}.withReservation({}, () => new Promise(() => {}))`;
+  assert.equal(node("-e", source), "check\nrelease\n");
+});
+
 test("a Node that cannot require ES modules gets the CommonJS build", () => {
   const flags = process.features.require_module ? ["--no-experimental-require-module"] : [];
   assert.match(node(...flags, "-p", `require("@bursar-dev/client").Client.name + require.resolve("@bursar-dev/client")`), /^Client.*cjs/);
