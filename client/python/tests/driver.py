@@ -44,10 +44,26 @@ def outcome_of(error, result):
     return names.get(type(error)) or getattr(error, "code", repr(error))
 
 
-def open_client(kind, step):
-    options = {name: step[name] for name in ("fail_open", "max_events") if name in step}
-    timeout = step["timeout_ms"] / 1000
-    return kind(step["endpoints"], step["token"], timeout=timeout, ingest_timeout=timeout, **options)
+class Setup:
+    """What a client is opened with: the present token, and a hook that counts its calls."""
+
+    def __init__(self):
+        self.token = None
+        self.decisions = []
+
+    def open(self, kind, step):
+        options = {name: step[name] for name in ("fail_open", "max_events") if name in step}
+        options["timeout"] = step["timeout_ms"] / 1000
+        options["ingest_timeout"] = step.get("ingest_timeout_ms", step["timeout_ms"]) / 1000
+        self.token = step["token"]
+        if step.get("renewable"):
+            options["token_source"] = lambda: self.token
+        else:
+            options["token"] = self.token
+        return kind(step["endpoints"], on_decision=self.decisions.append, **options)
+
+
+SETUP = Setup()
 
 
 def checked(decision, result):
@@ -55,7 +71,15 @@ def checked(decision, result):
     return "degraded" if decision.get("degraded") else decision["code"]
 
 
+def events_of(step):
+    return step.get("events") or [step["event"]]
+
+
 def ingested(response, step, result):
+    if "events" in step:
+        result["rejected"] = [rejection["index"] for rejection in response["rejected"]]
+        result["ids"] += [event["id"] for i, event in enumerate(step["events"]) if i not in result["rejected"]]
+        return "ok"
     if response["rejected"]:
         return response["rejected"][0]["code"]
     result["ids"].append(step["event"]["id"])
@@ -67,9 +91,11 @@ def report(reservation, step, result):
         result["ids"].append(reservation.event_id)
 
 
-def finish(reservation, step):
+def finish(reservation, step, result):
     if step.get("fail"):
         raise ProviderError
+    if not any(step.get(name) for name in ("report", "provider_usage", "release")):
+        result["ids"].append(reservation.event_id)
     return "degraded" if reservation.decision.get("degraded") else "ok"
 
 
@@ -124,22 +150,30 @@ def in_pool(step, result):
 
 
 class Sync:
+    client = None
+
     def once(self, step, result):
         match step["do"]:
             case "open":
-                self.client = open_client(bursar.Client, step)
+                self.client = SETUP.open(bursar.Client, step)
+            case "token":
+                SETUP.token = step["token"]
             case "check":
                 return checked(self.client.check(**step["request"]), result)
             case "call":
                 with self.client.reserve(ttl=step["ttl_ms"] / 1000, **step["request"]) as reservation:
                     report(reservation, step, result)
+                    if "sleep_ms" in step:
+                        time.sleep(step["sleep_ms"] / 1000)
                     for add in step.get("grow", []):
                         reservation.grow(add)
                     if step.get("extend"):
                         reservation.extend()
+                    if step.get("release"):
+                        reservation.release()
                     if step.get("cancel"):
                         raise KeyboardInterrupt
-                    return finish(reservation, step)
+                    return finish(reservation, step, result)
             case "hold":
                 report(self.client.reserve(ttl=step["ttl_ms"] / 1000, **step["request"]), step, result)
             case "admin":
@@ -151,7 +185,7 @@ class Sync:
             case "record":
                 result["ids"].append(self.client.record(step["event"]))
             case "ingest":
-                return ingested(self.client.ingest([step["event"]]), step, result)
+                return ingested(self.client.ingest(events_of(step)), step, result)
             case "close":
                 self.client.close(step.get("timeout_ms", 60_000) / 1000)
 
@@ -172,23 +206,31 @@ class Sync:
 
 
 class Async:
+    client = None
+
     async def once(self, step, result):
         match step["do"]:
             case "open":
-                self.client = open_client(bursar.AsyncClient, step)
+                self.client = SETUP.open(bursar.AsyncClient, step)
+            case "token":
+                SETUP.token = step["token"]
             case "check":
                 return checked(await self.client.check(**step["request"]), result)
             case "call":
                 async with self.client.reserve(ttl=step["ttl_ms"] / 1000, **step["request"]) as reservation:
                     report(reservation, step, result)
+                    if "sleep_ms" in step:
+                        await asyncio.sleep(step["sleep_ms"] / 1000)
                     for add in step.get("grow", []):
                         await reservation.grow(add)
                     if step.get("extend"):
                         await reservation.extend()
+                    if step.get("release"):
+                        await reservation.release()
                     if step.get("cancel"):
                         asyncio.current_task().cancel()
                         await asyncio.sleep(60)
-                    return finish(reservation, step)
+                    return finish(reservation, step, result)
             case "hold":
                 report(await self.client.reserve(ttl=step["ttl_ms"] / 1000, **step["request"]), step, result)
             case "admin":
@@ -200,7 +242,7 @@ class Async:
             case "record":
                 result["ids"].append(self.client.record(step["event"]))
             case "ingest":
-                return ingested(await self.client.ingest([step["event"]]), step, result)
+                return ingested(await self.client.ingest(events_of(step)), step, result)
             case "close":
                 await self.client.close(step.get("timeout_ms", 60_000) / 1000)
 
@@ -239,6 +281,9 @@ async def main():
         outcomes = await (asyncio.to_thread(in_pool, step, result) if pooled else DRIVER.perform(step, result))
         lines, log.lines = log.lines, []
         result["log"] = "\n".join(lines)
+        result["decisions"] = len(SETUP.decisions)
+        SETUP.decisions.clear()
+        result["queued"] = DRIVER.client.stats().queued_commits if DRIVER.client else 0
         print(json.dumps({**result, "outcomes": Counter(outcomes)}), flush=True)
 
 

@@ -3,15 +3,20 @@
 import asyncio
 import json
 import pickle
+import random
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
+from types import SimpleNamespace
 from typing import NamedTuple
 
 import httpx
 import pytest
 
 import bursar
+from bursar import _hold, _token
 
 CALL = {"key": "bk_secret", "usage": {"tokens": 10}}
 ENDPOINTS = ["http://127.0.0.1:1", "http://127.0.0.1:2"]
@@ -23,6 +28,7 @@ class Seen(NamedTuple):
     body: dict
     path: str
     check_id: str | None
+    token: str
 
 
 class Cluster:
@@ -34,7 +40,8 @@ class Cluster:
 
     def respond(self, request):
         path, body = request.url.path, json.loads(request.content or "{}")
-        seen = Seen(request.url.port, path.rsplit("/")[-1], body, path, request.headers.get("Bursar-Check"))
+        token = request.headers["Authorization"].removeprefix("Bearer ")
+        seen = Seen(request.url.port, path.rsplit("/")[-1], body, path, request.headers.get("Bursar-Check"), token)
         self.seen.append(seen)
         good = {
             "check": {"allowed": True, "code": "ok", "reservation": "rsv_1"},
@@ -46,7 +53,12 @@ class Cluster:
 
     def client(self, **options):
         http = httpx.Client(transport=httpx.MockTransport(self.respond))
-        return bursar.Client(ENDPOINTS, "bt_secret", http=http, timeout=60, **options)
+        token = None if "token_source" in options else "bt_secret"
+        return bursar.Client(ENDPOINTS, token, http=http, timeout=60, **options)
+
+    def async_client(self, **options):
+        http = httpx.AsyncClient(transport=httpx.MockTransport(self.respond))
+        return bursar.AsyncClient(ENDPOINTS, "bt_secret", http=http, timeout=60, **options)
 
     def verbs(self):
         return [seen.verb for seen in self.seen]
@@ -59,8 +71,9 @@ def lose(_=None):
     raise httpx.ReadError("connection reset")
 
 
-def problem(status, code, **headers):
-    return httpx.Response(status, json={"code": code}, headers={"Content-Type": "application/problem+json", **headers})
+def problem(status, code, reason=None, **headers):
+    body = {"code": code, "reason": reason}
+    return httpx.Response(status, json=body, headers={"Content-Type": "application/problem+json", **headers})
 
 
 def test_a_reservation_whose_response_is_lost_is_voided_and_retried_under_another_id():
@@ -186,6 +199,7 @@ def test_close_keeps_a_reservation_whose_id_may_be_with_another_process(caplog):
         assert in_block.id
         client.close()
         assert cluster.verbs()[2:] == ["release"]
+    assert [event["basis"] for event in cluster.events()] == ["held"]
     assert caplog.text.count("its id was read") == 1
 
 
@@ -320,7 +334,7 @@ def test_errors_survive_pickling():
 def test_a_release_that_is_not_confirmed_goes_to_the_recorder(fault, charge_on_expiry):
     cluster = Cluster(lambda seen: fault() if seen.verb == "release" else None)
     with cluster.client() as client, client.reserve(**CALL, charge_on_expiry=charge_on_expiry) as reservation:
-        pass
+        reservation.release()
     void = {"key": CALL["key"], "id": reservation.event_id, "usage": {"requests": 0}, "reservation": "rsv_1"}
     assert cluster.events() == [void]
 
@@ -383,6 +397,7 @@ def test_a_cancelled_task_still_settles_or_releases(during, reports, verbs):
                 if reports:
                     reservation.report({"tokens": 3})
                 await pause("call")
+                await reservation.release()
 
         http = httpx.AsyncClient(transport=httpx.MockTransport(respond))
         async with bursar.AsyncClient(ENDPOINTS, "bt_secret", http=http, timeout=60) as client:
@@ -480,6 +495,8 @@ def test_close_returns_what_it_could_not_send_and_shows_no_secret(caplog):
         ("max_events", 0),
         ("fail_open", "false"),
         ("failopen", True),
+        ("on_decision", asyncio.sleep),
+        ("token_source", "bt_secret"),
     ],
 )
 def test_bad_options_are_named(name, value):
@@ -524,3 +541,254 @@ def test_one_budgets_trouble_fails_no_node_and_does_not_fail_open(verb, reasons,
             got = error.reason or "away"
         failed = any(node.failed for node in client._core.nodes._nodes)
         assert (len(cluster.seen), failed, got) == (tries, fails_a_node, raised)
+
+
+def fail(_):
+    raise LookupError
+
+
+ENDINGS = {
+    "nothing": (lambda reservation: None, [({"tokens": 10}, "held")]),
+    "growth": (lambda reservation: reservation.grow({"tokens": 5}), [({"tokens": 15}, "held")]),
+    "report": (lambda reservation: reservation.report({"tokens": 3}), [({"tokens": 3}, None)]),
+    "release": (lambda reservation: reservation.release(), []),
+    "close": (lambda reservation: reservation.close(), []),
+    "exception": (fail, []),
+}
+
+
+@pytest.mark.parametrize("kind", ["sync", "async"])
+@pytest.mark.parametrize("ending", ENDINGS)
+def test_a_block_is_charged_its_reservation_unless_it_says_otherwise(ending, kind):
+    cluster, (act, charged) = Cluster(), ENDINGS[ending]
+
+    async def main():
+        async with cluster.async_client().reserve(**CALL) as reservation:
+            await (act(reservation) or asyncio.sleep(0))
+
+    with suppress(LookupError):
+        if kind == "async":
+            asyncio.run(main())
+        else:
+            with cluster.client().reserve(**CALL) as reservation:
+                act(reservation)
+    assert [(event["usage"], event.get("basis")) for event in cluster.events()] == charged
+    assert cluster.verbs().count("release") == 1 - len(charged)
+
+
+def test_a_release_loses_no_reported_usage():
+    cluster = Cluster()
+    with cluster.client().reserve(**CALL) as reservation:
+        reservation.report({"tokens": 3})
+        reservation.release()
+    assert cluster.verbs() == ["check", "ingest"]
+
+
+@pytest.mark.parametrize("kind", ["sync", "async"])
+def test_only_a_running_block_is_renewed_also_after_a_failure(kind):
+    def respond(seen):
+        if seen.verb == "check":
+            return httpx.Response(200, json={"allowed": True, "reservation": f"rsv_{len(cluster.seen)}"})
+        if seen.verb == "extend" and cluster.verbs().count("extend") == 1:
+            return problem(401, "unauthorized")
+        if seen.verb == "extend":
+            renewed.set()
+
+    async def main():
+        async with cluster.async_client() as client:
+            await client.reserve(**CALL, ttl=1)
+            async with client.reserve(**CALL, ttl=1):
+                pass
+            async with client.reserve(**CALL, ttl=6):
+                assert await asyncio.to_thread(renewed.wait, 60)
+
+    cluster, renewed = Cluster(respond), threading.Event()
+    if kind == "async":
+        asyncio.run(main())
+    else:
+        with cluster.client() as client:
+            client.reserve(**CALL, ttl=1)
+            with client.reserve(**CALL, ttl=1):
+                pass
+            with client.reserve(**CALL, ttl=6):
+                assert renewed.wait(60)
+    renewals = {(seen.path, seen.body["ttl_ms"]) for seen in cluster.seen if seen.verb == "extend"}
+    assert renewals == {("/v1/reservations/rsv_4/extend", 6000)}
+
+
+@pytest.mark.parametrize(("ttl", "lives"), [(60, 3600), (1000, 3600), (7200, 7200)])
+def test_renewals_end_after_an_hour(monkeypatch, ttl, lives):
+    now = [0]
+    monkeypatch.setattr(_hold, "time", SimpleNamespace(monotonic=lambda: now[0]))
+    with Cluster().client() as client:
+        hold = client.reserve(**CALL, ttl=ttl)._hold
+        while now[0] < hold._expires:
+            if hold.is_kept_alive() and hold.is_due():
+                client._run(hold.renew())
+            now[0] += 1
+    assert now[0] == lives
+
+
+class Tokens:
+    """A source of tokens, and a cluster that takes only the valid one."""
+
+    def __init__(self):
+        self.given = self.valid = "bt_old"
+        self.asked = 0
+        self.cluster = Cluster(lambda seen: problem(401, "unauthorized") if seen.token != self.valid else None)
+        self.client = self.cluster.client(token_source=self.ask, fail_open=True)
+
+    def ask(self):
+        self.asked += 1
+        return self.given + "\n"
+
+
+def test_one_of_many_callers_renews_the_token_and_none_notices():
+    tokens = Tokens()
+    assert tokens.asked == 0
+    tokens.client.check(**CALL)
+    tokens.given = tokens.valid = "bt_new"
+    with ThreadPoolExecutor(20) as pool:
+        decisions = list(pool.map(lambda _: tokens.client.check(**CALL), range(100)))
+    assert {decision["code"] for decision in decisions} == {"ok"}
+    assert tokens.asked == 2
+
+
+def test_a_refused_token_never_fails_open_and_its_source_is_spared(monkeypatch):
+    monkeypatch.setattr(_token, "ASK_EVERY_SECONDS", 3600)
+    tokens = Tokens()
+    tokens.valid = "bt_new"
+    for _ in range(10):
+        with pytest.raises(bursar.UnauthorizedError):
+            tokens.client.check(**CALL)
+    assert (tokens.asked, len(tokens.cluster.seen)) == (2, 10)
+
+
+def test_a_commit_that_meets_a_refused_token_goes_out_with_the_next():
+    tokens = Tokens()
+    reservation = tokens.client.reserve(**CALL)
+    tokens.valid = "bt_new"
+    tokens.client.record(CALL)
+    with pytest.raises(bursar.UnauthorizedError):
+        reservation.settle({"tokens": 7})
+    assert tokens.client.stats().queued_commits == 1
+    tokens.given = "bt_new"
+    tokens.client.close()
+    assert tokens.client.stats().queued_commits == 0
+    sent = [event["id"] for seen in tokens.cluster.seen if seen.token == "bt_new" for event in seen.body["events"]]
+    assert reservation.event_id in sent
+
+
+def test_close_gives_up_on_a_refused_token():
+    client = Cluster(lambda _: problem(401, "unauthorized")).client()
+    client.record(CALL)
+    with pytest.raises(bursar.UnsentError):
+        client.close(10**6)
+
+
+@pytest.mark.parametrize("source", [lambda: 1 / 0, lambda: None, lambda: "bt_secret\r\nX: y"])
+def test_a_failing_token_source_never_fails_open(source):
+    cluster = Cluster()
+    with cluster.client(token_source=source, fail_open=True) as client:
+        for ask in client.check, client.reserve:
+            with pytest.raises(bursar.BursarError, match=r"^token_source") as caught:
+                ask(**CALL)
+            assert "_secret" not in str(caught.value)
+    assert cluster.seen == []
+
+
+@pytest.mark.parametrize("operation", ["check", "reserve"])
+@pytest.mark.parametrize(
+    ("fault", "code", "error"),
+    [
+        (lambda: None, "ok", type(None)),
+        (lambda: httpx.Response(200, json={"allowed": False, "code": "rate_limited"}), "rate_limited", type(None)),
+        (lambda: problem(503, "unavailable"), "unavailable", type(None)),
+        (lambda: problem(401, "unauthorized"), None, bursar.UnauthorizedError),
+    ],
+)
+def test_the_hook_hears_of_each_decision_once_and_changes_none(caplog, operation, fault, code, error):
+    def hook(report):
+        reports.append(report)
+        raise RuntimeError
+
+    cluster, reports = Cluster(lambda seen: fault() if seen.verb == "check" else None), []
+    with cluster.client(on_decision=hook, fail_open=True) as client, suppress(bursar.BursarError):
+        getattr(client, operation)(**CALL, request_id="4711", quiet=True)
+    [report] = reports
+    assert (report.operation, report.decision and report.decision["code"]) == (operation, code)
+    assert type(report.error) is error
+    assert report.request.items() <= cluster.seen[0].body.items() >= {"request_id": "4711", "quiet": True}.items()
+    assert report.duration > 0
+    assert "on_decision failed" in caplog.text
+    assert "_secret" not in repr(report) + caplog.text
+
+
+BAD_EVENTS = {
+    "not_found": {"account": "other"},
+    "invalid_request": {"at": object()},
+    "too_large": {"metadata": {"note": "x" * (2 << 20)}},
+    "invalid_id": {"id": ""},
+    "invalid_time": {"at": "10000-01-01T00:00:00Z"},
+}
+
+
+@pytest.mark.parametrize("seed", range(8))
+def test_ingest_splits_its_events_and_bad_ones_fail_alone(seed):
+    def node(seen):
+        batch = seen.body["events"]
+        assert 1 <= len(batch) <= 1000
+        assert len(json.dumps(seen.body, separators=(",", ":"))) <= 1 << 20
+        if any("account" in event for event in batch):
+            return problem(404, "not_found", "account_unknown")
+        late = [i for i, event in enumerate(batch) if "at" in event]
+        rejected = [{"index": i, "id": batch[i]["id"], "code": "invalid_time", "detail": ""} for i in late]
+        recorded.extend(event["id"] for event in batch if "at" not in event)
+        return httpx.Response(
+            202, json={"accepted": len(batch) - len(late), "rejected": rejected, "durability": "node"}
+        )
+
+    chance, recorded = random.Random(seed), []
+    note = "x" * chance.choice([0, 3000])
+    events = [{**CALL, "id": str(i), "metadata": {"note": note}} for i in range(chance.randrange(1001, 2500))]
+    bad = {index: chance.choice(list(BAD_EVENTS)) for index in sorted(chance.sample(range(len(events)), 8))}
+    for index, code in bad.items():
+        events[index] |= BAD_EVENTS[code]
+    response = Cluster(node).client().ingest(events)
+    assert [(why["index"], why["code"]) for why in response["rejected"]] == list(bad.items())
+    assert recorded == [str(i) for i in range(len(events)) if i not in bad]
+    assert (response["accepted"], response["durability"]) == (len(recorded), "node")
+
+
+def test_ingest_takes_no_events_and_things_that_are_none():
+    cluster = Cluster()
+    assert cluster.client().ingest([])["rejected"] == []
+    assert [why["index"] for why in cluster.client().ingest([None, "e"])["rejected"]] == [0, 1]
+    assert cluster.seen == []
+
+
+@pytest.mark.parametrize(("status", "code"), [(401, "unauthorized"), (403, "forbidden"), (404, "not_found")])
+def test_a_wrong_token_or_endpoint_rejects_no_event(status, code):
+    with pytest.raises(bursar.ProblemError, match=code):
+        Cluster(lambda _: problem(status, code)).client().ingest([{**CALL, "id": "a"}])
+
+
+@pytest.mark.parametrize("operation", ["reserve", *LATER_REQUESTS])
+def test_all_tries_of_an_operation_share_its_timeout(operation):
+    def hang(request):
+        if not hanging:
+            return Cluster().respond(request)
+        allowed.append(request.extensions["timeout"]["read"])
+        time.sleep(allowed[-1])
+        raise httpx.ReadTimeout("hung")
+
+    hanging, allowed = False, []
+    client = bursar.Client(ENDPOINTS, "t", http=httpx.Client(transport=httpx.MockTransport(hang)), timeout=0.2)
+    client._wake = lambda: None
+    reservation, hanging = client.reserve(**CALL), True
+    with suppress(bursar.UnavailableError):
+        LATER_REQUESTS.get(operation, lambda _: client.reserve(**CALL))(reservation)
+    assert 0.1 < sum(allowed) < 0.201
+    hanging = False
+    del client._wake
+    client.close()

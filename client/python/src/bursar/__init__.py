@@ -5,10 +5,16 @@ Make one Client or AsyncClient for the process, and close it before the process 
     client.py, async_client.py   the two clients for the data plane
     admin.py, _control_plane.py  the two clients for the control plane
     _connections.py              the I/O that the modules below ask for
+    _sockets.py, _http.py        the data plane's connections; its requests and responses as bytes
+    _lane.py                     the turns that a burst of tasks takes on those connections
+    _countdown.py                the time of a try, without the client's own delays
     _core.py                     each operation of the data plane
     _hold.py                     a reservation, from its check to its event
+    _renewal.py                  the timers that keep a running call's reservation alive
+    _ingest.py                   batches of events, and bad events among them
     _usage.py                    the usage objects of the providers' SDKs
     _nodes.py                    the choice of a node, and retries
+    _token.py                    the token, and its renewal
     _backlog.py                  the recorder's queue
     wire.py, errors.py           the data plane's JSON; exceptions
     litellm.py, _litellm_call.py the callback for a LiteLLM proxy; whose a request is, and what it may cost
@@ -18,7 +24,7 @@ Make one Client or AsyncClient for the process, and close it before the process 
 
 from . import problems
 from ._backlog import new_event_id
-from ._core import Options
+from ._core import DecisionReport, Options, Stats
 from .admin import Admin, AsyncAdmin
 from .async_client import AsyncClient, AsyncReservation
 from .client import Client, Reservation
@@ -47,6 +53,7 @@ __all__ = [
     "Client",
     "Decision",
     "DecisionCode",
+    "DecisionReport",
     "DeniedError",
     "ErrorCode",
     "Event",
@@ -61,6 +68,7 @@ __all__ = [
     "Rejection",
     "RejectionCode",
     "Reservation",
+    "Stats",
     "UnavailableError",
     "UnsentError",
     "Usage",

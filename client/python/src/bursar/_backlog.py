@@ -9,8 +9,9 @@ import secrets
 import threading
 import time
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime
+from itertools import islice
 from typing import Any
 
 from .errors import RecorderFullError
@@ -31,7 +32,7 @@ def now() -> str:
 
 
 def encode(value: object) -> bytes:
-    return json.dumps(value, separators=(",", ":"), allow_nan=False, default=_as_dict).encode()
+    return _ENCODER.encode(value).encode()
 
 
 def _as_dict(value: object) -> dict[Any, Any]:
@@ -40,23 +41,41 @@ def _as_dict(value: object) -> dict[Any, Any]:
     return dict(value)
 
 
+_ENCODER = json.JSONEncoder(separators=(",", ":"), allow_nan=False, default=_as_dict)
+
+
+def first_batch(events: Iterable[bytes]) -> list[bytes]:
+    """Returns the first events, as far as their bytes fit one request."""
+    batch: list[bytes] = []
+    size = 0
+    for event in events:
+        size += len(event)
+        if size > MAX_BATCH_BYTES:
+            break
+        batch.append(event)
+    return batch
+
+
 class Backlog:
     """Safe for threads."""
 
     def __init__(self, max_events: int, max_bytes: int) -> None:
         self._max_events, self._max_bytes = max_events, max_bytes
         self._queue: deque[bytes] = deque()
+        self._commits: deque[int] = deque()  # the numbers of the queued events that end a reservation
         self._bytes = 0
         self._lock = threading.Lock()
         self.added = 0
         self.resolved = 0
 
-    def add(self, event: bytes, room: float) -> None:
+    def add(self, event: bytes, room: float, is_commit: bool) -> None:
         if len(event) > MAX_BATCH_BYTES:
             raise ValueError(f"the event has {len(event)} bytes, and the limit is {MAX_BATCH_BYTES}")
         with self._lock:
             if len(self._queue) >= room * self._max_events or self._bytes + len(event) > room * self._max_bytes:
                 raise RecorderFullError(json.loads(event))
+            if is_commit:
+                self._commits.append(self.added)
             self._queue.append(event)
             self._bytes += len(event)
             self.added += 1
@@ -69,17 +88,13 @@ class Backlog:
     def __len__(self) -> int:
         return len(self._queue)
 
+    def commits(self) -> int:
+        return len(self._commits)
+
     def head(self) -> tuple[int, list[bytes]]:
         """Returns the number of the oldest event, and as many events from there as one request may carry."""
-        batch: list[bytes] = []
-        size = 0
         with self._lock:
-            for event in self._queue:
-                size += len(event)
-                if len(batch) == MAX_BATCH_EVENTS or size > MAX_BATCH_BYTES:
-                    break
-                batch.append(event)
-            return self.resolved, batch
+            return self.resolved, first_batch(islice(self._queue, MAX_BATCH_EVENTS))
 
     def resolve(self, end: int) -> None:
         """Drops the events before this number."""
@@ -87,6 +102,8 @@ class Backlog:
             while self.resolved < end:
                 self._bytes -= len(self._queue.popleft())
                 self.resolved += 1
+            while self._commits and self._commits[0] < end:
+                self._commits.popleft()
 
     def events(self) -> list[Event]:
         with self._lock:

@@ -10,7 +10,8 @@ import httpx
 
 from ._backlog import encode
 from ._connections import AsyncConnections, Connections
-from ._nodes import Nodes, Request, Steps
+from ._nodes import Nodes, Request, Steps, TimeLimit
+from ._token import Token, TokenSource
 from .errors import UnavailableError
 
 
@@ -61,29 +62,30 @@ def _cut_off(error: httpx.RequestError) -> UnavailableError:
 
 
 class _Base:
-    def __init__(self, endpoints: str | Sequence[str], token: str, timeout: float) -> None:
+    def __init__(self, endpoints: str | Sequence[str], token: Token, timeout: float) -> None:
         if not (isinstance(timeout, int | float) and timeout > 0):
             raise ValueError("timeout must be a number above 0")
         self._nodes, self._timeout = Nodes(endpoints, token, control_plane=True), timeout
 
     def _json_steps(self, operation: Operation) -> Steps[Any]:
-        return self._nodes.send(operation.request(), httpx.Response.json, self._timeout)
+        return self._nodes.send(operation.request(), httpx.Response.json, TimeLimit(self._timeout))
 
     def _response_steps(self, operation: Operation, *, stream: bool = False) -> Steps[httpx.Response]:
         request = operation.request(stream=stream)
-        return self._nodes.send(request, lambda response: response, self._timeout)
+        return self._nodes.send(request, lambda response: response, TimeLimit(self._timeout))
 
 
 class ControlPlane(_Base):
     def __init__(
         self,
         endpoints: str | Sequence[str],
-        token: str,
+        token: str | None = None,
         *,
+        token_source: TokenSource | None = None,
         timeout: float = 60,
         http: httpx.Client | None = None,
     ) -> None:
-        super().__init__(endpoints, token, timeout)
+        super().__init__(endpoints, Token(token, token_source), timeout)
         self._connections = Connections(http)
 
     def close(self) -> None:
@@ -124,12 +126,13 @@ class AsyncControlPlane(_Base):
     def __init__(
         self,
         endpoints: str | Sequence[str],
-        token: str,
+        token: str | None = None,
         *,
+        token_source: TokenSource | None = None,
         timeout: float = 60,
         http: httpx.AsyncClient | None = None,
     ) -> None:
-        super().__init__(endpoints, token, timeout)
+        super().__init__(endpoints, Token(token, token_source), timeout)
         self._connections = AsyncConnections(http)
 
     async def close(self) -> None:

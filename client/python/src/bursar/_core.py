@@ -12,17 +12,23 @@ import weakref
 from collections import Counter, deque
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Protocol, TypedDict
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, Literal, Protocol, TypedDict, TypeVar
 
+from . import _ingest
 from ._backlog import Backlog, encode, new_event_id, now
-from ._nodes import Home, Nodes, Request, Steps, backoff, reader
-from .errors import ProblemError, UnavailableError, UnsentError
-from .wire import Decision, Event, IngestResponse, Rejection
+from ._nodes import Home, Nodes, Request, Steps, TimeLimit, backoff, reader
+from ._token import ASK_EVERY_SECONDS, Token, TokenSource, require_function
+from .errors import DeniedError, ProblemError, UnavailableError, UnsentError
+from .wire import CheckRequest, Decision, Event, IngestResponse, Rejection
 
 if TYPE_CHECKING:
     from ._hold import Hold
 
 log = logging.getLogger("bursar")
+
+T = TypeVar("T")
+Operation = Literal["check", "reserve"]
 
 FLUSH_POLL_SECONDS = 0.01
 LINGER_SECONDS = 0.05  # an event waits this long for others to share its request
@@ -30,6 +36,7 @@ CHECK_HEADER = "Bursar-Check"  # an id by which a check's reservation can be rel
 MAX_LOST_CHECKS = 10_000  # waiting for their release
 MAX_UNPRICED_MODELS = 1_000  # remembered, so that each is logged once
 MIN_HOLDS_TO_SWEEP = 1_024
+NUMBER_OPTIONS = ("timeout", "ingest_timeout", "max_events", "max_bytes")
 
 UNPRICED_MODEL = (
     "model %r has no price, so the hard budget of %r does not count its calls: "
@@ -46,21 +53,43 @@ NAME_WARNINGS = {
 }
 
 
+@dataclass(frozen=True, slots=True)
+class DecisionReport:
+    """What came of a check or a reserve: a decision, which may be a refusal or degraded, or else an error."""
+
+    operation: Operation
+    request: CheckRequest = field(repr=False)  # its key is a secret
+    decision: Decision | None
+    error: BaseException | None
+    duration: float
+    """In seconds, with all tries."""
+
+
+@dataclass(frozen=True, slots=True)
+class Stats:
+    queued_commits: int
+    """Settlements and releases that no node has confirmed yet. They are lost if the process dies."""
+
+
 class Options(TypedDict, total=False):
     """Settings of a client. Times are in seconds."""
 
     fail_open: bool
     """Allow calls while no node responds. Limits do not hold then. Default: False."""
     timeout: float
-    """For a check, or a step of a reservation, with all its tries. Default: 3."""
+    """For a check, or an operation on a reservation, with all its tries. Default: 3."""
     ingest_timeout: float
-    """For an ingest with all its tries. Default: 10."""
+    """For each request of an ingest, with all its tries. Default: 10."""
     max_events: int
     """In the recorder. Default: 10,000."""
     max_bytes: int
     """In the recorder. Default: 16 MiB."""
     on_rejected: Callable[[Event, Rejection], None]
     """Called for each event of the recorder that Bursar rejects. Default: log an error."""
+    on_decision: Callable[[DecisionReport], None]
+    """Called once for each check and reserve, before its caller goes on. What it raises is logged."""
+    token_source: TokenSource
+    """In place of the token. It is asked at the first request, and again when a node refuses the token."""
 
 
 def whose(event: Event) -> str:
@@ -74,6 +103,9 @@ def log_rejection(event: Event, why: Rejection) -> None:
 
 def is_decision(response: Mapping[str, Any]) -> bool:
     return isinstance(response.get("allowed"), bool)
+
+
+_read_decision = reader(is_decision)
 
 
 class Owner(Protocol):
@@ -90,21 +122,24 @@ class Owner(Protocol):
 class Core:
     """Invariant: while a core has an open reservation or something queued, it is in _unfinished."""
 
-    def __init__(self, endpoints: str | Sequence[str], token: str, options: Options, owner: Owner) -> None:
+    def __init__(self, endpoints: str | Sequence[str], token: str | None, options: Options, owner: Owner) -> None:
         for name, value in options.items():
             if name not in Options.__annotations__:
                 raise TypeError(f"{name} is not an option; the options are {', '.join(Options.__annotations__)}")
             if name == "fail_open" and not isinstance(value, bool):
                 raise TypeError("fail_open must be True or False")
-            if name not in ("fail_open", "on_rejected") and not (isinstance(value, int | float) and value > 0):
+            if name == "on_decision" and value is not None:
+                require_function(name, value)
+            if name in NUMBER_OPTIONS and not (isinstance(value, int | float) and value > 0):
                 raise ValueError(f"{name} must be a number above 0")
-        self.nodes = Nodes(endpoints, token)
+        self.nodes = Nodes(endpoints, Token(token, options.get("token_source")))
         self.backlog = Backlog(options.get("max_events", 10_000), options.get("max_bytes", 16 << 20))
         self.timeout = options.get("timeout", 3.0)
         self.ingest_timeout = options.get("ingest_timeout", 10.0)
         self.closed = False
         self._fail_open = options.get("fail_open", False)
         self._on_rejected = options.get("on_rejected", log_rejection)
+        self._on_decision = options.get("on_decision")
         self._owner = owner
         self._lock = threading.Lock()
         self._holds: set[Hold] = set()  # that have not ended
@@ -114,22 +149,62 @@ class Core:
         self._logged_codes: set[str] = set()
         self._gave_up_at: int | None = None  # the number of events added when an exit last gave up
         self._ending_holds = False
+        self._is_token_refused = False  # for the last batch of the recorder
         _cores.add(self)
 
-    def check(self, request: Mapping[str, Any]) -> Steps[Decision]:
+    def check(self, request: CheckRequest) -> Steps[Decision]:
+        return self.observe("check", request, self._check(request), lambda decision: decision)
+
+    def _check(self, request: CheckRequest) -> Steps[Decision]:
         try:
-            return (yield from self.decide(request))
+            return (yield from self.decide(request, self.limit_of(request)))
         except UnavailableError as error:
             return self.degrade(error)
 
-    def decide(self, request: Mapping[str, Any], check_id: str = "", home: Home | None = None) -> Steps[Decision]:
-        timeout = self.timeout
+    def observe(
+        self, operation: Operation, request: CheckRequest, steps: Steps[T], decision_of: Callable[[T], Decision]
+    ) -> Steps[T]:
+        """Returns steps that also tell the hook, if there is one."""
+        if not (hook := self._on_decision):
+            return steps
+
+        def observed() -> Steps[T]:
+            began = time.monotonic()
+            decision = failure = None
+            try:
+                result = yield from steps
+                decision = decision_of(result)
+                return result
+            except DeniedError as denied:
+                decision = denied.decision
+                raise
+            except BaseException as error:
+                failure = error
+                raise
+            finally:
+                try:
+                    hook(DecisionReport(operation, request, decision, failure, time.monotonic() - began))
+                except Exception:
+                    log.exception("on_decision failed")
+
+        return observed()
+
+    def stats(self) -> Stats:
+        return Stats(queued_commits=self.backlog.commits())
+
+    def limit_of(self, request: CheckRequest) -> TimeLimit:
+        """A check that asks the node to wait has the time for two such tries."""
         if wait_ms := request.get("wait_ms"):
-            timeout = max(timeout, 2 * (wait_ms / 1000 + 0.5))
+            return TimeLimit(max(self.timeout, 2 * (wait_ms / 1000 + 0.5)))
+        return TimeLimit(self.timeout)
+
+    def decide(
+        self, request: Mapping[str, Any], limit: TimeLimit, check_id: str = "", home: Home | None = None
+    ) -> Steps[Decision]:
         headers = {CHECK_HEADER: check_id} if check_id else {}
         repeatable = "reserve_ttl_ms" not in request
         post = Request("POST", "/v1/check", encode(request), headers, repeatable=repeatable, home=home)
-        decision: Decision = yield from self.nodes.send(post, reader(is_decision), timeout)
+        decision: Decision = yield from self.nodes.send(post, _read_decision, limit)
         for warning in decision.get("warnings") or []:
             if warning["code"] == "model_unpriced":
                 self._log_unpriced(str(request.get("model")), warning["entity"])
@@ -145,11 +220,11 @@ class Core:
             self._unpriced.add(model)
             log.warning(UNPRICED_MODEL, model, entity)
 
-    def release_check(self, check_id: str) -> Steps[bool]:
+    def release_check(self, check_id: str, limit: TimeLimit) -> Steps[bool]:
         """Frees what a check whose response was lost has reserved. Returns False if no node responds."""
         post = Request("POST", f"/v1/reservations/{check_id}/release", b"")
         try:
-            yield from self.nodes.send(post, reader(lambda r: "released" in r), self.timeout / 2, share=1)
+            yield from self.nodes.send(post, reader(lambda r: "released" in r), limit, share=1)
         except UnavailableError:
             return False
         except ProblemError as error:  # as from a node that is older than ids of checks
@@ -169,7 +244,8 @@ class Core:
             check_id, expires = oldest = self._lost_checks[0]
         except IndexError:
             return True
-        if time.monotonic() < expires and not (yield from self.release_check(check_id)):
+        limit = TimeLimit(self.timeout / 2)
+        if time.monotonic() < expires and not (yield from self.release_check(check_id, limit)):
             return False
         with suppress(ValueError):  # another sender was faster
             self._lost_checks.remove(oldest)
@@ -213,36 +289,11 @@ class Core:
         return {"allowed": True, "code": "unavailable", "degraded": True}
 
     def ingest(self, events: Sequence[Event]) -> Steps[IngestResponse]:
-        if not all(event.get("id") for event in events):
-            raise ValueError("id: each event needs one, so that a retry counts once; use new_event_id()")
-        response = yield from self._ingest([encode(event) for event in events], self.ingest_timeout)
-        for why in response.get("rejected") or []:
-            log_rejection(events[why["index"]], why)
+        response = yield from _ingest.ingest(self.nodes, events, self.ingest_timeout)
+        for why in response["rejected"]:
+            event = events[why["index"]]
+            log_rejection(event if isinstance(event, Mapping) else {"usage": {}}, why)
         return response
-
-    def _ingest(self, events: list[bytes], timeout: float, home: Home | None = None) -> Steps[IngestResponse]:
-        def fits(r: Mapping[str, Any]) -> bool:
-            return bool(r.get("accepted", 0) + r.get("duplicates", 0) + len(r.get("rejected") or []) == len(events))
-
-        body = b'{"events":[' + b",".join(events) + b"]}"
-        response: IngestResponse = yield from self.nodes.post("/v1/ingest", body, fits, timeout, home)
-        return response
-
-    def deliver(self, events: list[bytes], timeout: float, home: Home | None = None) -> Steps[list[Rejection]]:
-        """Sends events and returns the rejections. A request that is invalid as a whole is halved."""
-        try:
-            return (yield from self._ingest(events, timeout, home)).get("rejected") or []
-        except ProblemError as error:
-            if error.code not in ("invalid_request", "too_large", "http_413", "not_found", "conflict"):
-                raise  # a refused token is not the events' fault
-            if len(events) == 1:
-                return [{"index": 0, "id": json.loads(events[0])["id"], "code": error.code, "detail": str(error)}]
-        half = len(events) // 2
-        first = yield from self.deliver(events[:half], timeout)
-        second = yield from self.deliver(events[half:], timeout)
-        for rejection in second:
-            rejection["index"] += half
-        return first + second
 
     def record(self, event: Event) -> str:
         if not event.get("id"):
@@ -250,10 +301,10 @@ class Core:
         self.enqueue(encode(event))
         return event["id"]
 
-    def enqueue(self, event: bytes, room: float = 1) -> None:
+    def enqueue(self, event: bytes, room: float = 1, *, is_commit: bool = False) -> None:
         if self.closed:
             raise UnsentError([json.loads(event)])
-        self.backlog.add(event, room)
+        self.backlog.add(event, room, is_commit)
         self._note_work()
         if not self._ending_holds:  # their events go in one batch afterwards
             self._owner._wake()
@@ -285,14 +336,17 @@ class Core:
     def _send_batch(self, *, quiet: bool) -> Steps[bool]:
         first, batch = self.backlog.head()
         if not batch:
+            self._is_token_refused = False
             return True
         try:
-            rejections = yield from self.deliver(batch, self.ingest_timeout)
+            response = yield from _ingest.deliver(self.nodes, batch, TimeLimit(self.ingest_timeout))
         except Exception as error:  # whatever it was, the events must stay and be retried
+            self._is_token_refused = isinstance(error, ProblemError) and error.status in (401, 403)
             if not quiet and not self.closed:
                 log.warning("%d events could not be sent, and will be retried: %s", len(batch), error)
             return False
-        for why in rejections:
+        self._is_token_refused = False
+        for why in response["rejected"]:
             try:
                 if first + why["index"] >= self.backlog.resolved:
                     self._on_rejected(json.loads(batch[why["index"]]), why)
@@ -308,15 +362,25 @@ class Core:
         if self._lost_checks:
             _log_lost_checks(len(self._lost_checks))
 
-    def flush(self, timeout: float) -> Steps[None]:
+    def flush(self, timeout: float, *, closing: bool = False) -> Steps[None]:
         target, deadline = self.backlog.added, time.monotonic() + timeout
         while self.backlog.resolved < target:
             if self.closed or time.monotonic() >= deadline:
+                raise UnsentError(self.backlog.events())
+            if closing and self._is_token_refused and not (yield from self._try_the_token_again(deadline)):
                 raise UnsentError(self.backlog.events())
             self._owner._wake()
             yield FLUSH_POLL_SECONDS if self._gave_up_at is None else 0.5  # at exit, each wake sends
         while self._lost_checks and time.monotonic() < deadline and (yield from self._release_next_check()):
             pass
+
+    def _try_the_token_again(self, deadline: float) -> Steps[bool]:
+        """Returns False if nodes still refuse the token, after its source has been asked once more."""
+        yield from self._send_batch(quiet=True)
+        if self._is_token_refused and self.nodes.token.renewable:
+            yield max(0.0, min(ASK_EVERY_SECONDS, deadline - time.monotonic()))
+            yield from self._send_batch(quiet=True)
+        return not self._is_token_refused
 
     def _end_holds(self, deadline: float) -> Steps[None]:
         responsive = self._ending_holds = True
@@ -338,7 +402,7 @@ class Core:
             while any(hold.ended for hold in self._open_holds()) and time.monotonic() < deadline:
                 yield FLUSH_POLL_SECONDS  # another thread is settling, and may yet need the recorder
             with suppress(UnsentError):
-                yield from self.flush(deadline - time.monotonic())
+                yield from self.flush(deadline - time.monotonic(), closing=True)
         finally:
             self.closed = True
             self._note_work()

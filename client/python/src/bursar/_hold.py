@@ -17,16 +17,19 @@ from copy import deepcopy
 from typing import Any, Unpack, cast
 from urllib.parse import quote
 
-from . import _fixed_price, _usage
+from . import _fixed_price, _ingest, _usage
 from ._backlog import SETTLEMENT_ROOM, encode, new_event_id, now
 from ._core import Core, is_decision, log, log_rejection, whose
-from ._nodes import Home, Steps
+from ._nodes import Home, Steps, TimeLimit
 from .errors import BursarError, DeniedError, ProblemError, RejectedError, UnavailableError
 from .wire import Caller, CheckRequest, Decision, EventDetails, Part, Pricing, ProviderUsage, Usage
 
 CALLER = tuple(Caller.__annotations__)
 PRICING = tuple(Pricing.__annotations__)
 MAX_TTL_SECONDS = 48 * 3600
+MAX_RENEWED_SECONDS = 3600  # a block that runs for longer is taken to hang
+RENEW_SHARE = 1 / 3  # of its ttl has passed when a reservation is renewed
+RETRY_SHARE = 1 / 10  # of its ttl passes before a renewal that has failed is tried again
 FORGOTTEN_SECONDS = 3600  # after its expiry, a hold with a report is taken to have no caller any more
 
 
@@ -38,25 +41,32 @@ def _void(core: Core, request: Mapping[str, Any], event_id: str, reservation: st
     """Records that a call was never made. That ends its hold, and uses up the id that an expiry would charge."""
     event = {**_pick(request, CALLER), "id": event_id, "usage": {"requests": 0}}
     try:
-        core.enqueue(encode({**event, "reservation": reservation} if reservation else event), SETTLEMENT_ROOM)
+        core.enqueue(
+            encode({**event, "reservation": reservation} if reservation else event), SETTLEMENT_ROOM, is_commit=True
+        )
     except BursarError as error:
         log.error("a call that was not made may stay reserved, or be charged as event %s: %s", event_id, error)
 
 
 def reserve(core: Core, request: CheckRequest, ttl: float, charge_on_expiry: bool) -> Steps["Hold"]:
+    return core.observe("reserve", request, _reserve(core, request, ttl, charge_on_expiry), lambda hold: hold.decision)
+
+
+def _reserve(core: Core, request: CheckRequest, ttl: float, charge_on_expiry: bool) -> Steps["Hold"]:
     """After a lost response, it releases what the check may have reserved, and retries once under new ids."""
     if not 1 <= ttl <= MAX_TTL_SECONDS:
         raise ValueError(f"ttl must be 1 to {MAX_TTL_SECONDS} seconds")
-    lost, home = False, Home()
+    lost, home, limit = False, Home(), core.limit_of(request)
     while True:
         event_id, check_id = new_event_id(), "chk_" + secrets.token_hex(16)
         body: dict[str, Any] = {**request, "reserve_ttl_ms": round(ttl * 1000)}
         if charge_on_expiry:
             body["on_expiry"] = {"event_id": event_id}
         encode(body)  # a request that cannot be sent leaves nothing to release
+        core.nodes.token.current()
         in_doubt = True  # also if the check is interrupted
         try:
-            decision = yield from core.decide(body, check_id, home)
+            decision = yield from core.decide(body, limit, check_id, home)
             in_doubt = False
         except ProblemError:
             in_doubt = False
@@ -65,9 +75,12 @@ def reserve(core: Core, request: CheckRequest, ttl: float, charge_on_expiry: boo
             in_doubt = error.outcome_unknown
             if in_doubt and not lost:
                 lost = True
-                if (yield from core.release_check(check_id)):
+                release_limit = TimeLimit(limit.left / 2)  # the other half is for the retry
+                if (yield from core.release_check(check_id, release_limit)):
                     check_id = ""
-                continue
+                limit.left -= release_limit.seconds - release_limit.left
+                if limit.left > 0:
+                    continue
             error.outcome_unknown |= lost
             return Hold(core, request, core.degrade(error), new_event_id(), ttl, charge_on_expiry, home)
         finally:
@@ -110,6 +123,8 @@ class Hold:
         self._granted = now()  # a call that outlasts a period is charged to the period that holds it
         self._reserved = Counter(request.get("usage") or {"requests": 1})
         self._expires = time.monotonic() + ttl
+        self._renewed_until = time.monotonic() + MAX_RENEWED_SECONDS
+        self._renew_after = 0.0  # infinite while a renewal is under way
         self._provider_fields: _usage.Fields = {}
         self._reading = _usage.Reading({})  # of the last report
         self._stated: dict[str, int] = {}  # by the caller, beside the usage
@@ -183,8 +198,14 @@ class Hold:
             return int(priced["usage"]["usd"])
         if not priced.get("model") and not priced.get("parts"):
             return None
-        found = yield from self._core.nodes.post("/v1/quote", encode(priced), lambda r: "usd" in r, self._core.timeout)
+        found = yield from self._core.nodes.post("/v1/quote", encode(priced), lambda r: "usd" in r, self._limit())
         return int(found["usd"]) if found.get("priced") else None
+
+    def complete(self) -> None:
+        """A block has ended normally, so its call was made. Without a report, the reserved amount is charged."""
+        has_report = bool(self._priced)
+        if not (has_report or self.ended or self._detached):
+            self.report(None, {}, None)
 
     def end(self) -> Steps[None]:
         """Settles what was reported, or releases the hold if nothing was."""
@@ -196,14 +217,14 @@ class Hold:
             if self._event is not None:
                 yield from self._settle(self._event)
             elif self._charged is None:
-                yield from self._release()
+                yield from self._release(self._limit())
         finally:
             self._core.untrack(self)
 
     def end_early(self) -> Steps[bool]:
         """Ends the hold in its caller's place. Returns False if no node responds."""
         if self._take_early():
-            return (yield from self._release())
+            return (yield from self._release(self._limit()))
         return True
 
     def hand_over(self) -> None:
@@ -248,7 +269,7 @@ class Hold:
 
     def _queue(self, event: bytes, room: float = SETTLEMENT_ROOM) -> None:
         try:
-            self._core.enqueue(event, room)
+            self._core.enqueue(event, room, is_commit=True)
         except BursarError as error:
             log.error("the usage of event %s is not recorded: %s (%s)", self.event_id, error, whose(json.loads(event)))
             raise
@@ -257,43 +278,71 @@ class Hold:
         if self.decision.get("degraded") and not self._core.closed:
             self._queue(event)
             return
+        limit = self._limit()
         try:
-            rejections = yield from self._core.deliver([event], self._core.timeout, self._home)
+            response = yield from _ingest.deliver(self._core.nodes, [event], limit, self._home)
         except BaseException as error:
             self._queue(event)
             if isinstance(error, UnavailableError):
                 return
             raise
-        if rejections:
+        if rejections := response["rejected"]:
             log_rejection(json.loads(event), rejections[0])
             if not self._charge_on_expiry and self._charged is None:  # otherwise the reserved amount stands in
-                yield from self._release()
+                yield from self._release(limit)
             raise RejectedError(rejections[0])
 
-    def _release(self) -> Steps[bool]:
+    def _release(self, limit: TimeLimit) -> Steps[bool]:
         """Returns False if no node responds."""
         if not self.id:
             return True
         void = True  # without a response, the recorder ends the hold: it might last for days
         try:
-            yield from self._post("release", b"", lambda response: "released" in response)
+            yield from self._post("release", b"", lambda response: "released" in response, limit)
             void = False
         except UnavailableError:
             return False
         except ProblemError as error:
-            void = self._charge_on_expiry
-            if error.code != "reservation_expired":
+            awaits_new_token = error.status == 401 and self._core.nodes.token.renewable
+            void = self._charge_on_expiry or awaits_new_token
+            if error.code != "reservation_expired" and not awaits_new_token:
                 log.warning("reservation %s could not be released, and will expire: %s", self.id, error)
         finally:
             if void:
                 _void(self._core, self._caller, self.event_id, self.id)
         return True
 
-    def extend(self, ttl: float | None) -> Steps[None]:
+    def is_kept_alive(self) -> bool:
+        """Says whether the hold may yet need a renewal."""
+        is_over = self.ended or self._detached or self._core.closed or self._charged is not None
+        has_time = self._renewed_until - max(self._expires, time.monotonic()) >= 1
+        return bool(self.id) and has_time and not is_over
+
+    def is_due(self) -> bool:
+        return time.monotonic() >= max(self._renew_after, self._expires - self._ttl * (1 - RENEW_SHARE))
+
+    def renew(self) -> Steps[None]:
+        self._renew_after = math.inf
+        return self._try_to_renew()
+
+    def _try_to_renew(self) -> Steps[None]:
+        ttl = max(1, min(self._ttl, self._renewed_until - time.monotonic()))
+        limit = TimeLimit(min(self._core.timeout, max(1, self._ttl * RENEW_SHARE)))  # leaves time for another try
+        try:
+            yield from self.extend(ttl, limit)
+        except Exception as error:  # no caller could handle it
+            is_gone = isinstance(error, ProblemError) and error.code in ("reservation_expired", "reservation_unknown")
+            if (is_gone or time.monotonic() >= self._expires) and self.is_kept_alive():
+                log.warning("reservation %s has expired while its call runs: %s", self.id, error)
+                self._renewed_until = 0
+        finally:
+            self._renew_after = time.monotonic() + self._ttl * RETRY_SHARE
+
+    def extend(self, ttl: float | None, limit: TimeLimit | None = None) -> Steps[None]:
         if self.id:
             body = encode({"ttl_ms": self._ttl_ms(ttl)})
-            yield from self._post("extend", body, lambda response: "expires_at" in response)
-        self._renew(ttl)
+            yield from self._post("extend", body, lambda response: "expires_at" in response, limit or self._limit())
+        self._note_expiry(ttl)
 
     def grow(self, add: Usage, ttl: float | None, priced_as: Part | None) -> Steps[None]:
         """The caller runs one at a time: a node ignores a step that is not above the last one it has made."""
@@ -302,23 +351,26 @@ class Hold:
         elif self.id:
             self._step += 1
             body = {"ttl_ms": self._ttl_ms(ttl), "step": self._step, "add": add or None, "as": priced_as}
-            decision = yield from self._post("extend", encode(_pick(body, tuple(body))), is_decision)
+            decision = yield from self._post("extend", encode(_pick(body, tuple(body))), is_decision, self._limit())
             if not decision["allowed"]:
                 raise DeniedError(decision)
-        self._renew(ttl)
+        self._note_expiry(ttl)
         self._reserved.update(add)
         if priced_as is not None:
             self._pricing = {**_pick(self._pricing, ("model",)), **deepcopy(_pick(priced_as, PRICING))}
 
-    def _renew(self, ttl: float | None) -> None:
+    def _note_expiry(self, ttl: float | None) -> None:
         self._expires = max(self._expires, time.monotonic() + self._ttl_ms(ttl) / 1000)
 
     def _ttl_ms(self, ttl: float | None) -> int:
         return round((self._ttl if ttl is None else ttl) * 1000)
 
-    def _post(self, verb: str, body: bytes, fits: Callable[[Any], bool]) -> Steps[Any]:
+    def _limit(self) -> TimeLimit:
+        return TimeLimit(self._core.timeout)
+
+    def _post(self, verb: str, body: bytes, fits: Callable[[Any], bool], limit: TimeLimit) -> Steps[Any]:
         path = f"/v1/reservations/{quote(self.id, safe='')}/{verb}"
-        return self._core.nodes.post(path, body, fits, self._core.timeout, self._home)
+        return self._core.nodes.post(path, body, fits, limit, self._home)
 
 
 class BaseReservation:

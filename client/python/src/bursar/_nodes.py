@@ -4,7 +4,9 @@ Operations are generators that do no I/O: they yield a Send or a pause in second
 So the sync and the async client share all of their logic.
 """
 
+import itertools
 import json
+import math
 import os
 import random
 import re
@@ -18,16 +20,21 @@ from typing import Any, TypeVar
 
 import httpx
 
+from ._http import Address, Response, direct_address
+from ._token import Token
 from .errors import ProblemError, UnavailableError
 from .problems import BY_CODE
 
 AVOID_SECONDS = 3.0  # a node that failed gets one call in this time, until it responds
 MAX_RETRY_AFTER_SECONDS = 30
 MAX_CONTROL_PAUSE_SECONDS = 5  # a control plane that asks for more has locked the caller out
+MIN_TRY_SECONDS = 0.001
 RETRY_BURST = 20.0
 RETRIES_PER_CALL = 0.2  # so that retries add at most a fifth to the load of a cluster that is down
 BUDGET_REASONS = ("timeout", "lease_unreachable")  # of a 503 from a sound node, about one budget
-REQUEST_HEADER = "Bursar-Request"  # echoed by the node, which exposes a response to another request
+REQUEST_HEADER = "bursar-request"  # echoed by the node, which exposes a response to another request
+
+_nonces = itertools.count(secrets.randbits(62))
 
 
 @dataclass
@@ -37,7 +44,7 @@ class Home:
     url: str | None = None  # set by the first good response
 
 
-@dataclass(frozen=True)
+@dataclass(slots=True)
 class Request:
     """A request to any node. Unless it is repeatable, it is retried only while no node can have acted on it."""
 
@@ -50,28 +57,53 @@ class Request:
     home: Home | None = None  # preferred, unless it is failing or overloaded
 
 
-@dataclass(frozen=True)
-class Send:
-    method: str
+class TimeLimit:
+    """The seconds of an operation, which its requests use up. The client's own delays use none; see _countdown."""
+
+    def __init__(self, seconds: float) -> None:
+        self.seconds = seconds
+        self.left = seconds
+
+
+@dataclass(eq=False)
+class Route:
+    """The way to one node. Checks have a route of their own, so that they never wait behind slower requests."""
+
     url: str
+    address: Address | None  # None if httpx sends the requests
+    answered_at: float = -math.inf  # with anything but a failure of the node
+
+
+@dataclass(slots=True)
+class Send:
+    """One try. Whoever performs it sets spent to the seconds that count against the node."""
+
+    route: Route
+    method: str
+    path: str
     headers: dict[str, str] = field(repr=False)
     body: bytes = field(repr=False)
     timeout: float
     stream: bool
+    spent: float = 0.0
 
 
 T = TypeVar("T")
-Outcome = httpx.Response | Exception | None
+AnyResponse = Response | httpx.Response
+Outcome = AnyResponse | Exception | None
 Steps = Generator[Send | float, Outcome, T]
 
 
-@dataclass(eq=False)
 class _Node:
-    url: str
-    failed: bool = False
-    avoid_until: float = 0.0
-    # By whether the request is an ingest: a node whose disk is behind still decides checks.
-    busy_until: dict[bool, float] = field(default_factory=lambda: {False: 0.0, True: 0.0})
+    def __init__(self, url: str, control_plane: bool) -> None:
+        address = None if control_plane else direct_address(url)
+        self.url = url
+        self.checks = Route(url, address)
+        self.others = Route(url, address)
+        self.failed = False
+        self.avoid_until = 0.0
+        # By whether the request is an ingest: a node whose disk is behind still decides checks.
+        self.busy_until = {False: 0.0, True: 0.0}
 
 
 def backoff(low: float, high: float, n: int) -> float:
@@ -82,21 +114,15 @@ def backoff(low: float, high: float, n: int) -> float:
 class Nodes:
     """The endpoints of a client. Safe for threads."""
 
-    def __init__(self, endpoints: str | Sequence[str], token: str, *, control_plane: bool = False) -> None:
+    def __init__(self, endpoints: str | Sequence[str], token: Token, *, control_plane: bool = False) -> None:
         urls = [endpoints] if isinstance(endpoints, str) else list(endpoints)
         if not urls:
             raise ValueError("endpoints: give at least one, such as http://127.0.0.1:7070")
         for i, url in enumerate(urls, 1):
             if not re.fullmatch(r"https?://([\w.-]+|\[[\w:.%]+\])(:[0-9]{1,5})?(/[^\s?#]*)?", url):
                 raise ValueError(f"endpoints: number {i} must be like http://host:port, without a user or a query")
-        if not re.fullmatch(r"[!-~]+", token or ""):
-            raise ValueError("token: give a token (bt_…), without spaces or line breaks")
-        self._nodes = [_Node(url.rstrip("/")) for url in urls]
-        self._headers = {
-            "Authorization": f"Bearer {token}",
-            "Content-Type": "application/json",
-            "User-Agent": "bursar-client-python",
-        }
+        self.token = token
+        self._nodes = [_Node(url.rstrip("/"), control_plane) for url in urls]
         self._max_tries = min(max(3, len(urls)), 5)
         self._control_plane = control_plane
         self._retries = RETRY_BURST
@@ -104,41 +130,37 @@ class Nodes:
         _all.add(self)
 
     def post(
-        self, path: str, body: bytes, fits: Callable[[Any], bool], timeout: float, home: Home | None = None
+        self, path: str, body: bytes, fits: Callable[[Any], bool], limit: TimeLimit, home: Home | None = None
     ) -> Steps[Any]:
-        return self.send(Request("POST", path, body, home=home), reader(fits), timeout)
+        return self.send(Request("POST", path, body, home=home), reader(fits), limit)
 
-    def send(
-        self, request: Request, read: Callable[[httpx.Response], T], timeout: float, *, share: float = 0.5
-    ) -> Steps[T]:
+    def send(self, request: Request, read: Callable[[Any], T], limit: TimeLimit, *, share: float = 0.5) -> Steps[T]:
         """Returns the first response that read takes without a ValueError.
 
-        Each try has a share of timeout, by default half, so that one node may hang.
+        Each try has a share of the limit, by default half, so that one node may hang.
         """
-        deadline = time.monotonic() + timeout
         ingest = request.path == "/v1/ingest"
         home = request.home or Home()
         tried: list[_Node] = []
-        lost, last = False, "every node is overloaded"
+        lost, last = False, "every node is overloaded" if limit.left > 0 else "no time is left"
         reason: str | None = None
         while len(tried) < self._max_tries and (request.repeatable or not lost):
             node, pause = self._pick(tried, ingest, home)
-            left = deadline - time.monotonic() - pause
-            if node is None or left <= 0:
+            if node is None or limit.left <= pause:
                 break
             if pause > 0:
+                limit.left -= pause
                 yield pause
             tried.append(node)
-            nonce = secrets.token_hex(8)
-            headers = {**self._headers, **request.headers, REQUEST_HEADER: nonce}
-            url, limit = node.url + request.path, min(left, timeout * share)
-            got = yield Send(request.method, url, headers, request.body, limit, request.stream)
-            if not isinstance(got, httpx.Response):
+            token = self.token.current()
+            got = yield from _try(node, request, token, limit, share)
+            is_refused = not isinstance(got, Exception) and got.status_code == 401
+            if is_refused and self.token.renew(token):
+                got = yield from _try(node, request, self.token.current(), limit, share)
+            if isinstance(got, Exception):
                 lost |= not isinstance(got, httpx.ConnectError | httpx.ConnectTimeout | httpx.PoolTimeout)
                 last = f"{node.url}: {got!r}"
-            elif got.headers.get(REQUEST_HEADER, nonce) != nonce:
-                lost, last = True, f"{node.url}: the response is to another request"
-            elif got.is_success or (got.status_code == 404 and request.method == "DELETE" and lost):
+            elif 200 <= got.status_code < 300 or (got.status_code == 404 and request.method == "DELETE" and lost):
                 try:
                     value = read(got)
                 except ValueError:
@@ -175,6 +197,10 @@ class Nodes:
     def _pick(self, tried: list[_Node], ingest: bool, home: Home) -> tuple[_Node | None, float]:
         """Returns the node for the next try and the pause before it, or None if retries have run out."""
         now = time.monotonic()
+        if not tried and home.url is None and self._retries == RETRY_BURST:  # the usual case needs no ranking
+            node = self._nodes[int(random.random() * len(self._nodes))]
+            if not node.failed and node.busy_until[ingest] <= now:
+                return node, 0
 
         def rank(n: _Node) -> tuple[float, int, bool, bool, float]:
             avoided = n.failed and n.avoid_until > now
@@ -195,22 +221,47 @@ class Nodes:
         return node, max(pause, backoff(0.02, 1, len(tried) - 1)) if node in tried else pause
 
 
+def _try(node: _Node, request: Request, token: str, limit: TimeLimit, share: float) -> Steps[AnyResponse | Exception]:
+    nonce = f"{next(_nonces):x}"
+    headers = {
+        "Authorization": f"Bearer {token}",
+        "Content-Type": "application/json",
+        "User-Agent": "bursar-client-python",
+        REQUEST_HEADER: nonce,
+        **request.headers,
+    }
+    route = node.checks if request.path == "/v1/check" else node.others
+    seconds = max(min(limit.left, limit.seconds * share), MIN_TRY_SECONDS)
+    send = Send(route, request.method, request.path, headers, request.body, seconds, request.stream)
+    got = yield send
+    assert got is not None
+    limit.left -= send.spent
+    if isinstance(got, Exception):
+        return got
+    if got.headers.get(REQUEST_HEADER, nonce) != nonce:
+        return ValueError("the response is to another request")
+    if got.status_code < 500:
+        route.answered_at = time.monotonic()
+    return got
+
+
 _all: weakref.WeakSet[Nodes] = weakref.WeakSet()
 
 
 def _after_fork() -> None:
     for nodes in _all:
         nodes._lock = threading.Lock()  # its holder may be a thread that the child does not have
+        nodes.token.forked()
 
 
 if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=_after_fork)
 
 
-def reader(fits: Callable[[Any], bool]) -> Callable[[httpx.Response], Any]:
+def reader(fits: Callable[[Any], bool]) -> Callable[[AnyResponse], Any]:
     """Reads a JSON object. fits tells the expected one from whatever a proxy or a wrong endpoint sends."""
 
-    def read(response: httpx.Response) -> Any:
+    def read(response: AnyResponse) -> Any:
         if not fits(value := _object(response)):
             raise ValueError
         return value
@@ -218,20 +269,20 @@ def reader(fits: Callable[[Any], bool]) -> Callable[[httpx.Response], Any]:
     return read
 
 
-def _object(response: httpx.Response) -> dict[str, Any]:
+def _object(response: AnyResponse) -> dict[str, Any]:
     try:
-        value = json.loads(response.content)
-    except ValueError:
+        value = json.loads(response.content.decode())
+    except (ValueError, RecursionError):
         return {}
     return value if isinstance(value, dict) else {}
 
 
-def _problem(response: httpx.Response) -> ProblemError:
-    is_problem = str(response.headers.get("Content-Type")).startswith("application/problem+json")
+def _problem(response: AnyResponse) -> ProblemError:
+    is_problem = str(response.headers.get("content-type")).startswith("application/problem+json")
     fields = _object(response) if is_problem else {}
     return BY_CODE.get(str(fields.get("code")), ProblemError)(response.status_code, fields)
 
 
-def _retry_after(response: httpx.Response) -> int:
-    value = response.headers.get("Retry-After", "")
+def _retry_after(response: AnyResponse) -> int:
+    value = response.headers.get("retry-after", "")
     return min(int(value), MAX_RETRY_AFTER_SECONDS) if re.fullmatch(r"[0-9]{1,9}", value) else 1

@@ -8,7 +8,7 @@ import httpx
 
 from . import _hold
 from ._connections import AsyncConnections
-from ._core import Core, Options, log
+from ._core import Core, Options, Stats, log
 from ._nodes import Steps
 from .wire import CheckRequest, Decision, Event, EventDetails, IngestResponse, Part, ProviderUsage, Usage
 
@@ -22,7 +22,7 @@ class AsyncClient:
     def __init__(
         self,
         endpoints: str | Sequence[str],
-        token: str,
+        token: str | None = None,
         *,
         http: httpx.AsyncClient | None = None,
         **options: Unpack[Options],
@@ -45,13 +45,19 @@ class AsyncClient:
         return PendingReservation(self, _hold.reserve(self._core, request, ttl, charge_on_expiry))
 
     async def ingest(self, events: Sequence[Event]) -> IngestResponse:
-        """Records 1 to 1,000 events and waits for the acknowledgement. After an error, send the same events again."""
+        """Records events and waits for the acknowledgement. After an error, send the same events again.
+
+        Their number has no limit. A bad event is in the response's rejected, and the others are recorded.
+        """
         return await self._run(self._core.ingest(events))
 
     def record(self, event: Event) -> str:
         """Queues an event for the background and returns its id. Never blocks; raises RecorderFullError."""
         asyncio.get_running_loop()  # without a loop, fail before the event is queued
         return self._core.record(event)
+
+    def stats(self) -> Stats:
+        return self._core.stats()
 
     async def flush(self, timeout: float = 30) -> None:
         """Waits for the events queued so far. Raises UnsentError after timeout; the events stay queued."""
@@ -91,6 +97,10 @@ class AsyncClient:
     async def _drain_at_loop_end(self) -> None:
         await self._run(self._core.drain(exiting=lambda: True, linger=False))
 
+    def _keep_alive(self, hold: _hold.Hold) -> None:
+        state = self._connections.state()
+        state.renewals.add(hold, lambda steps: state.spawn(self._run(steps)))
+
     def _end(self, hold: _hold.Hold) -> asyncio.Task[None]:
         """Ends a hold in a task that outlives a cancelled caller."""
 
@@ -104,7 +114,11 @@ class AsyncClient:
 
 
 class AsyncReservation(_hold.BaseReservation):
-    """A held amount. Leaving its async with block settles what was reported, or releases it if nothing was."""
+    """A held amount. Leaving its async with block settles what was reported.
+
+    It is renewed while the block runs, for an hour at most. A block without a report is charged the reserved amount,
+    unless it has called release or ends by an exception.
+    """
 
     def __init__(self, client: AsyncClient, hold: _hold.Hold) -> None:
         super().__init__(hold)
@@ -134,6 +148,10 @@ class AsyncReservation(_hold.BaseReservation):
         """Returns the last report's cost in nano-dollars at the current prices, or None if it has no price."""
         return await self._client._run(self._hold.cost())
 
+    async def release(self) -> None:
+        """Frees the reservation of a call that was not made, uncharged. Usage that was reported is still charged."""
+        await self.close()
+
     async def close(self) -> None:
         """Settles what was reported, or releases the reservation if nothing was. Later calls do nothing."""
         task = self._client._end(self._hold)
@@ -161,6 +179,7 @@ class PendingReservation:
     async def __aenter__(self) -> AsyncReservation:
         reservation = await self._reserve()
         reservation._hold.in_block = True
+        self._client._keep_alive(reservation._hold)
         return reservation
 
     async def _reserve(self) -> AsyncReservation:
@@ -175,7 +194,9 @@ class PendingReservation:
             raise
         return self._reservation
 
-    async def __aexit__(self, *_: object) -> None:
+    async def __aexit__(self, failure: type[BaseException] | None, *_: object) -> None:
+        if failure is None:
+            self._reservation._hold.complete()
         await self._reservation.close()
 
     def _release(self, task: asyncio.Task[_hold.Hold]) -> None:

@@ -10,8 +10,9 @@ import httpx
 
 from . import _hold
 from ._connections import Connections
-from ._core import Core, Options, log
+from ._core import Core, Options, Stats, log
 from ._nodes import Steps
+from ._renewal import ThreadRenewals
 from .errors import UnsentError
 from .wire import CheckRequest, Decision, Event, EventDetails, IngestResponse, Part, ProviderUsage, Usage
 
@@ -36,7 +37,7 @@ class Client:
     def __init__(
         self,
         endpoints: str | Sequence[str],
-        token: str,
+        token: str | None = None,
         *,
         http: httpx.Client | None = None,
         **options: Unpack[Options],
@@ -44,6 +45,7 @@ class Client:
         self._core = Core(endpoints, token, options, self)
         self._connections = Connections(http)
         self._run = self._connections.run
+        self._renewals = ThreadRenewals(self._run)
         self._sender: threading.Thread | None = None
         self._sender_lock = threading.Lock()
         self._behind = False  # a pool worker has waited in vain, and does not wait again until all is sent
@@ -62,7 +64,10 @@ class Client:
         return Reservation(self, self._run(_hold.reserve(self._core, request, ttl, charge_on_expiry)))
 
     def ingest(self, events: Sequence[Event]) -> IngestResponse:
-        """Records 1 to 1,000 events and waits for the acknowledgement. After an error, send the same events again."""
+        """Records events and waits for the acknowledgement. After an error, send the same events again.
+
+        Their number has no limit. A bad event is in the response's rejected, and the others are recorded.
+        """
         return self._run(self._core.ingest(events))
 
     def record(self, event: Event) -> str:
@@ -78,6 +83,9 @@ class Client:
                 self._behind = True
                 log.error("%s, and are lost if this worker is terminated", error)
         return event_id
+
+    def stats(self) -> Stats:
+        return self._core.stats()
 
     def flush(self, timeout: float = 30) -> None:
         """Waits for the events queued so far. Raises UnsentError after timeout; the events stay queued."""
@@ -98,6 +106,7 @@ class Client:
 
     def _forked(self) -> None:
         self._sender, self._sender_lock = None, threading.Lock()
+        self._renewals = ThreadRenewals(self._run)
 
     def _run_at_exit(self, steps: Steps[None]) -> None:
         self._run(steps)
@@ -123,10 +132,15 @@ class Client:
 
 
 class Reservation(_hold.BaseReservation):
-    """A held amount. Leaving its with block settles what was reported, or releases it if nothing was."""
+    """A held amount. Leaving its with block settles what was reported.
+
+    It is renewed while the block runs, for an hour at most. A block without a report is charged the reserved amount,
+    unless it has called release or ends by an exception.
+    """
 
     def __init__(self, client: Client, hold: _hold.Hold) -> None:
         super().__init__(hold)
+        self._client = client
         self._run = client._run
         self._growing = threading.Lock()
 
@@ -152,13 +166,20 @@ class Reservation(_hold.BaseReservation):
         """Returns the last report's cost in nano-dollars at the current prices, or None if it has no price."""
         return self._run(self._hold.cost())
 
+    def release(self) -> None:
+        """Frees the reservation of a call that was not made, uncharged. Usage that was reported is still charged."""
+        self.close()
+
     def close(self) -> None:
         """Settles what was reported, or releases the reservation if nothing was. Later calls do nothing."""
         self._run(self._hold.end())
 
     def __enter__(self) -> Self:
         self._hold.in_block = True
+        self._client._renewals.add(self._hold)
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, failure: type[BaseException] | None, *_: object) -> None:
+        if failure is None:
+            self._hold.complete()
         self.close()

@@ -58,6 +58,8 @@ class CheckRequest(Caller, Pricing, total=False):
     ip: str
     wait_ms: int
     explain: bool
+    request_id: str
+    quiet: bool
     parts: list[Part]
     alternatives: list[Part]
 
