@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
 )
 
@@ -149,9 +151,12 @@ func changed(texts []*text) bool {
 	return slices.ContainsFunc(texts, func(t *text) bool { return t.now != t.was })
 }
 
+// asGoReads accepts what encoding/json does.
+var asGoReads = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
+
 // readBody finds the texts of JSON or of a form. Any other body is one text.
 func readBody(contentType string, body []byte, at place) (*document, error) {
-	if json.Valid(body) {
+	if jsontext.Value(body).IsValid(asGoReads...) {
 		return readJSON(string(body), at, 0)
 	}
 	if media, params, _ := mime.ParseMediaType(contentType); media == "multipart/form-data" && params["boundary"] != "" {

@@ -16,14 +16,14 @@ var errFrame = errors.New("its stream has a malformed frame")
 type event struct {
 	*document
 	raw  []byte
-	own  bool                     // it is an error of the gateway's own, and has no text
-	wrap func(data string) []byte // returns the event with other data
+	own  bool                                 // it is an error of the gateway's own, and has no text
+	wrap func(raw []byte, data string) []byte // returns the event with other data
 }
 
 // bytes returns the event with its texts as they are now.
 func (e *event) bytes(dropTokens bool) []byte {
 	if data := e.render(dropTokens); data != e.body {
-		return e.wrap(data)
+		return e.wrap(e.raw, data)
 	}
 	return e.raw
 }
@@ -35,7 +35,7 @@ type framing interface {
 	next(ended bool) (*event, error)
 }
 
-func readEvent(raw, data []byte, wrap func(string) []byte) (e *event, err error) {
+func readEvent(raw, data []byte, wrap func([]byte, string) []byte) (e *event, err error) {
 	e = &event{raw: raw, wrap: wrap}
 	e.document, err = readBody("", data, place{response: true, streamed: true})
 	return e, err
@@ -55,26 +55,37 @@ func (s *serverSent) next(ended bool) (*event, error) {
 		return nil, nil
 	}
 	raw = bytes.Clone(raw)
-	var others, data []string
+	data := make([][]byte, 0, 1)
 	for line := range provider.EventLines(raw) {
-		switch name, value := provider.EventField(line); string(name) {
-		case "data":
-			data = append(data, string(value))
-		case "", "event", "id", "retry":
-			others = append(others, string(line)+"\n")
-		default: // Google's errors, and a whole response under a stream's Content-Type
-			if data == nil {
-				return readEvent(raw, raw, func(data string) []byte { return []byte(data) })
-			}
+		name, value := provider.EventField(line)
+		if string(name) == "data" {
+			data = append(data, value)
+		} else if len(data) == 0 && !isEventField(name) { // Google's errors, and a whole response under a stream's Content-Type
+			return readEvent(raw, raw, func(_ []byte, data string) []byte { return []byte(data) })
 		}
 	}
-	if len(data) == 1 && data[0] == "[DONE]" || len(data) == 0 {
+	switch {
+	case len(data) == 0, len(data) == 1 && string(data[0]) == "[DONE]":
 		return &event{document: &document{}, raw: raw}, nil
+	case len(data) == 1:
+		return readEvent(raw, data[0], withData)
 	}
-	head := strings.Join(others, "")
-	return readEvent(raw, []byte(strings.Join(data, "\n")), func(data string) []byte {
-		return []byte(head + "data: " + strings.ReplaceAll(data, "\n", "\ndata: ") + "\n\n")
-	})
+	return readEvent(raw, bytes.Join(data, []byte("\n")), withData)
+}
+
+// isEventField reports whether a line with a name is a comment or one of the standard's fields other than data.
+func isEventField(name []byte) bool {
+	return len(name) == 0 || string(name) == "event" || string(name) == "id" || string(name) == "retry"
+}
+
+// withData returns a server-sent event with other data.
+func withData(raw []byte, data string) (event []byte) {
+	for line := range provider.EventLines(raw) {
+		if name, _ := provider.EventField(line); isEventField(name) {
+			event = append(append(event, line...), '\n')
+		}
+	}
+	return append(event, "data: "+strings.ReplaceAll(data, "\n", "\ndata: ")+"\n\n"...)
 }
 
 // awsFrames is the framing of Bedrock's streams.
@@ -92,7 +103,7 @@ func (f *awsFrames) next(ended bool) (*event, error) {
 		return nil, nil
 	}
 	raw := bytes.Clone(frame.Raw)
-	wrap := func(data string) []byte { return provider.WithPayload(raw, []byte(data)) }
+	wrap := func(raw []byte, data string) []byte { return provider.WithPayload(raw, []byte(data)) }
 	if !frame.IsChunk() {
 		return readEvent(raw, frame.Payload, wrap)
 	}
@@ -100,7 +111,7 @@ func (f *awsFrames) next(ended bool) (*event, error) {
 	if json.Unmarshal(frame.Payload, &chunk) != nil {
 		return nil, errFrame
 	}
-	return readEvent(raw, chunk.Bytes, func(data string) []byte {
-		return wrap(`{"bytes":"` + base64.StdEncoding.EncodeToString([]byte(data)) + `"}`)
+	return readEvent(raw, chunk.Bytes, func(raw []byte, data string) []byte {
+		return wrap(raw, `{"bytes":"`+base64.StdEncoding.EncodeToString([]byte(data))+`"}`)
 	})
 }

@@ -10,12 +10,23 @@ import (
 
 // docs/reference/guardrails.md lists these exemptions. None applies within a tool's arguments or another free-form object.
 
-func setOf(names string) map[string]bool {
-	set := map[string]bool{}
+// nameSet has names by their length. Every member of every event is looked up in several sets, and hashing took a fifth of a scan.
+type nameSet struct {
+	byLength [48][]string
+	size     int
+}
+
+func setOf(names string) *nameSet {
+	set := new(nameSet)
 	for name := range strings.FieldsSeq(names) {
-		set[name] = true
+		set.byLength[len(name)] = append(set.byLength[len(name)], name)
+		set.size++
 	}
 	return set
+}
+
+func (s *nameSet) has(name string) bool {
+	return len(name) < len(s.byLength) && slices.Contains(s.byLength[len(name)], name)
 }
 
 var (
@@ -59,7 +70,7 @@ func isSetting(parent, name, value string) bool {
 			return true
 		}
 	}
-	return settings[name]
+	return settings.has(name)
 }
 
 const encryptedContent = "encrypted_content"

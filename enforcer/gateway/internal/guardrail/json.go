@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
 )
@@ -52,22 +53,27 @@ func (p place) member(name string, first byte) place {
 	inCopy := p.parent == "response" || p.parent == "message" || p.parent == "interaction"
 	topOfCopy := p.depth == 2 && inCopy
 	isTop := p.depth == 1 || topOfCopy
-	isEcho := echoes[name] || echoedObjects[name] && first == '{'
-	p.skipped = p.skipped || p.response && (isTop && isEcho || tokenLists[name])
-	p.reasoning = p.reasoning || signedReasoning[name] || name == "thinking" && first == '"'
+	isEcho := isTop && (echoes.has(name) || first == '{' && echoedObjects.has(name))
+	p.skipped = p.skipped || p.response && (isEcho || tokenLists.has(name))
+	p.reasoning = p.reasoning || signedReasoning.has(name) || name == "thinking" && first == '"'
 	isFormat := name == "text" && first == '{' // of the Responses API
-	isOfRequest := !p.response && (p.depth == 1 || p.depth <= 3 && countedRequests[p.parent])
-	p.instruction = p.instruction || isOfRequest && (instructions[name] || isFormat)
+	isOfRequest := !p.response && (p.depth == 1 || p.depth <= 3 && countedRequests.has(p.parent))
+	p.instruction = p.instruction || isOfRequest && (instructions.has(name) || isFormat)
 	p.ofError = p.ofError || p.streamed && isTop && name == "error"
 	isResult := name == "response" && (p.parent == "functionResponse" || p.parent == "function_response")
 	ofInteraction := name == "result" && p.parent == "input"
 	isResult = isResult || ofInteraction
 	isRequest := name == "input" && p.depth == 1 // of Bedrock's count-tokens
-	p.free = first == '{' && (isResult || freeForm[name] && !isRequest && p.parent != "inputSchema" && p.parent != "properties")
+	p.free = first == '{' && (isResult || freeForm.has(name) && !isRequest && p.parent != "inputSchema" && p.parent != "properties")
 	// MCP has lists as results, the answers to a form, and the details of an error.
 	isForm := name == "content" && p.parent == "result" && first == '{'
 	p.free = p.free || isForm || (first == '{' || first == '[') && (name == "structuredContent" || name == "data" && p.parent == "error")
 	return p
+}
+
+// ignores reports whether a string at p is surely no text. Most strings of a stream's event are none, and so cost no field.
+func (p *place) ignores(s string) bool {
+	return p.skipped || !p.free && !mayHaveToken(p.name, s) && isSetting(p.parent, p.name, s)
 }
 
 // piece says of which text of a stream a string is a part.
@@ -95,10 +101,11 @@ func readJSON(body string, at place, count int) (*document, error) {
 
 // next skips space and separators, and returns the byte after them.
 func (w *walker) next() byte {
-	for strings.IndexByte(" \t\r\n,:", w.body[w.at]) >= 0 {
-		w.at++
+	for ; ; w.at++ {
+		if c := w.body[w.at]; c > ' ' && c != ',' && c != ':' {
+			return c
+		}
 	}
-	return w.body[w.at]
 }
 
 func (w *walker) add(f field, p place) {
@@ -121,14 +128,31 @@ func (w *walker) add(f field, p place) {
 
 // string passes over a string, and returns it as a field.
 func (w *walker) string() field {
-	start := w.at + 1
-	for w.at = start; w.body[w.at] != '"'; w.at++ {
-		if w.body[w.at] == '\\' {
-			w.at++
+	start := w.at
+	return w.fieldFrom(start, w.unquoted())
+}
+
+// unquoted passes over a string, and returns its text.
+func (w *walker) unquoted() string {
+	start, end, isPlain := w.at, w.at+1, true
+	for ; w.body[end] != '"'; end++ {
+		if c := w.body[end]; c == '\\' {
+			isPlain = false
+			end++
+		} else if c >= utf8.RuneSelf {
+			isPlain = false
 		}
 	}
-	w.at++
-	return field{text: newText(unquote(w.body[start-1 : w.at])), start: start, end: w.at - 1}
+	w.at = end + 1
+	if isPlain {
+		return w.body[start+1 : end]
+	}
+	return unquote(w.body[start:w.at])
+}
+
+// fieldFrom returns the field of the string that has just been passed over.
+func (w *walker) fieldFrom(quote int, s string) field {
+	return field{text: newText(s), start: quote + 1, end: w.at - 1}
 }
 
 func (w *walker) value(p place) {
@@ -141,7 +165,10 @@ func (w *walker) value(p place) {
 		}
 		w.at++
 	case '"':
-		w.addString(w.string(), p)
+		quote := w.at
+		if s := w.unquoted(); !p.ignores(s) {
+			w.addString(w.fieldFrom(quote, s), p)
+		}
 	default:
 		w.scalar(p)
 	}
@@ -149,8 +176,10 @@ func (w *walker) value(p place) {
 
 func (w *walker) scalar(p place) {
 	start := w.at
-	for w.at < len(w.body) && strings.IndexByte(" \t\r\n,]}", w.body[w.at]) < 0 {
-		w.at++
+	for ; w.at < len(w.body); w.at++ {
+		if c := w.body[w.at]; c <= ' ' || c == ',' || c == ']' || c == '}' {
+			break
+		}
 	}
 	switch s := w.body[start:w.at]; {
 	case p.skipped, s == "null", s == "true", s == "false":
@@ -168,14 +197,14 @@ func (w *walker) addString(f field, p place) {
 	case p.free, w.readToken(&f, p):
 	case isSetting(p.parent, p.name, f.was):
 		return
-	case payloads[p.name], links[p.name] && strings.HasPrefix(f.was, "data:"):
+	case payloads.has(p.name), links.has(p.name) && strings.HasPrefix(f.was, "data:"):
 		if head, file, ok := decodeFile(f.was); ok && !isText(file) {
 			return
 		} else if ok {
 			f.text, f.encoding, f.head = newText(string(file)), inBase64, head
 		}
-	case p.streamed && (pieceNames[p.name] || argumentNames[p.name]):
-		f.piece = &piece{lane: p.name, arguments: argumentNames[p.name]}
+	case p.streamed && (pieceNames.has(p.name) || argumentNames.has(p.name)):
+		f.piece = &piece{lane: p.name, arguments: argumentNames.has(p.name)}
 	case p.name == "arguments":
 		w.readArguments(&f)
 	}
@@ -191,18 +220,20 @@ func (w *walker) readArguments(f *field) {
 
 // object walks an object. What its type and its indexes say is applied at its end, since they may come last.
 func (w *walker) object(p place) {
-	var kinds, lane []string
+	var lane []string
+	kinds := make([]string, 0, maxKinds)
 	var role string
 	var hasMessage bool
 	var byKind []field // strings whose meaning depends on the type
 	var sealed field   // the last encrypted_content, of which the same is true
 	first, firstReasoning, signed := len(w.fields), len(w.reasoning), false
 	for w.at++; w.next() != '}'; {
-		key := w.string()
+		quote := w.at
+		key := w.unquoted()
 		if p.free && !p.skipped {
-			w.add(key, p)
+			w.add(w.fieldFrom(quote, key), p)
 		}
-		m, start := p.member(key.was, w.next()), w.at
+		m, start := p.member(key, w.next()), w.at
 		if !m.free && !m.skipped && (m.name == "data" || m.name == "result") && w.body[start] == '"' && len(byKind) < 2 {
 			f := w.string()
 			f.head = m.name
@@ -227,9 +258,9 @@ func (w *walker) object(p place) {
 			role = value
 		case m.name == "type" && value[0] == '"' && len(kinds) < maxKinds:
 			kinds = append(kinds, unquote(value))
-		case m.skipped && !p.skipped && tokenLists[m.name]:
+		case m.skipped && !p.skipped && tokenLists.has(m.name):
 			w.add(field{text: newText(""), start: start, end: w.at, encoding: tokenList}, m)
-		case p.streamed && laneNames[m.name] && value != "0" && value != "false" && len(lane) < len(laneNames):
+		case p.streamed && laneNames.has(m.name) && value != "0" && value != "false" && len(lane) < laneNames.size:
 			lane = append(lane, strconv.Itoa(p.depth)+m.name+value)
 		}
 	}
@@ -240,7 +271,7 @@ func (w *walker) object(p place) {
 	if sealed.text != nil {
 		w.addByKind(sealed, kinds, p.member(encryptedContent, '"'))
 	}
-	for i := first; i < len(w.fields) && instructionRoles[role]; i++ {
+	for i := first; i < len(w.fields) && instructionRoles.has(role); i++ {
 		w.fields[i].instruction = true
 	}
 	isError := p.streamed && p.depth == 0 && hasMessage // of the Responses API, or an exception of AWS
@@ -251,8 +282,9 @@ func (w *walker) object(p place) {
 		t.signed = signed
 	}
 	w.reasoning, w.signs = w.reasoning[:firstReasoning], w.signs || signed
-	if p.streamed {
-		w.placePieces(first, p, strings.Join(kinds, " "), strings.Join(slices.Sorted(slices.Values(lane)), " "))
+	if p.streamed && first < len(w.fields) {
+		slices.Sort(lane)
+		w.placePieces(first, p, strings.Join(kinds, " "), strings.Join(lane, " "))
 	}
 }
 

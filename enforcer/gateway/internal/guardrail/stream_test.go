@@ -225,3 +225,19 @@ func FuzzStream(f *testing.F) {
 		}
 	})
 }
+
+// BenchmarkStream scans a stream in which nothing is found, beside reading its events unscanned.
+func BenchmarkStream(b *testing.B) {
+	for _, api := range []string{mock.Chat, mock.Responses, mock.Messages} {
+		events := streamOf(api, mock.Answer{Text: strings.Repeat("Some words. ", 1000)}, 4)
+		endpoint := provider.Match(streamPaths[api])
+		b.Run(api, func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				screen := saying(`{"action":"NONE"}`)
+				must(io.Copy(io.Discard, screen.Stream(&upstream{slices.Clone(events)}, endpoint)))
+			}
+			b.ReportMetric(float64(b.Elapsed())/float64(b.N*len(events)), "ns/event")
+		})
+	}
+}

@@ -102,3 +102,9 @@ func (w *walker) thought(t *token, response bool) {
 	w.at++
 	t.signsShown = t.signsShown && signed && !summary
 }
+
+// mayHaveToken reports whether a member's text is worth reading as a token.
+func mayHaveToken(name, s string) bool {
+	_, ok := payloadIn(name, s)
+	return ok
+}
