@@ -3,8 +3,10 @@
 package main
 
 import (
+	"cmp"
 	"crypto/x509"
 	"fmt"
+	"os"
 	"runtime"
 	"sync"
 
@@ -25,8 +27,8 @@ var rootsOnce sync.Once
 // without any, such as an empty container, gets Mozilla's.
 func trustRoots(caFile string) error {
 	platform := runtime.GOOS == "darwin" || runtime.GOOS == "windows" // verifies by itself, and takes no more roots
-	if platform && caFile == "" {
-		return nil
+	if caFile == "" && (platform || hasRootsFile()) {
+		return nil // x509 reads the system's roots at the first handshake, which most commands never make
 	}
 	pool, err := x509.SystemCertPool()
 	if platform || err != nil || pool.Equal(x509.NewCertPool()) {
@@ -43,6 +45,12 @@ func trustRoots(caFile string) error {
 	}
 	rootsOnce.Do(func() { x509.SetFallbackRoots(pool) })
 	return nil
+}
+
+// hasRootsFile reports whether the file that x509 tries first has content.
+func hasRootsFile() bool {
+	info, err := os.Stat(cmp.Or(os.Getenv("SSL_CERT_FILE"), "/etc/ssl/certs/ca-certificates.crt"))
+	return err == nil && info.Size() > 0
 }
 
 func mozillaRoots() *x509.CertPool {
