@@ -2,6 +2,7 @@ package report
 
 import (
 	"context"
+	"maps"
 	"math"
 	"slices"
 
@@ -36,7 +37,7 @@ func RangeSums(ctx context.Context, m *fsm.Machine, account string, ranges []Ent
 				withEdges = append(withEdges, i)
 			}
 		}
-		if err := readEdges(l, ranges, withEdges, edges); err != nil {
+		if err := readEdges(l, account, ranges, withEdges, edges); err != nil {
 			return err
 		}
 		for _, i := range withEdges {
@@ -45,7 +46,7 @@ func RangeSums(ctx context.Context, m *fsm.Machine, account string, ranges []Ent
 				r.Within, edges[i], strayed = r.Entity, edgeLines{}, append(strayed, i)
 			}
 		}
-		if err := readEdges(l, ranges, strayed, edges); err != nil {
+		if err := readEdges(l, account, ranges, strayed, edges); err != nil {
 			return err
 		}
 		for _, i := range withEdges {
@@ -70,7 +71,7 @@ type edgeLines struct {
 }
 
 // readEdges reads the lines of the edges' hours, for the ranges with some indexes.
-func readEdges(l *fsm.Ledger, ranges []EntityRange, indexes []int, edges []edgeLines) error {
+func readEdges(l *fsm.Ledger, account string, ranges []EntityRange, indexes []int, edges []edgeLines) error {
 	readings := map[fsm.LedgerFilter]map[string]int{}
 	for _, i := range indexes {
 		for _, s := range ExactSpans(ranges[i].From, ranges[i].To, l.Zone()) {
@@ -84,6 +85,9 @@ func readEdges(l *fsm.Ledger, ranges []EntityRange, indexes []int, edges []edgeL
 			}
 			readings[f][ranges[i].Entity] = i
 		}
+	}
+	if err := joinReadings(l, account, readings); err != nil {
+		return err
 	}
 	for f, byEntity := range readings {
 		err := l.Lines(&f, func(*fsm.Segment) bool { return false }, func(e *fsm.Event, events int64) error {
@@ -102,6 +106,39 @@ func readEdges(l *fsm.Ledger, ranges []EntityRange, indexes []int, edges []edgeL
 		if err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// linesPerReading is about how many lines can be read in the time that beginning a reading takes.
+const linesPerReading = 100
+
+// joinReadings replaces the readings of an hour by one of all its lines, where that is less work. On the day of a
+// migration, thousands of customers' periods begin in one hour.
+func joinReadings(l *fsm.Ledger, account string, readings map[fsm.LedgerFilter]map[string]int) error {
+	byHour := map[fsm.LedgerFilter][]fsm.LedgerFilter{}
+	for f := range readings {
+		hour := fsm.LedgerFilter{Entity: account, From: f.From, To: f.To}
+		byHour[hour] = append(byHour[hour], f)
+	}
+	for hour, parts := range byHour {
+		if len(parts) == 1 {
+			continue
+		}
+		var all fsm.Sum
+		stored := fsm.SumRange{Bucket: fsm.BucketHour, From: hour.From, To: hour.To, Dimension: fsm.SumByEntity, Values: []string{account}}
+		if err := l.AddSums(stored, func(fsm.SumKey) (fsm.SumTarget, error) { return &all, nil }); err != nil {
+			return err
+		}
+		if all.Events() > int64(linesPerReading*len(parts)) {
+			continue
+		}
+		joined := map[string]int{}
+		for _, f := range parts {
+			maps.Copy(joined, readings[f])
+			delete(readings, f)
+		}
+		readings[hour] = joined
 	}
 	return nil
 }

@@ -92,6 +92,8 @@ type API struct {
 
 	streams chan struct{} // has a place for each long list that is being sent
 
+	rankings rankings
+
 	listing listing.Cache
 	moves   *fsm.MoveIndex
 	early   report.EarlyIndex

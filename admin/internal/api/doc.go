@@ -24,7 +24,7 @@
 //	permission_usage.go   the sums for which usage:read is enough
 //	input*.go             the form: what the OpenAPI document says is what is accepted
 //	put*.go               every PUT: only creating, the fields that stay, and warnings of what it has cleared
-//	response_*.go         pages and streams of lists; no null but where the document allows one
+//	response_*.go         pages, rankings and streams of lists; no null but where the document allows one
 //	problem*.go           every error, in the words that users know
 //	audit*.go             what the audit trail calls a route; refused writes and exports
 //

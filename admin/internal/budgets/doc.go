@@ -20,6 +20,7 @@
 //	balance*.go           what is used, reserved and left: of any budget, and of those that a key or a member meets;
 //	                      balance_fence.go has what an embedded view may know of it
 //	tree*.go              entities, or their budgets, filtered and sorted
+//	tree_page.go          the first rows in a query's order
 //	tree_notes.go         what a row says about a move, or about a budget that has begun late
 //	spendable.go          what an entity can spend, given every budget above it
 //	usage_ranking.go      pages in an order that the ledger decides

@@ -52,7 +52,11 @@ func (h *Handlers) listAccountSummaries(ctx context.Context, in *accountSummarie
 	if err != nil {
 		return nil, err
 	}
-	for ids := range slices.Chunk(h.AccountsSeen(ctx, in.Search), accountsPerLock) {
+	return h.answerSummaries(ctx, page, func() { h.offerAccounts(ctx, in.Search, page) })
+}
+
+func (h *Handlers) offerAccounts(ctx context.Context, search string, page *summaryPage) {
+	for ids := range slices.Chunk(h.AccountsSeen(ctx, search), accountsPerLock) {
 		h.Machine().View(func(v *fsm.View) {
 			for _, id := range ids {
 				if root := v.Entity(id, id); root != nil {
@@ -61,7 +65,6 @@ func (h *Handlers) listAccountSummaries(ctx context.Context, in *accountSummarie
 			}
 		})
 	}
-	return h.answerSummaries(ctx, page)
 }
 
 func (h *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesInput) (*api.Response[client.List[client.Summary]], error) {
@@ -102,6 +105,7 @@ func (h *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesI
 	if page.fenced, err = h.fencedBudgetsIn(ctx, in.Account, in.Subtree); err != nil {
 		return nil, err
 	}
+	page.subtree = in.Subtree
 	named := api.NameMatcher(in.Search)
 	q := fsm.EntityQuery{Account: in.Account, Part: fsm.PartAt(in.Subtree), Type: in.EntityType}
 	q.Text = strings.ToLower(strings.TrimSpace(in.Search))
@@ -112,11 +116,11 @@ func (h *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesI
 	if page.SortBy == "balance" || page.SortBy == "utilization" {
 		q.Sketcher = &page.sketcher
 	}
-	inOrder := page.SortBy == sortByID && !page.Descending
-	if inOrder && page.after != nil {
+	page.isWalkedInOrder = page.SortBy == sortByID && !page.Descending
+	if page.isWalkedInOrder && page.after != nil {
 		q.After = page.after.ID
 	}
-	h.Machine().EachEntity(q, func(v *fsm.View, e *fsm.Entity) bool {
+	offer := func(v *fsm.View, e *fsm.Entity) bool {
 		isChild := e.Parent == root && e.Type != fsm.TypeKey
 		isSelected := in.EntityType != "" || isChild
 		isFound := readsMetadata || named(e.ID, e.Name)
@@ -124,19 +128,19 @@ func (h *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesI
 		if isSelected && !e.Archived && isFound && isBound {
 			page.offer(v, e, e.Name, false)
 		}
-		return !inOrder || !page.first.Full()
-	})
-	return h.answerSummaries(ctx, page)
+		return !page.isWalkedInOrder || !page.first.Full()
+	}
+	return h.answerSummaries(ctx, page, func() { h.Machine().EachEntity(q, offer) })
 }
 
 // answerSummaries completes the rows of a page.
-func (h *Handlers) answerSummaries(ctx context.Context, page *summaryPage) (*api.Response[client.List[client.Summary]], error) {
-	winners, next, err := page.take(ctx, h.Machine())
+func (h *Handlers) answerSummaries(ctx context.Context, page *summaryPage, offer func()) (*api.Response[client.List[client.Summary]], error) {
+	winners, next, err := page.take(ctx, h.API, offer)
 	if err != nil {
 		return nil, err
 	}
 	var rows []builtSummary
-	h.Machine().View(func(v *fsm.View) { rows = page.build(v, winners) })
+	h.Machine().View(func(v *fsm.View) { rows = page.build(ctx, v, winners) })
 	var budgets []budgetRow
 	for _, r := range rows {
 		if r.Row != nil {

@@ -98,14 +98,18 @@ type summaryPage struct {
 	after *summaryPosition
 	first *topn.List[summaryRow] // one more than size, which tells that there is a next page
 
+	ranking         api.Ranking[summaryRow]
+	isWalkedInOrder bool // so it needs no ranking beyond its rows
+
+	subtree  string
 	fenced   fencedBudgets
 	sketcher fsm.Sketcher
 	unranked []fsm.EntityID // whose spend is still to be read, outside the state's lock
 }
 
 func (h *Handlers) newSummaryPage(ctx context.Context, in *accountSummariesInput, period string) (*summaryPage, error) {
-	p := &summaryPage{summaryOrder: summaryOrder{in.Capability, in.SortBy, in.Order == "desc", period}, now: api.Now(), size: in.Limit}
-	p.first = topn.New(p.size+1, func(a, b *summaryRow) int { return p.compare(&a.at, &b.at) })
+	p := &summaryPage{summaryOrder: summaryOrder{in.Capability, in.SortBy, in.Order == "desc", period}, now: api.Now()}
+	p.ranking = api.Ranking[summaryRow]{After: in.After, Limit: in.Limit, CursorAfter: p.cursorAfter}
 	var err error
 	if p.index, err = h.View(func(v *fsm.View) error {
 		// The screen cannot take an amount out of a cursor or an order.
@@ -169,18 +173,29 @@ func (p *summaryPage) rank(r summaryRow) {
 	}
 }
 
+func (p *summaryPage) cursorAfter(last *summaryRow) string {
+	text, _ := json.Marshal(summaryCursor{p.summaryOrder, last.at}) // integers and strings can always be encoded
+	return base64.RawURLEncoding.EncodeToString(text)
+}
+
 // take returns the page's rows with their spend, in no order, and the cursor of the next page, which is empty at the end.
-func (p *summaryPage) take(ctx context.Context, m *fsm.Machine) (rows []summaryRow, next string, err error) {
-	err = p.readSpend(ctx, m, p.unranked, func(i int, spend int64, period *report.EntityRange) {
-		p.rank(summaryRow{at: summaryPosition{ID: p.unranked[i].ID, Spend: spend}, account: p.unranked[i].Account, period: period})
-	})
-	if err != nil {
-		return nil, "", err
+// offer offers the page all rows that can be on it.
+func (p *summaryPage) take(ctx context.Context, a *api.API, offer func()) (rows []summaryRow, next string, err error) {
+	m := a.Machine()
+	p.size = p.ranking.Limit
+	p.ranking.Rank = func(size int) ([]summaryRow, bool, error) {
+		if !p.isWalkedInOrder {
+			p.size = size
+		}
+		p.first = topn.New(p.size+1, func(a, b *summaryRow) int { return p.compare(&a.at, &b.at) })
+		offer()
+		err := p.readSpend(ctx, m, p.unranked, func(i int, spend int64, period *report.EntityRange) {
+			p.rank(summaryRow{at: summaryPosition{ID: p.unranked[i].ID, Spend: spend}, account: p.unranked[i].Account, period: period})
+		})
+		return p.first.Sorted(), !p.first.Full(), err
 	}
-	if rows = p.first.Sorted(); len(rows) > p.size {
-		rows = rows[:p.size]
-		text, _ := json.Marshal(summaryCursor{p.summaryOrder, rows[p.size-1].at}) // integers and strings can always be encoded
-		next = base64.RawURLEncoding.EncodeToString(text)
+	if rows, next, err = p.ranking.Page(ctx, a); err != nil {
+		return nil, "", err
 	}
 	if p.SortBy == sortBySpend {
 		return rows, next, nil
@@ -203,12 +218,13 @@ type builtSummary struct {
 }
 
 // build returns rows with their budgets, in order. Calls since they were ranked may have changed that.
-func (p *summaryPage) build(v *fsm.View, rows []summaryRow) (built []builtSummary) {
+func (p *summaryPage) build(ctx context.Context, v *fsm.View, rows []summaryRow) (built []builtSummary) {
 	for _, r := range rows {
 		s, ok := v.Standing(r.account, r.at.ID, p.Capability, p.now)
-		if !ok {
+		if !ok || !v.Within(r.account, r.at.ID, p.subtree) { // it may have moved since
 			continue
 		}
+		r.hidden = r.hidden || !mayRead(ctx, v, r.account, "assignment:read", r.at.ID)
 		if r.hidden {
 			s.Row = nil
 		}

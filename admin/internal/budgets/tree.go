@@ -9,8 +9,6 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/fsm/period"
-	"github.com/bursar-dev/bursar/internal/topn"
 )
 
 func (h *Handlers) treeRoutes() {
@@ -97,19 +95,36 @@ func (h *Handlers) getTree(ctx context.Context, in *getTreeInput) (*treeResponse
 }
 
 func (h *Handlers) readTree(ctx context.Context, in *getTreeInput, q *treeQuery) (*treeResponse, error) {
-	var page *treePage
 	var known api.Nodes
-	var index uint64
-	rowQuery := fsm.RowQuery{Account: in.Account, Root: in.Subtree, Depth: in.Depth + 1, Now: api.Now(), Entity: q.matchesEntity, Text: q.search} // the store counts the root as level 1
-	begin := func(v *fsm.View) error {
-		if err := in.checkPlace(v); err != nil {
-			return err
-		}
-		index, known = v.Index(), api.NodesOf(v)
-		page = newTreePage(q, in.Limit)
-		page.now, page.zones, page.liveOnly = rowQuery.Now, v.ZoneRules(), in.LiveKeys
-		return nil
+	index, err := h.View(func(v *fsm.View) error {
+		known = api.NodesOf(v)
+		return in.checkPlace(v)
+	})
+	if err != nil {
+		return nil, err
 	}
+	page := h.newPageOfTree(in, q)
+	winners, next, err := h.winners(ctx, in, page, h.rankBudgets)
+	if err != nil {
+		return nil, err
+	}
+	var rows []fsm.TreeRow
+	h.Machine().View(func(v *fsm.View) { rows = page.build(v, winners) })
+	items, err := h.treeRows(ctx, rows, known)
+	if err == nil && in.Spendable {
+		err = h.addSpendable(ctx, in.Account, rows, items)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &treeResponse{Index: index, Body: client.List[treeRow]{Items: items, Next: api.OrNull(next)}}, nil
+}
+
+// rankBudgets offers a page every budget of a query that can be on it.
+func (h *Handlers) rankBudgets(_ context.Context, in *getTreeInput, page *treePage) error {
+	q := page.query
+	rowQuery := fsm.RowQuery{Account: in.Account, Root: in.Subtree, Now: page.now, Entity: q.matchesEntity, Text: q.search}
+	rowQuery.Depth = in.Depth + 1 // the store counts the root as level 1
 	inOrder := q.sortBy == sortByID
 	rowQuery.Sketch = func(v *fsm.View, r *fsm.TreeRow) bool {
 		if inOrder && page.first.Full() && page.lastEntity != r.Entity.ID {
@@ -120,35 +135,16 @@ func (h *Handlers) readTree(ctx context.Context, in *getTreeInput, q *treeQuery)
 	}
 	var isSmall bool
 	h.Machine().View(func(v *fsm.View) { _, isSmall = v.SmallPart(in.Account, fsm.PartAt(in.Subtree)) })
-	var err error
 	if isSmall {
 		inOrder = false
-		err = h.Machine().Rows(rowQuery, begin, nil)
-	} else { // the order of ids can skip names
-		from := ""
-		rowQuery.Whole = !inOrder
-		if inOrder && q.after != nil {
-			from = q.after.Entity
-		}
-		err = h.Machine().RowsByID(rowQuery, from, inOrder && q.descending, begin, nil)
+		return h.Machine().Rows(rowQuery, in.checkPlace, nil)
 	}
-	if err == nil && in.Subjects {
-		err = h.offerSubjects(ctx, in, page)
+	from := "" // the order of ids can skip names
+	rowQuery.Whole = !inOrder
+	if inOrder && q.after != nil {
+		from = q.after.Entity
 	}
-	if err != nil {
-		return nil, err
-	}
-	var rows []fsm.TreeRow
-	var next string
-	h.Machine().View(func(v *fsm.View) { rows, next = page.take(v) })
-	items, err := h.treeRows(ctx, rows, known)
-	if err == nil && in.Spendable {
-		err = h.addSpendable(ctx, in.Account, rows, items)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return &treeResponse{Index: index, Body: client.List[treeRow]{Items: items, Next: api.OrNull(next)}}, nil
+	return h.Machine().RowsByID(rowQuery, from, inOrder && q.descending, in.checkPlace, nil)
 }
 
 // addSpendable says of each budget's row what can be spent, given every budget above it, and adds its notes.
@@ -210,82 +206,4 @@ func wireTreeRow(r *fsm.TreeRow, balance client.Balance) client.TreeRow {
 		ID: e.ID, Type: e.Type, Parent: api.OrNull(e.Parent), Name: e.Name, Depth: r.Depth,
 		CreatedAt: api.MomentOrNull(e.CreatedAt), Balance: balance,
 	}
-}
-
-// treePage keeps the first rows, in a query's order, of all that it is offered.
-type treePage struct {
-	query      *treeQuery
-	limit      int
-	first      *topn.List[treeEntry]
-	now        int64
-	zones      period.Rules
-	liveOnly   bool   // see ofEndedHolder
-	lastEntity string // of the latest row that was kept
-}
-
-type treeEntry struct {
-	at         treePosition
-	assignment uint64
-	row        *fsm.TreeRow // nil: it is built if it wins
-	ofEntity   bool         // it is the row of an entity, and not of a budget
-}
-
-func newTreePage(q *treeQuery, limit int) *treePage {
-	order := func(a, b *treeEntry) int { return q.compare(&a.at, &b.at) }
-	return &treePage{query: q, limit: limit, first: topn.New(limit+1, order)} // one more row tells whether there is a next page
-}
-
-// offer considers a whole row, which the page may keep.
-func (p *treePage) offer(v *fsm.View, r *fsm.TreeRow) {
-	r.Budget = r.Budget.WithCreditsAt(p.zones, p.now)
-	p.consider(v, r, treeEntry{row: r})
-}
-
-// offerSketch considers a row of fsm.RowQuery.Sketch.
-func (p *treePage) offerSketch(v *fsm.View, r *fsm.TreeRow) {
-	p.consider(v, r, treeEntry{assignment: r.Assignment.Num})
-}
-
-func (p *treePage) consider(v *fsm.View, r *fsm.TreeRow, e treeEntry) {
-	e.at = p.query.positionOf(r)
-	if !p.query.isAfterCursor(&e.at) || !p.first.Admits(e) || !p.query.matches(r) {
-		return
-	}
-	if !p.liveOnly || !ofEndedHolder(v, r) {
-		p.first.Offer(e)
-		p.lastEntity = r.Entity.ID
-	}
-}
-
-// winners returns the page's entries in order, and the cursor of the next page, which is empty at the end.
-func (p *treePage) winners() (entries []treeEntry, next string) {
-	entries = p.first.Sorted()
-	if len(entries) > p.limit {
-		entries = entries[:p.limit]
-		last := entries[p.limit-1].at
-		if !p.query.dependsOnUsage() {
-			last.Used = 0 // it may have usage that the caller must not know
-		}
-		next = p.query.cursor(last)
-	}
-	return entries, next
-}
-
-// take is winners, with the whole row of each budget.
-func (p *treePage) take(v *fsm.View) (rows []fsm.TreeRow, next string) {
-	entries, next := p.winners()
-	built := newTreePage(p.query, p.limit).first // calls since the walk may have changed the order
-	for _, e := range entries {
-		if e.row == nil {
-			e.row = v.Row(e.assignment, p.now)
-		}
-		if e.row != nil {
-			e.at = p.query.positionOf(e.row)
-			built.Offer(e)
-		}
-	}
-	for _, e := range built.Sorted() {
-		rows = append(rows, *e.row)
-	}
-	return rows, next
 }

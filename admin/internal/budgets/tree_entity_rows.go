@@ -21,25 +21,20 @@ type builtRow struct {
 
 // readEntityTree answers a request with rows=entities.
 func (h *Handlers) readEntityTree(ctx context.Context, in *getTreeInput, q *treeQuery) (*treeResponse, error) {
-	page := newTreePage(q, in.Limit)
-	page.now, page.liveOnly = api.Now(), in.LiveKeys
 	index, err := h.View(func(v *fsm.View) error {
-		page.zones = v.ZoneRules()
 		if err := in.checkPlace(v); err != nil {
 			return err
 		}
 		return in.checkNames(v, q.screen)
 	})
-	if err == nil {
-		err = h.rankEntities(ctx, in, page)
-	}
-	if err == nil && in.Subjects {
-		err = h.offerSubjects(ctx, in, page)
-	}
 	if err != nil {
 		return nil, err
 	}
-	winners, next := page.winners()
+	page := h.newPageOfTree(in, q)
+	winners, next, err := h.winners(ctx, in, page, h.rankEntities)
+	if err != nil {
+		return nil, err
+	}
 	rows, err := h.buildEntityRows(ctx, in.Account, page, winners)
 	if err != nil {
 		return nil, err

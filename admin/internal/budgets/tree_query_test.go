@@ -131,15 +131,19 @@ func TestTreePagesAreTheNaiveAnswerCutInPieces(t *testing.T) {
 			for i := range rows {
 				page.offer(nil, &rows[i])
 			}
-			taken, next := page.take(nil)
-			for _, r := range taken {
+			winners, next := page.first.Sorted(), ""
+			if len(winners) > in.Limit {
+				winners = winners[:in.Limit]
+				next = page.cursorAfter(&winners[in.Limit-1])
+			}
+			for _, r := range page.build(nil, winners) {
 				got = append(got, r.Assignment.ID)
 			}
 			if next == "" {
 				break
 			}
-			if len(taken) != in.Limit || pages > len(rows) {
-				t.Fatalf("page %d has %d rows of %d and a next", pages, len(taken), in.Limit)
+			if len(winners) != in.Limit || pages > len(rows) {
+				t.Fatalf("page %d has %d rows of %d and a next", pages, len(winners), in.Limit)
 			}
 			in.After = next
 		}

@@ -135,16 +135,34 @@ func (h *Handlers) getRevenue(ctx context.Context, in *revenuePageInput) (*api.R
 	if err != nil {
 		return nil, err
 	}
-	r, err := h.revenue(ctx, &in.RevenueInput)
+	var r *revenueReport
+	rank := func(int) (rows []placeInReport, isWhole bool, err error) {
+		if r, err = h.revenue(ctx, &in.RevenueInput); err != nil {
+			return nil, false, err
+		}
+		for i := int(min(after, uint64(r.Rows))); i < r.Rows; i++ {
+			rows = append(rows, placeInReport{r, i})
+		}
+		return rows, true, nil
+	}
+	cursorAfter := func(last *placeInReport) string { return api.SeqCursor(uint64(last.row + 1)) }
+	rows, next, err := api.Ranking[placeInReport]{After: in.After, Limit: in.Limit, Rank: rank, CursorAfter: cursorAfter}.Page(ctx, h.API)
 	if err != nil {
 		return nil, err
 	}
-	from := int(min(after, uint64(r.Rows)))
-	r.Items = r.page(h.Machine(), from, in.Limit)
-	if next := from + len(r.Items); next < r.Rows {
-		r.Next = new(api.SeqCursor(uint64(next)))
+	from := 0
+	if len(rows) > 0 {
+		r, from = rows[0].report, rows[0].row
 	}
-	return &api.Response[client.CreditRevenue]{Index: r.index, Body: r.CreditRevenue}, nil
+	page := r.CreditRevenue
+	page.Items = r.page(h.Machine(), from, len(rows))
+	page.Next = api.OrNull(next)
+	return &api.Response[client.CreditRevenue]{Index: r.index, Body: page}, nil
+}
+
+type placeInReport struct {
+	report *revenueReport
+	row    int
 }
 
 func (h *Handlers) exportRevenue(ctx context.Context, in *RevenueInput) (*api.Stream, error) {

@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/fold"
 )
 
@@ -48,6 +49,7 @@ type spendRow struct {
 	last   int64  // the time of the last call; 0: none
 
 	showsLimit bool
+	remainder  *client.OtherSpend // of the whole list
 }
 
 func (h *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput) (*api.Response[client.ListMemberSpend], error) {
@@ -59,6 +61,37 @@ func (h *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput
 	if err != nil {
 		return nil, err
 	}
+	page := client.ListMemberSpend{Items: []client.MemberSpend{}}
+	rank := func(int) (rows []spendRow, isWhole bool, err error) {
+		rows, page.Remainder, err = h.rankMembers(ctx, in, zone)
+		return rows[min(offset, len(rows)):], true, err
+	}
+	cursorAfter := func(*spendRow) string { return strconv.Itoa(offset + in.Limit) }
+	rows, next, err := api.Ranking[spendRow]{After: in.After, Limit: in.Limit, Rank: rank, CursorAfter: cursorAfter}.Page(ctx, h.API)
+	if err != nil {
+		return nil, err
+	}
+	page.Next = api.OrNull(next)
+	if in.SortBy != "limit" {
+		h.addLimits(rows)
+	}
+	who := api.Caller(ctx)
+	h.Machine().View(func(v *fsm.View) {
+		for _, r := range rows {
+			var isSeen bool
+			if r.Member, isSeen = members.MemberSeen(ctx, v, r.stored); !isSeen {
+				continue
+			}
+			r.Member.ReadOnly = who.Token() == nil && !people.Of(v).MayRule(v, who.In(in.Account), r.stored)
+			page.Items = append(page.Items, r.MemberSpend)
+			page.Remainder = r.remainder
+		}
+	})
+	return &api.Response[client.ListMemberSpend]{Index: index, Body: page}, nil
+}
+
+// rankMembers returns all rows in order, and what they leave of the account's spend.
+func (h *Handlers) rankMembers(ctx context.Context, in *listMemberSpendInput, zone period.Zone) ([]spendRow, *client.OtherSpend, error) {
 	var places []string
 	h.Machine().View(func(v *fsm.View) { places = ledgerPlaces(ctx, v, in.Account) })
 	sums, err := h.sumsOfMembers(ctx, in.Account, zone, places, "")
@@ -68,32 +101,21 @@ func (h *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput
 		err = h.addOwnSums(ctx, in.Account, zone, shown)
 	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	rows := h.spendRows(ctx, in, shown)
 	if in.SortBy == "limit" {
 		h.addLimits(rows)
 	}
 	slices.SortFunc(rows, in.compare)
-	page := client.ListMemberSpend{Items: []client.MemberSpend{}}
-	if in.Search == "" {
-		page.Remainder = remainderOf(sums, rows)
+	if in.Search != "" {
+		return rows, nil, nil
 	}
-	if rows = rows[min(offset, len(rows)):]; len(rows) > in.Limit {
-		rows, page.Next = rows[:in.Limit], new(strconv.Itoa(offset+in.Limit))
+	remainder := remainderOf(sums, rows)
+	for i := range rows {
+		rows[i].remainder = remainder
 	}
-	if in.SortBy != "limit" {
-		h.addLimits(rows)
-	}
-	who := api.Caller(ctx)
-	h.Machine().View(func(v *fsm.View) {
-		for _, r := range rows {
-			r.Member, _ = members.MemberSeen(ctx, v, r.stored)
-			r.Member.ReadOnly = who.Token() == nil && !people.Of(v).MayRule(v, who.In(in.Account), r.stored)
-			page.Items = append(page.Items, r.MemberSpend)
-		}
-	})
-	return &api.Response[client.ListMemberSpend]{Index: index, Body: page}, nil
+	return rows, remainder, nil
 }
 
 // remainderOf returns what the rows leave of the total of some sums, or nil if that is nothing.
