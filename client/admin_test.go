@@ -160,7 +160,7 @@ func TestAListIsReadPageByPageAndOnlyAsFarAsWanted(t *testing.T) {
 	if err != nil || len(all) != 3 || all[2].ID != "e" {
 		t.Fatalf("%v, %v", all, err)
 	}
-	if want := []string{"GET /v1/accounts", "GET /v1/accounts?after=c%26d"}; !slices.Equal(p.asked(), want) {
+	if want := []string{"GET /v1/accounts", "GET /v1/accounts?after=c%26d&limit=1000"}; !slices.Equal(p.asked(), want) {
 		t.Errorf("asked %q, want %q", p.asked(), want)
 	}
 	before := len(p.asked())

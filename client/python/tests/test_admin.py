@@ -39,7 +39,8 @@ def test_pages_are_fetched_as_they_are_needed_with_the_same_filter():
     keys = admin.iter_keys("acme", entity="e")
     assert (next(keys), len(seen)) == (1, 1)
     assert list(keys) == [2]
-    assert [request.url.query for request in seen] == [b"entity=e", b"entity=e&after=a", b"entity=e&after=b"]
+    assert [request.url.params.get("after") for request in seen] == [None, "a", "b"]
+    assert all(request.url.query.startswith(b"entity=e&limit=1000") for request in seen)
 
 
 def test_a_put_that_only_creates_says_so_and_is_not_repeated():

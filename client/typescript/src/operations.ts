@@ -717,7 +717,7 @@ export class Operations extends ControlPlane {
 
   /** Iterates over the items of all pages. An account's own audit trail, newest first; streams as /v1/audit does. */
   iterAccountAudit(account: string, query?: { "consistency"?: "linearizable" | "stale"; "action"?: string; "actor"?: string; "with_sign_ins"?: boolean; "target"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.AuditEntry, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/audit", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/audit", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List the last 30 runs of a cost report, newest first. */
@@ -757,32 +757,32 @@ export class Operations extends ControlPlane {
 
   /** Iterates over the items of all pages. List the caller's accounts with spend, balance and utilization, searched and sorted. */
   iterAccountSummaries(query?: { "consistency"?: "linearizable" | "stale"; "search"?: string; "capability"?: string; "sort_by"?: "id" | "name" | "spend" | "balance" | "utilization"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Summary, void> {
-    return this._iterate({ method: "GET", path: "/v1/account-summaries", query });
+    return this._iterate({ method: "GET", path: "/v1/account-summaries", query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List accounts. */
   iterAccounts(query?: { "consistency"?: "linearizable" | "stale"; "search"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Account, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts", query });
+    return this._iterate({ method: "GET", path: "/v1/accounts", query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List alerts, newest first: thresholds, exhausted budgets, keys, statements; the latest 10,000. */
   iterAlerts(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "event"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Alert, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/alerts", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/alerts", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List an account's budgets, oldest first. */
   iterAssignments(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "capability"?: string; "subject"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Assignment, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/assignments", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/assignments", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences. */
   iterAudit(query?: { "consistency"?: "linearizable" | "stale"; "account"?: string; "action"?: string; "actor"?: string; "with_sign_ins"?: boolean; "target"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.AuditEntry, void> {
-    return this._iterate({ method: "GET", path: "/v1/audit", query });
+    return this._iterate({ method: "GET", path: "/v1/audit", query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List budgets' balances: used, leased and in_doubt are exact at the response's index; reserved and available are at most a second old. */
   iterBalances(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "capability"?: string; "subject"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Balance, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/balances", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/balances", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List the vendors whose bills are booked, and the day up to which each is known. */
@@ -792,7 +792,7 @@ export class Operations extends ControlPlane {
 
   /** Iterates over the items of all pages. List capabilities, built-in ones included. */
   iterCapabilities(query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Capability, void> {
-    return this._iterate({ method: "GET", path: "/v1/capabilities", query });
+    return this._iterate({ method: "GET", path: "/v1/capabilities", query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List an account's alert channels. */
@@ -802,12 +802,12 @@ export class Operations extends ControlPlane {
 
   /** Iterates over the items of all pages. List an entity's children by id, with or without budgets; archived entities are included. */
   iterChildren(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "period"?: "current"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Kin, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/children", ids: { "account": account, "id": id }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/children", ids: { "account": account, "id": id }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List the closed periods of all customers, in the order of closing, to catch up on credit.period_closed. */
   iterClosedPeriods(account: string, query?: { "consistency"?: "linearizable" | "stale"; "since"?: string | Date; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.ClosedPeriod, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/closed-periods", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/closed-periods", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List the last 30 runs of a cost report, newest first; for the cluster's providers. */
@@ -822,57 +822,57 @@ export class Operations extends ControlPlane {
 
   /** Iterates over the items of all pages. List all debits that a budget has had, newest first. */
   iterCreditDebits(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.CreditDebit, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/assignments/{id}/credit-debits", ids: { "account": account, "id": id }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/assignments/{id}/credit-debits", ids: { "account": account, "id": id }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List all credit grants that a budget has had, newest first. */
   iterCreditGrants(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.CreditGrant, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/assignments/{id}/credit-grants", ids: { "account": account, "id": id }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/assignments/{id}/credit-grants", ids: { "account": account, "id": id }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List what each budget has of its credits, to compare after a restore; a page may be short or empty, and still have a next. */
   iterCreditPositions(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "capability"?: string; "subject"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.CreditPosition, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/credit-positions", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/credit-positions", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. A month's credits in money: sold, earned, lapsed and deferred, with model cost and margin; losses come first. */
   iterCreditRevenue(account: string, query?: { "consistency"?: "linearizable" | "stale"; "month"?: string; "by"?: string; "entity"?: string; "capability"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.RevenueRow, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/credit-revenue", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/credit-revenue", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. Account for a month's credits, by budget: opening balance, granted, used, expired, voided, debited and closing balance. */
   iterCreditStatements(account: string, query?: { "consistency"?: "linearizable" | "stale"; "month"?: string; "entity"?: string; "capability"?: string; "subject"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.CreditStatement, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/credit-statements", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/credit-statements", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List an account's default budgets, by id. */
   iterDefaults(account: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string; "inherited"?: boolean }): AsyncGenerator<c.Default, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/defaults", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/defaults", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List the accounts that are deleted or purged. */
   iterDeletions(query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Deletion, void> {
-    return this._iterate({ method: "GET", path: "/v1/deletions", query });
+    return this._iterate({ method: "GET", path: "/v1/deletions", query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. A channel's latest deliveries with their attempts, newest first. */
   iterDeliveries(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Delivery, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/channels/{id}/deliveries", ids: { "account": account, "id": id }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/channels/{id}/deliveries", ids: { "account": account, "id": id }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List an account's entities by id, the root and archived ones included. */
   iterEntities(account: string, query?: { "consistency"?: "linearizable" | "stale"; "type"?: string; "limit"?: c.Integer; "after"?: string; "observing"?: boolean }): AsyncGenerator<c.Entity, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/entities", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/entities", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted. */
   iterEntitySummaries(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity_type"?: string; "subtree"?: string; "period"?: "current" | "previous"; "plan"?: string; "search"?: string; "capability"?: string; "sort_by"?: "id" | "name" | "spend" | "balance" | "utilization"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Summary, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/entity-summaries", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/entity-summaries", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List entity types. */
   iterEntityTypes(query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.EntityType, void> {
-    return this._iterate({ method: "GET", path: "/v1/entity-types", query });
+    return this._iterate({ method: "GET", path: "/v1/entity-types", query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. Errors and latency of an account's guardrails in the last hour; nodes keep them in memory. */
@@ -892,7 +892,7 @@ export class Operations extends ControlPlane {
 
   /** Iterates over the items of all pages. List an account's API keys by id, without their secrets, revoked ones included; child keys only while they are active. */
   iterKeys(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Key, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/keys", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/keys", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List suspended or removed members whose API keys, alert channels or log exports still work. */
@@ -902,17 +902,17 @@ export class Operations extends ControlPlane {
 
   /** Iterates over the items of all pages. The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match. */
   iterLedger(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "model"?: string; "member"?: string; "subject"?: string; "capability"?: string; "event_id"?: string; "from"?: string | Date; "to"?: string | Date; "unattributed"?: boolean; "unpriced"?: boolean; "uncertain"?: boolean; "basis"?: "told" | "counted" | "held"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string; "spreadsheet"?: boolean }): AsyncGenerator<c.LedgerLine, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/ledger", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/ledger", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. The files that hold the account's sealed ledger lines, oldest first. */
   iterLedgerSegments(account: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.LedgerSegment, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/ledger/segments", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/ledger/segments", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List manual entries, newest first. */
   iterManualEntries(account: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.ManualEntry, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/manual-entries", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/manual-entries", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. Errors and latency of the cluster's MCP servers in the last hour, over all accounts; nodes keep them in memory. */
@@ -927,17 +927,17 @@ export class Operations extends ControlPlane {
 
   /** Iterates over the items of all pages. List members with their spend today and this month, their limit and their last call; spend needs what a member's activity needs. */
   iterMemberSpend(account: string, query?: { "consistency"?: "linearizable" | "stale"; "search"?: string; "sort_by"?: "name" | "today" | "month" | "limit" | "last_call" | "last_used_at"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.MemberSpend, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/member-spend", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/member-spend", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List an account's members by id, with the roles that the caller may see. */
   iterMembers(account: string, query?: { "consistency"?: "linearizable" | "stale"; "search"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Member, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/members", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/members", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List current prices by model, each with its source. */
   iterModelPrices(query?: { "consistency"?: "linearizable" | "stale"; "q"?: string; "source"?: "override" | "imported" | "builtin"; "after"?: string; "limit"?: c.Integer }): AsyncGenerator<c.ModelPrice, void> {
-    return this._iterate({ method: "GET", path: "/v1/prices/models", query });
+    return this._iterate({ method: "GET", path: "/v1/prices/models", query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List the providers that a model's calls may reach, in order; the cluster's only for operators. */
@@ -967,17 +967,17 @@ export class Operations extends ControlPlane {
 
   /** Iterates over the items of all pages. List what a customer's periods count as in revenue, newest first: prepaid, open and ended ones. */
   iterPeriodTotals(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.PeriodTotal, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/plan/totals", ids: { "account": account, "id": id }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/plan/totals", ids: { "account": account, "id": id }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List a customer's closed periods, newest first, with what was used, rolled over, expired and is overage. */
   iterPlanPeriods(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.PlanPeriod, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/plan/periods", ids: { "account": account, "id": id }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/plan/periods", ids: { "account": account, "id": id }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List an account's policies by id. */
   iterPolicies(account: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Policy, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/policies", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/policies", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. Errors and latency of the cluster's providers in the last hour, over all accounts; nodes keep them in memory. */
@@ -1012,7 +1012,7 @@ export class Operations extends ControlPlane {
 
   /** Iterates over the items of all pages. List the requests that the caller made or can approve, oldest first. */
   iterRequests(account: string, query?: { "consistency"?: "linearizable" | "stale"; "state"?: "pending" | "approved" | "denied" | "withdrawn" | "expired"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Request, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/requests", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/requests", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List an account's roles: the built-in ones, then its own. */
@@ -1037,12 +1037,12 @@ export class Operations extends ControlPlane {
 
   /** Iterates over the items of all pages. The account's finalized statements, latest first, without their rows. */
   iterStatements(account: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.StatementHead, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/statements", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/statements", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List the values of a default's subject with their balances, ascending. */
   iterSubjectValues(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "prefix"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.SubjectValue, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/defaults/{id}/subjects", ids: { "account": account, "id": id }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/defaults/{id}/subjects", ids: { "account": account, "id": id }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. Count and sum unattributed events, by the unknown entities that they named. */
@@ -1052,22 +1052,22 @@ export class Operations extends ControlPlane {
 
   /** Iterates over the items of all pages. Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to. */
   iterSumUsage(account: string, query?: { "consistency"?: "linearizable" | "stale"; "group_by"?: Array<string> | null; "bucket"?: "minute" | "hour" | "day" | "month"; "from"?: string | Date; "to"?: string | Date; "period"?: "current" | "previous"; "exact"?: boolean; "entity"?: string; "entity_type"?: string; "member"?: string; "subject"?: string; "model"?: string; "capability"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.UsageSum, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/usage", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/usage", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List the members who hold a role at a team or a project, by id, each with their own keys that spend outside it. */
   iterTeamMembers(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.TeamMember, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/members", ids: { "account": account, "id": id }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/members", ids: { "account": account, "id": id }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List access tokens, without their secrets; a token of one account sees that account's. */
   iterTokens(query?: { "consistency"?: "linearizable" | "stale"; "account"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Token, void> {
-    return this._iterate({ method: "GET", path: "/v1/tokens", query });
+    return this._iterate({ method: "GET", path: "/v1/tokens", query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List entities with their usage, limit and what they can spend, or their budgets, filtered and sorted; archived entities are omitted. */
   iterTree(account: string, query?: { "consistency"?: "linearizable" | "stale"; "rows"?: "budgets" | "entities"; "entity_types"?: Array<string>; "capabilities"?: Array<string>; "search"?: string; "subtree"?: string; "depth"?: c.Integer; "min_utilization"?: string; "scope"?: "all" | "unscoped" | "scoped"; "subjects"?: boolean; "live_keys"?: boolean; "spendable"?: boolean; "sort_by"?: "utilization" | "used" | "limit" | "id" | "created_at"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.TreeRow, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/tree", ids: { "account": account }, query });
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/tree", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List the issuers whose tokens an account accepts in place of API keys. */

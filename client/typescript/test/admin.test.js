@@ -25,7 +25,7 @@ test("pages are fetched as they are needed, with the same filter", async () => {
   const got = [];
   for await (const key of admin.iterKeys("acme", { entity: "e" })) got.push([key, seen.length]);
   assert.deepEqual(got, [[1, 1], [2, 3]]);
-  assert.deepEqual(seen.map((path) => path.split("?")[1]), ["entity=e", "entity=e&after=a", "entity=e&after=b"]);
+  assert.deepEqual(seen.map((path) => path.split("?")[1]), ["", "&after=a", "&after=b"].map((after) => `limit=1000&entity=e${after}`));
 });
 
 test("ids and parameters are encoded, and an id cannot lead to another route", async () => {

@@ -194,3 +194,11 @@ func capitalized(name string) string {
 	}
 	return out.String()
 }
+
+// largestPage is a limit that every list allows.
+const largestPage = "1000"
+
+// asksForLargestPages reports whether a method's limit is largestPage by default, since it reads all pages.
+func (m method) asksForLargestPages() bool {
+	return m.kind == itemsResult && m.has("after") && m.has("limit")
+}

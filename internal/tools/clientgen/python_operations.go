@@ -71,7 +71,9 @@ func (m method) python(spell func(*schema) string) (parameters, arguments string
 		if p.Schema.Format == "date-time" {
 			t += " | datetime"
 		}
-		if !p.Required {
+		if p.Name == "limit" && m.asksForLargestPages() {
+			t += " | None = " + largestPage
+		} else if !p.Required {
 			t += " | None = None"
 		}
 		keywords, query = append(keywords, pythonName(p.Name)+": "+t), append(query, fmt.Sprintf("%q: %s", p.Name, pythonName(p.Name)))

@@ -64,6 +64,9 @@ func (m method) typescript(spell func(*schema) string) (parameters, fields strin
 	if len(query) > 0 {
 		required := slices.ContainsFunc(m.query, func(p parameter) bool { return p.Required })
 		params, args = append(params, "query"+optional(!required)+": { "+strings.Join(query, "; ")+" }"), append(args, "query")
+		if m.asksForLargestPages() {
+			args[len(args)-1] = "query: { limit: " + largestPage + ", ...query }"
+		}
 	}
 	if len(m.accepts) > 0 {
 		params, args = append(params, fmt.Sprintf("accept: %s = %q", spell(enumOf(m.accepts)), m.accepts[0])), append(args, "accept")

@@ -581,7 +581,7 @@ class Operations(ControlPlane):
         """Invite a member, or add roles to an existing one; a new invitation replaces the previous one."""
         return self._json(Operation("POST", "/v1/accounts/{account}/members", ids={"account": account}, body=body, repeatable=False))
 
-    def iter_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.AuditEntry]:
+    def iter_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.AuditEntry]:
         """Iterates over the items of all pages. An account's own audit trail, newest first; streams as /v1/audit does."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/audit", ids={"account": account}, query={"consistency": consistency, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
 
@@ -613,27 +613,27 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. Errors, latency and dropped records in the last hour, which nodes keep in memory, of an account's log exports."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/sink-health", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_account_summaries(self, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Summary]:
+    def iter_account_summaries(self, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Summary]:
         """Iterates over the items of all pages. List the caller's accounts with spend, balance and utilization, searched and sorted."""
         return self._iterate(Operation("GET", "/v1/account-summaries", query={"consistency": consistency, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
-    def iter_accounts(self, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Account]:
+    def iter_accounts(self, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Account]:
         """Iterates over the items of all pages. List accounts."""
         return self._iterate(Operation("GET", "/v1/accounts", query={"consistency": consistency, "search": search, "limit": limit, "after": after}))
 
-    def iter_alerts(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, event: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Alert]:
+    def iter_alerts(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, event: str | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Alert]:
         """Iterates over the items of all pages. List alerts, newest first: thresholds, exhausted budgets, keys, statements; the latest 10,000."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/alerts", ids={"account": account}, query={"consistency": consistency, "entity": entity, "event": event, "limit": limit, "after": after}))
 
-    def iter_assignments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Assignment]:
+    def iter_assignments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Assignment]:
         """Iterates over the items of all pages. List an account's budgets, oldest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
-    def iter_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.AuditEntry]:
+    def iter_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.AuditEntry]:
         """Iterates over the items of all pages. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences."""
         return self._iterate(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
 
-    def iter_balances(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Balance]:
+    def iter_balances(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Balance]:
         """Iterates over the items of all pages. List budgets' balances: used, leased and in_doubt are exact at the response's index; reserved and available are at most a second old."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/balances", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
@@ -641,7 +641,7 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List the vendors whose bills are booked, and the day up to which each is known."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/bills", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_capabilities(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Capability]:
+    def iter_capabilities(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Capability]:
         """Iterates over the items of all pages. List capabilities, built-in ones included."""
         return self._iterate(Operation("GET", "/v1/capabilities", query={"consistency": consistency, "limit": limit, "after": after}))
 
@@ -649,11 +649,11 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List an account's alert channels."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/channels", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_children(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, period: Literal["current"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Kin]:
+    def iter_children(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, period: Literal["current"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Kin]:
         """Iterates over the items of all pages. List an entity's children by id, with or without budgets; archived entities are included."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/entities/{id}/children", ids={"account": account, "id": id}, query={"consistency": consistency, "period": period, "limit": limit, "after": after}))
 
-    def iter_closed_periods(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, since: str | datetime | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.ClosedPeriod]:
+    def iter_closed_periods(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, since: str | datetime | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.ClosedPeriod]:
         """Iterates over the items of all pages. List the closed periods of all customers, in the order of closing, to catch up on credit.period_closed."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/closed-periods", ids={"account": account}, query={"consistency": consistency, "since": since, "limit": limit, "after": after}))
 
@@ -665,47 +665,47 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List the cost reports that are reconciled daily; for the cluster's providers."""
         return self._iterate(Operation("GET", "/v1/cost-reports", query={"consistency": consistency}))
 
-    def iter_credit_debits(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.CreditDebit]:
+    def iter_credit_debits(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.CreditDebit]:
         """Iterates over the items of all pages. List all debits that a budget has had, newest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-debits", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_credit_grants(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.CreditGrant]:
+    def iter_credit_grants(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.CreditGrant]:
         """Iterates over the items of all pages. List all credit grants that a budget has had, newest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-grants", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_credit_positions(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.CreditPosition]:
+    def iter_credit_positions(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.CreditPosition]:
         """Iterates over the items of all pages. List what each budget has of its credits, to compare after a restore; a page may be short or empty, and still have a next."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/credit-positions", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
-    def iter_credit_revenue(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, by: str | None = None, entity: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.RevenueRow]:
+    def iter_credit_revenue(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, by: str | None = None, entity: str | None = None, capability: str | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.RevenueRow]:
         """Iterates over the items of all pages. A month's credits in money: sold, earned, lapsed and deferred, with model cost and margin; losses come first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/credit-revenue", ids={"account": account}, query={"consistency": consistency, "month": month, "by": by, "entity": entity, "capability": capability, "limit": limit, "after": after}))
 
-    def iter_credit_statements(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.CreditStatement]:
+    def iter_credit_statements(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.CreditStatement]:
         """Iterates over the items of all pages. Account for a month's credits, by budget: opening balance, granted, used, expired, voided, debited and closing balance."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/credit-statements", ids={"account": account}, query={"consistency": consistency, "month": month, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
-    def iter_defaults(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None, inherited: bool | None = None) -> Iterator[c.Default]:
+    def iter_defaults(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None, inherited: bool | None = None) -> Iterator[c.Default]:
         """Iterates over the items of all pages. List an account's default budgets, by id."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/defaults", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after, "inherited": inherited}))
 
-    def iter_deletions(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Deletion]:
+    def iter_deletions(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Deletion]:
         """Iterates over the items of all pages. List the accounts that are deleted or purged."""
         return self._iterate(Operation("GET", "/v1/deletions", query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_deliveries(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Delivery]:
+    def iter_deliveries(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Delivery]:
         """Iterates over the items of all pages. A channel's latest deliveries with their attempts, newest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/channels/{id}/deliveries", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_entities(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, type: str | None = None, limit: int | None = None, after: str | None = None, observing: bool | None = None) -> Iterator[c.Entity]:
+    def iter_entities(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, type: str | None = None, limit: int | None = 1000, after: str | None = None, observing: bool | None = None) -> Iterator[c.Entity]:
         """Iterates over the items of all pages. List an account's entities by id, the root and archived ones included."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/entities", ids={"account": account}, query={"consistency": consistency, "type": type, "limit": limit, "after": after, "observing": observing}))
 
-    def iter_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, period: Literal["current", "previous"] | None = None, plan: str | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Summary]:
+    def iter_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, period: Literal["current", "previous"] | None = None, plan: str | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Summary]:
         """Iterates over the items of all pages. List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/entity-summaries", ids={"account": account}, query={"consistency": consistency, "entity_type": entity_type, "subtree": subtree, "period": period, "plan": plan, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
-    def iter_entity_types(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.EntityType]:
+    def iter_entity_types(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.EntityType]:
         """Iterates over the items of all pages. List entity types."""
         return self._iterate(Operation("GET", "/v1/entity-types", query={"consistency": consistency, "limit": limit, "after": after}))
 
@@ -721,7 +721,7 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List an account's identity providers, without their secrets."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/identity-providers", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_keys(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Key]:
+    def iter_keys(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Key]:
         """Iterates over the items of all pages. List an account's API keys by id, without their secrets, revoked ones included; child keys only while they are active."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/keys", ids={"account": account}, query={"consistency": consistency, "entity": entity, "limit": limit, "after": after}))
 
@@ -729,15 +729,15 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List suspended or removed members whose API keys, alert channels or log exports still work."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/leavers", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None, spreadsheet: bool | None = None) -> Iterator[c.LedgerLine]:
+    def iter_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None, spreadsheet: bool | None = None) -> Iterator[c.LedgerLine]:
         """Iterates over the items of all pages. The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "order": order, "limit": limit, "after": after, "spreadsheet": spreadsheet}))
 
-    def iter_ledger_segments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.LedgerSegment]:
+    def iter_ledger_segments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.LedgerSegment]:
         """Iterates over the items of all pages. The files that hold the account's sealed ledger lines, oldest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger/segments", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_manual_entries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.ManualEntry]:
+    def iter_manual_entries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.ManualEntry]:
         """Iterates over the items of all pages. List manual entries, newest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/manual-entries", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
@@ -749,15 +749,15 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List the cluster's MCP servers, without their secrets."""
         return self._iterate(Operation("GET", "/v1/mcp-servers", query={"consistency": consistency}))
 
-    def iter_member_spend(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, sort_by: Literal["name", "today", "month", "limit", "last_call", "last_used_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.MemberSpend]:
+    def iter_member_spend(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, sort_by: Literal["name", "today", "month", "limit", "last_call", "last_used_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.MemberSpend]:
         """Iterates over the items of all pages. List members with their spend today and this month, their limit and their last call; spend needs what a member's activity needs."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/member-spend", ids={"account": account}, query={"consistency": consistency, "search": search, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
-    def iter_members(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Member]:
+    def iter_members(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Member]:
         """Iterates over the items of all pages. List an account's members by id, with the roles that the caller may see."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/members", ids={"account": account}, query={"consistency": consistency, "search": search, "limit": limit, "after": after}))
 
-    def iter_model_prices(self, *, consistency: Literal["linearizable", "stale"] | None = None, q: str | None = None, source: Literal["override", "imported", "builtin"] | None = None, after: str | None = None, limit: int | None = None) -> Iterator[c.ModelPrice]:
+    def iter_model_prices(self, *, consistency: Literal["linearizable", "stale"] | None = None, q: str | None = None, source: Literal["override", "imported", "builtin"] | None = None, after: str | None = None, limit: int | None = 1000) -> Iterator[c.ModelPrice]:
         """Iterates over the items of all pages. List current prices by model, each with its source."""
         return self._iterate(Operation("GET", "/v1/prices/models", query={"consistency": consistency, "q": q, "source": source, "after": after, "limit": limit}))
 
@@ -781,15 +781,15 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List your personal tokens, without their secrets."""
         return self._iterate(Operation("GET", "/v1/me/tokens", query={"consistency": consistency}))
 
-    def iter_period_totals(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.PeriodTotal]:
+    def iter_period_totals(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.PeriodTotal]:
         """Iterates over the items of all pages. List what a customer's periods count as in revenue, newest first: prepaid, open and ended ones."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/entities/{id}/plan/totals", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_plan_periods(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.PlanPeriod]:
+    def iter_plan_periods(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.PlanPeriod]:
         """Iterates over the items of all pages. List a customer's closed periods, newest first, with what was used, rolled over, expired and is overage."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/entities/{id}/plan/periods", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_policies(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Policy]:
+    def iter_policies(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Policy]:
         """Iterates over the items of all pages. List an account's policies by id."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/policies", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
@@ -817,7 +817,7 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List the latest rejected events that name an unknown account, from every live node."""
         return self._iterate(Operation("GET", "/v1/rejected", query={"consistency": consistency, "code": code, "limit": limit}))
 
-    def iter_requests(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, state: Literal["pending", "approved", "denied", "withdrawn", "expired"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Request]:
+    def iter_requests(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, state: Literal["pending", "approved", "denied", "withdrawn", "expired"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Request]:
         """Iterates over the items of all pages. List the requests that the caller made or can approve, oldest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/requests", ids={"account": account}, query={"consistency": consistency, "state": state, "order": order, "limit": limit, "after": after}))
 
@@ -837,11 +837,11 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List an account's log exports (sinks)."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/sinks", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_statements(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.StatementHead]:
+    def iter_statements(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.StatementHead]:
         """Iterates over the items of all pages. The account's finalized statements, latest first, without their rows."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/statements", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_subject_values(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, prefix: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.SubjectValue]:
+    def iter_subject_values(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, prefix: str | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.SubjectValue]:
         """Iterates over the items of all pages. List the values of a default's subject with their balances, ascending."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"consistency": consistency, "prefix": prefix, "limit": limit, "after": after}))
 
@@ -849,19 +849,19 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. Count and sum unattributed events, by the unknown entities that they named."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/unattributed", ids={"account": account}, query={"consistency": consistency, "from": from_, "to": to, "after": after}))
 
-    def iter_sum_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, period: Literal["current", "previous"] | None = None, exact: bool | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.UsageSum]:
+    def iter_sum_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, period: Literal["current", "previous"] | None = None, exact: bool | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, capability: str | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.UsageSum]:
         """Iterates over the items of all pages. Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/usage", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "bucket": bucket, "from": from_, "to": to, "period": period, "exact": exact, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model, "capability": capability, "limit": limit, "after": after}))
 
-    def iter_team_members(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.TeamMember]:
+    def iter_team_members(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.TeamMember]:
         """Iterates over the items of all pages. List the members who hold a role at a team or a project, by id, each with their own keys that spend outside it."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/entities/{id}/members", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_tokens(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Token]:
+    def iter_tokens(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Token]:
         """Iterates over the items of all pages. List access tokens, without their secrets; a token of one account sees that account's."""
         return self._iterate(Operation("GET", "/v1/tokens", query={"consistency": consistency, "account": account, "limit": limit, "after": after}))
 
-    def iter_tree(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, rows: Literal["budgets", "entities"] | None = None, entity_types: list[str] | None = None, capabilities: list[str] | None = None, search: str | None = None, subtree: str | None = None, depth: int | None = None, min_utilization: str | None = None, scope: Literal["all", "unscoped", "scoped"] | None = None, subjects: bool | None = None, live_keys: bool | None = None, spendable: bool | None = None, sort_by: Literal["utilization", "used", "limit", "id", "created_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.TreeRow]:
+    def iter_tree(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, rows: Literal["budgets", "entities"] | None = None, entity_types: list[str] | None = None, capabilities: list[str] | None = None, search: str | None = None, subtree: str | None = None, depth: int | None = None, min_utilization: str | None = None, scope: Literal["all", "unscoped", "scoped"] | None = None, subjects: bool | None = None, live_keys: bool | None = None, spendable: bool | None = None, sort_by: Literal["utilization", "used", "limit", "id", "created_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.TreeRow]:
         """Iterates over the items of all pages. List entities with their usage, limit and what they can spend, or their budgets, filtered and sorted; archived entities are omitted."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/tree", ids={"account": account}, query={"consistency": consistency, "rows": rows, "entity_types": entity_types, "capabilities": capabilities, "search": search, "subtree": subtree, "depth": depth, "min_utilization": min_utilization, "scope": scope, "subjects": subjects, "live_keys": live_keys, "spendable": spendable, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
@@ -2131,7 +2131,7 @@ class AsyncOperations(AsyncControlPlane):
         """Invite a member, or add roles to an existing one; a new invitation replaces the previous one."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/members", ids={"account": account}, body=body, repeatable=False))
 
-    def iter_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.AuditEntry]:
+    def iter_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.AuditEntry]:
         """Iterates over the items of all pages. An account's own audit trail, newest first; streams as /v1/audit does."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/audit", ids={"account": account}, query={"consistency": consistency, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
 
@@ -2163,27 +2163,27 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. Errors, latency and dropped records in the last hour, which nodes keep in memory, of an account's log exports."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/sink-health", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_account_summaries(self, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Summary]:
+    def iter_account_summaries(self, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Summary]:
         """Iterates over the items of all pages. List the caller's accounts with spend, balance and utilization, searched and sorted."""
         return self._iterate(Operation("GET", "/v1/account-summaries", query={"consistency": consistency, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
-    def iter_accounts(self, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Account]:
+    def iter_accounts(self, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Account]:
         """Iterates over the items of all pages. List accounts."""
         return self._iterate(Operation("GET", "/v1/accounts", query={"consistency": consistency, "search": search, "limit": limit, "after": after}))
 
-    def iter_alerts(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, event: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Alert]:
+    def iter_alerts(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, event: str | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Alert]:
         """Iterates over the items of all pages. List alerts, newest first: thresholds, exhausted budgets, keys, statements; the latest 10,000."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/alerts", ids={"account": account}, query={"consistency": consistency, "entity": entity, "event": event, "limit": limit, "after": after}))
 
-    def iter_assignments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Assignment]:
+    def iter_assignments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Assignment]:
         """Iterates over the items of all pages. List an account's budgets, oldest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
-    def iter_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.AuditEntry]:
+    def iter_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.AuditEntry]:
         """Iterates over the items of all pages. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences."""
         return self._iterate(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
 
-    def iter_balances(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Balance]:
+    def iter_balances(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Balance]:
         """Iterates over the items of all pages. List budgets' balances: used, leased and in_doubt are exact at the response's index; reserved and available are at most a second old."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/balances", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
@@ -2191,7 +2191,7 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List the vendors whose bills are booked, and the day up to which each is known."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/bills", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_capabilities(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Capability]:
+    def iter_capabilities(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Capability]:
         """Iterates over the items of all pages. List capabilities, built-in ones included."""
         return self._iterate(Operation("GET", "/v1/capabilities", query={"consistency": consistency, "limit": limit, "after": after}))
 
@@ -2199,11 +2199,11 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List an account's alert channels."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/channels", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_children(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, period: Literal["current"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Kin]:
+    def iter_children(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, period: Literal["current"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Kin]:
         """Iterates over the items of all pages. List an entity's children by id, with or without budgets; archived entities are included."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/entities/{id}/children", ids={"account": account, "id": id}, query={"consistency": consistency, "period": period, "limit": limit, "after": after}))
 
-    def iter_closed_periods(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, since: str | datetime | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.ClosedPeriod]:
+    def iter_closed_periods(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, since: str | datetime | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.ClosedPeriod]:
         """Iterates over the items of all pages. List the closed periods of all customers, in the order of closing, to catch up on credit.period_closed."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/closed-periods", ids={"account": account}, query={"consistency": consistency, "since": since, "limit": limit, "after": after}))
 
@@ -2215,47 +2215,47 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List the cost reports that are reconciled daily; for the cluster's providers."""
         return self._iterate(Operation("GET", "/v1/cost-reports", query={"consistency": consistency}))
 
-    def iter_credit_debits(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.CreditDebit]:
+    def iter_credit_debits(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.CreditDebit]:
         """Iterates over the items of all pages. List all debits that a budget has had, newest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-debits", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_credit_grants(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.CreditGrant]:
+    def iter_credit_grants(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.CreditGrant]:
         """Iterates over the items of all pages. List all credit grants that a budget has had, newest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-grants", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_credit_positions(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.CreditPosition]:
+    def iter_credit_positions(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.CreditPosition]:
         """Iterates over the items of all pages. List what each budget has of its credits, to compare after a restore; a page may be short or empty, and still have a next."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/credit-positions", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
-    def iter_credit_revenue(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, by: str | None = None, entity: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.RevenueRow]:
+    def iter_credit_revenue(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, by: str | None = None, entity: str | None = None, capability: str | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.RevenueRow]:
         """Iterates over the items of all pages. A month's credits in money: sold, earned, lapsed and deferred, with model cost and margin; losses come first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/credit-revenue", ids={"account": account}, query={"consistency": consistency, "month": month, "by": by, "entity": entity, "capability": capability, "limit": limit, "after": after}))
 
-    def iter_credit_statements(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.CreditStatement]:
+    def iter_credit_statements(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.CreditStatement]:
         """Iterates over the items of all pages. Account for a month's credits, by budget: opening balance, granted, used, expired, voided, debited and closing balance."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/credit-statements", ids={"account": account}, query={"consistency": consistency, "month": month, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
-    def iter_defaults(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None, inherited: bool | None = None) -> AsyncIterator[c.Default]:
+    def iter_defaults(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None, inherited: bool | None = None) -> AsyncIterator[c.Default]:
         """Iterates over the items of all pages. List an account's default budgets, by id."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/defaults", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after, "inherited": inherited}))
 
-    def iter_deletions(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Deletion]:
+    def iter_deletions(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Deletion]:
         """Iterates over the items of all pages. List the accounts that are deleted or purged."""
         return self._iterate(Operation("GET", "/v1/deletions", query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_deliveries(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Delivery]:
+    def iter_deliveries(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Delivery]:
         """Iterates over the items of all pages. A channel's latest deliveries with their attempts, newest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/channels/{id}/deliveries", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_entities(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, type: str | None = None, limit: int | None = None, after: str | None = None, observing: bool | None = None) -> AsyncIterator[c.Entity]:
+    def iter_entities(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, type: str | None = None, limit: int | None = 1000, after: str | None = None, observing: bool | None = None) -> AsyncIterator[c.Entity]:
         """Iterates over the items of all pages. List an account's entities by id, the root and archived ones included."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/entities", ids={"account": account}, query={"consistency": consistency, "type": type, "limit": limit, "after": after, "observing": observing}))
 
-    def iter_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, period: Literal["current", "previous"] | None = None, plan: str | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Summary]:
+    def iter_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, period: Literal["current", "previous"] | None = None, plan: str | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Summary]:
         """Iterates over the items of all pages. List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/entity-summaries", ids={"account": account}, query={"consistency": consistency, "entity_type": entity_type, "subtree": subtree, "period": period, "plan": plan, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
-    def iter_entity_types(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.EntityType]:
+    def iter_entity_types(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.EntityType]:
         """Iterates over the items of all pages. List entity types."""
         return self._iterate(Operation("GET", "/v1/entity-types", query={"consistency": consistency, "limit": limit, "after": after}))
 
@@ -2271,7 +2271,7 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List an account's identity providers, without their secrets."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/identity-providers", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_keys(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Key]:
+    def iter_keys(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Key]:
         """Iterates over the items of all pages. List an account's API keys by id, without their secrets, revoked ones included; child keys only while they are active."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/keys", ids={"account": account}, query={"consistency": consistency, "entity": entity, "limit": limit, "after": after}))
 
@@ -2279,15 +2279,15 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List suspended or removed members whose API keys, alert channels or log exports still work."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/leavers", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None, spreadsheet: bool | None = None) -> AsyncIterator[c.LedgerLine]:
+    def iter_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None, spreadsheet: bool | None = None) -> AsyncIterator[c.LedgerLine]:
         """Iterates over the items of all pages. The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "order": order, "limit": limit, "after": after, "spreadsheet": spreadsheet}))
 
-    def iter_ledger_segments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.LedgerSegment]:
+    def iter_ledger_segments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.LedgerSegment]:
         """Iterates over the items of all pages. The files that hold the account's sealed ledger lines, oldest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger/segments", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_manual_entries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.ManualEntry]:
+    def iter_manual_entries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.ManualEntry]:
         """Iterates over the items of all pages. List manual entries, newest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/manual-entries", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
@@ -2299,15 +2299,15 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List the cluster's MCP servers, without their secrets."""
         return self._iterate(Operation("GET", "/v1/mcp-servers", query={"consistency": consistency}))
 
-    def iter_member_spend(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, sort_by: Literal["name", "today", "month", "limit", "last_call", "last_used_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.MemberSpend]:
+    def iter_member_spend(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, sort_by: Literal["name", "today", "month", "limit", "last_call", "last_used_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.MemberSpend]:
         """Iterates over the items of all pages. List members with their spend today and this month, their limit and their last call; spend needs what a member's activity needs."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/member-spend", ids={"account": account}, query={"consistency": consistency, "search": search, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
-    def iter_members(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Member]:
+    def iter_members(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Member]:
         """Iterates over the items of all pages. List an account's members by id, with the roles that the caller may see."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/members", ids={"account": account}, query={"consistency": consistency, "search": search, "limit": limit, "after": after}))
 
-    def iter_model_prices(self, *, consistency: Literal["linearizable", "stale"] | None = None, q: str | None = None, source: Literal["override", "imported", "builtin"] | None = None, after: str | None = None, limit: int | None = None) -> AsyncIterator[c.ModelPrice]:
+    def iter_model_prices(self, *, consistency: Literal["linearizable", "stale"] | None = None, q: str | None = None, source: Literal["override", "imported", "builtin"] | None = None, after: str | None = None, limit: int | None = 1000) -> AsyncIterator[c.ModelPrice]:
         """Iterates over the items of all pages. List current prices by model, each with its source."""
         return self._iterate(Operation("GET", "/v1/prices/models", query={"consistency": consistency, "q": q, "source": source, "after": after, "limit": limit}))
 
@@ -2331,15 +2331,15 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List your personal tokens, without their secrets."""
         return self._iterate(Operation("GET", "/v1/me/tokens", query={"consistency": consistency}))
 
-    def iter_period_totals(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.PeriodTotal]:
+    def iter_period_totals(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.PeriodTotal]:
         """Iterates over the items of all pages. List what a customer's periods count as in revenue, newest first: prepaid, open and ended ones."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/entities/{id}/plan/totals", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_plan_periods(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.PlanPeriod]:
+    def iter_plan_periods(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.PlanPeriod]:
         """Iterates over the items of all pages. List a customer's closed periods, newest first, with what was used, rolled over, expired and is overage."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/entities/{id}/plan/periods", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_policies(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Policy]:
+    def iter_policies(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Policy]:
         """Iterates over the items of all pages. List an account's policies by id."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/policies", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
@@ -2367,7 +2367,7 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List the latest rejected events that name an unknown account, from every live node."""
         return self._iterate(Operation("GET", "/v1/rejected", query={"consistency": consistency, "code": code, "limit": limit}))
 
-    def iter_requests(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, state: Literal["pending", "approved", "denied", "withdrawn", "expired"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Request]:
+    def iter_requests(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, state: Literal["pending", "approved", "denied", "withdrawn", "expired"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Request]:
         """Iterates over the items of all pages. List the requests that the caller made or can approve, oldest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/requests", ids={"account": account}, query={"consistency": consistency, "state": state, "order": order, "limit": limit, "after": after}))
 
@@ -2387,11 +2387,11 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List an account's log exports (sinks)."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/sinks", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_statements(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.StatementHead]:
+    def iter_statements(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.StatementHead]:
         """Iterates over the items of all pages. The account's finalized statements, latest first, without their rows."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/statements", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_subject_values(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, prefix: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.SubjectValue]:
+    def iter_subject_values(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, prefix: str | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.SubjectValue]:
         """Iterates over the items of all pages. List the values of a default's subject with their balances, ascending."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"consistency": consistency, "prefix": prefix, "limit": limit, "after": after}))
 
@@ -2399,19 +2399,19 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. Count and sum unattributed events, by the unknown entities that they named."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/unattributed", ids={"account": account}, query={"consistency": consistency, "from": from_, "to": to, "after": after}))
 
-    def iter_sum_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, period: Literal["current", "previous"] | None = None, exact: bool | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.UsageSum]:
+    def iter_sum_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, period: Literal["current", "previous"] | None = None, exact: bool | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, capability: str | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.UsageSum]:
         """Iterates over the items of all pages. Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/usage", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "bucket": bucket, "from": from_, "to": to, "period": period, "exact": exact, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model, "capability": capability, "limit": limit, "after": after}))
 
-    def iter_team_members(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.TeamMember]:
+    def iter_team_members(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.TeamMember]:
         """Iterates over the items of all pages. List the members who hold a role at a team or a project, by id, each with their own keys that spend outside it."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/entities/{id}/members", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_tokens(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Token]:
+    def iter_tokens(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Token]:
         """Iterates over the items of all pages. List access tokens, without their secrets; a token of one account sees that account's."""
         return self._iterate(Operation("GET", "/v1/tokens", query={"consistency": consistency, "account": account, "limit": limit, "after": after}))
 
-    def iter_tree(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, rows: Literal["budgets", "entities"] | None = None, entity_types: list[str] | None = None, capabilities: list[str] | None = None, search: str | None = None, subtree: str | None = None, depth: int | None = None, min_utilization: str | None = None, scope: Literal["all", "unscoped", "scoped"] | None = None, subjects: bool | None = None, live_keys: bool | None = None, spendable: bool | None = None, sort_by: Literal["utilization", "used", "limit", "id", "created_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.TreeRow]:
+    def iter_tree(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, rows: Literal["budgets", "entities"] | None = None, entity_types: list[str] | None = None, capabilities: list[str] | None = None, search: str | None = None, subtree: str | None = None, depth: int | None = None, min_utilization: str | None = None, scope: Literal["all", "unscoped", "scoped"] | None = None, subjects: bool | None = None, live_keys: bool | None = None, spendable: bool | None = None, sort_by: Literal["utilization", "used", "limit", "id", "created_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.TreeRow]:
         """Iterates over the items of all pages. List entities with their usage, limit and what they can spend, or their budgets, filtered and sorted; archived entities are omitted."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/tree", ids={"account": account}, query={"consistency": consistency, "rows": rows, "entity_types": entity_types, "capabilities": capabilities, "search": search, "subtree": subtree, "depth": depth, "min_utilization": min_utilization, "scope": scope, "subjects": subjects, "live_keys": live_keys, "spendable": spendable, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
