@@ -237,6 +237,7 @@ async function setUp(kind: Kind) {
     const found = (await ask(`${path}/${kind.read ?? kind.path}`)) as Stored & { items?: Stored[] };
     const object = found.items?.findLast((item) => item.id === "taken" || item.entity === "web") ?? found;
     const byItself = ["updated_at", "warnings", "last_run_at", "last_error", "error"];
+    if (kind.path.startsWith("cost-reports")) byItself.push("status"); // of its first run
     return Object.fromEntries(Object.entries(object).filter(([name]) => !byItself.includes(name)));
   }
   return { outside, read, write: () => ask(`${path}/${kind.path}`, "PUT", kind.list ? { [kind.list]: [full] } : full) };

@@ -120,7 +120,7 @@ function ChannelForm({ close }: { close: (id?: string) => void }) {
   const call = { ...put(["accounts", account, "channels", id || "ID"], body), create_only: true };
   const creation = useCreation(id);
   const create = useChange((_: void) => creation.send(call) as Promise<Channel>, (made) => { if (!made.secret) close(id); });
-  const cli = `channel set ${quote(account)} ${quote(id || "ID")} ${mail ? [...to.map((t) => `--email ${quote(t)}`), ...(concerned ? ["--email-concerned"] : [])].join(" ") : `--${type} ${quote(url || "URL")}`}${hears.length ? ` --events ${quote(hears.join(","))}` : ""}${entity ? ` --entity ${quote(entity)}` : ""}`;
+  const cli = `channel set ${quote(account)} ${quote(id || "ID")} ${mail ? [...to.map((t) => `--email ${quote(t)}`), ...(concerned ? ["--email-concerned"] : [])].join(" ") : `--${quote(type)} ${quote(url || "URL")}`}${hears.length ? ` --events ${quote(hears.join(","))}` : ""}${entity ? ` --entity ${quote(entity)}` : ""}`;
   const nameError = creation.taken && <Taken by="channel" page="alerts" q={{ view: "channels", channel: id }} />;
   return (
     <Modal opened onClose={() => close(create.data?.id)} title={create.data?.secret ? `The secret of “${id}”` : "New channel"} size="lg" closeOnClickOutside={!create.data}>

@@ -16,9 +16,9 @@ import { Note } from "./Say";
 type Switched = Pick<Kin, "id" | "name" | "observe" | "observe_since">;
 
 const positions = {
-  observe: { value: true, flag: "--observe" },
-  enforce: { value: false, flag: "--enforce" },
-  follow: { value: null, flag: "--remove observe" },
+  observe: { value: true, cli: "--observe" },
+  enforce: { value: false, cli: "--enforce" },
+  follow: { value: null, cli: "--remove observe" },
 };
 type Position = keyof typeof positions;
 
@@ -38,7 +38,7 @@ export function useMaySwitch(entity: string): boolean {
 export function SwitchForm({ of, first, close }: { of: Switched; first?: Position; close: () => void }) {
   const { id: account } = useAccount();
   const [position, setPosition] = useState(first ?? positionOf(of));
-  const { value, flag } = positions[position];
+  const { value, cli } = positions[position];
   const write = {
     ...put(["accounts", account, "entities"], { entities: [{ id: of.id, observe: value }] }),
     only: ["observe"],
@@ -61,7 +61,7 @@ export function SwitchForm({ of, first, close }: { of: Switched; first?: Positio
       </Radio.Group>
       <WritePreview write={isChanged && write} only={["stops_callers", "lifts_limit"]} />
       <SaveButtons save={save} label="Save" disabled={!isChanged} close={close} />
-      <Same cli={`entity set ${quote(account)} ${quote(of.id)} ${flag}`} call={call} previewed />
+      <Same cli={`entity set ${quote(account)} ${quote(of.id)} ${cli}`} call={call} previewed />
     </FormDialog>
   );
 }

@@ -85,7 +85,7 @@ function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
   const headersValid = headers.every((h) => headerOf(h).every(Boolean));
   const form = useNamedEdit(!!s, body, id);
   const save = useChange((_: void, a) => form.save(["accounts", a, "sinks", id]), close);
-  const cli = `sink set ${quote(account)} ${quote(id || "ID")} --type ${type}${chosenEncoding ? ` --encoding ${chosenEncoding}` : ""} --url ${quote(url || "URL")}${headers.map((h) => ` --header ${quote(headerOf(h).join("="))}`).join("")}${entity ? ` --entity ${quote(entity)}` : ""}${percent < 100 ? ` --sample ${percent / 100}` : ""}${content ? " --content" : ""}`;
+  const cli = `sink set ${quote(account)} ${quote(id || "ID")} --type ${quote(type)}${chosenEncoding ? ` --encoding ${quote(chosenEncoding)}` : ""} --url ${quote(url || "URL")}${headers.map((h) => ` --header ${quote(headerOf(h).join("="))}`).join("")}${entity ? ` --entity ${quote(entity)}` : ""}${percent < 100 ? ` --sample ${percent / 100}` : ""}${content ? " --content" : ""}`;
   const nameError = form.taken && <Taken by="export" page="settings" q={{ show: "sinks" }} close={close} />;
   return (
     <FormDialog title={s ? `Edit “${s.id}”` : "New export"} size="lg" close={close} submit={() => save.mutate()}>
