@@ -36,6 +36,11 @@ class Countdown:
         self._looked_at = now
         return self.spent >= self._seconds
 
+    def slow_down(self) -> None:
+        """Doubles the slice after the node has let one pass, so that a thousand waiting threads seldom wake."""
+        self.is_over()
+        self.slice = max(min(2 * self.slice, self._seconds - self.spent), MIN_SLICE_SECONDS)
+
 
 class Silence(Countdown):
     """Counts down a share of a try, and starts again whenever the route answers any request."""

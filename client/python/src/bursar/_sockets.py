@@ -65,13 +65,13 @@ class Socket:
         return response
 
     def _wait(self, countdown: Countdown, operation: Callable[..., T], *arguments: Any) -> T:
-        if self._socket.gettimeout() != countdown.slice:
-            self._socket.settimeout(countdown.slice)
         while not countdown.is_over():
+            if self._socket.gettimeout() != countdown.slice:
+                self._socket.settimeout(countdown.slice)
             try:
                 return operation(*arguments)
             except TimeoutError:
-                continue
+                countdown.slow_down()
         raise TimeoutError
 
     def is_stale(self) -> bool:
