@@ -74,26 +74,21 @@ func (s *state) assignmentsOf(m *treeNode) []*Assignment {
 // addEntity adds e to the tree, or replaces the entity with the same id, even if that has another
 // parent.
 func (t *tenant) addEntity(e *Entity) *treeNode {
-	t.hasSwitch = t.hasSwitch || e.SwitchedAt != 0
 	m := t.entities[e.ID]
 	if m == nil || m.Name != e.Name || m.Type != e.Type || !maps.Equal(m.Metadata, e.Metadata) {
 		t.forgetNames(e.ID)
 	}
+	staysInPlace := m != nil && m.Parent == e.Parent
 	if m == nil {
-		m = &treeNode{Entity: *e}
-		t.entities[e.ID] = m
-		t.order.insert(m)
-		t.capitals.add(e)
-	} else if e.ID != t.ID && m.Parent != e.Parent {
+		m = &treeNode{}
+	} else if !staysInPlace && e.ID != t.ID {
 		t.entities[m.Parent].children.remove(m)
-		m.Entity = *e
 		t.moves++
-	} else {
-		m.Entity = *e
-		return m
 	}
-	if e.ID == t.ID {
-		return m // the root has no parent
+	m.Entity = *e
+	t.fileEntity(m)
+	if staysInPlace || e.ID == t.ID { // the root has no parent
+		return m
 	}
 	parent := t.entities[e.Parent]
 	if parent == nil { // the parent comes later in the same command; see adoptOrphans
@@ -103,6 +98,17 @@ func (t *tenant) addEntity(e *Entity) *treeNode {
 	m.Parent = parent.ID
 	parent.adopt(m)
 	return m
+}
+
+// fileEntity brings the account's indexes up to date with a new or changed entity.
+func (t *tenant) fileEntity(m *treeNode) {
+	t.hasSwitch = t.hasSwitch || m.SwitchedAt != 0
+	known := len(t.entities)
+	t.entities[m.ID] = m
+	if isNew := len(t.entities) > known; isNew { // spares a store that is being loaded a second look-up
+		t.order.insert(m)
+		t.capitals.add(&m.Entity)
+	}
 }
 
 // removeEntity removes an entity without children and assignments.
