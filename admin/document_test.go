@@ -58,6 +58,7 @@ var contract = []string{
 	"POST /v1/accounts/{account}/entities/{id}/archive",
 	"POST /v1/accounts/{account}/entities/{id}/unarchive",
 	"POST /v1/accounts/{account}/entities/{id}/move",
+	"POST /v1/accounts/{account}/entities/{id}/sync",
 	"PUT /v1/accounts/{account}/assignments",
 	"GET /v1/accounts/{account}/assignments",
 	"GET /v1/accounts/{account}/assignments/{id}",

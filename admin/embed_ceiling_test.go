@@ -150,6 +150,7 @@ func (w *vendor) attempts(entity, subject string) (all []admintest.Operation) {
 	try("PUT", "/entities/"+entity+"/policies", `{"policies":["pro"]}`)
 	try("PUT", "/entities/"+entity+"/plan", `{"plan":"pro","quantity":9}`)
 	try("POST", "/entities/intern/move", `{"parent":"sales"}`)
+	try("POST", "/entities/sales/sync", `{"entities":[{"id":"intern"}],"take_from_others":true,"archive_missing":true}`)
 	try("POST", "/keys/"+w.key+"/move", `{"entity":"sales"}`)
 	return all
 }

@@ -60,6 +60,7 @@ var roleMatrix = []roleCase{
 	{"POST", "/v1/accounts/acme/entities/bob/archive", "", 403, 403, 200, 200, 403, 403, 200, 404},
 	{"POST", "/v1/accounts/acme/entities/bob/unarchive", "", 403, 403, 200, 200, 403, 403, 200, 404},
 	{"POST", "/v1/accounts/acme/entities/carol/move", `{"parent":"team-a"}`, 403, 403, 200, 200, 403, 403, 200, 404},
+	{"POST", "/v1/accounts/acme/entities/alice/sync", `{"entities":[{"id":"alice-lab","type":"team"}]}`, 403, 403, 200, 200, 403, 403, 200, 404},
 
 	{"PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"alice","capability":"usd","limit":5,"cadence":"day"}]}`, 403, 403, 200, 200, 403, 403, 200, 404},
 	{"PUT", "/v1/accounts/acme/defaults/{default}", `{"subject":"end_user","budgets":[{"capability":"usd","limit":5,"cadence":"day"}]}`, 403, 403, 200, 200, 403, 403, 200, 404},

@@ -56,6 +56,11 @@ func TestSDKAndServerSpeakTheSameLanguage(t *testing.T) {
 	ok("ArchiveEntity", err)
 	_, err = sdk.UnarchiveEntity(ctx, "globex", "ann")
 	ok("UnarchiveEntity", err)
+	changes, err := sdk.SyncEntities(ctx, "globex", "team-b", client.Sync{Entities: []client.SyncEntity{{ID: "ann", Name: new("Ann")}}})
+	ok("SyncEntities", err)
+	if len(changes.Updated) != 1 {
+		t.Errorf("changes = %+v", changes)
+	}
 
 	limit := int64(100)
 	made, err := sdk.PutAssignments(ctx, "globex", []client.Assignment{

@@ -33,7 +33,7 @@ type Account struct {
 
 	EmbedOrigins *[]string  `json:"embed_origins,omitempty" omitted:"stays" replace:"keeps" doc:"sites whose pages may frame the account's embedded view, such as https://app.example; if omitted, they stay"`
 	PurgeAt      *time.Time `json:"purge_at,omitempty" readOnly:"true" doc:"set if the account is deleted: until then it can be undeleted"`
-	Frozen       bool       `json:"frozen" required:"false" readOnly:"true"`
+	Frozen       bool       `json:"frozen" required:"false" readOnly:"true" doc:"a PUT with another value than the stored one is refused"`
 	CreatedAt    *time.Time `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt    *time.Time `json:"updated_at,omitempty" readOnly:"true"`
 
@@ -47,6 +47,7 @@ func (a *Admin) PutAccount(ctx context.Context, account Account) (Account, error
 		Name: account.Name, Timezone: account.Timezone, DetectSubjects: account.DetectSubjects, Pseudonymize: account.Pseudonymize,
 		EndUserHeader: account.EndUserHeader, MemberHeader: account.MemberHeader, EmbedOrigins: account.EmbedOrigins, AlignBudgets: account.AlignBudgets,
 		HelpText: account.HelpText, HelpURL: account.HelpURL, RefuseUnknownEntities: account.RefuseUnknownEntities,
+		Frozen: account.Frozen,
 	})
 }
 

@@ -31,14 +31,14 @@ type Entity struct {
 	Parent    *string           `json:"parent" entity:"parent" omitted:"kept" unset:"=account" required:"false" doc:"default for a new entity: the account's root; null for the root itself"`
 	Name      string            `json:"name" required:"false"`
 	Metadata  map[string]string `json:"metadata" required:"false"`
-	Archived  bool              `json:"archived" required:"false" readOnly:"true"`
+	Archived  bool              `json:"archived" required:"false" readOnly:"true" doc:"a PUT with another value than the stored one is refused. The Go client's false counts as left out"`
 	CreatedAt *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
 
 	Observe      *bool      `json:"observe,omitempty" omitted:"stays" doc:"true: no budget, balance or rate limit at or below it refuses a call; false: they do, also below an entity that observes; absent: as its parent. Changing it needs assignment:write above the entity"`
 	ObserveSince *time.Time `json:"observe_since,omitempty" readOnly:"true" doc:"when observe got its value"`
 
-	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared; or to an archiving: the plans that go on"`
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared, and that the entity stays archived; or to an archiving: the plans that go on"`
 }
 
 // Entities is the body of PUT …/entities and its answer.
@@ -182,7 +182,8 @@ func (a *Admin) EntityTypes(ctx context.Context) iter.Seq2[EntityType, error] {
 }
 
 // PutEntities creates entities, or changes their names and metadata, and returns them as stored.
-// Their order does not matter. Use MoveEntity to change the parent of an existing entity.
+// Their order does not matter. Use MoveEntity to change the parent of an existing entity, or SyncEntities for a whole
+// subtree. An archived entity stays archived, and has a warning.
 func (a *Admin) PutEntities(ctx context.Context, account string, entities []Entity) ([]Entity, error) {
 	out, err := write[Entities](ctx, a, http.MethodPut, accountPath(account)+"/entities", repeatable, Entities{Entities: entities})
 	return out.Entities, err

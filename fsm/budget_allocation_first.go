@@ -99,7 +99,7 @@ func (p prospect) mayReachUnsetPool(ch assignmentChange) bool {
 // guaranteeNewPools follows a change of the tree, or a deletion, that may have given pools their first allocations
 // from at or below an entity.
 func (t *txn) guaranteeNewPools(tn *tenant, entity string) {
-	if len(tn.carved) == 0 || t.old(replay.PoolsAreNotGuaranteed) {
+	if len(tn.carved) == 0 || t.syncsTree || t.old(replay.PoolsAreNotGuaranteed) {
 		return
 	}
 	meters := map[meter]bool{}

@@ -83,7 +83,7 @@ func (t *txn) recount(tn *tenant, sp Spender, x step) {
 // awaitBackfill has the leader look for the entities that this entry leaves behind.
 func (t *txn) awaitBackfill(tn *tenant) {
 	switch t.cmd.Body.(type) {
-	case PutEntities, PutDefault: // their writers call Backfill, so that no sign-up has the leader walk the whole account
+	case PutEntities, SyncEntities, PutDefault: // their writers call Backfill, so that no sign-up has the leader walk the whole account
 	default:
 		tn.defaults.changed = t.index
 	}

@@ -39,8 +39,13 @@ func (t *txn) checkRevision() *Error {
 	if r == nil || t.isUnchangedSince(r) {
 		return nil
 	}
+	return staleSince(r.Index)
+}
+
+// staleSince refuses a command that was made from what its actor had read at an index.
+func staleSince(index uint64) *Error {
 	err := conflict("it was changed by another request while this one was in progress; retry")
-	err.Numbers = map[string]int64{numberStaleRevision: int64(r.Index)}
+	err.Numbers = map[string]int64{numberStaleRevision: int64(index)}
 	return err
 }
 

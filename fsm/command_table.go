@@ -27,6 +27,7 @@ var commands = [...]entryKind{
 	kindPutEntities:         on((*txn).applyPutEntities),
 	kindArchiveEntity:       on((*txn).applyArchiveEntity),
 	kindMoveEntity:          on((*txn).applyMoveEntity),
+	kindSyncEntities:        on((*txn).applySyncEntities),
 	kindPutAssignments:      on((*txn).applyPutAssignments),
 	kindDeleteAssignment:    on((*txn).applyDeleteAssignment),
 	kindPutDefault:          on((*txn).applyPutDefault),

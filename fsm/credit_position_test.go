@@ -80,7 +80,15 @@ var customerWrites = map[kind]func(*life) Body{
 	kindDeleteAssignment: func(l *life) Body { return DeleteAssignment{"acme", l.a.ID} },
 	kindArchiveEntity:    func(l *life) Body { return ArchiveEntity{"acme", "alice", l.IntN(3) == 0} },
 	kindMoveEntity:       func(*life) Body { return MoveEntity{"acme", "alice", "acme"} },
-	kindModule:           func(l *life) Body { return planEdit{amount: 500 + l.Int64N(1500)} },
+	kindSyncEntities: func(l *life) Body {
+		rows := []SyncRow{{ID: []string{"alice", "bo"}[l.IntN(2)], Type: "user"}}
+		var plan SyncPlan
+		l.m.View(func(v *View) {
+			plan, _ = v.PlanSync(Sync{Account: "acme", Under: "acme", Rows: rows, ArchiveMissing: l.IntN(3) == 0, RestoreArchived: true})
+		})
+		return plan.Command
+	},
+	kindModule: func(l *life) Body { return planEdit{amount: 500 + l.Int64N(1500)} },
 }
 
 // planEdit stands for the write of a policy, which is a module's.

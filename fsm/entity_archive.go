@@ -45,21 +45,16 @@ func (t *txn) applyArchiveEntity(c ArchiveEntity) *Error {
 }
 
 func (t *txn) unarchive(tn *tenant, e *Entity) *Error {
-	switch {
-	case !e.Archived:
+	if !e.Archived {
 		return nil
-	case e.ArchivedBy != e.ID:
-		return conflict("entity %q is archived along with %q; unarchive that one", e.ID, e.ArchivedBy)
-	case tn.entities[e.Parent].Archived:
-		return conflict("entity %q hangs under %q, which is archived; unarchive %q first", e.ID, e.Parent, tn.entities[e.Parent].ArchivedBy)
+	}
+	if err := tn.checkUnarchive(e); err != nil {
+		return err
 	}
 	back := map[string]bool{}
-	tn.walk(e.ID, func(d *Entity, _ int) bool {
-		if d.ArchivedBy == e.ID {
-			back[d.ID] = true
-		}
-		return true
-	})
+	for _, d := range tn.rearchived(e.ID, e.ID, "") {
+		back[d.ID] = true
+	}
 	if _, err := t.checkDivision(prospect{s: t.s, tn: tn, restored: back, asking: back}, tn.carvedBelow(back)); err != nil {
 		return err
 	}
@@ -68,24 +63,46 @@ func (t *txn) unarchive(tn *tenant, e *Entity) *Error {
 	return nil
 }
 
-// setArchived changes ArchivedBy from one value to another in e's subtree. Empty means not
-// archived.
+// checkUnarchive checks all of a restore but its allocations.
+func (tn *tenant) checkUnarchive(e *Entity) *Error {
+	switch {
+	case e.ArchivedBy != e.ID:
+		return conflict("entity %q is archived along with %q; unarchive that one", e.ID, e.ArchivedBy)
+	case tn.entities[e.Parent].Archived:
+		return conflict("entity %q hangs under %q, which is archived; unarchive %q first", e.ID, e.Parent, tn.entities[e.Parent].ArchivedBy)
+	}
+	return nil
+}
+
+// rearchived returns copies of the entities at and below top whose ArchivedBy is from, with to in its place. Empty means
+// not archived.
+func (tn *tenant) rearchived(top, from, to string) (copies []Entity) {
+	tn.walk(top, func(d *Entity, _ int) bool {
+		if d.ArchivedBy == from {
+			next := *d
+			next.Archived = to != ""
+			next.ArchivedBy = to
+			copies = append(copies, next)
+		}
+		return true
+	})
+	return copies
+}
+
+// storeRearchived stores what rearchived returns.
+func (t *txn) storeRearchived(tn *tenant, top, from, to string) {
+	for _, next := range tn.rearchived(top, from, to) {
+		next.UpdatedAt = t.s.now
+		t.storeEntity(tn, &next)
+	}
+}
+
+// setArchived changes ArchivedBy from one value to another in e's subtree, and puts that on the audit trail.
 func (t *txn) setArchived(tn *tenant, e *Entity, from, to string, action string) {
 	tn.forgetGiven()
 	t.subtreeChanged(tn, e.ID)
 	before := e.document()
-	var change []*Entity
-	tn.walk(e.ID, func(d *Entity, _ int) bool {
-		if d.ArchivedBy == from {
-			change = append(change, d)
-		}
-		return true
-	})
-	for _, d := range change {
-		next := *d
-		next.Archived, next.ArchivedBy, next.UpdatedAt = to != "", to, t.s.now
-		t.storeEntity(tn, &next)
-	}
+	t.storeRearchived(tn, e.ID, from, to)
 	t.audit(action, tn.ID, e.ID, before, tn.entities[e.ID].document())
 }
 

@@ -35,10 +35,15 @@ func (t *txn) applyMoveEntity(c MoveEntity) *Error {
 	if err := t.checkMove(tn, e, c.Parent); err != nil {
 		return err
 	}
-	formerDay := t.s.billingDay(tn, c.ID)
-	t.move(tn, e, c.Parent)
-	t.changeDay(tn, c.ID, formerDay, t.s.now)
+	t.moveEntity(tn, c)
 	return nil
+}
+
+// moveEntity makes a move that has been checked. The budgets that it takes along follow their new billing day.
+func (t *txn) moveEntity(tn *tenant, c MoveEntity) {
+	formerDay := t.s.billingDay(tn, c.ID)
+	t.move(tn, &tn.entities[c.ID].Entity, c.Parent)
+	t.changeDay(tn, c.ID, formerDay, t.s.now)
 }
 
 // moveKey moves the entity of a key, for the module that keeps keys.
@@ -120,6 +125,17 @@ func (t *txn) restartAtNewCustomer(tn *tenant, moved, formerParent string) {
 }
 
 func (t *txn) checkMove(tn *tenant, e *Entity, parent string) *Error {
+	moved := map[string]bool{}
+	if err := t.checkPlace(tn, e, parent, moved); err != nil {
+		return err
+	}
+	would := prospect{s: t.s, tn: tn, parents: map[string]string{e.ID: parent}, asking: moved}
+	_, err := t.checkDivision(would, tn.carvedBelow(moved))
+	return err
+}
+
+// checkPlace checks all of a move but its allocations. It adds the entity and those below it to moved.
+func (t *txn) checkPlace(tn *tenant, e *Entity, parent string, moved map[string]bool) *Error {
 	p := tn.entities[parent]
 	switch {
 	case p == nil:
@@ -139,7 +155,6 @@ func (t *txn) checkMove(tn *tenant, e *Entity, parent string) *Error {
 	}
 	var levels int
 	cycle := false
-	moved := map[string]bool{}
 	tn.walk(e.ID, func(d *Entity, level int) bool {
 		levels = max(levels, level+1)
 		cycle = cycle || d.ID == parent
@@ -154,6 +169,5 @@ func (t *txn) checkMove(tn *tenant, e *Entity, parent string) *Error {
 		err.Numbers = map[string]int64{"limit": MaxDepth, "requested": int64(depth)}
 		return err
 	}
-	_, err := t.checkDivision(prospect{s: t.s, tn: tn, moved: e.ID, parent: parent, asking: moved}, tn.carvedBelow(moved))
-	return err
+	return nil
 }

@@ -31,6 +31,7 @@ type entityPut struct {
 	tn    *tenant
 	items []Entity
 	index map[string]int // index of an item, by its id
+	first int            // the place of the first item in the caller's list
 
 	module bool // a module asks; only a module makes and changes entities of type TypeKey
 }
@@ -57,7 +58,7 @@ func (p *entityPut) storeAll() {
 }
 
 // field names a field of item i.
-func (p *entityPut) field(i int, name string) string { return item("entities", i) + "." + name }
+func (p *entityPut) field(i int, name string) string { return item("entities", p.first+i) + "." + name }
 
 // validate normalizes the items. It checks each against the tree as the whole call would leave it.
 func (p *entityPut) validate() *Error {

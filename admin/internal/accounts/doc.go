@@ -7,6 +7,7 @@
 //	account_delete.go   closing an account; the nodes' scrubs
 //	entity.go           creating and moving entities
 //	entity_archive.go   archiving them, and the plans that outlast that
+//	entity_sync.go      making a subtree equal to a list
 //	entity_observe.go   who may have an entity observe
 //	catalog.go          entity types and capabilities
 //	search.go           finding entities, keys and events

@@ -26,6 +26,8 @@ func (h *Handlers) entityRoutes() {
 		Summary: "Restore an archived entity with its subtree", Reach: api.OfAccount, Needs: "entity:write", At: "path.id"}, h.archive(false))
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/{id}/move", ID: "move-entity", Tag: "entities",
 		Summary: "Move an entity with its subtree to another parent", Reach: api.OfAccount, Needs: "entity:write", At: "path.id"}, h.moveEntity)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/{id}/sync", ID: "sync-entities", Tag: "entities", MaxBody: maxSyncBytes,
+		Summary: "Make the tree below an entity equal to a list, all or none", Reach: api.OfAccount, Needs: "entity:write", At: api.InHandler}, h.syncEntities)
 }
 
 type listEntitiesInput struct {
@@ -78,6 +80,9 @@ func (h *Handlers) putEntities(ctx context.Context, in *putEntitiesInput) (*api.
 	if err := cmp.Or(h.allowEntities(ctx, &put), h.turnSwitches(ctx, &put, in.Body.Entities)); err != nil {
 		return nil, err
 	}
+	if err := h.checkArchivedKept(ctx, in.Account, in.Body.Entities); err != nil {
+		return nil, err
+	}
 	h.Machine().View(func(v *fsm.View) {
 		for _, e := range put.Items {
 			api.Replaces(ctx, e.ID, api.WireOrNil(v.Entity(in.Account, e.ID), wireEntity))
@@ -100,6 +105,9 @@ func (h *Handlers) putEntities(ctx context.Context, in *putEntitiesInput) (*api.
 				return api.GoneAgain("entity", put.Items[i].ID)
 			}
 			out.Body.Entities[i] = wireEntity(e)
+			if e.Archived && !in.Body.Entities[i].Archived {
+				out.Body.Entities[i].Warnings = []string{stillArchived(e)}
+			}
 		}
 		return nil
 	})
@@ -156,20 +164,7 @@ type moveEntityInput struct {
 }
 
 func (h *Handlers) moveEntity(ctx context.Context, in *moveEntityInput) (*api.Response[client.Entity], error) {
-	if err := h.AllowBelow(ctx, in.Account, "entity:write", cmp.Or(in.Body.Parent, in.Account)); err != nil {
-		return nil, err
-	}
-	if err := h.allowMoveToObserved(ctx, in.Account, in.ID, cmp.Or(in.Body.Parent, in.Account)); err != nil {
-		return nil, err
-	}
-	_, err := h.View(func(v *fsm.View) error {
-		who, e := api.Caller(ctx), v.Entity(in.Account, in.ID)
-		if who.Token() != nil || e == nil {
-			return nil
-		}
-		return api.MayLeave(v, who.In(in.Account), e.Parent, cmp.Or(in.Body.Parent, in.Account))
-	})
-	if err != nil {
+	if err := h.allowMove(ctx, in.Account, in.ID, cmp.Or(in.Body.Parent, in.Account)); err != nil {
 		return nil, err
 	}
 	if err := h.Propose(ctx, fsm.MoveEntity{Account: in.Account, ID: in.ID, Parent: in.Body.Parent}); err != nil {
@@ -177,6 +172,24 @@ func (h *Handlers) moveEntity(ctx context.Context, in *moveEntityInput) (*api.Re
 	}
 	h.budgets.BackfillDefaults(ctx, in.Account, h.Machine().Subtree(in.Account, in.ID))
 	return h.readEntity(in.Account, in.ID)
+}
+
+// allowMove judges where an entity goes, and what it leaves. The caller must judge the entity itself.
+func (h *Handlers) allowMove(ctx context.Context, account, id, parent string) error {
+	if err := h.AllowBelow(ctx, account, "entity:write", parent); err != nil {
+		return err
+	}
+	if err := h.allowMoveToObserved(ctx, account, id, parent); err != nil {
+		return err
+	}
+	_, err := h.View(func(v *fsm.View) error {
+		who, e := api.Caller(ctx), v.Entity(account, id)
+		if who.Token() != nil || e == nil {
+			return nil
+		}
+		return api.MayLeave(v, who.In(account), e.Parent, parent)
+	})
+	return err
 }
 
 func (h *Handlers) readEntity(account, id string) (*api.Response[client.Entity], error) {

@@ -1,9 +1,12 @@
 package accounts
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"sync"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
@@ -19,27 +22,51 @@ func (h *Handlers) archive(archived bool) func(context.Context, *api.ObjectInput
 			return nil, err
 		}
 		out, err := h.readEntity(in.Account, in.ID)
-		if err == nil && archived && h.Allow(ctx, in.Account, "assignment:read", in.ID) == nil {
-			out.Body.Warnings = h.warningsOfLivePlans(in.Account, in.ID)
+		if err == nil && archived {
+			out.Body.Warnings = h.warningsOfLivePlans(ctx, in.Account, h.Machine().Subtree(in.Account, in.ID))
 		}
 		return out, err
 	}
 }
 
-// warningsOfLivePlans names the plans at and below an entity that go on renewing.
-func (h *Handlers) warningsOfLivePlans(account, top string) (warnings []string) {
-	h.Machine().EachEntity(fsm.EntityQuery{Account: account, Part: fsm.PartAt(top)}, func(v *fsm.View, e *fsm.Entity) bool {
-		plan := v.PlanToRenew(account, e.ID)
-		if plan == "" {
-			return true
+// checkArchivedKept refuses a PUT that says of an entity that it is archived, or that it is not, if that is not so.
+func (h *Handlers) checkArchivedKept(ctx context.Context, account string, rows []client.Entity) error {
+	stated := sync.OnceValue(func() []change.Object { return change.Objects(api.StatedBody(ctx)["entities"]) })
+	for i, row := range rows {
+		var stored fsm.Entity
+		h.Machine().View(func(v *fsm.View) { stored = *cmp.Or(v.Entity(account, row.ID), &stored) })
+		switch {
+		case row.Archived == stored.Archived:
+		case row.Archived:
+			const format = "entity %q is not archived, and a PUT does not archive it; leave archived out, and use POST /v1/accounts/%s/entities/%s/archive"
+			return api.Conflict(format, row.ID, account, row.ID)
+		case i < len(stated()) && stated()[i]["archived"] == false:
+			const format = "entity %q is archived, and a PUT does not restore it; leave archived out, or first use POST /v1/accounts/%s/entities/%s/unarchive"
+			return api.Conflict(format, row.ID, account, stored.ArchivedBy)
+		}
+	}
+	return nil
+}
+
+// stillArchived warns the writer of an archived entity, who may have meant to add it again.
+func stillArchived(e *fsm.Entity) string {
+	restore := input.Command("entity unarchive %s %s", e.Account, e.ArchivedBy)
+	return fmt.Sprintf("Entity %s stays archived, so its calls are refused. To restore it: %s", e.ID, restore)
+}
+
+// warningsOfLivePlans names the plans of archived entities that go on renewing, if the caller may read them.
+func (h *Handlers) warningsOfLivePlans(ctx context.Context, account string, entities []string) (warnings []string) {
+	for _, id := range entities {
+		var plan string
+		h.Machine().View(func(v *fsm.View) { plan = v.PlanToRenew(account, id) })
+		if plan == "" || h.Allow(ctx, account, "assignment:read", id) != nil {
+			continue
 		}
 		if len(warnings) == maxPlanWarnings {
-			warnings = append(warnings, "More plans below "+top+" go on.")
-			return false
+			return append(warnings, "More plans go on.")
 		}
 		const format = "Plan %s of %s goes on, and each renewal counts as sold. To end that, cancel the plan: %s"
-		warnings = append(warnings, fmt.Sprintf(format, plan, e.ID, input.Command("entity plan %s %s --cancel", account, e.ID)))
-		return true
-	})
+		warnings = append(warnings, fmt.Sprintf(format, plan, id, input.Command("entity plan %s %s --cancel", account, id)))
+	}
 	return warnings
 }

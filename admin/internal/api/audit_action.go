@@ -44,6 +44,7 @@ var irregularActions = map[string]string{
 	"set-member-end-date":     "member.end_date",
 	"sign-out":                "session.delete",
 	"sign-out-member":         "member.sign_out",
+	"sync-entities":           "entity.put",
 	"write-off-segment":       "ledger.write_off",
 	"test-account-provider":   "provider.test",
 

@@ -61,6 +61,8 @@ func (h *Handlers) createKey(ctx context.Context, in *createKeyInput) (*api.Resp
 		return nil, api.InvalidField("name", "is required: say what the key is for")
 	case x.Entity == "":
 		return nil, api.InvalidField("entity", "is required: the id of the entity that the key is for")
+	case stops(x.Status):
+		return nil, api.InvalidField("status", "is %q, but a new key is active; leave it out", x.Status)
 	}
 	secret, digest := api.NewKeySecret()
 	make := access.MakeKey{Seed: api.NewKeySeed(), Budgets: h.keyBudgets(ctx, in.Account, "", x.Entity, x.Budgets), Key: access.Key{
@@ -95,6 +97,11 @@ func (h *Handlers) createKey(ctx context.Context, in *createKeyInput) (*api.Resp
 		out.Body.Secret = secret
 	}
 	return out, err
+}
+
+// stops reports whether a body's status asks to stop a key, which only the key's own routes do.
+func stops(status string) bool {
+	return status == string(access.Disabled) || status == string(access.Revoked)
 }
 
 type listKeysInput struct {
@@ -162,6 +169,9 @@ func (h *Handlers) putKey(ctx context.Context, in *putKeyInput) (*api.Response[c
 	}
 	if x.Entity != "" && x.Entity != now.Body.Entity {
 		return nil, api.Conflict("the key is for %q, which a PUT does not change; to charge it to %q, use bursar key move", now.Body.Entity, x.Entity)
+	}
+	if stops(x.Status) && now.Body.Status == string(access.Active) {
+		return nil, api.Conflict("the key is active, and a PUT does not stop it; leave status out, and use bursar key disable or bursar key revoke")
 	}
 	change := access.ChangeKey{Account: in.Account, ID: in.ID, Budgets: h.keyBudgets(ctx, in.Account, in.ID, now.Body.Entity, x.Budgets), Seed: api.NewKeySeed()}
 	if x.Name != "" {

@@ -3070,6 +3070,32 @@ export type SummarySubscription = {
   "subscribed": boolean;
 };
 
+export type Sync = {
+  "archive_missing"?: boolean;
+  "dry_run"?: boolean;
+  "entities": Array<SyncEntity>;
+  "restore_archived"?: boolean;
+  "take_from_others"?: boolean;
+};
+
+export type SyncChanges = {
+  "archived": Array<string>;
+  "created": Array<string>;
+  "missing": Array<string>;
+  "moved": Array<string>;
+  "restored": Array<string>;
+  "updated": Array<string>;
+  "warnings"?: Array<string> | null;
+};
+
+export type SyncEntity = {
+  "id": string;
+  "metadata"?: Record<string, string>;
+  "name"?: string;
+  "parent"?: string;
+  "type"?: string;
+};
+
 export type TOTP = {
   "secret": string;
   "uri": string;

@@ -1845,6 +1845,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/members/{id}/suspend", ids: { "account": account, "id": id }, once: true });
   }
 
+  /** Make the tree below an entity equal to a list, all or none. */
+  syncEntities(account: string, id: string, body: c.Sync): Promise<c.SyncChanges> {
+    return this._json({ method: "POST", path: "/v1/accounts/{account}/entities/{id}/sync", ids: { "account": account, "id": id }, body, once: true });
+  }
+
   /** Test the connection to an MCP server, stored or not yet saved, and list its tools. */
   testAccountMcpServer(account: string, id: string, body: c.MCPServerTrial): Promise<c.ServiceTest> {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/mcp-servers/{id}/test", ids: { "account": account, "id": id }, body, once: true });

@@ -49,6 +49,7 @@ var usualFields = map[string]string{
 	"POST ~/keys":                      `{"name":"x","entity":"team"}`,
 	"POST ~/members":                   `{"email":"$new@example.test","roles":[{"role":"member","entity":"team"}]}`,
 	"POST ~/members/{id}/move":         `{"from":"team","to":"project"}`,
+	"POST ~/entities/{id}/sync":        `{"entities":[{"id":"$new","type":"user"}]}`,
 	"POST ~/member-imports":            `{"members":[{"email":"$new@example.test","team":"team"}]}`,
 	"POST ~/requests":                  `{"assignment":"$assignments","amount":5,"until":"2027-03-01T00:00:00Z"}`,
 	"POST ~/reconciliations":           `{"csv":"date,model,cost\n2027-01-10,small,1\n"}`,

@@ -1485,6 +1485,10 @@ class Operations(ControlPlane):
         """Suspend a member and stop their own API keys, on every node when the call returns; their roles are kept."""
         return self._json(Operation("POST", "/v1/accounts/{account}/members/{id}/suspend", ids={"account": account, "id": id}, repeatable=False))
 
+    def sync_entities(self, account: str, id: str, body: c.Sync) -> c.SyncChanges:
+        """Make the tree below an entity equal to a list, all or none."""
+        return self._json(Operation("POST", "/v1/accounts/{account}/entities/{id}/sync", ids={"account": account, "id": id}, body=body, repeatable=False))
+
     def test_account_mcp_server(self, account: str, id: str, body: c.MCPServerTrial) -> c.ServiceTest:
         """Test the connection to an MCP server, stored or not yet saved, and list its tools."""
         return self._json(Operation("POST", "/v1/accounts/{account}/mcp-servers/{id}/test", ids={"account": account, "id": id}, body=body, repeatable=False))
@@ -3034,6 +3038,10 @@ class AsyncOperations(AsyncControlPlane):
     async def suspend_member(self, account: str, id: str) -> c.Member:
         """Suspend a member and stop their own API keys, on every node when the call returns; their roles are kept."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/members/{id}/suspend", ids={"account": account, "id": id}, repeatable=False))
+
+    async def sync_entities(self, account: str, id: str, body: c.Sync) -> c.SyncChanges:
+        """Make the tree below an entity equal to a list, all or none."""
+        return await self._json(Operation("POST", "/v1/accounts/{account}/entities/{id}/sync", ids={"account": account, "id": id}, body=body, repeatable=False))
 
     async def test_account_mcp_server(self, account: str, id: str, body: c.MCPServerTrial) -> c.ServiceTest:
         """Test the connection to an MCP server, stored or not yet saved, and list its tools."""

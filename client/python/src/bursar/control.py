@@ -3307,6 +3307,32 @@ SummarySubscription = TypedDict("SummarySubscription", {
     "subscribed": bool,
 })
 
+SyncEntity = TypedDict("SyncEntity", {
+    "id": str,
+    "metadata": NotRequired[dict[str, str]],
+    "name": NotRequired[str],
+    "parent": NotRequired[str],
+    "type": NotRequired[str],
+})
+
+Sync = TypedDict("Sync", {
+    "archive_missing": NotRequired[bool],
+    "dry_run": NotRequired[bool],
+    "entities": list[SyncEntity],
+    "restore_archived": NotRequired[bool],
+    "take_from_others": NotRequired[bool],
+})
+
+SyncChanges = TypedDict("SyncChanges", {
+    "archived": list[str],
+    "created": list[str],
+    "missing": list[str],
+    "moved": list[str],
+    "restored": list[str],
+    "updated": list[str],
+    "warnings": NotRequired[list[str] | None],
+})
+
 TOTP = TypedDict("TOTP", {
     "secret": str,
     "uri": str,

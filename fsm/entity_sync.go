@@ -1,0 +1,301 @@
+package fsm
+
+import (
+	"cmp"
+	"hash/fnv"
+	"maps"
+	"slices"
+)
+
+// The hazard: a sync is many writes, of which each depends on those before it, and a rejection must leave nothing. So
+// the steps are first tried on the tree in memory, with the checks of the single writes, and the tree is put back. Only then
+// are they made. Allocations are checked once, for the tree that results, so two full teams can exchange users.
+
+// SyncEntities changes the tree below an entity, all or none. View.PlanSync makes it.
+type SyncEntities struct {
+	Account string     `msgpack:"account"`
+	Under   string     `msgpack:"under"`
+	Steps   []SyncStep `msgpack:"steps,omitempty"`   // parents before their children
+	Archive []string   `msgpack:"archive,omitempty"` // after the steps, each with what is then below it
+	Read    uint64     `msgpack:"read"`              // the syncDigest of the tree that the steps were made for
+	DryRun  bool       `msgpack:"dry_run,omitempty"` // only check
+}
+
+// SyncStep gives an entity a parent, a name and metadata. It creates or restores the entity if need be.
+type SyncStep struct {
+	Row    int    `msgpack:"r"` // its place in the caller's list, for errors
+	Entity Entity `msgpack:"e"`
+}
+
+func (SyncEntities) kind() kind { return kindSyncEntities }
+
+// Needs implements Versioned.
+func (SyncEntities) Needs() Version { return Version13 }
+
+func (t *txn) applySyncEntities(c SyncEntities) *Error {
+	tn, err := t.account(c.Account)
+	if err != nil {
+		return err
+	}
+	if _, err := tn.entity(c.Under); err != nil {
+		return err
+	}
+	if tn.syncDigest(&c) != c.Read {
+		return staleSince(t.index)
+	}
+	trial := newSyncTrial(t, tn)
+	if err := trial.run(&c); err != nil {
+		return err
+	}
+	if err := trial.checkAllocations(); err != nil || c.DryRun {
+		return err
+	}
+	for _, id := range tn.takenBy(&c) {
+		t.subtreeChanged(tn, id)
+	}
+	t.syncsTree = true
+	for _, write := range trial.writes {
+		write()
+	}
+	t.syncsTree = false
+	t.subtreeChanged(tn, c.Under)
+	for _, id := range trial.arrivals {
+		t.guaranteeNewPools(tn, id)
+	}
+	return nil
+}
+
+// takenBy returns the entities that a sync brings in from outside its subtree.
+func (tn *tenant) takenBy(c *SyncEntities) (ids []string) {
+	for i := range c.Steps {
+		id := c.Steps[i].Entity.ID
+		if tn.entities[id] != nil && !tn.within(id, c.Under) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// syncDigest sums up the entities that a sync concerns. It leaves out keys, which come and go without changing a sync.
+func (tn *tenant) syncDigest(c *SyncEntities) uint64 {
+	hash := fnv.New64a()
+	var line []byte
+	add := func(texts ...string) {
+		for _, text := range texts {
+			line = append(append(line, text...), 0)
+		}
+	}
+	for _, top := range append(tn.takenBy(c), c.Under) {
+		tn.walk(top, func(e *Entity, _ int) bool {
+			if e.Type == TypeKey {
+				return true
+			}
+			line = line[:0]
+			add(e.ID, e.Parent, e.Name, e.ArchivedBy)
+			for _, key := range slices.Sorted(maps.Keys(e.Metadata)) {
+				add(key, e.Metadata[key])
+			}
+			hash.Write(line)
+			return true
+		})
+	}
+	return hash.Sum64()
+}
+
+// syncTrial tries the steps of a sync, and collects the writes that make them.
+type syncTrial struct {
+	t      *txn
+	tn     *tenant
+	writes []func()
+	undo   []func() // of the changes in memory, in their order
+
+	would    prospect
+	arrivals []string        // the entities that are moved or restored
+	redated  map[string]bool // the moved entities whose billing day changes
+}
+
+func newSyncTrial(t *txn, tn *tenant) *syncTrial {
+	would := prospect{
+		s:        t.s,
+		tn:       tn,
+		parents:  map[string]string{},
+		restored: map[string]bool{},
+		archived: map[string]bool{},
+		asking:   map[string]bool{},
+	}
+	return &syncTrial{t: t, tn: tn, would: would, redated: map[string]bool{}}
+}
+
+// run tries all steps, and leaves the tree as it was.
+func (s *syncTrial) run(c *SyncEntities) *Error {
+	defer func() {
+		for _, undo := range slices.Backward(s.undo) {
+			undo()
+		}
+	}()
+	for _, step := range c.Steps {
+		if err := s.step(step); err != nil {
+			return err
+		}
+	}
+	for _, id := range c.Archive {
+		if err := s.archive(id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// suppose changes an entity in memory, until run ends.
+func (s *syncTrial) suppose(e Entity) {
+	if m := s.tn.entities[e.ID]; m == nil {
+		s.undo = append(s.undo, func() { s.tn.removeEntity(e.ID) })
+	} else {
+		before := m.Entity
+		s.undo = append(s.undo, func() { s.tn.addEntity(&before) })
+	}
+	s.tn.addEntity(&e)
+}
+
+func (s *syncTrial) step(step SyncStep) *Error {
+	next := step.Entity
+	if s.tn.entities[next.ID] == nil {
+		s.would.parents[next.ID] = next.Parent
+		return s.put(step.Row, next)
+	}
+	e, err := s.changeable(next.ID)
+	if err != nil {
+		return err
+	}
+	if e.Archived {
+		s.archiveApart(e)
+	}
+	if next.Parent != e.Parent {
+		if err := s.move(e, next.Parent); err != nil {
+			return err
+		}
+	}
+	if e.Archived {
+		if err := s.restore(e); err != nil {
+			return err
+		}
+	}
+	return s.put(step.Row, next)
+}
+
+// changeable returns an entity, unless it is the root or a key.
+func (s *syncTrial) changeable(id string) (*Entity, *Error) {
+	e, err := s.tn.entity(id)
+	switch {
+	case err != nil:
+		return nil, err
+	case id == s.tn.ID || e.Type == TypeKey:
+		return nil, conflict("entity %q is an API key or the account's root; leave it out", id)
+	}
+	return e, nil
+}
+
+func (s *syncTrial) put(row int, e Entity) *Error {
+	p := &entityPut{t: s.t, tn: s.tn, items: []Entity{e}, index: map[string]int{}, first: row}
+	if err := p.check(); err != nil {
+		return err
+	}
+	if s.tn.entities[e.ID] == nil {
+		s.suppose(Entity{Account: s.tn.ID, ID: e.ID, Type: e.Type, Parent: p.items[0].Parent})
+	}
+	s.writes = append(s.writes, p.storeAll)
+	return nil
+}
+
+func (s *syncTrial) move(e *Entity, parent string) *Error {
+	if err := cmp.Or(s.t.checkPlace(s.tn, e, parent, s.would.asking), s.checkBillingDay(e.ID, parent)); err != nil {
+		return err
+	}
+	formerDay := s.t.s.billingDay(s.tn, e.ID)
+	next := *e
+	next.Parent = parent
+	s.suppose(next)
+	s.redated[e.ID] = formerDay != s.t.s.billingDay(s.tn, e.ID)
+	s.would.parents[e.ID] = parent
+	s.arrivals = append(s.arrivals, e.ID)
+	s.writes = append(s.writes, func() { s.t.moveEntity(s.tn, MoveEntity{ID: next.ID, Parent: parent}) })
+	return nil
+}
+
+// checkBillingDay refuses to move an allocation below budgets whose periods this sync changes. The check of allocations
+// knows only their present periods, and so might look at another pool.
+func (s *syncTrial) checkBillingDay(id, parent string) *Error {
+	for m := s.tn.entities[parent]; m != nil; m = s.tn.entities[m.Parent] {
+		if s.redated[m.ID] && len(s.tn.allocatedBelow(id)) > 0 {
+			return conflict("entity %q has an allocation, and would go below %q, whose billing day this call changes; move %q first", id, m.ID, m.ID)
+		}
+	}
+	return nil
+}
+
+// archiveApart has an archived entity no longer depend on the ancestor that took it along.
+func (s *syncTrial) archiveApart(e *Entity) {
+	id, along := e.ID, e.ArchivedBy
+	if along == id {
+		return
+	}
+	for _, next := range s.tn.rearchived(id, along, id) {
+		s.suppose(next)
+	}
+	s.writes = append(s.writes, func() { s.t.storeRearchived(s.tn, id, along, id) })
+}
+
+// restore brings back an entity with its keys. Whatever else is below it comes back only by a step of its own.
+func (s *syncTrial) restore(e *Entity) *Error {
+	if err := cmp.Or(s.tn.checkUnarchive(e), s.checkView(e.ID)); err != nil {
+		return err
+	}
+	for child := range s.tn.entities[e.ID].children.from("") {
+		if child.Type != TypeKey {
+			s.archiveApart(&child.Entity)
+		}
+	}
+	for _, id := range s.setArchived(e.ID, e.ID, "", actionEntityUnarchive) {
+		s.would.restored[id] = true
+		s.would.asking[id] = true
+	}
+	s.arrivals = append(s.arrivals, e.ID)
+	return nil
+}
+
+func (s *syncTrial) archive(id string) *Error {
+	e, err := s.changeable(id)
+	if err = cmp.Or(err, s.checkView(id)); err != nil {
+		return err
+	}
+	for _, gone := range s.setArchived(id, e.ArchivedBy, id, actionEntityArchive) {
+		s.would.archived[gone] = true
+	}
+	return nil
+}
+
+// setArchived tries txn.setArchived, and returns the entities that it changes.
+func (s *syncTrial) setArchived(top, from, to, action string) (ids []string) {
+	for _, next := range s.tn.rearchived(top, from, to) {
+		s.suppose(next)
+		ids = append(ids, next.ID)
+	}
+	s.writes = append(s.writes, func() { s.t.setArchived(s.tn, &s.tn.entities[top].Entity, from, to, action) })
+	return ids
+}
+
+func (s *syncTrial) checkView(id string) *Error {
+	if !s.t.isByView() {
+		return nil
+	}
+	return s.tn.checkViewArchives(id)
+}
+
+// checkAllocations checks what run has collected against the tree as it still is.
+func (s *syncTrial) checkAllocations() *Error {
+	if err := s.t.redivide(s.would, s.tn.carvedBelow(s.would.archived)).checkAuthority(); err != nil {
+		return err
+	}
+	_, err := s.t.checkDivision(s.would, s.tn.carvedBelow(s.would.asking))
+	return err
+}

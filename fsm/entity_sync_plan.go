@@ -1,0 +1,277 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// Sync states the tree below an entity. See client.Sync.
+type Sync struct {
+	Account string
+	Under   string
+	Rows    []SyncRow
+
+	ArchiveMissing  bool
+	RestoreArchived bool
+	TakeFromOthers  bool
+}
+
+// SyncRow is one entity of a Sync. An entity keeps what its row leaves empty.
+type SyncRow struct {
+	ID       string
+	Type     string
+	Parent   string
+	Name     *string
+	Metadata map[string]string // an empty value removes its key
+}
+
+// SyncPlan is what differs between a Sync and the tree. Its lists of ids are sorted.
+type SyncPlan struct {
+	Command SyncEntities
+
+	Created  []string
+	Updated  []string // in name or metadata
+	Moved    []string
+	Restored []string
+	Missing  []string // neither listed nor archived; Command archives them if that was asked for
+}
+
+// ChangesNothing reports whether the command need not be proposed.
+func (p *SyncPlan) ChangesNothing() bool { return len(p.Command.Steps)+len(p.Command.Archive) == 0 }
+
+// syncPlanner compares a Sync with the tree.
+type syncPlanner struct {
+	Sync
+	v    *View
+	tn   *tenant
+	next map[string]*Entity // the listed entities, as they are to be
+}
+
+// PlanSync returns what a Sync changes, or why it is refused. It reads only the subtree, and what is to be taken into it.
+// The command makes the checks of the single writes.
+func (v *View) PlanSync(s Sync) (SyncPlan, *Error) {
+	p := &syncPlanner{Sync: s, v: v, tn: v.s.liveAccount(s.Account), next: make(map[string]*Entity, len(s.Rows))}
+	switch top := v.Entity(s.Account, s.Under); {
+	case top == nil:
+		return SyncPlan{}, notFound("account %q has no entity %q", s.Account, s.Under)
+	case top.Archived:
+		return SyncPlan{}, conflict("entity %q is archived; unarchive it first", s.Under)
+	}
+	if err := p.readRows(); err != nil {
+		return SyncPlan{}, err
+	}
+	if err := p.checkParents(); err != nil {
+		return SyncPlan{}, err
+	}
+	plan := SyncPlan{Command: SyncEntities{Account: s.Account, Under: s.Under}}
+	p.compare(&plan)
+	if err := p.checkAskedFor(&plan); err != nil {
+		return SyncPlan{}, err
+	}
+	p.order(plan.Command.Steps)
+	p.findMissing(&plan)
+	plan.Command.Read = p.tn.syncDigest(&plan.Command)
+	return plan, nil
+}
+
+// stored returns an entity as it is, or nil.
+func (p *syncPlanner) stored(id string) *Entity { return p.v.Entity(p.Account, id) }
+
+// afterwards returns an entity as the sync leaves it, or nil.
+func (p *syncPlanner) afterwards(id string) *Entity { return cmp.Or(p.next[id], p.stored(id)) }
+
+// readRows completes each row from its stored entity.
+func (p *syncPlanner) readRows() *Error {
+	var f faults
+	if len(p.Rows) == 0 {
+		f.add("entities", "is empty; list the entities that are below %q", p.Under)
+	}
+	f.repeats("entities", len(p.Rows), func(i int) string { return p.Rows[i].ID })
+	for _, row := range p.Rows {
+		p.next[row.ID] = &Entity{Account: p.Account, ID: row.ID}
+	}
+	for i, row := range p.Rows {
+		old := cmp.Or(p.stored(row.ID), &Entity{})
+		switch {
+		case old.Type == TypeKey:
+			f.add(item("entities", i)+".id", "is %q, an API key, which follows the entity that it belongs to; leave it out", row.ID)
+		case p.tn.within(p.Under, old.ID) && old.ID != "":
+			f.add(item("entities", i)+".id", "is %q; list only what is below %q", row.ID, p.Under)
+		case row.Type == "" && old.ID == "":
+			f.add(item("entities", i)+".type", "is empty, but %q is new; give its type", row.ID)
+		}
+		next := p.next[row.ID]
+		next.Type = cmp.Or(row.Type, old.Type)
+		next.Name = *cmp.Or(row.Name, &old.Name)
+		next.Metadata = withMetadata(old.Metadata, row.Metadata)
+		next.Parent = cmp.Or(row.Parent, p.Under)
+		if p.mayBeParent(old.Parent) {
+			next.Parent = cmp.Or(row.Parent, old.Parent)
+		}
+	}
+	return f.err()
+}
+
+// mayBeParent reports whether an entity is in the list or in the subtree.
+func (p *syncPlanner) mayBeParent(id string) bool {
+	isListed := id != "" && p.next[id] != nil
+	return isListed || p.tn.within(id, p.Under)
+}
+
+// withMetadata returns stored metadata with some changes. It does not modify its arguments.
+func withMetadata(stored, changes map[string]string) map[string]string {
+	if len(changes) == 0 {
+		return stored
+	}
+	all := map[string]string{}
+	maps.Copy(all, stored)
+	for key, value := range changes {
+		all[key] = value
+		if value == "" {
+			delete(all, key)
+		}
+	}
+	return all
+}
+
+// checkParents makes sure that every row ends up below Under. It says the same of a parent elsewhere as of one that does not exist.
+func (p *syncPlanner) checkParents() *Error {
+	var f faults
+	for i, row := range p.Rows {
+		parent := p.next[row.ID].Parent
+		isListed := parent == p.Under || p.next[parent] != nil
+		switch {
+		case !p.mayBeParent(parent):
+			f.add(item("entities", i)+".parent", "is %q, which is neither in the list nor below %q; list it", parent, p.Under)
+		case !isListed && p.ArchiveMissing:
+			f.add(item("entities", i)+".parent", "is %q, which is not in the list, and so would be archived; list it, or give another parent", parent)
+		case p.level(row.ID) == MaxDepth:
+			f.add(item("entities", i)+".parent", "is %q, which leads into a cycle or more than %d levels deep; choose another", parent, MaxDepth)
+		}
+	}
+	return f.err()
+}
+
+// level returns how far below Under an entity ends up, and at most MaxDepth.
+func (p *syncPlanner) level(id string) (level int) {
+	for e := p.afterwards(id); e != nil && e.ID != p.Under && level < MaxDepth; e = p.afterwards(e.Parent) {
+		level++
+	}
+	return level
+}
+
+// compare adds a step for each row that differs from its entity.
+func (p *syncPlanner) compare(plan *SyncPlan) {
+	for i, row := range p.Rows {
+		old, next := p.stored(row.ID), p.next[row.ID]
+		differs := old == nil || old.Type != next.Type // the command refuses another type
+		note := func(list *[]string, applies bool) {
+			if applies {
+				*list = append(*list, row.ID)
+				differs = true
+			}
+		}
+		note(&plan.Created, old == nil)
+		if old != nil {
+			note(&plan.Updated, old.Name != next.Name || !maps.Equal(old.Metadata, next.Metadata))
+			note(&plan.Moved, old.Parent != next.Parent)
+			note(&plan.Restored, old.Archived)
+		}
+		if differs {
+			plan.Command.Steps = append(plan.Command.Steps, SyncStep{Row: i, Entity: *next})
+		}
+	}
+	for _, ids := range [][]string{plan.Created, plan.Updated, plan.Moved, plan.Restored} {
+		slices.Sort(ids)
+	}
+}
+
+// changesHands reports whether a row brings its entity in from outside the subtree, or gives it another customer or its first.
+func (p *syncPlanner) changesHands(id string) bool {
+	old, next := p.stored(id), p.next[id]
+	switch {
+	case old == nil || next == nil || old.Parent == next.Parent:
+		return false
+	case !p.tn.within(id, p.Under):
+		return true
+	}
+	former := cmp.Or(p.v.customerIn(p.stored, id), &Entity{})
+	later := cmp.Or(p.v.customerIn(p.afterwards, id), &Entity{})
+	return former.ID != later.ID
+}
+
+// isTaken reports whether a row takes its entity from a customer, or from outside the subtree.
+func (p *syncPlanner) isTaken(id string) bool {
+	isOthers := !p.tn.within(id, p.Under) || p.v.CustomerOf(p.Account, id) != nil
+	return isOthers && p.changesHands(id)
+}
+
+// checkAskedFor refuses to take or restore entities unless the Sync says so. It names only what the rows name.
+func (p *syncPlanner) checkAskedFor(plan *SyncPlan) *Error {
+	var reasons []string
+	taken := slices.DeleteFunc(slices.Clone(plan.Moved), func(id string) bool { return !p.isTaken(id) })
+	if len(taken) > 0 && !p.TakeFromOthers {
+		const format = "the list has ids that belong to another customer, or are not below %q: %s; choose other ids, or set take_from_others to move them"
+		reasons = append(reasons, fmt.Sprintf(format, p.Under, someIDs(taken)))
+	}
+	if len(plan.Restored) > 0 && !p.RestoreArchived {
+		const format = "the list has archived entities: %s; leave them out, or set restore_archived to let them call again"
+		reasons = append(reasons, fmt.Sprintf(format, someIDs(plan.Restored)))
+	}
+	if len(reasons) == 0 {
+		return nil
+	}
+	return conflict("%s", strings.Join(reasons, ". Also, "))
+}
+
+// someIDs lists the first few of some ids, and counts the others.
+func someIDs(ids []string) string {
+	const most = 5
+	if len(ids) <= most {
+		return strings.Join(ids, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(ids[:most], ", "), len(ids)-most)
+}
+
+// order puts parents first, so that no move closes a cycle. What changes hands comes last, with all below it.
+// So those who stay behind have left it by then, and keep their budgets.
+func (p *syncPlanner) order(steps []SyncStep) {
+	rank := make(map[string]int, len(steps))
+	for i := range steps {
+		id := steps[i].Entity.ID
+		rank[id] = p.level(id)
+		for above := id; above != p.Under; above = p.afterwards(above).Parent {
+			if p.changesHands(above) {
+				rank[id] += MaxDepth
+				break
+			}
+		}
+	}
+	slices.SortFunc(steps, func(a, b SyncStep) int {
+		return cmp.Or(cmp.Compare(rank[a.Entity.ID], rank[b.Entity.ID]), cmp.Compare(a.Entity.ID, b.Entity.ID))
+	})
+}
+
+// findMissing looks for what the list lacks, also below the entities that it takes.
+func (p *syncPlanner) findMissing(plan *SyncPlan) {
+	for _, top := range append(p.tn.takenBy(&plan.Command), p.Under) {
+		p.tn.walk(top, func(e *Entity, level int) bool {
+			isMissing := level > 0 && p.next[e.ID] == nil
+			if isMissing && !e.Archived && e.Type != TypeKey {
+				plan.Missing = append(plan.Missing, e.ID)
+			}
+			return true
+		})
+	}
+	slices.Sort(plan.Missing)
+	plan.Missing = slices.Compact(plan.Missing) // one taken entity may be below another
+	for _, id := range plan.Missing {
+		_, goesAlong := slices.BinarySearch(plan.Missing, p.stored(id).Parent)
+		if p.ArchiveMissing && !goesAlong {
+			plan.Command.Archive = append(plan.Command.Archive, id)
+		}
+	}
+}
