@@ -67,6 +67,9 @@ type request struct {
 	deletes      bool   // a 404 to a retry means that an earlier try, whose answer was lost, has deleted it
 
 	createsOnly bool // a put that must replace nothing
+	decides     bool // a check, or several
+	failsOpen   bool // a check that is granted if the cluster is away
+	bounded     bool // timeout also bounds its wait behind the client's other requests
 
 	reservation string    // that the request is about, so that it goes to the reservation's home; empty: none
 	answeredBy  *endpoint // set by do, if it succeeds
@@ -98,6 +101,7 @@ type caller struct {
 	ownHTTP   bool
 	dataPlane bool // the endpoints have /readyz, and a 503 means that nothing was done
 	token     string
+	source    *tokenSource // in place of token; nil: none
 	maxTries  int
 	budget    retryBudget
 	releaser  *releaser // nil on the control plane
@@ -108,9 +112,6 @@ func newCaller(endpoints []string, token string, h *http.Client, maxTries int, d
 	if err != nil {
 		return nil, err
 	}
-	if token == "" || strings.ContainsAny(token, " \r\n") {
-		return nil, errors.New("the token is empty or contains spaces")
-	}
 	c := &caller{http: h, dataPlane: dataPlane, token: token, maxTries: maxTries, budget: retryBudget{tokens: retryTokens}}
 	if h == nil {
 		c.http, c.ownHTTP = newHTTPClient(), true
@@ -118,6 +119,9 @@ func newCaller(endpoints []string, token string, h *http.Client, maxTries int, d
 	c.local, _ = c.http.Transport.(LocalTransport)
 	c.typed, _ = c.local.(typedTransport)
 	c.pool = newPool(bases, c.http, dataPlane)
+	if c.ownHTTP && dataPlane {
+		c.pool.limitLanes(maxConnsPerLane)
+	}
 	c.homes = newHomes(len(bases))
 	return c, nil
 }
@@ -141,20 +145,33 @@ type failure struct {
 	turned bool          // the node says that it did nothing
 	after  time.Duration // when to come back, if the node has said so
 	final  bool          // another try would get the same answer
+
+	blameless bool // it says nothing about the node
+	overslept bool // this process did not run, and may have missed the answer
 }
 
 // do sends r until it is answered, until a failure must not be retried, or until time, tries or the
 // retry budget run out. Errors: *Problem for an answer that reports an error, the context's if the
 // caller's context has ended, and *UnavailableError otherwise.
 func (c *caller) do(ctx context.Context, r *request) error {
-	c.budget.earn()
 	deadline := time.Now().Add(r.timeout)
+	if c.source != nil && r.token == "" {
+		return c.doWithSource(ctx, deadline, r)
+	}
+	return c.tryEndpoints(ctx, deadline, r)
+}
+
+// tryEndpoints is do with one token.
+func (c *caller) tryEndpoints(ctx context.Context, deadline time.Time, r *request) error {
+	c.budget.earn()
 	home := c.homes.of(r.reservation)
 	var tried attempts
 	lost := 0
 	var last failure
 	unsent := false // the last try
 	reachedCluster := false
+	nodeFailed := false
+	mayBeginAgain := r.decides
 	try := 0
 	for try < c.maxTries {
 		e, rest, fresh := c.pool.pick(home, tried, r.ingests)
@@ -174,7 +191,7 @@ func (c *caller) do(ctx context.Context, r *request) error {
 			r.checkID = newCheckID()
 			noteTry(ctx, r.checkID)
 		}
-		f := c.try(ctx, deadline, e, r)
+		f := c.try(ctx, &deadline, e, r)
 		if f == nil {
 			r.answeredBy = e
 			return nil
@@ -185,7 +202,18 @@ func (c *caller) do(ctx context.Context, r *request) error {
 			}
 			return f.err
 		}
+		if f.overslept && mayBeginAgain {
+			mayBeginAgain = false
+			deadline = time.Now().Add(r.timeout)
+			try, tried = 0, 0
+			if r.checkID != "" && !f.unsent {
+				noteLostTry(ctx, r.checkID)
+				c.releaser.lost(ctx, r, true, deadline)
+			}
+			continue
+		}
 		unsent = f.unsent
+		nodeFailed = nodeFailed || !f.blameless
 		reachedCluster = reachedCluster || lacksLease(f.err)
 		if f.turned || !lacksLeader(last.err) && !lacksLease(last.err) { // these say more than a dead node's silence
 			last = *f
@@ -204,8 +232,12 @@ func (c *caller) do(ctx context.Context, r *request) error {
 			break
 		}
 	}
-	if err := ctx.Err(); err != nil {
+	awayUntilDeadline := nodeFailed && !reachedCluster && r.mayFailOpenAt(ctx)
+	if err := ctx.Err(); err != nil && !awayUntilDeadline {
 		return fmt.Errorf("%s: %w (last try: %v)", r.path, err, last.err)
+	}
+	if errors.Is(last.err, errBacklog) {
+		return fmt.Errorf("%s: %w", r.path, errBacklog)
 	}
 	return &UnavailableError{
 		Path: r.path, Tries: try, Unknown: lost > 0, After: last.after, Err: last.err,
@@ -245,25 +277,49 @@ func (c *caller) pause(ctx context.Context, deadline time.Time, rest time.Durati
 	return sleep(ctx, wait)
 }
 
-// try sends r to e once, and waits until deadline at the latest. If ctx has ended, the endpoint is not to blame.
-func (c *caller) try(ctx context.Context, deadline time.Time, e *endpoint, r *request) *failure {
-	start := time.Now()
-	a, unsent, err := c.exchange(ctx, min(r.tryTimeout, deadline.Sub(start)), e.base, r)
+// try sends r to e once, and waits until deadline at the latest. It moves deadline by the time that r has waited behind
+// requests that e was answering.
+func (c *caller) try(ctx context.Context, deadline *time.Time, e *endpoint, r *request) *failure {
+	start, lane := time.Now(), e.laneOf(r)
+	timeout := min(r.tryTimeout, deadline.Sub(start))
+	excused, err := lane.enter(ctx, timeout, r.bounded)
+	*deadline = deadline.Add(excused)
+	due := start.Add(timeout + excused)
+	if err != nil {
+		return c.unanswered(ctx, e, r, start, due, &failure{err: err, unsent: true})
+	}
+	defer lane.leave()
+	a, unsent, err := c.exchange(ctx, time.Until(due), e.base, r)
 	if err == nil {
 		if f := c.judge(e, r, a); f != nil {
+			if f.final {
+				lane.noteAnswer()
+			}
 			return f
 		}
 		if err = c.accept(r, a); err == nil {
+			lane.noteAnswer()
 			c.pool.answered(e, time.Since(start))
 			return nil
 		}
 	}
+	return c.unanswered(ctx, e, r, start, due, &failure{err: err, unsent: unsent})
+}
+
+// unanswered decides whether e is to blame for a try that began at start, and had until due.
+func (c *caller) unanswered(ctx context.Context, e *endpoint, r *request, start, due time.Time, f *failure) *failure {
 	if ctx.Err() != nil {
+		f.blameless = !e.laneOf(r).silentUntilDeadline(ctx, r, start)
+	} else {
+		f.overslept = time.Since(due) > minOversleep
+		f.blameless = errors.Is(f.err, errBacklog)
+	}
+	if f.blameless {
 		c.pool.abandoned(e)
 	} else {
 		c.pool.suspect(e, true)
 	}
-	return &failure{err: err, unsent: unsent}
+	return f
 }
 
 // exchange sends r and reads the response. unsent is as of send.

@@ -30,6 +30,7 @@ type endpoint struct {
 	outUntil  time.Time    // when it may be tried or probed again
 	probing   bool         // a goroutine looks at /readyz
 	restUntil [2]time.Time // it has asked for a pause: for ingests, and for everything else
+	lanes     [2]lane      // likewise; they need no mutex
 }
 
 // restOf returns the index in restUntil. There are two, because a node whose disks are behind still
@@ -71,9 +72,22 @@ func newPool(bases []string, h *http.Client, probe bool) *pool {
 	p := &pool{http: h, probe: probe && len(bases) > 1}
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	for i, b := range bases {
-		p.endpoints = append(p.endpoints, &endpoint{base: b, bit: 1 << i})
+		e := &endpoint{base: b, bit: 1 << i}
+		for kind := range e.lanes {
+			e.lanes[kind].made = time.Now()
+		}
+		p.endpoints = append(p.endpoints, e)
 	}
 	return p
+}
+
+// limitLanes lets each lane have that many requests under way. Call it before the first request.
+func (p *pool) limitLanes(requests int) {
+	for _, e := range p.endpoints {
+		for kind := range e.lanes {
+			e.lanes[kind].slots = make(chan struct{}, requests)
+		}
+	}
 }
 
 // close ends the probes and waits for them.

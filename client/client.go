@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,9 +22,18 @@ type Client struct {
 // down.
 func New(o Options) (*Client, error) {
 	o = o.withDefaults()
+	if o.TokenSource != nil && o.Token != "" {
+		return nil, errors.New("set Token or TokenSource, but not both")
+	}
+	if err := checkToken(o.Token); err != nil && o.TokenSource == nil {
+		return nil, err
+	}
 	c, err := newCaller(o.Endpoints, o.Token, o.HTTPClient, o.MaxTries, true)
 	if err != nil {
 		return nil, err
+	}
+	if o.TokenSource != nil {
+		c.source = &tokenSource{ask: o.TokenSource}
 	}
 	c.releaser = newReleaser(c, o.Timeout)
 	return &Client{caller: c, opts: o}, nil
@@ -54,6 +62,16 @@ func (c *Client) Check(ctx context.Context, req CheckRequest) (*CheckResponse, e
 
 // checkUntil is Check with its own end of ClusterWait.
 func (c *Client) checkUntil(ctx context.Context, until time.Time, req CheckRequest) (*CheckResponse, error) {
+	if c.opts.OnDecision == nil {
+		return c.decideOne(ctx, until, req)
+	}
+	start := time.Now()
+	d, err := c.decideOne(ctx, until, req)
+	c.report(req, d, err, time.Since(start))
+	return d, err
+}
+
+func (c *Client) decideOne(ctx context.Context, until time.Time, req CheckRequest) (*CheckResponse, error) {
 	var d *CheckResponse
 	read := func(a *answer) error {
 		d = new(CheckResponse)
@@ -88,6 +106,23 @@ func (c *Client) checkUntil(ctx context.Context, until time.Time, req CheckReque
 // Checks asks about 1 to 100 calls at once. They are decided in order, so a later one cannot have
 // what an earlier one reserves.
 func (c *Client) Checks(ctx context.Context, reqs []CheckRequest) ([]CheckResponse, error) {
+	start := time.Now()
+	decisions, err := c.decideSeveral(ctx, reqs)
+	if c.opts.OnDecision == nil {
+		return decisions, err
+	}
+	took := time.Since(start)
+	for i, req := range reqs {
+		var d *CheckResponse
+		if err == nil {
+			d = &decisions[i]
+		}
+		c.report(req, d, err, took)
+	}
+	return decisions, err
+}
+
+func (c *Client) decideSeveral(ctx context.Context, reqs []CheckRequest) ([]CheckResponse, error) {
 	ttlMS, wait := int64(0), time.Duration(0)
 	for i := range reqs {
 		ttlMS, wait = max(ttlMS, reqs[i].ReserveTTLMS), max(wait, reqs[i].wait())
@@ -143,6 +178,8 @@ func (r *CheckRequest) wait() time.Duration {
 func (c *Client) decide(ctx context.Context, path string, req any, ttlMS int64, wait time.Duration, read func(*answer) error) (*endpoint, error) {
 	r := &request{path: path, safety: repeatable, tryTimeout: c.opts.TryTimeout, timeout: c.opts.Timeout, read: read}
 	r.allowFor(wait)
+	r.decides = true
+	r.failsOpen = c.opts.WhenAway == FailOpen
 	if ttlMS > 0 {
 		r.safety, r.ttl = holding, time.Duration(ttlMS)*time.Millisecond
 	}
@@ -166,52 +203,16 @@ func (c *Client) post(ctx context.Context, r *request, body any) error {
 }
 
 // failOpen reports whether this client may grant a call by itself after err: the cluster is away,
-// the caller is still waiting, and the options allow it.
+// the caller has not cancelled, and the options allow it.
 func (c *Client) failOpen(ctx context.Context, err error) bool {
 	if unavailable, ok := errors.AsType[*UnavailableError](err); ok && unavailable.reachedCluster {
 		return false
 	}
-	return c.opts.WhenAway == FailOpen && errors.Is(err, ErrUnavailable) && ctx.Err() == nil
+	return c.opts.WhenAway == FailOpen && errors.Is(err, ErrUnavailable) && !errors.Is(ctx.Err(), context.Canceled)
 }
 
 func degraded() *CheckResponse {
 	return &CheckResponse{Allowed: true, Code: CodeUnavailable, Degraded: true}
-}
-
-// Ingest records what calls have used: 1 to 1,000 events, at most 1 MiB. It never refuses an event
-// for lack of budget.
-//
-// An event without an id gets one, and a time, which are written into the slice. So after an error,
-// call Ingest again with the same slice, and nothing counts twice. An event with an id of your own
-// is sent as it is, so that another process can send it again; without At it counts at the time at
-// which it is first received.
-//
-// Events that were recorded before are counted in Duplicates. Rejected lists events that were
-// refused one by one, which is logged and is no error.
-func (c *Client) Ingest(ctx context.Context, events []Event) (*IngestResponse, error) {
-	encoded := make([][]byte, len(events))
-	reservation := ""
-	for i := range events {
-		reservation = cmp.Or(reservation, events[i].Reservation)
-		if events[i].ID == "" {
-			events[i].seal()
-		}
-		b, err := c.encode(&events[i])
-		if err != nil {
-			return nil, err
-		}
-		encoded[i] = b
-	}
-	resp, err := c.ingest(ctx, encoded, reservation, "")
-	if err != nil {
-		return nil, err
-	}
-	for _, why := range resp.Rejected {
-		if why.Index >= 0 && why.Index < len(events) {
-			c.logRejected(events[why.Index], why)
-		}
-	}
-	return resp, nil
 }
 
 // seal gives the event an id and a time, if it has none. It must not change after that, because the
@@ -231,32 +232,6 @@ func (c *Client) encode(e *Event) ([]byte, error) {
 		return nil, fmt.Errorf("event %s: %w", e.ID, err)
 	}
 	return b, nil
-}
-
-// ingest sends encoded events, to the home of the first reservation that they settle. query is empty or "?ack=node".
-// It returns an error unless the answer accounts for every event.
-func (c *Client) ingest(ctx context.Context, encoded [][]byte, reservation, query string) (*IngestResponse, error) {
-	enc := c.opts.Encoding
-	var resp *IngestResponse
-	err := c.caller.do(ctx, &request{
-		method: http.MethodPost, path: "/v1/ingest" + query, body: enc.events(encoded), contentType: enc.contentType(),
-		accept: enc.accept(), safety: repeatable, ingests: true, tryTimeout: c.opts.IngestTryTimeout, timeout: c.opts.IngestTimeout,
-		reservation: reservation,
-		read: func(a *answer) error {
-			resp = new(IngestResponse)
-			if err := unmarshal(a.contentType, a.body, resp); err != nil {
-				return err
-			}
-			if n := resp.Accepted + resp.Duplicates + len(resp.Rejected); n != len(encoded) {
-				return fmt.Errorf("it accounts for %d of %d events", n, len(encoded))
-			}
-			return nil
-		},
-	})
-	if err != nil {
-		return nil, err
-	}
-	return resp, nil
 }
 
 // ReleaseReservation frees a hold by its id, on any node. It may be repeated. Errors:

@@ -13,13 +13,14 @@ import (
 // AwayPolicy says what Check, Checks and Reserve do if no node of Bursar answers.
 type AwayPolicy int
 
-// The policies. A refused token, a malformed request and an ended context are errors under both.
-// Only Bursar's absence opens the gate.
+// The policies. A refused token, a malformed request and a cancelled context are errors under both.
+// Only Bursar's absence opens the gate, and the client's own backlog never does.
 const (
 	// FailClosed returns an error that matches ErrUnavailable. The call must not be made.
 	FailClosed AwayPolicy = iota
 	// FailOpen grants the call, with Degraded set and the code CodeUnavailable. Limits do not hold
-	// for such calls. What they use is recorded once Bursar is back.
+	// for such calls. What they use is recorded once Bursar is back. A context's deadline that passes
+	// while a node has been silent for 10 ms or more counts as Timeout does.
 	FailOpen
 )
 
@@ -28,17 +29,21 @@ type Options struct {
 	// Endpoints are the base URLs of the data plane, such as "http://10.0.0.1:7070": several nodes,
 	// or one load balancer. Required.
 	Endpoints []string
-	// Token is a service token ("bt_…"). Required.
+	// Token is a service token ("bt_…"). It or TokenSource is required.
 	Token string
+	// TokenSource returns the present token, for one that is renewed while the program runs. It is asked at the first
+	// request, and after a 401 at most once a second. With a new token the request is repeated, and queued usage is sent.
+	TokenSource func() (string, error)
 	// WhenAway says what to do if Bursar does not answer. Default: FailClosed.
 	WhenAway AwayPolicy
 	// Encoding is the encoding of bodies. Default: JSON.
 	Encoding Encoding
 
-	// Timeout bounds a check, release or extend with all its tries. Default: 3 s, so that one node
-	// may hang and another still has its time.
+	// Timeout bounds a check and each operation on a reservation, with all its tries. After it, a commit is queued.
+	// In a burst, the others also wait for a connection for as long as the node answers the requests ahead of them.
+	// Default: 3 s, so that one node may hang and another still has its time.
 	Timeout time.Duration
-	// TryTimeout bounds one try of them. Default: 1.5 s. A node nearly always decides in less than a
+	// TryTimeout bounds one try of a check, release or extend. Default: 1.5 s. A node nearly always decides in less than a
 	// millisecond, and waits at most a second for other nodes. A check with a longer WaitMS has
 	// 500 ms more than that.
 	TryTimeout time.Duration
@@ -46,7 +51,7 @@ type Options struct {
 	// theirs is slow. At most 10 s help, because a node without a leader then stops deciding. Default: 0, so the caller gets
 	// ErrUnavailable after the usual tries.
 	ClusterWait time.Duration
-	// IngestTimeout bounds an ingest with all its tries. Default: 20 s.
+	// IngestTimeout bounds one request of Ingest or of a Recorder, with all its tries. Default: 20 s.
 	IngestTimeout time.Duration
 	// IngestTryTimeout bounds one try of an ingest. Default: 5 s. A node may wait 2 s for a
 	// majority before it answers.
@@ -62,8 +67,12 @@ type Options struct {
 	// Default: slog.Default().
 	UsageLog *slog.Logger
 
-	// HTTPClient replaces the default one, which keeps up to 256 idle connections to each node. Its
-	// Timeout should be zero, because the client sets timeouts itself.
+	// OnDecision is called once for each check and reservation, also those of a Transport, for metrics or a log.
+	// It runs in the caller's goroutine, before the caller gets the result.
+	OnDecision func(DecisionReport)
+
+	// HTTPClient replaces the default one, which has up to 512 connections to each node, half of them for ingests. Its
+	// Timeout and MaxConnsPerHost should be zero, because the client would take their effects for a node's silence.
 	HTTPClient *http.Client
 }
 
@@ -77,7 +86,8 @@ const (
 	defaultMaxQueuedCommits = 20_000
 	defaultMaxTries         = 3
 	maxDefaultTries         = 5
-	maxConnsPerNode         = 256
+	maxConnsPerLane         = 256
+	maxConnsPerNode         = 2 * maxConnsPerLane
 	idleTimeout             = 30 * time.Second // shorter than a server's
 )
 

@@ -547,6 +547,7 @@ func TestOptionsThatCannotWorkAreRefused(t *testing.T) {
 		"with a user":   {Endpoints: []string{"http://me:secret@localhost"}, Token: "t"},
 		"with a query":  {Endpoints: []string{"http://localhost?x=1"}, Token: "t"},
 		"no token":      {Endpoints: []string{"http://localhost"}},
+		"two tokens":    {Endpoints: []string{"http://localhost"}, Token: "t", TokenSource: func() (string, error) { return "t", nil }},
 		"a broken line": {Endpoints: []string{"http://localhost"}, Token: "a\r\nb"},
 	} {
 		_, err := client.New(o)

@@ -58,13 +58,21 @@
 //	used := client.Usage{"requests": 1, "input_tokens": 800, "output_tokens": 400}
 //	return r.Commit(context.WithoutCancel(ctx), used) // also if the user has left
 //
+// The reservation is renewed while the call runs: until Commit or Release, until ctx ends, and for an hour at most.
+// Options.Timeout bounds each operation on it. After that time a commit is queued, and sent in the background.
+//
 // CommitUsage takes reply.Usage as the OpenAI, Anthropic or Google SDK returns it. Close the client before the
 // process exits: that releases open reservations, and sends commits that are still unconfirmed.
-// The folder example has a whole application, with a test against a real node.
+// The folder example has a whole application.
 //
 // Amounts are integers in the capability's smallest unit. usd has 9 decimals, so $1.50 is
 // 1500000000. A decision is no error, whether it is yes or no. Only Reserve returns a refusal as an
 // error, a *DeniedError.
+//
+// # Testing and watching a service
+//
+// Package bursartest starts a real node for a test. Options.OnDecision reports each decision and its duration,
+// and Client.Stats counts the queued commits.
 //
 // # Any provider's SDK
 //
@@ -115,7 +123,7 @@
 // # When Bursar is unavailable
 //
 // FailClosed, the default, returns an error that matches ErrUnavailable: the call must not be made.
-// FailOpen grants the call, with Degraded set. Limits do not hold then. A refused token or a
+// FailOpen grants the call, with Degraded set, also if the context's deadline passes first. Limits do not hold then. A refused token or a
 // malformed request is an error under both. So is a call that a working cluster has left undecided:
 // a Problem with the Reason timeout or lease_unreachable.
 //
@@ -124,7 +132,7 @@
 // Every error response is a *Problem with a stable Code, and matches sentinels such as ErrNotFound by
 // errors.Is. If no response came, the error is an *UnavailableError. It matches ErrUnavailable, and
 // ErrOutcomeUnknown if something may have happened. When the context ends, its error is returned. No
-// error contains a token.
+// error contains a token. With Options.TokenSource, a token can be replaced without losing queued usage.
 //
 // # Names for the gateway
 //
@@ -139,17 +147,17 @@ package client
 // The files of this package. This comment follows the package clause, so that it is not in the users' documentation.
 // A file has the API's JSON for its subject, which the servers share, and the methods that send it.
 //
-//	client*.go       Client and its Options
+//	client*.go       Client, its Options, and what it reports
 //	check*.go        checks, decisions and quotes, and the sentence of a refusal
-//	event*.go        events, their parts, and the log of those that are lost
-//	reservation*.go  Reserve, Commit, Release, Extend; commits and releases for which no caller waits
+//	event*.go        events, their parts, Ingest, and the log of those that are lost
+//	reservation*.go  Reserve, Commit, Release, Extend; renewals, commits and releases for which no caller waits
 //	recorder*.go     Recorder
 //	holder.go        Holder: a key's balance and child keys, at a gateway
 //	errors.go        Problem and the other errors
 //	amount.go        amounts as people read them
 //	admin*.go        Admin: the control plane, by resource
 //	hash_*.go        the hash chains of the ledger and the audit trail, and signed checkpoints
-//	call*.go         one call to the cluster: the choice of an endpoint, tries, and what a response means
+//	call*.go         one call to the cluster: its token, the choice of an endpoint, the backlog, tries, and what a response means
 //	codec*.go        JSON without reflection, and msgpack
 //	gateway*.go      the seam to the gateway: its requests to nodes, and the steps of batches, tool calls and WebSockets
 //	transport*.go    Transport, and Governed: one call to a provider, from its check to its event

@@ -68,7 +68,7 @@ type EventWarning struct {
 
 // Rejection is one event that was not recorded, and never will be as it is.
 type Rejection struct {
-	Index  int    `json:"index"` // in the request
+	Index  int    `json:"index"` // in the request, or in the events of Client.Ingest
 	ID     string `json:"id"`
 	Code   string `json:"code"`
 	Detail string `json:"detail"`

@@ -112,6 +112,35 @@ func ExampleOptions_failOpen() {
 	// Output: true true unavailable <nil>
 }
 
+// OnDecision feeds your metrics, and TokenSource reads a token that is replaced while the program runs.
+func ExampleOptions_onDecision() {
+	bursar := node()
+	defer bursar.Close()
+	c, err := client.New(client.Options{
+		Endpoints:   []string{bursar.URL},
+		TokenSource: func() (string, error) { return "bt_…", nil }, // from a file, or a store of secrets
+		OnDecision: func(r client.DecisionReport) {
+			if r.Err == nil {
+				fmt.Println(r.Operation, r.Decision.Code) // and r.Duration
+			}
+		},
+	})
+	if err != nil {
+		panic(err)
+	}
+	defer c.Close()
+	for range 2 {
+		if _, err := c.Check(context.Background(), client.CheckRequest{Account: "acme", Entities: []string{"alice"}}); err != nil {
+			panic(err)
+		}
+	}
+	fmt.Println("queued commits:", c.Stats().QueuedCommits)
+	// Output:
+	// check ok
+	// check budget_exhausted
+	// queued commits: 0
+}
+
 // Give a team $250 a month.
 func ExampleAdmin_PutAssignments() {
 	bursar := node()

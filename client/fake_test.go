@@ -224,7 +224,7 @@ func (c *fakeCluster) check(req map[string]any) map[string]any {
 func (c *fakeCluster) ingest(n *fakeNode, r *http.Request, body []byte) (int, any) {
 	if c.refuse != nil {
 		if status := c.refuse(body); status != 0 {
-			return status, map[int]string{400: "invalid_request", 401: "unauthorized", 413: "too_large"}[status]
+			return status, map[int]string{400: "invalid_request", 401: "unauthorized", 404: "not_found", 413: "too_large"}[status]
 		}
 	}
 	var req struct {

@@ -74,7 +74,7 @@ type Recorder struct {
 	query  string
 
 	ctx     context.Context // for sending; ends when Close runs out of time
-	abandon context.CancelFunc
+	abandon context.CancelCauseFunc
 	wake    chan struct{} // wakes run; capacity 1
 	slots   chan struct{} // one per batch being sent
 	done    chan struct{} // closed when all work has ended
@@ -89,6 +89,7 @@ type Recorder struct {
 	events   int    // held: queued and being sent
 	bytes    int
 	closed   bool
+	closedAt time.Time
 	unsent   []record
 	changed  chan struct{} // closed and replaced whenever events are acknowledged or refused
 	stats    RecorderStats
@@ -131,7 +132,7 @@ func (c *Client) NewRecorder(o RecorderOptions) *Recorder {
 	if o.NodeAck {
 		r.query = "?ack=node"
 	}
-	r.ctx, r.abandon = context.WithCancel(context.Background())
+	r.ctx, r.abandon = context.WithCancelCause(context.Background())
 	go r.run()
 	return r
 }
@@ -263,7 +264,7 @@ func (e *UnsentError) Error() string {
 func (e *UnsentError) Unwrap() error { return e.Cause }
 
 // Close takes no more events, sends those that it has, and waits for the answers. If ctx ends
-// first, it returns the rest as an *UnsentError. A second Close returns ErrClosed.
+// first, or the token stays refused for two seconds, it returns the rest as an *UnsentError. A second Close returns ErrClosed.
 func (r *Recorder) Close(ctx context.Context) error {
 	r.mu.Lock()
 	if r.closed {
@@ -271,22 +272,21 @@ func (r *Recorder) Close(ctx context.Context) error {
 		return fmt.Errorf("recorder: %w", ErrClosed)
 	}
 	r.closed = true
+	r.closedAt = time.Now()
 	r.announce()
 	r.mu.Unlock()
 	r.nudge()
-	var cause error
 	select {
 	case <-r.done:
 	case <-ctx.Done():
-		cause = ctx.Err()
-		r.abandon()
+		r.abandon(ctx.Err())
 		<-r.done
 	}
-	r.abandon()
+	r.abandon(ErrClosed)
 	if len(r.unsent) == 0 {
 		return nil
 	}
-	unsent := &UnsentError{Events: r.client.unseal(r.unsent), Cause: cause}
+	unsent := &UnsentError{Events: r.client.unseal(r.unsent), Cause: context.Cause(r.ctx)}
 	r.client.logUnsent(unsent) // a deferred Close drops its error
 	return unsent
 }

@@ -1,10 +1,8 @@
 package client
 
 import (
-	"cmp"
 	"errors"
 	"log/slog"
-	"net/http"
 	"slices"
 	"time"
 )
@@ -62,14 +60,7 @@ func (r *Recorder) due() (wait time.Duration, ended bool) {
 func (r *Recorder) cut(n int) []record {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	n = min(n, len(r.queue))
-	size := eventsOverhead(n)
-	for i := range n {
-		if size += len(r.queue[i].bytes); size > maxIngestBytes && i > 0 {
-			n = i
-			break
-		}
-	}
+	n = fitOneRequest(r.queue, n)
 	if n == 0 {
 		return nil
 	}
@@ -98,14 +89,8 @@ func (r *Recorder) resolved(batch []record) {
 // deliver sends records until each is acknowledged or refused, or the recorder gives up. If Bursar
 // refuses a request as a whole, deliver halves it until the event at fault is alone.
 func (r *Recorder) deliver(records []record) {
-	encoded := make([][]byte, len(records))
-	reservation := ""
-	for i, rec := range records {
-		encoded[i] = rec.bytes
-		reservation = cmp.Or(reservation, rec.reservation)
-	}
 	for try := 1; ; try++ {
-		resp, err := r.client.ingest(r.ctx, encoded, reservation, r.query)
+		resp, err := r.client.ingest(r.ctx, r.client.ingestRequest(r.query), records)
 		switch {
 		case err == nil:
 			r.account(records, resp)
@@ -123,17 +108,28 @@ func (r *Recorder) deliver(records []record) {
 			return
 		}
 		r.failed(err, len(records), try)
-		if !sleep(r.ctx, max(backoff(resendMin, resendMax, try-1), spread(comeBack(err)))) {
+		pause := max(backoff(resendMin, resendMax, try-1), spread(comeBack(err)))
+		if refusesToken(err) {
+			pause = min(pause, askSourceEvery)
+			r.endIfClosing(err)
+		}
+		if !sleep(r.ctx, pause) {
 			r.giveUp(records)
 			return
 		}
 	}
 }
 
-// refusesBody reports whether Bursar has said that the body is wrong. If it refuses the token, that
-// is not the events' fault. An answer without a known code is not from Bursar.
-func refusesBody(err error) bool {
-	return errors.Is(err, ErrInvalidRequest) || errors.Is(err, ErrTooLarge) || errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict)
+// closeWithRefusedToken is how long Close waits for a new token.
+const closeWithRefusedToken = 2 * askSourceEvery
+
+// endIfClosing ends the wait of a Close whose token stays refused.
+func (r *Recorder) endIfClosing(refusal error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.closed && time.Since(r.closedAt) > closeWithRefusedToken {
+		r.abandon(refusal)
+	}
 }
 
 func comeBack(err error) time.Duration {
@@ -152,10 +148,6 @@ func (r *Recorder) account(records []record, resp *IngestResponse) {
 	r.mu.Unlock()
 	r.recorded(records, resp.Rejected)
 	for _, why := range resp.Rejected {
-		if why.Index < 0 || why.Index >= len(records) {
-			r.opts.OnRejected(Event{ID: why.ID}, why)
-			continue
-		}
 		r.opts.OnRejected(r.client.unseal(records[why.Index : why.Index+1])[0], why)
 	}
 }
@@ -175,14 +167,10 @@ func (r *Recorder) recorded(records []record, rejected []Rejection) {
 // reject reports an event whose request was refused as a whole.
 func (r *Recorder) reject(rec record, err error) {
 	e := r.client.unseal([]record{rec})[0]
-	why := Rejection{ID: e.ID, Code: http.StatusText(http.StatusBadRequest), Detail: err.Error()}
-	if p, ok := errors.AsType[*Problem](err); ok {
-		why.Code = p.Code
-	}
 	r.mu.Lock()
 	r.stats.Rejected++
 	r.mu.Unlock()
-	r.opts.OnRejected(e, why)
+	r.opts.OnRejected(e, rejection(0, e.ID, err))
 }
 
 func (r *Recorder) failed(err error, events, try int) {

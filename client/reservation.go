@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -12,8 +13,8 @@ import (
 )
 
 // Reservation is an amount that is held from admission until the real cost is known. Commit it with
-// what the call has used, or Release it if the call was not made. Otherwise it expires by itself.
-// Safe for concurrent use.
+// what the call has used, or Release it if the call was not made. Otherwise it expires once it is no
+// longer renewed. Safe for concurrent use.
 type Reservation struct {
 	client      *Client
 	request     CheckRequest
@@ -29,6 +30,8 @@ type Reservation struct {
 	done    bool   // the event is recorded
 	grown   Usage  // what has been added to the request's usage
 
+	renewal *time.Timer // nil: it is not renewed; under mu
+
 	growing sync.Mutex // one Grow at a time: their steps are in order
 	step    int64      // of the latest Grow
 }
@@ -36,14 +39,20 @@ type Reservation struct {
 // Reserve asks whether a call may be made, and holds its amounts for ttl (1 s to 48 h). A refusal is
 // a *DeniedError, which matches ErrDenied. After any other error there is no decision.
 //
-// If the answer is lost or ctx ends, the client releases what the check may have reserved. It retries
-// one lost answer, and returns a second as ErrUnavailable and ErrOutcomeUnknown. Choose a ttl close to
-// what a call takes, and Extend a long one.
+// The client renews the reservation until Commit, Event, Release or Detach, until ctx ends, and for an hour at most.
+// So pass a context that lasts as long as the call. ttl is how long the amounts stay held after that, or after a crash.
+//
+// If the answer is lost or ctx ends before it, the client releases what the check may have reserved. It retries
+// one lost answer, and returns a second as ErrUnavailable and ErrOutcomeUnknown.
 func (c *Client) Reserve(ctx context.Context, req CheckRequest, ttl time.Duration) (*Reservation, error) {
-	return c.reserveUntil(ctx, c.waitUntil(), req, ttl)
+	r, err := c.reserveUntil(ctx, c.waitUntil(), req, ttl)
+	if err == nil {
+		r.keepAlive(ctx, ttl)
+	}
+	return r, err
 }
 
-// reserveUntil is Reserve with its own end of ClusterWait.
+// reserveUntil is Reserve without renewals, and with its own end of ClusterWait.
 func (c *Client) reserveUntil(ctx context.Context, until time.Time, req CheckRequest, ttl time.Duration) (*Reservation, error) {
 	req.ReserveTTLMS = ttl.Milliseconds()
 	if req.ReserveTTLMS <= 0 {
@@ -67,8 +76,9 @@ func (c *Client) reserveUntil(ctx context.Context, until time.Time, req CheckReq
 	return r, nil
 }
 
-// Detach keeps the reservation when the client closes, for somebody else to end by its id.
+// Detach leaves the reservation for somebody else to end by its id: the client neither renews it, nor releases it at Close.
 func (r *Reservation) Detach() {
+	r.stopRenewing()
 	r.client.open.remove(r)
 }
 
@@ -103,9 +113,9 @@ func (r *Reservation) Event(used Usage) Event {
 // Commit records what the call has used. That amount is charged, and the rest of the hold is free.
 // It charges even if the hold has expired. nil means that Bursar has the event on disk.
 //
-// If no node confirms the event, also because ctx has ended, the client goes on sending it in the background until Close.
-// A degraded reservation waits only TryTimeout for that.
-// The error then matches ErrQueued as well as its cause, and needs no action. After any other error the usage is logged
+// If no node confirms the event within Timeout, or ctx ends, the client goes on sending it in the background until Close.
+// The error then matches ErrQueued as well as its cause, and needs no action. After ErrUnauthorized or ErrForbidden the
+// event is kept likewise, but only a valid token can send it. After any other error the usage is logged
 // and may not be recorded: the queue is full (ErrRecorderFull), the client is closed (ErrClosed), or the event is invalid
 // (*RejectedError or *Problem), which releases the hold unless it has OnExpiry.
 //
@@ -125,13 +135,8 @@ func (r *Reservation) CommitEvent(ctx context.Context, e Event) error {
 		return nil
 	}
 	defer r.client.commits.begin()()
-	r.client.open.remove(r)
-	if r.Degraded() { // the cluster was away a moment ago, and the caller has waited for it once
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, r.client.opts.TryTimeout)
-		defer cancel()
-	}
-	resp, err := r.client.Ingest(ctx, []Event{*sealed})
+	r.Detach()
+	resp, err := r.send(ctx, sealed)
 	switch {
 	case refusesBody(err):
 		r.client.logDropped(*sealed, err)
@@ -140,6 +145,7 @@ func (r *Reservation) CommitEvent(ctx context.Context, e Event) error {
 	case err != nil:
 		return r.queue(sealed, err)
 	case len(resp.Rejected) > 0:
+		r.client.logRejected(*sealed, resp.Rejected[0])
 		r.releaseRejected()
 		return &RejectedError{Rejection: resp.Rejected[0]}
 	}
@@ -147,6 +153,22 @@ func (r *Reservation) CommitEvent(ctx context.Context, e Event) error {
 	r.done = true
 	r.mu.Unlock()
 	return nil
+}
+
+// send ingests the reservation's event within Timeout.
+func (r *Reservation) send(ctx context.Context, e *Event) (*IngestResponse, error) {
+	c := r.client
+	b, err := c.encode(e)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrInvalidRequest, err)
+	}
+	commit := c.ingestRequest("")
+	commit.bounded = true
+	commit.timeout = c.opts.Timeout
+	if r.Degraded() { // the cluster was away a moment ago, and the caller has waited for it once
+		commit.timeout = min(commit.timeout, c.opts.TryTimeout)
+	}
+	return c.ingest(ctx, commit, []record{{bytes: b, reservation: e.Reservation}})
 }
 
 // releaseRejected frees the hold of an event that was rejected.
@@ -209,6 +231,7 @@ func (r *Reservation) Release(ctx context.Context) error {
 	if skip {
 		return nil
 	}
+	r.stopRenewing()
 	open := r.client.open.remove(r)
 	_, err := r.client.ReleaseReservation(ctx, r.decision.Reservation)
 	if errors.Is(err, ErrReservationExpired) {

@@ -63,6 +63,9 @@ func (r *Reservation) queue(e *Event, failure error) error {
 		return fmt.Errorf("%w; the usage is not queued: %w", failure, err)
 	}
 	r.queued = true
+	if refusesToken(failure) {
+		return fmt.Errorf("%w; the usage is kept in memory, and is lost unless a valid token sends it", failure)
+	}
 	return fmt.Errorf("%w; %w", failure, ErrQueued)
 }
 
@@ -103,7 +106,7 @@ func (c *Client) closeCommits() {
 	underWay := slices.Collect(maps.Keys(q.sending))
 	q.mu.Unlock()
 	for _, ended := range underWay {
-		<-ended // within IngestTimeout
+		<-ended // within Timeout
 	}
 	q.mu.Lock()
 	q.closed = true

@@ -105,7 +105,7 @@ var endedElsewhere = [...]time.Duration{0, 10 * time.Millisecond, 30 * time.Mill
 // reserveAfterEnded reserves, and takes a refusal by such a limit only once the calls that have ended are settled.
 func (t *Transport) reserveAfterEnded(ctx context.Context, c CheckRequest) (*Reservation, error) {
 	for try := 0; ; try++ {
-		r, err := t.Client.Reserve(ctx, c, aiHoldTTL)
+		r, err := t.Client.reserveUntil(ctx, t.Client.waitUntil(), c, aiHoldTTL)
 		denied, ok := errors.AsType[*DeniedError](err)
 		if !ok {
 			return r, err

@@ -46,7 +46,7 @@ func (g *Governed) reserveAhead(ctx context.Context, event string) (r *Reservati
 		return nil, false, nil
 	}
 	g.meter.Reserved, g.meter.Ahead = ahead, true
-	if r, err = g.t.Client.Reserve(ctx, g.checkToReserve(event), aiHoldTTL); err == nil {
+	if r, err = g.t.Client.reserveUntil(ctx, g.t.Client.waitUntil(), g.checkToReserve(event), aiHoldTTL); err == nil {
 		return r, true, nil
 	}
 	g.t.ample.Forget(g.tenant(), g.ampleKey())

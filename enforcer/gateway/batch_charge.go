@@ -239,8 +239,17 @@ const codeConflict = "id_conflict"
 // record is Client.Ingest with an outcome that is final.
 func (g *Gateway) record(ctx context.Context, events []client.Event) (*client.IngestResponse, error) {
 	answer, err := g.opts.Client.Ingest(ctx, events)
-	if err == nil && answer.Durability != client.DurabilityQuorum {
+	if err != nil {
+		return nil, err
+	}
+	if answer.Durability != client.DurabilityQuorum {
 		return nil, errors.New("only one node has the events so far")
 	}
-	return answer, err
+	for _, why := range answer.Rejected {
+		mayPassLater := why.Code == client.ErrNotFound.Code || why.Code == client.ErrInvalidRequest.Code // with another token, or a newer node
+		if mayPassLater {
+			return nil, &client.RejectedError{Rejection: why}
+		}
+	}
+	return answer, nil
 }

@@ -119,7 +119,9 @@ func (t *tenant) reserve(s step) {
 		r.request.OnExpiry = &client.OnExpiry{EventID: r.Name}
 	}
 	var err error
-	r.Admitted = t.timed(func() { r.handle, err = r.client.Reserve(context.Background(), r.request, r.ttl) })
+	ctx, stopRenewing := context.WithCancel(context.Background())
+	defer stopRenewing() // the story says when a reservation is extended
+	r.Admitted = t.timed(func() { r.handle, err = r.client.Reserve(ctx, r.request, r.ttl) })
 	r.expires = r.expiry(r.Admitted, r.ttl)
 	if r.open = r.decided("check", r.Admitted, r.held, err); r.open {
 		r.Grants, r.Holds = []oracle.Grant{{Span: r.Admitted, Total: r.held}}, []oracle.Hold{{Span: r.Admitted, Total: r.held}}

@@ -70,4 +70,20 @@ var applicationBugs = []bug{
 		new:    "case r.queued:",
 		test:   "TestUnconfirmedCommitsReachTheLedgerOnceWhileTheClientIsOpen",
 	},
+	{
+		name:   "client: a reservation is renewed only once",
+		breaks: "a long call's amount is given to another call as well",
+		file:   "client/reservation_renewal.go",
+		old:    "case err == nil && left <= ttl:",
+		new:    "case err == nil:\n\tcase left <= ttl:",
+		test:   "TestAReservationIsRenewedWhileItsCallRuns",
+	},
+	{
+		name:   "client: its own backlog counts as the node's silence",
+		breaks: "a burst passes a spent budget by failing open",
+		file:   "client/call_backlog.go",
+		old:    "left = timeout + l.answeringFor(start) - time.Since(start)",
+		new:    "left = timeout - time.Since(start)",
+		test:   "TestABacklogFailsOpenOnlyIfTheNodeFallsSilent",
+	},
 }

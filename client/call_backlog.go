@@ -1,0 +1,90 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+)
+
+// The hazard: in a burst, requests wait for one of the client's own connections until their time is up. That would look
+// like a node that does not answer, and fail open. So they wait in a lane, and that time counts only while the node is silent.
+
+const (
+	// minSilence is how long a node must have been silent before a caller's deadline is taken for its absence.
+	minSilence = 10 * time.Millisecond
+	// minOversleep is how late a try's timeout must fire to show that this process did not run.
+	minOversleep = 250 * time.Millisecond
+)
+
+var (
+	errSilent  = errors.New("the node has not answered the requests ahead of this one")
+	errBacklog = errors.New("too many requests of this client are ahead of this one")
+)
+
+// lane admits the requests of one kind to one endpoint, in order. Ingests have their own, since they wait for disks.
+type lane struct {
+	slots      chan struct{} // one for each request under way; nil: no limit
+	made       time.Time
+	lastAnswer atomic.Int64 // nanoseconds after made
+}
+
+func (e *endpoint) laneOf(r *request) *lane { return &e.lanes[restOf(r.ingests)] }
+
+func (l *lane) noteAnswer() { l.lastAnswer.Store(int64(time.Since(l.made))) }
+
+// answeringFor returns how long after start the node has given its latest answer; 0: it has been silent since.
+func (l *lane) answeringFor(start time.Time) time.Duration {
+	return max(0, time.Duration(l.lastAnswer.Load())-start.Sub(l.made))
+}
+
+// enter waits for a slot, until the node has been silent for timeout. excused is the part of the wait in which the node
+// was answering. A request that is bounded waits no longer than timeout in any case. After a nil error, call leave.
+func (l *lane) enter(ctx context.Context, timeout time.Duration, bounded bool) (excused time.Duration, err error) {
+	if l.slots == nil {
+		return 0, nil
+	}
+	select {
+	case l.slots <- struct{}{}:
+		return 0, nil
+	default:
+	}
+	start := time.Now()
+	patience, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	go func() { // in a goroutine, because leaving the select below would cost the request its place
+		defer giveUp()
+		for left := timeout; left > 0 && sleep(patience, left) && !bounded; {
+			left = timeout + l.answeringFor(start) - time.Since(start)
+		}
+	}()
+	select {
+	case l.slots <- struct{}{}:
+	case <-patience.Done():
+		err = errSilent
+	}
+	excused = l.answeringFor(start)
+	if !bounded {
+		return excused, err
+	}
+	if err != nil && excused > 0 {
+		err = errBacklog
+	}
+	return 0, err
+}
+
+func (l *lane) leave() {
+	if l.slots != nil {
+		<-l.slots
+	}
+}
+
+// silentUntilDeadline reports whether a check that may fail open has met its caller's deadline at a silent node.
+func (l *lane) silentUntilDeadline(ctx context.Context, r *request, start time.Time) bool {
+	return r.mayFailOpenAt(ctx) && time.Since(start) >= minSilence && l.answeringFor(start) == 0
+}
+
+// mayFailOpenAt reports whether r is a check of a client that fails open, and ctx has ended by its deadline.
+func (r *request) mayFailOpenAt(ctx context.Context) bool {
+	return r.failsOpen && errors.Is(ctx.Err(), context.DeadlineExceeded)
+}
