@@ -283,7 +283,7 @@ func (n applicationNode) tokenFile() string { return filepath.Join(n.scripts, "t
 // spent returns the sum of an entity's ledger lines.
 func (n applicationNode) spent(t *testing.T, entity string) client.Usage {
 	t.Helper()
-	logs, _ := filepath.Glob(filepath.Join(n.data, "bursar-example-*", "log"))
+	logs, _ := filepath.Glob(filepath.Join(n.data, "bursartest-*", "log"))
 	if len(logs) != 1 {
 		t.Fatalf("the application's nodes have the logs %q, want one", logs)
 	}
