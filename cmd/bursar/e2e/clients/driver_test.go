@@ -23,9 +23,12 @@ type driver struct {
 	exit  func() error            // ends its input, and waits for it
 }
 
-// startDrivers leaves out a language whose tools are missing, with a skipped subtest.
 func startDrivers(t *testing.T) []driver {
-	drivers := []driver{{name: "go", do: new(goDriver).do}}
+	return append([]driver{{name: "go", do: new(goDriver).do}}, startScripts(t, "driver")...)
+}
+
+// startScripts starts a script of each other language. It leaves out one whose tools are missing, with a skipped subtest.
+func startScripts(t *testing.T, script string) (drivers []driver) {
 	t.Run("python", func(sub *testing.T) {
 		python := os.Getenv("BURSAR_CLIENT_PYTHON")
 		if python == "" {
@@ -34,7 +37,7 @@ func startDrivers(t *testing.T) []driver {
 		dir := sources(sub, "client/python", "src", "tests")
 		env := []string{"PYTHONPATH=" + filepath.Join(dir, "src"), "PYTHONDONTWRITEBYTECODE=1"}
 		for _, kind := range []string{"sync", "async"} {
-			drivers = append(drivers, launch(t, "python-"+kind, env, python, filepath.Join(dir, "tests/driver.py"), kind))
+			drivers = append(drivers, launch(t, "python-"+kind, env, python, filepath.Join(dir, "tests", script+".py"), kind))
 		}
 	})
 	t.Run("typescript", func(sub *testing.T) {
@@ -50,7 +53,7 @@ func startDrivers(t *testing.T) []driver {
 		if err := os.WriteFile(filepath.Join(out, "package.json"), []byte(`{"type":"module"}`), 0o644); err != nil {
 			sub.Fatal(err)
 		}
-		drivers = append(drivers, launch(t, "typescript", nil, node, filepath.Join(dir, "test/driver.js"), filepath.Join(out, "index.js")))
+		drivers = append(drivers, launch(t, "typescript", nil, node, filepath.Join(dir, "test", script+".js"), filepath.Join(out, "index.js")))
 	})
 	return drivers
 }

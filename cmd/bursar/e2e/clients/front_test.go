@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,9 +21,12 @@ import (
 // nodes' own 503s: a busy machine causes elections, which would change a scenario's outcome.
 type front struct {
 	outage atomic.Bool
+	revoke func() error // the client's token
 
-	mu     sync.Mutex
-	faults map[string][]string
+	mu      sync.Mutex
+	faults  map[string][]string
+	stalled []string // verbs
+	resumed chan struct{}
 }
 
 func newFront(faults map[string][]string) *front { return &front{faults: maps.Clone(faults)} }
@@ -43,6 +47,31 @@ func (f *front) next(verb string) string {
 	return faults[0]
 }
 
+// stall holds the requests of some verbs, which reach no node. resume breaks their connections.
+func (f *front) stall(verbs []string) (resume func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.stalled = verbs
+	f.resumed = make(chan struct{})
+	return func() {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.stalled = nil
+		close(f.resumed)
+	}
+}
+
+// hold does not return if the verb is stalled.
+func (f *front) hold(verb string) {
+	f.mu.Lock()
+	isStalled, resumed := slices.Contains(f.stalled, verb), f.resumed
+	f.mu.Unlock()
+	if isStalled {
+		<-resumed
+		panic(http.ErrAbortHandler)
+	}
+}
+
 func (f *front) unused() map[string][]string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -52,7 +81,13 @@ func (f *front) unused() map[string][]string {
 // before returns the URL that leads to node.
 func (f *front) before(c *e2e.Cluster, node *e2e.Node) string {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		f.hold(path.Base(r.URL.Path))
 		fault := f.next(path.Base(r.URL.Path))
+		if fault == "revoke" {
+			if err := f.revoke(); err != nil {
+				c.T.Error(err)
+			}
+		}
 		if status := map[string]int{"unavailable": 503, "overloaded": 429}[fault]; status != 0 {
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.Header().Set("Retry-After", "0")

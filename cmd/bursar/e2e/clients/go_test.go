@@ -2,8 +2,10 @@ package clients
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,6 +20,9 @@ type goDriver struct {
 	recorder *client.Recorder
 	log      e2e.LockedBuffer
 	logged   int // bytes of log that results have had
+
+	token     atomic.Pointer[string]
+	decisions atomic.Int64
 
 	mu     sync.Mutex
 	result result
@@ -53,6 +58,10 @@ func (g *goDriver) do(s step) (result, error) {
 	workers.Wait()
 	g.result.Log = g.log.String()[g.logged:]
 	g.logged += len(g.result.Log)
+	g.result.Decisions = int(g.decisions.Swap(0))
+	if g.client != nil {
+		g.result.Queued = g.client.Stats().QueuedCommits
+	}
 	return g.result, nil
 }
 
@@ -60,11 +69,16 @@ func (g *goDriver) once(ctx context.Context, s step) (outcome, id string, err er
 	switch s.Do {
 	case "open":
 		return "ok", "", g.open(s)
+	case "token":
+		g.token.Store(&s.Token)
+		return "ok", "", nil
 	case "check":
 		d, err := g.client.Check(ctx, *s.Request)
 		if err != nil {
 			return "", "", err
 		}
+		g.mu.Lock()
+		defer g.mu.Unlock()
 		g.result.Remaining = d.Remaining
 		return codeOf(d, string(d.Code)), "", nil
 	case "call":
@@ -94,6 +108,9 @@ func (g *goDriver) once(ctx context.Context, s step) (outcome, id string, err er
 		}
 		return "ok", e.ID, nil
 	case "ingest":
+		if s.Events != nil {
+			return "ok", "", g.ingestAll(ctx, s.Events)
+		}
 		response, err := g.client.Ingest(ctx, []client.Event{*s.Event})
 		if err == nil && len(response.Rejected) > 0 {
 			return response.Rejected[0].Code, "", nil
@@ -102,6 +119,33 @@ func (g *goDriver) once(ctx context.Context, s step) (outcome, id string, err er
 	default:
 		return g.close(ctx)
 	}
+}
+
+func (g *goDriver) ingestAll(ctx context.Context, sent []map[string]any) error {
+	events := make([]client.Event, len(sent))
+	for i, fields := range sent {
+		if fields["at"] == year10000 { // which a time.Time can hold, but not parse
+			delete(fields, "at")
+			events[i].At = time.Date(10_000, 1, 1, 0, 0, 0, 0, time.UTC)
+		}
+		text, err := json.Marshal(fields)
+		if err = errors.Join(err, json.Unmarshal(text, &events[i])); err != nil {
+			return err
+		}
+	}
+	response, err := g.client.Ingest(ctx, events)
+	if err != nil {
+		return err
+	}
+	for _, why := range response.Rejected {
+		g.result.Rejected = append(g.result.Rejected, why.Index)
+	}
+	for i, e := range events {
+		if !slices.Contains(g.result.Rejected, i) {
+			g.result.IDs = append(g.result.IDs, e.ID)
+		}
+	}
+	return nil
 }
 
 // close reads its outcome from the log, because Client.Close returns nothing.
@@ -118,11 +162,18 @@ func (g *goDriver) close(ctx context.Context) (outcome, id string, err error) {
 
 func (g *goDriver) open(s step) (err error) {
 	timeout := time.Duration(s.TimeoutMS) * time.Millisecond
+	ingestTimeout := time.Duration(s.IngestTimeoutMS) * time.Millisecond
 	o := client.Options{
 		Endpoints: s.Endpoints, Token: s.Token,
-		Timeout: timeout, TryTimeout: timeout / 2, IngestTimeout: timeout, IngestTryTimeout: timeout / 2,
+		Timeout: timeout, TryTimeout: timeout / 2, IngestTimeout: ingestTimeout, IngestTryTimeout: ingestTimeout / 2,
+		OnDecision:       func(client.DecisionReport) { g.decisions.Add(1) },
 		MaxQueuedCommits: 2 * s.MaxEvents, // as the other clients' settlements have
 		UsageLog:         slog.New(slog.NewTextHandler(&g.log, nil)),
+	}
+	if s.Renewable {
+		g.token.Store(&s.Token)
+		o.Token = ""
+		o.TokenSource = func() (string, error) { return *g.token.Load(), nil }
 	}
 	if s.FailOpen {
 		o.WhenAway = client.FailOpen
@@ -146,6 +197,7 @@ func (g *goDriver) call(ctx context.Context, s step) (outcome, id string, err er
 		cancel()
 		err = errors.New("cancelled")
 	}
+	time.Sleep(time.Duration(s.SleepMS) * time.Millisecond)
 	for _, add := range s.Grow {
 		if err == nil {
 			err = r.Grow(ctx, ttl, add)
@@ -154,8 +206,15 @@ func (g *goDriver) call(ctx context.Context, s step) (outcome, id string, err er
 	if err == nil && s.Extend {
 		err = r.Extend(ctx, ttl)
 	}
+	if err == nil && s.Release {
+		return "ok", "", r.Release(ctx)
+	}
 	if err == nil && s.Fail {
 		err = errProvider
+	}
+	if reported := s.Report != nil || s.ProviderUsage != nil; err == nil && !reported {
+		err = r.CommitUsage(ctx) // Go has no block whose end would do it
+		id = r.Event(nil).ID
 	}
 	if s.ProviderUsage != nil {
 		err = errors.Join(err, r.CommitUsage(ctx, s.ProviderUsage))

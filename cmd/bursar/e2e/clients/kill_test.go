@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -62,4 +63,45 @@ func (r *run) repeat(atIt func(), killed *atomic.Bool) error {
 		atIt()
 	}
 	return nil
+}
+
+// loseQuorum kills the leader and another node once every client is open, and starts them again when all have done
+// their steps. Each client must then send what it has queued by itself.
+func loseQuorum(c *e2e.Cluster, runs []*run) {
+	var opened, stepped, done sync.WaitGroup
+	lost, back := make(chan struct{}), make(chan struct{})
+	for _, r := range runs {
+		opened.Add(1)
+		stepped.Add(1)
+		done.Go(func() {
+			isOpen, hasStepped := sync.OnceFunc(opened.Done), sync.OnceFunc(stepped.Done)
+			defer isOpen()
+			defer hasStepped()
+			r.err = r.withClient(func() error {
+				isOpen()
+				<-lost
+				err := r.steps()
+				hasStepped()
+				<-back
+				r.Used = tokensUnderLoad * int64(len(r.ids))
+				return errors.Join(err, r.expect(step{Do: "await"}))
+			})
+		})
+	}
+	opened.Wait()
+	leader := c.Leader()
+	down := []int{leader, (leader + 1) % len(c.Nodes)}
+	for _, node := range down {
+		c.Nodes[node].Kill()
+	}
+	close(lost)
+	stepped.Wait()
+	for _, node := range down {
+		c.Start(node)
+	}
+	for node := range c.Nodes {
+		c.WaitReady(node)
+	}
+	close(back)
+	done.Wait()
 }

@@ -5,7 +5,10 @@
 //	driver_test.go     one program for each language, which performs steps
 //	go_test.go         the same for Go, in this process
 //	front_test.go      faults between a client and the nodes
-//	kill_test.go       a node that is killed under load
+//	kill_test.go       a node that is killed under load, and a lost quorum
+//	batch_test.go      large batches with bad events
+//	cost_test.go       the benchmark: what an operation costs each client's caller
+//	outside_test.go    package bursartest, from another module
 //	admin_test.go      the generated clients of the control plane
 //	types_test.go      the clients' types against the API's
 //	java_test.go       the JDK's HttpClient, which streams its bodies

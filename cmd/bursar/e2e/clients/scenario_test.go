@@ -38,6 +38,16 @@ type scenario struct {
 	Slow      bool // it waits for seconds, so only a run at full length has it
 	Exit      bool // the program ends without closing its client; Go has no hook for that, and closes
 
+	IngestTimeoutMS int64 `json:"ingest_timeout_ms"` // default: TimeoutMS
+
+	LateRelease bool `json:"late_release"` // a recorder may send a release, as an event without usage
+
+	Revocable bool // the client has a token of its own, which the step or the fault "revoke" revokes
+	Renewable bool // the client has a token source
+
+	Direct     bool // no front stands before the nodes
+	LoseQuorum bool `json:"lose_quorum"` // the steps run while two nodes are down; see kill_test.go
+
 	DeadEndpoints int                 `json:"dead_endpoints"`
 	Faults        map[string][]string // for the first requests whose path ends like this
 	Kill          bool                // the steps are repeated while the leader is killed; see kill_test.go
@@ -47,11 +57,13 @@ type scenario struct {
 //
 //	open, close   the client
 //	check         Request
-//	call          reserve Request, report Report, grow by each of Grow, Extend, Fail, and end the reservation
+//	call          reserve Request, report Report, sleep, grow by each of Grow, Extend, Release, Fail, and end the reservation
 //	hold          reserve Request, report Report, and never end it; in Go, a report is a Commit that fails
 //	abandon       reserve Request with a charge on expiry, and never end it
 //	record        Event, with the recorder
-//	ingest        Event
+//	ingest        Event, or the Events of Batch in one call
+//	token         have the token source return a new token
+//	revoke        nothing, while the first token is revoked
 //	await         nothing, until the ledger has all events; the client stays open
 //	admin         see admin_test.go
 //
@@ -72,6 +84,12 @@ type step struct {
 	Fail    bool                 `json:"fail,omitempty"`
 	Cancel  bool                 `json:"cancel,omitempty"` // the caller is cancelled after its report
 
+	SleepMS int64 `json:"sleep_ms,omitempty"`
+	Release bool  `json:"release,omitempty"`
+
+	Batch  *batch           `json:"batch,omitempty"`
+	Events []map[string]any `json:"events,omitempty"`
+
 	In            string          `json:"in,omitempty"`
 	StallMS       int64           `json:"stall_ms,omitempty"`       // other code blocks the event loop, if there is one, during the step
 	ProviderUsage json.RawMessage `json:"provider_usage,omitempty"` // instead of Report
@@ -82,11 +100,30 @@ type step struct {
 	MaxEvents int      `json:"max_events,omitempty"`
 	TimeoutMS int64    `json:"timeout_ms,omitempty"`
 
+	IngestTimeoutMS int64  `json:"ingest_timeout_ms,omitempty"`
+	Renewable       bool   `json:"renewable,omitempty"`
+	Redis           string `json:"redis,omitempty"` // its address, for the benchmark
+
+	Stall    []string `json:"stall,omitempty"`     // meanwhile, requests whose path ends like this get no response
+	WithinMS int64    `json:"within_ms,omitempty"` // the step takes no longer
+	AnyOf    []string `json:"any_of,omitempty"`    // outcomes, in place of Want
+	Queued   *int     `json:"queued,omitempty"`    // commits, at the end of the step
+
 	Lost      bool           `json:"lost,omitempty"`    // the step's events must not reach the ledger
 	Message   string         `json:"message,omitempty"` // of the refusal, with TEAM for the team
 	Outage    bool           `json:"outage,omitempty"`  // every node responds 503 meanwhile
 	Want      map[string]int `json:"want,omitempty"`    // outcomes; default: one "ok"
 	Remaining client.Usage   `json:"remaining,omitempty"`
+}
+
+// cost is the result of a benchmark's step.
+type cost struct {
+	Seconds    float64
+	CPUSeconds float64 `json:"cpu_seconds"`
+	P50MS      float64 `json:"p50_ms"`
+	P99MS      float64 `json:"p99_ms"`
+	Errors     int
+	Missing    string // a library that is not installed
 }
 
 // result is what came of a step.
@@ -96,6 +133,11 @@ type result struct {
 	Remaining client.Usage   // of a check
 	Error     string         // the text of the latest error
 	Log       string         // what the client has logged since the step before
+	Rejected  []int          // indexes of Events
+	Decisions int            // that the hook has reported since the step before
+	Queued    int            // commits
+
+	cost
 }
 
 func TestScenarios(t *testing.T) {
@@ -132,9 +174,12 @@ func TestScenarios(t *testing.T) {
 				}
 				runs = append(runs, newRun(c.In(t), s, d, fmt.Sprintf("%s-%d", d.name, i)))
 			}
-			if s.Kill {
-				killUnderLoad(c.In(t), runs)
-			} else {
+			switch {
+			case s.Kill:
+				killUnderLoad(c, runs) // a node that a subtest starts would end with it
+			case s.LoseQuorum:
+				loseQuorum(c, runs)
+			default:
 				var all sync.WaitGroup
 				for _, r := range runs {
 					all.Go(func() { r.err = r.withClient(r.steps) })
@@ -164,6 +209,7 @@ type run struct {
 	caller    client.CheckRequest
 	front     *front
 	endpoints []string
+	nextToken string
 	ids       map[string]bool
 	log       string
 	err       error
@@ -183,11 +229,20 @@ func newRun(c *e2e.Cluster, s scenario, d driver, team string) *run {
 		create(c, account+"/keys", map[string]string{"name": team, "entity": team}, &key)
 		r.caller = client.CheckRequest{Key: key.Secret}
 	}
+	if s.Revocable {
+		var first, next client.Token
+		create(c, "/v1/tokens", client.Token{Name: team, Role: "service", Account: new(e2e.Account)}, &first)
+		create(c, "/v1/tokens", client.Token{Name: team + "-next", Role: "service", Account: new(e2e.Account)}, &next)
+		r.Token, r.nextToken = first.Token, next.Token
+		r.front.revoke = func() error {
+			return c.Insist(http.MethodDelete, "http://"+c.Nodes[0].Admin+"/v1/tokens/"+first.ID, nil, nil)
+		}
+	}
 	for range s.DeadEndpoints {
 		r.endpoints = append(r.endpoints, "http://"+e2e.Loopback(e2e.FreePorts(c.T, 1)))
 	}
 	for _, node := range c.Nodes {
-		if s.Kill {
+		if s.Kill || s.Direct {
 			r.endpoints = append(r.endpoints, "http://"+node.HTTP)
 		} else {
 			r.endpoints = append(r.endpoints, r.front.before(c, node))
@@ -198,6 +253,8 @@ func newRun(c *e2e.Cluster, s scenario, d driver, team string) *run {
 
 func (r *run) withClient(work func() error) error {
 	open := step{Do: "open", Endpoints: r.endpoints, Token: r.Token, FailOpen: r.FailOpen, MaxEvents: r.MaxEvents, TimeoutMS: cmp.Or(r.TimeoutMS, 60_000)}
+	open.Renewable = r.Renewable
+	open.IngestTimeoutMS = cmp.Or(r.IngestTimeoutMS, open.TimeoutMS)
 	if err := r.expect(open); err != nil {
 		return err
 	}
@@ -224,19 +281,37 @@ func (r *run) expect(s step) error {
 		r.front.outage.Store(false)
 		return e2e.Retry(r.cluster.T.Context(), e2e.ReadyWithin, r.everyNodeIsExact)
 	}
+	if s.Do == "revoke" {
+		return r.front.revoke()
+	}
+	began := time.Now()
 	got, err := r.do(s)
+	took := time.Since(began)
 	if s.Want == nil {
 		s.Want = map[string]int{"ok": 1}
 	}
+	if s.AnyOf != nil {
+		s.Want = maps.Clone(got.Outcomes)
+		maps.DeleteFunc(s.Want, func(outcome string, _ int) bool { return !slices.Contains(s.AnyOf, outcome) })
+	}
+	hookSeesAll := s.Request != nil && s.In != "pool"
 	switch {
 	case err != nil:
 		return err
+	case s.WithinMS > 0 && took.Milliseconds() > s.WithinMS:
+		return fmt.Errorf("%s: took %v, want at most %d ms", s.Do, took, s.WithinMS)
 	case !maps.Equal(got.Outcomes, s.Want):
-		return fmt.Errorf("%s: got %v, want %v", s.Do, got.Outcomes, s.Want)
+		return fmt.Errorf("%s: got %v, want %v; the last error is %q", s.Do, got.Outcomes, s.Want, got.Error)
 	case !strings.HasSuffix(got.Error, strings.ReplaceAll(s.Message, "TEAM", r.team)):
 		return fmt.Errorf("%s: the error is %q, want %q", s.Do, got.Error, s.Message)
 	case s.Remaining != nil && !maps.Equal(got.Remaining, s.Remaining):
 		return fmt.Errorf("%s: remaining %v, want %v", s.Do, got.Remaining, s.Remaining)
+	case s.Queued != nil && got.Queued != *s.Queued:
+		return fmt.Errorf("%s: %d commits are queued, want %d", s.Do, got.Queued, *s.Queued)
+	case hookSeesAll && got.Decisions != max(s.Times, 1):
+		return fmt.Errorf("%s: the hook has reported %d of %d decisions", s.Do, got.Decisions, max(s.Times, 1))
+	case s.Batch != nil && !slices.Equal(got.Rejected, s.Batch.badIndexes()):
+		return fmt.Errorf("%s: events %v are rejected, want %v", s.Do, got.Rejected, s.Batch.badIndexes())
 	}
 	return nil
 }
@@ -258,7 +333,15 @@ func (r *run) do(s step) (result, error) {
 			s.Event.ID = r.team + "-" + s.Event.ID
 		}
 	}
+	if s.Batch != nil {
+		s.Events = s.Batch.events(r.team)
+		s.Batch = nil
+	}
+	if s.Do == "token" {
+		s.Token = r.nextToken
+	}
 	r.front.outage.Store(s.Outage)
+	defer r.front.stall(s.Stall)()
 	got, err := r.driver.do(s)
 	for _, id := range got.IDs {
 		if !s.Lost {
@@ -329,7 +412,8 @@ func (r *run) ledgerIsExact(c *e2e.Cluster, node int) error {
 		}
 	}
 	for id, lines := range ledger {
-		if !r.ids[id] && slices.Contains(lines[0].Chain, r.team) {
+		isRelease := r.LateRelease && lines[0].Usage["tokens"] == 0 && lines[0].Usage["requests"] == 0
+		if !r.ids[id] && !isRelease && slices.Contains(lines[0].Chain, r.team) {
 			return fmt.Errorf("event %s is in the ledger, and the client does not know it", id)
 		}
 	}
