@@ -46,6 +46,9 @@ func readCheck(line []byte, account string) (c client.CheckRequest, err error) {
 	if c.OnExpiry != nil || c.Standing != "" {
 		return c, errors.New("on_expiry and standing name one call, and a line is sent many times: leave them out")
 	}
+	if c.Quiet && c.ReserveTTLMS != 0 {
+		return c, errors.New("a quiet check reserves nothing: leave out quiet or reserve_ttl_ms")
+	}
 	if account != "" && c.Account != "" && c.Account != account {
 		return c, fmt.Errorf("it names another account than --account %s: leave out one of them", account)
 	}
@@ -77,6 +80,7 @@ func (l *Load) encodeChecks() (all []checkBodies, err error) {
 			return nil, err
 		}
 		c.ReserveTTLMS = 0
+		c.Quiet = c.Quiet || l.isDryRun()
 		if all[i].plain, err = json.Marshal(c); err != nil {
 			return nil, err
 		}
@@ -85,10 +89,13 @@ func (l *Load) encodeChecks() (all []checkBodies, err error) {
 }
 
 // encodeOwnCheck writes the body of one of Load.Checks, and returns what it does. A line that reserves does so in any
-// workload, if the run may spend.
+// workload, if the run may spend. A quiet line never does.
 func (r *loadRun) encodeOwnCheck(c *call, kind Kind) Kind {
 	if r.Spend && r.Checks[c.caller].ReserveTTLMS != 0 {
 		kind = KindReserve
+	}
+	if r.Checks[c.caller].Quiet {
+		kind = KindCheck
 	}
 	body := r.bodies[c.caller].plain
 	if kind == KindReserve {

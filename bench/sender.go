@@ -123,7 +123,7 @@ func (s *sender) checkDollars(c *call, amount int64, reserve bool) {
 func (s *sender) endCheck(c *call, b []byte, reserve bool) {
 	b = append(b, '}')
 	if s.dryRun {
-		b = append(b, `,"repeated":true`...)
+		b = append(b, `,"repeated":true,"quiet":true`...)
 	}
 	if reserve {
 		b = append(b, `,"reserve_ttl_ms":`...)

@@ -160,7 +160,9 @@ type RefusedCheck struct {
 	BoundTo   *string          `json:"bound_to"`
 	Detail    *string          `json:"detail"`
 	Observed  bool             `json:"observed" doc:"the limit or the policy is only observed, so the call was allowed"`
-	RequestID string           `json:"request_id,omitempty" doc:"of a call that failed at its provider, or that was looked up by it: the Bursar-Request-Id of its response"`
+	RequestID string           `json:"request_id,omitempty" doc:"the check's request_id. A gateway's call has its Bursar-Request-Id here if it failed at its provider, or was looked up by that id"`
+	Member    string           `json:"member,omitempty"`
+	Subjects  Subjects         `json:"subjects,omitempty" doc:"the call's tags, such as end_user"`
 	Provider  string           `json:"provider,omitempty" doc:"at which the call failed"`
 	Message   string           `json:"message,omitempty" doc:"why, in the sentence of the decision"`
 }
@@ -188,7 +190,9 @@ type RefusalFilter struct {
 	Code   string
 	Limit  int // 0: 100
 
-	RequestID string // see HeaderRequestID
+	RequestID string // CheckRequest.RequestID, or a gateway's HeaderRequestID
+	Member    string
+	Subject   string // such as end_user:u-17
 }
 
 // Simulation is the body of POST …/simulations: what would have applied to the calls of a time that are in the ledger.
@@ -354,6 +358,8 @@ func (a *Admin) Refusals(ctx context.Context, account string, f RefusalFilter) (
 	setText(q, "key", f.Key)
 	setText(q, "code", f.Code)
 	setText(q, "request_id", f.RequestID)
+	setText(q, "member", f.Member)
+	setText(q, "subject", f.Subject)
 	if f.Limit > 0 {
 		q.Set("limit", strconv.Itoa(f.Limit))
 	}

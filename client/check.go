@@ -64,6 +64,11 @@ type CheckRequest struct {
 	ReserveTTLMS int64    `json:"reserve_ttl_ms,omitempty"` // 0: decide without holding the amounts; else 1,000 to 172,800,000
 	WaitMS       *int64   `json:"wait_ms,omitempty"`        // how long the decision may take where it needs another node, 0 to 10,000; nil: 1,000
 	Explain      bool     `json:"explain,omitempty"`        // answer with Chain
+	// RequestID is your own id of the call, of at most 128 bytes. If the call is refused, Admin.Refusals finds it by that.
+	RequestID string `json:"request_id,omitempty"`
+	// Quiet says that the check only asks: it raises no alert, its refusal is not listed, and no rate limit counts it.
+	// A reservation cannot be quiet.
+	Quiet bool `json:"quiet,omitempty"`
 	// Repeated says that an earlier check has allowed the call, so rate limits do not count it again.
 	Repeated bool `json:"repeated,omitempty"`
 	// Standing names a call that may begin at any time, or never, so that other such checks do not wait for its reservation.

@@ -96,6 +96,8 @@ func (w *jsonWriter) check(c *CheckRequest) {
 		w.key("wait_ms").int(*c.WaitMS)
 	}
 	w.flag("explain", c.Explain)
+	w.text("request_id", c.RequestID)
+	w.flag("quiet", c.Quiet)
 	w.flag("repeated", c.Repeated)
 	w.text("standing", c.Standing)
 	if c.OutputLimit != 0 {

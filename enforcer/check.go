@@ -27,6 +27,7 @@ func (e *Enforcer) CheckAt(ctx context.Context, c *Call, d *Decision, at time.Ti
 	c.stands = len(c.Standing) > 0
 	c.headroom = 0
 	c.gathers = false
+	c.asked = c.asked || c.Quiet
 	err := e.checkAnew(ctx, c, d, at)
 	switch {
 	case err == nil:
@@ -73,7 +74,7 @@ func (e *Enforcer) checkOnce(ctx context.Context, c *Call, d *Decision, at time.
 	if !d.Allowed && !c.asked {
 		e.refuse(c, d, sc)
 	} else if name := c.name(); len(name) > 0 {
-		e.refusals.passed(c.Account, name, e.now())
+		e.notePassed(c.Account, name)
 	}
 	return nil
 }

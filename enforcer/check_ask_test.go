@@ -30,7 +30,7 @@ func TestAskingAnswersAsACheckDoesAndLeavesNoTrace(t *testing.T) {
 	if d := ask(101); d.Allowed || d.Code != CodeExceedsLimit || d.Denied.Limit != 100 {
 		t.Errorf("%+v", d)
 	}
-	if listed := n.e.refusals.find(&RefusalsRequest{Account: "acme", Limit: 9}).Refusals; len(listed) != 0 {
+	if listed := n.refusals(RefusalsRequest{Account: "acme", Limit: 9}); len(listed) != 0 {
 		t.Errorf("a question is listed as a refused check: %+v", listed)
 	}
 	const call = `{"account":"acme","entities":["alice"]}`

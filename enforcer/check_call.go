@@ -31,6 +31,8 @@ type Call struct {
 	ReserveTTL int64 // milliseconds; 0: decide without reserving
 	Wait       int64 // how many milliseconds the decision may take where it needs another node; 0: Config.CheckWait; NoWait: none
 	Explain    bool
+	RequestID  []byte // the caller's id of the call, by which its refusal is found
+	Quiet      bool   // the check only asks, as Ask does; never with ReserveTTL
 	Repeated   bool   // rate limits have counted the call at an earlier check
 	Standing   []byte // the name of a call that has not begun, and may never; see reservation_standing.go
 	OnExpiry   []byte // id of the event to record with the held amounts if the reservation expires; empty: none

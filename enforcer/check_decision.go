@@ -322,7 +322,8 @@ func (e *Enforcer) fallback(c *Call, sc *scratch) string {
 // ListRefusal adds a call that a gateway has refused by itself to this node's refusals. It returns false if
 // the account has no such key.
 func (e *Enforcer) ListRefusal(account string, x Refusal) (ok bool) {
-	if ok = e.addReported(&e.refusals, account, &x); ok {
+	if ok = e.addReported(account, &storedRefusal{Refusal: x}); ok {
+		x.At = e.now()
 		e.alertIfUnpriced(account, &x)
 	}
 	return ok
@@ -331,21 +332,38 @@ func (e *Enforcer) ListRefusal(account string, x Refusal) (ok bool) {
 // KeepSentRefusal is ListRefusal for what a gateway has sent to its client. Only its Request finds it, so no call is
 // listed twice.
 func (e *Enforcer) KeepSentRefusal(account string, x Refusal) (ok bool) {
-	return e.addReported(&e.responses, account, &x)
+	return e.addReported(account, &storedRefusal{Refusal: x, IsSent: true})
 }
 
-func (e *Enforcer) addReported(to *refusals, account string, x *Refusal) (ok bool) {
+func (e *Enforcer) addReported(account string, s *storedRefusal) (ok bool) {
+	x := &s.Refusal
 	e.m.View(func(v *fsm.View) {
-		if key := access.Of(v).Key(account, x.Key); key != nil {
-			x.Entities, ok = []string{key.Entity}, true
-			x.Path = access.Chain(v, account, key.Entity)
-			if to == &e.refusals { // responses are found by their request alone
-				x.owner = cmp.Or(v.CustomerOf(account, key.Entity), &fsm.Entity{ID: key.Entity}).ID
-			}
+		key := access.Of(v).Key(account, x.Key)
+		if key == nil {
+			return
 		}
+		ok = true
+		x.Entities = []string{key.Entity}
+		x.Path = access.Chain(v, account, x.Key)
+		s.Owner = cmp.Or(v.CustomerOf(account, key.Entity), &fsm.Entity{ID: key.Entity}).ID
+		s.Caller = x.Key
 	})
-	if x.At = e.now(); ok {
-		to.add(account, *x)
+	cat := e.catalog.Load()
+	ap := e.account(cat, []byte(account))
+	if !ok || ap == nil {
+		return false
 	}
-	return ok
+
+	// The member and the end user are spelt as in a check.
+	sc := getScratch()
+	defer putScratch(sc)
+	sc.addEntity(e, cat, ap, []byte(x.Key))
+	x.Member = string(sc.member([]byte(x.Member)))
+	if addresses := ap.knownAs(x.Member); addresses != nil {
+		x.Member = addresses[0]
+	}
+	e.spellEndUser(ap, x.Subjects)
+	x.At = e.now()
+	e.keepRefusal(account, s)
+	return true
 }

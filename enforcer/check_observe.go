@@ -140,13 +140,14 @@ func (e *Enforcer) observed(c *Call, sc *scratch, why Refusal) {
 		return
 	}
 	e.observations.add(why.Code)
-	x := e.refusal(c, sc, why.Code)
+	stored := e.refusal(c, sc, why.Code)
+	x := &stored.Refusal
 	x.Policy = why.Policy
 	x.BoundTo = why.BoundTo
 	x.Detail = why.Detail
 	x.DeniedBy = why.DeniedBy
 	x.Observed = true
-	e.refusals.add(string(c.Account), x)
+	e.keepRefusal(string(c.Account), stored)
 }
 
 // countsUnit reports whether an enforced or an observed budget of the call has a capability.

@@ -220,7 +220,7 @@ func TestAskingWhoseAKeyIsListsNoRefusal(t *testing.T) {
 	n.policies(map[string][]string{"p": {"team"}}, access.Policy{ID: "p", Models: access.Lists{Allow: []string{"gpt-5"}}})
 	for requests := range 2 {
 		a := n.post("/v1/check", fmt.Sprintf(`{"key":%q,"usage":{"requests":%d},"explain":true}`, secretOf(1), requests))
-		listed := n.e.refusals.find(&RefusalsRequest{Account: "acme", Limit: 10}).Refusals
+		listed := n.refusals(RefusalsRequest{Account: "acme", Limit: 10})
 		if a.code() != "model_blocked" || a.json["owner"] != "eve@acme.test" || len(listed) != requests {
 			t.Errorf("a check of %d requests: %s, and %d refusals are listed", requests, a.text, len(listed))
 		}

@@ -60,7 +60,7 @@ func TestPoliciesAreAskedInTurn(t *testing.T) {
 			t.Errorf("%s: %s, want %s", tc.model, got, want)
 		}
 	}
-	reply := n.e.refusals.find(&RefusalsRequest{Account: "acme", Key: "key_1", Limit: 2})
+	reply := RefusalsReply{Refusals: n.refusals(RefusalsRequest{Account: "acme", Key: "key_1", Limit: 2})}
 	if len(reply.Refusals) != 2 || reply.Refusals[0].Policy != "floor" || reply.Refusals[1].Policy != "d-root" || reply.Refusals[0].Entities[0] != "alice" {
 		t.Errorf("the latest refusals: %+v", reply.Refusals)
 	}
@@ -126,7 +126,7 @@ func TestAnObservingPolicyRefusesNothingAndSaysWhatItWouldHave(t *testing.T) {
 					}
 				}
 				var got []Code
-				for _, x := range n.e.refusals.find(&RefusalsRequest{Account: "acme", Limit: 9}).Refusals {
+				for _, x := range n.refusals(RefusalsRequest{Account: "acme", Limit: 9}) {
 					if got = append(got, x.Code); !x.Observed || x.Policy != "p" || x.BoundTo != "alice" {
 						t.Errorf("%+v", x)
 					}

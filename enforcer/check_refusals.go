@@ -5,25 +5,21 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
-// A person who was refused wants to know why. So each node keeps the latest refused checks in
-// memory, by account. It forgets them when it stops.
+// A person who was refused wants to know why. So each node keeps its refused checks in a refusallog.Log:
+// check_refusals_stored.go has their form there, and check_refusals_erase.go takes erased names out.
 
-// Bounds of the refused checks that a node keeps, about 25 MB when full. Checks of one account do
-// not push out those of another, unless more accounts have some than the node keeps.
 const (
-	maxRefusalsKept     = 256
-	maxRefusalsAccounts = 256
-	maxRefusalsNamed    = 4                // entities of one call that are shown
-	maxRefusalPath      = 32               // entities by which a refusal is found
-	retriesWithin       = 15 * time.Second // a gateway tries a refused call again within this time, or never
+	maxRefusalsNamed = 4                // entities of one call that are shown
+	maxRefusalPath   = 32               // entities by which a refusal is found
+	retriesWithin    = 15 * time.Second // a gateway tries a refused call again within this time, or never
 )
 
 // Refusal is a check that was refused, or that an observed limit or policy would have refused.
@@ -41,11 +37,10 @@ type Refusal struct {
 	Event     string         `msgpack:"v,omitempty"` // see Call.name
 	Observed  bool           `msgpack:"o,omitempty"` // the call was not refused, because the cause only observes
 	Path      []string       `msgpack:"h,omitempty"` // the call's entities with all above them, as the tree stood
-	owner     string         // see displacedRefusals
-
-	// Of a call that a gateway has reported.
-	Request  string `msgpack:"i,omitempty"` // the id that its response has
-	Provider string `msgpack:"n,omitempty"` // at which it has failed
+	Member    string         `msgpack:"u,omitempty"`
+	Subjects  fsm.Subjects   `msgpack:"s,omitempty"`
+	Request   string         `msgpack:"i,omitempty"` // the caller's id of the call, or that of a gateway's response
+	Provider  string         `msgpack:"n,omitempty"` // at which a gateway's call has failed
 }
 
 // Denied is the budget that refused a call, as the decision saw it.
@@ -56,7 +51,6 @@ type Denied struct {
 	Raised     int64          `msgpack:"x"`
 	Used       int64          `msgpack:"u"`
 	Reserved   int64          `msgpack:"r"`
-	Standing   int64          `msgpack:"-"` // see Decision
 	Requested  int64          `msgpack:"q"`
 	ResetsAt   int64          `msgpack:"s"` // fsm.Forever: never
 	Credits    *CreditBalance `msgpack:"cr,omitempty"`
@@ -64,99 +58,6 @@ type Denied struct {
 	HasDerived bool           `msgpack:"d,omitempty"` // the caller pays in a capability that follows cost
 
 	HasBookings bool `msgpack:"b,omitempty"`
-}
-
-// refusals keeps refused checks. It is safe for concurrent use.
-type refusals struct {
-	mu        sync.Mutex
-	accounts  map[string]*refusedOf
-	displaced displacedRefusals
-	lastTry   atomic.Int64 // when a check with an Event was last refused
-}
-
-// refusedOf has the refused checks of one account.
-type refusedOf struct {
-	last   int64
-	latest []*Refusal     // the oldest first
-	byKey  map[string]int // how many of them each has; calls without a key count as one
-}
-
-func (r *refusals) add(account string, x Refusal) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	of := r.accounts[account]
-	if of == nil {
-		if len(r.accounts) >= maxRefusalsAccounts {
-			r.forget()
-		}
-		if r.accounts == nil {
-			r.accounts = map[string]*refusedOf{}
-		}
-		of = &refusedOf{byKey: map[string]int{}}
-		r.accounts[account] = of
-	}
-	of.last = x.At
-	if x.Event != "" && !x.Observed {
-		r.lastTry.Store(x.At)
-		of.drop(x.Event)
-		r.displaced.drop(account, x.Event)
-	}
-	if len(of.latest) == maxRefusalsKept {
-		r.displaced.add(account, of.makeRoom())
-	}
-	of.latest = append(of.latest, &x)
-	of.byKey[x.Key]++
-}
-
-// makeRoom removes the oldest refusal of the key that has most, so that one key cannot push out the others'.
-func (of *refusedOf) makeRoom() (removed *Refusal) {
-	most := 0
-	for _, n := range of.byKey {
-		most = max(most, n)
-	}
-	i := slices.IndexFunc(of.latest, func(x *Refusal) bool { return of.byKey[x.Key] == most })
-	removed = of.latest[i]
-	of.remove(i)
-	return removed
-}
-
-func (of *refusedOf) remove(i int) {
-	key := of.latest[i].Key
-	of.latest = slices.Delete(of.latest, i, i+1)
-	if of.byKey[key]--; of.byKey[key] == 0 {
-		delete(of.byKey, key)
-	}
-}
-
-// drop removes the refusal of an earlier try of a call, which has waited or asked for less since.
-func (of *refusedOf) drop(event string) {
-	if i := slices.IndexFunc(of.latest, func(x *Refusal) bool { return x.Event == event && !x.Observed }); i >= 0 {
-		of.remove(i)
-	}
-}
-
-// passed forgets that a call was refused before it passed. It takes no lock while no such call is being refused.
-func (r *refusals) passed(account, event []byte, now int64) {
-	if now-r.lastTry.Load() > retriesWithin.Milliseconds() {
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if of := r.accounts[string(account)]; of != nil {
-		of.drop(view(event))
-		r.displaced.drop(view(account), view(event))
-	}
-}
-
-// forget drops the account whose latest refusal is the oldest.
-func (r *refusals) forget() {
-	oldest := ""
-	for account, of := range r.accounts {
-		if oldest == "" || of.last < r.accounts[oldest].last {
-			oldest = account
-		}
-	}
-	delete(r.accounts, oldest)
 }
 
 // RefusalsRequest asks for an account's latest refusals. Empty fields match all.
@@ -167,6 +68,14 @@ type RefusalsRequest struct {
 	Code    Code   `msgpack:"c"`
 	Limit   int    `msgpack:"l"`
 	Request string `msgpack:"i,omitempty"`
+
+	Member    string   `msgpack:"m,omitempty"`
+	Subject   string   `msgpack:"s,omitempty"` // name:value
+	Within    []string `msgpack:"w,omitempty"` // each is as Entity, and one of them must match
+	PerCaller int      `msgpack:"p,omitempty"` // the most of one key or entity at each node; 0: no bound
+
+	// Scrub is fsm.Scrubs.Requested at the node that asks. No node answers before it has applied that erasure.
+	Scrub uint64 `msgpack:"x,omitempty"`
 }
 
 // RefusalsReply has the refusals, newest first.
@@ -174,49 +83,35 @@ type RefusalsReply struct {
 	Refusals []Refusal `msgpack:"r"`
 }
 
-func (q *RefusalsRequest) match(x *Refusal) bool {
-	return (q.Key == "" || q.Key == x.Key) && (q.Code == "" || q.Code == x.Code) && (q.Request == "" || q.Request == x.Request) &&
-		(q.Entity == "" || x.concerns(q.Entity))
-}
-
-// concerns reports whether a refused call has an entity on its path or among its names, or was refused there.
-func (x *Refusal) concerns(entity string) bool {
-	hasBudget := x.DeniedBy != nil && x.DeniedBy.Assignment.Entity == entity
-	return hasBudget || x.BoundTo == entity || slices.Contains(x.Path, entity) || slices.Contains(x.Entities, entity)
-}
-
-// candidates returns the refusals that may match. They never change, so no check waits while they are compared.
-func (r *refusals) candidates(q *RefusalsRequest) (all []*Refusal) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if q.Entity != "" || q.Key != "" {
-		all = r.displaced.of(q.Account)
+// names returns the request's member and subject as Refusal.names has them.
+func (q *RefusalsRequest) names() (all []string) {
+	if q.Member != "" {
+		all = append(all, memberSubject(q.Member))
 	}
-	if of := r.accounts[q.Account]; of != nil {
-		all = append(all, of.latest...)
+	if member, isMember := strings.CutPrefix(q.Subject, fsm.SubjectMember+":"); isMember {
+		return append(all, memberSubject(member))
+	}
+	if q.Subject != "" {
+		all = append(all, q.Subject)
 	}
 	return all
 }
 
-func (r *refusals) find(q *RefusalsRequest) (reply RefusalsReply) {
-	found := slices.DeleteFunc(r.candidates(q), func(x *Refusal) bool { return !q.match(x) })
-	slices.SortStableFunc(found, func(a, b *Refusal) int { return cmp.Compare(a.At, b.At) })
-	for _, x := range slices.Backward(found) {
-		if len(reply.Refusals) == q.Limit {
-			break
-		}
-		reply.Refusals = append(reply.Refusals, *x)
+func (q *RefusalsRequest) match(x *Refusal) bool {
+	places, names := x.places(), x.names()
+	isPlace := func(id string) bool { return slices.Contains(places, id) }
+	lacksName := func(name string) bool { return !slices.Contains(names, name) }
+	switch {
+	case q.Key != "" && q.Key != x.Key:
+	case q.Code != "" && q.Code != x.Code:
+	case q.Request != "" && q.Request != x.Request:
+	case q.Entity != "" && !isPlace(q.Entity):
+	case len(q.Within) > 0 && !slices.ContainsFunc(q.Within, isPlace):
+	case slices.ContainsFunc(q.names(), lacksName):
+	default:
+		return true
 	}
-	return reply
-}
-
-// findRefusals returns this node's refusals that match.
-func (e *Enforcer) findRefusals(q *RefusalsRequest) RefusalsReply {
-	reply := e.refusals.find(q)
-	if q.Request != "" && len(reply.Refusals) == 0 {
-		return e.responses.find(q)
-	}
-	return reply
+	return false
 }
 
 // refuse keeps a refused check.
@@ -227,20 +122,24 @@ func (e *Enforcer) refuse(c *Call, d *Decision, sc *scratch) {
 	if d.Code == CodeProviderBlocked && len(c.Provider) > 0 && len(c.name()) > 0 {
 		return // a gateway tries the next provider, and reports the call if none is left
 	}
-	x := e.refusal(c, sc, d.Code)
+	stored := e.refusal(c, sc, d.Code)
+	x := &stored.Refusal
 	x.Policy, x.BoundTo, x.Detail = d.Policy, d.BoundTo, d.Detail
 	if d.Denied.Assignment != nil {
 		e.explainHolds(c, d)
 		x.DeniedBy = d.Denied.denied(d.Requested)
-		x.DeniedBy.Standing, x.DeniedBy.Own, x.DeniedBy.HasDerived = d.Standing, d.Own, len(d.Derived) > 0
+		x.DeniedBy.Own = d.Own
+		x.DeniedBy.HasDerived = len(d.Derived) > 0
+		stored.Standing = d.Standing
 		e.firstRefusals.note(c, d, sc)
 		isProviders := d.Denied.Assignment.Spender().SubjectName() == fsm.SubjectProvider
 		if isProviders && len(c.Provider) > 0 && c.growth == nil {
 			return // as above
 		}
 	}
-	e.refusals.add(string(c.Account), x)
-	e.alertIfUnpriced(string(c.Account), &x)
+	account := string(c.Account)
+	e.alertIfUnpriced(account, x)
+	e.keepRefusal(account, stored)
 }
 
 // denied returns a row as that of the budget which has no room for an amount.
@@ -252,15 +151,18 @@ func (r *Row) denied(amount int64) *Denied {
 	}
 }
 
-func (e *Enforcer) refusal(c *Call, sc *scratch, code Code) Refusal {
-	x := Refusal{At: e.now(), Code: code, Key: string(c.key), Model: string(c.Model), Event: string(c.name())}
+func (e *Enforcer) refusal(c *Call, sc *scratch, code Code) *storedRefusal {
+	x := Refusal{
+		At: e.now(), Code: code, Key: string(c.key), Model: string(c.Model), Event: string(c.name()),
+		Member: string(c.Member), Subjects: slices.Clone(c.Subjects), Request: string(c.RequestID),
+	}
 	path := sc.path[:min(len(sc.path), maxRefusalPath)]
 	named := c.Entities[:min(len(c.Entities), maxRefusalsNamed)]
 	ids := make([]string, len(path), len(path)+max(1, len(named))) // one allocation for both lists
 	for i, at := range path {
 		ids[i] = at.id
 	}
-	x.Path, x.Entities, x.owner = slices.Clip(ids), ids[len(path):], refusalOwner(path)
+	x.Path, x.Entities = slices.Clip(ids), ids[len(path):]
 	for _, id := range named {
 		x.Entities = append(x.Entities, string(id))
 	}
@@ -270,7 +172,31 @@ func (e *Enforcer) refusal(c *Call, sc *scratch, code Code) Refusal {
 	if len(c.Entities) == 0 && len(sc.path) > 1 {
 		x.Entities = append(x.Entities, sc.path[1].id) // the entity that the key belongs to
 	}
-	return x
+	return &storedRefusal{Refusal: x, Owner: refusalOwner(path), Caller: cmp.Or(x.Key, sc.lastProvisioned())}
+}
+
+// refusalOwner reads only the first chain of a path, so that a caller cannot use the share of an entity that it names.
+func refusalOwner(path []*compiled) (owner string) {
+	for _, at := range path {
+		isFirstEntity := owner == "" && at.provisioned && at.kind != fsm.TypeKey
+		if isFirstEntity || at.kind == fsm.TypeCustomer {
+			owner = at.id
+		}
+		if at.up == nil {
+			break
+		}
+	}
+	return owner
+}
+
+// lastProvisioned returns the last of the call's names that exists and is no customer, or "".
+func (sc *scratch) lastProvisioned() string {
+	for _, first := range slices.Backward(sc.named) {
+		if at := sc.path[first]; at.provisioned && at.kind != fsm.TypeCustomer {
+			return at.id
+		}
+	}
+	return ""
 }
 
 // NodeRefusal is a refusal, with the node that has refused.
@@ -286,6 +212,7 @@ const refusalsWait = time.Second
 func (e *Enforcer) ClusterRefusals(ctx context.Context, q RefusalsRequest) (all []NodeRefusal, silent []fsm.NodeNum) {
 	ctx, cancel := context.WithTimeout(ctx, refusalsWait)
 	defer cancel()
+	e.m.View(func(v *fsm.View) { q.Scrub = v.Scrubs().Requested })
 	var mu sync.Mutex
 	var asks sync.WaitGroup
 	for _, node := range e.roster.Load().Live {
@@ -293,7 +220,7 @@ func (e *Enforcer) ClusterRefusals(ctx context.Context, q RefusalsRequest) (all 
 			var reply RefusalsReply
 			var err error
 			if node == e.c.Node {
-				reply = e.findRefusals(&q)
+				reply, err = e.findRefusals(ctx, &q)
 			} else {
 				err = e.peers.Call(ctx, node, MethodRefusals, &q, &reply)
 			}
@@ -303,12 +230,14 @@ func (e *Enforcer) ClusterRefusals(ctx context.Context, q RefusalsRequest) (all 
 				silent = append(silent, node)
 			}
 			for _, x := range reply.Refusals {
-				all = append(all, NodeRefusal{node, x})
+				if q.match(&x) { // during an upgrade, a node may not know every field of q
+					all = append(all, NodeRefusal{node, x})
+				}
 			}
 		})
 	}
 	asks.Wait()
-	slices.SortFunc(all, func(a, b NodeRefusal) int { return cmp.Or(cmp.Compare(b.At, a.At), cmp.Compare(a.Node, b.Node)) })
+	slices.SortStableFunc(all, func(a, b NodeRefusal) int { return cmp.Or(cmp.Compare(b.At, a.At), cmp.Compare(a.Node, b.Node)) })
 	all = oncePerCall(all)
 	slices.Sort(silent)
 	return all[:min(len(all), q.Limit)], silent
@@ -318,7 +247,7 @@ func (e *Enforcer) ClusterRefusals(ctx context.Context, q RefusalsRequest) (all 
 func oncePerCall(all []NodeRefusal) []NodeRefusal {
 	seen := map[string]bool{}
 	return slices.DeleteFunc(all, func(x NodeRefusal) bool {
-		if x.Event == "" || x.Observed {
+		if !x.isTry() {
 			return false
 		}
 		again := seen[x.Event]
@@ -327,12 +256,14 @@ func oncePerCall(all []NodeRefusal) []NodeRefusal {
 	})
 }
 
-func (e *Enforcer) handleRefusals(q *RefusalsRequest) (*RefusalsReply, error) {
+func (e *Enforcer) handleRefusals(ctx context.Context, q *RefusalsRequest) (*RefusalsReply, error) {
 	if len(q.Account) > fsm.MaxIDBytes || q.Limit < 0 {
 		return nil, fmt.Errorf("an account's id of %d bytes, or %d refusals", len(q.Account), q.Limit)
 	}
-	reply := e.findRefusals(q)
-	return &reply, nil
+	ctx, cancel := context.WithTimeout(ctx, refusalsWait)
+	defer cancel()
+	reply, err := e.findRefusals(ctx, q)
+	return &reply, err
 }
 
 // Bounds of firstRefusals. A refusal that finds no place is reported with a later one.
@@ -347,6 +278,7 @@ const smallerTryWithin = time.Second
 type firstRefusal struct {
 	fsm.NoteRefusal
 	account string
+	entity  string    // of the budget
 	due     time.Time // zero: the refusal is final
 
 	unpriced *fsm.Alert // in place of the others; see price_alert.go
@@ -391,7 +323,7 @@ func (f *firstRefusals) note(c *Call, d *Decision, sc *scratch) {
 	if f.seen[x] {
 		return
 	}
-	first := firstRefusal{NoteRefusal: x, account: by.Assignment.Account}
+	first := firstRefusal{NoteRefusal: x, account: by.Assignment.Account, entity: by.Assignment.Entity}
 	if len(c.name()) > 0 {
 		first.due = time.Now().Add(smallerTryWithin)
 	}
@@ -434,7 +366,7 @@ func (e *Enforcer) reportFirstRefusals(ctx context.Context) {
 			if !news {
 				continue
 			}
-			hasPassedSince := !x.due.IsZero() && !e.refusals.stillRefused(&x)
+			hasPassedSince := !x.due.IsZero() && !e.stillRefused(&x)
 			if hasPassedSince || e.Propose(ctx, note) != nil {
 				f.mu.Lock()
 				delete(f.seen, x.NoteRefusal)
@@ -442,15 +374,4 @@ func (e *Enforcer) reportFirstRefusals(ctx context.Context) {
 			}
 		}
 	}
-}
-
-// stillRefused reports whether a call that the budget has refused at that limit has not passed since.
-func (r *refusals) stillRefused(x *firstRefusal) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	of := r.accounts[x.account]
-	return of != nil && slices.ContainsFunc(of.latest, func(listed *Refusal) bool {
-		by := listed.DeniedBy
-		return by != nil && !listed.Observed && by.Assignment.Num == x.Budget.Assignment && by.Limit == x.Limit && (listed.Event == "" || by.Requested > by.Limit-by.Used-by.Standing)
-	})
 }

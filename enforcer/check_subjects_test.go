@@ -61,7 +61,7 @@ func TestARefusalOfAGatewayIsListed(t *testing.T) {
 			t.Errorf("%s: %d %s", body, a.status, a.text)
 		}
 	}
-	got := n.e.refusals.find(&RefusalsRequest{Account: "acme", Entity: "alice", Limit: 10}).Refusals
+	got := n.refusals(RefusalsRequest{Account: "acme", Entity: "alice", Limit: 10})
 	if len(got) != 1 || got[0].Code != "model_unpriced" || got[0].Key != "key_1" || got[0].Model != "m" || got[0].At == 0 {
 		t.Errorf("listed: %+v", got)
 	}

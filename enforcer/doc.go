@@ -29,6 +29,7 @@
 //	  check_queue.go, check_timeout.go    waiting for room, and for how long
 //	  check_headroom.go                   how far the call is from its limits
 //	  check_decision.go                   the answer
+//	  check_refusals*.go                  what the node keeps of a refusal; package refusallog has it on disk
 //	  check_count.go                      whether its admission counts as local
 //	ratelimit*.go     a call's rate limits, and the reports to the leader; package rate has the arithmetic
 //	price*.go         what an event, a check and a quote cost

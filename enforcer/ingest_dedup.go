@@ -153,28 +153,6 @@ func forgiveResent(items []IngestItem) {
 	}
 }
 
-// forgetErased drops the refused checks that may have an erased name. Compiled plans go with the account's change.
-func (e *Enforcer) forgetErased(c *fsm.Changes) {
-	if !c.Full && len(c.Erased) == 0 {
-		return
-	}
-	e.refusals.forgetErased(c)
-	e.responses.forgetErased(c)
-}
-
-func (r *refusals) forgetErased(c *fsm.Changes) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if c.Full { // a snapshot does not say whom it has erased
-		clear(r.accounts)
-		r.displaced = displacedRefusals{}
-	}
-	for _, account := range c.Erased {
-		delete(r.accounts, account)
-		r.displaced.forget(account)
-	}
-}
-
 // sealedWait bounds the search for old events, which may have to fetch segments.
 const sealedWait = 10 * time.Second
 

@@ -56,7 +56,7 @@ func (e *Enforcer) Applied(c *fsm.Changes) {
 		e.readNodes()
 	}
 	e.forgetCompiled(c)
-	e.forgetErased(c)
+	e.noteErased(c)
 	e.noteGathered(c)
 	b := &batch{e: e, changes: make([]slotChange, 0, len(c.Budgets))}
 	b.collect(c)

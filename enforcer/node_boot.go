@@ -98,6 +98,7 @@ func (e *Enforcer) Run(ctx context.Context, propose func(context.Context, fsm.Bo
 	e.propose.Store(&p)
 	running.Go(func() { e.agent.run(ctx) })
 	running.Go(func() { e.rates.run(ctx) })
+	running.Go(func() { e.refusals.Run(ctx) })
 	running.Go(func() { e.ship.run(ctx) }) // it sends nothing before the boot has begun
 	if err := e.startBoot(ctx, p); ctx.Err() != nil {
 		return nil
@@ -251,9 +252,9 @@ func (e *Enforcer) keepRecovered(ctx context.Context, propose proposer) {
 	}
 }
 
-// Close closes journal and outbox. Call it after Run has returned.
+// Close closes the node's files. Call it after Run has returned.
 func (e *Enforcer) Close() error {
-	var err error
+	err := e.refusals.Close()
 	if e.ship != nil {
 		err = errors.Join(err, e.ship.close())
 	}
@@ -312,8 +313,9 @@ func writeBoot(fs vfs.FS, dir string, boot uint64) error {
 
 // Directories below Config.DataDir.
 const (
-	journalDir = "journal"
-	outboxDir  = "outbox"
+	journalDir  = "journal"
+	outboxDir   = "outbox"
+	refusalsDir = "refusals"
 )
 
 // CheckDir reads the reservations and the outbox in the data directory of a stopped node, without

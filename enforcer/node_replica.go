@@ -130,5 +130,5 @@ func (e *Enforcer) TokenRound() uint64 {
 // Event, so strangers with bad tokens push out nothing else.
 func (e *Enforcer) ListTokenRefusal(account string, x Refusal) {
 	x.At = e.now()
-	e.refusals.add(account, x)
+	e.keepRefusal(account, &storedRefusal{Refusal: x, Caller: x.Key})
 }

@@ -231,7 +231,7 @@ func (e *Enforcer) Handle(ctx context.Context, _ fsm.NodeNum, method Method, bod
 	case MethodProviders:
 		return answer(body, e.handleProviders)
 	case MethodRefusals:
-		return answer(body, e.handleRefusals)
+		return answer(body, func(req *RefusalsRequest) (*RefusalsReply, error) { return e.handleRefusals(ctx, req) })
 	}
 	return nil, fmt.Errorf("method %d is not known", method)
 }

@@ -35,7 +35,7 @@ type Changes struct {
 	Made    []Made          // every row that the batch has made, though it may have ended again
 	Changed []*Reservation  // rows as each later change has left them
 	Ended   []string        // reservations that have ended without an event
-	Erased  []string        // accounts in which a name was erased
+	Erased  []Erased        // names that were erased
 
 	Witness Witness
 }

@@ -397,7 +397,7 @@ func (t *txn) applyErase(c Erase) *Error {
 	for i := 0; i < len(x.values) && !t.old(replay.BudgetsStartAtZero); i++ {
 		t.delFew(prefixRange(forgottenPrefix(x.Account, x.Subject+":"+x.values[i])))
 	}
-	t.changes.c.Erased = append(t.changes.c.Erased, x.Account)
+	t.changes.c.Erased = append(t.changes.c.Erased, x.erased(t.index))
 	t.changes.account(x.Account)
 
 	// Not by way of audit: the pseudonym would get another, and an actor may be named after the person.

@@ -52,6 +52,7 @@ type providerAttempt struct {
 	isJudged bool // the provider's health has its outcome
 
 	key, requestID string // by which a failure is listed
+	spender        spender
 }
 
 // close ends the request to the provider.
@@ -80,7 +81,7 @@ func (g *Gateway) attempt(c *call, to route, spare bool) *providerAttempt {
 		Outcome:  attempt.Outcome{Account: c.governed.Event().Account, Target: to.target(), Request: c.retryKey},
 		governed: c.governed, record: c.record, memory: g.bodies.Lease(c.who.Account, responsePatience),
 		drains: to.Hangup() != OnHangupCancel || !c.request.Stream, reply: beginReply(c, to), dropped: to.dropped, screen: c.screen,
-		external: to.external, key: c.who.KeyID, requestID: c.requestID(),
+		external: to.external, key: c.who.KeyID, requestID: c.requestID(), spender: spenderOf(&c.who),
 	}
 	a.isUnscannable = c.screen != nil && c.asked.MediaBytes() > mostScanned(c.screen)
 	if a.record != nil || a.reply != nil { // a sink or a translation outlasts the request, and may refer to its body

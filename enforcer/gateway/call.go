@@ -372,7 +372,7 @@ func (g *Gateway) respondOnce(c *call, e *provider.Endpoint) *passing {
 		a, err = nil, g.embedInParts(c, e, refused.batch)
 	}
 	if err != nil {
-		g.denyModel(c.w, c.r, e.Dialect, c.refusedModel, err)
+		g.denyModel(c.w, c.r, e.Dialect, spenderOf(&c.who), c.refusedModel, err)
 	}
 	if err != nil || a == nil {
 		return nil
@@ -407,6 +407,6 @@ func (g *Gateway) respondWith(w http.ResponseWriter, r *http.Request, e *provide
 	if a.charged && a.governed.EventID() != "" {
 		w.Header().Set(client.HeaderEvent, a.governed.EventID())
 	}
-	g.denyModel(w, r, e.Dialect, a.Model, a.refusal)
+	g.denyModel(w, r, e.Dialect, a.spender, a.Model, a.refusal)
 	return nil
 }

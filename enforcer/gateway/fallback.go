@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -108,35 +107,20 @@ func (g *Gateway) reportFailure(a *providerAttempt) {
 	case cause == "":
 		cause = causeOf(errInResponse)
 	}
-	g.listRefusal(nodeapi.Refusal{
+	g.sendRefusal(a.spender, nodeapi.Refusal{
 		Account: a.Account, Key: a.key, Code: client.CodeProviderFailed, Model: a.Model, Detail: cause, RequestID: a.requestID, Provider: a.Provider,
 	})
 }
 
 // Bounds of the reports of refusals. They are for people to read, so some may be lost.
 const (
-	maxReports    = 16 // under way
 	reportTimeout = 2 * time.Second
 	maxModelBytes = 256
 )
 
 // report has a refusal listed with those of the nodes, in the background.
 func (g *Gateway) report(who client.CheckRequest, model string, code client.Code, detail string) {
-	g.listRefusal(nodeapi.Refusal{Account: who.Account, Key: who.KeyID, Code: code, Model: model, Detail: detail})
-}
-
-func (g *Gateway) listRefusal(x nodeapi.Refusal) {
-	if g.reports.Add(1) > maxReports {
-		g.reports.Add(-1)
-		return
-	}
-	x.Model, x.Detail = oneLine(x.Model, maxModelBytes), oneLine(x.Detail, nodeapi.MaxRefusalDetailBytes)
-	go func() {
-		defer g.reports.Add(-1)
-		ctx, cancel := context.WithTimeout(context.Background(), reportTimeout)
-		defer cancel()
-		_ = g.cluster.ReportRefusal(ctx, x) // the caller has been told
-	}()
+	g.sendRefusal(spenderOf(&who), nodeapi.Refusal{Account: who.Account, Key: who.KeyID, Code: code, Model: model, Detail: detail})
 }
 
 // oneLine returns at most limit bytes of s, as valid UTF-8 without control characters.

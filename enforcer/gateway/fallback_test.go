@@ -77,7 +77,7 @@ func TestTheGatewaysOwnRefusalsAreReported(t *testing.T) {
 	r.node.set(func(n *node) { n.unpriced, n.dollars = "m", true })
 	r.post("/v1/chat/completions", `{"model":"m",`+ask+`}`)
 	r.post("/v1/chat/completions", `{"model":"other\n",`+ask+`}`)
-	for r.gateway.reports.Load() > 0 {
+	for r.gateway.refusalsQueued.Used() > 0 {
 		time.Sleep(time.Millisecond)
 	}
 	r.node.set(func(n *node) {
@@ -128,7 +128,7 @@ func TestEachOfManyRefusalsIsReportedWithItsRequestID(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 0, demo.Options{}, func(p *Provider) { p.Models = []string{"m"} })
 	sent := map[string]bool{}
-	for range 2 * maxReports {
+	for range 8 * maxResponsesSending {
 		_, header, _ := r.post("/v1/chat/completions", `{"model":"other",`+ask+`}`)
 		sent[header.Get(client.HeaderRequestID)] = true
 	}

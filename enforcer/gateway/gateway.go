@@ -82,7 +82,6 @@ type Gateway struct {
 	tokens    tokenIdentities
 	settings  settings
 	balances  *balances
-	reports   atomic.Int64 // see maxReports
 
 	refusalsQueued  fair.Quota // by key; see maxResponsesQueued
 	refusalsSending chan struct{}
@@ -266,7 +265,7 @@ func (g *Gateway) network(to route) http.RoundTripper {
 
 func (g *Gateway) refuse(w http.ResponseWriter, r *http.Request, d provider.Dialect, k provider.Kind, param, message string) {
 	resp := client.Refusal(r, d, k, param, message)
-	g.reportResponse(w, r, resp, "", nil)
+	g.reportResponse(w, r, resp, spender{}, "", nil)
 	g.answer(w, resp)
 }
 

@@ -151,7 +151,7 @@ func (g *Gateway) scanned(who client.CheckRequest, model string, o guardrail.Out
 		g.log.Warn("a guardrail has failed", "account", who.Account, "guardrail", o.Guardrail, "result", o.Result, "cause", o.Cause)
 	}
 	if o.Result == guardrail.Observed {
-		g.listRefusal(nodeapi.Refusal{
+		g.sendRefusal(spenderOf(&who), nodeapi.Refusal{
 			Account: who.Account, Key: who.KeyID, Code: client.CodeGuardrailBlocked, Model: model, Observed: true,
 			Detail: fmt.Sprintf("The guardrail %q would have blocked or masked this %s.", o.Guardrail, o.Direction),
 		})

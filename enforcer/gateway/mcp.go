@@ -374,7 +374,7 @@ func (x *mcpExchange) refuse(err error) {
 	message, resp := x.refusal(err)
 	if !errors.Is(err, context.Canceled) {
 		x.g.metrics.refusal(resp)
-		x.g.reportResponse(x.w, x.r, resp, "", err)
+		x.g.reportResponse(x.w, x.r, resp, spenderOf(&x.who), "", err)
 	}
 	maps.Copy(x.w.Header(), resp.Header)
 	respond := func() { x.respond(resp.StatusCode, "application/json", message) }

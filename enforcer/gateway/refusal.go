@@ -67,11 +67,11 @@ const (
 
 // deny answers with the refusal that an error stands for.
 func (g *Gateway) deny(w http.ResponseWriter, r *http.Request, d provider.Dialect, err error) {
-	g.denyModel(w, r, d, "", err)
+	g.denyModel(w, r, d, spender{}, "", err)
 }
 
-// denyModel is deny for a call whose model is known.
-func (g *Gateway) denyModel(w http.ResponseWriter, r *http.Request, d provider.Dialect, model string, err error) {
+// denyModel is deny for a call whose caller and model are known.
+func (g *Gateway) denyModel(w http.ResponseWriter, r *http.Request, d provider.Dialect, who spender, model string, err error) {
 	if errors.Is(err, bodies.ErrFull) {
 		err = errMemory
 	}
@@ -79,7 +79,7 @@ func (g *Gateway) denyModel(w http.ResponseWriter, r *http.Request, d provider.D
 		g.lacked(own)
 	}
 	resp := refusalOf(r, d, g.withHelp(r, err))
-	g.reportResponse(w, r, resp, model, err)
+	g.reportResponse(w, r, resp, who, model, err)
 	if err != errMemory && resp.StatusCode != http.StatusRequestEntityTooLarge {
 		g.answer(w, resp)
 		return

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 
@@ -25,8 +26,16 @@ const (
 	maxResponsesSending = 4
 )
 
-// reportResponse reports a refusal that is about to be sent. why is its cause, or nil. model may be empty.
-func (g *Gateway) reportResponse(w http.ResponseWriter, r *http.Request, resp *http.Response, model string, why error) {
+// spender is whom a call counts for, beside its key. A refusal is found by that, and erased with it.
+type spender struct {
+	member   string
+	subjects client.Subjects
+}
+
+func spenderOf(who *client.CheckRequest) spender { return spender{who.Member, who.Subjects} }
+
+// reportResponse reports a refusal that is about to be sent. why is its cause, or nil. who and model may be empty.
+func (g *Gateway) reportResponse(w http.ResponseWriter, r *http.Request, resp *http.Response, who spender, model string, why error) {
 	d := decisionOf(why)
 	account, key := g.knownCaller(r)
 	x := nodeapi.Refusal{
@@ -34,13 +43,12 @@ func (g *Gateway) reportResponse(w http.ResponseWriter, r *http.Request, resp *h
 		RequestID: w.Header().Get(client.HeaderRequestID),
 		Account:   cmp.Or(account, d.Account), // a key that is refused at its first call is not known yet
 		Key:       cmp.Or(key, d.Key),
-		Model:     oneLine(model, maxModelBytes),
+		Model:     model,
 		DeniedBy:  d.DeniedBy,
 		Policy:    d.Policy,
 		BoundTo:   d.BoundTo,
 	}
 	x.Code, x.Detail = describeRefusal(resp, why)
-	x.Detail = oneLine(x.Detail, nodeapi.MaxRefusalDetailBytes)
 	if resp.StatusCode == http.StatusUnauthorized {
 		address, _, _ := net.SplitHostPort(r.RemoteAddr) // the listener has written it
 		g.unauthenticated.Log(g.opts.Logger, quiet.Unauthenticated, address, "port", "gateway", "code", x.Code)
@@ -51,9 +59,18 @@ func (g *Gateway) reportResponse(w http.ResponseWriter, r *http.Request, resp *h
 	if isFailure || x.RequestID == "" || x.Key == "" {
 		return
 	}
+	g.sendRefusal(who, x)
+}
+
+// sendRefusal sends a report to a node, in the background.
+func (g *Gateway) sendRefusal(who spender, x nodeapi.Refusal) {
 	if !g.refusalsQueued.Take(x.Key, 1, maxResponsesQueued) {
 		return
 	}
+	x.Model = oneLine(x.Model, maxModelBytes)
+	x.Detail = oneLine(x.Detail, nodeapi.MaxRefusalDetailBytes)
+	x.Member = who.member
+	x.Subjects = maps.Clone(who.subjects)
 	go func() {
 		defer g.refusalsQueued.Give(x.Key, 1)
 		ctx, cancel := context.WithTimeout(context.Background(), reportTimeout)

@@ -64,10 +64,28 @@ func (s *server) refused(r *request) *problem {
 	if len(wrong) > 0 {
 		return invalidFields(wrong)
 	}
-	if !r.covers([]byte(x.Account)) || !s.e.ListRefusal(x.Account, enforcer.Refusal{Code: enforcer.Code(x.Code), Key: x.Key, Model: x.Model, Detail: x.Detail, Observed: x.Observed, Request: x.RequestID, Provider: x.Provider}) {
+	if !r.covers([]byte(x.Account)) || !s.e.ListRefusal(x.Account, reportedRefusal(&x)) {
 		return newProblem(codeNotFound, "there is no such key in such an account")
 	}
 	return r.sendJSON(struct{}{})
+}
+
+// reportedRefusal leaves out a member or a subject that no check would take, because that may be why the call was refused.
+func reportedRefusal(x *nodeapi.Refusal) enforcer.Refusal {
+	out := enforcer.Refusal{Code: enforcer.Code(x.Code), Key: x.Key, Model: x.Model, Detail: x.Detail, Request: x.RequestID}
+	if !x.Response {
+		out.Observed = x.Observed
+		out.Provider = x.Provider
+	}
+	if textProblem([]byte(x.Member), maxMemberBytes) == "" {
+		out.Member = x.Member
+	}
+	for name, value := range x.Subjects {
+		if more, err := out.Subjects.With([]byte(name), []byte(value)); err == nil {
+			out.Subjects = more
+		}
+	}
+	return out
 }
 
 // refusalSent keeps the refusal that a gateway has sent to a client, for those who look for its request id.
@@ -88,7 +106,9 @@ func (s *server) refusalSent(r *request, x *nodeapi.Refusal) *problem {
 			return invalidFields([]fsm.FieldError{{Field: f.name, Message: fault}})
 		}
 	}
-	sent := enforcer.Refusal{Code: enforcer.Code(x.Code), Key: x.Key, Model: x.Model, Detail: x.Detail, Policy: x.Policy, BoundTo: x.BoundTo, Request: x.RequestID}
+	sent := reportedRefusal(x)
+	sent.Policy = x.Policy
+	sent.BoundTo = x.BoundTo
 	if x.DeniedBy != nil {
 		s.e.View(func(v *fsm.View) { sent.DeniedBy = deniedOf(v, x.Account, x.DeniedBy) })
 	}

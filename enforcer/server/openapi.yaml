@@ -394,6 +394,8 @@ components:
           description: How long the decision may take when it needs another node, which happens near a limit. After that the response is a 503. Below 350, a call at the very end of a budget may get that 503 in place of a refusal.
         explain: {type: boolean, default: false, description: 'Add `chain` to the response, with every matching budget.'}
         output_limit: {type: integer, format: int64, minimum: 0, maximum: 4294967296, description: 'The most output tokens of a call that cannot be stopped halfway. Unless its budgets are far from their limits, they reserve this many in place of `usage.output_tokens`. Rate limits and `on_expiry` count `usage`, and so does a growth until it exceeds this limit. It reserves nothing more under a strict policy or full reservations. Without `reserve_ttl_ms`, the check only asks whether the budgets could pay for this many if no other call ran: no rate limit counts it, and its refusal is not recorded.'}
+        request_id: {type: string, minLength: 1, maxLength: ${idBytes}, description: 'Your own id of the call. If the check is refused, `bursar refusals --request-id` finds it. It need not be unique, and changes no decision.'}
+        quiet: {type: boolean, default: false, description: 'The check only asks, as for a button or a benchmark. It raises no alert, its refusal is not listed, and no rate limit counts it. It cannot be combined with `reserve_ttl_ms`.'}
         repeated: {type: boolean, default: false, description: 'An earlier check has allowed this call, and you have released its reservation. Rate limits do not count the call again; concurrency limits and budgets do.'}
         standing:
           type: string

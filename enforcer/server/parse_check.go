@@ -35,6 +35,8 @@ const (
 	checkProvider
 	checkStanding
 	checkOutputLimit
+	checkRequestID
+	checkQuiet
 )
 
 func checkField(name []byte) fieldSet {
@@ -67,6 +69,10 @@ func checkField(name []byte) fieldSet {
 		return checkExplain
 	case "repeated":
 		return checkRepeated
+	case "request_id":
+		return checkRequestID
+	case "quiet":
+		return checkQuiet
 	case "standing":
 		return checkStanding
 	case "output_limit":
@@ -114,6 +120,9 @@ func (p *requestParser) call(v value, c *enforcer.Call) {
 	}
 	if len(c.Standing) > 0 && c.ReserveTTL == 0 {
 		p.problem("standing", "needs reserve_ttl_ms: only a reservation can stand")
+	}
+	if c.Quiet && c.ReserveTTL != 0 {
+		p.problem("quiet", "cannot be combined with reserve_ttl_ms: a quiet check only asks, and reserves nothing")
 	}
 	if c.OutputLimit > 0 && !c.EstimatesOutput() {
 		p.problem("output_limit", "needs an estimate as usage.output_tokens from which usd and tokens follow")
@@ -169,6 +178,10 @@ func (p *requestParser) callField(c *enforcer.Call, bit fieldSet, f value) {
 		c.Explain = p.flag("explain", f)
 	case checkRepeated:
 		c.Repeated = p.flag("repeated", f)
+	case checkRequestID:
+		c.RequestID = p.text("request_id", f, fsm.MaxIDBytes)
+	case checkQuiet:
+		c.Quiet = p.flag("quiet", f)
 	case checkStanding:
 		c.Standing = p.text("standing", f, fsm.MaxIDBytes)
 	case checkOutputLimit:

@@ -32,6 +32,9 @@ func (p *requestParser) plainCheck(body []byte, c *enforcer.Call) bool {
 		}
 	}
 	c.DefaultUsage()
+	if c.Quiet && c.ReserveTTL != 0 {
+		return false
+	}
 	const who = checkAccount | checkEntities
 	return s.take('}') && s.next() == 0 && len(s.rest) == 0 && (seen&who == who || seen&checkKey != 0)
 }
@@ -86,6 +89,15 @@ func (p *requestParser) plainField(s *plainScanner, c *enforcer.Call, bit fieldS
 		ms, whole := s.number()
 		c.Wait, ok = waitOf(ms)
 		return ok && whole
+	case checkRequestID:
+		c.RequestID = s.text(fsm.MaxIDBytes)
+		return c.RequestID != nil
+	case checkQuiet:
+		c.Quiet = s.word("true")
+		return c.Quiet || s.word("false")
+	case checkRepeated:
+		c.Repeated = s.word("true")
+		return c.Repeated || s.word("false")
 	case checkExplain:
 		c.Explain = s.word("true")
 		return c.Explain || s.word("false")

@@ -122,6 +122,9 @@ func (t *typedRequest) readCheck(r *client.CheckRequest) {
 	}
 	c.Standing = t.optional(r.Standing, fsm.MaxIDBytes)
 	t.require(r.Standing == "" || c.ReserveTTL != 0)
+	c.RequestID = t.optional(r.RequestID, fsm.MaxIDBytes)
+	c.Quiet = r.Quiet
+	t.require(!c.Quiet || c.ReserveTTL == 0)
 	c.OutputLimit = r.OutputLimit
 	if c.OutputLimit != 0 {
 		t.require(c.OutputLimit > 0 && c.OutputLimit <= enforcer.MaxOutputLimit)

@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -17,7 +18,7 @@ import (
 
 func (h *Handlers) refusalRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/refusals", ID: "list-refusals", Tag: "policies",
-		Summary: "The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; nodes keep a few hundred per account and a few per customer, in memory", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity,key", Parts: true, Own: people.KeyOwn}, h.listRefusals)
+		Summary: "The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; each node keeps its own for 14 days", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity,key", Parts: true, Own: people.KeyOwn}, h.listRefusals)
 }
 
 type listRefusalsInput struct {
@@ -25,7 +26,10 @@ type listRefusalsInput struct {
 	Entity    string `query:"entity" doc:"calls of this entity and of all below it, and calls that it refused"`
 	Key       string `query:"key" doc:"id of a key"`
 	Code      string `query:"code" doc:"such as budget_exhausted"`
-	RequestID string `query:"request_id" doc:"the Bursar-Request-Id of a call that was refused, or that failed at its provider"`
+	RequestID string `query:"request_id" doc:"the request_id of a check, or the Bursar-Request-Id of a gateway's call that was refused or failed at its provider"`
+	Member    string `query:"member" address:"member" doc:"only calls of this member"`
+	Subject   string `query:"subject" address:"subject" doc:"only calls with this subject, such as end_user:u-17"`
+	PerCaller int    `query:"per_caller" minimum:"0" maximum:"1000" doc:"at most so many of one key or entity from each node, so that one cannot fill the list; 0: no bound"`
 	Limit     int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
 }
 
@@ -38,7 +42,13 @@ func (h *Handlers) listRefusals(ctx context.Context, in *listRefusalsInput) (*ap
 	if err != nil {
 		return nil, err
 	}
-	all := h.refusalsSeen(ctx, enforcer.RefusalsRequest{Account: in.Account, Entity: in.Entity, Key: in.Key, Code: enforcer.Code(in.Code), Request: in.RequestID, Limit: in.Limit})
+	if api.Caller(ctx).Screen().HidesSubject(in.Subject) {
+		return nil, api.InvalidField("subject", "is hidden from this view")
+	}
+	all := h.refusalsSeen(ctx, enforcer.RefusalsRequest{
+		Account: in.Account, Entity: in.Entity, Key: in.Key, Member: in.Member, Subject: in.Subject,
+		Code: enforcer.Code(in.Code), Request: in.RequestID, Limit: in.Limit, PerCaller: in.PerCaller,
+	})
 	var page client.List[client.RefusedCheck]
 	h.Machine().View(func(v *fsm.View) {
 		page = api.ListOf(all, "", func(x *enforcer.NodeRefusal) client.RefusedCheck { return WireRefusal(ctx, v, x, names.Name(x.Node)) })
@@ -53,6 +63,8 @@ func (h *Handlers) refusalsSeen(ctx context.Context, q enforcer.RefusalsRequest)
 	h.Machine().View(func(v *fsm.View) { whole = api.Sees(ctx, v, q.Account, "ledger:read") == nil })
 	if !whole {
 		q.Limit = api.PageMax // of which some may be his
+		// So that the callers whom he does not see leave room.
+		q.PerCaller = cmp.Or(q.PerCaller, limit)
 	}
 	if who := api.Caller(ctx); who.IsView() && q.Entity == "" {
 		q.Entity = who.In(q.Account).Within
@@ -160,7 +172,16 @@ func WireRefusal(ctx context.Context, v *fsm.View, x *enforcer.NodeRefusal, node
 	out := client.RefusedCheck{
 		At: api.Moment(x.At), Node: node, Code: string(x.Code), Key: api.OrNull(x.Key), Entities: api.OrNone(x.Entities), Model: api.OrNull(x.Model),
 		Requested: map[string]int64{}, Policy: api.OrNull(x.Policy), BoundTo: api.OrNull(x.BoundTo), Detail: api.OrNull(x.Detail), Observed: x.Observed,
-		RequestID: x.Request, Provider: x.Provider,
+		RequestID: x.Request, Provider: x.Provider, Member: x.Member,
+	}
+	for name, value := range x.Subjects.All() {
+		if api.Caller(ctx).Screen().HidesSubject(string(name)) {
+			continue
+		}
+		if out.Subjects == nil {
+			out.Subjects = client.Subjects{}
+		}
+		out.Subjects[string(name)] = string(value)
 	}
 	for _, q := range x.Requested {
 		out.Requested[q.Capability] = q.Amount

@@ -185,8 +185,15 @@ func (h *Handlers) recentCalls(ctx context.Context, account, member string, own 
 
 // refusalsOfKeys returns the latest refusals of some keys and of their child keys.
 func (h *Handlers) refusalsOfKeys(ctx context.Context, account string, tops []*access.Key) []client.RefusedCheck {
-	all, _ := h.refusals(ctx, enforcer.RefusalsRequest{Account: account, Limit: api.PageMax})
 	out := []client.RefusedCheck{}
+	if len(tops) == 0 {
+		return out
+	}
+	q := enforcer.RefusalsRequest{Account: account, Limit: api.PageMax}
+	for _, top := range tops {
+		q.Within = append(q.Within, top.ID)
+	}
+	all, _ := h.refusals(ctx, q)
 	h.Machine().View(func(v *fsm.View) {
 		names := api.NodesOf(v)
 		for i := range all {

@@ -2578,6 +2578,7 @@ export type RefusedCheck = {
   "detail": string | null;
   "entities": Array<string>;
   "key": string | null;
+  "member"?: string;
   "message"?: string;
   "model": string | null;
   "node": string;
@@ -2586,6 +2587,7 @@ export type RefusedCheck = {
   "provider"?: string;
   "request_id"?: string;
   "requested": Record<string, Integer>;
+  "subjects"?: Record<string, string>;
 };
 
 export type RefusingBy = {

@@ -995,8 +995,8 @@ export class Operations extends ControlPlane {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/assignments/{id}/raises", ids: { "account": account, "id": id }, query });
   }
 
-  /** Iterates over the items of all pages. The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; nodes keep a few hundred per account and a few per customer, in memory. */
-  iterRefusals(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "code"?: string; "request_id"?: string; "limit"?: c.Integer }): AsyncGenerator<c.RefusedCheck, void> {
+  /** Iterates over the items of all pages. The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; each node keeps its own for 14 days. */
+  iterRefusals(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "code"?: string; "request_id"?: string; "member"?: string; "subject"?: string; "per_caller"?: c.Integer; "limit"?: c.Integer }): AsyncGenerator<c.RefusedCheck, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/refusals", ids: { "account": account }, query });
   }
 
@@ -1360,8 +1360,8 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/assignments/{id}/raises", ids: { "account": account, "id": id }, query });
   }
 
-  /** The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; nodes keep a few hundred per account and a few per customer, in memory. */
-  listRefusals(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "code"?: string; "request_id"?: string; "limit"?: c.Integer }): Promise<c.ListRefusedCheck> {
+  /** The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; each node keeps its own for 14 days. */
+  listRefusals(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "code"?: string; "request_id"?: string; "member"?: string; "subject"?: string; "per_caller"?: c.Integer; "limit"?: c.Integer }): Promise<c.ListRefusedCheck> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/refusals", ids: { "account": account }, query });
   }
 

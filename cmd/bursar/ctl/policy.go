@@ -350,12 +350,14 @@ func (c *policyEffectiveCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type refusalsCmd struct {
-	Account   string `arg:"" help:"ID of the account."`
-	Entity    string `help:"Only for this entity and all below it."`
-	Key       string `help:"Only for this key, by id." placeholder:"key_…"`
-	Code      string `help:"Only with this code, as budget_exhausted."`
-	RequestID string `name:"request-id" help:"Only the refused or failed call whose response had this Bursar-Request-Id." placeholder:"ID"`
-	Limit     int    `default:"20" help:"Maximum rows."`
+	Account   string  `arg:"" help:"ID of the account."`
+	Entity    string  `help:"Only for this entity and all below it."`
+	Key       string  `help:"Only for this key, by id." placeholder:"key_…"`
+	Code      string  `help:"Only with this code, as budget_exhausted."`
+	RequestID string  `name:"request-id" help:"Only the check with this request_id, or the gateway's call with this Bursar-Request-Id." placeholder:"ID"`
+	Member    string  `help:"Only for this member."`
+	Subject   subject `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
+	Limit     int     `default:"20" help:"Maximum rows."`
 	AdminFlags
 }
 
@@ -402,9 +404,12 @@ func (c *refusalsCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
 		row := func(r client.RefusedCheck) client.RefusedCheck { return withAmounts(ctx, s, r) }
 		return tableOf(s, refusalColumns, row).part(recentOf(s, c.Limit, func(limit int) ([]client.RefusedCheck, error) {
-			found, err := s.Refusals(ctx, c.Account, client.RefusalFilter{Entity: c.Entity, Key: keyID(c.Key), Code: c.Code, RequestID: c.RequestID, Limit: limit})
+			found, err := s.Refusals(ctx, c.Account, client.RefusalFilter{
+				Entity: c.Entity, Key: keyID(c.Key), Member: c.Member, Subject: string(c.Subject),
+				Code: c.Code, RequestID: c.RequestID, Limit: limit,
+			})
 			if err == nil && len(found) == 0 && c.RequestID != "" {
-				fmt.Fprintln(s.warnings, "warning: no node remembers a refusal with this id; the call was served, or is too old")
+				fmt.Fprintln(s.warnings, "warning: no node remembers a refusal with this id; the call was served or is too old, or the node that refused it is down")
 				fmt.Fprintf(s.warnings, "To find a served call: %s\n", input.Command("ledger list %s --event-id %s", c.Account, c.RequestID))
 			}
 			return found, err

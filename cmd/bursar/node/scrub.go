@@ -21,6 +21,7 @@ func (n *Node) scrubSteps() []cluster.ScrubStep {
 	}
 	return []cluster.ScrubStep{
 		{Files: "the sums of cache misses", Run: n.cache.Scrub},
+		{Files: "the log of refusals", Run: ofEnforcer((*enforcer.Enforcer).ScrubRefusals)},
 		{Files: "the gateway's journal", Run: n.scrubGateway},
 		{Files: "the journal of reservations", Run: ofEnforcer((*enforcer.Enforcer).ScrubJournal)},
 		{Files: "the outbox", Run: ofEnforcer((*enforcer.Enforcer).ScrubOutbox)},

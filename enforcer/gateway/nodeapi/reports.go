@@ -25,6 +25,9 @@ type Refusal struct {
 	Model   string      `json:"model"`
 	Detail  string      `json:"detail"`
 
+	Member   string          `json:"member,omitempty"`
+	Subjects client.Subjects `json:"subjects,omitempty"`
+
 	Observed bool `json:"observed,omitempty"` // a guardrail would have refused the call, and only observes
 
 	RequestID string `json:"request_id,omitempty"` // see HeaderRequestID

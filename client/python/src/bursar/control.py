@@ -312,6 +312,7 @@ RefusedCheck = TypedDict("RefusedCheck", {
     "detail": str | None,
     "entities": list[str],
     "key": str | None,
+    "member": NotRequired[str],
     "message": NotRequired[str],
     "model": str | None,
     "node": str,
@@ -320,6 +321,7 @@ RefusedCheck = TypedDict("RefusedCheck", {
     "provider": NotRequired[str],
     "request_id": NotRequired[str],
     "requested": dict[str, int],
+    "subjects": NotRequired[dict[str, str]],
 })
 
 Activity = TypedDict("Activity", {

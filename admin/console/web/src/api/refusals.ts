@@ -16,23 +16,26 @@ export const whoWas = (r: Refusal) => (r.key ? [r.key] : r.entities);
 // A refused token may have neither a key nor an entity.
 const who = (r: Refusal) => r.key ?? (r.entities.join(",") || r.detail);
 
-/** `most` is how many refusals the node lists. */
-export function group(items: Refusal[], most: number): Refused[] {
+/** `most` is how many refusals the node lists, and `perCaller` how many of one caller. */
+export function group(items: Refusal[], most: number, perCaller = most): Refused[] {
   const all = new Map<string, Omit<Refused, "count">>();
+  const listed = new Map<string | null, number>();
   for (const r of items) {
+    listed.set(who(r), (listed.get(who(r)) ?? 0) + 1);
     const id = [who(r), r.code, r.denied_by?.assignment ?? r.policy ?? (r.code.startsWith("guardrail_") || r.provider ? r.detail : ""), ...(r.provider ? [r.provider] : [])].join(" ");
     const same = all.get(id);
     if (same) same.times.push(r.at);
     else all.set(id, { ...r, id, times: [r.at] }); // the newest comes first
   }
-  return [...all.values()].map((r) => ({ ...r, count: `${r.times.length}${items.length < most ? "" : "+"}` }));
+  const isWhole = (r: Refusal) => items.length < most && listed.get(who(r))! < perCaller;
+  return [...all.values()].map((r) => ({ ...r, count: `${r.times.length}${isWhole(r) ? "" : "+"}` }));
 }
 
-const keptByNode = 256; // of an account; with so many, older ones may be missing
+const bounds = { limit: 1000, per_caller: 50 };
 
 export const useRefusals = (filter: { entity?: string; key?: string; code?: string; request_id?: string } = {}, enabled = true) => {
-  const answer = useAsk(["refusals", filter], (account) => get("/v1/accounts/{account}/refusals", { account }, { ...filter, limit: 1000 }), { enabled });
-  return { refused: answer.data && group(answer.data.items, keptByNode), error: answer.error };
+  const answer = useAsk(["refusals", filter], (account) => get("/v1/accounts/{account}/refusals", { account }, { ...filter, ...bounds }), { enabled });
+  return { refused: answer.data && group(answer.data.items, bounds.limit, bounds.per_caller), error: answer.error };
 };
 
 /** "3×", or "10+". */

@@ -39,7 +39,7 @@ export function Refusals() {
   const columns = useMemo(() => columnsOf(zone), [zone]);
   return (
     <div className="page fill">
-      <Head title="Refusals" note="the latest since the nodes started">
+      <Head title="Refusals" note="the latest of 14 days">
         <EntityFilter />
         <Field size="xs" w={190} aria-label="Request ID" placeholder="Request ID" defaultValue={query.request} onChange={(text) => set({ request: text.trim() || undefined, refusal: undefined }, { replace: true })} />
         <Select size="xs" w={190} aria-label="Reason filter" placeholder="All reasons" clearable value={query.code ?? null} onChange={(v) => set({ code: v ?? undefined, refusal: undefined })} data={Object.entries(codes).map(([value, label]) => ({ value, label }))} />
@@ -49,7 +49,7 @@ export function Refusals() {
           phone={{ second: (r) => <>{moment(r.at, zone)}{r.times.length > 1 && ` · ${r.count} times`} · <Reason of={r} /></>, height: 72 }}
           empty={<div className="empty"><IconShieldCheck size={30} stroke={1.4} />
             <b>{query.entity || query.code || query.request ? "No refusals match" : "No refusals"}</b>
-            <span>Nodes keep recent refusals in memory, so a restart clears this list.</span>
+            <span>Nodes keep their refusals for 14 days.</span>
             {query.request && <To page="ledger" q={{ event: query.request }}>If the call was served, find it in the ledger</To>}</div>} />
         {open && <RefusalPanel key={open.id} of={open} close={() => set({ refusal: undefined })} />}
       </div>

@@ -1,0 +1,65 @@
+package fsm
+
+import "encoding/json"
+
+// Erased tells a node of an erasure, so that it can take the name out of what it keeps beside the state.
+type Erased struct {
+	Index   uint64 // of the entry
+	Account string
+	Subject string // the subject's name
+	// Name answers IsValue and Mentions, and nothing else. It is nil if the node has not applied the entry itself, because
+	// nothing keeps an erased name.
+	Name *Erasure
+}
+
+func (x *Erasure) erased(index uint64) Erased {
+	name := &Erasure{Subject: x.Subject, Value: x.Value, values: x.values, anyCase: x.anyCase}
+	return Erased{Index: index, Account: x.Account, Subject: x.Subject, Name: name}
+}
+
+// IsValue reports whether a value of the erasure's subject is the name.
+func (x *Erasure) IsValue(value string) bool { return x.isValue(x.Subject, value) }
+
+// ErasuresAfter returns the erasures of all later entries than index, as the audit trail has them.
+func (m *Machine) ErasuresAfter(index uint64) (all []Erased, err error) {
+	const page = 256
+	var latest uint64
+	m.View(func(v *View) { latest = v.Scrubs().Requested })
+	if latest <= index {
+		return nil, nil
+	}
+	for after := uint64(0); ; {
+		entries, next, err := m.ListAudit(AuditFilter{}, after, page)
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range entries {
+			if e.Index <= index {
+				return all, nil
+			}
+			if e.Action != actionErase || e.Outcome() != OutcomeOK {
+				continue
+			}
+			var document erasureDocument
+			if err := json.Unmarshal(e.To, &document); err != nil {
+				return nil, err
+			}
+			all = append(all, Erased{Index: e.Index, Account: e.Account, Subject: document.Kind})
+		}
+		if next == 0 {
+			return all, nil
+		}
+		after = next
+	}
+}
+
+// StoredPseudonym is Names.Pseudonym without a wait for the latest entries. It returns "" if the store fails.
+func (m *Machine) StoredPseudonym(account, subject, value string) string {
+	n := &Names{account: account, get: m.getCommitted}
+	m.View(func(v *View) {
+		if a := v.Account(account); a != nil && a.Pseudonyms.covers(subject) {
+			n.setting = a.Pseudonyms
+		}
+	})
+	return n.Pseudonym(subject, value)
+}
