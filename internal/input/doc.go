@@ -6,6 +6,7 @@
 //	text.go    gzip, encodings and line ends, as a stream; size limits
 //	yaml.go    one YAML document, with the text of its scalars
 //	yaml_tree.go the same, for a reader that walks it
+//	yaml_expand.go aliases and large maps, in linear time
 //	json.go    one JSON value, and whole numbers as other programs write them
 //	explain.go decoders' errors, without Go's types
 //	secret.go  files that hold one secret, and references to the environment

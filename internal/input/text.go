@@ -26,6 +26,8 @@ const (
 type Error struct {
 	Line int // from 1; 0: the file as a whole
 	Why  string
+
+	IsTooLarge bool // the file as a whole exceeds its limit
 }
 
 func (e *Error) Error() string {
@@ -42,7 +44,7 @@ func ReadAll(r io.Reader, limit int) ([]byte, error) {
 		return nil, err
 	}
 	if len(text) > limit {
-		return nil, &Error{Why: "it is too large: the limit is " + size(limit)}
+		return nil, &Error{Why: "it is too large: the limit is " + size(limit), IsTooLarge: true}
 	}
 	return text, nil
 }

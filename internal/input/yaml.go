@@ -37,6 +37,9 @@ func YAMLLastWins(text []byte, v any) (replaced []int, err error) {
 		return nil, err
 	}
 	replaced = dropReplaced(doc)
+	if err := expand(doc); err != nil {
+		return nil, err
+	}
 	if doc, err = newTyper("yaml").node(doc, reflect.TypeOf(v)); err != nil {
 		return nil, err
 	}
@@ -88,7 +91,7 @@ func YAMLAsJSON(text []byte, v any) error {
 
 // document returns the only document that is not empty, with its scalars tagged for v.
 func document(text []byte, v any, tag string) (*yaml.Node, error) {
-	doc, err := onlyDocument(text)
+	doc, err := Tree(text)
 	if err != nil {
 		return nil, err
 	}
@@ -120,19 +123,13 @@ func onlyDocument(text []byte) (*yaml.Node, error) {
 
 // typer gives the scalars of a document the types of the fields that they go into.
 type typer struct {
-	tag     string
-	fields  map[reflect.Type]map[string]reflect.Type
-	aliased map[typed]*yaml.Node // each is typed once, however often it is named; nil while it is
-	shared  int                  // anchors around the present node
+	tag    string
+	fields map[reflect.Type]map[string]reflect.Type
+	shared int // anchors around the present node
 }
 
 func newTyper(tag string) *typer {
-	return &typer{tag: tag, fields: map[reflect.Type]map[string]reflect.Type{}, aliased: map[typed]*yaml.Node{}}
-}
-
-type typed struct {
-	node *yaml.Node
-	as   reflect.Type
+	return &typer{tag: tag, fields: map[reflect.Type]map[string]reflect.Type{}}
 }
 
 var (
@@ -161,8 +158,6 @@ func (t *typer) node(n *yaml.Node, as reflect.Type) (_ *yaml.Node, err error) {
 	switch n.Kind {
 	case yaml.ScalarNode:
 		err = scalar(n, as)
-	case yaml.AliasNode:
-		err = t.alias(n, as)
 	case yaml.MappingNode:
 		err = t.mapping(n, as)
 	case yaml.SequenceNode:
@@ -190,29 +185,9 @@ func (t *typer) item(n *yaml.Node, as reflect.Type) (*yaml.Node, error) {
 	return t.node(n, as)
 }
 
-func (t *typer) alias(n *yaml.Node, as reflect.Type) (err error) {
-	key := typed{n.Alias, as}
-	target, seen := t.aliased[key]
-	if !seen {
-		t.aliased[key] = nil
-		if target, err = t.node(n.Alias, as); err != nil {
-			return err
-		}
-		t.aliased[key] = target
-	}
-	if target == nil {
-		return fmt.Errorf("line %d: the anchor %s contains itself", n.Line, n.Value)
-	}
-	n.Alias = target
-	return nil
-}
-
 func (t *typer) mapping(n *yaml.Node, as reflect.Type) (err error) {
 	for i := 0; i+1 < len(n.Content) && err == nil; i += 2 {
 		key, value, field := n.Content[i], n.Content[i+1], anyType
-		if key.Kind == yaml.AliasNode {
-			key = key.Alias
-		}
 		switch {
 		case key.ShortTag() == "!!merge" && value.Kind == yaml.SequenceNode:
 			list := *value

@@ -1,31 +1,19 @@
 package input
 
 import (
-	"bytes"
 	"reflect"
 
 	"go.yaml.in/yaml/v3"
 )
 
-// Tree returns the one document of a YAML or JSON text, for a caller that walks it with Members and Part. Its aliases
-// are neither circular nor excessive.
+// Tree returns the one document of a YAML or JSON text, for a caller that walks it with Members and Part. It has no
+// aliases: a node may be in several places.
 func Tree(text []byte) (*yaml.Node, error) {
 	doc, err := onlyDocument(text)
 	if err != nil {
 		return nil, err
 	}
-	if bytes.ContainsRune(text, '&') { // the decoder bounds aliases only within one call
-		return doc, Explain(doc.Decode(new(any)))
-	}
-	return doc, nil
-}
-
-// Resolved returns the node that an alias stands for, and any other node as it is.
-func Resolved(n *yaml.Node) *yaml.Node {
-	if n.Kind == yaml.AliasNode {
-		return n.Alias
-	}
-	return n
+	return doc, expand(doc)
 }
 
 // Members returns the members of an object in a Tree, those of its merge keys included.

@@ -95,7 +95,6 @@ func usage(err error) error {
 
 // read fills v, which is the setting's value or one item of it.
 func (r *fileReader) read(ctx context.Context, n *yaml.Node, s *change.Setting, v reflect.Value, at place) {
-	n = input.Resolved(n)
 	isAmount := s.CapabilityOf("any", "any") != ""
 	switch {
 	case isAmount && v.Kind() != reflect.Map:

@@ -37,7 +37,6 @@ type refreshEntry struct {
 
 // readPrices reads a value of a price map.
 func readPrices(n *yaml.Node) (value any, err error) {
-	n = input.Resolved(n)
 	inner := func(n *yaml.Node) any {
 		value, failure := readPrices(n)
 		err = cmp.Or(err, failure)
