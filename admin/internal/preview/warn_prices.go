@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"maps"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,19 +47,13 @@ func (p *run) tryPrices(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	models := map[string]bool{}
-	for _, book := range []*price.Book{before, after} {
-		for m := range book.Models {
-			models[m.Name] = true
-		}
-	}
 	var losing []string
-	for _, model := range sortedKeys(models) {
+	for _, model := range p.repricedModels(before, after) {
 		if model == p.id && isDiscounted(before, model) && !isDiscounted(after, model) {
 			p.warn(client.WriteWarning{Code: "price_lost"}, "%s loses its discount, because an override gets none.", model)
 		}
 		from, to := entryOf(before, model), entryOf(after, model)
-		if from == to || from != nil && to != nil && from.Equal(to) {
+		if isSameEntry(from, to) {
 			continue
 		}
 		p.compare(model, pricesOf(from), pricesOf(to))
@@ -75,6 +70,32 @@ func (p *run) tryPrices(ctx context.Context) error {
 		p.warn(client.WriteWarning{Code: "price_lost"}, "%d more models lose prices: %s.", len(losing)-maxLostPrices, change.Some(losing[maxLostPrices:]))
 	}
 	return nil
+}
+
+// repricedModels returns the names of the models whose prices differ between two books, and of the one that is written.
+func (p *run) repricedModels(before, after *price.Book) (names []string) {
+	note := func(name string) {
+		if name == p.id || !isSameEntry(entryOf(before, name), entryOf(after, name)) {
+			names = append(names, name)
+		}
+	}
+	for m := range before.Models {
+		note(m.Name)
+	}
+	for m := range after.Models {
+		if !before.Has(m.Name) {
+			note(m.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func isSameEntry(a, b *price.Entry) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return a == b || a.Equal(b)
 }
 
 // priceSettings returns the sandbox's discounts, and where it gets newer prices.
