@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -38,11 +39,20 @@ type Setting struct {
 	tag reflect.StructTag
 }
 
-// Of returns the declaration of a wire type.
+// Of returns the declaration of a wire type. Callers share it, and must not change it.
 func Of[T any]() *Setting { return OfType(reflect.TypeFor[T]()) }
 
 // OfType is Of for a type that is known only at run time.
-func OfType(t reflect.Type) *Setting { return declare(reflect.StructField{Type: t}) }
+func OfType(t reflect.Type) *Setting {
+	s, isKnown := declarations.Load(t)
+	if !isKnown {
+		s, _ = declarations.LoadOrStore(t, declare(reflect.StructField{Type: t}))
+	}
+	return s.(*Setting)
+}
+
+// declarations has the Setting of each type that has been asked for.
+var declarations sync.Map
 
 func declare(f reflect.StructField) *Setting {
 	s := &Setting{
