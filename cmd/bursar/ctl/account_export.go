@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"iter"
 	"os"
 	"path/filepath"
 
@@ -144,15 +143,7 @@ func (e *accountExport) writeStatements(ctx context.Context) error {
 	return err
 }
 
-// recordList returns a list, and writes it to a file as the API has it. An empty list has no file.
-func recordList[T any](e *accountExport, name string, list iter.Seq2[T, error]) ([]T, error) {
-	all, err := client.Collect(list)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	return all, writeRecords(e, name, all)
-}
-
+// writeRecords writes a list to a file as the API has it. An empty list has no file.
 func writeRecords[T any](e *accountExport, name string, all []T) error {
 	if len(all) == 0 {
 		return nil

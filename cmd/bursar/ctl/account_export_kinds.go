@@ -3,6 +3,7 @@ package ctl
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -260,16 +261,23 @@ func (b *specBuilder) existingRoles(ctx context.Context, groups []client.GroupRo
 
 // buyers returns those of the entities that the file has. The API has no list of them, so the audit trail says where to ask.
 func (b *specBuilder) buyers(ctx context.Context, _ []any) any {
-	out, asked := map[string]fileObject{}, map[string]bool{}
+	entities := map[string]bool{}
 	for entry, err := range b.s.AccountAudit(ctx, b.Account, client.AuditFilter{Action: "buyer.put", Outcome: fsm.OutcomeOK}) {
-		if b.fail(err); err != nil || asked[entry.Target] || !b.has(entry.Target) {
-			continue
-		}
-		asked[entry.Target] = true
-		party, err := b.s.Buyer(ctx, b.Account, entry.Target)
 		b.fail(err)
+		if b.has(entry.Target) {
+			entities[entry.Target] = true
+		}
+	}
+	ids := slices.Sorted(maps.Keys(entities))
+	parties, err := readEach(ctx, ids, func(ctx context.Context, id string) ([]client.Party, error) {
+		party, err := b.s.Buyer(ctx, b.Account, id)
+		return []client.Party{party}, err
+	})
+	b.fail(err)
+	out := map[string]fileObject{}
+	for i, party := range parties {
 		if o := objectIn(b.form, party); len(o) > 0 { // or it was cleared
-			out[entry.Target] = o
+			out[ids[i]] = o
 		}
 	}
 	return out

@@ -1,7 +1,6 @@
 package ctl
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -45,17 +44,35 @@ func (o fileObject) list(name string) []fileObject {
 
 // MarshalYAML puts what names the object first.
 func (o fileObject) MarshalYAML() (any, error) {
-	first := []string{"entity_types", "capabilities", "id", "name", "type", "parent", "entity", "capability", "timezone", "entities", "assignments"}
+	first := []string{partOfExport, "entity_types", "capabilities", "id", "name", "type", "parent", "entity", "capability", "timezone", "entities", "assignments"}
 	rank := func(name string) uint { return uint(slices.Index(first, name)) } // the others come last
 	out := &yaml.Node{Kind: yaml.MappingNode}
 	for _, name := range slices.SortedFunc(maps.Keys(o), func(a, b string) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a, b)) }) {
-		value := new(yaml.Node)
-		if err := value.Encode(o[name]); err != nil {
+		value, err := nodeOf(o[name])
+		if err != nil {
 			return nil, err
 		}
 		out.Content = append(out.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: name}, value)
 	}
 	return out, nil
+}
+
+// nodeOf encodes a value. Node.Encode writes and parses a text, so it is spared the long lists.
+func nodeOf(value any) (*yaml.Node, error) {
+	objects, isList := value.([]fileObject)
+	if !isList {
+		n := new(yaml.Node)
+		return n, n.Encode(value)
+	}
+	list := &yaml.Node{Kind: yaml.SequenceNode}
+	for _, o := range objects {
+		item, err := o.MarshalYAML()
+		if err != nil {
+			return nil, err
+		}
+		list.Content = append(list.Content, item.(*yaml.Node))
+	}
+	return list, nil
 }
 
 // specBuilder turns an account into apply's file. After an error its methods do nothing of use, and err has the first.
@@ -78,16 +95,6 @@ type specBuilder struct {
 }
 
 func (b *specBuilder) fail(err error) { b.err = cmp.Or(b.err, err) }
-
-// recorded is recordList for a builder.
-func recorded[T any](b *specBuilder, name string, list func(func(T, error) bool)) []T {
-	if b.err != nil {
-		return nil
-	}
-	all, err := recordList(b.accountExport, name, list)
-	b.fail(err)
-	return all
-}
 
 func (e *accountExport) writeConfiguration(ctx context.Context, account client.Account) error {
 	b := &specBuilder{
@@ -141,19 +148,20 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 	if e.withCluster {
 		b.isOfCluster = true
 		shared := b.section(ctx, sectionOf(new(configuration)))[exportConfiguration]
-		b.fail(e.write(exportCluster, func(w io.Writer) error { return writeYAML(w, shared) }))
+		b.writeForApply(exportCluster, shared)
 	}
-	var text bytes.Buffer
-	b.fail(writeYAML(&text, file))
-	b.fail(e.write(exportConfiguration, func(w io.Writer) error { _, err := w.Write(text.Bytes()); return err }))
-	return cmp.Or(b.err, e.noteDifferences(ctx, text.Bytes()))
+	e.s.keepLists()
+	for _, text := range b.writeForApply(exportConfiguration, file) {
+		b.fail(e.noteDifferences(ctx, text))
+	}
+	return b.err
 }
 
 // writePart writes a file that is applied beside account.yaml, unless it is empty. advice has a %s for its name.
 func (b *specBuilder) writePart(name string, part fileObject, advice string) {
 	if len(part) > 0 {
 		part["id"] = b.Account
-		b.fail(b.write(name, func(w io.Writer) error { return writeYAML(w, fileObject{"accounts": []fileObject{part}}) }))
+		b.writeForApply(name, fileObject{"accounts": []fileObject{part}})
 		b.notApplied(advice, name)
 	}
 }

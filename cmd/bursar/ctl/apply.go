@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	maxConfiguration = 64 << 20 // bytes of a file given to apply
+	maxConfiguration = 10 << 20 // bytes of a file given to apply
 	maxBulk          = 1_000    // items in one bulk write, by the API
 )
 
@@ -90,9 +90,13 @@ func (c *applyCmd) Run(ctx context.Context, k *kong.Context) error {
 		return UsageError{fmt.Errorf("--file %s: %w", c.File, err)}
 	}
 	return c.With(k, func(s *Conn) error {
+		s.keepLists()
 		file, err := decodeConfiguration(ctx, s, doc)
 		if err != nil {
 			return err
+		}
+		if file.isPart() && c.Prune.on {
+			return UsageError{errors.New("--prune would remove what the other parts of this export list, so it needs a file without part: true")}
 		}
 		if err := file.check(ctx, s); err != nil {
 			return err
@@ -114,6 +118,7 @@ func (c *applyCmd) runLines(ctx context.Context, k *kong.Context) error {
 	}
 	defer in.Close()
 	return c.With(k, func(s *Conn) error {
+		s.keepLists()
 		if info, err := os.Stat(c.File); err == nil && c.File != ToStdio && info.Mode().IsRegular() { // a pipe can be read only once
 			if err := checkLines(ctx, s, c.File, c.FromLine); err != nil {
 				return err
@@ -167,6 +172,9 @@ func (c *applyCmd) applyOrCompare(ctx context.Context, s *Conn, file *configurat
 
 // others fails only if a flag depends on its result: a token may be allowed to write what it cannot list.
 func (c *applyCmd) others(ctx context.Context, s *Conn, file *configuration) ([]unlisted, error) {
+	if file.isPart() {
+		return nil, nil
+	}
 	needsAll := c.Prune.on || c.ExitCode
 	all, err := file.others(ctx, s, c.Prune.kinds, needsAll)
 	switch {
@@ -186,6 +194,9 @@ func readConfiguration(path string) (*yaml.Node, error) {
 	}
 	defer in.Close()
 	text, err := input.ReadAll(in, maxConfiguration)
+	if refused, ok := errors.AsType[*input.Error](err); ok && refused.IsTooLarge {
+		return nil, fmt.Errorf("%w; split it, or give entities and budgets as NDJSON", err)
+	}
 	if err != nil {
 		return nil, err
 	}

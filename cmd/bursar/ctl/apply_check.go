@@ -143,7 +143,7 @@ func nothingApplied(problems []string) error {
 
 // quiet returns a connection for a first pass over a file: it repeats no warning, and keeps what it learns to itself.
 func (s *Conn) quiet() *Conn {
-	return &Conn{Admin: s.Admin, caps: maps.Clone(s.known()), warnings: io.Discard}
+	return &Conn{Admin: s.Admin, caps: maps.Clone(s.known()), warnings: io.Discard, lists: s.lists}
 }
 
 func (c *fileCheck) add(where string, err error) {
@@ -193,7 +193,7 @@ func (c *fileCheck) references(ctx context.Context, key string) *references {
 	r := &references{declared: map[string]bool{}}
 	c.ids[[2]string{account, key}] = r
 	r.stored = sync.OnceValue(func() bool {
-		all, err := kindOf(key).list(c.Conn, ctx, account)
+		all, err := c.storedObjects(ctx, kindOf(key), account, 0)
 		for _, x := range all {
 			r.declared[idOf(x)] = true
 		}

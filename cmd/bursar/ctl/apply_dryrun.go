@@ -17,18 +17,13 @@ import (
 	"github.com/bursar-dev/bursar/client"
 )
 
-// Bounds of the earlier writes that a dry run's preview assumes.
-const (
-	maxAssumed      = 100 // by the API
-	maxAssumedBytes = 256 << 10
-)
-
 // dryRun is the transport of apply --dry-run. The same code runs as without the flag, and each of its writes
 // is compared with what is stored instead of being sent.
 //
 // Invariant: only GET requests, previews and dry runs of imports reach the cluster.
 type dryRun struct {
 	sender   *Conn // whose requests are sent
+	writer   *Conn // whose writes are compared
 	over     http.RoundTripper
 	decimals func(capability string) int
 	declared func(client.Capability) // that the file would write
@@ -36,9 +31,10 @@ type dryRun struct {
 
 	mu         sync.Mutex
 	stored     map[string]map[string]change.Object // the items of a list by name, by the list's path
-	assumed    []assumedWrite
-	isCut      bool            // assumed lacks a write, because of its bounds
-	refusals   map[string]bool // that have been printed
+	assumed    assumptions
+	isNew      map[[2]string]bool // the accounts and policies that the file would create, by account and policy
+	part       *batchPart         // that is being written; may be nil
+	refusals   map[string]bool    // that have been printed
 	changes    []plannedChange
 	members    map[string]int             // see noteMember
 	isReadOnly bool                       // a preview was forbidden
@@ -55,12 +51,6 @@ type plannedChange struct {
 	Account string        `json:"account,omitempty"`
 	Name    string        `json:"name"`
 	Fields  []fieldChange `json:"fields"`
-}
-
-// assumedWrite is a write of the file that would create something, which later ones may need.
-type assumedWrite struct {
-	client.Write
-	account string
 }
 
 // resourceAt returns the kind at a path, in which collections and ids alternate, with its account and last id.
@@ -115,10 +105,8 @@ func (d *dryRun) isBelowNew(path string) bool {
 	r, account, id := resourceAt(path)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.ContainsFunc(d.changes, func(c plannedChange) bool {
-		isItsPolicy := c.Kind == "policy" && c.Name == id && r.key == "bindings"
-		return c.Action == "create" && c.Account == account && (c.Kind == "account" || isItsPolicy)
-	})
+	isItsPolicy := r.key == "bindings" && d.isNew[[2]string{account, id}]
+	return d.isNew[[2]string{account, ""}] || isItsPolicy
 }
 
 // readRefused is the response to a read that a comparison needs. It becomes the response to the write.
@@ -150,21 +138,27 @@ func (d *dryRun) read(write *http.Request, query url.Values) (change.Object, err
 // rules out what differs only in spelling, and spares reading what is new or unchanged.
 func (d *dryRun) compare(write *http.Request, body []byte) error {
 	r, account, id := resourceAt(write.URL.EscapedPath())
+	planned := &plannedWrite{Write: writeOf(write, body), kind: r, account: account, id: id, isBulk: isBulk(write, r)}
+	planned.items = []change.Object{change.Decode(body)}
+	if planned.isBulk {
+		planned.items = change.Objects(planned.items[0][r.key])
+	}
+	if r.key == "prices" { // a model's name may have slashes
+		_, planned.id, _ = strings.Cut(write.URL.Path, "/overrides/")
+	}
+	planned.isStored = d.listed(r, id) != nil
+	preview := d.preview(write, planned)
 	if !r.previewed { // fileWriter.differs has compared it, so this is for the warnings
-		warnings := d.preview(write, body, account).Warnings
-		if ofCallers := slices.DeleteFunc(warnings, func(w client.WriteWarning) bool { return !isOfCallers(w) }); len(ofCallers) > 0 {
-			d.noteWrite(account, writeOf(write, body), ofCallers)
+		ofCallers := slices.DeleteFunc(preview.Warnings, func(w client.WriteWarning) bool { return !isOfCallers(w) })
+		if len(ofCallers) > 0 {
+			d.noteWrite(account, planned.Write, ofCallers)
 		}
 		if d.previews.previewed() {
-			d.assume(writeOf(write, body), account)
+			d.assumed.add(write.Context(), planned)
 		}
 		return nil
 	}
-	setting, items := r.declare(), []change.Object{change.Decode(body)}
-	if isBulk(write, r) {
-		items = change.Objects(items[0][r.key])
-	}
-	preview := d.preview(write, body, account)
+	setting, items := r.declare(), planned.items
 	isWhole := !preview.Sample && len(preview.Resources) >= len(items)
 	isAssumed := d.isBelowNew(write.URL.EscapedPath()) // there, the preview compares with what is only assumed
 	scope := change.Scope{Account: account, Decimals: d.decimals, Numbered: true}
@@ -203,10 +197,10 @@ func (d *dryRun) compare(write *http.Request, body []byte) error {
 		d.note(c, hasUncomparedSecret(setting, stored, item))
 	}
 	if creates || changes {
-		d.noteWrite(account, writeOf(write, body), preview.Warnings)
+		d.noteWrite(account, planned.Write, preview.Warnings)
 	}
-	if creates {
-		d.assume(writeOf(write, body), account)
+	if creates && d.previews != nil {
+		d.assumed.add(write.Context(), planned)
 	}
 	return nil
 }
@@ -224,13 +218,27 @@ func hasChange(p *client.Preview, of client.WriteResult, path string) bool {
 	return slices.ContainsFunc(p.Changes, func(c client.FieldChange) bool { return c.ID == of.ID && top(c.Field) == top(path) })
 }
 
+// listed returns an object from the list that the file is being compared with, or nil.
+func (d *dryRun) listed(k *kind, name string) any {
+	if l := d.writer.listed; l != nil && l.kind.key == k.key {
+		return l.byName[name]
+	}
+	return nil
+}
+
 // storedAt returns the object that a write would replace, or nil.
 func (d *dryRun) storedAt(write *http.Request, r *kind, setting *change.Setting, name string) (change.Object, error) {
 	if write.Method != http.MethodPut {
 		return nil, nil
 	}
+	if listed := d.listed(r, name); listed != nil && r.key != "keys" { // a key's path says which one it is
+		return change.ObjectOf(listed), nil
+	}
 	if !isBulk(write, r) {
 		return d.read(write, nil)
+	}
+	if l := d.writer.listed; l != nil && l.isWhole {
+		return nil, nil
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -254,39 +262,19 @@ func (d *dryRun) storedAt(write *http.Request, r *kind, setting *change.Setting,
 	return all[name], nil
 }
 
-// assume notes a write that creates something. Those that need one beyond the bounds have no preview.
-func (d *dryRun) assume(w client.Write, account string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.assumed = slices.DeleteFunc(d.assumed, func(a assumedWrite) bool { return account != "" && a.account != "" && a.account != account })
-	size := len(w.Body)
-	for _, a := range d.assumed {
-		size += len(a.Body)
-	}
-	if len(d.assumed) < maxAssumed && size <= maxAssumedBytes {
-		d.assumed = append(d.assumed, assumedWrite{w, account})
-	} else {
-		d.isCut = true
-	}
-}
-
 // preview asks the cluster what a write would do after the earlier ones, and prints its warnings. The preview is empty
 // if the caller may only read.
-func (d *dryRun) preview(write *http.Request, body []byte, account string) client.Preview {
+func (d *dryRun) preview(write *http.Request, planned *plannedWrite) client.Preview {
 	if d.previews == nil {
 		return client.Preview{}
 	}
-	ask := client.PreviewRequest{Write: writeOf(write, body)}
-	d.mu.Lock()
-	for _, a := range d.assumed {
-		if a.account == "" || a.account == account {
-			ask.After = append(ask.After, a.Write)
-		}
-	}
-	d.mu.Unlock()
+	earlier, isCut := d.assumed.before(write.Context(), planned)
+	ask := client.PreviewRequest{Write: planned.Write, After: earlier}
 	p := d.previews.preview(write, ask)
 	d.previews.print(slices.DeleteFunc(slices.Clone(p.Warnings), isOfCallers)) // see warnOfEffects
-	d.warnOfRefusal(write, d.previews.refusal)
+	if !isCut {
+		d.warnOfRefusal(write, d.previews.refusal)
+	}
 	return p
 }
 
@@ -295,8 +283,9 @@ func (d *dryRun) preview(write *http.Request, body []byte, account string) clien
 func (d *dryRun) warnOfRefusal(write *http.Request, refusal client.Problem) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.part.renumber(&refusal)
 	hasNoPreview := slices.ContainsFunc(refusal.Errors, func(e client.FieldError) bool { return e.Field == "path" })
-	if refusal.Detail == "" || hasNoPreview || d.isCut || d.refusals[refusal.Detail] {
+	if refusal.Detail == "" || hasNoPreview || d.refusals[refusal.Detail] {
 		return
 	}
 	d.refusals[refusal.Detail] = true // each write that assumes this one fails alike
@@ -315,6 +304,13 @@ func (d *dryRun) note(c plannedChange, hasSecret bool) {
 		return
 	}
 	d.changes = append(d.changes, c)
+	switch {
+	case c.Action != "create":
+	case c.Kind == "account":
+		d.isNew[[2]string{c.Account, ""}] = true
+	case c.Kind == "policy":
+		d.isNew[[2]string{c.Account, c.Name}] = true
+	}
 }
 
 // report prints the changes, as a diff or as JSON.
@@ -362,8 +358,10 @@ func compareWrites(ctx context.Context, s *Conn, write func(*Conn, *applied) err
 	d := &dryRun{
 		sender: s, over: http.DefaultTransport, previews: s.changes,
 		stored: map[string]map[string]change.Object{}, members: map[string]int{}, refusals: map[string]bool{},
-		effects: map[string]*accountEffects{},
+		effects: map[string]*accountEffects{}, isNew: map[[2]string]bool{},
+		assumed: assumptions{reader: s.quiet(), byAccount: map[string]*creations{}},
 	}
+	d.assumed.reader.maxListed = maxOthersRead
 	a, err := s.reconnect(client.WithHTTPClient(&http.Client{Transport: d}))
 	if err != nil {
 		return nil, err
@@ -371,6 +369,7 @@ func compareWrites(ctx context.Context, s *Conn, write func(*Conn, *applied) err
 	defer a.Close()
 	dry := *s
 	dry.Admin, dry.dryRun, dry.comparison = a, true, d
+	d.writer = &dry
 	units := s.quiet() // a file of lines is read while its writes are compared
 	d.decimals = func(capability string) int { return units.decimals(ctx, capability).Decimals }
 	d.declared = func(c client.Capability) { units.known()[c.ID] = c }

@@ -90,10 +90,8 @@ func (d *dryRun) warnOfEffects(ctx context.Context) {
 func (d *dryRun) previewTogether(ctx context.Context, account string, writes []client.Write) (isAnswered bool) {
 	last := len(writes) - 1
 	ask := client.PreviewRequest{Write: writes[last], With: writes[:last]}
-	for _, a := range d.assumed {
-		if a.account == "" && account != "" {
-			ask.After = append(ask.After, a.Write)
-		}
+	if account != "" {
+		ask.After = d.assumed.ofCluster
 	}
 	p, err := d.sender.Preview(ctx, ask)
 	if errors.Is(err, client.ErrForbidden) && !d.isReadOnly {
@@ -109,7 +107,7 @@ func (d *dryRun) previewTogether(ctx context.Context, account string, writes []c
 func (c *applyCmd) rehearse(ctx context.Context, s *Conn, doc *yaml.Node, removals []unlisted) {
 	// A run changes its file and what its connection remembers, so this one has copies.
 	silent := &changeTransport{stderr: io.Discard}
-	quiet := &Conn{Admin: s.Admin, warnings: io.Discard, reconnect: s.reconnect, changes: silent}
+	quiet := &Conn{Admin: s.Admin, warnings: io.Discard, reconnect: s.reconnect, changes: silent, lists: s.lists}
 	file, err := decodeConfiguration(ctx, quiet, doc)
 	if err != nil {
 		return

@@ -205,6 +205,9 @@ func checkBy[T any](f func(*fileCheck, context.Context, string, *T)) func(*fileC
 
 func putBy[T any](put func(*Conn, context.Context, string, T) (T, error)) func(*fileWriter, context.Context, any) error {
 	return func(w *fileWriter, ctx context.Context, x any) error {
+		if w.s.skipsListed(ctx, x) {
+			return nil
+		}
 		_, err := put(w.s, ctx, w.account, *x.(*T))
 		return err
 	}
@@ -217,6 +220,7 @@ func batchesOf[T any](put func(*Conn, context.Context, string, []T) ([]T, error)
 		if err != nil {
 			return err
 		}
+		w.s.readList(ctx, k, w.account, len(entries))
 		write := func(batch []any) error {
 			stored, err := put(w.s, ctx, w.account, valuesOf[T](batch))
 			for i := range stored {
@@ -235,7 +239,9 @@ func batchesOf[T any](put func(*Conn, context.Context, string, []T) ([]T, error)
 }
 
 func batchesOfCluster[T any](put func(*Conn, context.Context, []T) ([]T, error)) listWriter {
-	write := batchesOf(func(s *Conn, ctx context.Context, _ string, all []T) ([]T, error) { return put(s, ctx, all) })
+	write := batchesOf(func(s *Conn, ctx context.Context, _ string, all []T) ([]T, error) {
+		return putChanged(ctx, s, all, func(changed []T) ([]T, error) { return put(s, ctx, changed) })
+	})
 	return func(w *fileWriter, ctx context.Context, k *kind) error {
 		if w.s.comparison == nil && w.isAllStored(ctx, k) { // an account's admin may not even repeat these, and its export has them
 			w.done.count(k, len(w.entries(k)))

@@ -73,7 +73,7 @@ func kinds() []*kind {
 		key: "entities", noun: "entity", route: "entities", previewed: true, record: "entities",
 		source:  listOf((*Conn).Entities),
 		check:   checkBy((*fileCheck).entity),
-		putAll:  batchesOf((*Conn).PutEntities),
+		putAll:  batchesOf((*Conn).putChangedEntities),
 		omits:   omitIf(isUnlistedEntity),
 		arrange: (*specBuilder).entities,
 	}, {

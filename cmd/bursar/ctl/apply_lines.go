@@ -29,7 +29,7 @@ import (
 //	{"assignment": {"entity": "team-a", "capability": "usd", "limit": 250.00, "cadence": "month"}}
 //
 // Entities and assignments are of the account named last. It is read as it is written: memory does not
-// grow with the file.
+// grow with the file, only with the account's lists that it is compared with.
 
 const (
 	maxConfigurationLine = 1 << 20 // bytes
@@ -220,6 +220,32 @@ func (r *lineReader) flush(last *lineWrite) error {
 	return nil
 }
 
+// lineLists has the lists of the present account that a file of lines is compared with, by kind.
+type lineLists struct {
+	account string
+	byKind  map[string]*storedList
+}
+
+// choose gives the connection the list for a write. A few lines cost less than a list.
+func (l *lineLists) choose(ctx context.Context, s *Conn, w *lineWrite) {
+	if l.byKind == nil || l.account != w.account {
+		*l = lineLists{w.account, map[string]*storedList{}}
+		s.lists.forget()
+	}
+	key := ""
+	switch {
+	case w.entities != nil:
+		key = "entities"
+	case w.assignments != nil:
+		key = "assignments"
+	}
+	s.listed = l.byKind[key]
+	if key != "" && s.listed == nil && len(w.lines) > maxReadSingly {
+		s.readList(ctx, kindOf(key), w.account, len(w.lines))
+		l.byKind[key] = s.listed
+	}
+}
+
 // put sends a write and counts it.
 func (w *lineWrite) put(ctx context.Context, s *Conn, done *applied) (err error) {
 	switch {
@@ -230,7 +256,7 @@ func (w *lineWrite) put(ctx context.Context, s *Conn, done *applied) (err error)
 	case w.accounts != nil:
 		err = putAccount(ctx, s, w.accounts[0])
 	case w.entities != nil:
-		_, err = s.PutEntities(ctx, w.account, w.entities)
+		_, err = s.putChangedEntities(ctx, w.account, w.entities)
 	case w.assignments != nil:
 		_, err = s.putBudgets(ctx, w.account, w.assignments)
 	}
@@ -288,7 +314,9 @@ func applyLines(ctx context.Context, s *Conn, in io.Reader, from int, live *Prog
 		reading = r.read(ctx, in)
 	}()
 	began, written := time.Now(), from-1
+	var stored lineLists
 	for w := range writes {
+		stored.choose(ctx, s, w)
 		if err := w.put(ctx, s, done); err != nil {
 			cancel()
 			for range writes {

@@ -19,12 +19,19 @@ const (
 	updateOnly = "update_only" // it lacks its secrets, which the stored one keeps
 )
 
+// partOfExport marks a whole file: it has some of the entries of an export that was too large for one.
+const partOfExport = "part"
+
+func (f *configuration) isPart() bool { return f.marks[f] == partOfExport }
+
 // entryMarks has the marks of a file's entries, by their addresses.
 type entryMarks map[any]string
 
 // marksFor returns the marks that an entry may have.
 func marksFor(entry any) []string {
 	switch entry.(type) {
+	case *configuration:
+		return []string{partOfExport}
 	case *client.Guardrail, *client.Channel, *client.Sink, *client.CostReport:
 		return []string{createOnly, updateOnly}
 	case *client.Assignment, *defaultEntry, *client.Key, *client.Budget, *client.Entity, *policyEntry, *trustEntry, *client.Role,
@@ -143,7 +150,7 @@ func (w *fileWriter) entriesToWrite(ctx context.Context, k *kind) ([]any, error)
 	if !slices.ContainsFunc(entries, isMarked) {
 		return entries, nil
 	}
-	stored, err := k.list(w.s, ctx, w.account)
+	stored, err := w.s.storedObjects(ctx, k, w.account, 0)
 	if err != nil && !errors.Is(err, client.ErrNotFound) {
 		return nil, fmt.Errorf("reading %s for the entries with %s: %w", change.Noun(k.plural()), createOnly, err)
 	}

@@ -185,9 +185,7 @@ func (w *fileWriter) member(ctx context.Context, m memberEntry, stored client.Me
 		link = cmp.Or(stored.Invitation, new(client.Invitation)).Link
 	}
 	if link != "" {
-		isReplaced := func(i newInvitation) bool { return i.Account == w.account && strings.EqualFold(i.Email, m.Email) }
-		w.done.Invitations = slices.DeleteFunc(w.done.Invitations, isReplaced)
-		w.done.Invitations = append(w.done.Invitations, newInvitation{w.account, m.Email, link})
+		w.done.noteInvitation(newInvitation{w.account, m.Email, link})
 	}
 	if setsEnd {
 		_, err = w.s.SetMemberEndDate(ctx, w.account, stored.ID, m.EndsAt)

@@ -19,6 +19,20 @@ type newInvitation struct {
 	Link    string `json:"link"`
 }
 
+// noteInvitation adds a link, in place of an earlier one of the same member, which has ended.
+func (a *applied) noteInvitation(i newInvitation) {
+	key := [2]string{i.Account, strings.ToLower(i.Email)}
+	if earlier, isInvited := a.invited[key]; isInvited {
+		a.Invitations[earlier] = i
+		return
+	}
+	if a.invited == nil {
+		a.invited = map[[2]string]int{}
+	}
+	a.invited[key] = len(a.Invitations)
+	a.Invitations = append(a.Invitations, i)
+}
+
 // importMembers imports the account's members. Like all of apply, it leaves alone those whom the file does not list.
 func (a *accountEntry) importMembers(ctx context.Context, s *Conn, done *applied) error {
 	if len(a.rows()) == 0 {
@@ -35,7 +49,7 @@ func (a *accountEntry) importMembers(ctx context.Context, s *Conn, done *applied
 	for _, m := range result.Items {
 		s.absolute(m.Invitation)
 		if m.Invitation != nil && m.Invitation.Link != "" {
-			done.Invitations = append(done.Invitations, newInvitation{a.ID, m.Email, m.Invitation.Link})
+			done.noteInvitation(newInvitation{a.ID, m.Email, m.Invitation.Link})
 		}
 	}
 	for _, team := range result.NewTeams {
@@ -54,16 +68,17 @@ func (a *accountEntry) splitMembers(ctx context.Context, s *Conn) (ready, waitin
 	if len(a.Roles) > 0 {
 		stored.Roles, _ = client.Collect(s.Roles(ctx, a.ID)) // without them, each counts as new
 	}
+	named := map[string][]string{} // the ids of the file's entities, by what a row may call them
+	for _, e := range a.Entities {
+		for _, cell := range []string{strings.ToLower(e.ID), strings.ToLower(e.Name)} {
+			named[cell] = append(named[cell], e.ID)
+		}
+	}
+	tree := newEntityTree(s, a.ID)
 	isNew := map[string]bool{"": false}
 	for _, m := range a.rows() {
 		if _, known := isNew[m.Team]; !known {
-			isNew[m.Team] = slices.ContainsFunc(a.Entities, func(e client.Entity) bool {
-				if !refersTo(m.Team, e.ID, e.Name) {
-					return false
-				}
-				_, err := s.Entity(ctx, a.ID, e.ID)
-				return err != nil
-			})
+			isNew[m.Team] = slices.ContainsFunc(named[strings.ToLower(m.Team)], func(id string) bool { return tree.get(ctx, id).ID == "" })
 		}
 		hasNewRole := a.hasRole(m.Role) && !stored.hasRole(m.Role)
 		if isNew[m.Team] || hasNewRole {
@@ -193,10 +208,11 @@ func (w *fileWriter) skipFormerAddresses(ctx context.Context) error {
 // membersByAddress has each member under every address that they have had.
 func (s *Conn) membersByAddress(ctx context.Context, account string) (map[string]client.Member, error) {
 	members := map[string]client.Member{}
-	for m, err := range s.Members(ctx, account) {
-		if err != nil && !errors.Is(err, client.ErrNotFound) {
-			return nil, err
-		}
+	stored, err := storedAs[client.Member](ctx, s, "members", account)
+	if err != nil && !errors.Is(err, client.ErrNotFound) {
+		return nil, err
+	}
+	for _, m := range stored {
 		for _, address := range addressesOf(&m) {
 			members[address] = m
 		}

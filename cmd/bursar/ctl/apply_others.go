@@ -113,7 +113,11 @@ func (v *survey) entries(k *kind) (all []any) {
 
 // stored lists a kind. If that is too long, it still has the objects of the file's first entities.
 func (v *survey) stored(ctx context.Context, k *kind, places map[string]bool) []any {
-	all, err := k.list(v.s, ctx, v.account)
+	bound := v.s.maxListed
+	if k.key == "prices" { // prices are read whole
+		bound = 0
+	}
+	all, err := v.s.storedObjects(ctx, k, v.account, bound)
 	v.fail(err)
 	if errors.Is(err, errLongList) && k.at != nil {
 		seen := map[string]bool{}
@@ -263,9 +267,9 @@ func (v *survey) budgetsOfKeys(ctx context.Context) (all []client.Assignment, id
 		return nil, nil
 	}
 	ids = map[string]bool{}
-	stored, err := collect(v.s, v.s.Keys(ctx, v.account, ""))
+	stored, err := v.s.storedObjects(ctx, kindOf("keys"), v.account, v.s.maxListed)
 	v.fail(err)
-	for _, k := range stored {
+	for _, k := range valuesOf[client.Key](stored) {
 		name := [2]string{k.Entity, k.Name}
 		budgets, isListed := lists[name]
 		if !isListed || !isSharedKey(&k) {

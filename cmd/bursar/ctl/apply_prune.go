@@ -117,6 +117,10 @@ func (c *applyCmd) prune(ctx context.Context, k *kong.Context, s *Conn, file *co
 		return err
 	}
 
+	if len(removals) > 0 { // the question may have been open for long
+		s.lists.forget()
+	}
+
 	done := &applied{pruning: p}
 	if err := file.apply(ctx, s, done); err != nil {
 		return done.report(s, fmt.Errorf("%w\nNothing was pruned", err))

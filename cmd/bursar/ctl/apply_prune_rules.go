@@ -146,10 +146,14 @@ func (v *survey) keepsBinding(ctx context.Context, policy, entity string, bound 
 func (v *survey) keepsGuardrail(ctx context.Context, g *client.Guardrail) string {
 	isUser := func(p policyEntry) bool { return slices.Contains(p.Guardrails, g.ID) }
 	policies := kindOf("policies")
-	for p, err := range v.s.Policies(ctx, v.account) {
-		v.fail(err)
+	stored, err := storedAs[client.Policy](ctx, v.s, policies.key, v.account)
+	v.fail(err)
+	for _, p := range stored {
+		if !slices.Contains(p.Guardrails, g.ID) {
+			continue
+		}
 		isReplaced := slices.ContainsFunc(v.file.Policies, func(entry policyEntry) bool { return entry.ID == p.ID })
-		if isReplaced || !slices.Contains(p.Guardrails, g.ID) {
+		if isReplaced {
 			continue
 		}
 		if !v.hasList(policies) || v.keeps(ctx, policies, &p, false) != "" {

@@ -39,6 +39,7 @@ type applied struct {
 	Others       []*otherGroup   `json:"not_in_file,omitempty"`
 
 	pruning *pruning
+	invited map[[2]string]int // the index in Invitations, by account and address
 }
 
 func (a *applied) count(k *kind, n int) {

@@ -31,6 +31,9 @@ func (w *fileWriter) provider(ctx context.Context, p *client.Provider) error {
 	if err := fillFromPreset(p); err != nil {
 		return UsageError{fmt.Errorf("preset: %w", err)}
 	}
+	if w.s.skipsListed(ctx, p) {
+		return nil
+	}
 	_, err := w.s.PutProvider(ctx, w.account, *p)
 	return err
 }

@@ -18,6 +18,10 @@ type fileWriter struct {
 	marks entryMarks
 
 	accountExisted bool // see entriesToWrite
+
+	defaultPolicy *string                           // see lastDefaultPolicy
+	keysAt        map[string]map[string]*client.Key // see sharedKeysAt
+	keyDefaults   *[]client.Budget                  // see createKey
 }
 
 // apply writes first what others refer to. The file as a whole is not all or none, and can be applied again.
@@ -34,7 +38,9 @@ func (w *fileWriter) write(ctx context.Context) error {
 		if putAll == nil {
 			putAll = (*fileWriter).putEach
 		}
-		if err := putAll(w, ctx, k); err != nil {
+		err := putAll(w, ctx, k)
+		w.s.listed = nil
+		if err != nil {
 			return err
 		}
 	}
@@ -50,6 +56,9 @@ func (w *fileWriter) putEach(ctx context.Context, k *kind) error {
 	entries, err := w.entriesToWrite(ctx, k)
 	if err != nil {
 		return err
+	}
+	if k.previewed {
+		w.s.readList(ctx, k, w.account, len(entries))
 	}
 	for _, entry := range entries {
 		name := k.nameOf(w.account, entry)
@@ -91,7 +100,7 @@ func (w *fileWriter) storedByName(ctx context.Context, k *kind) (map[string]any,
 	if w.s.comparison != nil && w.s.comparison.isBelowNew(accountPath(w.account)) {
 		return byName, nil
 	}
-	all, err := k.list(w.s, ctx, w.account)
+	all, err := w.s.storedObjects(ctx, k, w.account, 0)
 	for _, x := range all {
 		byName[k.nameOf(w.account, x)] = x
 	}
@@ -100,13 +109,12 @@ func (w *fileWriter) storedByName(ctx context.Context, k *kind) (map[string]any,
 
 // isAllStored reports whether the cluster is known to have every entry of a list just as the file has it.
 func (w *fileWriter) isAllStored(ctx context.Context, k *kind) bool {
-	stored, err := k.list(w.s, ctx, w.account)
-	isChange := func(entry any) bool {
-		isSame := func(x any) bool {
-			return k.nameOf(w.account, x) == k.nameOf(w.account, entry) && !w.differs(k, x, entry, entry)
-		}
-		return !slices.ContainsFunc(stored, isSame)
+	all, err := w.s.storedObjects(ctx, k, w.account, 0)
+	stored := map[string]any{}
+	for _, x := range all {
+		stored[k.nameOf(w.account, x)] = x
 	}
+	isChange := func(entry any) bool { return w.differs(k, stored[k.nameOf(w.account, entry)], entry, entry) }
 	return err == nil && !slices.ContainsFunc(w.entries(k), isChange)
 }
 
@@ -131,12 +139,17 @@ func (w *fileWriter) differs(k *kind, stored, entry, complete any) bool {
 func (w *fileWriter) accounts(ctx context.Context, k *kind) error {
 	for _, entry := range w.entries(k) {
 		inner := &fileWriter{section: sectionOf(entry), s: w.s, done: w.done, marks: w.marks}
-		if len(w.marks) > 0 {
-			_, err := w.s.Account(ctx, inner.account)
-			inner.accountExisted = err == nil
+		a := inner.entry.Account
+		hasSettings := a != client.Account{ID: a.ID}
+		var stored any
+		if hasSettings || len(w.marks) > 0 {
+			if x, err := w.s.Account(ctx, a.ID); err == nil {
+				stored = &x
+			}
 		}
-		if a := inner.entry.Account; a != (client.Account{ID: a.ID}) {
-			if err := putAccount(ctx, w.s, a); err != nil {
+		inner.accountExisted = stored != nil
+		if hasSettings {
+			if err := w.putAccount(ctx, k, stored, a); err != nil {
 				return fmt.Errorf("account %s: %w", a.ID, err)
 			}
 			w.done.count(k, 1)
@@ -148,6 +161,14 @@ func (w *fileWriter) accounts(ctx context.Context, k *kind) error {
 	return nil
 }
 
+func (w *fileWriter) putAccount(ctx context.Context, k *kind, stored any, a client.Account) error {
+	a.AlignBudgets = nil // it is always on
+	if a.Name != "" && w.s.skips(ctx, k, a.ID, stored, &a) {
+		return nil
+	}
+	return putAccount(ctx, w.s, a)
+}
+
 func (w *fileWriter) defaultEntry(ctx context.Context, d *defaultEntry) error {
 	_, err := d.apply(ctx, w.s, w.account)
 	return err
@@ -155,7 +176,13 @@ func (w *fileWriter) defaultEntry(ctx context.Context, d *defaultEntry) error {
 
 func (w *fileWriter) buyers(ctx context.Context, k *kind) error {
 	for _, entity := range slices.Sorted(maps.Keys(w.entry.Buyers)) {
-		if _, err := w.s.PutBuyer(ctx, w.account, entity, w.entry.Buyers[entity]); err != nil {
+		buyer := w.entry.Buyers[entity]
+		stored, err := w.s.Buyer(ctx, w.account, entity)
+		if err == nil && w.s.skips(ctx, k, w.account, &stored, &buyer) {
+			w.done.count(k, 1)
+			continue
+		}
+		if _, err := w.s.PutBuyer(ctx, w.account, entity, buyer); err != nil {
 			return fmt.Errorf("buyer of %s: %w", entity, err)
 		}
 		w.done.count(k, 1)

@@ -188,11 +188,12 @@ func keyNamed(ctx context.Context, s *Conn, account, name string) (string, error
 	if name == "" || strings.HasPrefix(name, access.IDPrefix) {
 		return name, nil
 	}
-	for k, err := range s.Keys(ctx, account, "") {
-		if err != nil && !errors.Is(err, client.ErrNotFound) {
-			return "", err
-		}
-		if err == nil && k.Entity+"/"+k.Name == name && k.Status != string(access.Revoked) && k.Parent == "" {
+	keys, err := s.storedObjects(ctx, kindOf("keys"), account, 0)
+	if err != nil && !errors.Is(err, client.ErrNotFound) {
+		return "", err
+	}
+	for _, x := range keys {
+		if k := x.(*client.Key); k.Entity+"/"+k.Name == name && isLiveKey(k) {
 			return k.ID, nil
 		}
 	}
@@ -208,7 +209,7 @@ func (w *fileWriter) trust(ctx context.Context, t *trustEntry) error {
 	if _, missing := errors.AsType[UsageError](err); missing && s.dryRun { // the file would have created it
 		x.Key, err = t.Key, nil
 	}
-	if err == nil {
+	if err == nil && !s.skipsListed(ctx, &x) {
 		_, err = putTrust(ctx, s, account, x)
 	}
 	return err

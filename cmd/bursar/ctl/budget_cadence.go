@@ -87,20 +87,16 @@ func (s *Conn) inheritCadences(ctx context.Context, account string, budgets, sto
 	}
 }
 
-// inheritFromKeyDefaults completes a new key's budgets from the account's default for keys, to which they are exceptions.
+// budgetsOfKeyDefaults returns those of the account's defaults for keys, to which a new key's budgets are exceptions.
 // Of a default for a part of the account, or one that cannot be read, the preview warns.
-func (s *Conn) inheritFromKeyDefaults(ctx context.Context, account string, budgets []client.Budget) {
-	if len(budgets) == 0 {
-		return
-	}
-	var stored []client.Budget
-	defaults, _ := client.Collect(s.Defaults(ctx, account))
+func (s *Conn) budgetsOfKeyDefaults(ctx context.Context, account string) (budgets []client.Budget) {
+	defaults, _ := storedAs[client.Default](ctx, s, "defaults", account)
 	for _, d := range defaults {
 		if d.Type == fsm.TypeKey && d.Under == account {
-			stored = append(stored, d.Budgets...)
+			budgets = append(budgets, d.Budgets...)
 		}
 	}
-	s.inheritCadences(ctx, account, budgets, stored)
+	return budgets
 }
 
 // maxReadSingly is how many budgets are looked up one by one. For more, an account's are listed once.
@@ -109,7 +105,7 @@ const maxReadSingly = 20
 // existingCadences has the cadences of an account's budgets, by all else that identifies them.
 type existingCadences struct {
 	of       map[string][]client.Cadence
-	defaults []client.Default
+	defaults map[[2]string][]client.Default // by subject and place
 }
 
 // readCadences reads the budgets that a write may change.
@@ -117,32 +113,49 @@ func (s *Conn) readCadences(ctx context.Context, account string, budgets []clien
 	if known := s.budgets[account]; known != nil {
 		return known, nil
 	}
-	found, filters := &existingCadences{of: map[string][]client.Cadence{}}, []client.AssignmentFilter{{}}
-	if len(budgets) <= maxReadSingly {
-		filters = mapped(budgets, func(a client.Assignment) client.AssignmentFilter {
-			return client.AssignmentFilter{Entity: a.Entity, Capability: a.Capability, Subject: a.Subject}
-		})
-	} else {
-		s.budgets = map[string]*existingCadences{account: found}
+	stored, err := s.budgetsLike(ctx, account, budgets)
+	if err != nil && !isHidden(err) {
+		return nil, fmt.Errorf("reading the time zones of existing budgets: %w", err)
 	}
-	for _, f := range filters {
-		stored, err := client.Collect(s.Assignments(ctx, account, f))
-		if err != nil && !isHidden(err) {
-			return nil, fmt.Errorf("reading the time zones of existing budgets: %w", err)
-		}
-		for i := range stored {
-			if a := &stored[i]; a.Policy == "" {
-				found.of[kindOfBudget(a)] = append(found.of[kindOfBudget(a)], a.Cadence)
-			}
+	found := &existingCadences{of: map[string][]client.Cadence{}, defaults: map[[2]string][]client.Default{}}
+	for _, x := range stored {
+		if a := x.(*client.Assignment); a.Policy == "" {
+			kind := kindOfBudget(a)
+			found.of[kind] = append(found.of[kind], a.Cadence)
 		}
 	}
 	if len(budgets) > maxReadSingly || slices.ContainsFunc(budgets, func(a client.Assignment) bool { return a.Subject != "" }) {
-		var err error
-		if found.defaults, err = client.Collect(s.Defaults(ctx, account)); err != nil && !isHidden(err) {
+		defaults, err := storedAs[client.Default](ctx, s, "defaults", account)
+		if err != nil && !isHidden(err) {
 			return nil, fmt.Errorf("reading the default's time zone, since none is given: %w", err)
 		}
+		for _, d := range defaults {
+			key := [2]string{d.Subject, d.Under}
+			found.defaults[key] = append(found.defaults[key], d)
+		}
+	}
+	if len(budgets) > maxReadSingly {
+		s.budgets = map[string]*existingCadences{account: found}
 	}
 	return found, nil
+}
+
+// budgetsLike returns stored budgets, among which are all that a write may change.
+func (s *Conn) budgetsLike(ctx context.Context, account string, budgets []client.Assignment) (all []any, _ error) {
+	if len(budgets) > maxReadSingly || s.lists.hasWhole(account, "assignments") {
+		return s.storedObjects(ctx, kindOf("assignments"), account, 0)
+	}
+	for _, a := range budgets {
+		filter := client.AssignmentFilter{Entity: a.Entity, Capability: a.Capability, Subject: a.Subject}
+		stored, err := client.Collect(s.Assignments(ctx, account, filter))
+		if err != nil && !isHidden(err) {
+			return nil, err
+		}
+		for i := range stored {
+			all = append(all, &stored[i])
+		}
+	}
+	return all, nil
 }
 
 // useFirstAddresses names members as their stored budgets do, so that a new address finds the budget that it changes.
@@ -151,7 +164,11 @@ func (s *Conn) useFirstAddresses(ctx context.Context, account string, budgets []
 	if !slices.ContainsFunc(budgets, func(b client.Assignment) bool { return strings.HasPrefix(b.Subject, prefix) }) {
 		return
 	}
-	members, _ := s.membersByAddress(ctx, account) // without them, the cluster still writes the right member's budget
+	members, isRead := s.members[account]
+	if !isRead {
+		members, _ = s.membersByAddress(ctx, account) // without them, the cluster still writes the right member's budget
+		s.members = map[string]map[string]client.Member{account: members}
+	}
 	for i, b := range budgets {
 		address, isMembers := strings.CutPrefix(fsm.NormalSubject(b.Subject), prefix)
 		if m, found := members[address]; isMembers && found {
@@ -175,8 +192,8 @@ func (s *Conn) resolveBudgets(ctx context.Context, account string, budgets []cli
 		a := &budgets[i]
 		cadences := existing.of[kindOfBudget(a)]
 		name, _, _ := strings.Cut(a.Subject, ":")
-		for _, d := range existing.defaults {
-			if len(cadences) == 0 && name != "" && d.Subject == name && d.Under == a.Entity {
+		for _, d := range existing.defaults[[2]string{name, a.Entity}] {
+			if len(cadences) == 0 && name != "" {
 				cadences = cadencesLike(client.Budget{Capability: a.Capability, Cadence: a.Cadence, Models: a.Models}, d.Budgets)
 			}
 		}
@@ -195,5 +212,7 @@ func (s *Conn) putBudgets(ctx context.Context, account string, budgets []client.
 	if err := s.resolveBudgets(ctx, account, budgets); err != nil {
 		return nil, err
 	}
-	return s.PutAssignments(ctx, account, budgets)
+	return putChanged(ctx, s, budgets, func(changed []client.Assignment) ([]client.Assignment, error) {
+		return s.PutAssignments(ctx, account, changed)
+	})
 }

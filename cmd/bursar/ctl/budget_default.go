@@ -91,17 +91,18 @@ func (d *defaultEntry) apply(ctx context.Context, s *Conn, account string) (_ cl
 func (s *Conn) putDefault(ctx context.Context, account string, d client.Default) (client.Default, error) {
 	var was client.Default
 	keepsTeams := d.Subject == "member" && d.TeamLimits == nil
+	isListed := s.listed.find(d.ID) != nil
 	needsZone := slices.ContainsFunc(d.Budgets, func(b client.Budget) bool { return b.Cadence.Timezone == "" })
 	hasAnchor := slices.ContainsFunc(d.Budgets, func(b client.Budget) bool { return b.Cadence.Anchor != nil })
 	var err error
 	if keepsTeams || needsZone || hasAnchor {
-		was, err = s.Default(ctx, account, d.ID)
+		was, err = listedOr(ctx, s, account, d.ID, s.Default)
 		if err != nil && !isHidden(err) {
 			return was, fmt.Errorf("reading the default's time zone and team limits: %w", err)
 		}
 	}
 	if keepsTeams {
-		d.TeamLimits = was.TeamLimits
+		d.TeamLimits = slices.Clone(was.TeamLimits)
 	}
 	if !needsZone {
 		for i, b := range d.Budgets {
@@ -112,7 +113,7 @@ func (s *Conn) putDefault(ctx context.Context, account string, d client.Default)
 		was.Budgets = nil
 	} else {
 		if errors.Is(err, client.ErrForbidden) { // as it is for a new one, if the caller reads only some places
-			_, err = client.Collect(s.Defaults(ctx, account))
+			_, err = first(s.Defaults(ctx, account), 1)
 		}
 		if err != nil && !errors.Is(err, client.ErrNotFound) {
 			return was, fmt.Errorf("reading the default's time zone, since none is given: %w", err)
@@ -124,6 +125,13 @@ func (s *Conn) putDefault(ctx context.Context, account string, d client.Default)
 		if len(like) == 1 {
 			d.TeamLimits[i].Cadence = like[0]
 		}
+	}
+	if s.skipsListed(ctx, &d) {
+		return d, nil
+	}
+	if keepsTeams && isListed { // it is read again, since the write must not undo a team limit that is newer than the list
+		d.TeamLimits = nil
+		return s.putDefault(ctx, account, d)
 	}
 	return s.PutDefault(ctx, account, d)
 }

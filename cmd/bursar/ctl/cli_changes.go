@@ -66,7 +66,9 @@ type changeTransport struct {
 	assumed []client.Write
 
 	appliesFile bool
-	isRehearsed bool // what the writes mean for callers has been printed; see applyCmd.rehearse
+	lists       *listCache // of apply, which each write outdates
+	isRewriting bool       // see Conn.rewrite
+	isRehearsed bool       // what the writes mean for callers has been printed; see applyCmd.rehearse
 }
 
 // endingCommands can stop or free callers, and have nothing to keep.
@@ -138,8 +140,14 @@ func (t *changeTransport) run(command func() error) error {
 
 // RoundTrip implements http.RoundTripper.
 func (t *changeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if t.isRewriting {
+		return http.DefaultTransport.RoundTrip(r)
+	}
 	hasOwnPreview := slices.Contains([]string{"member-imports", "preview", "edit"}, path.Base(r.URL.Path)) && r.Method == http.MethodPost
 	isRehearsedRemoval := t.isRehearsed && r.Method == http.MethodDelete
+	if r.Method != http.MethodGet && path.Base(r.URL.Path) != "preview" {
+		t.lists.forget()
+	}
 	if r.Method == http.MethodGet || r.Body == nil || hasOwnPreview || isRehearsedRemoval {
 		return http.DefaultTransport.RoundTrip(r)
 	}

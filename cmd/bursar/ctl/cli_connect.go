@@ -66,11 +66,15 @@ type Conn struct {
 	maxListed  int     // see collect; 0: no bound
 	comparison *dryRun // takes the changes that a dry run finds
 
-	account string                       // that the command names; may be empty
-	zones   map[string]period.Zone       // by account; see zoneOf
-	budgets map[string]*existingCadences // by account; see putBudgets
-	aligned map[string]string            // by account; see alignedZone
-	changes *changeTransport             // nil: the command changes no setting
+	lists  *listCache  // of apply; may be nil
+	listed *storedList // of the kind that apply is writing; may be nil
+
+	account string                              // that the command names; may be empty
+	zones   map[string]period.Zone              // by account; see zoneOf
+	budgets map[string]*existingCadences        // by account; see putBudgets
+	aligned map[string]string                   // by account; see alignedZone
+	members map[string]map[string]client.Member // by account; see useFirstAddresses
+	changes *changeTransport                    // nil: the command changes no setting
 }
 
 // With connects, calls do, and explains its error.

@@ -42,7 +42,7 @@ func TestFilesOverTheirLimitAreRefused(t *testing.T) {
 	if _, _, err := readInvoiceSettings(saved(t, "due_days: 3\n"+padding)); err == nil || !strings.Contains(err.Error(), "1 MiB") {
 		t.Errorf("settings: %v", err)
 	}
-	if _, err := readConfiguration(saved(t, "accounts: []\n"+strings.Repeat(padding, maxConfiguration/maxSettings))); err == nil || !strings.Contains(err.Error(), "64 MiB") {
+	if _, err := readConfiguration(saved(t, "accounts: []\n"+strings.Repeat(padding, maxConfiguration/maxSettings))); err == nil || !strings.Contains(err.Error(), "the limit is 10 MiB") {
 		t.Errorf("apply: %v", err)
 	}
 }

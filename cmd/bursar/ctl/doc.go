@@ -17,7 +17,8 @@
 //	provider*.go   providers and prices
 //	gateway_*.go   the MCP servers, guardrails and sinks that gateways use
 //	alert*.go      alerts and their channels
-//	apply*.go      configuration from a file; apply_kinds.go has the table of kinds, which exports use too
+//	apply*.go      configuration from a file; apply_kinds.go has the table of kinds, which exports use too,
+//	               apply_unchanged.go what is not written, and apply_assumed.go what a dry run's previews assume
 //	import*.go     configuration from a LiteLLM installation
 //	check.go       checks and reservations
 //	run*.go        a command that runs with a budget of its own

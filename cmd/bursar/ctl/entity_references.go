@@ -28,12 +28,18 @@ func (t *entityTree) get(ctx context.Context, id string) client.Entity {
 		return e
 	}
 	var err error
-	if t.asked++; t.asked <= maxAsked {
+	t.asked++
+	bound := t.s.maxListed
+	if t.s.lists.hasWhole(t.account, "entities") { // which costs no request
+		t.asked = maxAsked + 1
+		bound = 0
+	}
+	if t.asked <= maxAsked {
 		t.known[id], err = t.s.Entity(ctx, t.account, id)
 	} else {
-		var all []client.Entity
-		all, err = collect(t.s, t.s.Entities(ctx, t.account))
-		t.setAll(all)
+		var all []any
+		all, err = t.s.storedObjects(ctx, kindOf("entities"), t.account, bound)
+		t.setAll(valuesOf[client.Entity](all))
 	}
 	if t.err == nil && !isHidden(err) {
 		t.err = err

@@ -126,7 +126,9 @@ func (c *keyCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 		if err != nil {
 			return err
 		}
-		s.inheritFromKeyDefaults(ctx, c.Account, budgets)
+		if len(budgets) > 0 {
+			s.inheritCadences(ctx, c.Account, budgets, s.budgetsOfKeyDefaults(ctx, c.Account))
+		}
 		key := client.Key{Name: c.Name, Entity: c.Entity, Policies: c.Policy, ExpiresAt: expires, Budgets: budgets, Own: c.Own}
 		if c.LeadsMayRotate {
 			key.LeadsMayRotate = new(true)

@@ -208,11 +208,14 @@ func (c *policySetCmd) checkMode(k *kong.Context, e *edit, stored change.Object)
 // putPolicy writes a policy, whose budgets keep their time zones and anchors.
 func (s *Conn) putPolicy(ctx context.Context, account string, p client.Policy) (client.Policy, error) {
 	if len(p.Budgets) > 0 {
-		stored, err := s.Policy(ctx, account, p.ID)
+		stored, err := listedOr(ctx, s, account, p.ID, s.Policy)
 		if err != nil && !isHidden(err) {
 			return stored, fmt.Errorf("reading the time zones of the policy's budgets: %w", err)
 		}
 		s.inheritCadences(ctx, account, p.Budgets, stored.Budgets)
+	}
+	if s.skipsListed(ctx, &p) {
+		return p, nil
 	}
 	stored, err := s.PutPolicy(ctx, account, p)
 	s.printWarnings(stored.Warnings...)

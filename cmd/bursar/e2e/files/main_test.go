@@ -2,6 +2,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -25,6 +26,7 @@ func TestMain(m *testing.M) { e2e.Main(m) }
 type site struct {
 	*e2e.Cluster
 	account string
+	proxy   string // of the commands that run in this process; may be empty
 }
 
 func start(t *testing.T) site {
@@ -77,7 +79,7 @@ func (s site) run(args ...string) (stdout, stderr string, status int) {
 	var out, bad strings.Builder
 	withContext := kong.BindTo(s.T.Context(), (*context.Context)(nil))
 	parser := kong.Must(new(ctl.Commands), ctl.Vars(), kong.Writers(&out, &bad), withContext)
-	k, err := parser.Parse(append(args, "--admin", "http://"+s.Nodes[0].Admin, "--token", s.Token))
+	k, err := parser.Parse(append(args, "--admin", cmp.Or(s.proxy, "http://"+s.Nodes[0].Admin), "--token", s.Token))
 	if err != nil {
 		return "", err.Error(), ctl.ExitUsage
 	}

@@ -1,0 +1,179 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// The hazard: a write that is left out by mistake is a limit that silently does not hold. So an entry is left out only if
+// it is spelled as it is stored. In any doubt it has its preview, and the cluster decides.
+
+// maySkip reports whether unchanged entries may be left out. A restricted caller sends them all, since only the cluster
+// can say which of them it refuses.
+func (s *Conn) maySkip(ctx context.Context, account string) bool {
+	return s.dryRun || s.writesAll(ctx, account)
+}
+
+// skips reports whether a write would only repeat a stored object, which may be nil. A dry run counts it as unchanged.
+func (s *Conn) skips(ctx context.Context, k *kind, account string, stored, write any) bool {
+	if stored == nil || !k.repeats(account, stored, write) || !s.maySkip(ctx, account) {
+		return false
+	}
+	s.noteUnchanged()
+	return true
+}
+
+func (s *Conn) noteUnchanged() {
+	if s.comparison != nil {
+		s.comparison.note(plannedChange{Action: "change"}, false)
+	}
+}
+
+// skipsListed is skips for an object of the kind that readList has read. Otherwise the caller goes on to write it.
+func (s *Conn) skipsListed(ctx context.Context, write any) bool {
+	l := s.listed
+	if l == nil {
+		return false
+	}
+	name := l.kind.nameOf(l.account, write)
+	stored := l.find(name)
+	if stored == nil {
+		return false
+	}
+	if s.skips(ctx, l.kind, l.account, stored, write) {
+		return true
+	}
+	l.written[name] = true
+	return false
+}
+
+// repeats reports whether a write is certain to leave a stored object as it is.
+func (k *kind) repeats(account string, stored, write any) bool {
+	if k.isOmitted(stored) || changesHands(stored) {
+		return false
+	}
+	setting := k.declare()
+	given := change.ObjectOf(write)
+	namesSecret := func(f *change.Setting) bool { return f.Secret && given[f.Name] != nil } // an empty one removes it
+	if slices.ContainsFunc(setting.Fields, namesSecret) {
+		return false
+	}
+	before := setting.Writable(change.ObjectOf(stored))
+	after := setting.Replace(before, setting.Writable(given))
+	differences := change.Scope{Account: account, Numbered: true}.Diff(setting, before, after)
+	return !slices.ContainsFunc(differences, func(d change.Difference) bool { return !d.OnlyDefault() && !isSameInstant(d) })
+}
+
+// changesHands reports whether a write may make a budget its writer's: one of a customer, or a cap at a shared provider.
+func changesHands(stored any) bool {
+	budget, isBudget := stored.(*client.Assignment)
+	if !isBudget {
+		return false
+	}
+	isAtProvider := strings.HasPrefix(budget.Subject, fsm.SubjectProvider+":")
+	mayBecomeOperators := isAtProvider && !budget.OperatorManaged
+	return budget.CustomerManaged || mayBecomeOperators
+}
+
+func isSameInstant(d change.Difference) bool {
+	from, errFrom := time.Parse(time.RFC3339, change.Text(d.From.Value))
+	to, errTo := time.Parse(time.RFC3339, change.Text(d.To.Value))
+	return d.Path == "expires_at" && errFrom == nil && errTo == nil && from.Equal(to)
+}
+
+// rewrite sends a write that can change only who has set something. No read shows that, and no preview warns of it.
+func (s *Conn) rewrite(write func() error) error {
+	if s.dryRun {
+		return nil
+	}
+	if s.changes != nil {
+		s.changes.isRewriting = true
+		defer func() { s.changes.isRewriting = false }()
+	}
+	return write()
+}
+
+// putChanged writes those items of a batch that differ from the connection's list. It returns all as they are stored.
+func putChanged[T any](ctx context.Context, s *Conn, batch []T, put func([]T) ([]T, error)) ([]T, error) {
+	l := s.listed
+	if l == nil {
+		return put(batch)
+	}
+	names, isNamed := make([]string, len(batch)), map[string]bool{}
+	for i := range batch {
+		names[i] = l.kind.nameOf(l.account, &batch[i])
+		isNamed[names[i]] = true
+	}
+	hasTwins := len(isNamed) < len(batch) // which the cluster judges together
+	var changed, unchanged []T
+	sent := &batchPart{list: l.kind.key}
+	for i, name := range names {
+		stored := l.find(name)
+		if !hasTwins && s.skips(ctx, l.kind, l.account, stored, &batch[i]) {
+			unchanged = append(unchanged, *stored.(*T))
+			continue
+		}
+		if stored != nil {
+			l.written[name] = true
+		}
+		changed = append(changed, batch[i])
+		sent.positions = append(sent.positions, i)
+	}
+	if len(changed) == 0 {
+		return unchanged, nil
+	}
+	if s.comparison != nil {
+		s.comparison.part = sent
+		defer func() { s.comparison.part = nil }()
+	}
+	written, err := put(changed)
+	if problem, isRefused := errors.AsType[*client.Problem](err); isRefused {
+		sent.renumber(problem)
+	}
+	return append(written, unchanged...), err
+}
+
+// batchPart says where the items of a bulk write stand in the batch that they were picked from.
+type batchPart struct {
+	list      string // such as entities
+	positions []int
+}
+
+var itemInText = regexp.MustCompile(`(\w+)\[(\d+)\]`)
+
+// renumber has a refusal name items by their positions in the batch, where their author finds them.
+func (p *batchPart) renumber(refusal *client.Problem) {
+	if p == nil {
+		return
+	}
+	inBatch := func(item string) string {
+		match := itemInText.FindStringSubmatch(item)
+		i, err := strconv.Atoi(match[2])
+		if match[1] != p.list || err != nil || i >= len(p.positions) {
+			return item
+		}
+		return fmt.Sprintf("%s[%d]", p.list, p.positions[i])
+	}
+	refusal.Detail = itemInText.ReplaceAllStringFunc(refusal.Detail, inBatch)
+	for i := range refusal.Errors {
+		e := &refusal.Errors[i]
+		e.Field = itemInText.ReplaceAllStringFunc(e.Field, inBatch)
+		e.Message = itemInText.ReplaceAllStringFunc(e.Message, inBatch)
+	}
+}
+
+func (s *Conn) putChangedEntities(ctx context.Context, account string, all []client.Entity) ([]client.Entity, error) {
+	return putChanged(ctx, s, all, func(changed []client.Entity) ([]client.Entity, error) {
+		return s.PutEntities(ctx, account, changed)
+	})
+}
