@@ -33,7 +33,7 @@ type Account struct {
 
 	EmbedOrigins *[]string  `json:"embed_origins,omitempty" omitted:"stays" replace:"keeps" doc:"sites whose pages may frame the account's embedded view, such as https://app.example; if omitted, they stay"`
 	PurgeAt      *time.Time `json:"purge_at,omitempty" readOnly:"true" doc:"set if the account is deleted: until then it can be undeleted"`
-	Frozen       bool       `json:"frozen" required:"false" readOnly:"true" doc:"a PUT with another value than the stored one is refused"`
+	Frozen       bool       `json:"frozen" required:"false" readOnly:"true" doc:"a PUT does not change it, and is refused if it asks to freeze"`
 	CreatedAt    *time.Time `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt    *time.Time `json:"updated_at,omitempty" readOnly:"true"`
 

@@ -31,7 +31,7 @@ type Entity struct {
 	Parent    *string           `json:"parent" entity:"parent" omitted:"kept" unset:"=account" required:"false" doc:"default for a new entity: the account's root; null for the root itself"`
 	Name      string            `json:"name" required:"false"`
 	Metadata  map[string]string `json:"metadata" required:"false"`
-	Archived  bool              `json:"archived" required:"false" readOnly:"true" doc:"a PUT with another value than the stored one is refused. The Go client's false counts as left out"`
+	Archived  bool              `json:"archived" required:"false" readOnly:"true" doc:"a PUT with another value than the stored one is refused"`
 	CreatedAt *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
 
@@ -185,8 +185,21 @@ func (a *Admin) EntityTypes(ctx context.Context) iter.Seq2[EntityType, error] {
 // Their order does not matter. Use MoveEntity to change the parent of an existing entity, or SyncEntities for a whole
 // subtree. An archived entity stays archived, and has a warning.
 func (a *Admin) PutEntities(ctx context.Context, account string, entities []Entity) ([]Entity, error) {
-	out, err := write[Entities](ctx, a, http.MethodPut, accountPath(account)+"/entities", repeatable, Entities{Entities: entities})
+	var body struct {
+		Entities []entityToPut `json:"entities"`
+	}
+	body.Entities = make([]entityToPut, len(entities))
+	for i, e := range entities {
+		body.Entities[i] = entityToPut{e, e.Archived}
+	}
+	out, err := write[Entities](ctx, a, http.MethodPut, accountPath(account)+"/entities", repeatable, body)
 	return out.Entities, err
+}
+
+// entityToPut leaves out an Archived that is false, which would ask to restore the entity.
+type entityToPut struct {
+	Entity
+	Archived bool `json:"archived,omitempty"`
 }
 
 // Entities lists an account's entities by id, the root and archived ones included.

@@ -67,7 +67,7 @@ func (h *Handlers) putAccount(ctx context.Context, in *putAccountInput) (*api.Re
 	if in.Body.ID != "" && in.Body.ID != in.Account {
 		return nil, api.InvalidField("id", "is %q, but the path says %q", in.Body.ID, in.Account)
 	}
-	if err := cmp.Or(checkUserHeaders(&in.Body), checkHelp(&in.Body), h.checkFrozenKept(ctx, in)); err != nil {
+	if err := cmp.Or(checkUserHeaders(&in.Body), checkHelp(&in.Body), h.checkFrozenKept(in)); err != nil {
 		return nil, err
 	}
 	put := fsm.PutAccount{ID: in.Account, Name: in.Body.Name, Timezone: in.Body.Timezone}
@@ -121,16 +121,12 @@ func (h *Handlers) putAccount(ctx context.Context, in *putAccountInput) (*api.Re
 	return h.readAccount(in.Account)
 }
 
-// checkFrozenKept refuses a PUT that says of an account that it is frozen, or that it is not, if that is not so.
-func (h *Handlers) checkFrozenKept(ctx context.Context, in *putAccountInput) error {
+// checkFrozenKept refuses a PUT that is meant to freeze an account.
+func (h *Handlers) checkFrozenKept(in *putAccountInput) error {
 	var stored fsm.Account
 	h.Machine().View(func(v *fsm.View) { stored = *cmp.Or(v.Account(in.Account), &stored) })
-	switch {
-	case in.Body.Frozen == stored.Frozen:
-	case in.Body.Frozen:
+	if in.Body.Frozen && !stored.Frozen {
 		return api.Conflict("the account is not frozen, and a PUT does not freeze it; leave frozen out, and use POST /v1/accounts/%s/freeze", in.Account)
-	case api.StatedBody(ctx)["frozen"] == false:
-		return api.Conflict("the account is frozen, and a PUT does not unfreeze it; leave frozen out, or first use POST /v1/accounts/%s/unfreeze", in.Account)
 	}
 	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"reflect"
-	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -32,18 +31,8 @@ func KeepOmitted[T any](ctx context.Context, body *T, stored T) error {
 	return err
 }
 
-// goClient begins the User-Agent of package client.
-const goClient = "bursar-client-go/"
-
-// StatedBody returns the request's body, to tell a switch that is false from one that is left out. It is nil for the Go
-// client, whose structs send false for both.
-func StatedBody(ctx context.Context) change.Object {
-	who := Caller(ctx)
-	if strings.HasPrefix(who.sent.UserAgent(), goClient) {
-		return nil
-	}
-	return change.Decode(who.body)
-}
+// StatedBody returns the request's body, to tell a switch that is false from one that is left out.
+func StatedBody(ctx context.Context) change.Object { return change.Decode(Caller(ctx).body) }
 
 // warnOfCleared adds to each resource in a handler's output what the request has taken from it.
 func (a *API) warnOfCleared(p *put, request []byte, output any) {

@@ -384,7 +384,6 @@ func TestAWriteRefusesAStopThatItWouldIgnore(t *testing.T) {
 		{"POST", "/v1/edit", edit(`"from":`+user("bo", `,"archived":true`), user("bo", `,"archived":false`)), 409},
 		{"POST", "/v1/edit", edit(`"from":`+user("bo", `,"archived":true`), user("bo", `,"archived":true,"name":"Bo"`)), 200},
 		{"PUT", "/v1/accounts/acme", `{"name":"Acme","frozen":true}`, 409},
-		{"PUT", "/v1/accounts/cold", `{"name":"Cold","frozen":false}`, 409},
 		{"PUT", "/v1/accounts/cold", `{"name":"Cold","frozen":true}`, 200},
 		{"PUT", "/v1/accounts/cold", `{"name":"Cold"}`, 200},
 		{"PUT", key, `{"status":"disabled"}`, 409},
