@@ -41,6 +41,7 @@ func (c *Cluster) Bursar(i int, args ...string) (stdout, stderr string, code int
 	if err := cmd.Run(); cmd.ProcessState == nil {
 		c.T.Fatal(err)
 	}
+	commandsCPU.Add(int64(cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()))
 	return out.String(), bad.String(), cmd.ProcessState.ExitCode()
 }
 

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -77,7 +75,7 @@ func TestCostOfSockets(t *testing.T) {
 	}
 	conns := dial(callers)
 	cpu := func(call func(*websocket.Conn) error) time.Duration {
-		before := cpuTime(r.Nodes[0].Process)
+		before := r.Nodes[0].Process.CPU()
 		var all sync.WaitGroup
 		for _, conn := range conns {
 			all.Go(func() {
@@ -90,7 +88,7 @@ func TestCostOfSockets(t *testing.T) {
 		}
 		all.Wait()
 		time.Sleep(300 * time.Millisecond) // their settlements
-		return (cpuTime(r.Nodes[0].Process) - before) / (callers * calls)
+		return (r.Nodes[0].Process.CPU() - before) / (callers * calls)
 	}
 	cpu(byHTTP)
 	var ratios []float64
@@ -116,16 +114,4 @@ func TestCostOfSockets(t *testing.T) {
 	before := inUse()
 	dial(idle)
 	t.Logf("an idle socket, with its socket at the provider, takes %d KB of heap and stacks", (inUse()-before)/idle/1000)
-}
-
-// cpuTime adds up the scheduler's statistics, which count nanoseconds.
-func cpuTime(p *e2e.Process) (sum time.Duration) {
-	paths, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", p.Cmd.Process.Pid))
-	for _, path := range paths {
-		stat, _ := os.ReadFile(path)
-		running, _, _ := strings.Cut(string(stat), " ")
-		nanoseconds, _ := strconv.ParseInt(running, 10, 64)
-		sum += time.Duration(nanoseconds)
-	}
-	return sum
 }

@@ -2,13 +2,9 @@ package guarantees
 
 import (
 	"flag"
-	"fmt"
 	"io"
 	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -52,7 +48,7 @@ func TestCPUOfATokenAgainstAKey(t *testing.T) {
 // cpuPerCall makes small calls, and returns the first node's CPU time for each.
 func (r *rig) cpuPerCall(credential string) time.Duration {
 	const callers, calls = 32, 50
-	before := r.nodeCPU()
+	before := r.Nodes[0].CPU()
 	var all sync.WaitGroup
 	for range callers {
 		all.Go(func() {
@@ -73,14 +69,5 @@ func (r *rig) cpuPerCall(credential string) time.Duration {
 		})
 	}
 	all.Wait()
-	return (r.nodeCPU() - before) / (callers * calls)
-}
-
-// nodeCPU adds up the scheduler's statistics, which count nanoseconds.
-func (r *rig) nodeCPU() (sum time.Duration) {
-	for _, path := range must(filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", r.Nodes[0].Cmd.Process.Pid)))(r.T) {
-		running, _, _ := strings.Cut(string(must(os.ReadFile(path))(r.T)), " ")
-		sum += time.Duration(must(strconv.ParseInt(running, 10, 64))(r.T))
-	}
-	return sum
+	return (r.Nodes[0].CPU() - before) / (callers * calls)
 }
