@@ -38,11 +38,12 @@ type storedRefusal struct {
 
 func (e *Enforcer) openRefusals() {
 	e.refusals = refusallog.New(refusallog.Config{
-		FS:     e.c.FS,
-		Dir:    e.c.FS.PathJoin(e.c.DataDir, refusalsDir),
-		Logger: e.log,
-		Now:    e.now,
-		Mark:   e.erasures.doneThrough.Load,
+		FS:           e.c.FS,
+		Dir:          e.c.FS.PathJoin(e.c.DataDir, refusalsDir),
+		Logger:       e.log,
+		Now:          e.now,
+		BeforeEncode: e.m.StoreApplied,
+		Mark:         e.erasures.doneThrough.Load,
 		Fatalf: func(format string, args ...any) {
 			e.log.Error("the log of refusals failed: the node ends; check its disk (is it full?), then start the node again",
 				"msg", fmt.Sprintf(format, args...))

@@ -53,6 +53,11 @@ func (m *Machine) ErasuresAfter(index uint64) (all []Erased, err error) {
 	}
 }
 
+// StoreApplied lets StoredPseudonym see every entry that was applied before the call.
+func (m *Machine) StoreApplied() {
+	_ = m.read(func(*store) error { return nil }) // after a failure it sees fewer
+}
+
 // StoredPseudonym is Names.Pseudonym without a wait for the latest entries. It returns "" if the store fails.
 func (m *Machine) StoredPseudonym(account, subject, value string) string {
 	n := &Names{account: account, get: m.getCommitted}

@@ -60,6 +60,8 @@ type Config struct {
 	Now    func() int64 // Unix milliseconds
 	// Fatalf ends the process, when Pebble cannot go on after a failed write.
 	Fatalf func(format string, args ...any)
+	// BeforeEncode is called once for all the records that are written together. It may be nil.
+	BeforeEncode func()
 	// Mark is stored when the store is made; see Sift.
 	Mark func() uint64
 }

@@ -213,6 +213,9 @@ func (l *Log) write() (written int, err error) {
 	batch := pebbleOf(l).NewBatch()
 	defer batch.Close()
 	queue := l.takeQueue()
+	if len(queue) > 0 && l.c.BeforeEncode != nil {
+		l.c.BeforeEncode()
+	}
 	for _, e := range queue {
 		terms, body, unencoded := e.record.Encode(e.account.Value())
 		err = cmp.Or(err, unencoded)
