@@ -16,12 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/modelcall/vendorerror"
 )
 
-const (
-	streamRead = 16 << 10 // bytes read at once
-	maxEvent   = 32 << 20 // bytes of one event; the last event of a response has all of its text
-)
-
-var errLongEvent = errors.New("an event of the provider's stream is over 32 MiB")
+const streamRead = 16 << 10 // bytes read at once
 
 // streamBuffer is what a stream borrows while it has bytes to pass on.
 type streamBuffer struct {
@@ -199,8 +194,8 @@ func (s *governedStream) observe() (malformed error) {
 
 // coverEvent counts the memory of the event that is incomplete, and of those that the reader has yet to take.
 func (s *governedStream) coverEvent() error {
-	if s.stream.Held() > maxEvent {
-		return errLongEvent
+	if s.stream.Held() > bodies.MaxEvent {
+		return bodies.ErrLongEvent
 	}
 	return s.g.memory.Resize(int64(2*s.stream.Held() + len(s.ready))) // its buffer grows by doubling
 }
@@ -212,7 +207,7 @@ func (s *governedStream) breakEvent(why error) []byte {
 	if !r.Endpoint.HasPlainEvents() || r.Translated || !s.g.meter.Begun() || s.ending() != meter.ProviderFailed {
 		return nil
 	}
-	if why == errLongEvent {
+	if why == bodies.ErrLongEvent {
 		return provider.ErrorEvent(r, provider.BadProvider, "The response ends here: "+why.Error()+".")
 	}
 	return provider.ErrorEvent(r, provider.BadProvider, "The provider's response broke off. Retry the request.")

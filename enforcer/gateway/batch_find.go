@@ -8,7 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/batchplan"
-	"github.com/bursar-dev/bursar/enforcer/gateway/internal/jsonbound"
+	"github.com/bursar-dev/bursar/internal/modelcall/jsonbound"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 

@@ -256,7 +256,7 @@ func TestABatchIsRefusedWithItsLine(t *testing.T) {
 func TestABatchThatIsTooLargeIsRefusedWithItsLine(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
-		t.Skip("reads 128 MiB twice; runs without -short")
+		t.Skip("reads 256 MiB twice; runs without -short")
 	}
 	forBatches(t, func(t *testing.T, r *batchRig) {
 		before, place, kind := `{"requests":[`+r.entry("a", "m")+`,{"custom_id":"`, "requests[1]", "application/json"
@@ -266,10 +266,15 @@ func TestABatchThatIsTooLargeIsRefusedWithItsLine(t *testing.T) {
 			before = "--B\r\nContent-Disposition: form-data; name=\"purpose\"\r\n\r\nbatch\r\n" +
 				"--B\r\nContent-Disposition: form-data; name=\"file\"; filename=\"f\"\r\n\r\n" + r.entry("a", "m") + "\n" + `{"custom_id":"`
 		}
-		q, w := httptest.NewRequest("POST", path, strings.NewReader(before+strings.Repeat("x", maxUpload))), httptest.NewRecorder()
+		parts := []io.Reader{strings.NewReader(before)}
+		for mebibyte := strings.Repeat("x", 1<<20); len(parts) <= maxUpload>>20; {
+			parts = append(parts, strings.NewReader(mebibyte))
+		}
+		q, w := httptest.NewRequest("POST", path, io.MultiReader(parts...)), httptest.NewRecorder()
+		q.ContentLength = int64(len(before) + maxUpload)
 		q.Header.Set("Authorization", "Bearer acme")
 		q.Header.Set("Content-Type", kind)
-		if r.gateway.ServeHTTP(w, q); w.Code != http.StatusRequestEntityTooLarge || !strings.Contains(w.Body.String(), "In "+place+" of the batch: The batch passes 128 MiB") {
+		if r.gateway.ServeHTTP(w, q); w.Code != http.StatusRequestEntityTooLarge || !strings.Contains(w.Body.String(), "In "+place+" of the batch: The batch passes 256 MiB") {
 			t.Errorf("%d %s", w.Code, w.Body)
 		}
 	})

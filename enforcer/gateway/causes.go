@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/credential"
+	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
 	"github.com/bursar-dev/bursar/internal/modelcall/vendorerror"
 	"github.com/bursar-dev/bursar/internal/outbound"
 	"github.com/bursar-dev/bursar/internal/proxied"
@@ -79,6 +80,8 @@ func causeOf(err error) string {
 		return status.explain(status.reading().Cause)
 	case errors.Is(err, errInResponse):
 		return errInResponse.Error()
+	case errors.Is(err, bodies.ErrLongEvent):
+		return bodies.ErrLongEvent.Error()
 	case errors.Is(err, errRedirect):
 		return "it responds with a redirect, which is not followed; check the base URL"
 	case fault.isAboutAddress():

@@ -71,8 +71,8 @@ var objectRoutes = []objectRoute{
 var objectParameters = []string{"after", "include", "include[]", "include_obfuscation", "limit", "order", "starting_after", "stream",
 	"include_input", "last_event_id"}
 
-// maxUpload bounds a file, which is in memory while it passes.
-const maxUpload = 128 << 20
+// maxUpload bounds a file, which is in memory while it passes. A batch may have 200 MB at OpenAI, and 256 MB at Anthropic.
+const maxUpload = 256 << 20
 
 // isPathID reports whether an id can stand in a path. No server reads it as more than one segment.
 var isPathID = regexp.MustCompile(`^[A-Za-z0-9][-A-Za-z0-9_.:=@]*$`).MatchString
@@ -229,7 +229,8 @@ func (g *Gateway) providerOf(object *nodeapi.StoredResponse) (route, bool) {
 func (g *Gateway) readObject(c *objectCall) error {
 	limit, declared := client.MaxAIBody, c.r.ContentLength
 	if c.kind == provider.ObjectFile || c.path == anthropicBatches {
-		if limit = maxUpload; declared <= 2*maxUpload { // providers take such a batch, so the refusal says where to split it
+		limit = maxUpload
+		if declared <= 2*maxUpload { // so that the refusal of a batch says where to split it
 			declared = min(declared, maxUpload)
 		}
 	}

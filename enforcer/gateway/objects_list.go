@@ -14,8 +14,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/bursar-dev/bursar/enforcer/gateway/internal/jsonbound"
 	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
+	"github.com/bursar-dev/bursar/internal/modelcall/jsonbound"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 

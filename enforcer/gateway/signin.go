@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/gateway/credential"
+	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
 )
 
 // maxSources bounds the credentials whose tokens are kept. Beyond it, all are fetched again.
@@ -115,7 +116,7 @@ func whyUnreached(to route, err error) string {
 	if failed, ok := errors.AsType[*credential.Error](err); ok {
 		return "Bursar cannot sign in to the provider " + to.ID + ": " + failed.Reason + "."
 	}
-	if errors.Is(err, errInResponse) {
+	if errors.Is(err, errInResponse) || errors.Is(err, bodies.ErrLongEvent) {
 		return "The provider " + to.ID + " has failed: " + causeOf(err) + "."
 	}
 	return "The provider " + to.ID + " cannot be reached: " + causeOf(err) + "."

@@ -1,9 +1,10 @@
 package jwt
 
 import (
-	"bytes"
 	"fmt"
 	"io"
+
+	"github.com/bursar-dev/bursar/internal/modelcall/jsonbound"
 )
 
 // Bounds of a response from an issuer. A decoded value takes many times the two bytes that it needs in the text, so
@@ -23,11 +24,7 @@ func ReadDocument(body io.Reader) ([]byte, error) {
 	if len(text) > maxDocumentBytes {
 		return nil, fmt.Errorf("the response has more than %d bytes", maxDocumentBytes)
 	}
-	values := 0
-	for _, before := range []string{",", "[", "{"} { // each value but the outermost comes after one of these
-		values += bytes.Count(text, []byte(before))
-	}
-	if values > maxDocumentValues {
+	if jsonbound.Values(text) > maxDocumentValues {
 		return nil, fmt.Errorf("the response has more than %d values", maxDocumentValues)
 	}
 	return text, nil

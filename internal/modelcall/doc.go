@@ -16,5 +16,5 @@
 //	resend        calls that a client sends again
 //	bodies, fair  memory for bodies, and its division among accounts
 //
-// The packages jsonscan, jsonstring, sequence and stack are their helpers.
+// The packages jsonbound, jsonscan, jsonstring, sequence and stack are their helpers.
 package modelcall

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/oauth2"
 
-	"github.com/bursar-dev/bursar/enforcer/gateway/internal/jsonbound"
+	"github.com/bursar-dev/bursar/internal/modelcall/jsonbound"
 )
 
 const (

@@ -1,6 +1,7 @@
 package bodies
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"runtime"
@@ -29,6 +30,9 @@ var (
 type Pool struct {
 	Bytes int64 // its size
 
+	// LargeBytes is the size from which a lease's garbage hastens a collection. 0: largeBytes.
+	LargeBytes int64
+
 	quota   fair.Quota
 	garbage atomic.Int64 // bytes of large buffers that were given up since the last collection
 }
@@ -41,7 +45,7 @@ func (p *Pool) LargestLease() int64 { return fair.LargestShare(p.Bytes) + freeBy
 
 // discard notes a buffer that is no longer used. The collector would let the heap grow to twice the pool first.
 func (p *Pool) discard(bytes int64) {
-	if bytes >= largeBytes && p.garbage.Add(bytes) > p.Bytes/4 && p.garbage.Swap(0) > 0 {
+	if bytes >= cmp.Or(p.LargeBytes, largeBytes) && p.garbage.Add(bytes) > p.Bytes/4 && p.garbage.Swap(0) > 0 {
 		go runtime.GC()
 	}
 }

@@ -1,12 +1,21 @@
 package bodies
 
-import "io"
+import (
+	"fmt"
+	"io"
+)
 
 // firstBuffer is the capacity for a body of unknown length. It doubles as needed.
 const firstBuffer = 2 << 10
 
 // UsualResponseLimit bounds a response in one piece, unless an account's memory allows more. No text comes near it.
 const UsualResponseLimit = 64 << 20
+
+// MaxEvent bounds one event of a stream. The last event of a response has all of its text.
+const MaxEvent = 32 << 20
+
+// ErrLongEvent says that an event has more than MaxEvent bytes.
+var ErrLongEvent = fmt.Errorf("an event of the provider's stream is over %d MiB", MaxEvent>>20)
 
 // ResponseLimit returns the bytes of the largest response in one piece. Its buffer must fit beside the one that it has outgrown.
 func (l *Lease) ResponseLimit() int64 {
@@ -28,7 +37,11 @@ func (l *Lease) ReadAll(r io.Reader, declared, limit int64) (body []byte, err er
 	}
 	for {
 		if len(body) == cap(body) {
-			if body, err = l.moved(body, min(max(capacity, 2*int64(len(body))), limit+1)); err != nil {
+			next := max(capacity, 2*int64(len(body)))
+			if next >= limit {
+				next = limit + 1 // to see that the limit is exceeded
+			}
+			if body, err = l.moved(body, next); err != nil {
 				return body, err
 			}
 		}

@@ -87,7 +87,7 @@ func (o *BatchOrder) Body(mark string) []byte {
 // batchFields returns the members of an object, which are parts of its memory.
 func batchFields(object []byte, decisive ...string) (map[string]json.RawMessage, error) {
 	if !json.Valid(object) || object[space(object, 0)] != '{' {
-		return nil, refuse("", "This is not a JSON object.")
+		return nil, notAnObject("This", object)
 	}
 	fields := map[string]json.RawMessage{}
 	return fields, eachField(object, decisive, func(name string, value []byte) error {

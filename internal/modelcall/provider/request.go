@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/bursar-dev/bursar/internal/modelcall/attachment"
+	"github.com/bursar-dev/bursar/internal/modelcall/jsonbound"
 )
 
 // maxNames bounds the names at the top level of a body. The companies know some 50.
@@ -132,6 +133,14 @@ func refuse(param, format string, a ...any) error {
 	return &BodyError{Param: param, Message: fmt.Sprintf(format, a...)}
 }
 
+// notAnObject refuses a text that cannot be read as a JSON object. what is the subject of the sentence.
+func notAnObject(what string, text []byte) error {
+	if jsonbound.Measure(text).Depth > maxValidDepth {
+		return refuse("", "%s is nested more than %d levels deep.", what, maxValidDepth)
+	}
+	return refuse("", "%s is not a JSON object.", what)
+}
+
 // Read reads the JSON body of a call of e. The request keeps the body, which must not change. The
 // error is a *BodyError.
 func Read(e *Endpoint, body []byte) (*Request, error) {
@@ -141,7 +150,7 @@ func Read(e *Endpoint, body []byte) (*Request, error) {
 func (r *Request) read() (*Request, error) {
 	e, body := r.Endpoint, r.body
 	if !r.prompt.layout.read(body) || body[space(body, 0)] != '{' {
-		return nil, refuse("", "The body is not a JSON object.")
+		return nil, notAnObject("The body", body)
 	}
 	r.prompt.ofGemini = e.Dialect == Gemini
 	var err error

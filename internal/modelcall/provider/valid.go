@@ -4,10 +4,11 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math/bits"
+
+	"github.com/bursar-dev/bursar/internal/modelcall/jsonbound"
 )
 
-// maxValidDepth is how deeply encoding/json lets arrays and objects nest.
-const maxValidDepth = 10_000
+const maxValidDepth = jsonbound.MaxDepth
 
 // The lowest and the highest bit of each of eight bytes.
 const ones, tops = 0x0101010101010101, 0x8080808080808080

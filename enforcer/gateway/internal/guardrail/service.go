@@ -12,9 +12,9 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/bursar-dev/bursar/enforcer/gateway/internal/jsonbound"
 	"github.com/bursar-dev/bursar/internal/modelcall/attempt"
 	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
+	"github.com/bursar-dev/bursar/internal/modelcall/jsonbound"
 )
 
 // responseError is a response of a service that is no verdict. It quotes nothing of it.

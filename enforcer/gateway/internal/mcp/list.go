@@ -11,8 +11,8 @@ import (
 	"mime"
 	"net/http"
 
-	"github.com/bursar-dev/bursar/enforcer/gateway/internal/jsonbound"
 	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
+	"github.com/bursar-dev/bursar/internal/modelcall/jsonbound"
 )
 
 // The revisions in which a Lister asks.

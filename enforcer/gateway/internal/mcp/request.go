@@ -12,6 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/bursar-dev/bursar/internal/modelcall/jsonbound"
 	"github.com/bursar-dev/bursar/internal/modelcall/jsonscan"
 )
 
@@ -51,6 +52,9 @@ func Read(body []byte, h http.Header) (r Request, _ *Error) {
 	if !isObject(body) || !utf8.Valid(body) {
 		if bytes.HasPrefix(bytes.TrimLeft(body, spaces), []byte("[")) {
 			return r, badRequest(codeInvalidRequest, "Batches of JSON-RPC messages are not accepted. Send each message in a request of its own.")
+		}
+		if jsonbound.Measure(body).Depth > jsonbound.MaxDepth {
+			return r, badRequest(codeParse, "The body is nested more than %d levels deep.", jsonbound.MaxDepth)
 		}
 		return r, badRequest(codeParse, "The body is not a JSON object in UTF-8.")
 	}

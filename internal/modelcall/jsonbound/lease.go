@@ -12,6 +12,11 @@ const (
 	valueBytes   = 256 // of a value: a small map, or its place in a slice that grows
 )
 
+// DecodedBytes returns what json.Unmarshal may allocate for a body with so many values.
+func DecodedBytes(body []byte, values int) int64 {
+	return decodeCopies*int64(len(body)) + valueBytes*int64(values)
+}
+
 // UnmarshalWithin is json.Unmarshal for a body with at most maxValues values. l first grows by what that can allocate.
 // Errors: bodies.ErrTooLarge, bodies.ErrFull, json.Unmarshal's.
 func UnmarshalWithin(l *bodies.Lease, body []byte, v any, maxValues int) error {
@@ -19,7 +24,7 @@ func UnmarshalWithin(l *bodies.Lease, body []byte, v any, maxValues int) error {
 	if values > maxValues {
 		return bodies.ErrTooLarge
 	}
-	if err := l.Grow(decodeCopies*int64(len(body)) + valueBytes*int64(values)); err != nil {
+	if err := l.Grow(DecodedBytes(body, values)); err != nil {
 		return err
 	}
 	return json.Unmarshal(body, v)

@@ -34,6 +34,21 @@ func FuzzValuesCountsEveryValue(f *testing.F) {
 	})
 }
 
+func TestMeasure(t *testing.T) {
+	for body, want := range map[string]Shape{
+		`0`:                                   {Values: 1},
+		`{ }`:                                 {Values: 1, Depth: 1},
+		`{"a":[ ],"b":"[[,"}`:                 {Values: 3, Depth: 2},
+		`{"a":[{},{},{}]}`:                    {Values: 5, Depth: 3, Longest: List{At: 5, Items: 3}},
+		`{"a":[[1,2,3]],"b":[1,2]}`:           {Values: 9, Depth: 3, Longest: List{At: 19, Items: 2}},
+		`{"a":{"x":1,"y":2,"z":3},"b":["]"]}`: {Values: 7, Depth: 2, Longest: List{At: 29, Items: 1}},
+	} {
+		if got := Measure([]byte(body)); got != want {
+			t.Errorf("%s: %+v, want %+v", body, got, want)
+		}
+	}
+}
+
 func TestOnlyValuesCountTowardsTheLimit(t *testing.T) {
 	var list []string
 	if err := Unmarshal([]byte(`["`+strings.Repeat(`\",[{`, 100)+`"]`), &list, 2); err != nil || len(list) != 1 {
