@@ -12,8 +12,8 @@ import (
 	"strings"
 )
 
-// maxBodyBytes bounds a request: a group with ten thousand members.
-const maxBodyBytes = 1 << 20
+// MaxBodyBytes is enough for a request: a group with 50,000 members. The caller of ServeHTTP refuses more.
+const MaxBodyBytes = 4 << 20
 
 // Server is the http.Handler of a service provider.
 type Server struct {
@@ -41,7 +41,6 @@ func NewServer(origin, prefix string, types ...*ResourceType) *Server {
 
 // ServeHTTP implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
 	s.mux.ServeHTTP(w, r)
 }
 
@@ -134,9 +133,6 @@ func (s *Server) location(path string, id any) string {
 
 func read(r *http.Request, into any) error {
 	b, err := io.ReadAll(r.Body)
-	if tooLarge := new(http.MaxBytesError); errors.As(err, &tooLarge) {
-		return &Error{Status: http.StatusRequestEntityTooLarge, Detail: fmt.Sprintf("the body is over %d bytes; send the change in parts", maxBodyBytes)}
-	}
 	if err == nil {
 		err = json.Unmarshal(b, into)
 	}

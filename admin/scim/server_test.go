@@ -53,7 +53,6 @@ func TestTheServerSpeaksTheProtocol(t *testing.T) {
 		{"POST /Users", `{"USERNAME":"bo","active":"False","id":"mine","password":"hush","` + enterprise + `":{"x":"hush"}}`, 201, `"active":false,"id":"new"`, "hush"},
 		{"POST /Users", `{"userName":"bo","active":"maybe"}`, 400, "active takes", `"id"`},
 		{"POST /Users", `null`, 400, "userName is required", `"id"`},
-		{"POST /Users", `"` + strings.Repeat("x", maxBodyBytes), 413, "in parts", `"id"`},
 		{"PATCH /Users/u1", `{"Operations":[{"op":"Replace","value":{"id":"x","Active":"False","name.FAMILYNAME":"B"}},{"op":"add","path":"` + enterprise + `:manager.value","value":"m"}]}`,
 			200, `"replace active false; replace name.familyName \"B\"; "`, "manager"},
 		{"PATCH /Users/u1", `{"Operations":[{"op":"remove"}]}`, 400, NoTarget, `"id"`},

@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/gateway"
 	alerts "github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/vault"
+	"github.com/bursar-dev/bursar/internal/modelcall/jsonbound"
 )
 
 // A gateway has a service token and the data plane's address, and nothing else. Here it learns what all
@@ -131,7 +132,11 @@ func (s *server) commit(r *request, body fsm.Body) *problem {
 }
 
 func (r *request) readJSON(into any) *problem {
-	d := json.NewDecoder(bytes.NewReader(r.ctx.Request.Body()))
+	body := r.ctx.Request.Body()
+	if err := r.parser.admitValues(jsonbound.Values(body)); err != nil {
+		return r.wrong(err)
+	}
+	d := json.NewDecoder(bytes.NewReader(body))
 	d.DisallowUnknownFields()
 	return r.wrong(d.Decode(into))
 }

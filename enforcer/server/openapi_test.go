@@ -2,6 +2,7 @@ package server
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -118,6 +119,9 @@ func requestObjects(t *testing.T) map[string]requestObject {
 		return text
 	}
 	wrong := func(p *requestParser, err error) (all []string) {
+		if early, isRefusal := errors.AsType[*problem](err); isRefusal {
+			return []string{early.detail}
+		}
 		mustDo(t, err)
 		for _, f := range p.problems {
 			all = append(all, f.Field+" "+f.Message)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
 )
 
 // Requests are read in two steps. First the body is checked as a whole document, JSON or msgpack.
@@ -20,7 +21,13 @@ import (
 
 // requestParser reads bodies. It is pooled. Its results point into the parser and into the body.
 type requestParser struct {
-	json     fastjson.Parser
+	smallTree fastjson.Parser
+	largeTree *fastjson.Parser // nil: the body has none
+	values    int              // of the body
+	trees     *bodies.Pool     // the memory for all trees; nil: there is no bound
+	account   string           // whose share of it the request uses
+	memory    bodies.Lease     // of the tree
+
 	calls    []enforcer.Call
 	ids      [][]byte            // of all calls, in order
 	amounts  []enforcer.Usage    // of all calls, in order
@@ -55,6 +62,13 @@ const (
 	maxChecks      = 100
 )
 
+// The bodies with a list.
+var (
+	eventList = itemList{"events", enforcer.MaxIngestEvents}
+	checkList = itemList{"checks", maxChecks}
+	quoteList = itemList{"items", maxChecks}
+)
+
 // errMalformed is returned for a body that is not a document in its encoding.
 var errMalformed = errors.New("malformed body")
 
@@ -67,6 +81,7 @@ func acquireParser() *requestParser {
 }
 
 func releaseParser(p *requestParser) {
+	p.dropTree()
 	if cap(p.ids) <= maxParsedKeep && cap(p.amounts) <= maxParsedKeep && cap(p.parts) <= maxParsedKeep {
 		p.reset()
 		parserPool.Put(p)
@@ -81,18 +96,24 @@ func (p *requestParser) reset() {
 	clear(p.parts)
 	p.calls, p.ids, p.amounts, p.parts = p.calls[:0], p.ids[:0], p.amounts[:0], p.parts[:0]
 	p.subjects = p.subjects[:0]
+	p.trees = nil
 	p.problems, p.place, p.inner = nil, place{}, place{}
 	p.quoting, p.oddTier, p.missing = false, nil, enforcer.Missing{}
 }
 
 // parse reads a body as one document. Its top level must be an object.
 func (p *requestParser) parse(body []byte, msgpack bool) (value, error) {
+	return p.parseList(body, msgpack, itemList{})
+}
+
+// parseList is parse for a body with a list. Msgpack is read in place, so only JSON has to be counted first.
+func (p *requestParser) parseList(body []byte, msgpack bool, list itemList) (value, error) {
 	var v value
 	var err error
 	if msgpack {
 		v, err = parseMsgpack(body)
 	} else {
-		v, err = parseJSON(&p.json, body)
+		v, err = p.parseJSON(body, list)
 	}
 	if err == nil && v.kind() != kindObject {
 		err = fmt.Errorf("%w: the body must be an object", errMalformed)

@@ -410,20 +410,21 @@ func (p *requestParser) anyCheck(body []byte, msgpack bool, c *enforcer.Call) er
 
 // checks reads the body of POST /v1/checks.
 func (p *requestParser) checks(body []byte, msgpack bool) ([]enforcer.Call, error) {
-	v, err := p.parse(body, msgpack)
+	v, err := p.parseList(body, msgpack, checkList)
 	if err != nil {
 		return nil, err
 	}
-	p.list(v, "checks", maxChecks, func(item value) {
+	p.list(v, checkList, func(item value) {
 		p.calls = append(p.calls, enforcer.Call{})
 		p.call(item, &p.calls[len(p.calls)-1])
 	})
 	return p.calls, nil
 }
 
-// list reads a body that is an object with one list of 1 to limit items. It calls f for each item,
+// list reads a body that is an object with one list. It calls f for each item,
 // with p.place set to that item.
-func (p *requestParser) list(v value, name string, limit int, f func(item value)) {
+func (p *requestParser) list(v value, of itemList, f func(item value)) {
+	name := of.name
 	var seen fieldSet
 	var list value
 	v.fields(func(field []byte, content value) {
@@ -440,8 +441,8 @@ func (p *requestParser) list(v value, name string, limit int, f func(item value)
 	case list.kind() != kindArray:
 		p.problem(name, "must be a list")
 		return
-	case list.len() == 0 || list.len() > limit:
-		p.problem(name, "has %d items: send 1 to %d", list.len(), limit)
+	case list.len() == 0 || list.len() > of.limit:
+		p.problem(name, "%s", of.wrongLength(list.len()))
 		return
 	}
 	list.items(func(i int, item value) {

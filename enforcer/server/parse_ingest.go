@@ -107,13 +107,14 @@ func maySettle(body []byte, msgpack bool) bool {
 // or repeated field; p.problems says what is wrong. Any other error rejects only its event. The
 // results do not point into the body.
 func (p *requestParser) events(body []byte, msgpack bool, now int64) ([]enforcer.IngestItem, error) {
-	v, err := p.parse(body, msgpack)
+	defer p.dropTree() // so that it takes no memory while the events wait for the cluster
+	v, err := p.parseList(body, msgpack, eventList)
 	if err != nil {
 		return nil, err
 	}
 	const usualEventBytes = 200
 	items := make([]enforcer.IngestItem, 0, min(1+len(body)/usualEventBytes, enforcer.MaxIngestEvents))
-	p.list(v, "events", enforcer.MaxIngestEvents, func(item value) {
+	p.list(v, eventList, func(item value) {
 		items = append(items, p.event(item, now))
 	})
 	return items, nil

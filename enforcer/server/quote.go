@@ -36,14 +36,14 @@ func (s *server) quote(r *request) *problem {
 // quotes answers {"items":[…]} with the quotes in their order, or with the first problem.
 func (s *server) quotes(r *request) (failed *problem) {
 	p, w := r.parser, &r.answer
-	v, err := p.parse(r.ctx.Request.Body(), r.msgpack)
+	v, err := p.parseList(r.ctx.Request.Body(), r.msgpack, quoteList)
 	if err != nil {
 		return r.wrong(err)
 	}
 	w.begin(true)
 	w.key("items")
 	w.begin(false)
-	p.list(v, "items", maxChecks, func(item value) {
+	p.list(v, quoteList, func(item value) {
 		if item.kind() != kindObject {
 			p.problem("", "must be an object")
 		} else if c := p.quoted(item); failed == nil && len(p.problems) == 0 {

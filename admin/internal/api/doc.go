@@ -22,7 +22,7 @@
 //	permission_fence.go   the usage at other customers that is hidden from it
 //	permission_books.go   the cost centers that ledger:book may set
 //	permission_usage.go   the sums for which usage:read is enough
-//	input*.go             the form: what the OpenAPI document says is what is accepted
+//	input*.go             the form: what the OpenAPI document says is what is accepted; the memory for bodies
 //	put*.go               every PUT: only creating, the fields that stay, and warnings of what it has cleared
 //	response_*.go         pages, rankings and streams of lists; no null but where the document allows one
 //	problem*.go           every error, in the words that users know

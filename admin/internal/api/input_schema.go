@@ -23,6 +23,9 @@ import (
 // maxJSONDepth bounds the nesting of a request body. The deepest that we need is 4.
 const maxJSONDepth = 16
 
+// maxEntries bounds a map in a request body. A list that is refused anyway is counted only as far.
+const maxEntries = 100_000
+
 // typedField matches the paths of texts that people type for others to read. Secrets, files, and what callers have sent, such as
 // a subject's value, must pass as they are.
 var typedField = regexp.MustCompile(`(^|\.)(name|account_name|reason|text|unit|vendor|team|address|contact|tax_id|tax_note|prefix|number|aliases\..*)(\[\d+\])?$`)
@@ -41,6 +44,9 @@ func checkDocument(registry huma.Registry, s *huma.Schema, body []byte) []client
 	c := checker{registry: registry, dec: json.NewDecoder(bytes.NewReader(body))}
 	c.dec.UseNumber()
 	err := c.value(s, "", 0)
+	if err == errEnough {
+		return c.fields
+	}
 	if err == nil {
 		if _, end := c.dec.Token(); end != io.EOF {
 			err = errors.New("has data after its end")
@@ -61,6 +67,9 @@ var (
 	errHalfSurrogate = errors.New("has an escape that is half of a surrogate pair")
 )
 
+// errEnough ends the walk of a body whose rest cannot change the refusal.
+var errEnough = errors.New("enough is wrong")
+
 // malformed says why a body is not one JSON document.
 func malformed(err error, offset int64) string {
 	if err == errTooDeep || err == errHalfSurrogate {
@@ -76,7 +85,7 @@ func malformed(err error, offset int64) string {
 }
 
 // checker walks a document and its schema side by side. Its methods return an error only if the
-// document is not JSON. They collect the fields that do not fit.
+// document is not JSON, or errEnough. They collect the fields that do not fit.
 type checker struct {
 	registry huma.Registry
 	dec      *json.Decoder
@@ -106,6 +115,9 @@ func (c *checker) value(s *huma.Schema, path string, depth int) error {
 func (c *checker) token(s *huma.Schema, tok json.Token, path string, depth int) error {
 	if depth > maxJSONDepth {
 		return errTooDeep
+	}
+	if len(c.fields) > maxFieldErrors {
+		return errEnough
 	}
 	s, fits := c.resolve(s, tok)
 	if !fits {
@@ -180,6 +192,10 @@ func (c *checker) object(s *huma.Schema, path string, depth int) error {
 			c.wrong(at, "is given more than once")
 		}
 		seen[key] = true
+		if len(seen) > maxEntries {
+			c.wrong(path, "must have at most %d entries", maxEntries)
+			return errEnough
+		}
 		if err := c.property(s, key, at, depth); err != nil {
 			return err
 		}
@@ -255,6 +271,10 @@ func (c *checker) array(s *huma.Schema, path string, depth int) error {
 	for ; c.dec.More(); n++ {
 		if s != nil && s.MaxItems != nil && n >= *s.MaxItems {
 			items = nil // only counted from here on, because the list is refused as a whole
+			if n > maxEntries {
+				c.wrong(path, "must have at most %d items", *s.MaxItems)
+				return errEnough
+			}
 		}
 		if err := c.value(items, path+"["+strconv.Itoa(n)+"]", depth+1); err != nil {
 			return err

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -46,6 +47,14 @@ type Route struct {
 
 // Writes reports whether the route changes anything.
 func (rt *Route) Writes() bool { return rt.Method != http.MethodGet && !rt.Reads }
+
+// bodyLimit returns the most bytes of a request's body.
+func (rt *Route) bodyLimit() int64 {
+	if rt.Reach == OfNobody {
+		return maxAnonymousBodyBytes
+	}
+	return cmp.Or(rt.MaxBody, maxBodyBytes)
+}
 
 // pattern returns what the router matches the route by.
 func (rt *Route) pattern() string {

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"strings"
@@ -51,7 +50,7 @@ func (a *API) precheck(trial *precheck, rt *Route, op *huma.Operation, r *http.R
 	switch {
 	case err != nil:
 	case trial.partial: // it need not fit the schema yet
-		_, err = readBody(trial, r, cmp.Or(rt.MaxBody, maxBodyBytes))
+		_, err = ReadBody(trial, r, "", rt.bodyLimit())
 	default:
 		body, err = a.readInput(rt, op, trial, r)
 	}

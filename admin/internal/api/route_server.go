@@ -58,9 +58,11 @@ func NewServer(h http.Handler) *http.Server {
 // handler panics.
 func (a *API) harden(next http.Handler) http.Handler {
 	places := make(chan struct{}, maxRequests)
+	memory := newBodyMemory()
 	overHTTPS := strings.HasPrefix(a.Outside().PublicURL, "https:")
 	return http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
-		w := &answerWriter{ResponseWriter: rw, applied: a.Applied}
+		w := &answerWriter{ResponseWriter: rw, applied: a.Applied, leases: bodyLeases{memory: memory}}
+		defer w.leases.release()
 		w.Header().Set(HeaderRequestID, newRequestID())
 		safeheader.Set(w.Header(), safeheader.Own, overHTTPS || r.TLS != nil)
 		if len(r.TransferEncoding) > 0 {
@@ -131,6 +133,7 @@ type answerWriter struct {
 	http.ResponseWriter
 	applied func() uint64
 	status  int // 0: not started
+	leases  bodyLeases
 }
 
 // WriteHeader implements http.ResponseWriter.

@@ -1,8 +1,10 @@
 package members
 
 import (
+	"bytes"
 	"context"
 	"crypto/subtle"
+	"io"
 	"net/http"
 	"strings"
 
@@ -30,6 +32,10 @@ func (h *Handlers) scimRoutes(mux *http.ServeMux) {
 	server := scimServer(h.Outside().PublicURL, scimUsers{h}, scimGroups{h})
 	handler := func(w http.ResponseWriter, r *http.Request) {
 		c, err := h.directoryOf(r)
+		var body []byte
+		if err == nil && r.ContentLength != 0 {
+			body, err = api.ReadBody(w, r, c.account, scim.MaxBodyBytes)
+		}
 		if err != nil {
 			scim.WriteError(w, scimError(err))
 			return
@@ -37,7 +43,9 @@ func (h *Handlers) scimRoutes(mux *http.ServeMux) {
 		who := fsm.Actor{Type: fsm.ActorProvider, ID: "scim", Name: "SCIM"}
 		who.IP, who.Agent = api.SenderOf(r)
 		ctx := context.WithValue(api.AsActor(r.Context(), who), directoryKey{}, c)
-		server.ServeHTTP(w, r.WithContext(ctx))
+		r = r.WithContext(ctx)
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		server.ServeHTTP(w, r)
 	}
 	mux.HandleFunc(SCIMPath, handler)
 	mux.HandleFunc(SCIMPath+"/", handler)
