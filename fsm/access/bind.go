@@ -72,7 +72,11 @@ func (c BindPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 	}
 	if n := len(b.bound) + len(b.unbound); n > MaxRebound && !v.Old(replay.BindingsAreBounded) { // keys can have bound it to more
 		f.Add("entities", "and keys would make or remove %d bindings; change at most %d in one write", n, MaxRebound)
-		return plan, f.Err()
+		refusal := f.Err()
+		if len(b.bound) <= MaxRebound {
+			refusal.Numbers = map[string]int64{numberRemoved: int64(len(b.unbound))}
+		}
+		return plan, refusal
 	}
 	deferred := b.spread.setOrDefer(p, b.bound)
 	if err := b.spread.err(); err != nil || len(b.changes) == 0 {
@@ -92,6 +96,43 @@ func (c BindPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 		t.Audit("policy.bind", c.Account, c.ID, bindingsDocument{Count: before, Unbound: b.unbound}, bindingsDocument{Count: after, Bound: b.bound})
 	}
 	return plan, nil
+}
+
+// numberRemoved is among the numbers of a refusal that is only for how much a command removes.
+const numberRemoved = "removed"
+
+// RemovesTooMuch reports whether a BindPolicy or a DeletePolicy can pass after UnbindInParts. refusal may be nil.
+func RemovesTooMuch(refusal *fsm.Error) bool {
+	return refusal != nil && refusal.Numbers[numberRemoved] > 0
+}
+
+// UnbindInParts returns commands that together unbind a policy from all but the entities that stay. Each fits one entry.
+func (s *State) UnbindInParts(v fsm.ModuleView, account, policy string, stays map[string]bool) (parts []BindPolicy) {
+	p := s.Policy(account, policy)
+	var kept, leaving []string
+	for _, e := range s.Bindings(account, policy) {
+		switch {
+		case IsPlanOf(v, account, policy, e): // no BindPolicy removes it
+		case stays[e]:
+			kept = append(kept, e)
+		default:
+			leaving = append(leaving, e)
+		}
+	}
+	bound := slices.Concat(kept, leaving)
+	room := 0 // for budgets in the last part
+	for i := len(bound) - 1; i >= len(kept); i-- {
+		present := spread{s: s, v: v, plan: new(fsm.Plan)}
+		present.clear(p, bound[i])
+		budgets := max(1, present.size(), len(p.Budgets)) // an entity that is behind may get them meanwhile
+		if budgets > room {
+			parts = append(parts, BindPolicy{Account: account, ID: policy})
+			room = MaxSpread
+		}
+		room -= budgets
+		parts[len(parts)-1].Entities = bound[:i]
+	}
+	return parts
 }
 
 // binder plans bindings with the budgets that go with them.

@@ -13,6 +13,7 @@
 //	key_exposed.go        mail about a key that has leaked
 //	trust.go              issuers whose tokens act as keys; package trusted verifies those
 //	policy.go, policy_rights.go, policy_effective.go   policies, who may change them, and which apply
+//	policy_unbind.go      unbinding more entities than one Raft entry can
 //	policy_plan.go        all policies of one entity, replaced in one step
 //	plan*.go              customers' plans: who may set them, their conversions, warnings, and what was paid
 //	check_*.go            dry runs of a check, replays of the ledger, and recent refusals

@@ -163,7 +163,8 @@ func (h *Handlers) deletePolicy(ctx context.Context, in *policyInput) (*api.Done
 	if err := h.allowPolicy(ctx, in.Account, in.ID, false); err != nil {
 		return nil, err
 	}
-	if err := h.Propose(ctx, access.Body(access.DeletePolicy{Account: in.Account, ID: in.ID})); err != nil {
+	deletion := access.DeletePolicy{Account: in.Account, ID: in.ID}
+	if err := h.proposeUnbinding(ctx, in.Account, in.ID, nil, access.Body(deletion)); err != nil {
 		return nil, err
 	}
 	return &api.Done{Index: h.Applied()}, nil
@@ -220,7 +221,11 @@ func (h *Handlers) putBindings(ctx context.Context, in *putBindingsInput) (*api.
 	if err != nil {
 		return nil, err
 	}
-	err = h.Propose(ctx, access.Body(access.BindPolicy{Account: in.Account, ID: in.ID, Keys: in.Body.Keys, Entities: in.Body.Entities, Borrowed: borrowed, Author: h.author(ctx, in.Account), Seed: api.NewKeySeed()}))
+	bind := access.BindPolicy{
+		Account: in.Account, ID: in.ID, Keys: in.Body.Keys, Entities: in.Body.Entities,
+		Borrowed: borrowed, Author: h.author(ctx, in.Account), Seed: api.NewKeySeed(),
+	}
+	err = h.proposeUnbinding(ctx, in.Account, in.ID, slices.Concat(bind.Keys, bind.Entities), access.Body(bind))
 	if err != nil {
 		return nil, err
 	}
