@@ -67,6 +67,8 @@ type Assignment struct {
 
 	LowBalance int64 `json:"low_balance,omitempty" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"with credit grants: the alert credit.low is raised when this much or less remains"`
 
+	FromExport bool `json:"from_export,omitempty" stored:"no" omitted:"stays" replace:"keeps" doc:"only in a write. An export sets it where an entity has more than the 1,000 budgets that may be written, so that they can be made again"`
+
 	// NoBackfill starts a new budget at zero. Otherwise a budget that resets counts its period, even if Backfill is false.
 	NoBackfill bool `json:"-"`
 	// Deprecated: DefaultBackfill has no effect, because it states the default.

@@ -78,7 +78,7 @@ func (h *History) needs() Version {
 
 // Needs implements Versioned.
 func (c PutAssignments) Needs() Version {
-	if slices.ContainsFunc(c.Items, func(put AssignmentPut) bool { return put.Assignment.NoGuarantee }) {
+	if slices.ContainsFunc(c.Items, func(put AssignmentPut) bool { return put.Assignment.NoGuarantee || put.FromExport }) {
 		return Version13
 	}
 	return c.History.needs()

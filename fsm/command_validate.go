@@ -27,6 +27,7 @@ const (
 	MaxEntityTypes     = 1_000                  // in the whole cluster
 	MaxCapabilities    = 1_000                  // in the whole cluster
 	MaxBulk            = 1_000                  // items in one bulk write
+	MaxWrittenBudgets  = 1_000                  // of one spender, without those of defaults and policies; stored ones may be more
 	MaxCallEntities    = 16                     // that one call may name
 	MaxCallUsage       = 32                     // that one call may carry
 	MaxCallAssignments = 512                    // that one call may charge

@@ -183,7 +183,7 @@ func (w *twins) correct() {
 func (w *twins) backfill() {
 	every := []Every{EveryHour, EveryDay, EveryMonth, EveryNever}[w.dice.IntN(4)]
 	a := Assignment{ID: fmt.Sprint("asg_", w.plain.index), Entity: "a", Capability: CapUSD, Cadence: Cadence{Every: every, Timezone: "UTC"}, Limit: 1e15}
-	if w.both(PutAssignments{Account: "acme", Items: []AssignmentPut{{a, true}}}) != nil {
+	if w.both(PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: a, Backfill: true}}}) != nil {
 		return
 	}
 	w.same("backfill", func(m *Machine) (used any, _ error) {
@@ -489,7 +489,7 @@ func TestACommandWithoutItsSealedLinesIsRejected(t *testing.T) {
 	for _, c := range []Body{
 		Correct{Account: "acme", Items: []Correction{{ID: "c", Event: "evt-1", Kind: KindVoid}}},
 		MarkExported{Account: "acme", Through: 5},
-		PutAssignments{Account: "acme", Items: []AssignmentPut{{a, true}}, History: &History{Through: 64}},
+		PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: a, Backfill: true}}, History: &History{Through: 64}},
 	} {
 		if err := w.sealed.refuse(CodeConflict, c); !IsStaleHistory(err) {
 			t.Errorf("%T: %v", c, err)

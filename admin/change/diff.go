@@ -119,7 +119,8 @@ func (w walker) object(path string, s *Setting, o Object, around Field) {
 		declared := s.fieldOf(name, o[name])
 		byPosition := w.Numbered && s.Shape == Items && !s.IsBudget()
 		isInPath := declared.isInName() && !byPosition
-		if declared.Secret || isInPath {
+		isStored := declared.Tag("stored") != "no"
+		if declared.Secret || isInPath || !isStored {
 			continue
 		}
 		f := around

@@ -13,6 +13,7 @@
 //	omitted:"stays"        a PUT that leaves it out keeps it, by KeepOmitted. Null clears it, and apply and --replace send that
 //	omitted:"kept"         its handler keeps it too, but edits and files repeat it, so only the reference marks it
 //	replace:"keeps"        beside omitted: apply and --replace keep it too, and its handler sees to that
+//	stored:"no"            it only says how to write, so it is no difference
 //	empty:"meant"          a change that follows from its empty value is what the write is for, and gets no warning
 //	merge:"add"            an edit adds to the list, and does not replace it. "whole": an edit replaces the object
 //	shownBy:"header_names" it is a secret, of which responses have only that other field

@@ -298,6 +298,8 @@ const (
 	// BudgetsStartAtZero: Only an entity's budget for all its calls has a backfill, and not one of a key or a policy.
 	// An entity keeps the usage of a policy's budget that it leaves.
 	BudgetsStartAtZero Rule = 13
+	// BudgetsAreUnbounded: Any number of budgets can be written for one entity.
+	BudgetsAreUnbounded Rule = 13
 	// ChildKeysOutliveTrusts: The child keys of a trust's tokens work after the trust is deleted.
 	ChildKeysOutliveTrusts Rule = 13
 	// InvitationsAreNotPaced: An address gets any number of invitations.

@@ -83,9 +83,11 @@ func (h *Handlers) putAssignments(ctx context.Context, in *putAssignmentsInput) 
 		}
 	}
 	h.Machine().View(func(v *fsm.View) {
+		budgets := newBudgetIndex(v, in.Account)
 		for i := range put.Items {
 			a := &put.Items[i].Assignment
-			stored := v.BudgetsMeantBy(a)
+			put.Items[i].FromExport = in.Body.Assignments[i].FromExport && mayRestore(ctx, v, in.Account)
+			stored := budgets.meantBy(a)
 			a.DropZone(stored...)
 			alignCadence(v.Account(in.Account), a, in.Body.Assignments[i].Cadence, stored)
 			FollowBillingPeriod(ctx, v, fsm.EntityID{Account: in.Account, ID: a.Entity}, a, in.Body.Assignments[i].Cadence, slices.Concat(stored...))
@@ -100,19 +102,15 @@ func (h *Handlers) putAssignments(ctx context.Context, in *putAssignmentsInput) 
 		return nil, err
 	}
 	h.Machine().View(func(v *fsm.View) {
+		budgets := newBudgetIndex(v, in.Account)
 		for i := range put.Items {
 			a := &put.Items[i].Assignment
-			stored := findAssignment(v, a)
+			stored := budgets.find(a)
 			isNew := stored == nil || stored.ID == "" // a default's budget may be still to be made
 			if given.Assignments[i].Backfill == nil && isNew {
 				put.Items[i].Backfill = v.BackfillsUnasked(a)
 			}
-		}
-	})
-	h.Machine().View(func(v *fsm.View) {
-		for i := range put.Items {
-			a := &put.Items[i].Assignment
-			api.Replaces(ctx, a.Entity, api.WireOrNil(findAssignment(v, a), wireAssignment))
+			api.Replaces(ctx, a.Entity, api.WireOrNil(stored, wireAssignment))
 		}
 	})
 	if err := h.Propose(ctx, put); err != nil {
@@ -121,18 +119,25 @@ func (h *Handlers) putAssignments(ctx context.Context, in *putAssignmentsInput) 
 	out := api.Response[client.Assignments]{Body: client.Assignments{Assignments: make([]client.Assignment, len(put.Items))}}
 	var err error
 	out.Index, err = h.View(func(v *fsm.View) error {
+		budgets := newBudgetIndex(v, in.Account)
 		for i := range put.Items {
 			want := &put.Items[i].Assignment
-			x := findAssignment(v, want)
+			x := budgets.find(want)
 			if x == nil {
 				return api.GoneAgain("the budget of "+want.Capability+" to", want.Entity)
 			}
 			out.Body.Assignments[i] = wireAssignment(x)
-			out.Body.Assignments[i].Warnings = overruledWarnings(ctx, v, x, x.Limit)
+			out.Body.Assignments[i].Warnings = overruledWarnings(ctx, budgets, x, x.Limit)
 		}
 		return nil
 	})
 	return &out, err
+}
+
+// mayRestore reports whether the caller's budgets can count as those of an export, which is for a whole account.
+func mayRestore(ctx context.Context, v *fsm.View, account string) bool {
+	isForAccount := !api.Caller(ctx).IsView() && mayRead(ctx, v, account, "assignment:write", account)
+	return isForAccount && v.Version() >= fsm.Version13
 }
 
 // allowAtTop judges the budgets that an embedded view writes at its own top.
@@ -142,28 +147,19 @@ func (h *Handlers) allowAtTop(ctx context.Context, put *fsm.PutAssignments) (err
 	}
 	rights := api.Caller(ctx).In(put.Account)
 	h.Machine().View(func(v *fsm.View) {
+		budgets := newBudgetIndex(v, put.Account)
 		for _, item := range put.Items {
 			fresh := item.Assignment
 			if fresh.Entity != rights.Within {
 				continue
 			}
 			fresh.OfView = true
-			if j := people.Of(v).JudgeBudget(v, rights, "assignment:write", cmp.Or(findAssignment(v, &fresh), &fresh)); !j.Allowed() {
+			if j := people.Of(v).JudgeBudget(v, rights, "assignment:write", cmp.Or(budgets.find(&fresh), &fresh)); !j.Allowed() {
 				err = api.MayNot("assignment:write", fresh.Entity)
 			}
 		}
 	})
 	return err
-}
-
-// findAssignment returns the stored assignment with the identity of want, or nil.
-func findAssignment(v *fsm.View, want *fsm.Assignment) *fsm.Assignment {
-	for _, x := range v.BudgetsOf(want.Account, want.Spender()) {
-		if x.Capability == want.Capability && x.Cadence == want.Cadence && slices.Equal(x.Scope, want.Scope) && x.Policy == want.Policy && slices.Equal(x.Models, want.Models) {
-			return x
-		}
-	}
-	return nil
 }
 
 type assignmentInput struct {

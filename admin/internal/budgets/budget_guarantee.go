@@ -31,9 +31,10 @@ func (h *Handlers) putGuarantee(ctx context.Context, in *putGuaranteeInput) (*ap
 // keepGuarantees has the stored guarantees stay as far as they can. One ends with its pool's hard limit, also if the
 // write is an edit that repeats it.
 func keepGuarantees(v *fsm.View, put *fsm.PutAssignments) {
+	budgets := newBudgetIndex(v, put.Account)
 	for i := range put.Items {
 		a := &put.Items[i].Assignment
-		if stored := findAssignment(v, a); stored != nil && stored.Guarantee && !a.NoGuarantee {
+		if stored := budgets.find(a); stored != nil && stored.Guarantee && !a.NoGuarantee {
 			a.Guarantee = a.Leased()
 		}
 		if v.Version() < fsm.Version13 {

@@ -15,15 +15,16 @@ import (
 
 // overruledWarnings names the nearest hard limit that refuses a budget's calls before the budget's own limit does. It names
 // only what the caller may read. The budget may be a default's, with the default's place as its entity.
-func overruledWarnings(ctx context.Context, v *fsm.View, a *fsm.Assignment, limit int64) []string {
+func overruledWarnings(ctx context.Context, budgets *budgetIndex, a *fsm.Assignment, limit int64) []string {
+	v := budgets.v
 	for e := v.Entity(a.Account, a.Entity); e != nil; e = v.Entity(a.Account, e.Parent) {
 		isExemption := a.Unlimited && e.ID != a.Entity // its writer means the limits above to hold
 		if isExemption || !mayRead(ctx, v, a.Account, "assignment:read", e.ID) {
 			return nil
 		}
-		others := v.UpcomingBudgets(a.Account, fsm.Spender{Entity: e.ID})
+		others := budgets.upcomingOf(fsm.Spender{Entity: e.ID})
 		if a.Subject != "" {
-			others = slices.Concat(others, v.UpcomingBudgets(a.Account, fsm.Spender{Entity: e.ID, Subject: a.Subject}))
+			others = slices.Concat(others, budgets.upcomingOf(fsm.Spender{Entity: e.ID, Subject: a.Subject}))
 		}
 		for _, o := range others {
 			isItself := o.ID == a.ID && o.Default == a.Default
@@ -68,7 +69,7 @@ func overruledDefaultWarnings(ctx context.Context, v *fsm.View, d *fsm.Default) 
 			b.Subject = d.Subject + ":"
 		}
 		if !b.Unlimited {
-			all = append(all, overruledWarnings(ctx, v, &b, b.Limit)...)
+			all = append(all, overruledWarnings(ctx, newBudgetIndex(v, b.Account), &b, b.Limit)...)
 		}
 	}
 	return all

@@ -19,12 +19,13 @@ func (h *Handlers) allocateFromPools(ctx context.Context, put *fsm.PutAssignment
 	}
 	top := who.In(put.Account).Within
 	h.Machine().View(func(v *fsm.View) {
+		budgets := newBudgetIndex(v, put.Account)
 		for i := range put.Items {
 			x := &put.Items[i].Assignment
 			if x.Mode != fsm.Allocated {
 				continue
 			}
-			was := findAssignment(v, x)
+			was := budgets.find(x)
 			pool := poolOf(v, x, top, was == nil)
 			asksForMore := was == nil || was.Mode != fsm.Allocated || x.Unlimited || x.Limit > was.Limit
 			switch {

@@ -6,6 +6,7 @@
 //
 //	routes.go             the handlers and their routes
 //	budget.go             writing and reading budgets
+//	budget_index.go       finding the stored budgets of a bulk write
 //	budget_wire.go        their fields, to and from the wire
 //	budget_align.go       the time zone and the billing day of one whose write leaves them out
 //	budget_guarantee.go, budget_pool.go   allocations: guaranteed, and written by an embedded view

@@ -81,7 +81,7 @@ func (h *Handlers) createRaise(ctx context.Context, in *createRaiseInput) (*api.
 	out := wireRaise(&raise)
 	if raise.Amount > 0 {
 		h.Machine().View(func(v *fsm.View) {
-			out.Warning = strings.Join(overruledWarnings(ctx, v, &assignment, v.LimitOf(&assignment)), "")
+			out.Warning = strings.Join(overruledWarnings(ctx, newBudgetIndex(v, assignment.Account), &assignment, v.LimitOf(&assignment)), "")
 		})
 	}
 	return &api.Response[client.Raise]{Index: index, Body: out}, nil

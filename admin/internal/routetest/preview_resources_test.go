@@ -50,7 +50,7 @@ const (
 var samples = map[string]sample{
 	"put-account": {path: "accounts/acme", only: "name", one: `{"name":"Other"}`, except: "sign_in",
 		full: `{"name":"Acme","timezone":"Asia/Tokyo","detect_subjects":false,"end_user_header":"X-User","member_header":"X-Member","help_text":"Ask us.","help_url":"https://wiki.example/ai","embed_origins":["https://app.example"],"pseudonymize":["member"]}`},
-	"put-assignments": {path: "accounts/acme/assignments", bulk: "assignments", only: "limit", except: "default subject low_balance mode guarantee_allocations backfill",
+	"put-assignments": {path: "accounts/acme/assignments", bulk: "assignments", only: "limit", except: "default subject low_balance mode guarantee_allocations backfill from_export",
 		full: `{"entity":"team-b","capability":"usd","limit":5000000000,"cadence":{"every":"month","timezone":"Asia/Tokyo"},"alert_thresholds":[80],"carry_over":{"max":9,"debt":true},"models":["gpt-*"],"scope":["carol"]}`,
 		one:  `{"entity":"team-b","capability":"usd","limit":6000000000,"cadence":{"every":"month","timezone":"Asia/Tokyo"},"models":["gpt-*"],"scope":["carol"]}`},
 	"put-guarantee": {path: "accounts/acme/assignments/$budget/guarantee", full: `{}`, only: "guarantee_allocations", one: `{"guarantee_allocations":false}`},

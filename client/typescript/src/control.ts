@@ -145,6 +145,7 @@ export type Assignment = {
   "default"?: string;
   "enforcement"?: "hard" | "soft";
   "entity": string;
+  "from_export"?: boolean;
   "guarantee_allocations"?: boolean;
   "id"?: string;
   "limit": Integer | null;

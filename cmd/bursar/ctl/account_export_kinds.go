@@ -103,7 +103,14 @@ func (b *specBuilder) budgets(ctx context.Context, stored []any) any {
 	}
 	var all []budget
 	ofCredits := b.allocationsOfCredits(ctx, valuesOf[client.Assignment](stored))
+	written := map[fsm.Spender]int{}
 	for _, a := range valuesOf[client.Assignment](stored) {
+		if a.Policy == "" && a.Default == "" {
+			written[fsm.Spender{Entity: a.Entity, Subject: a.Subject}]++
+		}
+	}
+	for _, a := range valuesOf[client.Assignment](stored) {
+		a.FromExport = written[fsm.Spender{Entity: a.Entity, Subject: a.Subject}] > fsm.MaxWrittenBudgets
 		address, isMembers := strings.CutPrefix(a.Subject, fsm.SubjectMember+":")
 		if m, found := members[address]; isMembers && found { // another cluster does not know their first address
 			a.Subject = fsm.SubjectMember + ":" + m.Email

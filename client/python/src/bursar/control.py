@@ -412,6 +412,7 @@ Assignment = TypedDict("Assignment", {
     "default": NotRequired[str],
     "enforcement": NotRequired[Literal["hard", "soft"]],
     "entity": str,
+    "from_export": NotRequired[bool],
     "guarantee_allocations": NotRequired[bool],
     "id": NotRequired[str],
     "limit": int | None,

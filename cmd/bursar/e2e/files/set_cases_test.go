@@ -88,7 +88,7 @@ var setCases = []setCase{
 		keys     adds  --key=KEY2 --key=KEY3
 		entities fixed web        data`},
 	{command: "budget set acme web usd 9 --every month", path: "~/assignments?entity=web&capability=usd#", setting: change.Of[client.Assignment](),
-		unfilled: "scope models subject default backfill low_balance guarantee_allocations", flags: `
+		unfilled: "scope models subject default backfill low_balance guarantee_allocations from_export", flags: `
 		enforcement      value --soft                --hard
 		alert_thresholds value --alert-thresholds=50 --alert-thresholds=80
 		carry_over.max   fixed --carry-over=1        --carry-over=2
