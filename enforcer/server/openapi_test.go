@@ -263,6 +263,10 @@ func TestParsersAndDocumentAgreeAtEveryLimit(t *testing.T) {
 			if field == "remove" { // it takes the place of add, and needs a step
 				valid = object{"ttl_ms": 60_000, "step": 1}
 			}
+			if field == "quiet" { // it reserves nothing
+				valid = maps.Clone(valid)
+				delete(valid, "reserve_ttl_ms")
+			}
 			if field == "output_limit" { // it needs an estimate
 				valid = withField(valid, "usage", object{"output_tokens": 1})
 			}

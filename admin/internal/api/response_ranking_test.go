@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/bursar-dev/bursar/internal/test/seeded"
 )
 
 // numbers is a list of the numbers from 1 on, which counts its rankings.
