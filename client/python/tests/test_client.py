@@ -54,11 +54,11 @@ class Cluster:
     def client(self, **options):
         http = httpx.Client(transport=httpx.MockTransport(self.respond))
         token = None if "token_source" in options else "bt_secret"
-        return bursar.Client(ENDPOINTS, token, http=http, timeout=60, **options)
+        return bursar.Client(ENDPOINTS, token, http=http, **{"timeout": 60, **options})
 
     def async_client(self, **options):
         http = httpx.AsyncClient(transport=httpx.MockTransport(self.respond))
-        return bursar.AsyncClient(ENDPOINTS, "bt_secret", http=http, timeout=60, **options)
+        return bursar.AsyncClient(ENDPOINTS, "bt_secret", http=http, **{"timeout": 60, **options})
 
     def verbs(self):
         return [seen.verb for seen in self.seen]
@@ -684,6 +684,35 @@ def test_close_gives_up_on_a_refused_token():
     client.record(CALL)
     with pytest.raises(bursar.UnsentError):
         client.close(10**6)
+
+
+@pytest.mark.parametrize("operation", ["check", "reserve"])
+@pytest.mark.parametrize("at_once", [[], ["bt_revoked"]])
+def test_a_token_source_that_hangs_holds_no_caller_and_never_fails_open(operation, at_once):
+    def source():
+        if tokens:
+            return tokens.pop()
+        answer.wait(60)
+        return "bt_new"
+
+    tokens, answer = list(at_once), threading.Event()
+    cluster = Cluster(lambda seen: problem(401, "unauthorized") if seen.token != "bt_new" else None)
+    with cluster.client(token_source=source, fail_open=True, timeout=0.2) as client:
+        with pytest.raises(bursar.BursarError, match=r"token_source|unauthorized"):
+            getattr(client, operation)(**CALL)
+        answer.set()
+        assert client.check(**CALL)["code"] == "ok"
+
+
+def test_a_token_source_does_not_block_the_event_loop():
+    async def main():
+        loop_ran = threading.Event()
+        http = httpx.AsyncClient(transport=httpx.MockTransport(Cluster().respond))
+        async with bursar.AsyncClient(ENDPOINTS, token_source=lambda: loop_ran.wait(60) and "t", http=http) as client:
+            asyncio.get_running_loop().call_later(0.01, loop_ran.set)
+            return await client.check(**CALL)
+
+    assert asyncio.run(main())["code"] == "ok"
 
 
 @pytest.mark.parametrize("source", [lambda: 1 / 0, lambda: None, lambda: "bt_secret\r\nX: y"])

@@ -63,7 +63,7 @@ def _reserve(core: Core, request: CheckRequest, ttl: float, charge_on_expiry: bo
         if charge_on_expiry:
             body["on_expiry"] = {"event_id": event_id}
         encode(body)  # a request that cannot be sent leaves nothing to release
-        core.nodes.token.current()
+        yield from core.nodes.token.current(limit.left)
         in_doubt = True  # also if the check is interrupted
         try:
             decision = yield from core.decide(body, limit, check_id, home)

@@ -152,11 +152,12 @@ class Nodes:
                 limit.left -= pause
                 yield pause
             tried.append(node)
-            token = self.token.current()
+            token = self.token.value or (yield from _await_token(self.token.current(limit.left), request, limit))
             got = yield from _try(node, request, token, limit, share)
-            is_refused = not isinstance(got, Exception) and got.status_code == 401
-            if is_refused and self.token.renew(token):
-                got = yield from _try(node, request, self.token.current(), limit, share)
+            if not isinstance(got, Exception) and got.status_code == 401:
+                renewed = yield from _await_token(self.token.renew(token, limit.left), request, limit)
+                if renewed != token:
+                    got = yield from _try(node, request, renewed, limit, share)
             if isinstance(got, Exception):
                 lost |= not isinstance(got, httpx.ConnectError | httpx.ConnectTimeout | httpx.PoolTimeout)
                 last = f"{node.url}: {got!r}"
@@ -219,6 +220,15 @@ class Nodes:
                 node.avoid_until = now + AVOID_SECONDS
         pause = max(0.0, node.busy_until[ingest] - now) * random.uniform(1, 1.25)
         return node, max(pause, backoff(0.02, 1, len(tried) - 1)) if node in tried else pause
+
+
+def _await_token(steps: Steps[str], request: Request, limit: TimeLimit) -> Steps[str]:
+    """The wait uses up the limit, except a check's: a slow source would make that fail open at a healthy node."""
+    began = time.monotonic()
+    token = yield from steps
+    if request.path != "/v1/check":
+        limit.left -= time.monotonic() - began
+    return token
 
 
 def _try(node: _Node, request: Request, token: str, limit: TimeLimit, share: float) -> Steps[AnyResponse | Exception]:

@@ -1,18 +1,22 @@
 """A client's token: a fixed one, or one that a source renews."""
 
+import contextvars
 import inspect
 import logging
 import math
 import re
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Generator
+from concurrent.futures import Future
 
 from .errors import BursarError
 
 log = logging.getLogger("bursar")
 
 ASK_EVERY_SECONDS = 1.0  # at most, while nodes refuse the token
+MIN_POLL_SECONDS = 0.001
+MAX_POLL_SECONDS = 0.02
 
 TokenSource = Callable[[], str]
 
@@ -27,7 +31,7 @@ def _is_token(value: object) -> bool:
 
 
 class Token:
-    """Safe for threads: one asks the source, and the others wait for its answer."""
+    """Safe for threads: the source is asked in a thread of its own, and callers wait for it by yielding pauses."""
 
     def __init__(self, fixed: str | None, source: TokenSource | None) -> None:
         if source is not None:
@@ -38,28 +42,56 @@ class Token:
             raise ValueError("token: give a token (bt_…), without spaces or line breaks, or a token_source")
         self.renewable = source is not None
         self._source = source
-        self._value = fixed or ""
+        self.value = fixed or ""
         self._renewed_at = -math.inf
+        self._asking: Future[None] | None = None
         self._lock = threading.Lock()
 
-    def current(self) -> str:
-        if not self._value:
-            with self._lock:
-                self._value = self._value or self._ask()
-        return self._value
+    def current(self, seconds: float) -> Generator[float, object, str]:
+        """Waits so long for the source's first token."""
+        if not self.value and (asking := self._ask_if_still("")):
+            if not (yield from _wait(asking, seconds)):
+                raise BursarError("token_source has not answered in time")
+            asking.result()
+        return self.value
 
-    def renew(self, refused: str) -> bool:
-        """Returns True if there is another token than the one that a node has refused."""
-        if not self.renewable:
-            return False
+    def renew(self, refused: str, seconds: float) -> Generator[float, object, str]:
+        """Returns the token to use after a node has refused one: the same, if the source has no other in time."""
+        if self.renewable and (asking := self._ask_if_still(refused)):
+            yield from _wait(asking, seconds)
+        return self.value
+
+    def _ask_if_still(self, refused: str) -> Future[None] | None:
+        """Has the source asked if the token is still the refused one. Returns what to wait for."""
         with self._lock:
-            if self._value == refused and time.monotonic() - self._renewed_at >= ASK_EVERY_SECONDS:
-                try:
-                    self._value = self._ask()
-                except BursarError as error:
-                    log.error("a node has refused the token, and %s", error)
+            if self.value != refused:
+                return None
+            if self._asking or time.monotonic() - self._renewed_at < ASK_EVERY_SECONDS:
+                return self._asking
+            asking = self._asking = Future()
+        context = contextvars.copy_context()
+        try:
+            threading.Thread(target=context.run, args=(self._fetch, asking), name="bursar-token", daemon=True).start()
+        except RuntimeError:  # some versions of Python start no thread at exit
+            self._fetch(asking)
+        return asking
+
+    def _fetch(self, asking: Future[None]) -> None:
+        refused, failure = self.value, None
+        try:
+            self.value = self._ask()
+        except BaseException as error:
+            failure = error
+            if refused:
+                log.error("a node has refused the token, and %s", error)
+        with self._lock:
+            self._asking = None
+            if refused:
                 self._renewed_at = time.monotonic()
-            return self._value != refused
+        if failure:
+            asking.set_exception(failure)
+        else:
+            asking.set_result(None)
 
     def _ask(self) -> str:
         assert self._source is not None
@@ -74,3 +106,14 @@ class Token:
 
     def forked(self) -> None:
         self._lock = threading.Lock()
+        self._asking = None  # its thread is the parent's
+
+
+def _wait(asking: Future[None], seconds: float) -> Generator[float, object, bool]:
+    """Returns False if the source has not answered within the seconds."""
+    deadline = time.monotonic() + seconds
+    pause = MIN_POLL_SECONDS
+    while not asking.done() and (left := deadline - time.monotonic()) > 0:
+        yield min(pause, left)
+        pause = min(2 * pause, MAX_POLL_SECONDS)
+    return asking.done()
