@@ -281,6 +281,8 @@ func (c *caller) pause(ctx context.Context, deadline time.Time, rest time.Durati
 // requests that e was answering.
 func (c *caller) try(ctx context.Context, deadline *time.Time, e *endpoint, r *request) *failure {
 	start, lane := time.Now(), e.laneOf(r)
+	lane.count(1)
+	defer lane.count(-1)
 	timeout := min(r.tryTimeout, deadline.Sub(start))
 	excused, err := lane.enter(ctx, timeout, r.bounded)
 	*deadline = deadline.Add(excused)
@@ -308,11 +310,19 @@ func (c *caller) try(ctx context.Context, deadline *time.Time, e *endpoint, r *r
 
 // unanswered decides whether e is to blame for a try that began at start, and had until due.
 func (c *caller) unanswered(ctx context.Context, e *endpoint, r *request, start, due time.Time, f *failure) *failure {
-	if ctx.Err() != nil {
-		f.blameless = !e.laneOf(r).silentUntilDeadline(ctx, r, start)
-	} else {
+	lane := e.laneOf(r)
+	switch {
+	case ctx.Err() == nil:
 		f.overslept = time.Since(due) > minOversleep
 		f.blameless = errors.Is(f.err, errBacklog)
+		if !f.overslept && !f.blameless {
+			lane.noteFailure()
+		}
+	case lane.silentUntilDeadline(ctx, r, start):
+		f.blameless = !lane.isAway(ctx, start)
+		c.pool.probeSilence(e, lane, min(r.timeout, probeTimeout))
+	default:
+		f.blameless = true
 	}
 	if f.blameless {
 		c.pool.abandoned(e)

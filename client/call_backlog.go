@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"net/http"
 	"sync/atomic"
 	"time"
 )
@@ -11,8 +12,14 @@ import (
 // like a node that does not answer, and fail open. So they wait in a lane, and that time counts only while the node is silent.
 
 const (
-	// minSilence is how long a node must have been silent before a caller's deadline is taken for its absence.
-	minSilence = 10 * time.Millisecond
+	// minSilence is how long a node must have been silent before a lone caller's deadline is taken for its absence.
+	minSilence = 20 * time.Millisecond
+	// maxUncrowded is how many requests a lane can have without their delaying each other.
+	maxUncrowded = 4
+	// crowdLingers is how long the dials and the abandoned requests of a crowd may still delay others.
+	crowdLingers = time.Second
+	// failureLingers is how long a node that has failed counts as away, unless it answers. It outlasts the next probe.
+	failureLingers = 2 * probeTimeout
 	// minOversleep is how late a try's timeout must fire to show that this process did not run.
 	minOversleep = 250 * time.Millisecond
 )
@@ -27,11 +34,34 @@ type lane struct {
 	slots      chan struct{} // one for each request under way; nil: no limit
 	made       time.Time
 	lastAnswer atomic.Int64 // nanoseconds after made
+
+	requests     atomic.Int64 // under way, or waiting for a slot
+	crowdedUntil atomic.Int64 // nanoseconds after made
+	awayUntil    atomic.Int64 // likewise
+	probing      atomic.Bool
 }
 
 func (e *endpoint) laneOf(r *request) *lane { return &e.lanes[restOf(r.ingests)] }
 
-func (l *lane) noteAnswer() { l.lastAnswer.Store(int64(time.Since(l.made))) }
+func (l *lane) now() int64 { return int64(time.Since(l.made)) }
+
+func (l *lane) noteAnswer() {
+	l.lastAnswer.Store(l.now())
+	l.awayUntil.Store(0)
+}
+
+func (l *lane) noteFailure() { l.awayUntil.Store(l.now() + int64(failureLingers)) }
+
+// count notes that a request has come (1) or gone (-1).
+func (l *lane) count(change int64) {
+	if l.requests.Add(change) > maxUncrowded {
+		l.crowdedUntil.Store(l.now() + int64(crowdLingers))
+	}
+}
+
+func (l *lane) isCrowded() bool {
+	return l.requests.Load() > maxUncrowded || l.now() < l.crowdedUntil.Load()
+}
 
 // answeringFor returns how long after start the node has given its latest answer; 0: it has been silent since.
 func (l *lane) answeringFor(start time.Time) time.Duration {
@@ -81,7 +111,42 @@ func (l *lane) leave() {
 
 // silentUntilDeadline reports whether a check that may fail open has met its caller's deadline at a silent node.
 func (l *lane) silentUntilDeadline(ctx context.Context, r *request, start time.Time) bool {
-	return r.mayFailOpenAt(ctx) && time.Since(start) >= minSilence && l.answeringFor(start) == 0
+	deadline, _ := ctx.Deadline()
+	return r.mayFailOpenAt(ctx) && start.Before(deadline) && l.answeringFor(start) == 0
+}
+
+// isAway reports whether the node is to blame for its silence from start until the deadline of ctx. It is if it is
+// known to have failed, or if nothing in this process can explain the silence.
+func (l *lane) isAway(ctx context.Context, start time.Time) bool {
+	if l.now() < l.awayUntil.Load() {
+		return true
+	}
+	deadline, _ := ctx.Deadline()
+	silence := deadline.Sub(start)
+	wokeInTime := time.Since(deadline) < silence/2
+	return silence >= minSilence && wokeInTime && !l.isCrowded()
+}
+
+// probeSilence finds out, for later callers, whether a silent node is away. Callers with short deadlines never wait
+// long enough to learn that themselves.
+func (p *pool) probeSilence(e *endpoint, l *lane, timeout time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.closed || l.probing.Swap(true) {
+		return
+	}
+	p.wg.Go(func() {
+		defer l.probing.Store(false)
+		start := time.Now()
+		status := p.readiness(e.base, timeout)
+		responds := status != 0 && status < http.StatusInternalServerError
+		overslept := time.Since(start) > timeout+minOversleep
+		if responds || l.answeringFor(start) > 0 {
+			l.awayUntil.Store(0)
+		} else if !overslept {
+			l.noteFailure()
+		}
+	})
 }
 
 // mayFailOpenAt reports whether r is a check of a client that fails open, and ctx has ended by its deadline.

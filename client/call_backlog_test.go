@@ -80,7 +80,7 @@ func TestABacklogFailsOpenOnlyIfTheNodeFallsSilent(t *testing.T) {
 		"it stalls at once":              {0, time.Hour, 0, checks, 0, backlogTimeout},
 		"it stalls later":                {3050 * ms, time.Hour, 60, checks - 60, 0, 3*time.Second + backlogTimeout},
 		"a deadline in the backlog":      {time.Hour, 550 * ms, 10, 0, checks - 10, 550 * ms},
-		"a deadline in a stall":          {0, 50 * ms, 0, checks, 0, 50 * ms},
+		"a deadline before any answer":   {time.Hour, 50 * ms, 0, 0, checks, 50 * ms},
 		"a deadline too short to say it": {time.Hour, ms, 0, 0, checks, ms},
 		"a deadline that has passed":     {0, 0, 0, 0, checks, 0},
 	} {
@@ -131,4 +131,61 @@ func TestABacklogOfCommitsIsQueuedAfterTimeoutAndHoldsNoCheckUp(t *testing.T) {
 			t.Errorf("%d commits are queued after %v, want 14", queued, time.Since(began))
 		}
 	})
+}
+
+// burstWithin is burst with a deadline.
+func burstWithin(t *testing.T, c *Client, checks int, deadline time.Duration) (refused, degraded, late int64) {
+	ctx, cancel := context.WithTimeout(t.Context(), deadline)
+	defer cancel()
+	return burst(ctx, c, checks)
+}
+
+func TestShortDeadlinesFailOpenOnlyIfTheNodeIsAway(t *testing.T) {
+	const deadline, rounds = 50 * time.Millisecond, 100
+	const untilKnown = int64(backlogTimeout/deadline) + 2 // rounds
+	for name, c := range map[string]struct {
+		checks      int
+		stalls      bool
+		least, most int64 // that fail open
+	}{
+		"a lone caller in a stall": {1, true, rounds, rounds},
+		"steady load in a stall":   {20, true, 20 * (rounds - untilKnown), 20 * rounds},
+		"bursts at a slow node":    {200, false, 0, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			node := &refusing{takes: 2 * deadline}
+			if c.stalls {
+				node.stallsAt = time.Now()
+			}
+			client := openClient(t, node)
+			var open int64
+			for range rounds {
+				_, degraded, _ := burstWithin(t, client, c.checks, deadline)
+				open += degraded
+			}
+			if open < c.least || open > c.most {
+				t.Errorf("%s: %d have failed open, want %+v", name, open, c)
+			}
+			if _, _, late := burstWithin(t, client, 1, 0); late != 1 {
+				t.Errorf("%s: a deadline that had passed is no error", name)
+			}
+		})
+	}
+}
+
+func TestADeadlineThatPassesInAPauseOfThisProcessDoesNotFailOpen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := new(refusing)
+		node.pauses.Store(1)
+		if _, degraded, late := burstWithin(t, openClient(t, node), 1, 50*time.Millisecond); late != 1 {
+			t.Errorf("%d degraded, %d late", degraded, late)
+		}
+	})
+}
+
+// OpenReservation returns a reservation as if a node had granted it to c.
+func OpenReservation(c *Client, id string, expires time.Time) *Reservation {
+	r := &Reservation{client: c, decision: &CheckResponse{Reservation: id}, expires: expires}
+	c.open.add(r)
+	return r
 }

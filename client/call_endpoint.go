@@ -251,19 +251,22 @@ func (p *pool) probeUntilReady(e *endpoint) {
 	}
 }
 
-func (p *pool) ready(base string) bool {
-	ctx, cancel := context.WithTimeout(p.ctx, probeTimeout)
+func (p *pool) ready(base string) bool { return p.readiness(base, probeTimeout) == http.StatusOK }
+
+// readiness returns the status of /readyz; 0: there is no response.
+func (p *pool) readiness(base string, timeout time.Duration) int {
+	ctx, cancel := context.WithTimeout(p.ctx, timeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, base+"/readyz", nil)
 	if err != nil {
-		return false
+		return 0
 	}
 	resp, err := p.http.Do(req)
 	if err != nil {
-		return false
+		return 0
 	}
 	discard(resp.Body)
-	return resp.StatusCode == http.StatusOK
+	return resp.StatusCode
 }
 
 // backoff returns a random time in the upper half of a span that doubles with n, from low to high.

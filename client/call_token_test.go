@@ -95,3 +95,22 @@ func TestACommitWithARefusedTokenIsKeptAndSaysSo(t *testing.T) {
 		})
 	}
 }
+
+func TestAReleaseWithARefusedTokenGoesOutWithTheNext(t *testing.T) {
+	inVirtualTime(t, 1, func(t *testing.T, nodes []*fakeNode) {
+		var token atomic.Value
+		token.Store("bt_revoked")
+		c := newClient(t, nodes, withSource(func() (string, error) { return token.Load().(string), nil }))
+		r := client.OpenReservation(c, "rsv_1", time.Now().Add(time.Hour))
+		if err := r.Release(t.Context()); !errors.Is(err, client.ErrUnauthorized) {
+			t.Fatal(err)
+		}
+		time.Sleep(10 * time.Second)
+		token.Store(testToken)
+		time.Sleep(time.Minute)
+		c.Close()
+		if released := nodes[0].cluster.released; len(released) != 1 {
+			t.Errorf("%v are released", released)
+		}
+	})
+}

@@ -52,6 +52,17 @@ func (c *Client) Close() {
 	c.caller.close()
 }
 
+// Discard is Close for a cluster that is gone for good, such as a test's. It drops the open reservations and the queued
+// commits at once, and logs none of them.
+func (c *Client) Discard() {
+	for _, r := range c.open.takeAll() {
+		r.stopRenewing()
+	}
+	c.commits.discard()
+	c.caller.releaser.dropped.Store(true)
+	c.Close()
+}
+
 // Check asks whether a call may be made. A refusal is a decision and no error; an error means that
 // there is no decision. With ReserveTTLMS the amounts are held; Reserve does that more
 // conveniently, and explains what a retry may leave behind. A retried check may count twice against

@@ -223,7 +223,8 @@ func (r *Reservation) seal(e Event) *Event {
 
 // Release gives the hold back. It does nothing once Event or Commit has been called, so you can
 // defer it right after Reserve: it cannot take the hold from a commit whose answer was lost. It is
-// no error if the hold has expired. If ctx has ended or no node answers, the client goes on trying.
+// no error if the hold has expired. If ctx has ended, no node answers, or a token of TokenSource is
+// refused, the client goes on trying.
 func (r *Reservation) Release(ctx context.Context) error {
 	r.mu.Lock()
 	skip := r.event != nil || r.decision.Reservation == ""
@@ -237,7 +238,8 @@ func (r *Reservation) Release(ctx context.Context) error {
 	if errors.Is(err, ErrReservationExpired) {
 		return nil
 	}
-	if open && err != nil && (ctx.Err() != nil || errors.Is(err, ErrUnavailable)) {
+	worthAnotherTry := ctx.Err() != nil || r.client.caller.mayPassLater(err)
+	if open && err != nil && worthAnotherTry {
 		r.client.caller.releaser.later(r.ID(), r.ExpiresAt())
 	}
 	return err

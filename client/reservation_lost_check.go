@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -33,7 +34,8 @@ type releaser struct {
 	stop    context.CancelFunc
 	mu      sync.Mutex
 	running int
-	idle    sync.Cond // running has dropped to 0
+	dropped atomic.Bool // the cluster is gone for good
+	idle    sync.Cond   // running has dropped to 0
 }
 
 func newReleaser(c *caller, timeout time.Duration) *releaser {
@@ -43,7 +45,7 @@ func newReleaser(c *caller, timeout time.Duration) *releaser {
 	return r
 }
 
-// release frees the reservation of an id. It returns false if no node responds.
+// release frees the reservation of an id. It returns false if that is worth another try.
 func (r *releaser) release(ctx context.Context, id string, timeout, tryTimeout time.Duration) bool {
 	err := r.caller.do(ctx, &request{
 		method: http.MethodPost, path: "/v1/reservations/" + url.PathEscape(id) + "/release", contentType: typeJSON, accept: typeJSON,
@@ -52,11 +54,17 @@ func (r *releaser) release(ctx context.Context, id string, timeout, tryTimeout t
 	if err == nil || errors.Is(err, ErrReservationExpired) {
 		return true
 	}
-	if errors.Is(err, ErrUnavailable) || ctx.Err() != nil {
+	if r.caller.mayPassLater(err) || ctx.Err() != nil {
 		return false
 	}
 	logUnreleased(id, err) // as by a node that is older than ids of checks
 	return true
+}
+
+// mayPassLater reports whether a request that has failed with err may succeed with a node that is back, or a new token.
+func (c *caller) mayPassLater(err error) bool {
+	awaitsToken := c.source != nil && errors.Is(err, ErrUnauthorized)
+	return awaitsToken || errors.Is(err, ErrUnavailable)
 }
 
 func logUnreleased(id string, why error) {
@@ -74,7 +82,7 @@ func (r *releaser) lost(ctx context.Context, check *request, retried bool, deadl
 // later releases in the background, until a node responds, the reservation expires or the client closes.
 func (r *releaser) later(id string, expires time.Time) {
 	r.start(id, func() {
-		for try := 0; ; try++ {
+		for try := 0; !r.dropped.Load(); try++ {
 			last := r.closing.Err() != nil
 			if r.release(context.Background(), id, r.timeout, r.timeout/2) {
 				return

@@ -45,12 +45,18 @@ func (o *openReservations) remove(r *Reservation) bool {
 	return open
 }
 
-// end releases the reservations that nobody else can end, until ctx ends.
-func (o *openReservations) end(ctx context.Context) {
+// takeAll returns the open reservations, and forgets them.
+func (o *openReservations) takeAll() []*Reservation {
 	o.mu.Lock()
+	defer o.mu.Unlock()
 	open := slices.Collect(maps.Keys(o.all))
 	o.all = nil
-	o.mu.Unlock()
+	return open
+}
+
+// end releases the reservations that nobody else can end, until ctx ends.
+func (o *openReservations) end(ctx context.Context) {
+	open := o.takeAll()
 	all := len(open)
 	open = slices.DeleteFunc(open, func(r *Reservation) bool { return r.idRead.Load() })
 	if left := all - len(open); left > 0 {

@@ -92,6 +92,19 @@ func (c *Client) commitRejected(e Event, why Rejection) {
 	}
 }
 
+// discard drops the queued commits, and takes no more.
+func (q *commitQueue) discard() {
+	q.mu.Lock()
+	recorder := q.recorder
+	q.recorder = nil
+	q.closed = true
+	q.mu.Unlock()
+	if recorder != nil {
+		recorder.abandon(ErrClosed)
+		<-recorder.done
+	}
+}
+
 // closeCommits sends the queued commits, and logs each that no node confirms in time.
 func (c *Client) closeCommits() {
 	q := &c.commits

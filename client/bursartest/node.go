@@ -33,7 +33,14 @@ func (n *Node) Client(o client.Options) *client.Client {
 	}
 	c, err := client.New(o)
 	n.must(err)
-	n.t.Cleanup(c.Close)
+	n.t.Cleanup(func() {
+		select {
+		case <-n.exited:
+			c.Discard()
+		default:
+			c.Close()
+		}
+	})
 	return c
 }
 

@@ -1,11 +1,17 @@
 package bursartest
 
 import (
+	"bytes"
+	"errors"
+	"log"
 	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
 )
 
 // The tests with a real node are those of client/example, and TestBursartestWorksOutsideTheCheckout.
@@ -26,5 +32,26 @@ func TestANodeThatCannotStartSaysWhyAndLeavesNothing(t *testing.T) {
 	}
 	if left, _ := os.ReadDir(temporary); len(left) > 0 {
 		t.Errorf("it has left %v", left)
+	}
+}
+
+func TestAClientOfANodeThatIsGoneEndsWithoutSendingItsCommits(t *testing.T) {
+	var logged bytes.Buffer
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&logged)
+	t.Run("outage", func(t *testing.T) {
+		gone := &Server{URL: "http://127.0.0.1:0", Token: "bt_test", exited: make(chan struct{})}
+		close(gone.exited)
+		c := (&Node{Server: gone, t: t}).Client(client.Options{WhenAway: client.FailOpen})
+		r, err := c.Reserve(t.Context(), client.CheckRequest{Account: "acme"}, time.Minute)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := r.Commit(t.Context(), client.Usage{"requests": 1}); !errors.Is(err, client.ErrQueued) {
+			t.Fatal(err)
+		}
+	})
+	if strings.Contains(logged.String(), "ERROR") {
+		t.Errorf("the cleanup has logged:\n%s", &logged)
 	}
 }
