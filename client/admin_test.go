@@ -88,7 +88,7 @@ func TestEveryCallGoesWhereTheContractSays(t *testing.T) {
 		},
 		`POST /v1/accounts/acme/freeze`:   func(a *client.Admin) error { _, err := a.FreezeAccount(ctx, "acme"); return err },
 		`POST /v1/accounts/acme/unfreeze`: func(a *client.Admin) error { _, err := a.UnfreezeAccount(ctx, "acme"); return err },
-		`PUT /v1/accounts/acme/entities {"entities":[{"id":"x","type":"team","parent":"org","name":"","metadata":null,"archived":false}]}`: func(a *client.Admin) error {
+		`PUT /v1/accounts/acme/entities {"entities":[{"id":"x","type":"team","parent":"org","name":"","metadata":null}]}`: func(a *client.Admin) error {
 			_, err := a.PutEntities(ctx, "acme", []client.Entity{{ID: "x", Type: "team", Parent: &parent}})
 			return err
 		},
