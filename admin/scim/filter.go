@@ -15,6 +15,42 @@ func (f *Filter) Equality() (p Path, text string, ok bool) {
 	return f.path, text, ok
 }
 
+// requires is Query.Requires for the paths that are wanted. f may be nil.
+func (f *Filter) requires(isWanted func(Path) bool) (text string, ok bool) {
+	if f == nil {
+		return "", false
+	}
+	if f.op == "and" {
+		for _, term := range f.terms {
+			if text, ok := term.requires(isWanted); ok {
+				return text, true
+			}
+		}
+	}
+	if len(f.terms) > 0 || !isWanted(f.path) {
+		return "", false
+	}
+	if f.op == "pr" { // emails[value eq "…"]
+		return f.path.Filter.requires(func(p Path) bool { return strings.EqualFold(p.Name, "value") })
+	}
+	text, _ = f.value.(string)
+	isOfValue := f.path.Sub == "" || strings.EqualFold(f.path.Sub, "value")
+	return text, f.op == "eq" && isOfValue && text != ""
+}
+
+func (f *Filter) mentions(isWanted func(Path) bool) (n int) {
+	if f == nil {
+		return 0
+	}
+	if len(f.terms) == 0 && isWanted(f.path) {
+		return 1
+	}
+	for _, term := range f.terms {
+		n += term.mentions(isWanted)
+	}
+	return n
+}
+
 // Selects reports whether the filter of a path chooses one value of a list. Without a filter, a path chooses every value.
 func (f *Filter) Selects(value Resource) bool {
 	return f == nil || f.matches(value, func(p Path) *Attribute {

@@ -88,3 +88,28 @@ func FuzzFilter(f *testing.F) {
 		}
 	})
 }
+
+func TestAFilterRequiresATextOnlyIfEveryMatchHasIt(t *testing.T) {
+	for filter, want := range map[string]string{
+		`emails eq "a"`:                            "a",
+		`Emails.Value eq "a"`:                      "a",
+		`emails[type eq "work"].value eq "a"`:      "a",
+		`emails[type eq "work" and value eq "a"]`:  "a",
+		`active eq true and (emails.value eq "a")`: "a",
+		`emails[type eq "work" or value eq "a"]`:   "",
+		`emails eq "a" or active eq true`:          "",
+		`not (emails eq "a")`:                      "",
+		`emails.type eq "a"`:                       "",
+		`emails ne "a"`:                            "",
+		`emails pr`:                                "",
+		`userName eq "a"`:                          "",
+	} {
+		f, err := ParseFilter(filter)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, ok := (Query{Filter: f, of: users}).Requires("emails"); ok != (want != "") || ok && got != want {
+			t.Errorf("%s requires %q, %v; want %q", filter, got, ok, want)
+		}
+	}
+}

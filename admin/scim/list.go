@@ -22,15 +22,20 @@ func (q Query) Matches(x Resource) bool {
 	return q.Filter == nil || q.Filter.matches(x, q.of.attribute)
 }
 
-// Equality returns the attribute and the text of a filter such as userName eq "ada", which a handler may
-// answer from an index. For any other filter the attribute is empty.
-func (q Query) Equality() (attribute, text string) {
-	if p, text, ok := q.Filter.Equality(); ok {
-		if a := q.of.attribute(p); a != nil {
-			return a.Name, text
-		}
-	}
-	return "", ""
+// Requires returns the text that an attribute equals in every match, by a filter such as userName eq "ada" and active eq
+// true. So a handler may take its candidates from an index. Of a complex attribute, the text is that of its value.
+func (q Query) Requires(attribute string) (text string, ok bool) {
+	return q.Filter.requires(func(p Path) bool { return q.names(p, attribute) })
+}
+
+// Mentions returns how many of the filter's terms are about an attribute.
+func (q Query) Mentions(attribute string) int {
+	return q.Filter.mentions(func(p Path) bool { return q.names(p, attribute) })
+}
+
+func (q Query) names(p Path, attribute string) bool {
+	a := q.of.attribute(p)
+	return a != nil && a.Name == attribute
 }
 
 // Page is a part of a list.

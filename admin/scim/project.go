@@ -25,9 +25,14 @@ func projectionOf(q url.Values) projection {
 
 // Excludes reports whether a request's query excludes an attribute, so that a handler need not compute it.
 func Excludes(r *http.Request, attribute string) bool {
-	return r.Method != "POST" && slices.ContainsFunc(projectionOf(r.URL.Query()).ExcludedAttributes, func(name string) bool {
-		return strings.EqualFold(name, attribute)
-	})
+	if r.Method == "POST" {
+		return false
+	}
+	p := projectionOf(r.URL.Query())
+	isNamed := func(name string) bool { return strings.EqualFold(name, attribute) }
+	mayBeNamed := func(name string) bool { return strings.Contains(strings.ToLower(name), strings.ToLower(attribute)) }
+	isLeftOut := len(p.Attributes) > 0 && !slices.ContainsFunc(p.Attributes, mayBeNamed)
+	return isLeftOut || slices.ContainsFunc(p.ExcludedAttributes, isNamed)
 }
 
 // apply returns a resource without what is not wanted, and without what has no value.

@@ -31,6 +31,7 @@ type Handler interface {
 	Get(r *http.Request, id string) (Resource, error)
 	List(r *http.Request, q Query) (Page, error)
 	Replace(r *http.Request, id string, attributes Resource) (Resource, error)
+	// Patch may return no resource, which the client gets as 204.
 	Patch(r *http.Request, id string, ops []Operation) (Resource, error)
 	Delete(r *http.Request, id string) error
 }

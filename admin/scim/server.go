@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// MaxBodyBytes is enough for a request: a group with 50,000 members. The caller of ServeHTTP refuses more.
+// MaxBodyBytes bounds a request that is not about groups. The caller of ServeHTTP refuses more.
 const MaxBodyBytes = 4 << 20
 
 // Server is the http.Handler of a service provider.
@@ -76,7 +76,7 @@ func (s *Server) resources(t *ResourceType) {
 	shown := func(f endpoint) endpoint {
 		return func(r *http.Request) (Resource, error) {
 			x, err := f(r)
-			if err != nil {
+			if err != nil || x == nil {
 				return nil, err
 			}
 			return s.show(t, x, projectionOf(r.URL.Query())), nil

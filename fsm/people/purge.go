@@ -27,7 +27,7 @@ func (s *State) PurgeRules() []fsm.PurgeRule {
 			s.purgeListing(p.Account, func(l *listing) { l.forget(x.Member) })
 		}),
 		fsm.PurgeRows(rowGroup, func(p *fsm.Purge, _ string, g *Group) {
-			s.purgeListing(p.Account, func(l *listing) { delete(l.groups, g.ID) })
+			s.purgeListing(p.Account, func(l *listing) { l.forgetGroup(g.ID) })
 		}),
 		fsm.PurgeRows(rowRule, func(p *fsm.Purge, _ string, _ *rule) { delete(s.rules, p.Account) }),
 		fsm.SiftRows(rowToken, func(p *fsm.Purge, _ string, x *Token) bool {
@@ -82,6 +82,7 @@ func (s *State) purgeMember(p *fsm.Purge, _ string, m *Member) {
 		delete(s.invitations, m.Invitation.Digest)
 	}
 	a.fileAddresses(m, nil)
+	a.setPresent(m.ID, false)
 	delete(a.members, m.ID)
 	delete(a.leaders, m.ID)
 	delete(s.ids, m.ID)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/modelcall/bidi"
 )
 
 // A company's directory of people can keep the members of an account, by SCIM. It says who belongs to it, and
@@ -91,7 +92,33 @@ type listing struct {
 	groups    map[string]*Group
 	names     map[string]string          // member by user name, in lower case
 	in        map[string]map[string]bool // members by group
+
+	byEmail, byExternalID            textIndex // of members
+	groupsByName, groupsByExternalID textIndex
 }
+
+// textIndex finds ids by a text, whatever its case and its direction. It lacks the empty text.
+type textIndex map[string][]string
+
+// indexKey goes by way of the upper case, because σ and ς have the same one.
+func indexKey(text string) string { return strings.ToLower(strings.ToUpper(bidi.Strip(text))) }
+
+func (x textIndex) add(text, id string) {
+	if text != "" {
+		key := indexKey(text)
+		x[key] = append(x[key], id)
+	}
+}
+
+func (x textIndex) remove(text, id string) {
+	key := indexKey(text)
+	x[key] = slices.DeleteFunc(x[key], func(other string) bool { return other == id })
+	if len(x[key]) == 0 {
+		delete(x, key)
+	}
+}
+
+func (x textIndex) find(text string) []string { return slices.Sorted(slices.Values(x[indexKey(text)])) }
 
 func newDirectories() directories {
 	return directories{byDigest: map[[32]byte]string{}, accounts: map[string]*listing{}}
@@ -148,15 +175,32 @@ func (s *State) MemberNamed(account, name string) string {
 }
 
 // MemberIDs returns the ids of an account's members, in the order in which they came.
-func (s *State) MemberIDs(account string) []string {
-	var ids []string
-	for id, m := range s.in(account).members {
-		if !m.Removed {
-			ids = append(ids, id)
-		}
+func (s *State) MemberIDs(account string) []string { return slices.Clone(s.in(account).present) }
+
+// MembersWithEmail returns the ids of the members whom the directory may know by an email, ascending.
+func (s *State) MembersWithEmail(account, email string) []string {
+	l := s.listing(account)
+	ids := l.byEmail.find(email)
+	if m := s.MemberByAnyAddress(account, email); m != nil && l.members[m.ID] == nil {
+		ids = append(ids, m.ID)
+		slices.Sort(ids)
 	}
-	slices.Sort(ids)
 	return ids
+}
+
+// MembersWithExternalID is MembersWithEmail for the directory's own id.
+func (s *State) MembersWithExternalID(account, id string) []string {
+	return s.listing(account).byExternalID.find(id)
+}
+
+// GroupsNamed returns the ids of the groups that may have a name, ascending.
+func (s *State) GroupsNamed(account, name string) []string {
+	return s.listing(account).groupsByName.find(name)
+}
+
+// GroupsWithExternalID is GroupsNamed for the directory's own id.
+func (s *State) GroupsWithExternalID(account, id string) []string {
+	return s.listing(account).groupsByExternalID.find(id)
 }
 
 // Group returns a group, or nil.
@@ -200,6 +244,10 @@ func (s *State) intoListing(account string) *listing {
 	l := s.directories.accounts[account]
 	if l == nil {
 		l = &listing{members: map[string]*Listed{}, groups: map[string]*Group{}, names: map[string]string{}, in: map[string]map[string]bool{}}
+		l.byEmail = textIndex{}
+		l.byExternalID = textIndex{}
+		l.groupsByName = textIndex{}
+		l.groupsByExternalID = textIndex{}
 		s.directories.accounts[account] = l
 	}
 	return l
@@ -213,7 +261,21 @@ func (s *State) keepDirectory(d *Directory) {
 	l.directory, s.directories.byDigest[d.Digest] = d, d.Account
 }
 
-func (s *State) keepGroup(g *Group) { s.intoListing(g.Account).groups[g.ID] = g }
+func (s *State) keepGroup(g *Group) {
+	l := s.intoListing(g.Account)
+	l.forgetGroup(g.ID)
+	l.groups[g.ID] = g
+	l.groupsByName.add(g.Name, g.ID)
+	l.groupsByExternalID.add(g.ExternalID, g.ID)
+}
+
+func (l *listing) forgetGroup(id string) {
+	if old := l.groups[id]; old != nil {
+		delete(l.groups, id)
+		l.groupsByName.remove(old.Name, id)
+		l.groupsByExternalID.remove(old.ExternalID, id)
+	}
+}
 
 func (s *State) keepListed(x *Listed) {
 	l := s.intoListing(x.Account)
@@ -225,6 +287,8 @@ func (s *State) keepListed(x *Listed) {
 		l.in[id][x.Member] = true
 	}
 	l.members[x.Member], l.names[strings.ToLower(x.UserName)] = x, x.Member
+	l.byEmail.add(x.Email, x.Member)
+	l.byExternalID.add(x.ExternalID, x.Member)
 }
 
 // forget takes a member out of the listing, and reports whether he was in it.
@@ -235,6 +299,8 @@ func (l *listing) forget(member string) bool {
 	}
 	delete(l.members, member)
 	delete(l.names, strings.ToLower(old.UserName))
+	l.byEmail.remove(old.Email, member)
+	l.byExternalID.remove(old.ExternalID, member)
 	for _, id := range old.Groups {
 		delete(l.in[id], member)
 	}

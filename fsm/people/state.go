@@ -45,6 +45,16 @@ type account struct {
 	index   atomic.Pointer[memberIndex] // nil: out of date. Readers make it, and they share the lock
 
 	addresses map[string]*Member // by each of Member.Addresses
+	present   []string           // ids of the members who are not removed, ascending
+}
+
+func (a *account) setPresent(member string, isPresent bool) {
+	switch i, wasPresent := slices.BinarySearch(a.present, member); {
+	case isPresent && !wasPresent:
+		a.present = slices.Insert(a.present, i, member)
+	case wasPresent && !isPresent:
+		a.present = slices.Delete(a.present, i, i+1)
+	}
 }
 
 var emptyAccount = &account{}
@@ -163,6 +173,7 @@ func (s *State) keepMember(m *Member) {
 		a.owners++
 	}
 	a.fileAddresses(old, m)
+	a.setPresent(m.ID, !m.Removed)
 	a.members[m.ID], s.ids[m.ID] = m, m
 	delete(s.temporary, m.ID)
 	if m.EndsAt != 0 || slices.ContainsFunc(m.Grants, Grant.hasEnd) {

@@ -29,7 +29,11 @@ func (d *SCIMClient) Do(status int, method, path, body string) Reply {
 // Patch sends operations that must succeed.
 func (d *SCIMClient) Patch(path, operations string) Reply {
 	d.T.Helper()
-	return d.Do(200, "PATCH", path, `{"schemas":["urn:ietf:params:scim:api:messages:2.0:PatchOp"],"Operations":[`+operations+`]}`)
+	status := 200
+	if strings.HasPrefix(path, "/Groups/") {
+		status = 204
+	}
+	return d.Do(status, "PATCH", path, `{"schemas":["urn:ietf:params:scim:api:messages:2.0:PatchOp"],"Operations":[`+operations+`]}`)
 }
 
 // Create adds a user as Okta does.

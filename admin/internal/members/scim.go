@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/scim"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/modelcall/jsonbound"
 )
 
 // SCIM 2.0 (RFC 7643, RFC 7644) at /scim/v2, for the directory of people that a company has: Okta, Entra ID
@@ -34,7 +35,7 @@ func (h *Handlers) scimRoutes(mux *http.ServeMux) {
 		c, err := h.directoryOf(r)
 		var body []byte
 		if err == nil && r.ContentLength != 0 {
-			body, err = api.ReadBody(w, r, c.account, scim.MaxBodyBytes)
+			body, err = readSCIMBody(w, r, c.account)
 		}
 		if err != nil {
 			scim.WriteError(w, scimError(err))
@@ -49,6 +50,24 @@ func (h *Handlers) scimRoutes(mux *http.ServeMux) {
 	}
 	mux.HandleFunc(SCIMPath, handler)
 	mux.HandleFunc(SCIMPath+"/", handler)
+}
+
+// Bounds of a group's body. They are enough for all of an account's members, each with a name, a type and a URL.
+const (
+	maxGroupBodyBytes  = 32 << 20
+	maxGroupBodyValues = 1_000_000
+)
+
+func readSCIMBody(w http.ResponseWriter, r *http.Request, account string) ([]byte, error) {
+	if !strings.HasPrefix(r.URL.Path, SCIMPath+"/Groups") {
+		return api.ReadBody(w, r, account, scim.MaxBodyBytes)
+	}
+	body, err := api.ReadBody(w, r, account, maxGroupBodyBytes)
+	if values := jsonbound.Values(body); values > maxGroupBodyValues {
+		const format = "the request body has %d values, and may have at most %d"
+		return nil, api.NewProblem(http.StatusRequestEntityTooLarge, "too_large", format, values, maxGroupBodyValues)
+	}
+	return body, err
 }
 
 // directoryOf finds the directory that calls, by its token. As in the guard, one that was revoked is refused

@@ -43,17 +43,61 @@ func withMembers(r *http.Request) bool { return !scim.Excludes(r, "members") }
 // List lists groups in the order in which they came.
 func (h scimGroups) List(r *http.Request, q scim.Query) (page scim.Page, err error) {
 	h.h.Machine().View(func(v *fsm.View) {
-		name, text := q.Equality()
-		groups := slices.DeleteFunc(slices.Clone(people.Of(v).Groups(directory(r).account)), func(g *people.Group) bool {
-			if name == "displayName" {
-				return !strings.EqualFold(bidi.Strip(g.Name), bidi.Strip(text))
-			}
-			return q.Filter != nil && !q.Matches(scimGroup(v, g, true))
+		groups := slices.DeleteFunc(candidateGroups(people.Of(v), directory(r).account, q), func(g *people.Group) bool {
+			return !matchesGroup(v, g, q)
 		})
 		members := withMembers(r)
 		page = scim.PageOf(groups, q, func(g *people.Group) scim.Resource { return scimGroup(v, g, members) })
 	})
 	return page, nil
+}
+
+// candidateGroups returns the groups that may match a query.
+func candidateGroups(s *people.State, account string, q scim.Query) (groups []*people.Group) {
+	var ids []string
+	if id, ok := q.Requires("id"); ok {
+		ids = []string{id}
+	} else if name, ok := q.Requires("displayName"); ok {
+		ids = s.GroupsNamed(account, name)
+	} else if id, ok := q.Requires("externalId"); ok {
+		ids = s.GroupsWithExternalID(account, id)
+	} else if member, ok := q.Requires("members"); ok {
+		ids = slices.Sorted(slices.Values(groupsOf(s, account, member)))
+	} else {
+		return s.Groups(account)
+	}
+	for _, id := range ids {
+		if g := s.Group(account, id); g != nil {
+			groups = append(groups, g)
+		}
+	}
+	return groups
+}
+
+func groupsOf(s *people.State, account, member string) []string {
+	if l := s.Listed(account, member); l != nil {
+		return l.Groups
+	}
+	return nil
+}
+
+// matchesGroup reads only those of a group's members that the filter asks about.
+func matchesGroup(v *fsm.View, g *people.Group, q scim.Query) bool {
+	if q.Filter == nil {
+		return true
+	}
+	if p, name, ok := q.Filter.Equality(); ok && strings.EqualFold(p.Name, "displayName") {
+		return strings.EqualFold(bidi.Strip(g.Name), bidi.Strip(name))
+	}
+	member, asksForOne := q.Requires("members")
+	if !asksForOne || q.Mentions("members") > 1 {
+		return q.Matches(scimGroup(v, g, q.Mentions("members") > 0))
+	}
+	s, x := people.Of(v), scimGroup(v, g, false)
+	if slices.Contains(groupsOf(s, g.Account, member), g.ID) {
+		x["members"] = []any{scimMember(s.Listed(g.Account, member))}
+	}
+	return q.Matches(x)
 }
 
 // Replace changes a group with all its members.
@@ -63,14 +107,18 @@ func (h scimGroups) Replace(r *http.Request, id string, attributes scim.Resource
 	return h.change(r, c)
 }
 
-// Patch changes a group, or who is in it.
+// Patch changes a group, or who is in it. It returns the group only if attributes are asked for (RFC 7644, 3.5.2).
 func (h scimGroups) Patch(r *http.Request, id string, ops []scim.Operation) (scim.Resource, error) {
 	c, err := patchGroup(ops)
 	if err != nil {
 		return nil, scimError(err)
 	}
 	c.ID = id
-	return h.change(r, c)
+	if r.URL.Query().Has("attributes") {
+		return h.change(r, c)
+	}
+	c.Digest = directory(r).digest
+	return nil, h.h.proposeSCIM(r, c)
 }
 
 func (h scimGroups) change(r *http.Request, c people.PutGroup) (scim.Resource, error) {
@@ -91,9 +139,13 @@ func scimGroup(v *fsm.View, g *people.Group, withMembers bool) scim.Resource {
 	if withMembers {
 		members, s := []any{}, people.Of(v)
 		for _, id := range s.GroupMembers(g.Account, g.ID) {
-			members = append(members, map[string]any{"value": id, "display": s.Listed(g.Account, id).UserName, "type": "User"})
+			members = append(members, scimMember(s.Listed(g.Account, id)))
 		}
 		attributes["members"] = members
 	}
 	return scimResource(g.ID, g.ExternalID, attributes, g.CreatedAt, g.UpdatedAt)
+}
+
+func scimMember(l *people.Listed) scim.Resource {
+	return scim.Resource{"value": l.Member, "display": l.UserName, "type": "User"}
 }

@@ -108,16 +108,24 @@ func replacedGroup(attributes scim.Resource) people.PutGroup {
 
 // patchGroup adds up the operations of a PATCH.
 func patchGroup(ops []scim.Operation) (c people.PutGroup, err error) {
+	cancelled := map[string]int{} // by member: how many of c.Add came before their last removal
 	for _, op := range ops {
 		switch {
 		case op.Path.Dotted() == "members":
-			if err := changeMembers(&c, op); err != nil {
+			if err := changeMembers(&c, op, cancelled); err != nil {
 				return c, err
 			}
 		case op.Op == scim.Remove:
 			nameGroup(&c, op.Path.Dotted(), nil)
 		default:
 			nameGroup(&c, op.Path.Dotted(), op.Value)
+		}
+	}
+	added := c.Add
+	c.Add = added[:0]
+	for i, id := range added {
+		if i >= cancelled[id] { // the later operation counts
+			c.Add = append(c.Add, id)
 		}
 	}
 	return c, nil
@@ -133,7 +141,7 @@ func nameGroup(c *people.PutGroup, name string, value any) {
 	}
 }
 
-func changeMembers(c *people.PutGroup, op scim.Operation) error {
+func changeMembers(c *people.PutGroup, op scim.Operation, cancelled map[string]int) error {
 	ids := memberIDs(op.Value)
 	if op.Path.Filter != nil { // Okta's way to name one
 		p, id, ok := op.Path.Filter.Equality()
@@ -145,12 +153,16 @@ func changeMembers(c *people.PutGroup, op scim.Operation) error {
 	switch {
 	case op.Op == scim.Replace:
 		c.All, c.Add, c.Remove = true, ids, nil
+		clear(cancelled)
 	case op.Op == scim.Add:
 		c.Add = append(c.Add, ids...)
 	case ids == nil: // all of them
 		c.All, c.Add, c.Remove = true, nil, nil
+		clear(cancelled)
 	default:
-		c.Add = slices.DeleteFunc(c.Add, func(id string) bool { return slices.Contains(ids, id) }) // the later operation counts
+		for _, id := range ids {
+			cancelled[id] = len(c.Add)
+		}
 		c.Remove = append(c.Remove, ids...)
 	}
 	return nil

@@ -60,23 +60,33 @@ func (h scimUsers) List(r *http.Request, q scim.Query) (page scim.Page, err erro
 	account := directory(r).account
 	h.h.Machine().View(func(v *fsm.View) {
 		s := people.Of(v)
-		ids := s.MemberIDs(account)
-		switch name, text := q.Equality(); { // directories ask this before every change, so it has to be quick
-		case name == "userName":
-			ids = ids[:0]
-			if id := s.MemberNamed(account, text); id != "" {
-				ids = append(ids, id)
-			}
-		case name == "externalId":
-			ids = slices.DeleteFunc(ids, func(id string) bool { return s.Listed(account, id).ExternalID != text })
-		case name == "id":
-			ids = slices.DeleteFunc(ids, func(id string) bool { return id != text })
-		case q.Filter != nil:
-			ids = slices.DeleteFunc(ids, func(id string) bool { return !q.Matches(scimUser(v, s.Listed(account, id))) })
+		ids := candidateUsers(s, account, q)
+		if q.Filter != nil {
+			ids = slices.DeleteFunc(ids, func(id string) bool {
+				l := s.Listed(account, id)
+				return l == nil || !q.Matches(scimUser(v, l))
+			})
 		}
 		page = scim.PageOf(ids, q, func(id string) scim.Resource { return scimUser(v, s.Listed(account, id)) })
 	})
 	return page, nil
+}
+
+// candidateUsers returns the ids of the members who may match a query. Directories look one up before every change.
+func candidateUsers(s *people.State, account string, q scim.Query) []string {
+	if id, ok := q.Requires("id"); ok {
+		return []string{id}
+	}
+	if name, ok := q.Requires("userName"); ok {
+		return []string{s.MemberNamed(account, name)}
+	}
+	if id, ok := q.Requires("externalId"); ok {
+		return s.MembersWithExternalID(account, id)
+	}
+	if email, ok := q.Requires("emails"); ok {
+		return s.MembersWithEmail(account, email)
+	}
+	return s.MemberIDs(account)
 }
 
 // Replace changes a member. What the directory leaves out is kept, but for nothing: it sends all that it knows.

@@ -40,6 +40,8 @@ func TestOneMoreThanALimitIsRefusedByThatLimit(t *testing.T) {
 		{d.Root, "POST /v1/preview", values(2<<20 + 1), 413, "at most 2097152"},
 		{"", "POST /v1/session", strings.Repeat(" ", 60<<10+1), 413, "at most 61440 bytes"},
 		{d.Token, "POST /scim/v2/Users", strings.Repeat(" ", scim.MaxBodyBytes+1), 413, fmt.Sprint("at most ", scim.MaxBodyBytes)},
+		{d.Token, "POST /scim/v2/Groups", strings.Repeat(" ", 32<<20+1), 413, fmt.Sprint("at most ", 32<<20)},
+		{d.Token, "POST /scim/v2/Groups", values(1_000_001), 413, "at most 1000000"},
 		{d.Token, "POST /scim/v2/Users", values(scim.MaxBodyBytes/4 + 1), 413, fmt.Sprint("at most ", scim.MaxBodyBytes/4)},
 	} {
 		method, path, _ := strings.Cut(c.route, " ")

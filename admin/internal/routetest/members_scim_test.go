@@ -2,6 +2,7 @@ package routetest
 
 import (
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 
@@ -297,4 +298,51 @@ func TestAMappingStaysWithItsGroup(t *testing.T) {
 	d.Must("PUT", "/v1/accounts/acme/scim", `{"roles":[]}`)
 	d.Must("PUT", "/v1/accounts/acme/scim", `{"roles":[`+mappings+`]}`)
 	expect("the mappings were removed, and made again", ada, "")
+}
+
+// A filter that is negated twice uses no index.
+func TestALookUpFindsWhatAScanDoes(t *testing.T) {
+	t.Parallel()
+	d := admintest.NewDirectory(t, "")
+	ada, bob, gone := d.Create("ada@acme.test"), d.Create("bob@acme.test"), d.Create("gone@acme.test")
+	d.Must("POST", "/v1/accounts/acme/members", `{"email":"cy@acme.test","roles":[]}`)
+	d.Patch("/Users/"+bob, `{"op":"replace","value":{"externalId":"B","emails":[{"value":"Bo@acme.test","type":"work"}]}}`)
+	group := func(name, member string) string {
+		return d.Do(201, "POST", "/Groups", `{"displayName":"`+name+`","externalId":"x-`+name+`","members":[{"value":"`+member+`"}]}`).JSON["id"].(string)
+	}
+	web, app := group("Web", ada), group("App", gone)
+	d.Patch("/Groups/"+app, `{"op":"replace","value":{"displayName":"WEB"}},{"op":"add","path":"members","value":[{"value":"`+bob+`"}]}`)
+	d.Do(204, "DELETE", "/Groups/"+group("Old", ada), "")
+	d.Do(204, "DELETE", "/Users/"+gone, "")
+	for query, want := range map[string]float64{
+		`Users userName eq "ADA@acme.test"`:                            1,
+		`Users userName eq "ada@acme.test" and active eq false`:        0,
+		`Users externalId eq "00u1"`:                                   1,
+		`Users externalId eq "B"`:                                      1,
+		`Users externalId eq "b"`:                                      0,
+		`Users emails[type eq "work"].value eq "bo@ACME.test"`:         1,
+		`Users emails eq "bob@acme.test"`:                              0,
+		`Users emails[value eq "cy@acme.test"]`:                        1,
+		`Users emails.value eq "gone@acme.test"`:                       0,
+		`Users id eq "` + gone + `"`:                                   0,
+		`Groups displayName eq "web"`:                                  2,
+		`Groups displayName eq "App"`:                                  0,
+		`Groups externalId eq "x-App"`:                                 1,
+		`Groups externalId eq "x-Old"`:                                 0,
+		`Groups members eq "` + bob + `"`:                              1,
+		`Groups id eq "` + web + `" and members eq "` + ada + `"`:      1,
+		`Groups id eq "` + web + `" and members eq "` + bob + `"`:      0,
+		`Groups members eq "` + bob + `" and members.display sw "bob"`: 1,
+	} {
+		kind, filter, _ := strings.Cut(query, " ")
+		found := d.Do(200, "GET", "/"+kind+"?filter="+url.QueryEscape(filter), "")
+		scanned := d.Do(200, "GET", "/"+kind+"?filter="+url.QueryEscape("not (not ("+filter+"))"), "")
+		if found.JSON["totalResults"] != want || string(found.Body) != string(scanned.Body) {
+			t.Errorf("%s finds %s\na scan finds %s\nwant %v", query, found.Body, scanned.Body, want)
+		}
+	}
+	shown := d.Do(200, "PATCH", "/Groups/"+web+"?attributes=members.value", `{"Operations":[{"op":"add","path":"members","value":[{"value":"`+bob+`"}]}]}`)
+	if len(shown.JSON["members"].([]any)) != 2 {
+		t.Errorf("a PATCH that asks for the members gets %s", shown.Body)
+	}
 }

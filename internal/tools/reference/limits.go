@@ -87,6 +87,8 @@ var limits = []struct {
 		{"The body of a preview", "admin/internal/preview", "maxRequestBytes", size},
 		{"The body of an import of members", "admin/internal/members", "maxImportBytes", size},
 		{"The body of a SCIM request", "admin/scim", "MaxBodyBytes", size},
+		{"That of a SCIM group", "admin/internal/members", "maxGroupBodyBytes", size},
+		{"Its JSON values", "admin/internal/members", "maxGroupBodyValues", count},
 		{"A SCIM filter", "admin/scim", "maxFilterBytes", size},
 		{"Its comparisons", "admin/scim", "maxFilterTerms", count},
 		{"Levels of its nesting", "admin/scim", "maxFilterDepth", count},
