@@ -360,3 +360,32 @@ func TestAnEventChargesTheSubjectsAndTheMemberOfItsReservation(t *testing.T) {
 		}
 	})
 }
+
+// A node remembers a value that has no budget, where another value has an exception.
+func TestADefaultBelowTheRootLimitsAValueThatHasCalledWithoutOne(t *testing.T) {
+	for _, ofCustomer := range []bool{false, true} {
+		inSim(t, func(t *testing.T) {
+			s := newSim(t, 3, 1)
+			defer s.close()
+			put := defaultOf("", "end_user", 0)
+			put.Default.Under, put.Default.CustomerManaged = "alice", ofCustomer
+			put.Default.Budgets[0].Cadence.Every = fsm.EveryYear
+			exception := put.Default.Budgets[0]
+			exception.ID, exception.Entity, exception.Subject = "asg_exception", "alice", "end_user:other"
+			for _, step := range []struct {
+				write fsm.Body
+				want  bool
+			}{
+				{fsm.PutAssignments{Account: simAccount, Items: []fsm.AssignmentPut{{Assignment: exception}}}, true},
+				{put, false},
+				{fsm.DeleteDefault{Account: simAccount, ID: "end_user"}, true},
+			} {
+				s.commit(step.write)
+				s.settle()
+				if d, err := s.node(2).checkUser("u"); err != nil || d.Allowed != step.want {
+					t.Fatalf("after %+v: %+v, %v", step.write, d, err)
+				}
+			}
+		})
+	}
+}

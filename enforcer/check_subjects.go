@@ -71,6 +71,15 @@ func (c *catalog) forgetValue(id fsm.SpenderID) {
 	}
 }
 
+// forgetSubject is forgetValue for all values of a subject at an entity.
+func (c *catalog) forgetSubject(id fsm.SpenderID, now int64) {
+	if ap := c.plansOf(id.Account); ap != nil {
+		if p := ap.pools.get([]byte(poolKey(id.Entity, id.Subject))); p != nil {
+			p.reset(now)
+		}
+	}
+}
+
 // agePools empties large pools from time to time.
 func (c *catalog) agePools(now int64) {
 	for ref := range c.accounts.all {

@@ -105,6 +105,9 @@ func (e *Enforcer) forgetCompiled(c *fsm.Changes) {
 	for _, id := range c.Values {
 		cat.forgetValue(id)
 	}
+	for _, id := range c.Subjects {
+		cat.forgetSubject(id, e.now())
+	}
 }
 
 // collect notes what a batch of entries has done to this node's reservations and budgets. It takes new rows before

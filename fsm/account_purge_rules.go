@@ -112,7 +112,6 @@ func purgeCredits(p *Purge, _ string, row *creditRow) {
 // purgeAssignment is deleteAssignment without an audit entry, and without a recount of pools that are about to go too.
 func purgeAssignment(p *Purge, _ string, num *uint64) {
 	t, tn, r := p.t, p.t.s.accounts[p.Account], p.t.s.records.get(*num)
-	tn.forgetGiven()
 	t.deleteRest(tn, *num)
 	t.forgetSuccession(r)
 	t.deleteBudgets(r)

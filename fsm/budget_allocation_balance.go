@@ -100,11 +100,6 @@ func (tn *tenant) allocatedBelow(entity string) (all []*record) {
 	return all
 }
 
-// allocationsOf returns the allocations of a pool. It reads the pool's part of the tree, and no other customer's.
-func (tn *tenant) allocationsOf(pool *record) []*record {
-	return slices.DeleteFunc(tn.allocatedBelow(pool.of.ID), func(r *record) bool { return tn.poolOf(r) != pool })
-}
-
 // withOtherPeriods adds to some meters those of the allocations whose place in a balance the command may change.
 func (p prospect) withOtherPeriods(meters map[meter]bool) map[meter]bool {
 	all := maps.Clone(meters)
@@ -166,15 +161,12 @@ type balanceShares struct {
 
 func (s *state) sharesOfBalance(tn *tenant, balance *record, at int64) balanceShares {
 	shares := balanceShares{firstEnd: Forever}
-	for _, r := range tn.allocationsOf(balance) {
-		start, end := s.period(r.terms.Cadence, at)
-		b, isStored := s.peek(BudgetKey{Assignment: r.num, Start: start})
-		if !isStored {
-			b.Limit = lease.Ceiling(r.limit, raisedIn(r.raises(), start), 0)
-		}
-		shares.given = saturate.Add(shares.given, b.Limit)
-		shares.kept = saturate.Add(shares.kept, max(0, b.Left()))
-		shares.covered = saturate.Add(shares.covered, min(b.Used, b.Limit))
+	for _, d := range tn.divisions[balance.num] {
+		start, end := s.period(d.cadence, at)
+		sums := d.sumsIn(s, start)
+		shares.given = saturate.Add(shares.given, sums.given.value())
+		shares.kept = saturate.Add(shares.kept, sums.kept.value())
+		shares.covered = saturate.Add(shares.covered, sums.covered.value())
 		shares.firstEnd = min(shares.firstEnd, end)
 		shares.lastEnd = max(shares.lastEnd, end)
 	}
@@ -216,6 +208,7 @@ func (t *txn) recountBalances() {
 	if len(t.changedPools) == 0 {
 		return
 	}
+	t.noteTouchedAllocations()
 	for _, num := range slices.Sorted(maps.Keys(t.changedPools)) {
 		if r := t.s.records.get(num); r.credits() != nil && r.terms.Guarantee {
 			delete(t.changedPools, num)

@@ -30,7 +30,8 @@ func (a *Assignment) keepDivisionOf(old *Assignment) {
 // unsetPools returns the pools that have allocations of some meters and no setting, with the setting that each is to
 // get. A pool is not guaranteed if one of its allocations is soft, or declines that for it.
 func (p prospect) unsetPools(meters map[meter]bool) map[uint64]bool {
-	placements, isPool := p.placements(meters), map[uint64]bool{}
+	reached := p.reach(meters)
+	placements, isPool := p.placements(reached), map[uint64]bool{}
 	for _, x := range placements {
 		isPool[x.pool.Num] = true
 	}
@@ -39,7 +40,7 @@ func (p prospect) unsetPools(meters map[meter]bool) map[uint64]bool {
 		if x.pool.hasGuaranteeSetting() {
 			continue
 		}
-		declines := p.put[num] != nil && x.allocation.NoGuarantee && !isPool[num]
+		declines := p.put[num] != nil && x.allocation.NoGuarantee && !isPool[num] && !reached.hasUnlisted(num)
 		if soFar, isKnown := guarantees[x.pool.Num]; soFar || !isKnown {
 			guarantees[x.pool.Num] = x.allocation.Leased() && !declines
 		}
@@ -78,8 +79,7 @@ func (p *assignmentPut) dividePools() {
 	}
 }
 
-// mayReachUnsetPool reports whether a change may give a pool its first allocation. Most do not, and are spared the
-// look at all allocations.
+// mayReachUnsetPool reports whether a change may give a pool its first allocation. Most do not.
 func (p prospect) mayReachUnsetPool(ch assignmentChange) bool {
 	a := ch.next
 	if a.Mode == Allocated {
@@ -108,7 +108,7 @@ func (t *txn) guaranteeNewPools(tn *tenant, entity string) {
 			meters[r.terms.meter()] = true
 		}
 	}
-	guarantees := prospect{s: t.s, tn: tn}.unsetPools(meters)
+	guarantees := prospect{s: t.s, tn: tn, below: entity}.unsetPools(meters)
 	for _, num := range slices.Sorted(maps.Keys(guarantees)) {
 		old := t.s.assignment(t.s.records.get(num))
 		next := *old
@@ -128,7 +128,7 @@ func (t *txn) markUnguaranteedPools() {
 		for m := range tn.carved {
 			meters[m] = true
 		}
-		for _, num := range slices.Sorted(maps.Keys(prospect{s: t.s, tn: tn}.unsetPools(meters))) {
+		for _, num := range slices.Sorted(maps.Keys(prospect{s: t.s, tn: tn, below: account}.unsetPools(meters))) {
 			r := t.s.records.get(num)
 			t.s.sprout(r)
 			pool := t.s.assignment(r)

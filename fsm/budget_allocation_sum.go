@@ -1,135 +1,243 @@
 package fsm
 
 import (
-	"math"
+	"maps"
+	"slices"
+	"sync"
 
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/internal/invariants"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// To check what a meter's parents have given out means looking at all its allocated assignments.
-// Loading thousands of them would take time that grows with the square. So the sums of a check that
-// found no conflict are kept. A later write that changes neither the tree nor what is carved from
-// what is checked against the sums of the parents that it touches. If the sums cannot decide, or
-// there seems to be a conflict, the write is checked in full. So the answer is always the same.
+// A pool may have an allocation for each of many customers, and a write of one must not read the others. So each
+// allocation is filed under its pool, with running sums. None of this is stored.
+//
+// Invariant: an allocation is filed under tenant.poolOf, and a sum equals what adding up its allocations would give.
 
-// given is what the parents of a meter have given out, without children on archived entities.
-type given struct {
-	sums  map[uint64]int64 // limits of a parent's allocated children, summed, by the parent's number; never more than its limit
-	above map[string]bool  // entities with such a child below them; it has every entity above one of these, too
+// division has the allocations of a pool that have one cadence. Only a balance has several divisions.
+type division struct {
+	pool    uint64
+	cadence Cadence
+	// limits has each allocation, with the limit that it adds to total.
+	limits map[*record]int64
+	total  wideSum
+	// raised has the allocations with raises.
+	raised map[*record]bool
+
+	// mu guards the rest, because views bring it up to date too.
+	mu sync.Mutex
+	// periods has the periods that have been asked for, by their starts.
+	periods map[int64]*dividedPeriod
+	// stale has the allocations that have changed since periods counted them.
+	stale map[*record]bool
 }
 
-func newGiven() *given { return &given{map[uint64]int64{}, map[string]bool{}} }
+// maxDividedPeriods bounds division.periods. Only the last, the present and the next period are in use.
+const maxDividedPeriods = 4
 
-// carve notes that an entity has an allocated assignment. Most of the entities above it are known
-// already, so this costs the same in any tree.
-func (g *given) carve(t *tenant, entity string) {
-	for id := t.entities[entity].Parent; id != "" && !g.above[id]; id = t.entities[id].Parent {
-		g.above[id] = true
+// wideSum is a sum of amounts from which one can be taken again, even if the sum is beyond an int64.
+type wideSum struct{ high, low int64 }
+
+const wideSumBase = 1 << 32
+
+// add adds an amount if sign is 1, and takes it away if sign is −1.
+func (w *wideSum) add(sign, amount int64) {
+	w.high += sign * (amount / wideSumBase)
+	w.low += sign * (amount % wideSumBase)
+}
+
+func (w wideSum) value() int64 { return saturate.Add(saturate.Mul(w.high, wideSumBase), w.low) }
+
+// allocatedPart is how an allocation stands in a period.
+type allocatedPart struct {
+	limit, used int64
+	// unraised is what it would have left without raises.
+	unraised int64
+}
+
+func (s *state) partOf(r *record, start int64) allocatedPart {
+	b, isStored := s.peek(BudgetKey{Assignment: r.num, Start: start})
+	if !isStored {
+		b.Limit = lease.Ceiling(r.limit, raisedIn(r.raises(), start), 0)
 	}
+	return allocatedPart{limit: b.Limit, used: b.Used, unraised: max(0, lease.Ceiling(r.limit, 0, b.Carried)-b.Used)}
 }
 
-// forgetGiven drops the sums. Every command that changes what is carved from what calls it: a move,
-// an archive, a deletion.
-func (t *tenant) forgetGiven() { clear(t.given) }
+// allocatedSums is how some allocations stand in a period.
+type allocatedSums struct {
+	// given is the sum of their limits, which is kept plus covered.
+	given wideSum
+	// kept is what they have left, and covered is what they have used within their limits.
+	kept, covered wideSum
+	// unraised is what they would have left without raises.
+	unraised wideSum
+}
 
-// keepGiven keeps the sums of meters as they are after the command.
-func (t *tenant) keepGiven(all map[meter]*given) {
-	for m, g := range all {
-		if len(g.sums) == 0 {
-			delete(t.given, m)
-		} else {
-			t.given[m] = g
+func (sums *allocatedSums) add(sign int64, part allocatedPart) {
+	sums.given.add(sign, part.limit)
+	sums.kept.add(sign, max(0, part.limit-part.used))
+	sums.covered.add(sign, min(part.used, part.limit))
+	sums.unraised.add(sign, part.unraised)
+}
+
+// dividedPeriod is one period of a division.
+type dividedPeriod struct {
+	allocatedSums
+	parts map[*record]allocatedPart
+}
+
+func (p *dividedPeriod) remove(r *record) {
+	p.add(-1, p.parts[r])
+	delete(p.parts, r)
+}
+
+func (p *dividedPeriod) count(r *record, part allocatedPart) {
+	p.remove(r)
+	p.add(1, part)
+	p.parts[r] = part
+}
+
+// sumsIn returns how the allocations stand in a recent period. d may be nil. An entry calls noteTouchedAllocations first.
+func (d *division) sumsIn(s *state, start int64) allocatedSums {
+	if d == nil {
+		return allocatedSums{}
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for r := range d.stale {
+		for from, p := range d.periods {
+			p.count(r, s.partOf(r, from))
 		}
 	}
-}
-
-// givenChange is the effect of changed assignments on the sums of a meter.
-type givenChange struct {
-	sums   map[uint64]int64
-	carved []string // entities of assignments that are new
-}
-
-// keepChanges makes the changes.
-func (t *tenant) keepChanges(all map[meter]*givenChange) {
-	for m, by := range all {
-		g := t.given[m]
-		for parent, n := range by.sums {
-			if g.sums[parent] += n; g.sums[parent] == 0 {
-				delete(g.sums, parent)
-			}
+	d.stale = nil
+	if d.periods[start] == nil {
+		if d.periods == nil || len(d.periods) == maxDividedPeriods {
+			d.periods = map[int64]*dividedPeriod{}
 		}
-		for _, entity := range by.carved {
-			g.carve(t, entity)
-		}
+		d.periods[start] = d.countPeriod(s, start)
 	}
+	sums := d.periods[start].allocatedSums
+	if invariants.Enabled {
+		invariants.Check(sums == d.countPeriod(s, start).allocatedSums, "the sums of pool %d are out of date", d.pool)
+	}
+	return sums
 }
 
-// fits reports whether the kept sums prove that the changes fit, and returns their effect on the
-// sums. ok is false if the sums cannot tell.
-func (p prospect) fits(changes []assignmentChange) (_ map[meter]*givenChange, ok bool) {
-	all := map[meter]*givenChange{}
-	limits := map[uint64]*Assignment{} // of the parents to look at
-	for i := range changes {
-		old, next := changes[i].old, changes[i].next
-		m := next.meter()
-		if p.touchesBalance(next) {
-			return nil, false // allocations of other periods count too
-		}
-		if len(p.tn.carved[m]) == 0 && next.Mode != Allocated {
-			continue // it has no children, unless they are in the same command, and those look at their parent
-		}
-		kept := p.tn.given[m]
-		if kept == nil || len(next.Raises) > 0 || next.Guarantee || !kept.keepsPlaces(old, next) {
-			return nil, false
-		}
-		if old != nil {
-			limits[next.Num] = next
-		}
-		if next.Mode != Allocated || p.tn.entities[next.Entity].Archived {
+func (d *division) countPeriod(s *state, start int64) *dividedPeriod {
+	p := &dividedPeriod{parts: make(map[*record]allocatedPart, len(d.limits))}
+	for r := range d.limits {
+		p.count(r, s.partOf(r, start))
+	}
+	return p
+}
+
+func (d *division) markStale(r *record) {
+	if len(d.periods) == 0 {
+		return
+	}
+	if d.stale == nil {
+		d.stale = map[*record]bool{}
+	}
+	d.stale[r] = true
+}
+
+// noteTouchedAllocations has the sums follow the budgets that the entry has changed so far.
+func (t *txn) noteTouchedAllocations() {
+	for _, c := range t.touched {
+		r := t.s.records.get(c.assignment())
+		if r == nil || r.terms.Mode != Allocated {
 			continue
 		}
-		parent := p.carvedFrom(next)
-		if parent == nil || parent.Unlimited || len(parent.Raises) > 0 || parent.Guarantee && next.Enforcement == Soft {
-			return nil, false
-		}
-		if p.s.records.get(parent.Num).credits() != nil {
-			return nil, false
-		}
-		c := all[m]
-		if c == nil {
-			c = &givenChange{sums: map[uint64]int64{}}
-			all[m] = c
-		}
-		more := saturate.Add(c.sums[parent.Num], next.Limit)
-		if more == math.MaxInt64 {
-			return nil, false // beyond any limit
-		}
-		if old != nil {
-			more -= old.Limit
-		} else {
-			c.carved = append(c.carved, next.Entity)
-		}
-		c.sums[parent.Num] = more
-		limits[parent.Num] = parent
-	}
-	for num, parent := range limits {
-		m := parent.meter()
-		more := int64(0)
-		if c := all[m]; c != nil {
-			more = c.sums[num]
-		}
-		if saturate.Add(p.tn.given[m].sums[num], more) > parent.Limit {
-			return nil, false
+		if d := t.s.accounts[r.account()].filedIn[r]; d != nil {
+			d.markStale(r)
 		}
 	}
-	return all, true
 }
 
-// keepsPlaces reports whether everything else surely stays carved from what it is carved from now.
-// A new assignment may come between those below its entity and their present parent.
-func (g *given) keepsPlaces(old, next *Assignment) bool {
-	if old != nil {
-		return old.Default == "" && old.Mode == next.Mode && old.Unlimited == next.Unlimited
+// division returns the allocations of a pool that have a cadence, or nil.
+func (tn *tenant) division(pool uint64, c Cadence) *division {
+	for _, d := range tn.divisions[pool] {
+		if d.cadence == c {
+			return d
+		}
 	}
-	return !g.above[next.Entity]
+	return nil
+}
+
+// file puts an assignment under its pool, if it has one.
+func (tn *tenant) file(r *record) {
+	tn.unfile(r)
+	pool := tn.poolOf(r)
+	if pool == nil {
+		return
+	}
+	d := tn.division(pool.num, r.terms.Cadence)
+	if d == nil {
+		d = &division{pool: pool.num, cadence: r.terms.Cadence, limits: map[*record]int64{}, raised: map[*record]bool{}}
+		tn.divisions[pool.num] = append(tn.divisions[pool.num], d)
+	}
+	tn.filedIn[r] = d
+	d.limits[r] = r.limit
+	d.total.add(1, r.limit)
+	if len(r.raises()) > 0 {
+		d.raised[r] = true
+	}
+	d.markStale(r)
+}
+
+func (tn *tenant) unfile(r *record) {
+	d := tn.filedIn[r]
+	if d == nil {
+		return
+	}
+	d.total.add(-1, d.limits[r])
+	for _, p := range d.periods {
+		p.remove(r)
+	}
+	delete(d.limits, r)
+	delete(d.raised, r)
+	delete(d.stale, r)
+	delete(tn.filedIn, r)
+	if len(d.limits) > 0 {
+		return
+	}
+	tn.divisions[d.pool] = slices.DeleteFunc(tn.divisions[d.pool], func(o *division) bool { return o == d })
+	if len(tn.divisions[d.pool]) == 0 {
+		delete(tn.divisions, d.pool)
+	}
+}
+
+func (tn *tenant) fileAll(records []*record) {
+	for _, r := range records {
+		tn.file(r)
+	}
+}
+
+// allocationsOf returns the allocations of a pool, in no order.
+func (tn *tenant) allocationsOf(pool *record) (all []*record) {
+	for _, d := range tn.divisions[pool.num] {
+		all = slices.AppendSeq(all, maps.Keys(d.limits))
+	}
+	return all
+}
+
+// fileStored follows the write of an entity's assignment. was are its former terms, or nil.
+func (tn *tenant) fileStored(r *record, was *Terms) {
+	if len(tn.carved) == 0 && len(tn.filedIn) == 0 {
+		return
+	}
+	tn.file(r)
+	if was != nil && was.takesSameAllocations(r.terms) {
+		return
+	}
+	tn.fileAll(tn.allocationsOf(r))
+	hasPossibleParts := r.terms.Default == "" && len(tn.carved[r.terms.meter()]) > 0
+	if hasPossibleParts || r.terms.SharesCredits {
+		tn.fileAll(tn.allocatedBelow(r.of.ID))
+	}
+}
+
+func (t *Terms) takesSameAllocations(o *Terms) bool {
+	return t.Cadence == o.Cadence && t.CountsSameCalls(o) && t.Default == o.Default && t.SharesCredits == o.SharesCredits
 }

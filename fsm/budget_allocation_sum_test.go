@@ -5,6 +5,13 @@ import (
 	"testing"
 )
 
+// given returns how much an entity's only budget has allocated.
+func (d *desk) given(entity string) (given int64) {
+	a := d.assignment(entity)
+	d.m.View(func(v *View) { _, given = v.Unallocated(&a, d.now) })
+	return given
+}
+
 // What is written by the thousand is checked against sums: each of these writes is refused or taken as the whole account's allocations say.
 func TestAllocationsAreCheckedAgainstSums(t *testing.T) {
 	d := newAcme(t)
@@ -16,9 +23,7 @@ func TestAllocationsAreCheckedAgainstSums(t *testing.T) {
 	d.must(assign("o", "tokens", 150))
 	summed := func(want int64) {
 		t.Helper()
-		tn := d.m.s.accounts["acme"]
-		num := d.assignment("o").Num
-		if got := tn.given[d.m.s.records.get(num).terms.meter()].sums[num]; got != want {
+		if got := d.given("o"); got != want {
 			t.Errorf("%d are kept as given, want %d", got, want)
 		}
 	}
@@ -52,11 +57,7 @@ func TestABudgetBetweenTakesOverWhatIsCarvedBelowIt(t *testing.T) {
 	d.must(put(ok2("bob", "user", "b")))
 	d.must(assign("o", "tokens", 100))
 	d.must(assign("alice", "tokens", 60, allocated))
-	given := func(entity string) int64 {
-		t.Helper()
-		num := d.assignment(entity).Num
-		return d.m.s.accounts["acme"].given[d.m.s.records.get(num).terms.meter()].sums[num]
-	}
+	given := d.given
 	wantNumbers(t, d.refuse(CodeConflict, assign("a", "tokens", 59)), numbers(59, 60, 0, -1))
 	d.must(assign("a", "tokens", 70))
 	d.must(assign("b", "tokens", 5)) // nothing is carved below that
@@ -68,35 +69,6 @@ func TestABudgetBetweenTakesOverWhatIsCarvedBelowIt(t *testing.T) {
 		t.Errorf("b has given %d, want 5", b)
 	}
 	wantNumbers(t, d.refuse(CodeConflict, assign("b", "tokens", 4)), numbers(5, 5, 4, 0))
-}
-
-// BenchmarkFitsAboveMany is a look at a hundred new budgets of a meter of which something is carved elsewhere, each above a thousand entities.
-func BenchmarkFitsAboveMany(b *testing.B) {
-	const tops = 100
-	r := newRig(b)
-	month := Cadence{Every: EveryMonth, Timezone: "UTC"}
-	r.must(PutEntities{Account: "acme", Items: []Entity{{ID: "carved", Type: "user"}}})
-	budgets := PutAssignments{Account: "acme", Items: []AssignmentPut{
-		{Assignment: Assignment{ID: "root", Entity: "acme", Capability: CapUSD, Limit: 100, Cadence: month}},
-		{Assignment: Assignment{ID: "part", Entity: "carved", Capability: CapUSD, Limit: 1, Mode: Allocated, Cadence: month}},
-	}}
-	r.must(budgets)
-	would := prospect{s: r.m.s, tn: r.m.s.accounts["acme"], put: map[uint64]*Assignment{}, added: map[string][]*Assignment{}}
-	var changes []assignmentChange
-	for i := range tops {
-		top := fmt.Sprintf("top%d", i)
-		items := []Entity{{ID: top, Type: "user"}}
-		for n := range MaxBulk - 1 {
-			items = append(items, Entity{ID: fmt.Sprintf("%s-%d", top, n), Type: "user", Parent: top})
-		}
-		r.must(PutEntities{Account: "acme", Items: items})
-		changes = append(changes, assignmentChange{next: &Assignment{Num: uint64(100 + i), Account: "acme", Entity: top, Capability: CapUSD, Limit: 1, Mode: Cap, Cadence: month}})
-	}
-	for b.Loop() {
-		if _, ok := would.fits(changes); !ok {
-			b.Fatal("it does not fit")
-		}
-	}
 }
 
 // BenchmarkPutAllocated is writes of a thousand allocated assignments to an account that has 10,000 already.

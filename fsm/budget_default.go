@@ -65,17 +65,37 @@ type defaults struct {
 	byID    map[string]*Default
 	under   map[string][]*Default // by entity, ascending by id
 	typed   int                   // how many have a Type
-	changed uint64                // index of the last entry that may have left spenders behind; not replicated
+	changes changeLog             // where entries may have left spenders behind
 
 	withTeams int                 // how many have team limits
 	ofVendor  map[string]*Default // byID without the CustomerManaged ones, of which there may be very many
+	ofMembers map[string]*Default // those of byID that are for members
 	subjects  map[string]int      // how many each subject has
+	followers map[string]int      // how many assignments name each default, which may be gone
+}
+
+// countFollower adds n to the followers of the default that some terms name. terms may be nil.
+func (ds *defaults) countFollower(terms *Terms, n int) {
+	if terms == nil || terms.Default == "" {
+		return
+	}
+	if ds.followers == nil {
+		ds.followers = map[string]int{}
+	}
+	ds.followers[terms.Default] += n
+	if ds.followers[terms.Default] == 0 {
+		delete(ds.followers, terms.Default)
+	}
 }
 
 func (ds *defaults) add(d *Default) {
 	if ds.byID == nil {
 		ds.byID, ds.under = map[string]*Default{}, map[string][]*Default{}
 		ds.ofVendor, ds.subjects = map[string]*Default{}, map[string]int{}
+		ds.ofMembers = map[string]*Default{}
+	}
+	if d.Subject == SubjectMember {
+		ds.ofMembers[d.ID] = d
 	}
 	if !d.CustomerManaged {
 		ds.ofVendor[d.ID] = d
@@ -95,6 +115,7 @@ func (ds *defaults) add(d *Default) {
 func (ds *defaults) remove(d *Default) {
 	delete(ds.byID, d.ID)
 	delete(ds.ofVendor, d.ID)
+	delete(ds.ofMembers, d.ID)
 	if ds.subjects[d.Subject]--; ds.subjects[d.Subject] == 0 {
 		delete(ds.subjects, d.Subject)
 	}
@@ -159,28 +180,49 @@ func (t *txn) applyDeleteDefault(c DeleteDefault) *Error {
 	return nil
 }
 
-// defaultsChanged makes every node look at the account's spenders again before it decides their calls.
-func (t *txn) defaultsChanged(tn *tenant) {
-	tn.defaults.changed = t.index
+// defaultsChanged makes every node look at the account's spenders again before it decides their calls. Those that are
+// behind are at or below top.
+func (t *txn) defaultsChanged(tn *tenant, top string) {
+	tn.defaults.changes.add(t.index, top)
 	t.changes.account(tn.ID)
 }
 
-// defaultChanged is defaultsChanged for one default. Customers write theirs at any time, which must not disturb the
-// other customers. So its spenders follow within this entry, if they are few.
+// defaultChanged is defaultsChanged for one default. One customer's must not disturb the other customers, so nodes look
+// only at its spenders, if they are few. Those of a default that the customer manages follow within this entry.
 func (t *txn) defaultChanged(tn *tenant, d *Default) {
-	if !d.CustomerManaged {
-		t.defaultsChanged(tn)
-		return
-	}
 	spenders, areFew := tn.fewSpendersOf(d)
-	if !areFew {
-		t.defaultsChanged(tn)
+	isForAll := d.Under == tn.ID && !d.CustomerManaged
+	if !areFew || isForAll {
+		t.defaultsChanged(tn, d.Under)
 		return
 	}
 	t.changes.tree(tn.ID, d.Under)
+	t.subjectsChanged(tn, d)
+	for _, sp := range spenders {
+		t.changes.spender(tn.ID, sp)
+	}
+	if !d.CustomerManaged {
+		tn.defaults.changes.add(t.index, d.Under)
+		return
+	}
 	for _, sp := range spenders {
 		t.newcomers = append(t.newcomers, newcomer{tn, sp})
-		t.changes.spender(tn.ID, sp)
+	}
+}
+
+// subjectsChanged tells nodes where a default concerns values. They also remember those that have had no budget.
+func (t *txn) subjectsChanged(tn *tenant, d *Default) {
+	note := func(entity, name string) {
+		t.changes.c.Subjects = append(t.changes.c.Subjects, SpenderID{tn.ID, Spender{entity, name}})
+	}
+	if d.Subject != "" {
+		note(d.Under, d.Subject)
+	}
+	if unknown := UnknownSubjectFor(d.Type); unknown != "" {
+		tn.walk(d.Under, func(e *Entity, _ int) bool {
+			note(e.ID, unknown)
+			return true
+		})
 	}
 }
 
@@ -339,7 +381,11 @@ func (v *View) Defaults(account string) []*Default {
 	if tn == nil {
 		return nil
 	}
-	return slices.SortedFunc(maps.Values(tn.defaults.byID), func(a, b *Default) int { return cmp.Compare(a.ID, b.ID) })
+	return sortedDefaults(tn.defaults.byID)
+}
+
+func sortedDefaults(byID map[string]*Default) []*Default {
+	return slices.SortedFunc(maps.Values(byID), func(a, b *Default) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 // DefaultsUnder returns the defaults that are set at an entity, ascending by id. The caller must not change the list.

@@ -268,9 +268,6 @@ func (t *txn) followSince(tn *tenant, sp Spender, at int64) {
 		default:
 			old := t.s.assignment(s.r)
 			endsException = endsException || old.Default == ""
-			if old.OfView { // it has outgrown its ceiling, and may be an allocation
-				tn.forgetGiven()
-			}
 			t.changeAssignment(tn, old, s.to.assignment(sp, old, t.s.now))
 		}
 	}
@@ -313,7 +310,7 @@ func (t *txn) welcome(tn *tenant, sp Spender) {
 func (t *txn) welcomeAll() {
 	for i, n := range t.newcomers {
 		if i >= MaxBulk {
-			n.tn.defaults.changed = t.index
+			n.tn.defaults.changes.add(t.index, n.Entity)
 		} else if n.Subject == "" || n.tn.value(n.Spender) != nil {
 			t.follow(n.tn, n.Spender)
 		}
@@ -325,7 +322,6 @@ func (t *txn) welcomeAll() {
 func (t *txn) returnToDefault(tn *tenant, a *Assignment) bool {
 	x, found := t.s.dueLike(tn, a)
 	if found {
-		tn.forgetGiven()
 		t.changeAssignment(tn, a, x.assignment(a.Spender(), a, t.s.now))
 		t.audit(actionAssignmentDelete, tn.ID, a.ID, a.document(), nil)
 	}

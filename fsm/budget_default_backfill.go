@@ -72,7 +72,7 @@ func (t *txn) recount(tn *tenant, sp Spender, x step) {
 	a := x.to.assignment(sp, nil, t.s.now)
 	wanted := t.s.backfillFor(tn, sp, a)
 	if _, isSummed := t.backfills[wanted.key()]; !isSummed {
-		t.awaitBackfill(tn)
+		t.awaitBackfill(tn, sp.Entity)
 		return
 	}
 	t.deleteAssignment(tn, x.r)
@@ -80,12 +80,12 @@ func (t *txn) recount(tn *tenant, sp Spender, x step) {
 	t.createBackfilled(tn, a)
 }
 
-// awaitBackfill has the leader look for the entities that this entry leaves behind.
-func (t *txn) awaitBackfill(tn *tenant) {
+// awaitBackfill has the leader look for the spenders that this entry leaves behind at an entity.
+func (t *txn) awaitBackfill(tn *tenant, entity string) {
 	switch t.cmd.Body.(type) {
-	case PutEntities, SyncEntities, PutDefault: // their writers call Backfill, so that no sign-up has the leader walk the whole account
+	case PutEntities, SyncEntities, PutDefault: // their writers call Backfill
 	default:
-		tn.defaults.changed = t.index
+		tn.defaults.changes.add(t.index, entity)
 	}
 }
 

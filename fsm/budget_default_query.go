@@ -7,14 +7,107 @@ import (
 	"sync"
 )
 
+// changeLog says below which entities the latest entries may have left spenders behind. It is not replicated.
+type changeLog struct {
+	recent []changeBelow // ascending by index
+	// forgotten is the index of the latest change that recent no longer has.
+	forgotten uint64
+}
+
+type changeBelow struct {
+	index uint64
+	top   string
+}
+
+// maxLoggedChanges bounds changeLog.recent. A reader that is further behind looks at the whole account.
+const maxLoggedChanges = 8_192
+
+func (l *changeLog) add(index uint64, top string) {
+	change := changeBelow{index, top}
+	if n := len(l.recent); n > 0 && l.recent[n-1] == change {
+		return
+	}
+	if len(l.recent) == maxLoggedChanges {
+		l.forgotten = l.recent[maxLoggedChanges/2-1].index
+		l.recent = slices.Delete(l.recent, 0, maxLoggedChanges/2)
+	}
+	l.recent = append(l.recent, change)
+}
+
 // DefaultsChanged returns, by account, the index of the last entry that may have left spenders behind. It
 // is 0 if this process has applied none.
 func (v *View) DefaultsChanged() map[string]uint64 {
 	all := make(map[string]uint64, len(v.s.accounts))
 	for id, tn := range v.s.accounts {
-		all[id] = tn.defaults.changed
+		all[id] = 0
+		if recent := tn.defaults.changes.recent; len(recent) > 0 {
+			all[id] = recent[len(recent)-1].index
+		}
 	}
 	return all
+}
+
+// LeftBehind returns the entities at or below which the entries after an index may have left spenders behind.
+func (v *View) LeftBehind(account string, after uint64) (tops []string) {
+	tn := v.s.accounts[account]
+	if tn == nil {
+		return nil
+	}
+	if after < tn.defaults.changes.forgotten {
+		return []string{account}
+	}
+	for _, change := range slices.Backward(tn.defaults.changes.recent) {
+		if change.index <= after {
+			break
+		}
+		tops = append(tops, change.top)
+	}
+	return tops
+}
+
+// TidyBelow is Tidy for some entities and all below them.
+func (m *Machine) TidyBelow(account string, tops []string, now int64, commit func(Body) error) error {
+	if slices.Contains(tops, account) {
+		return m.Tidy(account, now, commit)
+	}
+	var entities []string
+	for _, top := range slices.Compact(slices.Sorted(slices.Values(tops))) {
+		entities = append(entities, m.Subtree(account, top)...)
+	}
+	slices.Sort(entities)
+	for some := range slices.Chunk(slices.Compact(entities), MaxSpenders) {
+		var behind []Spender
+		var withValues []string
+		m.View(func(v *View) { behind, withValues = v.untidy(account, some) })
+		if len(behind) > 0 {
+			if err := commit(ApplyDefaults{Account: account, Spenders: behind}); err != nil {
+				return err
+			}
+		}
+		for _, id := range withValues {
+			if err := m.tidyValuesIn(account, subjectKey(account, Spender{Entity: id}), now, commit); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// untidy returns those of some entities that are behind, and those that have values of subjects.
+func (v *View) untidy(account string, entities []string) (behind []Spender, withValues []string) {
+	tn := v.s.liveAccount(account)
+	if tn == nil {
+		return nil, nil
+	}
+	for _, id := range entities {
+		if sp := (Spender{Entity: id}); v.Behind(account, sp) {
+			behind = append(behind, sp)
+		}
+		if len(tn.poolNames[id]) > 0 {
+			withValues = append(withValues, id)
+		}
+	}
+	return behind, withValues
 }
 
 // Tidy finds the spenders of an account that are behind, and the values that may be forgotten at a time,
@@ -30,8 +123,13 @@ func (m *Machine) Tidy(account string, now int64, commit func(Body) error) error
 			}
 		}
 	}
+	return m.tidyValuesIn(account, accountPrefix(tableSubject, account), now, commit)
+}
+
+// tidyValuesIn tidies the values whose keys have a prefix.
+func (m *Machine) tidyValuesIn(account string, prefix []byte, now int64, commit func(Body) error) error {
 	for after := (Spender{}); ; {
-		values, err := m.listValues(account, accountPrefix(tableSubject, account), after, MaxSpenders)
+		values, err := m.listValues(account, prefix, after, MaxSpenders)
 		if err != nil || len(values) == 0 {
 			return err
 		}

@@ -163,7 +163,7 @@ func (x *Txn) MemberTeamChanged(account, member, email string) {
 	if tn == nil || tn.defaults.withTeams == 0 {
 		return
 	}
-	for _, d := range (&View{s: t.s}).Defaults(account) {
+	for _, d := range sortedDefaults(tn.defaults.ofMembers) {
 		sp := Spender{d.Under, SubjectMember + ":" + email}
 		if len(d.TeamLimits) > 0 && tn.value(sp) != nil {
 			t.follow(tn, sp)

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -302,4 +303,69 @@ func TestABudgetOfADefaultCarriesOver(t *testing.T) {
 	r.now += dayMS
 	r.spend(alice, 1)
 	r.shows(alice, "1/130 users")
+}
+
+// Whatever is written, tidying where entries have left spenders behind leaves nothing for a walk of the whole account.
+func TestTidyingBelowTheChangesIsEnough(t *testing.T) {
+	for seed := range uint64(15) {
+		g := divisionGame{newRig(t), rand.New(rand.NewPCG(seed, 0))}
+		for i := range gameEntities {
+			g.must(PutEntities{Account: "acme", Items: []Entity{{ID: fmt.Sprint("e", i), Type: "user", Parent: []string{"", "e0", "e1"}[min(i, i%3)]}}})
+		}
+		tidy := g.index
+		for range 80 {
+			id := fmt.Sprint("d", g.random.IntN(4))
+			put := eachUser(id, g.entity(), g.random.Int64N(100))
+			if g.oneIn(2) {
+				put.Default.Type, put.Default.Subject = "", "end_user"
+			}
+			put.Default.CustomerManaged = g.oneIn(4)
+			g.apply([]Body{
+				put, put, DeleteDefault{Account: "acme", ID: id}, MoveEntity{Account: "acme", ID: g.entity(), Parent: g.entity()},
+				called(Spender{g.entity(), "end_user:ada"}, Spender{g.entity(), SubjectUnknownEntity + ":bo"}),
+			}[g.random.IntN(5)])
+			if g.oneIn(2) {
+				continue
+			}
+			var tops []string
+			g.m.View(func(v *View) { tops = v.LeftBehind("acme", tidy) })
+			tidy = g.index
+			err := g.m.TidyBelow("acme", tops, g.now, func(b Body) error { g.must(b); return nil })
+			if err == nil {
+				err = g.m.Tidy("acme", g.now, func(b Body) error { return fmt.Errorf("%+v is left", b) })
+			}
+			if err != nil {
+				t.Fatalf("seed %d, entry %d, below %v: %v", seed, g.index, tops, err)
+			}
+			g.wantFiled()
+		}
+	}
+}
+
+func TestALeaderThatHasMissedChangesTidiesTheWholeAccount(t *testing.T) {
+	r := newRig(t)
+	for i := range uint64(maxLoggedChanges + 1) {
+		r.m.s.accounts["acme"].defaults.changes.add(i+1, "alice")
+	}
+	r.m.View(func(v *View) {
+		if got := fmt.Sprint(v.LeftBehind("acme", 1), v.LeftBehind("acme", maxLoggedChanges)); got != "[acme] [alice]" {
+			t.Errorf("got %s", got)
+		}
+	})
+}
+
+func TestADefaultSeesTheCreditsOfAFollowerThatHasMovedAway(t *testing.T) {
+	r := newRig(t)
+	r.must(PutEntities{Account: "acme", Items: []Entity{{ID: "cy", Type: "user", Parent: "alice"}, {ID: "bo", Type: "user", Parent: "cy"}}})
+	put := eachUser("prepaid", "alice", 0)
+	put.Default.Budgets[0].Cadence.Every = EveryNever
+	r.must(put)
+	r.tidy()
+	r.must(GrantCredits{Account: "acme", Assignment: r.has(Spender{Entity: "bo"})[0].ID, Terms: CreditTerms{ID: "pack", Amount: 5}})
+	for _, parent := range []string{"alice", "acme"} {
+		r.must(MoveEntity{Account: "acme", ID: "cy", Parent: parent})
+		if near := r.m.s.accounts["acme"].prepaidNear(&put.Default); len(near) != 1 {
+			t.Errorf("under %s, the default concerns %d prepaid budgets, want 1", parent, len(near))
+		}
+	}
 }

@@ -89,14 +89,7 @@ func (v *View) DefaultBudgetsFor(account, entity, entityType, subject string) (a
 	if tn == nil {
 		return nil
 	}
-	relevant := maps.Clone(tn.defaults.ofVendor) // what other customers have set is none of the entity's business
-	for m := tn.entities[entity]; m != nil; m = tn.entities[m.Parent] {
-		for _, d := range tn.defaults.under[m.ID] {
-			relevant[d.ID] = d
-		}
-	}
-	for _, id := range slices.Sorted(maps.Keys(relevant)) {
-		d := relevant[id]
+	for _, d := range sortedDefaults(v.defaultsAround(tn, entity, entityType)) {
 		if d.Type != entityType || d.Subject != subject {
 			continue
 		}
@@ -109,6 +102,36 @@ func (v *View) DefaultBudgetsFor(account, entity, entityType, subject string) (a
 		}
 	}
 	return all
+}
+
+// defaultsAround returns the defaults whose cadences a new budget for a type at or below an entity may mean, by id. What
+// is set for one customer is none of another's business.
+func (v *View) defaultsAround(tn *tenant, entity, entityType string) map[string]*Default {
+	around := map[string]*Default{}
+	switch {
+	case v.meansAnyDefault(tn, entity):
+		maps.Copy(around, tn.defaults.ofVendor)
+	case entityType != TypeKey && tn.entities[entity] != nil:
+		tn.walk(entity, func(e *Entity, _ int) bool {
+			for _, d := range tn.defaults.under[e.ID] {
+				if !d.CustomerManaged {
+					around[d.ID] = d
+				}
+			}
+			return true
+		})
+	}
+	for m := tn.entities[entity]; m != nil; m = tn.entities[m.Parent] {
+		for _, d := range tn.defaults.under[m.ID] {
+			around[d.ID] = d
+		}
+	}
+	return around
+}
+
+// meansAnyDefault reports whether the defaults of other branches count at an entity, as they do in a company's account.
+func (v *View) meansAnyDefault(tn *tenant, entity string) bool {
+	return len(tn.defaults.ofVendor) <= MaxDefaults && v.CustomerOf(tn.ID, entity) == nil
 }
 
 // DefaultBudgetsAbove returns the budgets that defaults give to the children of an entity that have a type.
@@ -152,7 +175,7 @@ func (v *View) DropDefaultZones(d *Default) {
 
 // creditedIn returns one of the budgets of b's kind in which d's spenders have a credit balance, if all have one zone.
 func (v *View) creditedIn(tn *tenant, d *Default, b *Assignment) (one []*Assignment) {
-	for r := range tn.prepaid() {
+	for _, r := range tn.prepaidNear(d) {
 		kind := Assignment{Capability: r.terms.Capability, Cadence: r.terms.Cadence, Scope: r.terms.Scope, Models: r.terms.Models}
 		switch known := len(one) > 0; {
 		case known && kind.Cadence == one[0].Cadence || !b.differsAtMostInZone(&kind):

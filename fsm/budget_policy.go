@@ -44,7 +44,7 @@ func (a *Assignment) Alike(b *Assignment) bool {
 }
 
 // Defer leaves the entities of an account behind their policies; see PolicySource.
-func (x *Txn) Defer(account string) { x.t.defaultsChanged(x.t.s.accounts[account]) }
+func (x *Txn) Defer(account string) { x.t.defaultsChanged(x.t.s.accounts[account], account) }
 
 // policyBudget returns a budget of a policy as an entity has it.
 func (tn *tenant) policyBudget(entity, policy string, budget Assignment) *Assignment {

@@ -324,7 +324,9 @@ func (s *state) addAssignment(a *Assignment) *record {
 	of := t.entities[a.Entity]
 	if old := s.records.get(a.Num); old != nil {
 		t.carved.replace(s.assignment(old), a)
+		was := old.terms
 		s.set(old, a, of)
+		t.noteTerms(old, was)
 		s.noteCount(t, old)
 		return old
 	}
@@ -342,22 +344,40 @@ func (s *state) addAssignment(a *Assignment) *record {
 		}
 		of.hang(r)
 	}
+	t.noteTerms(r, nil)
 	s.noteCount(t, r)
 	return r
 }
 
+// noteTerms keeps the account's indexes in line with a stored assignment. was are its former terms, or nil.
+func (t *tenant) noteTerms(r *record, was *Terms) {
+	t.defaults.countFollower(was, -1)
+	t.defaults.countFollower(r.terms, 1)
+	switch isRest := r.terms.RestOf != 0; {
+	case isRest && was != nil:
+		t.countRest(was, -1)
+		t.countRest(r.terms, 1)
+	case !isRest && r.value == nil:
+		t.fileStored(r, was)
+	}
+}
+
 // removeAssignment removes an assignment from the state, with its budgets in memory.
 func (s *state) removeAssignment(r *record) {
+	tn := s.accounts[r.account()]
 	if r.terms.Mode == Allocated {
-		s.accounts[r.account()].carved.replace(s.assignment(r), nil)
+		tn.carved.replace(s.assignment(r), nil)
 	}
 	delete(s.oddIDs, r.num)
 	delete(s.plansAhead, r.num)
 	delete(s.uncounted, r.num)
 	if r.value != nil {
-		s.accounts[r.account()].unhangValue(r)
+		tn.unhangValue(r)
 	} else {
 		r.of.unhang(r)
 	}
+	tn.unfile(r)
+	tn.fileAll(tn.allocationsOf(r))
+	tn.defaults.countFollower(r.terms, -1)
 	s.records.remove(r.num)
 }

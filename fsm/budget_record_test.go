@@ -53,7 +53,8 @@ func TestARecordIsTheAssignment(t *testing.T) {
 		s := newState()
 		tn := newTenant(Account{ID: "acme"})
 		s.accounts["acme"] = tn
-		for _, id := range []string{"acme", "a", "b"} {
+		tn.addEntity(&Entity{Account: "acme", ID: "acme"})
+		for _, id := range []string{"a", "b"} {
 			tn.addEntity(&Entity{Account: "acme", ID: id, Parent: "acme"})
 		}
 		want := map[uint64]*Assignment{}

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"iter"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/period"
@@ -33,30 +32,45 @@ func (s *state) outlivesDefault(r *record) bool {
 	return isPool || r.hasCreditBalance(s.zoneRules(), s.now)
 }
 
-// prepaid yields the account's assignments that have had a credit grant, in no order.
-func (tn *tenant) prepaid() iter.Seq[*record] {
-	return func(yield func(*record) bool) {
-		each := func(r *record) bool {
-			for ; r != nil; r = r.next {
-				if r.credits() != nil && !yield(r) {
-					return false
-				}
+// prepaidNear returns the assignments that have had a credit grant and that a write of d can concern, in no order: those
+// at and below its entity, those of values above, and those that still follow a default with its id.
+func (tn *tenant) prepaidNear(d *Default) (prepaid []*record) {
+	followers := 0
+	visit := func(sp Spender) {
+		for r := range tn.records(sp) {
+			if r.terms.Default == d.ID {
+				followers++
 			}
-			return true
-		}
-		for _, m := range tn.entities {
-			if !each(m.first) {
-				return
-			}
-		}
-		for _, values := range tn.pools {
-			for _, v := range values {
-				if !each(v.first) {
-					return
-				}
+			if r.credits() != nil {
+				prepaid = append(prepaid, r)
 			}
 		}
 	}
+	visitValues := func(entity, subject string) {
+		for value := range tn.pools[poolKey{entity, subject}] {
+			visit(Spender{entity, value})
+		}
+	}
+	visitEntity := func(e *Entity, _ int) bool {
+		visit(Spender{Entity: e.ID})
+		for _, subject := range tn.poolNames[e.ID] {
+			visitValues(e.ID, subject)
+		}
+		return true
+	}
+	under := tn.entities[d.Under]
+	if under == nil {
+		return nil
+	}
+	tn.walk(under.ID, visitEntity)
+	for m := tn.entities[under.Parent]; m != nil; m = tn.entities[m.Parent] {
+		visitValues(m.ID, d.Subject)
+	}
+	if isElsewhere := followers < tn.defaults.followers[d.ID]; isElsewhere {
+		prepaid = nil
+		tn.walk(tn.ID, visitEntity)
+	}
+	return prepaid
 }
 
 // gives reports whether r's spender is one of those that d gives budgets to.
@@ -96,7 +110,7 @@ func (tn *tenant) strands(d *Default, b *Assignment, r *record) bool {
 	return sameCalls && b.Limit == 0
 }
 
-// checkStrandsNoCredits refuses a default that would lock out those who have a credit balance. It looks at the account's
+// checkStrandsNoCredits refuses a default that would lock out those who have a credit balance. It looks at
 // spenders only if the write adds a hard budget that never resets, or one that permits nothing.
 func (t *txn) checkStrandsNoCredits(tn *tenant, d *Default) *Error {
 	for i := range d.Budgets {
@@ -107,7 +121,7 @@ func (t *txn) checkStrandsNoCredits(tn *tenant, d *Default) *Error {
 			continue
 		}
 		var oldest *record
-		for r := range tn.prepaid() {
+		for _, r := range tn.prepaidNear(d) {
 			if (oldest == nil || r.num < oldest.num) && tn.strands(d, b, r) && r.hasCreditBalance(t.s.zoneRules(), t.s.now) {
 				oldest = r
 			}

@@ -155,10 +155,10 @@ func (p *assignmentPut) checkView() *Error {
 func (s *state) isDivided(a *Assignment) bool {
 	p := prospect{s: s, tn: s.accounts[a.Account]}
 	if a.SharesCredits {
-		return len(p.tn.allocationsOf(s.records.get(a.Num))) > 0
+		return len(p.tn.divisions[a.Num]) > 0
 	}
-	for _, child := range p.tn.carved[a.meter()] {
-		if from := p.carvedFrom(child); from != nil && from.Num == a.Num {
+	for _, child := range p.tn.allocatedBelow(a.Entity) { // archived ones too
+		if from := p.carvedFrom(s.assignment(child)); child.measures(a) && from != nil && from.Num == a.Num {
 			return true
 		}
 	}
@@ -186,7 +186,6 @@ func (t *txn) endViewRaises(tn *tenant, r *record, a *Assignment) {
 	if !mustEnd || t.s.isDivided(a) {
 		return
 	}
-	tn.forgetGiven()
 	t.changeRaises(r, slices.DeleteFunc(slices.Clone(a.Raises), Raise.isOfView), t.s.now)
 	for _, g := range a.Raises {
 		if g.OfView {

@@ -55,7 +55,7 @@ func (t *txn) unarchive(tn *tenant, e *Entity) *Error {
 	for _, d := range tn.rearchived(e.ID, e.ID, "") {
 		back[d.ID] = true
 	}
-	if _, err := t.checkDivision(prospect{s: t.s, tn: tn, restored: back, asking: back}, tn.carvedBelow(back)); err != nil {
+	if err := t.checkDivision(prospect{s: t.s, tn: tn, restored: back, asking: back}, tn.carvedBelow(back)); err != nil {
 		return err
 	}
 	t.setArchived(tn, e, e.ID, "", actionEntityUnarchive)
@@ -99,7 +99,6 @@ func (t *txn) storeRearchived(tn *tenant, top, from, to string) {
 
 // setArchived changes ArchivedBy from one value to another in e's subtree, and puts that on the audit trail.
 func (t *txn) setArchived(tn *tenant, e *Entity, from, to string, action string) {
-	tn.forgetGiven()
 	t.subtreeChanged(tn, e.ID)
 	before := e.document()
 	t.storeRearchived(tn, e.ID, from, to)

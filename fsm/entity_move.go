@@ -65,7 +65,6 @@ func (t *txn) moveKey(c *MoveEntity) *Error {
 
 // move makes a move that checkMove has allowed.
 func (t *txn) move(tn *tenant, e *Entity, parent string) {
-	tn.forgetGiven()
 	from, to := e.document(), *e
 	formerParent := e.Parent
 	to.Parent, to.UpdatedAt = parent, t.s.now
@@ -73,9 +72,11 @@ func (t *txn) move(tn *tenant, e *Entity, parent string) {
 	t.storeEntity(tn, &to)
 	t.subtreeChanged(tn, to.ID)
 	t.guaranteeNewPools(tn, to.ID)
-	mayHoldTeams := tn.defaults.withTeams > 0 && !t.isKey(to.Type)
-	if tn.defaults.typed > 0 || mayHoldTeams { // other defaults may apply to what is below it
-		t.defaultsChanged(tn)
+	switch mayHoldTeams := tn.defaults.withTeams > 0 && !t.isKey(to.Type); {
+	case mayHoldTeams: // their members' budgets are further up
+		t.defaultsChanged(tn, tn.ID)
+	case tn.defaults.typed > 0: // other defaults may apply to what is below it
+		t.defaultsChanged(tn, to.ID)
 	}
 	t.audit(actionEntityMove, tn.ID, to.ID, from, to.document())
 	if !t.old(replay.MovesKeepUsage) {
@@ -121,7 +122,6 @@ func (t *txn) restartAtNewCustomer(tn *tenant, moved, formerParent string) {
 		a.BackfillWithin = ""
 		t.createAssignment(tn, a, 0)
 	}
-	tn.forgetGiven()
 }
 
 func (t *txn) checkMove(tn *tenant, e *Entity, parent string) *Error {
@@ -130,8 +130,7 @@ func (t *txn) checkMove(tn *tenant, e *Entity, parent string) *Error {
 		return err
 	}
 	would := prospect{s: t.s, tn: tn, parents: map[string]string{e.ID: parent}, asking: moved}
-	_, err := t.checkDivision(would, tn.carvedBelow(moved))
-	return err
+	return t.checkDivision(would, tn.carvedBelow(moved))
 }
 
 // checkPlace checks all of a move but its allocations. It adds the entity and those below it to moved.

@@ -112,11 +112,7 @@ func (t *txn) checkMoves(tn *tenant, ids []string, parent string) *Error {
 		after := before
 		after.Parent = parent
 		tn.addEntity(&after)
-		tn.forgetGiven()
-		defer func() {
-			tn.addEntity(&before)
-			tn.forgetGiven()
-		}()
+		defer tn.addEntity(&before)
 	}
 	return nil
 }

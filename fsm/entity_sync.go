@@ -296,6 +296,5 @@ func (s *syncTrial) checkAllocations() *Error {
 	if err := s.t.redivide(s.would, s.tn.carvedBelow(s.would.archived)).checkAuthority(); err != nil {
 		return err
 	}
-	_, err := s.t.checkDivision(s.would, s.tn.carvedBelow(s.would.asking))
-	return err
+	return s.t.checkDivision(s.would, s.tn.carvedBelow(s.would.asking))
 }

@@ -84,9 +84,14 @@ func (t *tenant) addEntity(e *Entity) *treeNode {
 	} else if !staysInPlace && e.ID != t.ID {
 		t.entities[m.Parent].children.remove(m)
 		t.moves++
+		defer func() { t.fileAll(t.allocatedBelow(m.ID)) }() // once it hangs in its new place
 	}
+	wasArchived := m.Archived
 	m.Entity = *e
 	t.fileEntity(m)
+	if m.Archived != wasArchived {
+		t.fileAll(slices.Collect(m.records()))
+	}
 	if staysInPlace || e.ID == t.ID { // the root has no parent
 		return m
 	}

@@ -37,6 +37,9 @@ type Changes struct {
 	Ended   []string        // reservations that have ended without an event
 	Erased  []Erased        // names that were erased
 
+	// Subjects has those whose defaults at an entity have changed. Each has a name without a value.
+	Subjects []SpenderID
+
 	Witness Witness
 }
 

@@ -168,30 +168,12 @@ func (d *desk) checkCarved() {
 	for _, m := range tn.carved {
 		indexed -= len(m)
 	}
-	for m, g := range tn.given { // what is kept is what there is, and all of it
-		all := map[uint64]int64{}
-		for num, n := range given {
-			if n != 0 && d.m.s.records.get(num).terms.meter() == m {
-				all[num] = n
-			}
-		}
-		kept := maps.Clone(g.sums)
-		maps.DeleteFunc(kept, func(_ uint64, n int64) bool { return n == 0 })
-		if !maps.Equal(all, kept) {
-			d.t.Fatalf("%+v: kept %v, there is %v", m, kept, all)
-		}
-		above := map[string]bool{}
-		for _, a := range tn.carved[m] {
-			if tn.entities[a.Entity].Archived {
-				continue
-			}
-			for id := tn.entities[a.Entity].Parent; id != ""; id = tn.entities[id].Parent {
-				above[id] = true
-			}
-		}
-		if !maps.Equal(above, g.above) {
-			d.t.Fatalf("%+v: %v are kept as above what is carved, %v are", m, g.above, above)
-		}
+	kept := map[uint64]int64{}
+	for pool, divisions := range tn.divisions {
+		kept[pool] = divisions[0].total.value()
+	}
+	if !maps.Equal(kept, given) {
+		d.t.Fatalf("%v are kept as given, there are %v", kept, given)
 	}
 	if indexed != 0 {
 		d.t.Fatalf("the index has %d more than there are", -indexed)

@@ -67,6 +67,8 @@ type state struct {
 
 	legacyLog bool // the store has keyLegacyLog
 
+	checksAllPools bool // tests set it, to compare a reach with the whole account
+
 	settledFrom uint32 // an hour; markers of reservations that ended before it are deleted
 
 	awaitingRecall map[eventName]Event // old events that applying has passed over; not replicated, see event_ids.go
@@ -93,7 +95,6 @@ type tenant struct {
 	capitals  capitalIDs
 	orphans   []*treeNode        // entities whose parent comes later in the same command; empty between entries
 	carved    carved             // the allocated assignments
-	given     map[meter]*given   // sums over these since the last change of the tree; see budget_allocation_sum.go
 	rests     map[uint64]*record // by the number of their pool; see budget_allocation_guarantee.go
 	moves     uint64             // number of moves since the state was loaded; see Machine.Rows
 	defaults  defaults
@@ -102,6 +103,10 @@ type tenant struct {
 	values    map[string]*subjectValue // by Spender.Subject: the first of its namesakes
 
 	capitalized capitalized
+
+	divisions  map[uint64][]*division // by the number of their pool; see budget_allocation_sum.go
+	filedIn    map[*record]*division  // by allocation
+	restMeters map[meter]int          // how many rests each meter has
 
 	alerts alertIndex
 	// unawareUntil is at least the record.unawareUntil of each budget with a count. It only saves work, and is not replicated.
@@ -159,7 +164,8 @@ func (s *state) addBuiltins() {
 // newTenant returns an account without entities.
 func newTenant(a Account) *tenant {
 	return &tenant{
-		Account: a, entities: map[string]*treeNode{}, carved: carved{}, given: map[meter]*given{},
+		Account: a, entities: map[string]*treeNode{}, carved: carved{},
+		divisions: map[uint64][]*division{}, filedIn: map[*record]*division{},
 		pools: pools{}, poolNames: map[string][]string{}, values: map[string]*subjectValue{}, closedCredits: map[string][]string{},
 	}
 }

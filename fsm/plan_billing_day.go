@@ -217,8 +217,8 @@ func (t *txn) changeDayOfGiven(tn *tenant, sp Spender, at int64) {
 	case len(t.newcomers) < MaxBulk:
 		t.followSince(tn, sp, at)
 		t.newcomers = append(t.newcomers, newcomer{tn, sp}) // so that the whole entry's count is bounded
-	case tn.defaults.changed != t.index:
-		t.defaultsChanged(tn)
+	default:
+		t.defaultsChanged(tn, sp.Entity)
 	}
 }
 

@@ -139,7 +139,7 @@ func (t *txn) createIfSummed(tn *tenant, a *Assignment) {
 	wanted := t.s.backfillFor(tn, a.Spender(), a)
 	sum, isSummed := t.backfills[wanted.key()]
 	if !isSummed && !t.isNewKey(tn, a.Entity) {
-		t.awaitBackfill(tn)
+		t.awaitBackfill(tn, a.Entity)
 		return
 	}
 	a.Backfill = true

@@ -46,10 +46,15 @@ func (d Defaults) Run(ctx context.Context, propose func(context.Context, fsm.Bod
 		var changed map[string]uint64
 		d.Machine.View(func(v *fsm.View) { changed = v.DefaultsChanged() })
 		for account, index := range changed {
-			if tidy, ok := done[account]; ok && tidy == index {
+			tidy, isKnown := done[account]
+			if isKnown && tidy == index {
 				continue
 			}
-			err := d.Machine.Tidy(account, d.Wall(time.Now()), func(b fsm.Body) error {
+			tops := []string{account}
+			if isKnown && tidy < index {
+				d.Machine.View(func(v *fsm.View) { tops = v.LeftBehind(account, tidy) })
+			}
+			err := d.Machine.TidyBelow(account, tops, d.Wall(time.Now()), func(b fsm.Body) error {
 				whole, err := d.Machine.WithHistory(ctx, b)
 				if err != nil {
 					return err

@@ -8,11 +8,15 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-// SandboxRows implements fsm.SandboxedModule: the named policies with a sample of what they are bound to,
+// SandboxRows implements fsm.SandboxedModule: the named policies, a sample of what the changed ones are bound to,
 // the default policy, and the keys and policies of the sandbox's entities.
 func (s *State) SandboxRows(c *fsm.SandboxCopy) {
 	n := 0
 	for _, name := range s.policiesConcerned(c) {
+		c.Row(policyRow(c.Account, name))
+		if !c.Bindings {
+			continue
+		}
 		for entity := range s.bindings[fsm.EntityID{Account: c.Account, ID: name}] {
 			if c.Names[entity] { // the sample is of those that a list leaves out
 				continue
@@ -22,7 +26,6 @@ func (s *State) SandboxRows(c *fsm.SandboxCopy) {
 			}
 			c.Entity(entity)
 		}
-		c.Row(policyRow(c.Account, name))
 	}
 	s.copyOwnKeys(c)
 	if c.Models {

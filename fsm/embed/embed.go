@@ -185,6 +185,16 @@ func (*State) Load(r fsm.ModuleReader) (fsm.Module, error) {
 	)
 }
 
+// SandboxRows implements fsm.SandboxedModule: the origins, and the token of a view that previews.
+func (s *State) SandboxRows(c *fsm.SandboxCopy) {
+	c.Row(rowOrigins + c.Account)
+	for name := range c.Names {
+		if k := s.ids[name]; k != nil && k.Account == c.Account {
+			c.Row(rowToken + string(k.Digest[:]))
+		}
+	}
+}
+
 func (s *State) add(k *Token) {
 	s.tokens[k.Digest], s.ids[k.ID] = k, k
 	s.count[k.Account]++

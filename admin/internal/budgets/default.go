@@ -155,7 +155,7 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 			})
 		})
 	}
-	if err := h.changeDefaults(ctx, in.Account, fsm.PutDefault{Default: d}); err != nil {
+	if err := h.changeDefaults(ctx, in.Account, fsm.PutDefault{Default: d}, d.Under, cmp.Or(old, &d).Under); err != nil {
 		return nil, err
 	}
 	switch {
@@ -186,11 +186,11 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 	return &out, err
 }
 
-// changeDefaults commits a command, and tidies up. An embedded view does not wait for a walk through all other customers.
-func (h *Handlers) changeDefaults(ctx context.Context, account string, command fsm.Body) error {
+// changeDefaults commits a command, and tidies up below some entities. What an embedded view writes follows in its entry.
+func (h *Handlers) changeDefaults(ctx context.Context, account string, command fsm.Body, tops ...string) error {
 	err := h.Propose(ctx, command)
 	if err == nil && !api.Caller(ctx).IsView() {
-		h.TidyDefaults(ctx, account)
+		h.TidyDefaults(ctx, account, tops...)
 	}
 	return err
 }
@@ -198,11 +198,12 @@ func (h *Handlers) changeDefaults(ctx context.Context, account string, command f
 // tidyWait is how long a write of a default waits until lists show it. Calls follow it at once.
 const tidyWait = 3 * time.Second
 
-// TidyDefaults gives spenders what a change of the defaults means for them. The leader does what is left.
-func (h *Handlers) TidyDefaults(ctx context.Context, account string) {
+// TidyDefaults gives the spenders at and below some entities what a change of the defaults means for them. The leader does
+// what is left.
+func (h *Handlers) TidyDefaults(ctx context.Context, account string, tops ...string) {
 	ctx, cancel := context.WithTimeout(ctx, tidyWait)
 	defer cancel()
-	_ = h.Machine().Tidy(account, api.Now(), func(b fsm.Body) error { return h.Propose(ctx, b) })
+	_ = h.Machine().TidyBelow(account, tops, api.Now(), func(b fsm.Body) error { return h.Propose(ctx, b) })
 }
 
 // BackfillDefaults makes those budgets of some entities that begin with their period's usage, so that lists show them.
@@ -288,10 +289,11 @@ func (h *Handlers) getDefault(ctx context.Context, in *defaultInput) (*api.Respo
 }
 
 func (h *Handlers) deleteDefault(ctx context.Context, in *defaultInput) (*api.Done, error) {
-	if _, err := h.defaultFor(ctx, in.Account, in.ID, "assignment:write"); err != nil {
+	old, err := h.defaultFor(ctx, in.Account, in.ID, "assignment:write")
+	if err != nil {
 		return nil, err
 	}
-	if err := h.changeDefaults(ctx, in.Account, fsm.DeleteDefault{Account: in.Account, ID: in.ID}); err != nil {
+	if err := h.changeDefaults(ctx, in.Account, fsm.DeleteDefault{Account: in.Account, ID: in.ID}, old.Under); err != nil {
 		return nil, err
 	}
 	return &api.Done{Index: h.Applied()}, nil

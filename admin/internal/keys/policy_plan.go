@@ -79,6 +79,6 @@ func (h *Handlers) showDeferred(ctx context.Context, account, policy string) {
 		}
 	})
 	if deferred {
-		h.budgets.TidyDefaults(ctx, account)
+		h.budgets.TidyDefaults(ctx, account, account)
 	}
 }

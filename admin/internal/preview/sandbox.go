@@ -1,8 +1,11 @@
 package preview
 
 import (
+	"cmp"
 	"context"
+	"net/http"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 
@@ -16,8 +19,13 @@ import (
 func (p *run) open(ctx context.Context, earlier []*target) (err error) {
 	who := api.Caller(ctx)
 	scope := fsm.SandboxScope{Account: p.account, Names: map[string]bool{who.Actor().ID: true}}
+	home := p.account
 	if rights := who.In(p.account); rights != nil {
 		scope.Names[rights.ID] = true
+		if who.IsView() {
+			home = rights.Within
+			scope.Names[who.Actor().Name] = true // its token says which pools it may divide
+		}
 	}
 	for i, t := range slices.Concat(earlier, p.all) {
 		isReported := i >= len(earlier)
@@ -30,7 +38,7 @@ func (p *run) open(ctx context.Context, earlier []*target) (err error) {
 				return err
 			}
 		}
-		t.widen(&scope, p.real.Machine())
+		t.widen(&scope, p.real.Machine(), home)
 	}
 	if _, err := p.real.BookAt(0); err != nil { // compiled once, and not in each sandbox
 		return err
@@ -43,19 +51,27 @@ func (p *run) open(ctx context.Context, earlier []*target) (err error) {
 	return nil
 }
 
-// widen adds what the write concerns to a scope.
-func (t *target) widen(scope *fsm.SandboxScope, m *fsm.Machine) {
+// widen adds what the write concerns to a scope. home is the place of a default that names none.
+func (t *target) widen(scope *fsm.SandboxScope, m *fsm.Machine, home string) {
 	if t.kind == kindPrices {
 		scope.Prices = true
 		return
 	}
 	location, _, _ := strings.Cut(t.Path, "?")
-	for segment := range strings.SplitSeq(location, "/") {
+	inAccount := strings.TrimPrefix(location, "/v1/accounts/"+t.account+"/") // naming the root would reach all below it
+	for segment := range strings.SplitSeq(inAccount, "/") {
 		name, _ := url.PathUnescape(segment)
 		scope.Names[name] = true
 	}
-	addNames(scope.Names, change.Decode(t.Body))
+	body := change.Decode(t.Body)
+	addNames(scope.Names, body)
 	addNames(scope.Names, change.Decode(t.From))
+	if t.movesMember() || t.movesToRoot(body) {
+		scope.Names[t.account] = true
+	}
+	scope.Keys = scope.Keys || t.kind == kindKey
+	scope.Bindings = scope.Bindings || slices.Contains([]string{kindPolicy, kindBindings, kindGuardrail}, t.kind)
+	scope.Allocations = scope.Allocations || t.acts || strings.HasPrefix(inAccount, "assignments")
 	m.View(func(v *fsm.View) {
 		switch {
 		case t.concernsModels():
@@ -71,13 +87,20 @@ func (t *target) widen(scope *fsm.SandboxScope, m *fsm.Machine) {
 		case t.kind == "entity":
 			scope.Switched = append(scope.Switched, t.switched(v)...)
 		case t.kind == kindDefault:
-			scope.Below = true
+			if t.Method != http.MethodDelete {
+				scope.Below = append(scope.Below, cmp.Or(change.Text(body["under"]), home))
+			}
 			if d := v.Default(t.account, t.id); d != nil { // those who would lose its budgets
-				scope.Names[d.Under] = true
+				scope.Below = append(scope.Below, d.Under)
 				scope.Names[d.Subject] = true
 			}
 		}
 	})
+}
+
+// movesToRoot reports whether the write is the move of an entity that names no new parent.
+func (t *target) movesToRoot(body object) bool {
+	return t.kind == "entity" && path.Base(t.Path) == "move" && change.Text(body["parent"]) == ""
 }
 
 // switched returns the entities of a write whose switch it may change.

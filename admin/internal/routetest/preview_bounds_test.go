@@ -1,7 +1,10 @@
 package routetest
 
 import (
+	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -66,5 +69,68 @@ func TestARefusedEditIsAuditedAndARefusedPreviewIsNot(t *testing.T) {
 	trail := string(p.Must("GET", "/v1/accounts/acme/audit?limit=1000", "").Body)
 	if !strings.Contains(trail, `"edited"`) || strings.Contains(trail, `"previewed"`) {
 		t.Errorf("the trail is %s", trail)
+	}
+}
+
+// It is not parallel, because it counts what the whole process allocates.
+func TestACustomersWritesAndPreviewsCostTheSameAmongMany(t *testing.T) {
+	const daily = `{"capability":"credits","limit":0,"cadence":"day"}`
+	writes := map[string]string{
+		"entities":           `{"entities":[{"id":"c7-bo","type":"customer","parent":"c7"}]}`,
+		"defaults/c7-guests": `{"under":"c7","subject":"end_user","budgets":[` + daily + `]}`,
+		"entities/c7/plan":   `{"plan":"pro","quantity":2}`,
+		"assignments":        `{"assignments":[{"entity":"c7-ada","capability":"credits","limit":2,"cadence":"month","mode":"allocated"}]}`,
+	}
+	costs := func(customers int) map[string]float64 {
+		p := newPlane(t)
+		p.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"customer"},{"id":"seat"}]}`)
+		p.Must("PUT", "/v1/capabilities", `{"capabilities":[{"id":"credits","unit":"credit"}]}`)
+		p.Must("PUT", "/v1/accounts/acme/policies/pro", `{"allowance":{"capability":"credits","amount":100,"cadence":"month"}}`)
+		for i := range customers {
+			c := fmt.Sprint("c", i)
+			p.Apply(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: c, Type: "customer"}, {ID: c + "-ada", Type: "seat", Parent: c}}})
+			p.Must("PUT", "/v1/accounts/acme/defaults/"+c, `{"under":"`+c+`","type":"seat","budgets":[`+daily+`]}`)
+			p.Must("PUT", "/v1/accounts/acme/entities/"+c+"/plan", `{"plan":"pro"}`)
+			p.Must("PUT", "/v1/accounts/acme/assignments", strings.NewReplacer("c7", c, ":2,", ":1,").Replace(writes["assignments"]))
+		}
+		all := map[string]float64{}
+		for _, path := range slices.Sorted(maps.Keys(writes)) {
+			all["the preview of "+path] = testing.AllocsPerRun(1, func() { p.preview(t, "PUT", "accounts/acme/"+path, writes[path]) })
+			all[path] = testing.AllocsPerRun(1, func() { p.Must("PUT", "/v1/accounts/acme/"+path, writes[path]) })
+		}
+		return all
+	}
+	few, many := costs(10), costs(150)
+	for name := range few {
+		if many[name] > 1.3*few[name] {
+			t.Errorf("%s allocates %.0f times among 10 customers, and %.0f times among 150", name, few[name], many[name])
+		}
+	}
+}
+
+func TestAPreviewKnowsTheOtherAllocationsOfAPool(t *testing.T) {
+	t.Parallel()
+	p := newPlane(t)
+	p.Apply(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{
+		{ID: "pool", Type: "team"}, {ID: "x", Type: "team", Parent: "pool"}, {ID: "y", Type: "team", Parent: "pool"},
+		{ID: "other", Type: "team"}, {ID: "z", Type: "team", Parent: "other"},
+	}})
+	limit := func(entity string, n int, mode string) string {
+		return fmt.Sprintf(`{"assignments":[{"entity":%q,"capability":"requests","limit":%d,"cadence":"week"%s}]}`, entity, n, mode)
+	}
+	const allocated = `,"mode":"allocated"`
+	for _, body := range []string{limit("pool", 10, ""), limit("other", 10, ""), limit("x", 6, allocated), limit("z", 5, allocated)} {
+		p.Must("PUT", "/v1/accounts/acme/assignments", body)
+	}
+	for _, w := range [][3]string{
+		{"PUT", "assignments", limit("y", 5, allocated)},
+		{"PUT", "assignments", limit("pool", 5, "")},
+		{"POST", "entities/z/move", `{"parent":"y"}`},
+	} {
+		previewed := p.Call(p.Root, "POST", "/v1/preview", writeRequest(t, w[0], "accounts/acme/"+w[1], w[2]))
+		written := p.Call(p.Root, w[0], "/v1/accounts/acme/"+w[1], w[2])
+		if written.Status != http.StatusConflict || previewed.JSON["detail"] != written.JSON["detail"] {
+			t.Errorf("%v: the preview says %s, and the write %s", w, previewed.Body, written.Body)
+		}
 	}
 }

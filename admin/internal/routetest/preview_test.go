@@ -171,7 +171,7 @@ func TestAPreviewInALargeAccountIsASample(t *testing.T) {
 	if one := p.preview(t, "PUT", "accounts/acme/assignments", budget("t4321", 5, `"cadence":"day"`)); one.Sample || len(one.Changes) == 0 {
 		t.Errorf("one budget: %+v", one)
 	}
-	box, err := p.Machine.Sandbox(fsm.SandboxScope{Account: "acme", Below: true})
+	box, err := p.Machine.Sandbox(fsm.SandboxScope{Account: "acme", Below: []string{"acme"}})
 	if err != nil {
 		t.Fatal(err)
 	}
