@@ -192,7 +192,8 @@ type RefusalFilter struct {
 
 	RequestID string // CheckRequest.RequestID, or a gateway's HeaderRequestID
 	Member    string
-	Subject   string // such as end_user:u-17
+	Subject   string    // such as end_user:u-17
+	To        time.Time // only earlier ones
 }
 
 // Simulation is the body of POST …/simulations: what would have applied to the calls of a time that are in the ledger.
@@ -358,6 +359,7 @@ func (a *Admin) Refusals(ctx context.Context, account string, f RefusalFilter) (
 	setText(q, "key", f.Key)
 	setText(q, "code", f.Code)
 	setText(q, "request_id", f.RequestID)
+	setTime(q, "to", f.To)
 	setText(q, "member", f.Member)
 	setText(q, "subject", f.Subject)
 	if f.Limit > 0 {

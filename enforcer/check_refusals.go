@@ -73,6 +73,7 @@ type RefusalsRequest struct {
 	Subject   string   `msgpack:"s,omitempty"` // name:value
 	Within    []string `msgpack:"w,omitempty"` // each is as Entity, and one of them must match
 	PerCaller int      `msgpack:"p,omitempty"` // the most of one key or entity at each node; 0: no bound
+	Before    int64    `msgpack:"b,omitempty"` // Unix milliseconds
 
 	// Scrub is fsm.Scrubs.Requested at the node that asks. No node answers before it has applied that erasure.
 	Scrub uint64 `msgpack:"x,omitempty"`
@@ -102,6 +103,7 @@ func (q *RefusalsRequest) match(x *Refusal) bool {
 	isPlace := func(id string) bool { return slices.Contains(places, id) }
 	lacksName := func(name string) bool { return !slices.Contains(names, name) }
 	switch {
+	case q.Before != 0 && x.At >= q.Before:
 	case q.Key != "" && q.Key != x.Key:
 	case q.Code != "" && q.Code != x.Code:
 	case q.Request != "" && q.Request != x.Request:

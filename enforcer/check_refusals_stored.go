@@ -193,7 +193,7 @@ func readRefusal(body []byte) *storedRefusal {
 
 // query returns what the log can check of a request. kind is termListed or termSent.
 func (q *RefusalsRequest) query(kind string) refusallog.Query {
-	query := refusallog.Query{Account: q.Account, All: []string{kind}, PerCaller: q.PerCaller}
+	query := refusallog.Query{Account: q.Account, All: []string{kind}, PerCaller: q.PerCaller, Before: q.Before}
 	need := func(kind, value string) {
 		if value != "" {
 			query.All = append(query.All, kind+value)

@@ -230,6 +230,7 @@ type Query struct {
 	All     []string
 	Any     []string // empty: no condition
 	Since   int64    // Unix milliseconds
+	Before  int64    // likewise; 0: no bound
 	// PerCaller skips the records of a caller that has so many accepted ones. A caller is the first two levels of
 	// Label.Spender. 0 skips none.
 	PerCaller int
@@ -256,7 +257,8 @@ func (l *Log) Find(q Query, limit int, accept func(body []byte) bool) error {
 		hasAny := len(q.Any) == 0 || r.mayHave(anyOf) > 0
 		caller := [2]uint64(r.spender[:2])
 		hasEnough := q.PerCaller > 0 && accepted[caller] >= q.PerCaller
-		if !hasAll || !hasAny || hasEnough {
+		isTooNew := q.Before != 0 && r.at >= q.Before
+		if !hasAll || !hasAny || hasEnough || isTooNew {
 			return true
 		}
 		if accept(r.body) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
@@ -54,6 +55,9 @@ func (h *Handlers) erase(ctx context.Context, in *eraseInput) (*api.Response[cli
 		}
 	})
 	out := wireErasure(&preview, strings.HasPrefix(c.Subject, api.MemberPrefix))
+	if refused, _ := h.refusals(ctx, enforcer.RefusalsRequest{Account: in.Account, Subject: c.Subject, Limit: api.PageMax}); len(refused) > 0 {
+		out.Removed["refusals"] = int64(len(refused))
+	}
 	if out.DryRun = in.Body.DryRun; !out.DryRun {
 		if err := h.Propose(ctx, c); err != nil {
 			return nil, err

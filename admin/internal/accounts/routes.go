@@ -1,10 +1,13 @@
 package accounts
 
 import (
+	"context"
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/internal/budgets"
+	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/fsm"
 )
 
 // Handlers serve this package's routes on one node.
@@ -13,11 +16,12 @@ type Handlers struct {
 	budgets *budgets.Handlers
 
 	purgeAfter time.Duration
+	refusals   func(context.Context, enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []fsm.NodeNum)
 }
 
 // New returns the handlers. They serve nothing before Register.
 func New(a *api.API, c api.Config, b *budgets.Handlers) *Handlers {
-	return &Handlers{API: a, budgets: b, purgeAfter: c.PurgeAfter}
+	return &Handlers{API: a, budgets: b, purgeAfter: c.PurgeAfter, refusals: c.Refusals}
 }
 
 // Register adds the routes to the API.

@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -162,7 +163,11 @@ func (p *Plane) Config() api.Config {
 			return p.Rejected(ctx, account)
 		},
 		Refusals: func(_ context.Context, q enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []fsm.NodeNum) {
-			return p.Refusals[:min(q.Limit, len(p.Refusals))], nil
+			found := slices.DeleteFunc(slices.Clone(p.Refusals), func(x enforcer.NodeRefusal) bool {
+				lacksSubject := q.Subject != "" && !strings.Contains(string(x.Subjects), q.Subject)
+				return lacksSubject || q.Before != 0 && x.At >= q.Before
+			})
+			return found[:min(q.Limit, len(found))], nil
 		},
 		Ask: func(_ context.Context, c *enforcer.Call) (*enforcer.Decision, error) {
 			if p.Ask == nil {

@@ -1,11 +1,11 @@
 package keys
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
@@ -22,15 +22,17 @@ func (h *Handlers) refusalRoutes() {
 }
 
 type listRefusalsInput struct {
-	Account   string `path:"account"`
-	Entity    string `query:"entity" doc:"calls of this entity and of all below it, and calls that it refused"`
-	Key       string `query:"key" doc:"id of a key"`
-	Code      string `query:"code" doc:"such as budget_exhausted"`
-	RequestID string `query:"request_id" doc:"the request_id of a check, or the Bursar-Request-Id of a gateway's call that was refused or failed at its provider"`
-	Member    string `query:"member" address:"member" doc:"only calls of this member"`
-	Subject   string `query:"subject" address:"subject" doc:"only calls with this subject, such as end_user:u-17"`
-	PerCaller int    `query:"per_caller" minimum:"0" maximum:"1000" doc:"at most so many of one key or entity from each node, so that one cannot fill the list; 0: no bound"`
-	Limit     int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
+	Account   string    `path:"account"`
+	Entity    string    `query:"entity" doc:"calls of this entity and of all below it, and calls that it refused"`
+	Key       string    `query:"key" doc:"id of a key"`
+	Code      string    `query:"code" doc:"such as budget_exhausted"`
+	RequestID string    `query:"request_id" doc:"the request_id of a check, or the Bursar-Request-Id of a gateway's call that was refused or failed at its provider"`
+	Member    string    `query:"member" address:"member" doc:"only calls of this member"`
+	Subject   string    `query:"subject" address:"subject" doc:"only calls with this subject, such as end_user:u-17"`
+	PerCaller int       `query:"per_caller" minimum:"0" maximum:"1000" doc:"at most so many of one key or entity from each node, so that one cannot fill the list; 0: no bound"`
+	To        time.Time `query:"to" doc:"only refusals before this time"`
+	Limit     int       `query:"limit" minimum:"1" maximum:"1000" default:"100"`
+	After     string    `query:"after" doc:"the next cursor of the previous page"`
 }
 
 func (h *Handlers) listRefusals(ctx context.Context, in *listRefusalsInput) (*api.Response[client.List[client.RefusedCheck]], error) {
@@ -45,32 +47,47 @@ func (h *Handlers) listRefusals(ctx context.Context, in *listRefusalsInput) (*ap
 	if api.Caller(ctx).Screen().HidesSubject(in.Subject) {
 		return nil, api.InvalidField("subject", "is hidden from this view")
 	}
-	all := h.refusalsSeen(ctx, enforcer.RefusalsRequest{
+	from, err := in.cursor()
+	if err != nil {
+		return nil, err
+	}
+	all := h.refusalsNear(ctx, enforcer.RefusalsRequest{
 		Account: in.Account, Entity: in.Entity, Key: in.Key, Member: in.Member, Subject: in.Subject,
-		Code: enforcer.Code(in.Code), Request: in.RequestID, Limit: in.Limit, PerCaller: in.PerCaller,
+		Code: enforcer.Code(in.Code), Request: in.RequestID, PerCaller: in.PerCaller,
+		Before: from.before, Limit: from.listed + in.Limit + 1,
 	})
+	all, next := from.page(all, in.Limit)
+	all = h.refusalsSeen(ctx, in.Account, all)
 	var page client.List[client.RefusedCheck]
 	h.Machine().View(func(v *fsm.View) {
-		page = api.ListOf(all, "", func(x *enforcer.NodeRefusal) client.RefusedCheck { return WireRefusal(ctx, v, x, names.Name(x.Node)) })
+		page = api.ListOf(all, next, func(x *enforcer.NodeRefusal) client.RefusedCheck { return WireRefusal(ctx, v, x, names.Name(x.Node)) })
 	})
 	return &api.Response[client.List[client.RefusedCheck]]{Index: index, Body: page}, nil
 }
 
-// refusalsSeen lists the refusals that the caller may read: of calls by his part of the account, and by his
-// own keys.
-func (h *Handlers) refusalsSeen(ctx context.Context, q enforcer.RefusalsRequest) []enforcer.NodeRefusal {
-	limit, whole := q.Limit, false
-	h.Machine().View(func(v *fsm.View) { whole = api.Sees(ctx, v, q.Account, "ledger:read") == nil })
-	if !whole {
-		q.Limit = api.PageMax // of which some may be his
-		// So that the callers whom he does not see leave room.
-		q.PerCaller = cmp.Or(q.PerCaller, limit)
-	}
-	if who := api.Caller(ctx); who.IsView() && q.Entity == "" {
-		q.Entity = who.In(q.Account).Within
+// refusalsNear asks the nodes only for the caller's part of the account and own keys, so that no others fill the page.
+func (h *Handlers) refusalsNear(ctx context.Context, q enforcer.RefusalsRequest) []enforcer.NodeRefusal {
+	seesAll := false
+	h.Machine().View(func(v *fsm.View) {
+		if seesAll = api.Sees(ctx, v, q.Account, "ledger:read") == nil; seesAll {
+			return
+		}
+		rights := api.Caller(ctx).In(q.Account)
+		q.Within = slices.Concat(people.Of(v).Places(v, rights, "ledger:read"), access.Of(v).OwnedIDs(q.Account, rights.ID))
+	})
+	if !seesAll && len(q.Within) == 0 {
+		return nil
 	}
 	all, _ := h.refusals(ctx, q)
-	if whole {
+	return all
+}
+
+// refusalsSeen keeps the refusals that the caller may read: of calls that their part of the account would have paid, and
+// of their own keys.
+func (h *Handlers) refusalsSeen(ctx context.Context, account string, all []enforcer.NodeRefusal) []enforcer.NodeRefusal {
+	seesAll := false
+	h.Machine().View(func(v *fsm.View) { seesAll = api.Sees(ctx, v, account, "ledger:read") == nil })
+	if seesAll {
 		return all
 	}
 	arrivals, err := api.Arrivals(ctx)
@@ -78,29 +95,30 @@ func (h *Handlers) refusalsSeen(ctx context.Context, q enforcer.RefusalsRequest)
 		return nil // as of a node that does not answer
 	}
 	h.Machine().View(func(v *fsm.View) {
-		who, see := api.Caller(ctx), api.Sees(ctx, v, q.Account, "ledger:read")
+		who, see := api.Caller(ctx), api.Sees(ctx, v, account, "ledger:read")
 		all = slices.DeleteFunc(all, func(x enforcer.NodeRefusal) bool {
 			wasElsewhere := func(entity string) bool { return arrivals.Predates(entity, x.At) }
 			if wasElsewhere(x.Key) || slices.ContainsFunc(x.Entities, wasElsewhere) {
 				return true
 			}
-			key := access.Of(v).Key(q.Account, x.Key)
+			key := access.Of(v).Key(account, x.Key)
 			isOwnKey := key != nil && who.Is(key.Member)
 			if see == nil || isOwnKey {
 				return false
 			}
 			isSeen := func(entity string) bool {
-				e := v.Entity(q.Account, entity)
-				wasOnlyAName := e != nil && x.At < e.CreatedAt // the call may have been another customer's
-				return see(entity) && !(wasOnlyAName && who.IsView())
+				e := v.Entity(account, entity)
+				wasOnlyAName := e != nil && x.At < e.CreatedAt                    // the call may have been another customer's
+				wasCharged := len(x.Path) == 0 || slices.Contains(x.Path, entity) // and not a name outside the call's customer
+				return see(entity) && wasCharged && !(wasOnlyAName && who.IsView())
 			}
 			return !isSeen(x.Key) && !slices.ContainsFunc(x.Entities, isSeen)
 		})
 		for i := 0; i < len(all) && see != nil; i++ {
-			hideForeignCause(v, q.Account, &all[i].Refusal, see)
+			hideForeignCause(v, account, &all[i].Refusal, see)
 		}
 	})
-	return all[:min(len(all), limit)]
+	return all
 }
 
 // hideForeignCause takes a budget or a policy out of a refusal if the reader would learn of it only because a call has

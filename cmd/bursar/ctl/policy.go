@@ -360,6 +360,7 @@ type refusalsCmd struct {
 	RequestID string  `name:"request-id" help:"Only the check with this request_id, or the gateway's call with this Bursar-Request-Id." placeholder:"ID"`
 	Member    string  `help:"Only for this member."`
 	Subject   subject `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
+	To        moment  `help:"Only refusals before this time." placeholder:"TIME"`
 	Limit     int     `default:"20" help:"Maximum rows."`
 	AdminFlags
 }
@@ -409,7 +410,7 @@ func (c *refusalsCmd) Run(ctx context.Context, k *kong.Context) error {
 		return tableOf(s, refusalColumns, row).part(recentOf(s, c.Limit, func(limit int) ([]client.RefusedCheck, error) {
 			found, err := s.Refusals(ctx, c.Account, client.RefusalFilter{
 				Entity: c.Entity, Key: keyID(c.Key), Member: c.Member, Subject: string(c.Subject),
-				Code: c.Code, RequestID: c.RequestID, Limit: limit,
+				Code: c.Code, RequestID: c.RequestID, To: c.To.Time, Limit: limit,
 			})
 			if err == nil && len(found) == 0 && c.RequestID != "" {
 				fmt.Fprintln(s.warnings, "warning: no node remembers a refusal with this id; the call was served or is too old, or the node that refused it is down")
