@@ -996,8 +996,8 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; each node keeps its own for 14 days. */
-  iterRefusals(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "code"?: string; "request_id"?: string; "member"?: string; "subject"?: string; "per_caller"?: c.Integer; "limit"?: c.Integer }): AsyncGenerator<c.RefusedCheck, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/refusals", ids: { "account": account }, query });
+  iterRefusals(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "code"?: string; "request_id"?: string; "member"?: string; "subject"?: string; "per_caller"?: c.Integer; "to"?: string | Date; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.RefusedCheck, void> {
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/refusals", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List the account's latest rejected events from every live node; nodes keep a few in memory. */
@@ -1361,7 +1361,7 @@ export class Operations extends ControlPlane {
   }
 
   /** The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; each node keeps its own for 14 days. */
-  listRefusals(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "code"?: string; "request_id"?: string; "member"?: string; "subject"?: string; "per_caller"?: c.Integer; "limit"?: c.Integer }): Promise<c.ListRefusedCheck> {
+  listRefusals(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "code"?: string; "request_id"?: string; "member"?: string; "subject"?: string; "per_caller"?: c.Integer; "to"?: string | Date; "limit"?: c.Integer; "after"?: string }): Promise<c.ListRefusedCheck> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/refusals", ids: { "account": account }, query });
   }
 

@@ -805,9 +805,9 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List a budget's active raises, oldest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments/{id}/raises", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
-    def iter_refusals(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, code: str | None = None, request_id: str | None = None, member: str | None = None, subject: str | None = None, per_caller: int | None = None, limit: int | None = None) -> Iterator[c.RefusedCheck]:
+    def iter_refusals(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, code: str | None = None, request_id: str | None = None, member: str | None = None, subject: str | None = None, per_caller: int | None = None, to: str | datetime | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.RefusedCheck]:
         """Iterates over the items of all pages. The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; each node keeps its own for 14 days."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/refusals", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "code": code, "request_id": request_id, "member": member, "subject": subject, "per_caller": per_caller, "limit": limit}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/refusals", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "code": code, "request_id": request_id, "member": member, "subject": subject, "per_caller": per_caller, "to": to, "limit": limit, "after": after}))
 
     def iter_rejected(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, code: str | None = None, limit: int | None = None) -> Iterator[c.RejectedEvent]:
         """Iterates over the items of all pages. List the account's latest rejected events from every live node; nodes keep a few in memory."""
@@ -1097,9 +1097,9 @@ class Operations(ControlPlane):
         """List a budget's active raises, oldest first."""
         return self._json(Operation("GET", "/v1/accounts/{account}/assignments/{id}/raises", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
-    def list_refusals(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, code: str | None = None, request_id: str | None = None, member: str | None = None, subject: str | None = None, per_caller: int | None = None, limit: int | None = None) -> c.ListRefusedCheck:
+    def list_refusals(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, code: str | None = None, request_id: str | None = None, member: str | None = None, subject: str | None = None, per_caller: int | None = None, to: str | datetime | None = None, limit: int | None = None, after: str | None = None) -> c.ListRefusedCheck:
         """The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; each node keeps its own for 14 days."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/refusals", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "code": code, "request_id": request_id, "member": member, "subject": subject, "per_caller": per_caller, "limit": limit}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/refusals", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "code": code, "request_id": request_id, "member": member, "subject": subject, "per_caller": per_caller, "to": to, "limit": limit, "after": after}))
 
     def list_rejected(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, code: str | None = None, limit: int | None = None) -> c.RejectedEvents:
         """List the account's latest rejected events from every live node; nodes keep a few in memory."""
@@ -2359,9 +2359,9 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List a budget's active raises, oldest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments/{id}/raises", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
-    def iter_refusals(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, code: str | None = None, request_id: str | None = None, member: str | None = None, subject: str | None = None, per_caller: int | None = None, limit: int | None = None) -> AsyncIterator[c.RefusedCheck]:
+    def iter_refusals(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, code: str | None = None, request_id: str | None = None, member: str | None = None, subject: str | None = None, per_caller: int | None = None, to: str | datetime | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.RefusedCheck]:
         """Iterates over the items of all pages. The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; each node keeps its own for 14 days."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/refusals", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "code": code, "request_id": request_id, "member": member, "subject": subject, "per_caller": per_caller, "limit": limit}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/refusals", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "code": code, "request_id": request_id, "member": member, "subject": subject, "per_caller": per_caller, "to": to, "limit": limit, "after": after}))
 
     def iter_rejected(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, code: str | None = None, limit: int | None = None) -> AsyncIterator[c.RejectedEvent]:
         """Iterates over the items of all pages. List the account's latest rejected events from every live node; nodes keep a few in memory."""
@@ -2651,9 +2651,9 @@ class AsyncOperations(AsyncControlPlane):
         """List a budget's active raises, oldest first."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/assignments/{id}/raises", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
-    async def list_refusals(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, code: str | None = None, request_id: str | None = None, member: str | None = None, subject: str | None = None, per_caller: int | None = None, limit: int | None = None) -> c.ListRefusedCheck:
+    async def list_refusals(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, code: str | None = None, request_id: str | None = None, member: str | None = None, subject: str | None = None, per_caller: int | None = None, to: str | datetime | None = None, limit: int | None = None, after: str | None = None) -> c.ListRefusedCheck:
         """The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; each node keeps its own for 14 days."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/refusals", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "code": code, "request_id": request_id, "member": member, "subject": subject, "per_caller": per_caller, "limit": limit}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/refusals", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "code": code, "request_id": request_id, "member": member, "subject": subject, "per_caller": per_caller, "to": to, "limit": limit, "after": after}))
 
     async def list_rejected(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, code: str | None = None, limit: int | None = None) -> c.RejectedEvents:
         """List the account's latest rejected events from every live node; nodes keep a few in memory."""
