@@ -27,7 +27,8 @@ var rootsOnce sync.Once
 // without any, such as an empty container, gets Mozilla's.
 func trustRoots(caFile string) error {
 	platform := runtime.GOOS == "darwin" || runtime.GOOS == "windows" // verifies by itself, and takes no more roots
-	if caFile == "" && (platform || hasRootsFile()) {
+	hasOwnRoots := platform || hasRootsFile()
+	if hasOwnRoots && caFile == "" {
 		return nil // x509 reads the system's roots at the first handshake, which most commands never make
 	}
 	pool, err := x509.SystemCertPool()

@@ -55,7 +55,8 @@ func (h *Handlers) erase(ctx context.Context, in *eraseInput) (*api.Response[cli
 		}
 	})
 	out := wireErasure(&preview, strings.HasPrefix(c.Subject, api.MemberPrefix))
-	if refused, _ := h.refusals(ctx, enforcer.RefusalsRequest{Account: in.Account, Subject: c.Subject, Limit: api.PageMax}); len(refused) > 0 {
+	refused, _ := h.refusals(ctx, enforcer.RefusalsRequest{Account: in.Account, Subject: c.Subject, Limit: api.PageMax})
+	if len(refused) > 0 {
 		out.Removed["refusals"] = int64(len(refused))
 	}
 	if out.DryRun = in.Body.DryRun; !out.DryRun {

@@ -165,7 +165,8 @@ func (p *Plane) Config() api.Config {
 		Refusals: func(_ context.Context, q enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []fsm.NodeNum) {
 			found := slices.DeleteFunc(slices.Clone(p.Refusals), func(x enforcer.NodeRefusal) bool {
 				lacksSubject := q.Subject != "" && !strings.Contains(string(x.Subjects), q.Subject)
-				return lacksSubject || q.Before != 0 && x.At >= q.Before
+				isTooNew := q.Before != 0 && x.At >= q.Before
+				return lacksSubject || isTooNew
 			})
 			return found[:min(q.Limit, len(found))], nil
 		},

@@ -49,7 +49,8 @@ func (r Ranking[T]) Page(ctx context.Context, a *API) (rows []T, next string, er
 			return nil, "", err
 		}
 		if len(rows) > rankedAhead+1 {
-			rows, kept.isWhole = slices.Clone(rows[:rankedAhead+1]), false
+			rows = slices.Clone(rows[:rankedAhead+1])
+			kept.isWhole = false
 		}
 		kept.size = len(rows)
 	}
@@ -58,7 +59,8 @@ func (r Ranking[T]) Page(ctx context.Context, a *API) (rows []T, next string, er
 	}
 	next = r.CursorAfter(&rows[r.Limit-1])
 	if rest := rows[r.Limit:]; kept.isWhole || len(rest) > r.Limit {
-		kept.rows, kept.cursor = rest, next
+		kept.rows = rest
+		kept.cursor = next
 		a.rankings.keep(reader, kept)
 	}
 	return rows[:r.Limit:r.Limit], next, nil

@@ -134,7 +134,9 @@ func (h *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesI
 }
 
 // answerSummaries completes the rows of a page.
-func (h *Handlers) answerSummaries(ctx context.Context, page *summaryPage, offer func()) (*api.Response[client.List[client.Summary]], error) {
+func (h *Handlers) answerSummaries(
+	ctx context.Context, page *summaryPage, offer func(),
+) (*api.Response[client.List[client.Summary]], error) {
 	winners, next, err := page.take(ctx, h.API, offer)
 	if err != nil {
 		return nil, err

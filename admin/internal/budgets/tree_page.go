@@ -86,7 +86,8 @@ func (h *Handlers) winners(ctx context.Context, in *getTreeInput, page *treePage
 		}
 		return page.first.Sorted(), !page.first.Full(), err
 	}
-	entries, next, err := api.Ranking[treeEntry]{After: in.After, Limit: in.Limit, Rank: rank, CursorAfter: page.cursorAfter}.Page(ctx, h.API)
+	ranking := api.Ranking[treeEntry]{After: in.After, Limit: in.Limit, Rank: rank, CursorAfter: page.cursorAfter}
+	entries, next, err := ranking.Page(ctx, h.API)
 	h.Machine().View(func(v *fsm.View) {
 		hasLeft := func(e treeEntry) bool { return !v.Within(in.Account, e.at.Entity, in.Subtree) }
 		entries = slices.DeleteFunc(entries, hasLeft)

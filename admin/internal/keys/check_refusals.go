@@ -60,7 +60,9 @@ func (h *Handlers) listRefusals(ctx context.Context, in *listRefusalsInput) (*ap
 	all = h.refusalsSeen(ctx, in.Account, all)
 	var page client.List[client.RefusedCheck]
 	h.Machine().View(func(v *fsm.View) {
-		page = api.ListOf(all, next, func(x *enforcer.NodeRefusal) client.RefusedCheck { return WireRefusal(ctx, v, x, names.Name(x.Node)) })
+		page = api.ListOf(all, next, func(x *enforcer.NodeRefusal) client.RefusedCheck {
+			return WireRefusal(ctx, v, x, names.Name(x.Node))
+		})
 	})
 	return &api.Response[client.List[client.RefusedCheck]]{Index: index, Body: page}, nil
 }
@@ -69,7 +71,8 @@ func (h *Handlers) listRefusals(ctx context.Context, in *listRefusalsInput) (*ap
 func (h *Handlers) refusalsNear(ctx context.Context, q enforcer.RefusalsRequest) []enforcer.NodeRefusal {
 	seesAll := false
 	h.Machine().View(func(v *fsm.View) {
-		if seesAll = api.Sees(ctx, v, q.Account, "ledger:read") == nil; seesAll {
+		seesAll = api.Sees(ctx, v, q.Account, "ledger:read") == nil
+		if seesAll {
 			return
 		}
 		rights := api.Caller(ctx).In(q.Account)

@@ -146,7 +146,8 @@ func (h *Handlers) getRevenue(ctx context.Context, in *revenuePageInput) (*api.R
 		return rows, true, nil
 	}
 	cursorAfter := func(last *placeInReport) string { return api.SeqCursor(uint64(last.row + 1)) }
-	rows, next, err := api.Ranking[placeInReport]{After: in.After, Limit: in.Limit, Rank: rank, CursorAfter: cursorAfter}.Page(ctx, h.API)
+	ranking := api.Ranking[placeInReport]{After: in.After, Limit: in.Limit, Rank: rank, CursorAfter: cursorAfter}
+	rows, next, err := ranking.Page(ctx, h.API)
 	if err != nil {
 		return nil, err
 	}

@@ -67,7 +67,8 @@ func (h *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput
 		return rows[min(offset, len(rows)):], true, err
 	}
 	cursorAfter := func(*spendRow) string { return strconv.Itoa(offset + in.Limit) }
-	rows, next, err := api.Ranking[spendRow]{After: in.After, Limit: in.Limit, Rank: rank, CursorAfter: cursorAfter}.Page(ctx, h.API)
+	ranking := api.Ranking[spendRow]{After: in.After, Limit: in.Limit, Rank: rank, CursorAfter: cursorAfter}
+	rows, next, err := ranking.Page(ctx, h.API)
 	if err != nil {
 		return nil, err
 	}
@@ -78,10 +79,11 @@ func (h *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput
 	who := api.Caller(ctx)
 	h.Machine().View(func(v *fsm.View) {
 		for _, r := range rows {
-			var isSeen bool
-			if r.Member, isSeen = members.MemberSeen(ctx, v, r.stored); !isSeen {
+			member, isSeen := members.MemberSeen(ctx, v, r.stored)
+			if !isSeen {
 				continue
 			}
+			r.Member = member
 			r.Member.ReadOnly = who.Token() == nil && !people.Of(v).MayRule(v, who.In(in.Account), r.stored)
 			page.Items = append(page.Items, r.MemberSpend)
 			page.Remainder = r.remainder
@@ -91,7 +93,9 @@ func (h *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput
 }
 
 // rankMembers returns all rows in order, and what they leave of the account's spend.
-func (h *Handlers) rankMembers(ctx context.Context, in *listMemberSpendInput, zone period.Zone) ([]spendRow, *client.OtherSpend, error) {
+func (h *Handlers) rankMembers(
+	ctx context.Context, in *listMemberSpendInput, zone period.Zone,
+) ([]spendRow, *client.OtherSpend, error) {
 	var places []string
 	h.Machine().View(func(v *fsm.View) { places = ledgerPlaces(ctx, v, in.Account) })
 	sums, err := h.sumsOfMembers(ctx, in.Account, zone, places, "")
