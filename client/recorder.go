@@ -266,16 +266,9 @@ func (e *UnsentError) Unwrap() error { return e.Cause }
 // Close takes no more events, sends those that it has, and waits for the answers. If ctx ends
 // first, or the token stays refused for two seconds, it returns the rest as an *UnsentError. A second Close returns ErrClosed.
 func (r *Recorder) Close(ctx context.Context) error {
-	r.mu.Lock()
-	if r.closed {
-		r.mu.Unlock()
+	if wasOpen := r.takeNoMore(); !wasOpen {
 		return fmt.Errorf("recorder: %w", ErrClosed)
 	}
-	r.closed = true
-	r.closedAt = time.Now()
-	r.announce()
-	r.mu.Unlock()
-	r.nudge()
 	select {
 	case <-r.done:
 	case <-ctx.Done():
@@ -289,6 +282,20 @@ func (r *Recorder) Close(ctx context.Context) error {
 	unsent := &UnsentError{Events: r.client.unseal(r.unsent), Cause: context.Cause(r.ctx)}
 	r.client.logUnsent(unsent) // a deferred Close drops its error
 	return unsent
+}
+
+// takeNoMore lets run end once the queue is empty.
+func (r *Recorder) takeNoMore() (wasOpen bool) {
+	defer r.nudge()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.closed {
+		return false
+	}
+	r.closed = true
+	r.closedAt = time.Now()
+	r.announce()
+	return true
 }
 
 // unseal decodes events that this client encoded itself.

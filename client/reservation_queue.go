@@ -100,6 +100,7 @@ func (q *commitQueue) discard() {
 	q.closed = true
 	q.mu.Unlock()
 	if recorder != nil {
+		recorder.takeNoMore()
 		recorder.abandon(ErrClosed)
 		<-recorder.done
 	}
