@@ -97,3 +97,14 @@ func TestALongListIsCounted(t *testing.T) {
 		t.Error(said.String())
 	}
 }
+
+func TestAnEntryWithAnEmptyValueOfMetadataDiffersFromOneWithoutIt(t *testing.T) {
+	entity := func(metadata map[string]string) *client.Entity {
+		return &client.Entity{ID: "e", Type: "team", Metadata: metadata}
+	}
+	with, without := entity(map[string]string{"a": "1", "c": ""}), entity(map[string]string{"a": "1"})
+	repeats := func(stored, write *client.Entity) bool { return kindOf("entities").repeats("acme", stored, write) }
+	if repeats(with, without) || repeats(without, with) || !repeats(with, with) {
+		t.Error("apply would skip a change, or write none")
+	}
+}

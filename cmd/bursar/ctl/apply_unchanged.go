@@ -70,8 +70,25 @@ func (k *kind) repeats(account string, stored, write any) bool {
 	}
 	before := setting.Writable(change.ObjectOf(stored))
 	after := setting.Replace(before, setting.Writable(given))
+	if !slices.Equal(emptyEntries(before), emptyEntries(after)) {
+		return false
+	}
 	differences := change.Scope{Account: account, Numbered: true}.Diff(setting, before, after)
 	return !slices.ContainsFunc(differences, func(d change.Difference) bool { return !d.OnlyDefault() && !isSameInstant(d) })
+}
+
+// emptyEntries returns the keys with an empty text in a resource's maps, such as its metadata. A Diff takes them for absent.
+func emptyEntries(resource change.Object) (keys []string) {
+	for name, field := range resource {
+		entries, _ := field.(change.Object)
+		for key, value := range entries {
+			if value == "" {
+				keys = append(keys, name+"."+key)
+			}
+		}
+	}
+	slices.Sort(keys)
+	return keys
 }
 
 // changesHands reports whether a write may make a budget its writer's: one of a customer, or a cap at a shared provider.
