@@ -35,11 +35,10 @@ type Ranking[T any] struct {
 // Page returns the request's rows, and the next cursor, which is empty at the end. The rows may be a minute old, so a
 // handler that adds present values to them must see to it that the caller may still know those.
 func (r Ranking[T]) Page(ctx context.Context, a *API) (rows []T, next string, err error) {
-	reader := readerOf(ctx)
-	kept := a.rankings.take(reader)
+	kept := a.rankings.take(readerAt(ctx, r.After))
 	rows, isKept := kept.rows.([]T)
 	fillsPage := kept.isWhole || len(rows) > r.Limit
-	if !isKept || kept.cursor != r.After || !fillsPage {
+	if !isKept || !fillsPage {
 		size := rankedAhead
 		if r.After == "" { // most callers read no further
 			size = r.Limit
@@ -60,19 +59,18 @@ func (r Ranking[T]) Page(ctx context.Context, a *API) (rows []T, next string, er
 	next = r.CursorAfter(&rows[r.Limit-1])
 	if rest := rows[r.Limit:]; kept.isWhole || len(rest) > r.Limit {
 		kept.rows = rest
-		kept.cursor = next
-		a.rankings.keep(reader, kept)
+		a.rankings.keep(readerAt(ctx, next), kept)
 	}
 	return rows[:r.Limit:r.Limit], next, nil
 }
 
-// reader is a digest of a request's credentials and of the list that it reads.
+// reader is a digest of a request's credentials, of the list that it reads, and of a cursor in that list.
 type reader [sha256.Size]byte
 
-func readerOf(ctx context.Context) reader {
+func readerAt(ctx context.Context, cursor string) reader {
 	r := Caller(ctx).sent
 	query := r.URL.Query()
-	query.Del("after")
+	query.Set("after", cursor)
 	query.Del("limit")
 	return sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q", r.Header["Authorization"], r.Header["Cookie"], r.URL.Path, query.Encode()))
 }
@@ -80,13 +78,12 @@ func readerOf(ctx context.Context) reader {
 // keptRanking is the rows that follow a cursor.
 type keptRanking struct {
 	rows    any
-	cursor  string
 	isWhole bool
 	size    int // of the whole ranking, whose memory rows keeps
 	ends    time.Time
 }
 
-// rankings has the latest ranking of each reader. The zero value is empty.
+// rankings has the ranking of each reader. The zero value is empty.
 type rankings struct {
 	mu   sync.Mutex
 	of   map[reader]keptRanking

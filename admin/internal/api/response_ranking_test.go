@@ -62,7 +62,7 @@ func TestARankingServesOneCallersNextPageForAMinute(t *testing.T) {
 			n.page(token, after, 10)
 			return n.ranked > before
 		}
-		if !ranks("a", "") || ranks("a", "10") || !ranks("b", "20") || ranks("a", "20") || !ranks("a", "20") || !ranks("a", "") {
+		if !ranks("a", "") || ranks("a", "10") || !ranks("b", "20") || !ranks("a", "") || ranks("a", "20") || !ranks("a", "20") || !ranks("a", "") {
 			t.Errorf("after %d rankings, a page has the wrong source", n.ranked)
 		}
 		time.Sleep(rankingLives)

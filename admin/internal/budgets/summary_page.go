@@ -221,7 +221,7 @@ type builtSummary struct {
 func (p *summaryPage) build(ctx context.Context, v *fsm.View, rows []summaryRow) (built []builtSummary) {
 	for _, r := range rows {
 		s, ok := v.Standing(r.account, r.at.ID, p.Capability, p.now)
-		if !ok || !v.Within(r.account, r.at.ID, p.subtree) { // it may have moved since
+		if !ok || !isListedBelow(v, r.account, r.at.ID, p.subtree) {
 			continue
 		}
 		r.hidden = r.hidden || !mayRead(ctx, v, r.account, "assignment:read", r.at.ID)

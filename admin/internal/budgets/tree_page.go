@@ -89,10 +89,16 @@ func (h *Handlers) winners(ctx context.Context, in *getTreeInput, page *treePage
 	ranking := api.Ranking[treeEntry]{After: in.After, Limit: in.Limit, Rank: rank, CursorAfter: page.cursorAfter}
 	entries, next, err := ranking.Page(ctx, h.API)
 	h.Machine().View(func(v *fsm.View) {
-		hasLeft := func(e treeEntry) bool { return !v.Within(in.Account, e.at.Entity, in.Subtree) }
+		hasLeft := func(e treeEntry) bool { return !isListedBelow(v, in.Account, e.at.Entity, in.Subtree) }
 		entries = slices.DeleteFunc(entries, hasLeft)
 	})
 	return entries, next, err
+}
+
+// isListedBelow reports whether an entity of a ranking is still in its subtree, and not archived.
+func isListedBelow(v *fsm.View, account, id, subtree string) bool {
+	e := v.Entity(account, id)
+	return e != nil && !e.Archived && v.Within(account, id, subtree)
 }
 
 func (p *treePage) cursorAfter(last *treeEntry) string {

@@ -59,7 +59,7 @@ const dataIntroduction = "Every error is a [Problem](#problem-object) with one o
 
 const controlIntroduction = `- Requests go to ~--admin-addr~, with ~Authorization: Bearer~ and an access token.
 - Each route names the permission that a member needs. [Some permissions include others](people.md#custom-roles). ~cluster~ needs a token for all accounts, ~any~ no particular permission, and ~none~ no token.
-- A page is ~{"items":[…],"next":"…"}~. Pass ~next~ as ~after~ until it is ~null~.
+- A page is ~{"items":[…],"next":"…"}~. Pass ~next~ as ~after~ until it is ~null~. In a list that is sorted by an amount, the order of later pages may be a minute old, and usage that arrives between pages can move a row past the cursor.
 - Every error is a [Problem](#problem-object) with a stable ~code~. An unknown request field is a 400.
 - The response header ~Bursar-Index~ is the log index that was read or written.
 - Times are in RFC 3339. One after the year 9999 in UTC, such as ~9999-12-31T23:59:59-05:00~, counts as the end of that year.
