@@ -100,7 +100,7 @@ func TestALongListIsCounted(t *testing.T) {
 
 func TestAnEntryWithAnEmptyValueOfMetadataDiffersFromOneWithoutIt(t *testing.T) {
 	entity := func(metadata map[string]string) *client.Entity {
-		return &client.Entity{ID: "e", Type: "team", Metadata: metadata}
+		return &client.Entity{ID: "e", Type: "team", Parent: new("acme"), Metadata: metadata}
 	}
 	with, without := entity(map[string]string{"a": "1", "c": ""}), entity(map[string]string{"a": "1"})
 	repeats := func(stored, write *client.Entity) bool { return kindOf("entities").repeats("acme", stored, write) }
