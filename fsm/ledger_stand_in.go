@@ -152,7 +152,7 @@ func (c ReplaceStandIns) Needs() Version {
 	if c.Unpriced {
 		return Version13
 	}
-	return OldestServingVersion
+	return 0
 }
 
 func (ReplaceStandIns) kind() kind { return kindReplaceStandIns }

@@ -38,7 +38,7 @@ func (c Command) Needs() fsm.Version {
 	if sendsProtobuf || hasOwnPrices {
 		return fsm.Version13
 	}
-	return fsm.OldestServingVersion
+	return 0
 }
 
 // Name names a provider, a sink, an MCP server or a guardrail.

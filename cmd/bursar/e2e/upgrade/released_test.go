@@ -68,6 +68,11 @@ func eachRecording(t *testing.T, endings []string, f func(t *testing.T, dir stri
 	if !suite.Full() {
 		names = []string{recordings[0], newestRecording}
 	}
+	eachOf(t, names, endings, f)
+}
+
+// eachOf is eachRecording for some recordings, however long the run is.
+func eachOf(t *testing.T, names, endings []string, f func(t *testing.T, dir string)) {
 	for _, name := range names {
 		for _, ending := range endings {
 			t.Run(name+"/"+ending, func(t *testing.T) { f(t, filepath.Join(releasedDir, name, ending)) })
@@ -239,7 +244,7 @@ func TestExportsOfEveryReleaseVerifyUnlessChanged(t *testing.T) {
 // finish its log, if it writes the same bytes for the same entries.
 func TestTheLogOfEveryReleaseIsAppliedAsThatReleaseDid(t *testing.T) {
 	t.Parallel()
-	eachRecording(t, []string{stopped}, func(t *testing.T, recorded string) {
+	eachOf(t, recordings, []string{stopped}, func(t *testing.T, recorded string) {
 		dir := t.TempDir()
 		unpack(t, filepath.Join(recorded, "nodes.tar.gz"), dir)
 		theirs, ours := openState(t, filepath.Join(dir, "node-3")), openState(t, t.TempDir())
