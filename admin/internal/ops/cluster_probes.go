@@ -2,6 +2,7 @@ package ops
 
 import (
 	"net/http"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -45,15 +46,28 @@ func (h *Handlers) probeRoutes(mux *http.ServeMux, g prometheus.Gatherer) {
 
 // seesSpend reports whether a scrape has a token that reads all accounts. Any other token counts as none, because a 401
 // would blind all monitoring on the day that a token expires.
-func (h *Handlers) seesSpend(r *http.Request) (sees bool) {
+func (h *Handlers) seesSpend(r *http.Request) bool {
 	if r.Header.Get("Authorization") == "" {
 		return false
 	}
-	if who, err := h.Identify(r); err == nil && who.Confined() == nil {
-		h.Machine().View(func(v *fsm.View) { sees = who.Operates(v) })
+	judged, scrape := make(chan bool, 1), r.Clone(r.Context())
+	go func() { // it waits for the state, which an entry that is stuck keeps locked
+		sees := false
+		if who, err := h.Identify(scrape); err == nil && who.Confined() == nil {
+			h.Machine().View(func(v *fsm.View) { sees = who.Operates(v) })
+		}
+		judged <- sees
+	}()
+	select {
+	case sees := <-judged:
+		return sees
+	case <-time.After(tokenPatience):
+		return false
 	}
-	return sees
 }
+
+// tokenPatience is how long a scrape waits for its token to be judged.
+const tokenPatience = 2 * time.Second
 
 func ok(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", api.TypeJSON)
