@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/bursar-dev/bursar/internal/invariants"
 )
 
 // rootIsOwners lets nobody with roles divide a pool of the root.
@@ -223,6 +225,9 @@ func (r *rig) customers(n int, budgets func(customer, user string) []AssignmentP
 }
 
 func TestAnAllocationCostsTheSameAmongManyCustomers(t *testing.T) {
+	if invariants.Enabled {
+		t.Skip("the assertions read every allocation")
+	}
 	monthly := func(entity string, limit int64, mode Mode) AssignmentPut {
 		return AssignmentPut{Assignment: Assignment{
 			ID: "asg_" + entity, Entity: entity, Capability: CapRequests, Cadence: Cadence{Every: EveryMonth, Timezone: "UTC"}, Limit: limit, Mode: mode,

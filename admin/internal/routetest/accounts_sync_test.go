@@ -195,10 +195,17 @@ func (r syncRig) randomSync(dice *rand.Rand) {
 		}
 	}
 
-	index, _ := r.Machine.Applied()
-	again := admintest.Decoded[client.SyncChanges](r.t, r.inert(r.Root, under, body).Body)
-	if later, _ := r.Machine.Applied(); later != index || fmt.Sprint(again) != fmt.Sprint(client.SyncChanges{Missing: want.Missing}) {
-		r.t.Fatalf("%s again: %+v, and %d log entries", body, again, later-index)
+	repeat := func() (entries uint64) {
+		index, _ := r.Machine.Applied()
+		again := admintest.Decoded[client.SyncChanges](r.t, r.inert(r.Root, under, body).Body)
+		if fmt.Sprint(again) != fmt.Sprint(client.SyncChanges{Missing: want.Missing}) {
+			r.t.Fatalf("%s again: %+v", body, again)
+		}
+		later, _ := r.Machine.Applied()
+		return later - index
+	}
+	if repeat() > 0 && repeat() > 0 { // the audit entry of an earlier refusal is written in the background
+		r.t.Fatalf("%s writes to the log each time", body)
 	}
 }
 

@@ -262,6 +262,9 @@ func TestWhatABurstIsBilledBuysAnswers(t *testing.T) {
 	}
 }
 
+// plainModelsMost is what plainModel writes without an output limit, by the built-in facts.
+const plainModelsMost = 16_384
+
 // lastCents is a lone caller without streams, who calls until a budget refuses.
 type lastCents struct {
 	limit     int64 // 0: the calls have none
@@ -287,7 +290,7 @@ func (c lastCents) play(t *testing.T, r *trio, random *rand.Rand) {
 	}
 	for i := 0; ; i++ {
 		r.fails = func(id string) bool { return id == trioIDs[0] && i >= c.failsFrom }
-		o, body := order{takes: c.takes, pace: 2_000_000, length: cmp.Or(c.limit, 64_000)}, object{}
+		o, body := order{takes: c.takes, pace: 2_000_000, length: cmp.Or(c.limit, plainModelsMost)}, object{}
 		if i < c.short {
 			o.length = 20 + random.Int64N(200)
 		}

@@ -27,7 +27,8 @@ type orchard struct {
 	serial int
 	seen   map[string]int // kinds of rows that were judged
 
-	countsWithin map[string]string // the customer of each budget that a move has begun anew
+	arrivals     map[string][]arrival // of each user at another customer, oldest first
+	countsWithin map[string]string    // the customer of each budget that a move has begun anew
 }
 
 const (
@@ -43,6 +44,7 @@ func anyOf[T any](dice *rand.Rand, choices ...T) T { return choices[dice.IntN(le
 func newOrchard(t *testing.T, dice *rand.Rand) *orchard {
 	born := time.Date(2027, 1, 1+dice.IntN(365), 0, dice.IntN(24*60), 0, 0, time.UTC)
 	o := &orchard{install: newInstall(t, born, 0), dice: dice, seen: map[string]int{}, countsWithin: map[string]string{}}
+	o.arrivals = map[string][]arrival{}
 	o.root = must(client.NewAdmin([]string{"http://localhost"}, rootToken, client.WithHTTPClient(&http.Client{Transport: o.install})))
 	o.do("PUT /v1/entity-types", object{"entity_types": []object{{"id": "project"}, {"id": "customer"}, {"id": "team"}, {"id": "user"}}})
 	o.do("PUT /v1/capabilities", object{"capabilities": []object{
@@ -218,13 +220,14 @@ func (o *orchard) judgeSpendable(r *client.EntityRow) {
 func (o *orchard) judgeUsage(r *client.EntityRow, lines []client.LedgerLine, budgets map[string]client.Assignment) {
 	o.t.Helper()
 	var sum int64
+	b := budgets[r.Assignment]
+	within := cmp.Or(o.countsWithin[r.Assignment], o.customerAt(r.ID, *cmp.Or(b.CreatedAt, new(time.Time))), r.ID)
 	for _, line := range lines {
-		isWithin := slices.Contains(line.Chain, cmp.Or(o.countsWithin[r.Assignment], r.ID))
+		isWithin := slices.Contains(line.Chain, within)
 		if slices.Contains(line.Chain, r.ID) && isWithin && !line.At.Before(r.PeriodStart) {
 			sum += line.Usage[r.Capability]
 		}
 	}
-	b := budgets[r.Assignment]
 
 	isWhole := r.Limit == nil || r.CreditRemaining != nil || b.Backfill || b.CreatedAt.Before(r.PeriodStart)
 	if r.Used > sum || isWhole && r.Used != sum {
@@ -355,6 +358,22 @@ func (o *orchard) move(user, parent string) {
 	for _, b := range decoded[client.List[client.Assignment]](o.do("GET "+orchardPath+"/assignments?entity="+user, nil)).Items {
 		o.countsWithin[b.ID] = customer
 	}
+	o.arrivals[user] = append(o.arrivals[user], arrival{time.Now(), customer})
+}
+
+type arrival struct {
+	at       time.Time
+	customer string
+}
+
+// customerAt returns the customer to which a user had been moved by a time, or "". A new budget counts only that one's lines.
+func (o *orchard) customerAt(user string, at time.Time) (customer string) {
+	for _, a := range o.arrivals[user] {
+		if a.at.Before(at) {
+			customer = a.customer
+		}
+	}
+	return customer
 }
 
 func (o *orchard) judge() {

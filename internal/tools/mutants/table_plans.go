@@ -24,7 +24,7 @@ var planBugs = []bug{
 		breaks: "INV5: a call passes by the old limit after the cut was answered",
 		file:   "enforcer/check_levels.go",
 		old:    "p != nil && p.Deferred",
-		new:    "false",
+		new:    "p != nil && false",
 		test:   "TestAPlanOfVeryManyEntitiesAppliesToTheNextCall",
 	},
 	{
