@@ -32,8 +32,8 @@ func (h *Handlers) streamAuditTable(ctx context.Context, filter fsm.AuditFilter,
 			wire := namedAudit(h.Machine())
 			for i := range items {
 				e := wire(&items[i])
-				h.wordEntry(&e, filter.Account == "")
-				rows = append(rows, []string{e.At.In(zone).Format(time.DateTime), statement.Inert(e.Sentence)})
+				sentence := h.sentenceOf(e, filter.Account == "")
+				rows = append(rows, []string{e.At.In(zone).Format(time.DateTime), statement.Inert(sentence)})
 			}
 			err = csv.NewWriter(w).WriteAll(rows)
 			rows, after = nil, next

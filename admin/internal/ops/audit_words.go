@@ -44,7 +44,15 @@ type auditedAmounts struct {
 
 // wordEntry gives an entry its sentence, its title and its changes. Pseudonyms stay in the last two, as in its documents.
 // readsAll says that the reader sees the trails of all accounts.
-func (h *Handlers) wordEntry(e *client.AuditEntry, readsAll bool) {
+func (h *Handlers) wordEntry(e *client.AuditEntry, readsAll bool) { h.word(e, readsAll, true) }
+
+// sentenceOf is wordEntry for the sentence alone. Most of the work is in the changes, which few sentences name.
+func (h *Handlers) sentenceOf(e client.AuditEntry, readsAll bool) string {
+	h.word(&e, readsAll, false)
+	return e.Sentence
+}
+
+func (h *Handlers) word(e *client.AuditEntry, readsAll, listsChanges bool) {
 	noun, _, _ := strings.Cut(e.Action, ".")
 	account := api.OrEmpty(e.Account)
 	scope := h.ScopeOf(account)
@@ -75,7 +83,11 @@ func (h *Handlers) wordEntry(e *client.AuditEntry, readsAll bool) {
 		subject.budget = new(change.BudgetOf(budget))
 		e.Title = api.Shown(scope.BudgetWords(*subject.budget))
 	}
-	for _, d := range scope.Diff(cmp.Or(auditedSettings()[noun], auditedSettings()[""]), from, to) {
+	var differences []change.Difference
+	if listsChanges || strings.Contains(subject.phrase(), "{changes}") {
+		differences = scope.Diff(cmp.Or(auditedSettings()[noun], auditedSettings()[""]), from, to)
+	}
+	for _, d := range differences {
 		if !d.OnlyDefault() && len(e.Changes) < maxAuditChanges {
 			e.Changes = append(e.Changes, api.ShownWords(scope.Describe(d)))
 		}
