@@ -25,7 +25,7 @@ const asOperator = "BURSAR_TOKEN=$(cat bursar-cluster/data/node-1/root-token) "
 var assumed = map[string]string{
 	"bursar raise create acme cleo":        "bursar default admit acme everybody cleo@acme.test",
 	"bursar cost-report import":            `printf "user_email,total_net_spend_usd\ndan@acme.test,60\n" > spend-2026-10-01-to-2026-10-31.csv`,
-	"bursar entity set acme customers --o": "bursar entity set acme customers project && bursar entity set acme globex project --parent customers",
+	"bursar entity set acme customers --o": "bursar entity set acme customers project && bursar entity set acme globex customer --parent customers",
 	"export BURSAR_KEY":                    "bursar key create acme alice desktop --budget usd=10/day",
 	"bursar provider set openai --webs":    "bursar provider set openai --preset openai --credential-file openai.key --websockets realtime",
 	"bursar provider set openai --pres":    "bursar provider delete openai",
