@@ -24,8 +24,8 @@ test("somebody is invited with a role at a place, and it is explained what he ma
   await expect(said).toContainText("No");
   const { allowed } = await ask("/v1/accounts/acme/explain", "POST", { member: ada.id, action: "assignment:write", entity: "search" });
   expect(allowed).toBe(false);
-  await chooseAction(page, "Remove");
-  await dialog.getByRole("button", { name: "Remove" }).click();
+  await chooseAction(page, "Withdraw invitation");
+  await dialog.getByRole("button", { name: "Withdraw invitation" }).click();
   await expect(page.getByRole("row", { name: email })).toHaveCount(0);
 });
 

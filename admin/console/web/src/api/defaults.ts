@@ -1,6 +1,8 @@
 // Default budgets as people read them.
 import { get, type Schemas } from "./client";
-import { useAsk } from "./queries";
+import type { Limit } from "./limits";
+import { useMe } from "./me";
+import { useAccount, useAsk, type Kin } from "./queries";
 import { sameMeasure } from "./stops";
 import { count, limitText } from "./words";
 
@@ -16,6 +18,20 @@ export const useInheritedDefaults = (enabled: boolean) =>
       get("/v1/accounts/{account}/defaults", { account }, { limit: 1000, inherited: true }),
     { enabled },
   );
+
+/** Whether a default gives a budget like one of the holder at the end of a chain. */
+export function useHasDefault(chain: Kin[]) {
+  const { id: account } = useAccount();
+  const { data, isLoading } = useInheritedDefaults(useMe().can("assignment:read"));
+  function gives(d: Default, l: Limit): boolean {
+    const under = d.under ?? account;
+    const covers = l.subject
+      ? l.subject.startsWith(`${d.subject}:`) && under === l.entity
+      : d.type === chain.at(-1)?.type && chain.some((k) => k.id === under);
+    return covers && d.budgets.some((b) => sameMeasure(b, l));
+  }
+  return { hasDefault: (l: Limit) => !!data?.items.some((d) => gives(d, l)), isLoading };
+}
 
 /** "end_user" as "End user". */
 export const subjectName = (subject: string) => subject.charAt(0).toUpperCase() + subject.slice(1).replaceAll("_", " ");

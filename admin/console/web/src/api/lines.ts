@@ -10,12 +10,12 @@ export type LineFilter = Omit<Parameters<typeof ledger>[1], "limit" | "after" | 
 const page = 100;
 const mostFresh = 2_000; // then the list begins anew: what is that long is not being read
 
-export function useLines(filter: LineFilter, isLive: boolean) {
+export function useLines(filter: LineFilter, isLive: boolean, order?: "asc") {
   const { account } = useAddress();
-  const key = JSON.stringify(filter);
+  const key = JSON.stringify([filter, order]);
   const older = useInfiniteQuery<{ items: Line[]; next: string | null }, Problem, Line[], unknown[], string | undefined>({
     queryKey: [account, "lines", key],
-    queryFn: ({ pageParam }) => ledger(account, { ...filter, limit: page, after: pageParam }),
+    queryFn: ({ pageParam }) => ledger(account, { ...filter, order, limit: page, after: pageParam }),
     initialPageParam: undefined,
     getNextPageParam: (last) => last.next ?? undefined,
     select: (data) => data.pages.flatMap((p) => p.items),

@@ -1,5 +1,6 @@
 // What several pages ask for, each under one key, so that they share an answer.
 import { hashKey, keepPreviousData, useMutation, useQuery, useQueryClient, type UseQueryOptions } from "@tanstack/react-query";
+import { useRef } from "react";
 import { useAddress } from "../address";
 import { noAccount } from "../place";
 import { learnUnits } from "./amount";
@@ -51,14 +52,29 @@ export function useAsk<T>(key: unknown[], ask: (account: string) => Promise<T>, 
 export function useChange<I, O>(change: (input: I, account: string) => Promise<O>, then?: (output: O, input: I) => void) {
   const { account } = useAddress();
   const queries = useQueryClient();
-  return useMutation<O, Problem, I>({
-    mutationFn: (input) => change(input, account),
+  // A double click is faster than the render that disables its button.
+  const running = useRef(new Set<I>());
+  const mutation = useMutation<O, Problem, I>({
+    mutationFn: async (input) => {
+      try {
+        return await change(input, account);
+      } finally {
+        running.current.delete(input);
+      }
+    },
     onSuccess: async (output, input) => {
       then?.(output, input);
       await new Promise((closed) => setTimeout(closed, 50)); // what is gone now is not asked for again
       await queries.invalidateQueries();
     },
   });
+  const mutate: typeof mutation.mutate = (...args) => {
+    const input = args[0] as I;
+    if (running.current.has(input)) return;
+    running.current.add(input);
+    mutation.mutate(...args);
+  };
+  return { ...mutation, mutate };
 }
 
 /** The first accounts by id. useFoundAccounts finds the others. */

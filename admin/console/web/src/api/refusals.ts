@@ -1,6 +1,7 @@
 // The latest refused checks, those alike as one: whoever is refused tries again, and a list of tries hides the others.
-import { show } from "./amount";
+import { show, type Amount } from "./amount";
 import { get, type Schemas } from "./client";
+import { useMe } from "./me";
 import { useNames } from "./names";
 import { isKeyRules, usePolicyName } from "./policies";
 import { useAsk } from "./queries";
@@ -37,6 +38,24 @@ export const useRefusals = (filter: { entity?: string; key?: string; code?: stri
   const answer = useAsk(["refusals", filter], (account) => get("/v1/accounts/{account}/refusals", { account }, { ...filter, ...bounds }), { enabled });
   return { refused: answer.data && group(answer.data.items, bounds.limit, bounds.per_caller), error: answer.error };
 };
+
+type Counted = { assignment?: string; limit?: Amount | null; used: Amount };
+
+/**
+ * Tells whether a budget has refused a call, and has been neither charged nor changed since. It may have a little left,
+ * which is less than its calls need.
+ */
+export function useIsRefusing(): (budget: Counted) => boolean {
+  const { refused = [] } = useRefusals({ code: "budget_exhausted" }, useMe().can("ledger:read"));
+  const enforced = refused.filter((r) => !r.observed);
+  const latest = new Map(enforced.toReversed().map((r) => [r.denied_by?.assignment, r.denied_by]));
+  return (b) => {
+    const denied = latest.get(b.assignment);
+    if (!denied || Number(denied.limit) !== Number(b.limit)) return false;
+    const usedThen = [Number(denied.used), Number(denied.used) + Number(denied.reserved)]; // the ledger may have lagged
+    return usedThen.includes(Number(b.used));
+  };
+}
 
 /** "3×", or "10+". */
 export const timesOf = ({ count }: Refused) => (count.endsWith("+") ? count : `${count}×`);

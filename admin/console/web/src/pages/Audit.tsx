@@ -40,7 +40,9 @@ export function Audit() {
     queryFn: async ({ pageParam }) => (await take(api.GET("/v1/audit", { params: { query: { ...filter, after: pageParam, limit: 200 } }, headers: { Accept: "application/json" } }))) as Schemas["ListAuditEntry"],
     select: (d) => d.pages.flatMap((p) => p.items.map(namedEntry)), refetchInterval: live * 3,
   });
-  const verify = useChange(() => (query.all === "yes" ? take(api.GET("/v1/audit/verify")) : take(api.GET("/v1/accounts/{account}/audit/verify", { params: { path: { account } } }))));
+  // The operators' account also lists the changes of what all accounts share, which only the cluster's chain covers.
+  const listsShared = query.all === "yes" || (me.operator && !!trail.data?.some((e) => !e.account));
+  const verify = useChange(() => (listsShared ? take(api.GET("/v1/audit/verify")) : take(api.GET("/v1/accounts/{account}/audit/verify", { params: { path: { account } } }))));
   const save = useChange((to: Format) => download(`/v1/audit?${new URLSearchParams(tidy({ ...filter, with_sign_ins: withSignIns && "true" }))}`, to.accept, `${account}-${to.file}`));
   const open = trail.data?.find((e) => String(e.seq) === query.entry);
   return (
@@ -62,7 +64,7 @@ export function Audit() {
       <Failure error={verify.error ?? save.error} />
       {verify.data && (
         <Alert role="status" mb="sm" p="sm" variant="light" color={verify.data.valid ? "teal" : "red"} withCloseButton closeButtonLabel="Close" onClose={() => verify.reset()}>
-          {verify.data.valid ? `All ${verify.data.entries.toLocaleString("en")} changes are intact: none was altered or removed.` : `The chain is broken at change ${verify.data.broken_at}. Compare this node's disk with another's before you trust it.`}
+          {verify.data.valid ? "All changes are intact: none was altered or removed." : `The chain is broken at change ${verify.data.broken_at}. Compare this node's disk with another's before you trust it.`}
         </Alert>
       )}
       <div className={open ? "split open" : "split"}>

@@ -2,14 +2,14 @@
 import { Badge, Button, Group, Modal, Radio, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../address";
-import { api, get, take, type Problem, type Schemas } from "../api/client";
+import { api, get, health as readHealth, take, type Problem, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { fromNow } from "../api/time";
 import { budgetName, count as counted, noun } from "../api/words";
 import { Actions } from "../parts/Actions";
 import { Amount } from "../parts/Amount";
-import { redundancy, useHealth } from "../parts/Banner";
+import { redundancy } from "../parts/Banner";
 import { Holder, placeOf } from "../parts/BudgetCells";
 import { Card, Head } from "../parts/Card";
 import { Check } from "../parts/controls";
@@ -27,12 +27,15 @@ const why: Record<string, string> = {
 const statuses = { ok: "Healthy", degraded: "Degraded", unavailable: "Unavailable" };
 const tones = { ok: undefined, degraded: "warm", unavailable: "full" };
 
+/** The health is read with the nodes, so that it is never older than they are. */
+const readCluster = async () => ({ ...(await get("/v1/cluster")), health: await readHealth() });
+
 export function Cluster() {
-  const { data, error } = useAsk(["cluster"], () => get("/v1/cluster"));
+  const { data, error } = useAsk(["cluster"], readCluster);
   const members = data?.members.filter((m) => m.status !== "removed" || Object.keys(m.in_doubt).length) ?? [];
   const count = (s: string) => members.filter((m) => m.status === s).length;
   const doubtful = members.filter((m) => Object.values(m.in_doubt).some((n) => Number(n) > 0));
-  const health = useHealth().data;
+  const health = data?.health;
   const { missing } = useAccount();
   return (
     <div className="page">

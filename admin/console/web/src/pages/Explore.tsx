@@ -72,24 +72,19 @@ function Spend() {
   const offered: string[] = bucketsFor(span);
   const buckets = Object.entries(steps).map(([value, label]) => ({ value, label, disabled: !offered.includes(value) }));
   const hasDrivers = capability === "usd" && by !== "tool" && span.bucket !== "minute";
+  const hasForecast = !span.to && by !== "tool" && !member; // it is of this month, so a past range has none
+  const cacheMisses = { view: "cache", range: query.range, entity: query.entity, model: query.model };
   const call = topQuery(span, { ...ask, limit: charted });
   const group = groups.find((g) => g.value === data?.by) ?? { value: data?.by ?? by, label: "Group" };
   return (
     <div className="page">
       <Head title="Explore" note={member && "your own calls"}>
-        <To
-          size="sm"
-          page="explore"
-          q={{ view: "cache", range: query.range, entity: query.entity, model: query.model }}
-        >
-          Cache misses
-        </To>
         <PlacePicker permission="ledger:read" />
         <EntityFilter />
-        <UnitPicker param="metric" value={capability} />
-        <ViewPicker label="Group" param="by" value={by} data={labelled("By", groups)} />
-        <ViewPicker label="Then by" param="then" placeholder="Then by…" w={165} value={then} data={subgroups} />
-        <ViewPicker label="Steps" param="bucket" w={100} value={bucket} data={buckets} />
+        <UnitPicker param="metric" w={115} value={capability} />
+        <ViewPicker label="Group" param="by" w={130} value={by} data={labelled("By", groups)} />
+        <ViewPicker label="Then by" param="then" placeholder="Then by…" w={150} value={then} data={subgroups} />
+        <ViewPicker label="Steps" param="bucket" w={95} value={bucket} data={buckets} />
         <RangePicker standard="30d" />
       </Head>
       <KnownBills />
@@ -109,10 +104,18 @@ function Spend() {
           <div className="explore">
             <div className="stack">
               <section className="card" aria-label="Chart">
+                <header>
+                  <h2>{nameOf(capability)}</h2>
+                  <div className="card-tools">
+                    <To size="sm" page="explore" q={cacheMisses}>
+                      Cache misses
+                    </To>
+                  </div>
+                </header>
                 {chart.series.length ? (
                   <Chart
                     label={`${nameOf(capability)} by ${by}, ${span.label}`}
-                    height={300}
+                    height={200}
                     times={chart.times}
                     series={chart.series}
                     format={format}
@@ -122,7 +125,7 @@ function Spend() {
                   <div className="nothing">No calls match. Choose a longer range or another group.</div>
                 )}
               </section>
-              {by !== "tool" && !member && <ForecastTile entity={entity} model={query.model} capability={capability} />}
+              {hasForecast && <ForecastTile entity={entity} model={query.model} capability={capability} />}
             </div>
             <div className="stack">
               {totalOf(data).before && (

@@ -42,7 +42,9 @@ export function Ledger() {
     uncertain: query.flag === "uncertain" || undefined, unpriced: query.flag === "unpriced" || undefined, unattributed: query.flag === "unattributed" || undefined,
     from: span.from.toISOString(), to: span.to?.toISOString(),
   }), [query.event, entity, own, query.key, query.model, query.member, query.subject, query.capability, query.flag, span]);
-  const { lines, error, more, looking } = useLines(filter, !span.to && !query.event);
+  const order = query.order === "asc" && !query.event ? "asc" : undefined;
+  const sorted = { by: "time", ascending: !!order, choose: () => set({ order: order ? undefined : "asc" }) };
+  const { lines, error, more, looking } = useLines(filter, !span.to && !query.event && !order, order);
   const models = useAsk(["models", entity, span.name, span.from], (a) => top(a, span, { by: "model", entity, member: own, limit: 50 }), { refetchInterval: false });
   // A colleague's link may name a line that is far down the list by now.
   const named = (l: Line) => String(l.seq) === query.line;
@@ -72,7 +74,7 @@ export function Ledger() {
       <WrittenOffBetween from={span.from} to={span.to} enabled={me.holds("ledger:read")} />
       <WriteOffOffer error={error} />
       <div className={open ? "split open" : "split"}>
-        <Grid label="Calls" rows={lines} error={error} columns={columns} id={(l) => String(l.seq)} more={more} phone={{ second: (l) => <>{moment(l.at, zone)} · <Models line={l} /></> }}
+        <Grid key={order} label="Calls" sorted={sorted} rows={lines} error={error} columns={columns} id={(l) => String(l.seq)} more={more} phone={{ second: (l) => <>{moment(l.at, zone)} · <Models line={l} /></> }}
           selected={(l) => l.seq === open?.seq} onSelect={(l) => set({ line: l ? String(l.seq) : undefined }, { replace: !!query.line })}
           empty={looking ? "Searching the ledger…" : <NoCalls filtered={Object.keys(query).length > 0} />} />
         {open && <LinePanel key={open.event_id} line={open} close={() => set({ line: undefined, event: undefined })} />}
@@ -98,7 +100,7 @@ function Cost({ line: l, model }: { line: Line; model?: string }) {
 
 /** With a model, calls of several parts show that model's share, so that the rows add up to the sum that led here. */
 const columnsOf = (zone: string, model?: string): Column<Line>[] => [
-  { name: "Time", width: "8.6rem", mid: true, cell: (l) => <time dateTime={l.at}>{moment(l.at, zone)}</time> },
+  { name: "Time", sort: "time", width: "8.6rem", mid: true, cell: (l) => <time dateTime={l.at}>{moment(l.at, zone)}</time> },
   { name: "Who", width: "minmax(5rem, 1.5fr)", cell: (l) => <><b className="who">{l.member ? <Name id={l.member} /> : whoOf(l).length ? <Name id={whoOf(l)} /> : "Unattributed"}</b>{l.member && <small className="beside-name"> <Name id={whoOf(l)} bare /></small>}<Flags line={l} /></> },
   { name: "Model", width: "minmax(7rem, 1.3fr)", mid: true, cell: (l) => <Models line={l} /> },
   { name: "Input", width: "5.5rem", right: true, wide: true, cell: (l) => <Amount capability="input_tokens" value={amountOf(l, "input_tokens", model)} /> },

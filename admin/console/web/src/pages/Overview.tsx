@@ -13,7 +13,7 @@ import { useNames } from "../api/names";
 import { useHealth as useProviderHealth } from "../api/providers";
 import { useAccount, useAsk } from "../api/queries";
 import { between, isoDay, periodParts, periodOf, type Span } from "../api/time";
-import { timesOf, useReason, useRefusals, whoWas } from "../api/refusals";
+import { timesOf, useIsRefusing, useReason, useRefusals, whoWas } from "../api/refusals";
 import { useGuardrailHealth, useMCPHealth, useSinkHealth } from "../api/services";
 import { isEmpty, byModel, toChart, top, totalOf } from "../api/top";
 import { explain, useUncertain } from "../api/uncertain";
@@ -156,6 +156,7 @@ function RunsOut() {
   const { data, error } = useAsk(["fullest", subtree], (account) => get("/v1/accounts/{account}/tree", { account }, { subtree, subjects: true, live_keys: true, sort_by: "utilization", order: "desc", limit: 30 }));
   const rows = data?.items.filter((r) => r.limit != null && !["minute", "hour"].includes(periodParts(periodOf(r.cadence)).every)).slice(0, 7);
   const defaults = useInheritedDefaults(rows?.length === 0).data?.items; // nobody has used one yet, or they are set from above
+  const isRefusing = useIsRefusing();
   const isPartial = !me.holds("assignment:read");
   return (
     <Card
@@ -181,7 +182,8 @@ function RunsOut() {
       {rows?.length === 0 && defaults?.length === 0 && <Empty title="No budget has a limit yet">{me.can("assignment:write") && <To page="budgets" q={{ new: "budget" }} size="sm">Create a budget</To>}</Empty>}
       <ul className="soon">
         {rows?.map((r) => {
-          const f = forecast(r, zone);
+          const expected = forecast(r, zone);
+          const f = expected.tone !== "full" && isRefusing(r) ? { text: "at its limit", tone: "full" } : expected;
           return (
             <li key={r.assignment}>
               <To plain page="budgets" q={placeOf(r)}>

@@ -4,7 +4,7 @@ import { useState } from "react";
 import { useAddress } from "../address";
 import { events, nameOfEvent } from "../api/alerts";
 import { api, take, type Schemas } from "../api/client";
-import { edit, put, useCreation } from "../api/edit";
+import { edit, put, useNamedEdit } from "../api/edit";
 import { useMay, useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { fromNow, moment, shortDate } from "../api/time";
@@ -17,7 +17,7 @@ import { Form, SaveButtons } from "./Form";
 import { Grid, type Column } from "./Grid";
 import { Name } from "./Name";
 import { Failure, Waiting } from "./Say";
-import { Copyable, quote, Same } from "./Same";
+import { Copyable, quote, replacing, Same } from "./Same";
 import { Warning } from "./Warning";
 import { Taken } from "./Taken";
 
@@ -25,6 +25,11 @@ type Channel = Schemas["Channel"];
 type Delivery = Schemas["Delivery"];
 
 const goes = (c: Channel) => c.url ?? [...(c.to ?? []), c.to_concerned && "those concerned"].filter(Boolean).join(", ");
+
+const allEvents = "*";
+
+/** A form shows no event for all of them. */
+const heardBy = ({ events: heard = [] }: Channel) => (heard.join() === allEvents ? [] : heard);
 
 export const useChannels = (enabled = true) => useAsk(["channels"], (account) => take(api.GET("/v1/accounts/{account}/channels", { params: { path: { account } } })), { enabled });
 
@@ -64,6 +69,7 @@ function ChannelPanel({ of: c, close }: { of: Channel; close: () => void }) {
   const rotate = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/channels/{id}/rotate", { params: { path: { account: a, ...path } }, body: { overlap_ms: 86_400_000 } })));
   const again = useChange((_: void, a) => edit(["accounts", a, "channels", c.id!], { status: c.status }, { status: "active" }));
   const [deleting, setDeleting] = useState(false);
+  const [editing, setEditing] = useState(false);
   const waiting = c.pending ?? 0;
   const last = test.data?.attempts.at(-1);
   return (
@@ -77,6 +83,7 @@ function ChannelPanel({ of: c, close }: { of: Channel; close: () => void }) {
       )}
       {may && (
         <Group gap={8}>
+          <Button variant="default" onClick={() => setEditing(true)}>Edit</Button>
           <Button variant="default" loading={test.isPending} onClick={() => test.mutate()}>Send a test</Button>
           {c.type === "webhook" && <Button variant="default" loading={rotate.isPending} onClick={() => rotate.mutate()}>New secret</Button>}
           <Button variant="light" color="red" onClick={() => setDeleting(true)}>Delete</Button>
@@ -89,6 +96,7 @@ function ChannelPanel({ of: c, close }: { of: Channel; close: () => void }) {
       {!data && !error && <Waiting rows={4} />}
       {data?.items.length === 0 && <Text size="sm" c="dimmed">Nothing yet.</Text>}
       <ul className="deliveries" aria-label="Deliveries">{data?.items.map((d) => <Sent key={d.id} of={d} zone={zone} replay={may && d.state !== "pending" ? () => replay.mutate(d.id) : undefined} />)}</ul>
+      {editing && <ChannelForm of={c} close={() => setEditing(false)} />}
       {deleting && <Confirm title={`Delete the channel “${c.id}”?`} action="Delete" close={() => setDeleting(false)} then={close} same={{ cli: `channel delete ${quote(account)} ${quote(c.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/channels/${c.id}` } }}>{goes(c)} receives no more alerts.{waiting > 0 && <> <b>{waiting} {waiting === 1 ? "delivery" : "deliveries"}</b> on the way will not arrive.</>}</Confirm>}
     </Beside>
   );
@@ -104,39 +112,40 @@ function Sent({ of: d, zone, replay }: { of: Delivery; zone: string; replay?: ()
   );
 }
 
-function ChannelForm({ close }: { close: (id?: string) => void }) {
+/** A stored channel keeps its name and its type, and so a webhook its secret. */
+function ChannelForm({ of: c, close }: { of?: Channel; close: (id?: string) => void }) {
   const { id: account } = useAccount();
-  const [id, setID] = useState("");
-  const [type, setType] = useState<Channel["type"]>("slack");
-  const [url, setURL] = useState("");
-  const [to, setTo] = useState<string[]>([]);
-  const [concerned, setConcerned] = useState(false);
-  const [hears, setHears] = useState<string[]>(["budget.*", "spend.spike", "request.*"]);
+  const [id, setID] = useState(c?.id ?? "");
+  const [type, setType] = useState<Channel["type"]>(c?.type ?? "slack");
+  const [url, setURL] = useState(c?.url ?? "");
+  const [to, setTo] = useState(c?.to ?? []);
+  const [concerned, setConcerned] = useState(!!c?.to_concerned);
+  const [hears, setHears] = useState(c ? heardBy(c) : ["budget.*", "spend.spike", "request.*"]);
   const me = useMe();
   const whole = me.holds("alert:write");
-  const [entity, setEntity] = useState(whole ? "" : (me.places("alert:write")[0] ?? ""));
+  const [entity, setEntity] = useState(c?.entity ?? (whole ? "" : (me.places("alert:write")[0] ?? "")));
   const mail = type === "email";
-  const body: Channel = { type, url: mail ? undefined : url, to: mail ? to : undefined, to_concerned: (mail && concerned) || undefined, events: hears, entity: entity || null };
-  const call = { ...put(["accounts", account, "channels", id || "ID"], body), create_only: true };
-  const creation = useCreation(id);
-  const create = useChange((_: void) => creation.send(call) as Promise<Channel>, (made) => { if (!made.secret) close(id); });
+  const body: Channel = { type, url: mail ? undefined : url, to: mail ? to : undefined, to_concerned: (mail && concerned) || undefined, events: hears.length ? hears : [allEvents], entity: entity || null };
+  const form = useNamedEdit(!!c, body, id);
+  const call = { ...put(["accounts", account, "channels", id || "ID"], body), ...form.how };
+  const create = useChange((_: void) => form.save(["accounts", account, "channels", id]), (made) => { if (!made.secret) close(id); });
   const cli = `channel set ${quote(account)} ${quote(id || "ID")} ${mail ? [...to.map((t) => `--email ${quote(t)}`), ...(concerned ? ["--email-concerned"] : [])].join(" ") : `--${quote(type)} ${quote(url || "URL")}`}${hears.length ? ` --events ${quote(hears.join(","))}` : ""}${entity ? ` --entity ${quote(entity)}` : ""}`;
-  const nameError = creation.taken && <Taken by="channel" page="alerts" q={{ view: "channels", channel: id }} />;
+  const nameError = form.taken && <Taken by="channel" page="alerts" q={{ view: "channels", channel: id }} />;
   return (
-    <Modal opened onClose={() => close(create.data?.id)} title={create.data?.secret ? `The secret of “${id}”` : "New channel"} size="lg" closeOnClickOutside={!create.data}>
+    <Modal opened onClose={() => close(create.data?.id)} title={create.data?.secret ? `The secret of “${id}”` : c ? `Edit “${id}”` : "New channel"} size="lg" closeOnClickOutside={!create.data}>
       {create.data?.secret ? (
         <Stack gap="sm"><Text size="sm">It signs every request, so that the receiver can verify the sender (Standard Webhooks). Copy it now. It is not shown again.</Text><Copyable text={create.data.secret} label="Secret" /><Group justify="end"><Button onClick={() => close(id)}>Done</Button></Group></Stack>
       ) : (
         <Form submit={() => create.mutate()}>
-          <SegmentedControl aria-label="By" value={type} onChange={(v) => setType(v as typeof type)} data={[{ value: "slack", label: "Slack" }, { value: "email", label: "Email" }, { value: "webhook", label: "Webhook" }]} />
-          <TextInput label="Name" placeholder="e.g. finance" value={id} onChange={(e) => setID(e.currentTarget.value)} error={nameError} required data-autofocus />
+          {!c && <SegmentedControl aria-label="By" value={type} onChange={(v) => setType(v as typeof type)} data={[{ value: "slack", label: "Slack" }, { value: "email", label: "Email" }, { value: "webhook", label: "Webhook" }]} />}
+          {!c && <TextInput label="Name" placeholder="e.g. finance" value={id} onChange={(e) => setID(e.currentTarget.value)} error={nameError} required data-autofocus />}
           {mail ? <TagsInput label="To" placeholder={to.length ? "" : "ada@acme.test"} value={to} onChange={setTo} description="Each gets at most one email a minute" /> : <TextInput label="Address" placeholder={type === "slack" ? "https://hooks.slack.com/services/…" : "https://example.com/bursar"} value={url} onChange={(e) => setURL(e.currentTarget.value)} required />}
           {mail && <Checkbox label="Also write to those concerned" description="The member or the leads whose budget or spike it is, and those who may decide a request" checked={concerned} onChange={(e) => setConcerned(e.currentTarget.checked)} />}
           {mail && !me.sendsMail && <Warning>This cluster has no mail server, so the channel cannot deliver until an operator starts the nodes with --smtp-url.</Warning>}
-          <MultiSelect label="Events" placeholder={hears.length ? "" : "everything"} value={hears} onChange={setHears} data={Object.entries(events).map(([value, label]) => ({ value, label }))} />
+          <MultiSelect label="Events" placeholder={hears.length ? "" : "everything"} value={hears} onChange={setHears} data={[...new Set([...Object.keys(events), ...hears])].map((value) => ({ value, label: events[value] ?? nameOfEvent(value) }))} />
           <EntityField label="Only for" placeholder={whole ? "The whole account" : ""} required={!whole} value={entity} onChange={setEntity} />
-          <SaveButtons save={create} label="Create" disabled={!id || (mail ? !to.length && !concerned : !url)} close={() => close()} />
-          <Same cli={cli} call={call} />
+          <SaveButtons save={create} label={c ? "Save" : "Create"} disabled={!id || (mail ? !to.length && !concerned : !url)} close={() => close()} />
+          <Same cli={cli + replacing(form.how)} call={call} />
         </Form>
       )}
     </Modal>

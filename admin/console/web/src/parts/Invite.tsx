@@ -2,6 +2,7 @@
 import { Alert, Button, Group, Modal, Select, Stack, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { useAddress } from "../address";
+import { readAddresses } from "../api/addresses";
 import { useRoleChoices } from "../api/choices";
 import { node, post, type Problem } from "../api/client";
 import { useChain } from "../api/me";
@@ -9,7 +10,7 @@ import { useAccount, useChange } from "../api/queries";
 import { nameOfRole, permissions, useNameOfRole, useRoles, type Held } from "../api/roles";
 import { usePlacesOfType } from "../api/teams";
 import { fromNow, startOfTyped } from "../api/time";
-import { addresses, inviteAll, ManyInvited, maxInvited } from "../pages/members/InviteMany";
+import { inviteAll, ManyInvited, maxInvited } from "../pages/members/InviteMany";
 import { Field } from "./controls";
 import { EntityField } from "./EntityField";
 import { FormDialog, SaveButtons } from "./Form";
@@ -69,12 +70,14 @@ export function Invite({ close }: { close: () => void }) {
   const { id: account } = useAccount();
   const { set } = useAddress();
   const [email, setEmail] = useState("");
-  const [name, setName] = useState("");
+  const [typedName, setName] = useState<string>();
+  const { emails, name: pastedName, fault } = readAddresses(email);
+  const name = typedName ?? pastedName ?? "";
   const { grant, fields, ready } = useGrant();
   const nameAtPlace = useNameOfRole();
-  const body = { email: email.trim(), name, roles: [grant] };
+  const body = { email: emails[0] ?? "", name, roles: [grant] };
   const invite = useChange((_: void, a) => post("/v1/accounts/{account}/members", { account: a }, body));
-  const emails = addresses(email), several = emails.length > 1;
+  const several = emails.length > 1;
   const many = useChange((_: void, a) => inviteAll(a, emails, grant));
   const made = invite.data;
   const done = () => set({ new: undefined, member: made?.id }, { replace: true });
@@ -102,13 +105,13 @@ export function Invite({ close }: { close: () => void }) {
     <FormDialog title="Invite a member" close={close} submit={() => (several ? many : invite).mutate()}>
       <Group grow align="start">
         <Field label="Email" inputMode="email" placeholder="ada@acme.test, bob@acme.test" value={email} onChange={setEmail} required data-autofocus
-          error={emails.length > maxInvited && `Invite at most ${maxInvited} at once`} />
+          error={emails.length > maxInvited ? `Invite at most ${maxInvited} at once` : fault} />
         {!several && <Field label="Name" placeholder="Ada" value={name} onChange={setName} />}
       </Group>
       {fields}
       <Failure error={invite.error} />
-      <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={invite.isPending || many.isPending} disabled={!email || !ready || emails.length > maxInvited}>{several ? `Invite ${emails.length}` : "Invite"}</Button></Group>
-      {!several && <Same cli={`member invite ${quote(account)} ${quote(email || "EMAIL")}${name ? ` --name ${quote(name)}` : ""} --role ${quote(`${grant.role}=${grant.entity || "ENTITY"}`)}`} call={{ method: "POST", path: `/v1/accounts/${account}/members`, body }} />}
+      <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={invite.isPending || many.isPending} disabled={!emails.length || !!fault || !ready || emails.length > maxInvited}>{several ? `Invite ${emails.length}` : "Invite"}</Button></Group>
+      {!several && <Same cli={`member invite ${quote(account)} ${quote(body.email || "EMAIL")}${name ? ` --name ${quote(name)}` : ""} --role ${quote(`${grant.role}=${grant.entity || "ENTITY"}`)}`} call={{ method: "POST", path: `/v1/accounts/${account}/members`, body }} />}
     </FormDialog>
   );
 }

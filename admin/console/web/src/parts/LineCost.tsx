@@ -1,13 +1,13 @@
 // What a call used and cost, part by part, and why that may be wrong.
 import { Alert, Table } from "@mantine/core";
 import { To } from "../address";
-import { exact } from "../api/amount";
+import { costOfCall, exact } from "../api/amount";
 import type { Schemas } from "../api/client";
 import { exactPlacesFor, money, shift, times } from "../api/decimal";
 import { useMe } from "../api/me";
 import type { Line } from "../api/queries";
 import { explain } from "../api/uncertain";
-import { noun } from "../api/words";
+import { count, noun } from "../api/words";
 import { Note } from "./Say";
 
 type Part = Line | Schemas["LedgerPart"];
@@ -26,9 +26,27 @@ export function LineCost({ line }: { line: Line }) {
       ))}
       {!line.parts ? <div><PartCost part={line} total={total} /></div>
         : line.usage.usd !== undefined && <dl className="parts total"><div><dt>{total}</dt><dd>{dollars(line.usage.usd)}</dd></div></dl>}
+      <Overrun line={line} />
       {line.cost_stated && <Note>The provider stated this cost. It does not come from the price book, and cannot be repriced.</Note>}
     </>
   );
+}
+
+/** The metadata of a call that has cost more than it had reserved. See client.Overrun. */
+export const overrunMark = "bursar.overrun";
+
+const overrunCauses: Record<string, string> = {
+  input: "it had more input than estimated",
+  output: "it had more output than reserved",
+  tools: "it used hosted tools",
+  price: "its price was higher than expected",
+};
+
+function Overrun({ line }: { line: Line }) {
+  const [, cause = "", usd = "0", tokens = "0"] = /^(\w+) usd=(\d+) tokens=(\d+)$/.exec(line.metadata[overrunMark] ?? "") ?? [];
+  if (!overrunCauses[cause]) return null;
+  const excess = usd === "0" ? count(Number(tokens), "token") : costOfCall(BigInt(usd));
+  return <Note>This call exceeded its reservation by {excess}, because {overrunCauses[cause]}.</Note>;
 }
 
 const inDollars = (nano: number) => shift(String(nano), -9);

@@ -15,11 +15,14 @@ import { Flags } from "./Flags";
 import { Amount } from "./Amount";
 import { Beside } from "./Beside";
 import { Holder, placeOf } from "./BudgetCells";
-import { LineCost } from "./LineCost";
+import { LineCost, overrunMark } from "./LineCost";
 import { Name } from "./Name";
 import { Refund } from "./Refund";
 import { Failure, Note } from "./Say";
 import { Copyable, quote, Same } from "./Same";
+
+/** Whether Bursar has set some metadata, and not the caller. */
+const isBursars = (name: string) => name.startsWith("bursar.");
 
 export function LinePanel({ line, close }: { line: Line; close: () => void }) {
   const { zone } = useAccount();
@@ -29,6 +32,10 @@ export function LinePanel({ line, close }: { line: Line; close: () => void }) {
   const member = useOwnCalls();
   const others = useAsk(["event", line.event_id], (a) => ledger(a, { event_id: line.event_id, entity, member }), { refetchInterval: false });
   const corrections = others.data?.items.filter((l) => l.seq !== line.seq) ?? [];
+  // A correction's line has the difference.
+  const cost = [line, ...corrections].reduce((sum, l) => sum + BigInt(l.usage.usd ?? 0), 0n);
+  const metadata = Object.entries(line.metadata).filter(([name]) => !isBursars(name));
+  const marks = Object.entries(line.metadata).filter(([name]) => isBursars(name) && name !== overrunMark);
   const prepaid = usePrepaidMetric(me.can("credit:grant"));
   return (
     <Beside title={<>{line.usage.usd === undefined ? "No price" : <data value={String(line.usage.usd)}>{costOfCall(line.usage.usd)}</data>}<Flags line={line} /></>} sub={`${date(line.at, zone)}, ${moment(line.at, zone).replace(/^.*, /, "")}`} close={close}>
@@ -49,14 +56,14 @@ export function LinePanel({ line, close }: { line: Line; close: () => void }) {
           {corrections.map((c) => <To key={c.seq} plain="above" page="ledger" q={{ event: c.event_id, line: String(c.seq) }}><span>{c.kind}<small>{c.reason || moment(c.settled_at, zone)}</small></span><i /><span>{costOfCall(c.usage.usd ?? 0)}</span></To>)}
         </>
       )}
-      {Object.keys(line.metadata).length > 0 && (
-        <><div className="section"><h3>Metadata</h3></div><dl className="parts">{Object.entries(line.metadata).map(([k, v]) => <Fact key={k} name={k}>{v}</Fact>)}</dl></>
+      {metadata.length > 0 && (
+        <><div className="section"><h3>Metadata</h3></div><dl className="parts">{metadata.map(([k, v]) => <Fact key={k} name={k}>{v}</Fact>)}</dl></>
       )}
       {prepaid && prepaid in line.usage && <div><Refund key={line.seq} line={line} later={corrections} capability={prepaid} /></div>}
-      {me.holds("ledger:correct") && line.kind === "usage" && (
+      {me.holds("ledger:correct") && line.kind === "usage" && others.data && (
         <div>
           {!correcting && <Button variant="light" onClick={() => setCorrecting(true)}>Correct this call</Button>}
-          <Collapse expanded={correcting}>{correcting && <Correct line={line} close={() => setCorrecting(false)} />}</Collapse>
+          <Collapse expanded={correcting}>{correcting && <Correct line={line} cost={cost} close={() => setCorrecting(false)} />}</Collapse>
         </div>
       )}
       <details className="proof">
@@ -66,6 +73,7 @@ export function LinePanel({ line, close }: { line: Line; close: () => void }) {
           <Fact name="Line">{String(line.seq)}, at log index {String(line.index)}</Fact>
           {line.node && <Fact name="Received by">{line.node}, {moment(line.received_at, zone)}</Fact>}
           <Fact name="In the ledger">{moment(line.settled_at, zone)}</Fact>
+          {marks.map(([name, value]) => <Fact key={name} name={name}>{value}</Fact>)}
         </dl>
         <Text size="xs" c="dimmed" mt={6}>Hash, which covers the line and the one before it:</Text>
         <Copyable text={line.hash ?? "older than the account's chain"} />
@@ -108,10 +116,10 @@ function Charged({ line }: { line: Line }) {
 type Kind = "void" | "adjust" | "reprice";
 
 /** A correction is a new line; what it will do is shown before it is made. */
-function Correct({ line, close }: { line: Line; close: () => void }) {
+function Correct({ line, cost, close }: { line: Line; cost: bigint; close: () => void }) {
   const { id: account } = useAccount();
   const [kind, setKind] = useState<Kind>("void");
-  const [usd, setUsd] = useState(typed("usd", line.usage.usd ?? 0));
+  const [usd, setUsd] = useState(typed("usd", cost));
   const [reason, setReason] = useState("");
   const amount = parseAmount("usd", usd);
   const body = { event_id: line.event_id, kind, reason, ...(kind === "adjust" && { usage: { usd: (amount ?? 0n) as unknown as number } }) };
@@ -126,7 +134,7 @@ function Correct({ line, close }: { line: Line; close: () => void }) {
         <SegmentedControl size="xs" aria-label="Correction" value={kind} onChange={(v) => setKind(v as Kind)} data={[{ value: "void", label: "Void" }, { value: "adjust", label: "Change the cost" }, { value: "reprice", label: "Reprice", disabled: line.cost_stated }]} />
         {kind === "adjust" && <Field label="It cost" leftSection="$" value={usd} onChange={setUsd} error={amount === undefined ? `An amount with at most ${decimalsOf("usd")} decimals` : undefined} />}
         <Field label="Reason" placeholder="Recorded in the ledger" value={reason} onChange={setReason} />
-        {after && <Text size="sm" role="status">It will count as {costOfCall(after.usd ?? 0)} instead of {costOfCall(line.usage.usd ?? 0)}. The original line is kept; a new one records the difference, and budgets are updated.</Text>}
+        {after && <Text size="sm" role="status">It will count as {costOfCall(after.usd ?? 0)} instead of {costOfCall(cost)}. The original line is kept; a new one records the difference, and budgets are updated.</Text>}
         <Failure error={preview.error ?? save.error} />
         <Group gap={8}><Button type="submit" color={kind === "void" ? "red" : undefined} loading={save.isPending} disabled={!ready || !after}>{kind === "void" ? "Void" : "Save"}</Button><Button variant="default" onClick={close}>Cancel</Button></Group>
         <Same cli={`${cli}${reason ? ` --reason ${quote(reason)}` : ""}`} call={{ method: "POST", path: `/v1/accounts/${account}/adjustments`, body }} />

@@ -1,5 +1,5 @@
 import { creditTone, hasCredits, type Credits } from "../api/credits";
-import { fromNow, hourMinute, shortDate } from "../api/time";
+import { fromNow, hourMinute, isoDay, shortDate } from "../api/time";
 import type { Balance } from "../api/queries";
 
 type Forecast = { text: string; tone: "" | "warm" | "full" };
@@ -8,7 +8,11 @@ type Forecast = { text: string; tone: "" | "warm" | "full" };
 export function forecast(b: Pick<Balance, "limit" | "used" | "available" | "period_start" | "resets_at" | "enforcement"> & Credits, zone: string, now = Date.now()): Forecast {
   const used = Number(b.used), limit = Number(b.limit);
   const end = b.resets_at ? new Date(b.resets_at).getTime() : Infinity;
-  const day = (at: number) => (at - now < 86_400_000 ? hourMinute(new Date(at), zone) : shortDate(new Date(at), zone));
+  function day(at: number): string {
+    if (at - now >= 86_400_000) return shortDate(new Date(at), zone);
+    const isToday = isoDay(new Date(at), zone) === isoDay(new Date(now), zone);
+    return `${isToday ? "" : "tomorrow "}${hourMinute(new Date(at), zone)}`;
+  }
   if (hasCredits(b)) return { text: { full: "out of credits", warm: "low balance", "": "prepaid" }[creditTone(b)], tone: creditTone(b) };
   if (b.limit == null) return { text: "no limit", tone: "" };
   if (Number(b.available) <= limit / 200 && b.enforcement === "hard") return { text: b.resets_at ? `exhausted until ${day(end)}` : "exhausted", tone: "full" };

@@ -1,6 +1,7 @@
 // The fields that several tasks have.
 import { Textarea, TextInput } from "@mantine/core";
 import { useState } from "react";
+import { readAddresses } from "../api/addresses";
 import { parseAmount, typed } from "../api/amount";
 import { useInheritedDefaults, type Default } from "../api/defaults";
 import { useMe } from "../api/me";
@@ -11,7 +12,7 @@ import { Field } from "../parts/controls";
 import { DefaultReplay } from "../parts/DefaultReplay";
 import { useFirstOfType } from "../parts/EntityField";
 import { useTypes } from "../parts/useTypes";
-import { addresses, maxInvited } from "../pages/members/InviteMany";
+import { maxInvited } from "../pages/members/InviteMany";
 import { defaultStep } from "./steps";
 import { usualThresholds } from "../api/thresholds";
 
@@ -30,8 +31,8 @@ export function useDollars(initial: string, { optional = false, first = false, b
 /** Email addresses, as a mail program or a spreadsheet gives them. */
 export function useEmails() {
   const [text, setText] = useState("");
-  const emails = addresses(text);
-  const fault = text.trim() && !emails.length ? "Enter email addresses, such as ada@acme.test" : emails.length > maxInvited && `Invite at most ${maxInvited} at once`;
+  const { emails, fault: unread } = readAddresses(text);
+  const fault = emails.length > maxInvited ? `Invite at most ${maxInvited} at once` : unread;
   const common = { value: text, error: fault, onChange: (e: { currentTarget: { value: string } }) => setText(e.currentTarget.value) };
   return {
     emails, valid: !fault,

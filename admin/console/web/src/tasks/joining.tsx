@@ -3,6 +3,7 @@ import { Text } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useState } from "react";
 import { get } from "../api/client";
+import { useMe } from "../api/me";
 import { useAccount, useAsk } from "../api/queries";
 import { homesOf, nameOfMember, type Kind } from "../api/teams";
 import { Check } from "../parts/controls";
@@ -11,8 +12,14 @@ import { Failure } from "../parts/Say";
 import { useEmails } from "./fields";
 import { moveStep, type Invitees } from "./steps";
 
+const ofAllMembers = "Members move here with their personal keys. Those who are new get an invitation.";
+const ofSomeMembers =
+  "Members whom you manage move here with their personal keys. Other members get a role here, and their present keys " +
+  "are still charged where they are. Those who are new get an invitation.";
+
 export function useJoining(team: string, hasBudget: boolean, kind: Kind) {
   const { id: account } = useAccount();
+  const managesAll = useMe().holds("member:write");
   const lead = useEmails(), members = useEmails();
   const emails = members.emails.filter((e) => !lead.emails.includes(e));
   const [asked] = useDebouncedValue(members.valid ? emails.join() : "", 200);
@@ -45,7 +52,7 @@ export function useJoining(team: string, hasBudget: boolean, kind: Kind) {
     ),
     field: (
       <div>
-        {members.many("Members", "Members move here with their personal keys. Those who are new get an invitation.")}
+        {members.many("Members", managesAll ? ofAllMembers : ofSomeMembers)}
         {movers.map(({ member, homes }) => <Text key={member.id} size="sm" mt={4}><b>{nameOfMember(member)}</b> leaves <Name id={homes} />.</Text>)}
         <Failure error={found.error} />
       </div>

@@ -22,8 +22,8 @@ import { Failure, Note } from "../../parts/Say";
 import { useWarnedEdit } from "../../parts/useWarnedEdit";
 import { EndingTokens } from "./AccessTokens";
 import { EndDate } from "./EndDate";
+import { Invitation } from "./Invitation";
 import { Move, useMovableFrom } from "./Move";
-import { NotMailed } from "./NotMailed";
 import { ResetSignIn } from "./ResetSignIn";
 import { WhatEnds } from "./WhatEnds";
 
@@ -73,7 +73,7 @@ export function Access({ of: m }: { of: Member }) {
       note={since}
       tools={writes && <SmallButton onClick={() => setGiving(true)}>Add role</SmallButton>}
     >
-      <NotMailed of={m} />
+      <Invitation of={m} />
       <dl className="parts">
         {held.map((r) => (
           <div key={`${r.role} ${r.entity} ${r.source}`}>
@@ -139,7 +139,10 @@ export function MemberActions({ of: m }: { of: Member }) {
   const [doing, setDoing] = useState<"move" | "suspend" | "sign-out" | "revoke-keys" | "reset" | "remove">();
   const path = `/v1/accounts/${account}/members/${m.id}`;
   const done = () => setDoing(undefined);
-  const manages = me.can("member:write") && !m.read_only && m.id !== me.member;
+  const writes = me.can("member:write") && m.id !== me.member;
+  const manages = writes && !m.read_only;
+  const withdraws = m.status === "invited" && !m.outlasts_removal;
+  const removal = withdraws ? "Withdraw invitation" : "Remove";
   const isActive = manages && m.status === "active";
   const mayReset = isActive && me.operates && m.second_factor !== "sso";
   const name = nameOfMember(m);
@@ -158,7 +161,12 @@ export function MemberActions({ of: m }: { of: Member }) {
           { may: manages && m.status !== "invited", label: "Revoke keys", run: () => setDoing("revoke-keys") },
           { may: mayReset, label: "Reset password and 2FA", run: () => setDoing("reset") },
           { may: isActive, label: "Suspend", run: () => setDoing("suspend"), danger: true },
-          { may: manages, label: "Remove", run: () => setDoing("remove"), danger: true },
+          {
+            may: manages || (writes && m.outlasts_removal),
+            label: removal,
+            run: () => setDoing("remove"),
+            danger: true,
+          },
         ]}
       />
       {doing === "move" && <Move member={m} homes={homes} close={done} />}
@@ -201,21 +209,20 @@ export function MemberActions({ of: m }: { of: Member }) {
       )}
       {doing === "remove" && !m.outlasts_removal && (
         <Confirm
-          title={`Remove ${name}?`}
-          action="Remove"
+          title={withdraws ? `Withdraw the invitation of ${name}?` : `Remove ${name}?`}
+          action={removal}
           close={done}
           then={() => set({ person: undefined, member: undefined })}
           same={{ ...same("remove"), call: { method: "DELETE", path } }}
         >
-          {m.status !== "invited" && <WhatEnds member={m} />}
-          {roles ? (
-            <>
-              <b>{count(roles, "role is", "roles are")}</b> removed
-            </>
+          {withdraws ? (
+            "Its link stops working. You can invite them again later."
           ) : (
-            "The invitation is canceled"
+            <>
+              <WhatEnds member={m} /> <b>{count(roles, "role is", "roles are")}</b> removed. A new invitation brings
+              back no role or key. What {name} has changed stays in the audit trail, by name.
+            </>
           )}
-          . A new invitation brings back no role or key. What {name} has changed stays in the audit trail, by name.
           <EndingTokens of={m} />
         </Confirm>
       )}

@@ -10,12 +10,6 @@ export const maxInvited = 200;
 
 export type Invited = { email: string; member?: Schemas["Member"]; failure?: string };
 
-/** The addresses in a text, as a mail program or a spreadsheet gives them. */
-export function addresses(text: string) {
-  const words = text.toLowerCase().split(/[\s,;:<>"“”()[\]]+/).filter((word) => word.includes("@"));
-  return [...new Set(words.map((word) => word.replace(/^['‘]+|['’.!?]+$/g, "")))];
-}
-
 export async function inviteAll(account: string, emails: string[], grant: Held): Promise<Invited[]> {
   const all: Invited[] = [];
   for (const email of emails) {

@@ -17,6 +17,7 @@ import { UsableModels } from "../../parts/UsableModels";
 import { Allowances, placesOf, Remaining } from "../home/Allowances";
 import { OwnKeys } from "../home/OwnKeys";
 import { Access, MemberActions } from "./Access";
+import { OwnLimits } from "./OwnLimits";
 import { KnownBills } from "../../parts/KnownBills";
 
 export function Person({ id }: { id: string }) {
@@ -56,6 +57,7 @@ export function Person({ id }: { id: string }) {
             <div className="stack">
               <Card title="Budgets">
                 {budgets.length ? <Allowances all={budgets} others /> : <Note>{none}</Note>}
+                <OwnLimits member={id} name={name} />
                 {raisable.map((b) => <Raises key={b.assignment} id={b.assignment!} capability={b.capability} may={me.holds("assignment:write")} name={budgetName(b)} />)}
               </Card>
               {member && <Access of={member} />}

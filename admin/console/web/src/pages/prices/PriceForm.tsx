@@ -14,6 +14,7 @@ import { FormDialog } from "../../parts/Form";
 import { flags, quote, Same } from "../../parts/Same";
 import { Failure, Note } from "../../parts/Say";
 import { OtherPrices } from "./PricePanel";
+import { Reprice, useMayReprice } from "./Reprice";
 
 type Field = (typeof tokenPrices)[number] & { text: string; price?: string };
 
@@ -43,12 +44,14 @@ function entryOf(kept: Entry, fields: Field[], further: ReturnType<typeof furthe
 
 export function PriceForm({ of, close }: { of?: string; close: () => void }) {
   const { set } = useAddress();
-  const { zone } = useAccount();
+  const { id: account, zone } = useAccount();
+  const [repricingFrom, setRepricingFrom] = useState<string>();
   const [today] = useState(() => isoDay(new Date(), zone));
   const [day, setDay] = useState("");
   const [tags, setTags] = useState<string[]>([]);
   const [name, setName] = useState(of ?? "");
   const model = name.trim();
+  const mayReprice = useMayReprice(model);
   const [asked] = useDebouncedValue(model, 250);
   const { data, error } = usePrice(asked);
   const now = asked === model ? data : undefined;
@@ -72,7 +75,10 @@ export function PriceForm({ of, close }: { of?: string; close: () => void }) {
   const others = otherNumbers(base).length;
   const body = isAlias ? { alias_of: alias.trim() } : entryOf(keep ? base : { litellm_provider: base.litellm_provider }, fields, further);
   const ready = !!now && (isAlias ? !!body.alias_of : numbersOf(body).length > 0 && !malformed && fields.every((f) => f.price || !f.text.trim()));
-  const save = useChange<void, unknown>(() => take(api.PUT("/v1/prices/overrides/{model}", { params: { path: { model }, query: { effective_at: from } }, body })), () => set({ new: undefined, edit: undefined, q: model, source: undefined }, { replace: true }));
+  const done = () => set({ new: undefined, edit: undefined, q: model, source: undefined }, { replace: true });
+  const saved = () => (from && mayReprice ? setRepricingFrom(from) : done());
+  const save = useChange<void, unknown>(() => take(api.PUT("/v1/prices/overrides/{model}", { params: { path: { model }, query: { effective_at: from } }, body })), saved);
+  if (repricingFrom) return <Reprice saved account={account} model={model} from={repricingFrom} close={done} />;
   const keeps = !isAlias && keep && others > 0;
   const noCommand = keeps && fields.some((f) => !f.price && f.key in base); // the command would bring a cleared price back
   const options = isAlias ? { "alias-of": alias.trim() || "MODEL" } : { ...Object.fromEntries(fields.map((f) => [f.flag, f.price])), price: further.map((f) => `${f.key}=${f.price ?? "USD"}`), replace: !keeps };
@@ -91,7 +97,7 @@ export function PriceForm({ of, close }: { of?: string; close: () => void }) {
       {!isAlias && <TagsInput label="Add or change other prices" description="By price file key. USD per million tokens, characters or pixels; otherwise per unit." placeholder={tags.length ? "" : "output_cost_per_image = 0.04"} splitChars={[]}
         value={tags} onChange={setTags} error={malformed && "Write the key, =, and a number"} />}
       <TextInput type="date" label="Effective from" max={today} value={day} onChange={(e) => setDay(e.currentTarget.value)}
-        description={now && !now.used ? "Optional. A model’s first price covers all earlier calls." : "Optional. Empty means now; choose an earlier day to reprice past calls."} />
+        description={now && !now.used ? "Optional. A model’s first price covers all earlier calls." : `Optional. Empty means now.${mayReprice ? " With an earlier day, you can reprice the calls since then." : ""}`} />
       <Note>
         The price applies to all accounts, and wins over imported and built-in prices. Calls in the ledger keep their cost until you reprice them.
         {base.aliases && now?.used?.model === model && ` Its other names keep the old price: ${base.aliases.join(", ")}.`}

@@ -19,11 +19,12 @@ import {
   type ModelPrice,
 } from "../../api/prices";
 import { useAccount, useChange } from "../../api/queries";
-import { date, hourMinute } from "../../api/time";
+import { date, hourMinute, span } from "../../api/time";
 import { Beside } from "../../parts/Beside";
 import { Confirm } from "../../parts/Confirm";
 import { quote, Same } from "../../parts/Same";
 import { Loading, Note } from "../../parts/Say";
+import { Reprice, useMayReprice } from "./Reprice";
 
 const colours: Record<string, string> = { override: "grape", imported: "blue", builtin: "gray" };
 export const SourceBadge = ({ source }: { source: string }) => <Badge size="sm" variant="light" color={colours[source]}>{sources[source]}</Badge>;
@@ -32,7 +33,10 @@ export function PricePanel({ model, close }: { model: string; close: () => void 
   const me = useMe();
   const { set } = useAddress();
   const [removing, setRemoving] = useState(false);
+  const [repricing, setRepricing] = useState(false);
+  const { id: account, zone } = useAccount();
   const { data, error } = usePrice(model);
+  const mayReprice = useMayReprice(model);
   const { own, used } = data ?? {};
   const source = (own ?? used)?.source;
   return (
@@ -49,6 +53,8 @@ export function PricePanel({ model, close }: { model: string; close: () => void 
       {own?.hides[0] && <Note>This replaces its {own.hides[0] === "builtin" ? "built-in" : "imported"} prices.</Note>}
       {used && <AllPrices entry={used.prices} />}
       {me.sees("ledger") && <To page="ledger" q={{ model }} size="sm">Show its calls</To>}
+      {used && mayReprice && <Button variant="default" w="fit-content" flex="none" onClick={() => setRepricing(true)}>Reprice its calls</Button>}
+      {repricing && <Reprice account={account} model={model} from={span("last_month", zone).from.toISOString()} close={() => setRepricing(false)} />}
       <Same cli={`prices show ${quote(model)}`} call={{ method: "GET", path: `/v1/prices?model=${encodeURIComponent(model)}` }} />
       {removing && own && <Remove of={own} close={() => setRemoving(false)} />}
     </Beside>

@@ -2,17 +2,15 @@
 import { Button, Group } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../../address";
-import { show } from "../../api/amount";
-import { api, post, take, type Schemas } from "../../api/client";
+import { api, take, type Schemas } from "../../api/client";
 import { useMe } from "../../api/me";
-import { useAccount, useAsk, useChange } from "../../api/queries";
+import { useAccount, useAsk } from "../../api/queries";
 import { between, fromNow, span } from "../../api/time";
 import { count } from "../../api/words";
 import { Card } from "../../parts/Card";
-import { Confirm } from "../../parts/Confirm";
 import { SmallButton } from "../../parts/controls";
-import { flags, quote } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
+import { Reprice } from "./Reprice";
 
 type Row = Schemas["UncertainSum"];
 
@@ -55,45 +53,7 @@ export function Unpriced() {
           ))}</tbody>
         </table>
       </div>
-      {repricing && <Reprice of={repricing} from={from} close={() => setRepricing(undefined)} />}
+      {repricing && <Reprice account={repricing.account} model={repricing.model} from={from} close={() => setRepricing(undefined)} />}
     </Card>
-  );
-}
-
-const previewPages = 5; // of 1,000 lines
-
-/** Reprices a model's calls a page at a time, and adds up the differences. */
-async function reprice({ account, model }: Row, from: string, dryRun: boolean) {
-  const sum = { calls: 0, was: 0n, is: 0n, more: false };
-  let after: string | undefined, pages = 0;
-  do {
-    const page = await post("/v1/accounts/{account}/adjustments/reprice", { account }, { model, from, after, limit: 1000, dry_run: dryRun });
-    for (const item of page.items) {
-      sum.calls++;
-      sum.was += BigInt(item.from);
-      sum.is += BigInt(item.to);
-    }
-    after = page.next ?? undefined;
-  } while (after && (!dryRun || ++pages < previewPages));
-  return { ...sum, more: !!after };
-}
-
-function Reprice({ of: row, from, close }: { of: Row; from: string; close: () => void }) {
-  const { data, error } = useAsk(["reprice", row.account, row.model], () => reprice(row, from, true), { refetchInterval: false, gcTime: 0, placeholderData: undefined });
-  const change = useChange<void, unknown>(() => reprice(row, from, false), close);
-  const nothing = data?.calls === 0 && !data.more;
-  return (
-    <Confirm calm title={`Reprice the calls of “${row.model}”?`} action="Reprice" disabled={!data || nothing} close={close} change={change}
-      same={{ cli: `ledger reprice ${quote(row.account)}${flags({ model: row.model, from })}`, call: { method: "POST", path: `/v1/accounts/${row.account}/adjustments/reprice`, body: { model: row.model, from } } }}>
-      <Failure error={error} />
-      {!data && !error && "Calculating…"}
-      {nothing && "No call would change: the model has no new price for the time of these calls. Set a price first. If it had other prices before, set “Effective from” to a day before the calls."}
-      {data && !nothing && (
-        <ul className="says">
-          <li><b>{count(data.calls, "call")}</b> in {row.account} will cost <b>{show("usd", data.is)}</b> instead of {show("usd", data.was)}.{data.more && " This preview covers the oldest calls only; later ones are repriced, too."}</li>
-          <li>The ledger gets a correction for each call, and the budgets are charged the difference.</li>
-        </ul>
-      )}
-    </Confirm>
   );
 }

@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { parseAmount, roundUp, show, typed } from "../../api/amount";
 import { get } from "../../api/client";
-import { useInheritedDefaults } from "../../api/defaults";
+import { useHasDefault, useInheritedDefaults } from "../../api/defaults";
 import { send } from "../../api/edit";
 import type { Cadence, Limit, useLimits } from "../../api/limits";
 import { useMe } from "../../api/me";
@@ -69,6 +69,7 @@ export function useLimitChange(limit: Limit, { own, chain }: Limits, needs?: big
     placeholderData: undefined,
   });
   const defaults = useInheritedDefaults(me.can("assignment:read"));
+  const { hasDefault } = useHasDefault(chain);
   const canBeAllocation = !limit.subject && !limit.prepaid && !limit.scope?.length;
   const entity = canBeAllocation ? limit.entity : undefined;
   const above = useBudgetAbove(entity, limit.capability, period, limit.models);
@@ -94,16 +95,6 @@ export function useLimitChange(limit: Limit, { own, chain }: Limits, needs?: big
   const usual = isTied ? [] : Object.keys(periods).filter((p) => p !== "minute" && isFree(p));
   const inZone = (period === "never" ? period : { every: period, timezone: zone }) as Cadence;
   const cadence = isNew ? inZone : limit.cadence;
-
-  function hasDefault(l: Limit): boolean {
-    const isAbove = (under = account) => chain.some((k) => k.id === under);
-    return !!defaults.data?.items.some((d) => {
-      const covers = l.subject
-        ? l.subject.startsWith(`${d.subject}:`) && (d.under ?? account) === l.entity
-        : d.type === chain.at(-1)?.type && isAbove(d.under);
-      return covers && d.budgets.some((b) => sameMeasure(b, l));
-    });
-  }
 
   const endOfDay = period === "day" ? undefined : bucketAt(new Date(), "day", zone)[1].toISOString();
   const until = { today: endOfDay, date: startOfTyped(draft.day, zone) ?? undefined }[duration as string];

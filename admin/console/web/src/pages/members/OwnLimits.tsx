@@ -1,0 +1,52 @@
+// The limits that were set for one person alone, each with its way back.
+import { useState } from "react";
+import { useHasDefault } from "../../api/defaults";
+import { useLimits, type Limit } from "../../api/limits";
+import { useAccount } from "../../api/queries";
+import { budgetName, limitText } from "../../api/words";
+import { Confirm } from "../../parts/Confirm";
+import { SmallButton } from "../../parts/controls";
+import { endStep } from "../../parts/limit/steps";
+
+const isSetByHand = (l: Limit) => l.id.startsWith("asg_") && !l.default && !l.policy;
+
+export function OwnLimits({ member, name }: { member: string; name: string }) {
+  const { id: account } = useAccount();
+  const { own, chain } = useLimits({ member, name });
+  const { hasDefault, isLoading } = useHasDefault(chain);
+  const [ending, setEnding] = useState<Limit>();
+  const limits = own.filter(isSetByHand);
+  if (isLoading || !limits.length) return null;
+  const actionOf = (l: Limit) => (hasDefault(l) ? "Return to the default" : "Remove limit");
+  const step = ending && endStep(account, ending, false);
+  return (
+    <dl className="parts">
+      {limits.map((l) => (
+        <div key={l.id}>
+          <dt>
+            {budgetName(l)}
+            <small>
+              {hasDefault(l) ? "An exception to the default" : "Set for them alone"}:{" "}
+              {limitText({ ...l, limit: l.base })}
+            </small>
+          </dt>
+          <dd>{l.may.sets && <SmallButton onClick={() => setEnding(l)}>{actionOf(l)}</SmallButton>}</dd>
+        </div>
+      ))}
+      {step && (
+        <Confirm
+          calm={hasDefault(ending)}
+          title={`${actionOf(ending)}?`}
+          action={actionOf(ending)}
+          close={() => setEnding(undefined)}
+          then={() => setEnding(undefined)}
+          same={{ cli: step.cli, call: step.write }}
+        >
+          {hasDefault(ending)
+            ? `${name} gets the default’s limit again, and follows it when it changes. What they have used still counts.`
+            : `This budget no longer limits the calls of ${name}. Their other budgets still apply.`}
+        </Confirm>
+      )}
+    </dl>
+  );
+}
