@@ -1,20 +1,21 @@
 // The governance view inside a page of somebody else's; public/embed.js is the other side. It knows one subtree, keeps
 // nothing in cookies or storage, and asks the page around it for a token whenever it needs one.
 import { nonce } from "./page";
-import { createTheme, darken, lighten, MantineProvider, mergeThemeOverrides, Text, type MantineColorsTuple } from "@mantine/core";
-import { QueryClient, QueryClientProvider } from "@tanstack/react-query";
+import { Button, createTheme, darken, lighten, MantineProvider, mergeThemeOverrides, type MantineColorsTuple } from "@mantine/core";
+import { QueryClient, QueryClientProvider, useQuery } from "@tanstack/react-query";
 import { createMemoryHistory, createRootRoute, createRoute, createRouter, Link, Outlet, RouterProvider } from "@tanstack/react-router";
 import { useEffect } from "react";
 import { createRoot } from "react-dom/client";
 import { Reachable, useAddress } from "./address";
 import { session } from "./api/client";
-import { useMe } from "./api/me";
+import { useCaller, useMe } from "./api/me";
 import { useCapabilities } from "./api/queries";
 import { Budgets } from "./pages/Budgets";
 import { Refusals } from "./pages/Refusals";
 import { Requests } from "./pages/Requests";
 import { Boundary } from "./parts/Boundary";
 import { Freshness } from "./parts/Freshness";
+import { Empty, Note, Waiting } from "./parts/Say";
 import { place } from "./place";
 import { theme, variables } from "./theme";
 import { hasPlan, usePlan } from "./api/plans";
@@ -33,8 +34,10 @@ function ask(): Promise<Answer> {
     const hear = ({ source, data }: MessageEvent<Answer>) => {
       if (source !== parent || data?.bursar !== "token") return;
       removeEventListener("message", hear);
-      if (data.token) then(data);
-      else not(new Error(data.error ?? "no token"));
+      const isToken = /^[\w.-]+$/.test(data.token ?? ""); // a failing endpoint answers with a page of text
+      if (isToken) return then(data);
+      console.warn(`bursar-governance has no token: ${data.error ?? "its token function returned something else"}`);
+      not({ status: 401, code: "no_token", title: "No access", detail: "This view could not renew its access. Reload the page.", look: data.look });
     };
     addEventListener("message", hear);
     parent.postMessage({ bursar: "token" }, "*"); // holds no secret
@@ -64,6 +67,17 @@ function usePages() {
   return pages.filter((p) => opens[p.id]);
 }
 
+function CannotLoad() {
+  return (
+    <div role="alert">
+      <Empty title="This view could not load">
+        <Note>Try again. If it still fails, reload the page or sign in again.</Note>
+        <Button variant="default" onClick={() => location.reload()}>Try again</Button>
+      </Empty>
+    </div>
+  );
+}
+
 function Frame() {
   const { page } = useAddress();
   const me = useMe();
@@ -71,10 +85,12 @@ function Frame() {
   const shown = usePages();
   const readsCosts = me.can("ledger:read");
   useEffect(() => { place.hasPreviews = readsCosts; }, [readsCosts]);
+  const hasFailed = [useCaller(), useQuery({ queryKey: ["capabilities"], enabled: false })].some((asked) => asked.errorUpdateCount > 0);
+  if (!me.known || !ready) return hasFailed ? <CannotLoad /> : <Waiting />;
   return (
     <>
       {shown.length > 1 && <nav className="embed-pages" aria-label="Pages">{shown.map((p) => <Link key={p.id} to="/$account/$page" params={{ account, page: p.id }} search={{}} aria-current={p.id === page ? "page" : undefined}>{p.name}</Link>)}</nav>}
-      <main className="embedded"><Reachable value={(id) => shown.some((p) => p.id === id)}>{me.known && ready && <Outlet />}</Reachable></main>
+      <main className="embedded"><Reachable value={(id) => shown.some((p) => p.id === id)}><Outlet /></Reachable></main>
       <Freshness />
     </>
   );
@@ -104,13 +120,13 @@ function shades(colour: string) {
 
 const queries = new QueryClient({ defaultOptions: { queries: { staleTime: 4_000, retry: 1 } } });
 
-function render(look: Answer["look"]) {
+function render(look: Answer["look"], content = <RouterProvider router={router as never} />) {
   const own = mergeThemeOverrides(theme, createTheme({
     ...(look.font && { fontFamily: look.font, headings: { fontFamily: look.font } }), ...(look.primary && { colors: { brand: shades(look.primary) }, primaryColor: "brand" }),
   }));
   root.render(
     <MantineProvider theme={own} cssVariablesResolver={variables} colorSchemeManager={nowhere} forceColorScheme={look.scheme === "dark" ? "dark" : "light"} getStyleNonce={() => nonce}>
-      <QueryClientProvider client={queries}><RouterProvider router={router as never} /></QueryClientProvider>
+      <QueryClientProvider client={queries}>{content}</QueryClientProvider>
     </MantineProvider>,
   );
 }
@@ -120,4 +136,4 @@ void ask().then(({ token, entity, look }) => {
   place.root = entity || account;
   render(look);
   addEventListener("message", ({ source, data }) => { if (source === parent && data?.bursar === "look") render(data.look); });
-}, (e: Error) => root.render(<MantineProvider getStyleNonce={() => nonce} colorSchemeManager={nowhere}><Text p="md" size="sm" role="alert">The host page provided no token: {e.message}</Text></MantineProvider>));
+}, ({ look }: Answer) => render(look, <CannotLoad />));

@@ -32,6 +32,18 @@ function secretOfLink(pattern: RegExp): string | undefined {
   return found?.[1];
 }
 
+type Link = "invitation" | "setup" | "reset";
+
+/** The secret of a link that opens a form. It stays in the tab's history entry until the form is left, so a reload keeps the form. */
+function secretOfForm(link: Link, prefix: string): string | undefined {
+  const secret = secretOfLink(new RegExp(`/${link}/(${prefix}_[\\w-]+)`));
+  if (secret) history.replaceState({ ...entry, link: { [link]: secret } }, "");
+  return history.state?.link?.[link];
+}
+
+const entry = history.state; // the router replaces an entry that lacks its own fields
+const forgetLink = () => history.replaceState({ ...history.state, link: undefined }, "");
+
 const login = loginQuery();
 
 const silent = { code: "unreachable", title: "No response", detail: "The node is not responding. Is it running?" } as Problem;
@@ -49,11 +61,11 @@ function Console({ token, invitation: invited, setup, reset }: { token?: string;
       setState(token || (await session.resume()) ? "in" : "out");
     })().catch((e: Problem) => { setProblem(e.code ? e : silent); setState("out"); });
   }, [token]);
-  const enter = () => { session.begin(); queries.clear(); setProblem(undefined); setInvitation(undefined); setState("in"); };
+  const enter = () => { forgetLink(); session.begin(); queries.clear(); setProblem(undefined); setInvitation(undefined); setState("in"); };
   if (state === "asking") return null;
-  if (resetting) return <ResetPassword token={resetting} back={() => { setResetting(undefined); setState("out"); }} />;
-  if (invitation) return <Accept invitation={invitation} then={enter} />;
-  if (link && state === "out") return <main className="sign-in"><Owner link={link} leave={() => setLink(undefined)} /></main>;
+  if (resetting) return <ResetPassword token={resetting} back={() => { forgetLink(); setResetting(undefined); setState("out"); }} />;
+  if (invitation) return <Accept invitation={invitation} then={enter} leave={() => { forgetLink(); setInvitation(undefined); }} />;
+  if (link && state === "out") return <main className="sign-in"><Owner link={link} leave={() => { forgetLink(); setLink(undefined); }} /></main>;
   if (login && state === "in") return <ApproveLogin query={login} />;
   return state === "in" ? <RouterProvider router={router} /> : <SignIn problem={problem} forLogin={!!login} then={enter} />;
 }
@@ -68,7 +80,7 @@ addEventListener("hashchange", ({ newURL }) => {
 createRoot(document.getElementById("root")!).render(
   <MantineProvider theme={theme} cssVariablesResolver={variables} defaultColorScheme="auto" getStyleNonce={() => nonce}>
     <QueryClientProvider client={queries}>
-      <Console token={secretOfLink(/(?<=[#?&])token=(bt_[\w-]+)&?/)} invitation={secretOfLink(/\/invitation\/(inv_[\w-]+)/)} setup={secretOfLink(/\/setup\/(bs_[\w-]+)/)} reset={secretOfLink(/\/reset\/(rst_[\w-]+)/)} />
+      <Console token={secretOfLink(/(?<=[#?&])token=(bt_[\w-]+)&?/)} invitation={secretOfForm("invitation", "inv")} setup={secretOfForm("setup", "bs")} reset={secretOfForm("reset", "rst")} />
     </QueryClientProvider>
   </MantineProvider>,
 );

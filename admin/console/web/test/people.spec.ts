@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { ask, expect, test, url, watch } from "./console";
 import { codeOf, plugInAuthenticator } from "./factors";
 
@@ -7,6 +8,8 @@ test("somebody who is invited signs in, and comes in again with a second factor"
   const { invitation } = await ask("/v1/accounts/acme/members", "POST", { email, roles: [{ role: "project_admin", entity: "chatbot" }] });
   await page.goto(`${url}/console/${new URL(invitation.link, url).hash}`);
   await expect(page).not.toHaveURL(/inv_/); // the secret does not stay in the address
+  await expect(page.getByLabel("Name")).toBeVisible();
+  await page.reload();
   await page.getByLabel("Name").fill("Grace");
   await page.getByLabel("Password", { exact: true }).fill(password);
   await page.getByRole("button", { name: "Join" }).click();
@@ -22,6 +25,10 @@ test("somebody who is invited signs in, and comes in again with a second factor"
   const codes = app.getByLabel("Secret").getByRole("listitem");
   await expect(codes.nth(4)).toBeVisible();
   const recovery = await codes.allTextContents();
+  const [file] = await Promise.all([page.waitForEvent("download"), app.getByRole("button", { name: "Download" }).click()]);
+  expect(readFileSync(await file.path(), "utf8").trim().split("\n")).toEqual(recovery);
+  await page.reload(); // the invitation is forgotten by now
+  await expect(app).toContainText("Disable 2FA");
 
   await page.getByRole("button", { name: "You" }).click();
   await page.getByRole("menuitem", { name: "Sign out" }).click();
@@ -29,6 +36,7 @@ test("somebody who is invited signs in, and comes in again with a second factor"
   await page.getByLabel("Email").fill(email);
   await page.getByLabel("Password", { exact: true }).fill(password);
   await page.getByRole("button", { name: "Sign in" }).click();
+  await expect(page.getByLabel("Code")).not.toHaveAttribute("inputmode"); // a recovery code has letters
   await page.getByLabel("Code").fill(recovery[0]!);
   await page.getByRole("button", { name: "Sign in" }).click();
   await expect(page.getByRole("main")).toContainText("Authenticator app");

@@ -16,7 +16,9 @@ test("a form shows what it would change and whom that frees, and writes nothing"
   await expect(preview.getByRole("row", { name: /blocked models/ })).toContainText("gpt-4o*, opus*");
   await expect(dialog.getByRole("note")).toContainText("o1* is no longer blocked for the whole account.");
   await expect(dialog.getByRole("note")).toBeInViewport();
-  const [warning, save] = [await preview.boundingBox(), await dialog.getByRole("button", { name: "Save" }).boundingBox()];
+  const [warning, save] = [await dialog.getByRole("note").boundingBox(), await dialog.getByRole("button", { name: "Save" }).boundingBox()];
   expect(warning!.y).toBeLessThan(save!.y);
+  const [fields, changes] = [await dialog.locator(".rule-groups").boundingBox(), await preview.boundingBox()];
+  expect(changes!.y, "the changes cover no field").toBeGreaterThanOrEqual(fields!.y + fields!.height);
   expect(await ask(policy)).toMatchObject({ models: { block: ["gpt-4o*", "o1*"] } });
 });

@@ -37,7 +37,9 @@ async function enableApp(page: Page) {
   await press(page, "Enable 2FA");
   await expect(page.getByLabel("Secret").getByRole("listitem")).toHaveCount(10);
   await look(page, "recovery-codes");
+  const recovery = await page.getByLabel("Secret").getByRole("listitem").allTextContents();
   await press(page, "Continue");
+  return recovery;
 }
 
 async function makesAWorkingKey(page: Page) {
@@ -63,6 +65,23 @@ test("under Require 2FA, a new hire enables an app and gets a key", async ({ pag
   await look(page, "requires-2fa");
   await enableApp(page);
   await makesAWorkingKey(page);
+});
+
+test("under Require 2FA, an app is replaced and not turned off", async ({ page }) => {
+  const account = await emptyAccount("replace");
+  await require(account, "second_factor");
+  await acceptByPassword(page, account);
+  const [recovery] = await enableApp(page);
+  await press(page, "You");
+  await page.getByRole("menuitem", { name: "Profile" }).click();
+  const app = page.getByRole("region", { name: "Authenticator app" });
+  await expect(app.getByRole("button")).toHaveText(["Replace the app"]);
+  await app.getByRole("textbox", { name: "Code" }).fill(recovery!);
+  await press(page, "Replace the app");
+  const secret = (await app.locator("code").textContent())!;
+  await app.getByRole("textbox", { name: "Code" }).fill(codeOf(secret, 1));
+  await press(page, "Enable 2FA");
+  await expect(app).toContainText("2FA is on");
 });
 
 test("under Require 2FA, a new hire adds a passkey and gets a key", async ({ page }) => {

@@ -48,5 +48,11 @@ export const isFirstProject = (e: { id: string; type?: string }) => e.id === "ge
 /** What kind of place an entity is. */
 export const kindOf = (e: { id: string; type?: string }) => (isFirstProject(e) ? "" : e.type);
 
-/** "Research team" as an id: "research-team". */
-export const slug = (name: string) => name.trim().toLowerCase().replace(/[^a-z0-9]+/g, "-").replace(/^-|-$/g, "");
+/** "Research team" as an id: "research-team". A name without Latin letters or digits gets an id from its checksum. */
+export function slug(name: string): string {
+  const text = name.trim().toLowerCase().normalize("NFKD");
+  const words = text.replace(/\p{M}/gu, "").match(/[a-z0-9]+/g);
+  if (words || !text) return words?.join("-") ?? "";
+  const checksum = [...text].reduce((sum, letter) => (Math.imul(sum, 16_777_619) ^ letter.codePointAt(0)!) >>> 0, 0);
+  return `id-${checksum.toString(36)}`;
+}

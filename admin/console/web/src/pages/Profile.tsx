@@ -2,8 +2,8 @@
 import { Badge, Button, Group, Modal, MultiSelect, PasswordInput, Select, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { api, del, get, session, take, type Schemas } from "../api/client";
-import { useMe, useSessions } from "../api/me";
-import { useAccount, useAsk, useChange } from "../api/queries";
+import { useCaller, useMe, useSessions } from "../api/me";
+import { useAccount, useAccounts, useAsk, useChange } from "../api/queries";
 import { permissions } from "../api/roles";
 import { date, fromNow, moment } from "../api/time";
 import { Card, Head } from "../parts/Card";
@@ -14,7 +14,7 @@ import { Logins } from "../parts/Logins";
 import { ConfirmEmail, NameAndEmail } from "../parts/NameAndEmail";
 import { Empty, Failure, Note, Waiting } from "../parts/Say";
 import { Copyable } from "../parts/Same";
-import { EnableApp, useNewPasskey } from "../parts/SecondFactors";
+import { EnableApp, useAppOffer, useNewPasskey } from "../parts/SecondFactors";
 import { useSignInChange } from "../parts/SignInAgain";
 
 export function Profile() {
@@ -59,19 +59,34 @@ function Password() {
   );
 }
 
+/** The name of one of the person's accounts that requires 2FA, if any does. */
+function useRequiringAccount(): string | undefined {
+  const { accounts = [] } = useCaller().data ?? {};
+  const isMember = (id?: string) => accounts.some((a) => a.account === id && a.member);
+  const found = useAccounts().data?.items.find((a) => a.sign_in?.require === "second_factor" && isMember(a.id));
+  return found && (found.name || found.id);
+}
+
 function SecondFactor() {
   const has = useMe().factors.includes("totp");
   const [code, setCode] = useState("");
-  const end = useSignInChange((_: void) => take(api.DELETE("/v1/me/totp", { body: { code: code.trim() } })), () => setCode(""));
   const hasPasskey = useMe().factors.includes("passkey");
+  const requiring = useRequiringAccount();
+  const mustReplace = !!requiring && !hasPasskey;
+  const offer = useAppOffer();
+  const end = useSignInChange((_: void) => take(api.DELETE("/v1/me/totp", { body: { code: code.trim() } })), () => {
+    setCode("");
+    if (mustReplace) offer.mutate();
+  });
   return (
     <Card title="Authenticator app" note={has ? <Badge size="sm" color="teal" variant="light">on</Badge> : "two-factor authentication (2FA)"}>
-      <EnableApp />
+      <EnableApp offer={offer} />
       {has && (
         <Form submit={() => end.mutate()}>
+          {mustReplace && <Note>{requiring} requires 2FA, so the app can only be replaced.</Note>}
           <Field label="Code" description={`Enter a code from the app, or a recovery code${hasPasskey ? ". Leave it empty to use your passkey" : ""}`} autoComplete="one-time-code" value={code} onChange={setCode} />
           <Failure error={end.error} />
-          <Group><Button type="submit" variant="light" color="red" disabled={!code.trim() && !hasPasskey} loading={end.isPending}>Disable 2FA</Button></Group>
+          <Group><Button type="submit" variant="light" color="red" disabled={!code.trim() && !hasPasskey} loading={end.isPending}>{mustReplace ? "Replace the app" : "Disable 2FA"}</Button></Group>
         </Form>
       )}
       {end.prompt}
@@ -84,12 +99,16 @@ function Passkeys() {
   const { data, error } = useAsk(["my passkeys"], () => get("/v1/me/passkeys"), { refetchInterval: false });
   const add = useNewPasskey();
   const remove = useSignInChange((id: string) => del("/v1/me/passkeys/{id}", { id }));
+  const hasApp = useMe().factors.includes("totp");
+  const requiring = useRequiringAccount();
+  const isLastFactor = !!requiring && !hasApp && data?.items.length === 1;
   return (
     <Card title="Passkeys" note="your device signs you in, without a password" tools={<SmallButton loading={add.isPending} onClick={() => add.mutate()}>Add a passkey</SmallButton>}>
       <Failure error={error ?? remove.error ?? add.error} />
       {add.prompt}{remove.prompt}
       {data?.items.length === 0 && <Note>None yet.</Note>}
-      <dl className="parts">{data?.items.map((k) => <div key={k.id}><dt>{k.name} <small>{date(k.created_at, zone)}</small></dt><dd><Button size="compact-xs" variant="subtle" color="red" aria-label={`Remove ${k.name}`} onClick={() => remove.mutate(k.id)}>Remove</Button></dd></div>)}</dl>
+      {isLastFactor && <Note>{requiring} requires 2FA. To remove this passkey, add another or an app first.</Note>}
+      <dl className="parts">{data?.items.map((k) => <div key={k.id}><dt>{k.name} <small>{date(k.created_at, zone)}</small></dt><dd><Button size="compact-xs" variant="subtle" color="red" aria-label={`Remove ${k.name}`} disabled={isLastFactor} onClick={() => remove.mutate(k.id)}>Remove</Button></dd></div>)}</dl>
     </Card>
   );
 }

@@ -17,7 +17,7 @@ type Props = { invitation: string; then: () => void };
 
 const requirements: Record<string, string> = { oidc: "SSO", second_factor: "2FA" };
 
-export function Accept({ invitation, then }: Props) {
+export function Accept({ invitation, then, leave }: Props & { leave: () => void }) {
   const { data, error } = useQuery<Details, Problem>({
     queryKey: ["invitation"],
     queryFn: () => session.inspect(invitation),
@@ -29,7 +29,7 @@ export function Accept({ invitation, then }: Props) {
       <Entrance title={error ? "This link does not work" : undefined}>
         {error ? <Failure error={error} /> : <Waiting rows={5} />}
         {error && (
-          <Button component="a" href="." variant="default" size="sm">
+          <Button variant="default" size="sm" onClick={leave}>
             Go to sign-in
           </Button>
         )}

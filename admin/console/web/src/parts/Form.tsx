@@ -53,6 +53,7 @@ export function SaveButtons({ save, label, disabled, close }: ButtonsProps) {
           <Failure error={save.error} />
         </div>
       )}
+      <div className="preview-place" />
       <Group justify="end" gap="xs" className="form-buttons">
         <div ref={place} className="warnings" tabIndex={0} />
         <Button variant="default" onClick={close}>

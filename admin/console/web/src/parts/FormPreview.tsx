@@ -1,5 +1,5 @@
-// A warning below the buttons can be off the screen when they are pressed. So it is drawn at the top of their row, which
-// in a long form stays in view.
+// A preview is drawn between a form's fields and its buttons. In a long form the buttons stay in view, and of the preview
+// only the warnings stay with them, so that it does not cover the fields.
 import { createPortal } from "react-dom";
 import type { Call, Write } from "../api/edit";
 import { WritePreview } from "./Preview";
@@ -38,10 +38,10 @@ export function FormPreview({ calls, footer }: { calls: Call[]; footer: HTMLElem
   if (!last || !buttons) return null;
   const saysItsPurpose = last.method !== "PUT" || calls.length > 1; // a dialog's or a task's own text does
   return createPortal(
-    <div className="form-preview" tabIndex={0}>
+    <div className="form-preview">
       <WritePreview write={writes.find((w) => onePolicy.test(w.path))} only={ofLastWrite} />
       <WritePreview write={{ ...last, with: writes.length ? writes : undefined }} surprisesOnly={saysItsPurpose} />
     </div>,
-    buttons,
+    buttons.parentElement!.querySelector(":scope > .preview-place") ?? buttons,
   );
 }

@@ -5,6 +5,7 @@ import { useNamedEdit } from "../api/edit";
 import { useMe } from "../api/me";
 import { useAccount, useChange } from "../api/queries";
 import { nameOfRole, oneOf, permissions, permissionsAt, useRoles, type Role } from "../api/roles";
+import { slug } from "../api/words";
 import { Confirm } from "./Confirm";
 import { EditOrDelete, Field, SmallButton } from "./controls";
 import { FormDialog, SaveButtons } from "./Form";
@@ -62,7 +63,7 @@ function RoleForm({ of: r, close }: { of?: Role; close: () => void }) {
   const [chosenTier, setTier] = useState(r?.tier);
   const tier = chosenTier ?? ["project", "team"].find((id) => types.some((t) => t.id === id)) ?? "account";
   const [chosen, setChosen] = useState(r?.permissions ?? []);
-  const id = r?.id ?? name.trim().toLowerCase().replace(/[^a-z0-9]+/g, "_").replace(/^_|_$/g, "");
+  const id = r?.id ?? slug(name).replaceAll("-", "_");
   const body = { name, tier, permissions: chosen };
   const form = useNamedEdit(!!r, body, id);
   const save = useChange((_: void, a) => form.save(["accounts", a, "roles", id]), close);

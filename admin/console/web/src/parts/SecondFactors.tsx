@@ -1,8 +1,8 @@
 // Adding a second factor, under Profile or on the page of an account's sign-in rule.
-import { Alert, Button, Group, Stack, Text } from "@mantine/core";
+import { Alert, Button, CopyButton, Group, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { encode } from "uqr";
-import { api, post, take } from "../api/client";
+import { api, post, saveFile, take } from "../api/client";
 import { useCaller } from "../api/me";
 import { Field } from "./controls";
 import { Failure } from "./Say";
@@ -26,7 +26,11 @@ function QRCode({ text }: { text: string }) {
   );
 }
 
+export const useAppOffer = () => useSignInChange(() => post("/v1/me/totp"));
+
 type EnableProps = {
+  /** For a page that also begins the setup by itself. */
+  offer?: ReturnType<typeof useAppOffer>;
   onEnabled?: () => void;
   /** Is called once the recovery codes are saved. */
   done?: () => void;
@@ -35,10 +39,11 @@ type EnableProps = {
 };
 
 /** Turns an authenticator app on, and shows the recovery codes. It is empty for somebody who has an app. */
-export function EnableApp({ onEnabled, done, main }: EnableProps) {
+export function EnableApp({ offer: given, onEnabled, done, main }: EnableProps) {
   const hasApp = useCaller().data?.factors.includes("totp");
   const [code, setCode] = useState("");
-  const offer = useSignInChange(() => post("/v1/me/totp"));
+  const own = useAppOffer();
+  const offer = given ?? own;
   const confirm = useSignInChange(
     () => take(api.POST("/v1/me/totp/confirm", { body: { code: code.trim() } })),
     () => {
@@ -52,6 +57,7 @@ export function EnableApp({ onEnabled, done, main }: EnableProps) {
     done?.();
   }
   if (confirm.data) {
+    const text = `${confirm.data.recovery_codes.join("\n")}\n`;
     return (
       <Alert color="teal" variant="light" mb="sm">
         <Text size="sm" fw={600}>
@@ -63,7 +69,19 @@ export function EnableApp({ onEnabled, done, main }: EnableProps) {
             <li key={recovery}>{recovery}</li>
           ))}
         </ul>
-        <Button onClick={finish}>{main ? "Continue" : "Done"}</Button>
+        <Group gap={8}>
+          <CopyButton value={text}>
+            {({ copied, copy }) => (
+              <Button variant="default" onClick={copy}>
+                {copied ? "Copied" : "Copy"}
+              </Button>
+            )}
+          </CopyButton>
+          <Button variant="default" onClick={() => saveFile("bursar-recovery-codes.txt", new Blob([text]))}>
+            Download
+          </Button>
+          <Button onClick={finish}>{main ? "Continue" : "Done"}</Button>
+        </Group>
       </Alert>
     );
   }

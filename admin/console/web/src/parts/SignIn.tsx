@@ -144,7 +144,8 @@ function PasswordForm({ attempt, email, setEmail, isFirst, forgot }: PasswordPro
       {asksCode && (
         <Field
           label="Code"
-          inputMode="numeric"
+          description="From your app, or a recovery code"
+          autoCapitalize="none"
           autoComplete="one-time-code"
           autoFocus
           value={code}

@@ -71,7 +71,7 @@ function AddPlace({ kind, close }: { kind: Kind; close: () => void }) {
   const [chosen, setParent] = useState<string | null>(null);
   const parents = useParents(kind), monthly = useDollars("", { optional: true });
   const parent = chosen ?? parents.choices[0]?.value;
-  const id = slug(name) || (name.trim() && `${kind}-${[...name.trim()].map((c) => c.codePointAt(0)!.toString(36)).join("").slice(0, 24)}`);
+  const id = slug(name);
   const namesakes = useAsk(["namesakes", id], () => post("/v1/accounts/{account}/names", { account }, { ids: [id] }), { enabled: !!id, refetchInterval: false }).data;
   const creation = useCreation(id);
   const isListed = !creation.created && !!namesakes?.items.some((n) => n.id === id);
