@@ -25,9 +25,9 @@ export const theme = createTheme({
 export const palette = ["#0072B2", "#E69F00", "#009E73", "#CC79A7", "#56B4E9", "#D55E00", "#B8A916", "#7B61C4"];
 export const restColour = "#9AA0A6";
 
-/** Mantine's grey for secondary text is 3.3:1 on white; WCAG AA asks for 4.5:1. */
+/** Mantine's grey for secondary text and its red for errors are 3.3:1 on white; WCAG AA asks for 4.5:1. */
 export const variables: CSSVariablesResolver = (t) => ({
   variables: {},
-  light: { "--mantine-color-placeholder": t.colors.gray[6], "--mantine-color-dimmed": t.colors.gray[7], "--line": t.colors.gray[2], "--ground": "#f8f9fb", "--mantine-color-body": "#ffffff" },
-  dark: { "--mantine-color-placeholder": t.colors.dark[1], "--mantine-color-dimmed": t.colors.dark[1], "--line": "#2f3237", "--ground": "#17181b", "--mantine-color-body": "#1d1f23" },
+  light: { "--mantine-color-error": t.colors.red[9], "--mantine-color-placeholder": t.colors.gray[6], "--mantine-color-dimmed": t.colors.gray[7], "--line": t.colors.gray[2], "--ground": "#f8f9fb", "--mantine-color-body": "#ffffff" },
+  dark: { "--mantine-color-error": t.colors.red[4], "--mantine-color-placeholder": t.colors.dark[1], "--mantine-color-dimmed": t.colors.dark[1], "--line": "#2f3237", "--ground": "#17181b", "--mantine-color-body": "#1d1f23" },
 });

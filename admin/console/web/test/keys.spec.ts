@@ -1,4 +1,5 @@
-import { ask, check, chooseAction, expect, test } from "./console";
+import { emptyAccount } from "./company";
+import { ask, barriers, check, chooseAction, expect, test } from "./console";
 
 test("a key is made, let through, revoked, and refused on every node", async ({ open }) => {
   const name = `browser-${Date.now()}`;
@@ -32,4 +33,46 @@ test("a key is made, let through, revoked, and refused on every node", async ({ 
   const { items } = await ask("/v1/accounts/acme/keys");
   expect(items.find((k: { name: string }) => k.name === name)).toMatchObject({ status: "revoked", policies: ["no-o3"], budgets: [{ limit: 3_000_000_000 }] });
   expect(await page.content()).not.toContain(secret);
+});
+
+test("keys of one name are told apart, and several are bound to a policy at once", async ({ open }) => {
+  const account = await emptyAccount("bind");
+  const base = `/v1/accounts/${account}`;
+  const made: { id: string; secret: string }[] = [];
+  for (const [name, entity] of [["prod", "eng"], ["prod", "search"], ["batch", "search"]]) made.push(await ask(`${base}/keys`, "POST", { name, entity }));
+  await ask(`${base}/policies/no-o3`, "PUT", { name: "No o3", models: { block: ["o3"] } });
+  const mayCall = (model: string) => Promise.all(made.map(async ({ secret }) => (await check({ key: secret, model })).allowed));
+
+  const page = await open(`/${account}/keys?search=prod`);
+  const dialog = page.getByRole("dialog");
+  await expect(page.getByRole("checkbox", { name: "Select prod" })).toHaveCount(2);
+  await page.getByRole("checkbox", { name: "Select all" }).check();
+  await expect(page.getByRole("complementary")).toBeHidden();
+  expect(await barriers(page)).toEqual([]);
+  await page.getByRole("button", { name: "Bind 2 keys to a policy" }).click();
+  await dialog.getByRole("combobox", { name: "Policy" }).click();
+  await page.getByRole("option", { name: "No o3" }).click();
+  await dialog.getByRole("button", { name: "Bind", exact: true }).click();
+  await expect(dialog).toBeHidden();
+  await expect.poll(() => mayCall("o3")).toEqual([false, false, true]);
+
+  await page.goto(page.url().replace(/#.*/, `#/${account}/policies?new=policy&group=models`));
+  await dialog.getByRole("textbox", { name: "Name" }).fill("検索");
+  await dialog.getByRole("combobox", { name: "Blocked models" }).fill("gpt-4o");
+  await page.keyboard.press("Enter");
+  const picker = dialog.getByRole("combobox", { name: "Teams or keys" });
+  for (const [text, problem] of [["prdo", "Nothing is called “prdo”"], ["prod", "Several are called “prod”"]] as const) {
+    await picker.fill(text);
+    await picker.press("Enter");
+    await expect(dialog).toContainText(problem);
+  }
+  await expect(page.getByRole("option")).toHaveText([/prod.*Engineering$/, /prod.*Engineering › Search$/]);
+  expect(await barriers(page)).toEqual([]);
+  await page.getByRole("option", { name: "Engineering › Search" }).click();
+  await picker.fill("Batch");
+  await picker.press("Enter");
+  await expect(dialog.locator(".mantine-Pill-label")).toHaveText([/prod/, "batch", "gpt-4o"]);
+  await dialog.getByRole("button", { name: "Create" }).click();
+  await expect(dialog).toBeHidden();
+  await expect.poll(() => mayCall("gpt-4o")).toEqual([true, false, false]);
 });

@@ -85,7 +85,7 @@ test("two commands and at most 12 clicks lead from an empty directory to a gover
   await expect(page.getByRole("dialog")).toContainText('"alert_thresholds":[50,80,100],"capability":"usd","limit":20000000000,"cadence":{"every":"day","timezone":"Asia/Tokyo"}');
   await page.goto(page.url().replace(/#.*/, "#/initech/members"));
   await button(page, "Invite").click();
-  await expect(page.getByRole("combobox", { name: /^At/ })).toHaveValue("general"); // the only project
+  await expect(page.getByRole("combobox", { name: /^At/ })).toHaveValue("General"); // the only project
 });
 
 test("an empty install works with the root token, a failed connection names its cause, and the setup resumes from the Overview", async ({ page, install }) => {

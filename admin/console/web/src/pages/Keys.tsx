@@ -1,11 +1,13 @@
 // API keys: who uses them, how much, when last.
 import { Button } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
+import { useState } from "react";
 import { useAddress } from "../address";
 import { get } from "../api/client";
 import { mostRead, readPages } from "../api/lists";
 import { useMe } from "../api/me";
 import { useAccount, useAsk } from "../api/queries";
+import { count } from "../api/words";
 import { Head } from "../parts/Card";
 import { EntityFilter } from "../parts/EntityFilter";
 import { FirstStep } from "../parts/FirstStep";
@@ -14,6 +16,7 @@ import { columnsOf, filtersOf, latestFirst, useSpend, type Used } from "./keys/c
 import { KeyPanel, statusOf } from "./keys/KeyPanel";
 import { useKeyLimits } from "./keys/limits";
 import { NewKey } from "./keys/NewKey";
+import { BindKeys } from "./policies/Bind";
 
 export function Keys() {
   const { query, set } = useAddress();
@@ -35,6 +38,18 @@ export function Keys() {
   );
   const open = listed ?? far.data;
   const makes = me.can("key:write") || me.can("key:own");
+  const [selected, select] = useState<string[]>([]);
+  const [isBinding, setBinding] = useState(false);
+  const selection = {
+    ids: selected,
+    change: select,
+    name: (k: Used) => (k.id && !k.parent && k.status !== "revoked" ? k.name : undefined),
+    action: <Button onClick={() => setBinding(true)}>Bind {count(selected.length, "key")} to a policy</Button>,
+  };
+  function finishBinding() {
+    setBinding(false);
+    select([]);
+  }
   return (
     <div className="page fill">
       <Head title="Keys" note={keys.data?.next && `The first ${mostRead.toLocaleString("en")}. Choose a team to see others.`}>
@@ -44,6 +59,7 @@ export function Keys() {
       <div className={open ? "split open" : "split"}>
         <Table label="Keys" noun="key" rows={rows} remainders={remainders} error={keys.error} columns={columnsOf(zone)} phone={{ second: (k) => k.id && [k.owner ? k.owner.name || k.owner.email : "Shared", statusOf(k, k.limit) !== "active" && statusOf(k, k.limit)].filter(Boolean).join(" · ") }}
           filters={me.can("key:read") ? filtersOf(keys.data?.items ?? []) : []} texts={(k) => [k.name, k.id, k.hint, k.entity, k.owner?.name, k.owner?.email]}
+          selection={me.can("policy:write") ? selection : undefined}
           id={(k) => k.id ?? ""} selected={(k) => !!k.id && k.id === query.key} onSelect={(k) => set({ key: k?.id }, { replace: !!query.key })}
           empty={query.entity ? "There are no keys here" : (
             <div className="empty">
@@ -55,6 +71,7 @@ export function Keys() {
           )} />
         {open && <KeyPanel key={open.id} of={open} limit={limits.get(open.id!)} close={() => set({ key: undefined })} />}
       </div>
+      {isBinding && <BindKeys keys={selected} then={finishBinding} close={() => setBinding(false)} />}
       {query.new === "key" && makes && <NewKey entity={query.entity} close={(key) => set({ new: undefined, key }, { replace: true })} />}
     </div>
   );

@@ -3,34 +3,30 @@ import { Badge, Button, Group, SegmentedControl, Text } from "@mantine/core";
 import { IconPlus, IconTrash } from "@tabler/icons-react";
 import { useState } from "react";
 import { To, useAddress } from "../address";
-import { get, type Schemas } from "../api/client";
-import { edit, put } from "../api/edit";
-import { mostDrawn } from "../api/lists";
+import { get } from "../api/client";
+import { put } from "../api/edit";
 import { useMay, useMe } from "../api/me";
 import { useName } from "../api/names";
 import { isKeyRules, usePolicies, usePolicyName } from "../api/policies";
-import { live, useAccount, useAsk } from "../api/queries";
-import { stoppedByPolicy } from "../api/stops";
+import { useAccount, useAsk } from "../api/queries";
 import { count } from "../api/words";
 import { Beside } from "../parts/Beside";
 import { Head } from "../parts/Card";
-import { Objected, useCheckedSave } from "../parts/CheckedSave";
 import { Confirm } from "../parts/Confirm";
 import { RowButton } from "../parts/controls";
-import { EntityField } from "../parts/EntityField";
 import { EntityFilter } from "../parts/EntityFilter";
 import { FirstStep } from "../parts/FirstStep";
 import { Grid, type Column } from "../parts/Grid";
 import { Name } from "../parts/Name";
-import { objectionTo } from "../parts/Preview";
 import { Replay } from "../parts/Replay";
 import { lastArgument, quote, Same } from "../parts/Same";
 import { Failure, Loading, Note, Warnings } from "../parts/Say";
 import { useWarnedEdit } from "../parts/useWarnedEdit";
 import { usePaged } from "../parts/usePaged";
+import { BindTo, isBindable, useBindings } from "./policies/Bind";
 import { Guardrails } from "./policies/Guardrails";
 import { OnePot, PolicyForm } from "./policies/PolicyForm";
-import { bindingOf, noBindings, optsOut, rules, type Policy } from "./policies/rules";
+import { bindingOf, noBindings, rules, type Policy } from "./policies/rules";
 
 export function Policies() {
   const { query, set } = useAddress();
@@ -76,46 +72,27 @@ export function Policies() {
   );
 }
 
-const Mode = ({ of: p }: { of: Policy }) => <>{p.mode === "observe" && <Badge size="xs" variant="light" color="gray" ml={6}>only records</Badge>}{p.default && <Badge size="xs" variant="light" ml={6}>default</Badge>}{p.unbound && <Badge size="xs" variant="light" color="orange" ml={6} title="It applies to no call">not bound</Badge>}</>;
+const Mode = ({ of: p }: { of: Policy }) => <>{p.mode === "observe" && <Badge size="xs" variant="light" color="gray" ml={6}>only records</Badge>}{p.default && <Badge size="xs" variant="light" ml={6}>default</Badge>}{p.unbound && !p.allowance && <Badge size="xs" variant="light" color="orange" ml={6} title="It applies to no call">not bound</Badge>}</>;
 
 const columns: Column<Policy>[] = [
   { name: "Name", width: "minmax(9rem, 1fr)", cell: (p) => <><b className="who">{p.name || p.id}</b><Mode of={p} /></> },
   { name: "Rules", width: "minmax(8rem, 3fr)", cell: (p) => <span className="dim">{rules(p).join(" · ") || "No rules"}</span> },
 ];
 
-/** A policy's bindings. Those of a large plan are not polled. */
-function useBindings(id: string) {
-  const read = (account: string) => get("/v1/accounts/{account}/policies/{id}/bindings", { account, id });
-  const isLarge = (b?: Schemas["Bindings"]) => (b?.keys?.length ?? 0) + (b?.entities?.length ?? 0) > mostDrawn;
-  return useAsk(["policy", id, "bindings"], read, { refetchInterval: (q) => (isLarge(q.state.data) ? false : live) });
-}
-
-function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
+export function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
   const me = useMe();
   const { id: account } = useAccount();
   const [doing, setDoing] = useState<"edit" | "delete">();
   const bound = useBindings(p.id!);
   const keys = bound.data?.keys ?? [], entities = bound.data?.entities ?? [], all = [...keys, ...entities];
-  // Only the binding that changes is sent: a plan has one for each customer.
-  const rebind = (from: Schemas["Bindings"], to: Schemas["Bindings"]) => edit(["accounts", account, "policies", p.id!, "bindings"], from, to);
   const unbind = useWarnedEdit("Unbind");
+  // Only the binding that changes is sent: a plan has one for each customer.
   const unbinding = (id: string) => ({ ...put(["accounts", account, "policies", p.id!, "bindings"], noBindings), from: bindingOf(id) });
   const paged = usePaged("bindings", all);
-  const [warnings, setWarnings] = useState<string[] | null>();
-  const [who, setWho] = useState("");
-  const more = who.startsWith("key_") ? { keys: [...keys, who], entities } : { keys, entities: [...entities, who] };
-  const add = useCheckedSave({
-    of: more, then: () => setWho(""),
-    check: async () => {
-      const stopped = me.holds("ledger:read") ? await stoppedByPolicy(account, p.id!, { policy: p, bindings: more }, { policy: p, bindings: { keys, entities } }) : undefined;
-      return stopped ?? objectionTo(put(["accounts", account, "policies", p.id!, "bindings"], more), "A stricter policy also applies", "no_effect");
-    },
-    save: async () => setWarnings(((await rebind(noBindings, bindingOf(who))) as Schemas["Bindings"]).warnings),
-  });
   const isAccountWide = p.default || entities.includes(account);
   const says = rules({ ...p, default: isAccountWide });
   const edits = me.can("policy:write") && !p.read_only;
-  const binds = edits || (me.can("policy:write") && !p.default && !optsOut(p));
+  const binds = me.can("policy:write") && isBindable(p);
   return (
     <Beside title={<>{p.name || p.id}<Mode of={p} /></>} sub={<code>{p.id}</code>} close={close}>
       <ul className="says">{says.map((s) => <li key={s}>{s}</li>)}{!says.length && <li className="dim">No rules.</li>}</ul>
@@ -123,7 +100,7 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
       <Warnings of={p.warnings} />
       <div className="section"><h3>Applies to</h3></div>
       {p.default && <Text size="sm">Every call in the account, after all other policies.</Text>}
-      <Loading of={bound.data} error={bound.error ?? unbind.error ?? add.error} rows={2} />
+      <Loading of={bound.data} error={bound.error ?? unbind.error} rows={2} />
       {unbind.question}
       {paged.pager}
       <dl className="parts">
@@ -132,18 +109,13 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
             key={id}
             id={id}
             isKey={keys.includes(id)}
+            isCustomer={!!p.allowance}
             unbind={binds && !bound.data?.locked?.includes(id) ? () => unbind.mutate(unbinding(id)) : undefined}
           />
         ))}
       </dl>
       {bound.data && !all.length && !p.default && <Note>{me.holds("policy:read") ? `Nothing. It has no effect until ${p.allowance ? "you set it as a customer’s plan" : "it is bound"}.` : "Nothing that you can see."}</Note>}
-      {binds && (
-        <form onSubmit={(e) => { e.preventDefault(); (add.objection ? add.anyway : add.submit)(); }}>
-          <Group gap={8} align="end"><EntityField size="xs" flex={1} label="Bind to" placeholder="A team or a key" value={who} onChange={setWho} /><Button type="submit" variant="light" loading={add.isPending} disabled={!who}>{add.objection ? "Bind anyway" : "Bind"}</Button></Group>
-        </form>
-      )}
-      <Warnings of={warnings} />
-      {add.objection && <Objected to={add.objection} />}
+      {binds && !p.allowance && <BindTo policy={p} />}
       {bound.data && <Replay id={p.id!} policy={p} bindings={bound.data} />}
       {edits && (
         <Group gap={8}>
@@ -177,7 +149,7 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
   );
 }
 
-function Binding({ id, isKey, unbind }: { id: string; isKey: boolean; unbind?: () => void }) {
+function Binding({ id, isKey, isCustomer, unbind }: { id: string; isKey: boolean; isCustomer: boolean; unbind?: () => void }) {
   const name = useName(id), may = useMay("policy:write", id);
   const reach = useAccount().id === id ? "everybody" : "and below";
   return (
@@ -188,7 +160,7 @@ function Binding({ id, isKey, unbind }: { id: string; isKey: boolean; unbind?: (
             {name}
           </To>
         ) : (
-          <To page="budgets" q={{ entity: id }} size="sm">
+          <To page={isCustomer ? "customers" : "budgets"} q={isCustomer ? { customer: id } : { entity: id }} size="sm">
             {name}
           </To>
         )}{" "}

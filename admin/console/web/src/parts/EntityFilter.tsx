@@ -1,22 +1,27 @@
-import { useEffect, useState } from "react";
+import { useState } from "react";
 import { useAddress } from "../address";
 import { useMe } from "../api/me";
-import { useName } from "../api/names";
 import { EntityField } from "./EntityField";
 import { useStructure } from "./useTypes";
 
 /** Chooses an entity with everything below it, by the address. */
-export function EntityFilter() {
+export function EntityFilter({ label }: { label?: string }) {
   const { query, set } = useAddress();
-  const name = useName(query.entity?.startsWith("key_") ? query.entity : undefined); // people choose all other ids
   const { goesByProjects } = useStructure();
-  const shown = name || (query.entity ?? "");
-  const [text, setText] = useState(shown);
-  useEffect(() => setText(shown), [shown]);
-  const choose = (entity: string) => { if (entity !== shown && entity !== query.entity) set({ entity: entity || undefined, line: undefined }); };
+  const chosen = query.entity ?? "";
+  const [draft, setDraft] = useState({ of: chosen, value: chosen });
+  if (draft.of !== chosen) setDraft({ of: chosen, value: chosen });
   if (!useMe().can("entity:read")) return null;
   return (
-    <EntityField size="xs" w={150} aria-label="Team filter" placeholder={goesByProjects ? "Project or key" : "Team or key"} clearable value={text} onChange={(v) => { setText(v); if (v === "") choose(""); }}
-      onOptionSubmit={choose} onBlur={() => choose(text.trim())} onKeyDown={(e) => { if (e.key === "Enter") choose(text.trim()); }} />
+    <EntityField
+      size="xs"
+      w={170}
+      aria-label={label ?? "Team filter"}
+      placeholder={label ?? (goesByProjects ? "Project or key" : "Team or key")}
+      clearable
+      value={draft.value}
+      onChange={(value) => setDraft({ of: chosen, value })}
+      onChosen={(entity) => entity !== chosen && set({ entity, line: undefined })}
+    />
   );
 }

@@ -24,13 +24,13 @@ export function Explain({ member, name }: { member: string; name: string }) {
       <div className="section"><h3>Check a permission of {name}</h3></div>
       <Group gap={8} grow align="end">
         <Select size="xs" aria-label="Permission" searchable value={action} onChange={(v) => v && setAction(v)} data={Object.entries(permissions).map(([value, label]) => ({ value, label }))} />
-        <EntityField size="xs" aria-label="Where" placeholder={`at ${account}, or a team`} value={entity} onChange={setEntity} onOptionSubmit={setAsked} onBlur={() => setAsked(entity.trim())} onKeyDown={(e) => { if (e.key === "Enter") setAsked(entity.trim()); }} />
+        <EntityField size="xs" aria-label="Where" placeholder={`at ${account}, or a team`} value={entity} onChange={setEntity} onChosen={setAsked} />
       </Group>
       <Failure error={error} />
       {data && (
         <Alert role="status" mt={8} p="xs" variant="light" color={data.allowed ? "teal" : "red"} title={data.allowed ? "Yes" : "No"}>
           {data.allowed && <Text size="sm">{name} is {held.join(", ")}, and that allows it.</Text>}
-          {!data.allowed && data.decided_by === "place" && <Text size="sm">{asked} is at {data.place.path.map(place).join(" › ")}, where {name} has no role{held.length ? <>: only {held.join(", ")}</> : ""}.</Text>}
+          {!data.allowed && data.decided_by === "place" && <Text size="sm">{place(asked)} is at {data.place.path.map(place).join(" › ")}, where {name} has no role{held.length ? <>: only {held.join(", ")}</> : ""}.</Text>}
           {!data.allowed && data.decided_by === "role" && (
             <Text size="sm">It needs a role at <b>{place(data.role.at)}</b>{data.role.given_by.length ? <>: {data.role.given_by.map((r) => nameOfRole(r, data.role.at)).join(" or ")}</> : ""}. {name} {held.length ? `is ${held.join(", ")}` : "has no active role"}.</Text>
           )}

@@ -10,6 +10,7 @@ import "./grid.css";
 
 export type Column<T> = {
   name: string; width: string; right?: boolean;
+  head?: ReactNode; // in place of its name
   wide?: boolean; // only where there is room for it
   mid?: boolean; // not on a phone
   sort?: string; // what its heading sorts by
@@ -107,7 +108,7 @@ export function Grid<T>({ label, columns, rows: given, id, error, empty, selecte
       <div role="row" className="row head-row">
         {columns.map((c) => (
           <span key={c.name} role="columnheader" className={look(c)} aria-sort={order(c)}>
-            {c.sort && sorted ? <button type="button" className="sorts" onClick={() => sorted.choose(c.sort!)}>{c.name}{order(c) && <span aria-hidden> {sorted.ascending ? "↑" : "↓"}</span>}</button> : c.name}
+            {c.sort && sorted ? <button type="button" className="sorts" onClick={() => sorted.choose(c.sort!)}>{c.name}{order(c) && <span aria-hidden> {sorted.ascending ? "↑" : "↓"}</span>}</button> : (c.head ?? c.name)}
           </span>
         ))}
       </div>

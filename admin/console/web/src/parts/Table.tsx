@@ -22,7 +22,7 @@ import type { Problem } from "../api/client";
 import { saveCSV } from "../api/csv";
 import { count } from "../api/words";
 import { Amount } from "./Amount";
-import { Field } from "./controls";
+import { Check, Field } from "./controls";
 import { Grid, type Column } from "./Grid";
 import { Failure } from "./Say";
 
@@ -64,7 +64,41 @@ type Props<T> = GridProps<T> & {
   save?: () => Promise<unknown>;
   /** For a list too long to read whole: the server searches, filters and sorts it by the address, a page at a time. */
   paged?: { hasMore: boolean; more?: () => void };
+  selection?: Selection<T>;
 };
+
+/** Checkboxes for the rows that have a `name`. `action` is shown while any is ticked. */
+type Selection<T> = {
+  ids: string[];
+  change: (ids: string[]) => void;
+  name: (row: T) => string | undefined;
+  action: ReactNode;
+};
+
+/** The box in the heading ticks the rows that pass the search and the filters. */
+function selectionColumn<T>({ ids, change, name }: Selection<T>, rows: T[], id: (row: T) => string): TableColumn<T> {
+  const ticked = new Set(ids);
+  function box(label: string, of: string[]) {
+    const own = new Set(of);
+    const checked = of.length > 0 && of.every((one) => ticked.has(one));
+    const others = () => ids.filter((one) => !own.has(one));
+    return (
+      <Check
+        size="xs"
+        aria-label={label}
+        checked={checked}
+        onClick={(e) => e.stopPropagation()}
+        onChange={(on) => change(on ? [...others(), ...of] : others())}
+      />
+    );
+  }
+  return {
+    name: "Selected",
+    width: "1rem",
+    head: box("Select all", rows.filter(name).map(id)),
+    cell: (row) => name(row) && box(`Select ${name(row)}`, [id(row)]),
+  };
+}
 
 const features = tableFeatures({
   columnFilteringFeature,
@@ -147,7 +181,7 @@ export function saveRows<T>(name: string, columns: TableColumn<T>[], rows: T[]) 
 
 export function Table<T extends object>(props: Props<T>) {
   const { account, query, set } = useAddress();
-  const { label, noun, rows: all, columns, filters = [], remainders = [], partsOf, paged } = props;
+  const { label, noun, rows: all, columns, filters = [], remainders = [], partsOf, paged, selection } = props;
   const { by, ascending } = useOrder(columns, props.sortBy);
   const choose = (sort: string) => {
     const reversed = ascending ? "desc" : "asc";
@@ -161,8 +195,9 @@ export function Table<T extends object>(props: Props<T>) {
     mutationFn: async () =>
       props.save ? props.save() : saveRows(`${account}-${label.toLowerCase()}`, columns, counted),
   });
-  const mayHaveRows = !!all?.length || (!!paged && isNarrowed);
-  const shown = columns.filter((c) => !c.exportOnly);
+  const mayHaveRows = !!all?.length || remainders.length > 0 || (!!paged && isNarrowed);
+  const named = columns.filter((c) => !c.exportOnly);
+  const shown = selection ? [selectionColumn(selection, found, props.id), ...named] : named;
   const find = `Find ${/^[aeio]/.test(noun) ? "an" : "a"} ${noun}`;
   const hasTotal = counted.length > 0 && shown.some((c) => c.total);
   return (
@@ -193,6 +228,7 @@ export function Table<T extends object>(props: Props<T>) {
               data={f.options.map(({ value, label }) => ({ value, label }))}
             />
           ))}
+          {!!selection?.ids.length && selection.action}
           <span className="note" aria-live="polite">
             {paged?.hasMore && "First "}
             {isNarrowed && !paged && `${found.length.toLocaleString("en")} of `}
@@ -217,7 +253,7 @@ export function Table<T extends object>(props: Props<T>) {
         sorted={{ by, ascending, choose }}
         more={paged?.more}
         empty={mayHaveRows ? `No ${noun} matches` : props.empty}
-        footer={hasTotal ? shown.map((c, i) => (i === 0 ? "Total" : totalOf(c, counted))) : undefined}
+        footer={hasTotal ? shown.map((c) => (c === named[0] ? "Total" : totalOf(c, counted))) : undefined}
       />
     </div>
   );

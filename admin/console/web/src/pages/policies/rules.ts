@@ -8,7 +8,8 @@ export type Policy = Schemas["Policy"];
 export type Rate = Schemas["RateLimit"];
 
 export const noBindings = { keys: [] as string[], entities: [] as string[] };
-export const bindingOf = (id: string) => ({ ...noBindings, [id.startsWith("key_") ? "keys" : "entities"]: [id] });
+const isKey = (id: string) => id.startsWith("key_");
+export const bindingOf = (...ids: string[]) => ({ keys: ids.filter(isKey), entities: ids.filter((id) => !isKey(id)) });
 
 /** Whether a policy lifts a protection of every account. Setting or binding it needs rights for the whole account. */
 export const optsOut = (p: Policy): boolean => !!p.allow_unpriced || !!p.share_objects || p.named_entities === "any";

@@ -5,16 +5,16 @@ import { useState } from "react";
 import type { Schemas } from "../../api/client";
 import { useMe } from "../../api/me";
 import { useAccount } from "../../api/queries";
-import { EntityField } from "../../parts/EntityField";
-import { quote } from "../../parts/Same";
+import { EntitiesField } from "../../parts/EntityField";
+import { flags, quote } from "../../parts/Same";
 import { pathOf, put, type Step } from "../../tasks/steps";
 import { bindingOf, noBindings, type Policy } from "./rules";
 import type { Sharing } from "./useRates";
 
-/** Adds one binding, and keeps the others. */
-export function bindStep(account: string, policy: string, to: string): Step {
-  const binding = bindingOf(to);
-  const cli = `policy bind ${quote(account)} ${quote(policy)} ${binding.keys.length ? "--key " : ""}${quote(to)}`;
+/** Adds bindings, and keeps the others. */
+export function bindStep(account: string, policy: string, ...to: string[]): Step {
+  const binding = bindingOf(...to);
+  const cli = `policy bind ${[account, policy, ...binding.entities].map(quote).join(" ")}${flags({ key: binding.keys })}`;
   return put(cli, pathOf(account, "policies", policy, "bindings"), binding, noBindings);
 }
 
@@ -23,15 +23,15 @@ export function useAppliesTo(id: string, policy: Policy, stored?: Schemas["Bindi
   const { id: account } = useAccount();
   const reachesAccount = useMe().holds("policy:write");
   const [choice, setChoice] = useState<string>();
-  const [place, setPlace] = useState("");
+  const [places, setPlaces] = useState<string[]>([]);
   const wasForEverybody = !!stored?.entities?.includes(account);
   const chosen = choice ?? (wasForEverybody ? "everybody" : "some");
   const asks = !policy.default && !policy.allowance; // a plan applies to the customers who are put on it
-  const target = chosen === "everybody" ? account : place.trim();
-  const adds = asks && !wasForEverybody && target !== "";
+  const targets = chosen === "everybody" ? [account] : places;
+  const adds = asks && !wasForEverybody && targets.length > 0;
   const narrows = asks && wasForEverybody && chosen === "some";
 
-  const added = adds ? bindingOf(target) : noBindings;
+  const added = adds ? bindingOf(...targets) : noBindings;
   const kept = stored?.entities?.filter((entity) => !narrows || entity !== account) ?? [];
   const bindings = { keys: [...(stored?.keys ?? []), ...added.keys], entities: [...kept, ...added.entities] };
   const everybody = bindings.entities.includes(account);
@@ -43,7 +43,7 @@ export function useAppliesTo(id: string, policy: Policy, stored?: Schemas["Bindi
   };
 
   let step: Step | undefined;
-  if (adds) step = bindStep(account, id, target);
+  if (adds) step = bindStep(account, id, ...targets);
   if (narrows) step = put(undefined, pathOf(account, "policies", id, "bindings"), noBindings, bindingOf(account));
 
   const fields = asks && (
@@ -57,11 +57,11 @@ export function useAppliesTo(id: string, policy: Policy, stored?: Schemas["Bindi
         </Radio.Group>
       )}
       {!stored && chosen === "some" && (
-        <EntityField
-          label={reachesAccount ? "Team or key" : "Applies to"}
-          placeholder="Nobody yet: type to find a team or a key"
-          value={place}
-          onChange={setPlace}
+        <EntitiesField
+          label={reachesAccount ? "Teams or keys" : "Applies to"}
+          placeholder={places.length ? "Add another" : "Nobody yet: type to find a team or a key"}
+          value={places}
+          onChange={setPlaces}
         />
       )}
     </>
