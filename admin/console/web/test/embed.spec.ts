@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { emptyAccount } from "./company";
 import { ask, check, expect, ingest, test, url, watch } from "./console";
 
 const doc = (name: string) => readFileSync(new URL(`../../../../docs/${name}`, import.meta.url), "utf8");
@@ -73,7 +74,7 @@ test("a customer's admin allocates credits in the documented page, and sees no d
 
 test("a rate is set in a form", async ({ open }) => {
   await ask("/v1/capabilities", "PUT", { capabilities: [{ id: "points", unit: "point" }] });
-  const page = await open("/acme/settings?show=credits");
+  const page = await open("/acme/customers?view=credits");
   await page.getByLabel("Rates of", { exact: true }).first().click();
   await page.getByRole("option", { name: "points" }).click();
   await page.getByLabel("Units per dollar").fill("2.5");
@@ -85,4 +86,35 @@ test("a rate is set in a form", async ({ open }) => {
   const rates = async () => (await ask("/v1/capabilities")).items.find((c: { id: string }) => c.id === "points").from_cost;
   await expect.poll(rates).toEqual({ rate: "2.5", exceptions: [{ models: ["large-*"], rate: "4" }] });
   await ask("/v1/capabilities", "PUT", { capabilities: [{ id: "points", unit: "point", from_cost: {} }] });
+});
+
+test("a view says when it cannot load, and exports usage that belongs to no group", async ({ page }) => {
+  const account = await emptyAccount("broken");
+  const base = `/v1/accounts/${account}`;
+  await ingest({ account, id: "modelless", entities: ["search"], usage: { requests: 7 } });
+  const { token } = await ask(`${base}/embeds`, "POST", { entity: "search", permissions: ["entity:read", "usage:read"], capabilities: ["requests"] });
+  const html = doc("embedding.html").replace("https://bursar.example", url).replace('"acme"', `"${account}"`).replace("hooli", "search");
+  let served = "<h1>Bad gateway</h1>";
+  const site = createServer((asked, answer) => void answer.setHeader("Content-Type", "text/html").end(asked.url === "/bursar-token" ? served : html)).listen(0, "127.0.0.1");
+  try {
+    await new Promise((up) => site.once("listening", up));
+    const origin = `http://localhost:${(site.address() as AddressInfo).port}`;
+    await ask(base, "PUT", { embed_origins: [origin] });
+    const frame = page.frameLocator("iframe");
+    for (served of [served, "be_unknown"]) {
+      await page.goto(origin);
+      await expect(frame.getByRole("alert")).toContainText("This view could not load");
+    }
+    served = token;
+    await expect(async () => { // the view also tries again by itself
+      if (await frame.getByRole("alert").count()) await frame.getByRole("button", { name: "Try again" }).click({ timeout: 2_000 });
+      await expect(frame.getByRole("row", { name: /None\s*7/ })).toBeVisible({ timeout: 10_000 });
+    }).toPass();
+    const [file] = await Promise.all([page.waitForEvent("download"), frame.getByRole("button", { name: "Export CSV" }).click()]);
+    expect(readFileSync(await file.path(), "utf8")).toMatch(/,7\b/);
+  } finally {
+    site.close();
+    site.closeAllConnections();
+    await ask(base, "PUT", { embed_origins: [] });
+  }
 });

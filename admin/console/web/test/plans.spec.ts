@@ -6,7 +6,7 @@ test("a plan is made, set, edited and cancelled, and a new budget follows its pe
   const base = `/v1/accounts/${account}`;
   const stored = () => ask(`${base}/entities/globex/plan`) as Promise<{ period: { end: string } }>;
   await ask(`${base}/entities`, "PUT", { entities: [{ id: "globex", type: "org" }] });
-  const page = await open(`/${account}/policies?new=policy&group=plan`);
+  const page = await open(`/${account}/customers?view=plans&new=plan`);
   const form = page.getByRole("dialog");
   const field = (name: string) => form.getByRole("textbox", { name, exact: true });
   async function choose(name: string, option: string) {
@@ -37,7 +37,8 @@ test("a plan is made, set, edited and cancelled, and a new budget follows its pe
   await ingest({ account, id: "planned", entities: ["globex"], usage: { tokens: 120 } });
   const plan = page.getByRole("region", { name: "Plan", exact: true });
   await expect(plan).toContainText(/Professional, 3 seats.*3,000 tokens.*120 tokens/);
-  await expect(page.getByRole("button", { name: /^(Void|End) / })).toHaveCount(0);
+  await expect(page.getByRole("list", { name: "History of credits" })).toContainText("Plan allowance");
+  await expect(page.getByRole("list", { name: "History of credits" }).getByRole("button")).toHaveCount(0);
 
   await plan.getByRole("button", { name: "Change plan" }).click();
   await form.getByLabel("Billing day").fill(day(9).toISOString().slice(0, 16));

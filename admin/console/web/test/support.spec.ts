@@ -44,6 +44,6 @@ test("a customer is found by its metadata, and gets goodwill and a refund", asyn
   await page.getByLabel("Amount").fill("25");
   await page.getByRole("button", { name: "Grant", exact: true }).click();
   await expect(page.locator(".credit-balance strong")).toHaveText("525");
-  await expect(page.getByRole("button", { name: /^(Change plan|Void)/ })).toHaveCount(0);
+  await expect(page.getByRole("button", { name: /^(Change plan|More for the)/ })).toHaveCount(0);
   expect(faults).toEqual([]);
 });

@@ -13,6 +13,8 @@ export type Credits = Pick<Schemas["Balance"], "capability" | "credit_remaining"
 /** Whether a budget has had a credit grant. Its limit and usage are then sums since the first one, so its balance is shown instead. */
 export const hasCredits = (b: { credit_remaining?: Amount }) => b.credit_remaining != null;
 
+export const canTakeCredits = (b: Schemas["Balance"]) => periodOf(b.cadence) === "never" && b.limit != null && !b.policy && !b.allocated;
+
 /** Whether an embedded view shows a budget that only the vendor changes: a prepaid one, or a plan's. */
 export function isVendors(b: Schemas["Balance"]): boolean {
   const awaitsCredits = periodOf(b.cadence) === "never" && b.limit === 0;
@@ -34,6 +36,20 @@ export const balanceText = (b: Credits) => (Number(b.overdraft) > 0 ? `${show(b.
 
 /** A day, with the time if that is near. */
 export const dayOf = (at: string, zone: string) => (Math.abs(Date.parse(at) - Date.now()) < 2 * 86_400_000 ? `${date(at, zone)}, ${hourMinute(at, zone)}` : date(at, zone));
+
+/** The id of a grant or a debit that is made in the console. It begins with its time. */
+export const manualID = (at: number) => `manual_${at.toString(36)}${Math.random().toString(36).slice(2, 8)}`;
+
+/** Whether Bursar has made up a grant's id, which then means nothing to people. */
+export const isGeneratedID = (id: string) => /^(plan~|overage~|manual_)/.test(id);
+
+/** What to call a grant of which only the id is known. */
+export function grantName(id: string, zone: string): string {
+  if (id.startsWith("plan~")) return "plan allowance";
+  if (id.startsWith("overage~")) return "overage";
+  const time = /^manual_([0-9a-z]{8})/.exec(id)?.[1];
+  return time ? `granted on ${dayOf(new Date(parseInt(time, 36)).toISOString(), zone)}` : id;
+}
 
 /** The metric in which the account's entities have credit grants, if any have. */
 export const usePrepaidMetric = (enabled = true) =>

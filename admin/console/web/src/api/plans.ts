@@ -1,5 +1,8 @@
 // Customers' plans and billing periods, as people read them.
+import { place } from "../place";
 import { get, type Schemas } from "./client";
+import { useMe } from "./me";
+import { usePolicies } from "./policies";
 import { useAsk, type Kin } from "./queries";
 import { date, periodOf, shortDate } from "./time";
 import { count, quantity } from "./words";
@@ -25,20 +28,28 @@ export const useClosedPeriods = (id: string, limit: number, enabled = true) =>
   );
 
 /** The policies that have an allowance. */
-export function useOfferedPlans(enabled: boolean) {
-  const { data } = useAsk(
-    ["policies"],
-    (account) => get("/v1/accounts/{account}/policies", { account }, { limit: 1000 }),
-    { enabled },
-  );
-  return data?.items.filter((p) => p.allowance) ?? [];
+export const useOfferedPlans = (enabled: boolean) => usePolicies(enabled).data?.items.filter((p) => p.allowance) ?? [];
+
+/** The currency of the account's prices, if the caller may know it. */
+export function useCurrency(): string | undefined {
+  const read = (account: string) => get("/v1/accounts/{account}/invoice", { account });
+  const enabled = useMe().holds("statement:read") && !place.root;
+  const { data } = useAsk(["invoice"], read, { refetchInterval: false, enabled });
+  return data && (data.currency || "USD");
 }
 
-/** "1,000 credits/month for each seat, up to 400 credits roll over, price 25". */
+/** A sum in the invoice currency, rounded. What rounds to zero has no sign. */
+export const moneyText = (value: number, currency: string) =>
+  value.toLocaleString("en", { style: "currency", currency, signDisplay: "negative" }).replace("-", "−");
+
+/** A price with all its decimals: "$25.00", "€0.0125". */
+export const priceText = (value: number, currency?: string) =>
+  value.toLocaleString("en", { style: currency ? "currency" : "decimal", currency, maximumFractionDigits: 6 });
+
+/** "1,000 credits/month for each seat, up to 400 credits roll over". */
 export function allowanceText(a: PlanAllowance): string {
   const rollOver = a.roll_over ? `, up to ${quantity(a.capability, a.roll_over)} roll over` : "";
-  const price = a.price === undefined ? "" : `, price ${a.price}`;
-  return `${quantity(a.capability, a.amount)}/${periodOf(a.cadence)} for each seat${rollOver}${price}`;
+  return `${quantity(a.capability, a.amount)}/${periodOf(a.cadence)} for each seat${rollOver}`;
 }
 
 /** "Pro, 5 seats". */
@@ -53,8 +64,7 @@ export function periodText(p: { start: string; end: string }, zone: string): str
 /** What the running period will invoice beyond the plan's price. */
 export function invoiceText({ period, currency }: Plan, zone: string): string {
   const { capability, overage, overage_charge: charge, end } = period!;
-  const money = new Intl.NumberFormat("en", { style: "currency", currency: currency ?? "USD" });
-  const price = charge === undefined ? "" : ` (${money.format(Number(charge))})`;
+  const price = charge === undefined ? "" : ` (${moneyText(Number(charge), currency ?? "USD")})`;
   return `Overage so far: ${quantity(capability, overage)}${price}, to be invoiced when the period ends on ${date(end, zone)}.`;
 }
 

@@ -3,10 +3,10 @@ import { get } from "./client";
 import { useMe } from "./me";
 import { useAsk } from "./queries";
 
-export function usePolicies(enabled = true) {
+export function usePolicies(enabled = true, options: { refetchInterval?: number } = {}) {
   const query = { limit: 1000 };
   const read = (account: string) => get("/v1/accounts/{account}/policies", { account }, query);
-  return useAsk(["policies"], read, { enabled });
+  return useAsk(["policies"], read, { ...options, enabled });
 }
 
 export const keyRulesPrefix = (key: string) => `rules-${key}`;

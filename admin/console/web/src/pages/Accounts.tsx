@@ -3,11 +3,8 @@ import { Badge } from "@mantine/core";
 import { keepPreviousData, useInfiniteQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { useAddress } from "../address";
-import { api, get, take, type Problem, type Schemas } from "../api/client";
-import { usePrepaidMetric } from "../api/credits";
+import { api, take, type Problem, type Schemas } from "../api/client";
 import { readPages } from "../api/lists";
-import { useMe, useScope } from "../api/me";
-import { useOfferedPlans } from "../api/plans";
 import { useMainCapability } from "../api/queries";
 import { budgetName, percentOf } from "../api/words";
 import { Amount } from "../parts/Amount";
@@ -15,9 +12,7 @@ import { tone } from "../parts/Bar";
 import { Head } from "../parts/Card";
 import { planStatuses } from "../parts/Plan";
 import { saveRows, Table, useOrder, type TableColumn } from "../parts/Table";
-import { useTypes } from "../parts/useTypes";
-import { UnitPicker, ViewPicker } from "../parts/ViewPicker";
-import { Customer } from "./support/Customer";
+import { UnitPicker } from "../parts/ViewPicker";
 
 type Summary = Schemas["Summary"];
 type Asked = {
@@ -36,38 +31,10 @@ export function Accounts() {
       title="Accounts"
       noun="account"
       of={[]}
+      empty="No accounts yet"
       ask={(query) => take(api.GET("/v1/account-summaries", { params: { query } }))}
       open={(r) => go("overview", {}, r.id)}
     />
-  );
-}
-
-export function Customers() {
-  const { account, query } = useAddress();
-  return query.customer ? <Customer key={`${account} ${query.customer}`} id={query.customer} /> : <CustomerList />;
-}
-
-function CustomerList() {
-  const { account, query, set } = useAddress();
-  const types = useTypes();
-  const subtree = useScope("assignment:read");
-  const prepaid = usePrepaidMetric(); // in dollars, such customers would seem to have no limit
-  const plans = useOfferedPlans(useMe().can("policy:read"));
-  const type = query.type ?? (types.find((t) => t.id === "customer") ?? types[0])?.id;
-  const choices = types.map((t) => ({ value: t.id, label: t.name || t.id }));
-  const filter = { entity_type: type, subtree, plan: query.plan };
-  return (
-    <Summaries
-      title="Customers"
-      noun="customer"
-      metric={prepaid}
-      of={[account, filter]}
-      open={(r) => set({ customer: r.id })}
-      plans={new Map(plans.map((p) => [p.id!, p.name || p.id!]))}
-      ask={(q) => get("/v1/accounts/{account}/entity-summaries", { account }, { ...q, ...filter })}
-    >
-      {types.length > 1 && <ViewPicker label="Type" param="type" value={type} data={choices} />}
-    </Summaries>
   );
 }
 
@@ -80,12 +47,17 @@ type Props = {
   plans?: Map<string, string>;
   ask: (query: Asked) => Promise<Schemas["ListSummary"]>;
   open: (row: Summary) => void;
+  /** Beside the title. */
+  tabs?: ReactNode;
+  /** The page's main button. */
+  action?: ReactNode;
+  empty: ReactNode;
   children?: ReactNode;
 };
 
 const mostMetadataColumns = 50;
 
-function Summaries({ title, noun, metric, of, plans, ask, open, children }: Props) {
+export function Summaries({ title, noun, metric, of, plans, ask, open, tabs, action, empty, children }: Props) {
   const { query } = useAddress();
   const main = useMainCapability();
   const capability = query.metric ?? metric ?? main;
@@ -123,9 +95,10 @@ function Summaries({ title, noun, metric, of, plans, ask, open, children }: Prop
   const mayReadMore = list.hasNextPage && !list.isFetching && !list.error;
   return (
     <div className="page fill">
-      <Head title={title}>
+      <Head title={title} note={tabs}>
         {children}
         <UnitPicker param="metric" value={capability} />
+        {action}
       </Head>
       <div className="split">
         <Table
@@ -140,11 +113,7 @@ function Summaries({ title, noun, metric, of, plans, ask, open, children }: Prop
           filters={options.length ? [{ id: "plan", label: "Plan", all: "All plans", options }] : []}
           paged={{ hasMore: list.hasNextPage, more: mayReadMore ? () => void list.fetchNextPage() : undefined }}
           save={save}
-          empty={
-            <div className="empty">
-              <b>No {title.toLowerCase()} yet</b>
-            </div>
-          }
+          empty={empty}
         />
       </div>
     </div>

@@ -4,11 +4,9 @@ import { Navigate } from "@tanstack/react-router";
 import type { ComponentType } from "react";
 import { useAddress } from "../address";
 import { useMe } from "../api/me";
-import { useCapabilities } from "../api/queries";
 import { Head } from "../parts/Card";
 import { Sinks } from "../parts/Sinks";
 import { Account } from "./settings/Account";
-import { Credits } from "./settings/Credits";
 import { Invoice } from "./settings/Invoice";
 import { Rejected } from "./settings/Rejected";
 import { Retention } from "./settings/Retention";
@@ -20,18 +18,14 @@ import { Trusts } from "./settings/Trusts";
 const all: [string, string, ComponentType, string][] = [
   ["account", "Account", Account, "account:read"], ["sign-in", "Sign-in", SignInSettings, "account:read"], ["tokens", "Tokens", Tokens, "token:read"], ["trusts", "Trusted tokens", Trusts, "token:read"],
   ["retention", "Retention", Retention, "ledger:read"], ["invoice", "Invoice", Invoice, "statement:read"], ["sinks", "Log export", Sinks, "content:read"],
-  ["rejected", "Rejected events", Rejected, "ledger:read"], ["credits", "Credits", Credits, "account:read"],
+  ["rejected", "Rejected events", Rejected, "ledger:read"],
 ];
 
 export function Settings() {
   const { account, query, set } = useAddress();
   const me = useMe();
-  const hasOwnMetric = useCapabilities().some((c) => !c.builtin);
-  const usesCredits = hasOwnMetric || query.show === "credits"; // the search leads there
-  const parts = all.filter(([id, , , needs]) => {
-    if (id === "credits") return usesCredits && me.operator && me.holds(needs);
-    return id === "account" || me.holds(needs);
-  });
+  const parts = all.filter(([id, , , needs]) => id === "account" || me.holds(needs));
+  if (query.show === "credits") return <Navigate to="/$account/$page" params={{ account, page: "customers" }} search={{ view: "credits" }} replace />;
   if (query.show === "prices") return <Navigate to="/$account/$page" params={{ account, page: "prices" }} search={{}} replace />; // where older links lead
   return (
     <div className="page">

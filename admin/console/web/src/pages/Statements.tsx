@@ -11,7 +11,6 @@ import { Amount } from "../parts/Amount";
 import { Bill } from "../parts/Bill";
 import { Billed, exchangeRate, InvoiceWarnings } from "../parts/Billed";
 import { Head } from "../parts/Card";
-import { CreditStatements } from "../parts/CreditStatements";
 import { EntityFilter } from "../parts/EntityFilter";
 import { PlacePicker } from "../parts/PlacePicker";
 import { Failure, Waiting } from "../parts/Say";
@@ -107,12 +106,15 @@ export function Statements() {
         </Group>
       )}
       {!final && <InvoiceWarnings of={settings.data} />}
-      {!entity && <CreditStatements month={month} />}
-      {showsBills && <Bill />}
-      {showsBills && me.holds("provider:read") && <CostReports besideBills />}
-      {showsBills && <Booked month={month} />}
       {!data && !error && !finals.error && <section className="card"><Waiting rows={10} /></section>}
       {data && <Sheet of={data} month={month} />}
+      {showsBills && (
+        <div className="below-sheet">
+          <Bill />
+          {me.holds("provider:read") && <CostReports besideBills />}
+          <Booked month={month} />
+        </div>
+      )}
       {editing && entity && <BuyerForm entity={entity} close={() => setEditing(false)} />}
       {editing && !entity && <Modal opened size="xl" onClose={() => setEditing(false)} title="Invoice settings"><Invoice /></Modal>}
       {closing && data && <Finalize of={data} settings={settings.data} month={month} close={() => setClosing(false)} />}

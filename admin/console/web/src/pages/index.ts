@@ -1,11 +1,12 @@
 // The pages, one file each. parts/Menu.tsx puts them into sections.
 import { IconBan, IconBell, IconBuildings, IconBuildingStore, IconChartAreaLine, IconChartHistogram, IconCoin, IconFileInvoice, IconHistory, IconHome, IconKey, IconPlugConnected, IconMessage2Question, IconReceipt, IconServer2, IconSettings, IconShield, IconSitemap, IconUserCircle, IconUsers, IconUsersGroup, type Icon } from "@tabler/icons-react";
 import type { ComponentType } from "react";
-import { Accounts, Customers } from "./Accounts";
+import { Accounts } from "./Accounts";
 import { Alerts } from "./Alerts";
 import { Audit } from "./Audit";
 import { Budgets } from "./Budgets";
 import { Cluster } from "./Cluster";
+import { Customers } from "./Customers";
 import { Explore } from "./Explore";
 import { Home } from "./Home";
 import { Keys } from "./Keys";
@@ -32,7 +33,7 @@ export const pages: PageEntry[] = [
   { id: "home", name: "Home", hint: "your remaining budget, keys and client setup", icon: IconHome, component: Home, key: "h" },
   { id: "overview", name: "Overview", hint: "what is spent, by whom, at what pace", icon: IconChartAreaLine, component: Overview, key: "o" },
   { id: "budgets", name: "Budgets", hint: "limits, utilization and default budgets", icon: IconSitemap, component: Budgets, key: "b" },
-  { id: "customers", name: "Customers", hint: "customers by spend, balance and utilization", icon: IconBuildingStore, component: Customers, key: "u" },
+  { id: "customers", name: "Customers", hint: "sell credits: balances, plans and revenue", icon: IconBuildingStore, component: Customers, key: "u" },
   { id: "explore", name: "Explore", hint: "spend and usage by any group", icon: IconChartHistogram, component: Explore, key: "e" },
   { id: "ledger", name: "Ledger", hint: "the logs of every call, and what it cost", icon: IconReceipt, component: Ledger, key: "l" },
   { id: "refusals", name: "Refusals", hint: "why a call was refused", icon: IconBan, component: Refusals, key: "r" },

@@ -3,11 +3,11 @@ import { Text } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../address";
 import { show } from "../api/amount";
-import { credited, hasCredits, isVendors } from "../api/credits";
+import { canTakeCredits, credited, hasCredits, isVendors } from "../api/credits";
 import { useChain, useMay, useMayBudget } from "../api/me";
 import { useNames } from "../api/names";
 import { useAccount, type Balance } from "../api/queries";
-import { between, fromNow, moment, periodOf } from "../api/time";
+import { between, fromNow, moment } from "../api/time";
 import { budgetName, noun } from "../api/words";
 import { place } from "../place";
 import { Actions } from "./Actions";
@@ -17,7 +17,8 @@ import { Boundary } from "./Boundary";
 import { Confirm, Held } from "./Confirm";
 import { SmallButton } from "./controls";
 import { CreditForm, LowBalanceForm } from "./CreditForm";
-import { CreditBalance, CreditHistory } from "./Credits";
+import { CreditBalance } from "./Credits";
+import { CreditTimeline } from "./CreditTimeline";
 import { Raises } from "./limit/Raises";
 import { PolicyLink } from "./PolicyLink";
 import { forecast } from "./forecast";
@@ -27,15 +28,18 @@ import { Guarantee } from "./Pool";
 import { quote } from "./Same";
 import { Note } from "./Say";
 
-export const BudgetCard = ({ budget }: { budget: Balance }) => <Boundary name="This budget" box="budget"><BudgetDetails budget={budget} /></Boundary>;
+/** brief: the page has the history of its credits, and the button that grants them, elsewhere. */
+type Props = { budget: Balance; brief?: boolean };
 
-function BudgetDetails({ budget: b }: { budget: Balance }) {
+export const BudgetCard = (props: Props) => <Boundary name="This budget" box="budget"><BudgetDetails {...props} /></Boundary>;
+
+function BudgetDetails({ budget: b, brief }: Props) {
   const [deleting, setDeleting] = useState(false);
   const [granting, setGranting] = useState(false);
   const [alerting, setAlerting] = useState(false);
   const may = useMayBudget(b.entity, b.subject) && !isVendors(b);
   const prepaid = hasCredits(b);
-  const takesCredits = !place.root && periodOf(b.cadence) === "never" && b.limit != null && !b.policy && !b.allocated;
+  const takesCredits = !place.root && canTakeCredits(b);
   const isForCredits = prepaid || (takesCredits && Number(b.limit) === 0);
   const mayGrant = useMay("credit:grant", isForCredits ? b.entity : undefined) && !place.root;
   const ownLimit = BigInt(b.limit ?? 0) - credited(b);
@@ -50,7 +54,7 @@ function BudgetDetails({ budget: b }: { budget: Balance }) {
         <span className="note">{b.enforcement === "soft" ? "only warns" : ""}{b.scope.length ? ` with ${b.scope.map(names.name).join(", ")}` : ""}</span>
         <span className={`soon-when ${f.tone}`}>{f.text}</span>
         <Actions of={name} items={[
-          { may: may && takesCredits, label: "Grant credits", run: () => setGranting(true) },
+          { may: may && takesCredits && !brief, label: "Grant credits", run: () => setGranting(true) },
           { may: may && prepaid, label: "Alert on a low balance", run: () => setAlerting(true) },
           { may: may && !b.default && !b.policy, label: "Delete", run: () => setDeleting(true), danger: true },
         ]} />
@@ -63,10 +67,10 @@ function BudgetDetails({ budget: b }: { budget: Balance }) {
       {prepaid ? <CreditBalance of={b} /> : <Bar budget={b} big />}
       {prepaid && b.limit != null && ownLimit > 0n && <Note>It may be overdrawn by {show(b.capability, ownLimit)}.</Note>}
       {prepaid && Number(b.in_doubt) > 0 && <Note>{show(b.capability, b.in_doubt)} cannot be spent while a node is down.</Note>}
-      {isForCredits && mayGrant && !granting && <SmallButton mt={6} onClick={() => setGranting(true)}>Grant credits</SmallButton>}
+      {isForCredits && mayGrant && !granting && !brief && <SmallButton mt={6} onClick={() => setGranting(true)}>Grant credits</SmallButton>}
       {granting && <CreditForm budget={b} close={() => setGranting(false)} />}
       {alerting && <LowBalanceForm budget={b} close={() => setAlerting(false)} />}
-      {prepaid && <CreditHistory budget={b} may={may} />}
+      {prepaid && !brief && <CreditTimeline budget={b} may={may} />}
       {!prepaid && <dl className="parts">
         <div>
           <dt>

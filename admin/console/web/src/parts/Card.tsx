@@ -9,7 +9,7 @@ import { Archived, Frozen } from "./Stopped";
 export function Head({ title, note, children }: { title: string; note?: ReactNode; children?: ReactNode }) {
   return (
     <>
-      <header className="head"><Title order={1} size="h3">{title}</Title>{note && <span className="head-note">{note}</span>}<div className="head-tools">{children}</div></header>
+      <header className="head"><Title order={1} size="h3">{title}</Title>{note && <div className="head-note">{note}</div>}<div className="head-tools">{children}</div></header>
       <Frozen />
       {place.root && <Archived entity={place.root} />}
     </>

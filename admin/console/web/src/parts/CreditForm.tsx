@@ -2,10 +2,12 @@
 import { Button, Group, Select, Text } from "@mantine/core";
 import { useState } from "react";
 import { parseAmount, typed } from "../api/amount";
-import { api, get, take } from "../api/client";
+import { api, get, take, type Schemas } from "../api/client";
+import { manualID } from "../api/credits";
 import { parseDecimal } from "../api/decimal";
-import { editBudget } from "../api/edit";
+import { editBudget, put, useCreation } from "../api/edit";
 import { useMe } from "../api/me";
+import { useCurrency } from "../api/plans";
 import { useAccount, useAsk, useChange, type Balance } from "../api/queries";
 import { quantity } from "../api/words";
 import { Field } from "./controls";
@@ -19,9 +21,13 @@ const kinds = [
   { value: "365", label: "Expires in a year" }, { value: "month", label: "Renews every month" },
 ];
 
-export function CreditForm({ budget: b, close }: { budget: Balance; close?: () => void }) {
+/** Without an assignment, the form first creates the entity's prepaid budget. */
+type Grantee = Pick<Balance, "entity" | "capability" | "overdraft"> & { assignment?: string };
+
+export function CreditForm({ budget: b, close }: { budget: Grantee; close?: () => void }) {
   const { id: account, zone } = useAccount();
   const mayRenew = useMe().can("assignment:write");
+  const currency = useCurrency() ?? "your invoice currency";
   const [text, setText] = useState("");
   const [kind, setKind] = useState("");
   const [reason, setReason] = useState("");
@@ -31,7 +37,7 @@ export function CreditForm({ budget: b, close }: { budget: Balance; close?: () =
   const isPriceWrong = priceText !== "" && !price;
   // The id and the times are fixed when the form opens, so that a second try cannot grant twice.
   const [opened] = useState(() => Math.floor(Date.now() / 1000) * 1000);
-  const [id] = useState(() => `manual_${opened.toString(36)}${Math.random().toString(36).slice(2, 8)}`);
+  const [id] = useState(() => manualID(opened));
   const amount = parseAmount(b.capability, text);
   const ordered = /^\d{1,3}$/.test(priority) && Number(priority) <= 100;
   const body = {
@@ -40,7 +46,17 @@ export function CreditForm({ budget: b, close }: { budget: Balance; close?: () =
     expires_at: Number(kind) ? new Date(opened + Number(kind) * 86_400_000).toISOString() : undefined,
     renews: kind === "month" ? { every: "month" as const, timezone: zone, anchor: new Date(opened).toISOString() } : undefined,
   };
-  const grant = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}", { params: { path: { account: a, id: b.assignment, grant: id } }, body })), (made) => made.warning || close?.());
+  const creation = useCreation();
+  async function createBudget() {
+    const assignments = [{ entity: b.entity, capability: b.capability, limit: 0, cadence: "never" }];
+    const stored = await creation.send({ ...put(["accounts", account, "assignments"], { assignments }), create_only: true });
+    return (stored as Schemas["Assignments"]).assignments[0]!.id!;
+  }
+  async function send() {
+    const path = { account, id: b.assignment ?? (await createBudget()), grant: id };
+    return take(api.PUT("/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}", { params: { path }, body }));
+  }
+  const grant = useChange<void, Schemas["CreditGrant"]>(send, (made) => made.warning || close?.());
   if (grant.data?.warning) return <SavedWith warnings={[grant.data.warning]} close={close} />;
   const options = flags({ id, until: body.expires_at, renews: body.renews?.every, anchor: body.renews?.anchor, timezone: body.renews?.timezone, priority: priority !== "50" && priority, price, reason });
   return (
@@ -56,17 +72,18 @@ export function CreditForm({ budget: b, close }: { budget: Balance; close?: () =
       <Field
         mt={8}
         label="Price"
-        description="What the customer paid, in your invoice currency. 0: free. Empty: unknown."
+        description={`What the customer paid, in ${currency}. 0: free. Empty: unknown.`}
         inputMode="decimal"
         value={priceText}
         onChange={setPriceText}
         error={isPriceWrong ? "Enter a number, such as 19.99" : undefined}
       />
       {!!amount && Number(b.overdraft) > 0 && <Text size="sm" mt={8} role="status">It first pays the overdraft of {quantity(b.capability, b.overdraft!)}.</Text>}
+      {!b.assignment && <Text size="sm" mt={8}>From now on, its calls stop when its balance is spent.</Text>}
       <Failure error={grant.error} />
       <Group gap={8} mt={10}><Button type="submit" loading={grant.isPending} disabled={!amount || !ordered || isPriceWrong}>Grant</Button>{close && <Button variant="default" onClick={close}>Cancel</Button>}</Group>
-      <Same cli={`credit grant ${quote(account)} ${quote(b.assignment)} ${amount === undefined ? "AMOUNT" : typed(b.capability, amount)}${options}`}
-        call={{ method: "PUT", path: `/v1/accounts/${account}/assignments/${b.assignment}/credit-grants/${id}`, body }} />
+      {b.assignment && <Same cli={`credit grant ${quote(account)} ${quote(b.assignment)} ${amount === undefined ? "AMOUNT" : typed(b.capability, amount)}${options}`}
+        call={{ method: "PUT", path: `/v1/accounts/${account}/assignments/${b.assignment}/credit-grants/${id}`, body }} />}
     </form>
   );
 }

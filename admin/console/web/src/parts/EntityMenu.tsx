@@ -73,27 +73,39 @@ export function useChildTypes(parent?: Pick<Kin, "type">) {
   return { types, usual: project ?? common ?? deeper[0] ?? types[0] };
 }
 
-type NewEntityProps = { parent: Pick<Kin, "id" | "name" | "type">; firstType?: string; close: () => void };
+type NewEntityProps = {
+  parent: Pick<Kin, "id" | "name" | "type">;
+  firstType?: string;
+  /** The form offers no other type. */
+  onlyType?: string;
+  /** Opens the new entity. Without it, the tree does. */
+  then?: (id: string) => void;
+  close: () => void;
+};
 
-export function NewEntity({ parent, firstType, close }: NewEntityProps) {
+export function NewEntity({ parent, firstType, onlyType, then, close }: NewEntityProps) {
   const { id: account } = useAccount();
   const { set, query } = useAddress();
   const { types, usual } = useChildTypes(parent);
   const [chosen, setType] = useState(firstType);
   const [name, setName] = useState("");
   const [text, setID] = useState<string>();
-  const type = chosen ?? usual?.id ?? "";
+  const type = onlyType ?? chosen ?? usual?.id ?? "";
   const id = text ?? slug(name);
   const body = { entities: [{ id, type, parent: parent.id, name }] };
   const call = { ...put(["accounts", account, "entities"], body), create_only: true };
   const creation = useCreation(id);
   const taken = creation.taken && <Taken by="place" page="budgets" q={{ entity: id }} close={close} />;
-  const create = useChange((_: void) => creation.send(call), () => { set({ new: undefined, entity: id, open: [query.open, parent.id === account ? "" : parent.id].filter(Boolean).join(",") }); close(); });
+  function showInTree() {
+    set({ new: undefined, entity: id, open: [query.open, parent.id === account ? "" : parent.id].filter(Boolean).join(",") });
+    close();
+  }
+  const create = useChange((_: void) => creation.send(call), () => (then ?? showInTree)(id));
   return (
     <FormDialog title={`New ${(types.find((t) => t.id === type)?.name || type).toLowerCase()} in ${parent.name || parent.id}`} close={close} submit={() => create.mutate()}>
       <Group grow align="start">
-        <Field label="Name" placeholder="Research" value={name} onChange={setName} error={text === undefined && taken} required data-autofocus />
-        <Select label="Type" value={type} onChange={(v) => v && setType(v)} data={types.map((t) => ({ value: t.id, label: t.name || t.id }))} />
+        <Field label="Name" placeholder={type === "customer" ? "Globex" : "Research"} value={name} onChange={setName} error={text === undefined && taken} required data-autofocus />
+        {!onlyType && <Select label="Type" value={type} onChange={(v) => v && setType(v)} data={types.map((t) => ({ value: t.id, label: t.name || t.id }))} />}
       </Group>
       <Field label="ID" description="Applications use it in API calls. It cannot be changed." value={id} onChange={setID} error={text !== undefined && taken} required />
       <SaveButtons save={create} label="Create" disabled={!id || !type} close={close} />

@@ -6,6 +6,7 @@ import { tidy, useAddress } from "../address";
 import { get } from "../api/client";
 import { readPages } from "../api/lists";
 import { useMe } from "../api/me";
+import { usePolicies } from "../api/policies";
 import { useAccountExists, useAsk } from "../api/queries";
 import { pages, type PageEntry } from "../pages";
 import { useUndecided } from "../pages/Requests";
@@ -17,7 +18,7 @@ const sections = [
   { name: "Overview", icon: IconChartAreaLine, pages: ["overview"] },
   { name: "People", icon: IconUsers, pages: ["members", "teams"] },
   { name: "Keys", icon: IconKey, pages: ["keys", "policies"] },
-  { name: "Budgets", icon: IconSitemap, pages: ["budgets", "requests"] },
+  { name: "Budgets", icon: IconSitemap, pages: ["budgets", "requests", "customers"] },
   { name: "Activity", icon: IconChartHistogram, pages: ["explore", "ledger", "refusals", "alerts", "statements"] },
   { name: "Settings", icon: IconSettings, pages: ["settings", "providers", "prices", "audit", "accounts", "cluster"] },
 ];
@@ -34,14 +35,14 @@ async function anyCustomer(account: string): Promise<boolean> {
 /** The pages that have an item of their own, because the account uses them. */
 function useUsedPages(): string[] {
   const me = useMe();
-  const { page } = useAddress();
   const exists = useAccountExists() && me.known;
   const rarely = { refetchInterval: 60_000, placeholderData: undefined };
   const requests = useAsk(["requests", "any"], (account) => get("/v1/accounts/{account}/requests", { account }, { limit: 1 }), { ...rarely, enabled: exists && me.sees("requests") });
   const statements = useAsk(["statements"], (account) => get("/v1/accounts/{account}/statements", { account }), { ...rarely, enabled: exists && me.holds("statement:read") });
   const undecided = useUndecided().length > 0;
   const hasCustomers = useAsk(["customers", "any"], anyCustomer, { ...rarely, enabled: exists && me.can("entity:read") }).data;
-  const sells = hasCustomers || page === "customers"; // otherwise the search leads there
+  const hasPlans = usePolicies(exists && me.can("policy:read"), rarely).data?.items.some((p) => p.allowance);
+  const sells = !!hasCustomers || !!hasPlans;
   return [(undecided || !!requests.data?.items.length) && "requests", sells && "customers", !!statements.data?.items.length && "statements"].filter((p) => p !== false);
 }
 
@@ -51,7 +52,11 @@ function useSections(): Section[] {
   const used = useUsedPages();
   const { goesByProjects } = useStructure();
   const named = pages.map((p) => (p.id === "teams" && goesByProjects ? { ...p, name: "Projects" } : p));
-  const seen = (ids: string[]) => ids.flatMap((id) => named.filter((p) => p.id === id && me.sees(id)));
+  const { page } = useAddress();
+  // Until an account sells, Customers is for those who can begin to. The search leads others there.
+  const offersCustomers = used.includes("customers") || me.holds("entity:write") || page === "customers";
+  const isOffered = (id: string) => me.sees(id) && (id !== "customers" || offersCustomers);
+  const seen = (ids: string[]) => ids.flatMap((id) => named.filter((p) => p.id === id && isOffered(id)));
   const alone = (p: PageEntry): Section => ({ name: p.name, icon: p.icon, pages: [p] });
   const usual = sections.flatMap((s): Section[] => {
     const own = seen(s.pages.filter((id) => !used.includes(id)));

@@ -2,9 +2,20 @@
 import { Badge, Button, Group } from "@mantine/core";
 import { useState, type ReactNode } from "react";
 import { show } from "../api/amount";
+import type { Schemas } from "../api/client";
 import { dayOf } from "../api/credits";
 import { useMay, useMe } from "../api/me";
-import { hasPlan, periodText, useClosedPeriods, useOfferedPlans, usePlan, withSeats, type Plan } from "../api/plans";
+import {
+  hasPlan,
+  periodText,
+  priceText,
+  useClosedPeriods,
+  useCurrency,
+  useOfferedPlans,
+  usePlan,
+  withSeats,
+  type Plan,
+} from "../api/plans";
 import { useAccount } from "../api/queries";
 import { quantity } from "../api/words";
 import { place } from "../place";
@@ -20,15 +31,24 @@ export const planStatuses: Record<string, string> = {
   ended: "ended",
 };
 
-/** offer: an entity without a plan gets a button that sets one. */
-export function PlanCard({ entity, name, offer }: { entity: string; name: string; offer?: boolean }) {
+type Props = {
+  entity: string;
+  name: string;
+  /** An entity without a plan gets a button that sets one. */
+  offer?: boolean;
+  /** The page has the closed periods elsewhere. */
+  brief?: boolean;
+};
+
+export function PlanCard({ entity, name, offer, brief }: Props) {
   const { data: plan, error } = usePlan(entity, useMay("assignment:read", entity));
   const offered = useOfferedPlans(useMe().can("policy:read") && !place.root);
   const may = useMay("assignment:write", entity) && offered.length > 0;
   const [editing, setEditing] = useState(false);
   const [warnings, setWarnings] = useState<string[] | null>();
   if (!plan) return <Failure error={error} />;
-  const nameOfPlan = (id: string) => offered.find((p) => p.id === id)?.name || id;
+  const nameOfPlan = (id: string) =>
+    offered.find((p) => p.id === id)?.name || (id === plan.plan && plan.plan_name) || id;
   function close(saved?: Plan) {
     setWarnings(saved?.warnings);
     setEditing(false);
@@ -51,11 +71,12 @@ export function PlanCard({ entity, name, offer }: { entity: string; name: string
             )}
           </Group>
           <PlanFacts plan={plan} nameOfPlan={nameOfPlan} />
-          <ClosedPeriods entity={entity} nameOfPlan={nameOfPlan} />
+          {!brief && <ClosedPeriods entity={entity} nameOfPlan={nameOfPlan} />}
         </section>
       )}
       {!hasPlan(plan) && offer && may && (
-        <Group>
+        <Group className="budget plan" justify="space-between">
+          <b>No plan</b>
           <Button variant="default" onClick={() => setEditing(true)}>
             Set a plan
           </Button>
@@ -76,6 +97,7 @@ const Fact = ({ name, children }: { name: string; children: ReactNode }) => (
 
 function PlanFacts({ plan, nameOfPlan }: { plan: Plan; nameOfPlan: (id: string) => string }) {
   const { zone } = useAccount();
+  const currency = useCurrency() ?? plan.currency;
   const { period, then, next_renewal: renewal } = plan;
   const credits = (amount: number) => quantity(plan.capability!, amount);
   return (
@@ -96,7 +118,9 @@ function PlanFacts({ plan, nameOfPlan }: { plan: Plan; nameOfPlan: (id: string) 
         </Fact>
       )}
       {!!plan.withheld && <Fact name="Withheld while paused">{credits(plan.withheld)}</Fact>}
-      {period?.price !== undefined && !place.root && <Fact name="Price of a seat">{period.price}</Fact>}
+      {period?.price !== undefined && !place.root && (
+        <Fact name="Price of a seat">{priceText(period.price, currency)}</Fact>
+      )}
       {renewal && (
         <Fact name="Renews">
           {dayOf(renewal.at, zone)}, with {credits(renewal.amount)}
@@ -115,7 +139,6 @@ const firstShown = 12;
 const mostShown = 1000;
 
 function ClosedPeriods({ entity, nameOfPlan }: { entity: string; nameOfPlan: (id: string) => string }) {
-  const { zone } = useAccount();
   const [limit, setLimit] = useState(firstShown);
   const { data, error } = useClosedPeriods(entity, limit, useMe().can("usage:read") || !place.root);
   if (!data?.items.length) return <Failure error={error} />;
@@ -124,21 +147,7 @@ function ClosedPeriods({ entity, nameOfPlan }: { entity: string; nameOfPlan: (id
       <summary>Closed periods</summary>
       <ul className="credit-grants" aria-label="Closed periods">
         {data.items.map((p) => (
-          <li key={p.id}>
-            <b>{periodText(p, zone)}</b>
-            <span>{show(p.capability, p.used)} used</span>
-            <small>
-              {withSeats(nameOfPlan(p.plan), p.quantity)}
-              {Object.entries({
-                granted: p.granted,
-                "rolled over": p.rolled_over,
-                expired: p.expired,
-                overage: p.overage,
-              })
-                .filter(([, amount]) => amount > 0)
-                .map(([what, amount]) => ` · ${show(p.capability, amount)} ${what}`)}
-            </small>
-          </li>
+          <PeriodRow key={p.id} period={p} plan={nameOfPlan(p.plan)} />
         ))}
       </ul>
       {data.next && limit < mostShown && (
@@ -150,5 +159,22 @@ function ClosedPeriods({ entity, nameOfPlan }: { entity: string; nameOfPlan: (id
         <Note size="xs">The latest {mostShown.toLocaleString("en")} are shown.</Note>
       )}
     </details>
+  );
+}
+
+export function PeriodRow({ period: p, plan }: { period: Schemas["PlanPeriod"]; plan: string }) {
+  const { zone } = useAccount();
+  const amounts = { granted: p.granted, "rolled over": p.rolled_over, expired: p.expired, overage: p.overage };
+  return (
+    <li>
+      <b>{periodText(p, zone)}</b>
+      <span>{show(p.capability, p.used)} used</span>
+      <small>
+        {withSeats(plan, p.quantity)}
+        {Object.entries(amounts)
+          .filter(([, amount]) => amount > 0)
+          .map(([what, amount]) => ` · ${show(p.capability, amount)} ${what}`)}
+      </small>
+    </li>
   );
 }

@@ -5,7 +5,7 @@ import { parseAmount, typed } from "../api/amount";
 import type { Schemas } from "../api/client";
 import { put, send, useEdit } from "../api/edit";
 import { longPicker } from "../api/lists";
-import { allowanceText, hasPlan, priceError, priceOf, type Plan } from "../api/plans";
+import { allowanceText, hasPlan, priceError, priceOf, priceText, useCurrency, type Plan } from "../api/plans";
 import { useAccount, useChange } from "../api/queries";
 import { hourMinute, isoDay, momentOn } from "../api/time";
 import { Check, Field } from "./controls";
@@ -21,6 +21,7 @@ type Props = { entity: string; name: string; plan: Plan; offered: Schemas["Polic
 
 export function PlanForm({ entity, name, plan: stored, offered, close }: Props) {
   const { id: account } = useAccount();
+  const currency = useCurrency() ?? stored.currency;
   const [was] = useState(stored);
   const [plan, setPlan] = useState(hasPlan(was) ? was.plan : offered[0]!.id!);
   const [seats, setSeats] = useState(was.quantity ?? 1);
@@ -105,8 +106,8 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
         />
         <Field
           label="Own price"
-          description="Of a seat, in your invoice currency"
-          placeholder="The plan’s"
+          description={`Of a seat, in ${currency ?? "your invoice currency"}`}
+          placeholder={terms?.price === undefined ? "The plan’s" : `The plan’s: ${priceText(terms.price, currency)}`}
           inputMode="decimal"
           value={price}
           error={priceError(price)}

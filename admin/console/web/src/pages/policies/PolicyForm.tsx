@@ -1,20 +1,19 @@
 // Everything that `bursar policy set` takes.
-import { MultiSelect, NumberInput, Select, SimpleGrid, TagsInput, Text } from "@mantine/core";
+import { NumberInput, Select, SimpleGrid, TagsInput, Text } from "@mantine/core";
 import { useState, type ReactNode } from "react";
 import { To, useAddress } from "../../address";
 import type { Schemas } from "../../api/client";
 import { put, send, useNamedEdit } from "../../api/edit";
-import { longPicker } from "../../api/lists";
 import { useMe } from "../../api/me";
 import { useAccount } from "../../api/queries";
 import { testGuardrail } from "../../api/services";
 import { stoppedByPolicy } from "../../api/stops";
-import { usePlacesOfType } from "../../api/teams";
 import { slug } from "../../api/words";
 import { budgetOptions, useBudgetList } from "../../parts/BudgetFields";
 import { useCheckedSave } from "../../parts/CheckedSave";
 import { objectionOf } from "../../parts/ConnectionTest";
 import { Check, Field } from "../../parts/controls";
+import { EntitiesField } from "../../parts/EntityField";
 import { FormDialog, SaveButtons } from "../../parts/Form";
 import { Replay } from "../../parts/Replay";
 import { flags, quote } from "../../parts/Same";
@@ -34,22 +33,24 @@ import { writeOf } from "../../tasks/steps";
 import { SameSteps } from "../../tasks/TaskForm";
 import { Taken } from "../../parts/Taken";
 
-export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings?: Schemas["Bindings"]; close: () => void }) {
+/** plan: the new policy is a plan. */
+type Props = { of?: Policy; plan?: boolean; bindings?: Schemas["Bindings"]; close: () => void };
+
+export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props) {
   const { id: account } = useAccount();
-  const { query, set } = useAddress();
+  const { set } = useAddress();
   const me = useMe(), whole = me.holds("policy:write");
   // What the form has no field for stays as it was.
   const [p, setPolicy] = useState<Policy>({ ...was, id: undefined, read_only: undefined, unbound: undefined, warnings: undefined, created_at: undefined, updated_at: undefined });
   const change = (to: Policy) => setPolicy({ ...p, ...to });
-  const places = [usePlacesOfType("team"), usePlacesOfType("project")].flatMap((q) => q.data ?? []);
-  const teams = places.map((e) => ({ value: e.id, label: e.name || e.id }));
   const id = was?.id ?? slug(p.name ?? "");
   const plan = useAllowance(was?.allowance);
-  const showsPlan = useOfferedPlans(true).length > 0 || query.group === "plan";
+  const isPlan = !!isNewPlan || !!was?.allowance;
+  const mayBecomePlan = useOfferedPlans(true).length > 0 && !!was && !isPlan;
   const applies = useAppliesTo(id || "ID", { ...p, allowance: plan.allowance }, bindings);
   const isAccountWide = p.default || applies.everybody;
   const rates = useRates(was?.rate_limits, applies.sharing);
-  const note = isAccountWide ? undefined : "Each chosen team or key gets one, which all its calls share.";
+  const note = isAccountWide ? undefined : `Each ${isPlan ? "customer" : "chosen team or key"} gets one, which all its calls share.`;
   const list = useBudgetList(was?.budgets, { note });
   const valid = plan.valid && rates.valid && list.valid && complete(p.fallbacks);
   const body: Policy = { ...p, rate_limits: rates.limits, budgets: list.budgets, allowance: plan.allowance };
@@ -90,9 +91,9 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
   );
   const nameError = form.taken && <Taken by="policy" page="policies" q={{ policy: id }} />;
   return (
-    <FormDialog title={was ? `Edit “${was.name || was.id}”` : "New policy"} size="xl" close={close} submit={save.submit}>
+    <FormDialog title={was ? `Edit “${was.name || was.id}”` : `New ${isPlan ? "plan" : "policy"}`} size="xl" close={close} submit={save.submit}>
       <SimpleGrid cols={{ base: 1, sm: 2 }} verticalSpacing="sm">
-        <Field label="Name" placeholder="Strict" value={p.name ?? ""} onChange={(text) => change({ name: text })} error={nameError} required={!was} data-autofocus />
+        <Field label="Name" placeholder={isPlan ? "Pro" : "Strict"} value={p.name ?? ""} onChange={(text) => change({ name: text })} error={nameError} required={!was} data-autofocus />
         <Select label="Mode" value={p.mode ?? "enforce"} onChange={(v) => change({ mode: v as Policy["mode"] })} data={[{ value: "enforce", label: "Refuse calls" }, { value: "observe", label: "Only record what it would refuse" }]} />
       </SimpleGrid>
       {was?.default && box(
@@ -101,7 +102,7 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
         p.default,
         (on) => ({ default: on }),
       )}
-      {applies.fields}
+      {isPlan ? plan.fields : applies.fields}
       <div className="rule-groups">
         <RuleGroup id="models" title="Models" hint="All models"
           of={{ models: p.models, models_except: p.models_except, providers: p.providers, forbid_premium_tiers: p.forbid_premium_tiers }}>
@@ -111,10 +112,8 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
             {tags("Allowed providers", "All, or e.g. azure-eu", p.providers?.allow, (allow) => ({ providers: { ...p.providers, allow } }))}
             {tags("Blocked providers", "e.g. openrouter", p.providers?.block, (block) => ({ providers: { ...p.providers, block } }))}
           </Pair>
-          {teams.length > 0 && (
-            <MultiSelect {...longPicker} label="Except for these teams" description="The lists of models do not apply to their members and shared keys."
-              data={teams} value={p.models_except ?? []} onChange={(ids) => change({ models_except: ids })} />
-          )}
+          <EntitiesField label="Except for these teams" description="The lists of models do not apply to their members and shared keys."
+            type={["team", "project"]} value={p.models_except ?? []} onChange={(ids) => change({ models_except: ids })} />
           {box(
             "Forbid premium service tiers",
             "Refuses priority, ultrafast and fast mode, which cost about twice as much or more.",
@@ -209,15 +208,15 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
           {box("Refuse hosted tools without a price", "Otherwise they pass, and the cost is marked uncertain.", p.refuse_unpriced_tools, (on) => ({ refuse_unpriced_tools: on || undefined }))}
           {whole && box("Allow calls without a price", "They pass even where a dollar budget can refuse calls, marked uncertain.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined, refuse_unpriced: undefined }))}
         </RuleGroup>
-        {showsPlan && (
+        {mayBecomePlan && (
           <RuleGroup id="plan" title="Plan" hint="No allowance of credits" of={{ allowance: plan.allowance }}>
             {plan.fields}
           </RuleGroup>
         )}
       </div>
-      {!valid && <Text size="sm" c="dimmed" role="status">Complete or remove what you have added under “{plan.valid ? incomplete : "Plan"}”.</Text>}
+      {!valid && (plan.valid || !isPlan) && <Text size="sm" c="dimmed" role="status">Complete or remove what you have added under “{plan.valid ? incomplete : "Plan"}”.</Text>}
       {valid && rules(body).length > 0 && <Replay id={id || "new"} policy={body} bindings={applies.bindings} />}
-      <SaveButtons save={save} label={was ? "Save" : "Create"} disabled={!id || !valid} close={close} />
+      <SaveButtons save={save} label={was ? "Save" : "Create"} disabled={!id || !valid || (isNewPlan && !plan.allowance)} close={close} />
       {valid && <SameSteps steps={steps} />}
     </FormDialog>
   );

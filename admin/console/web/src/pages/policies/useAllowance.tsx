@@ -2,7 +2,7 @@
 import { Select, SimpleGrid } from "@mantine/core";
 import { useState } from "react";
 import { nameOf, parseAmount, typed } from "../../api/amount";
-import { priceError, priceOf, type PlanAllowance } from "../../api/plans";
+import { priceError, priceOf, useCurrency, type PlanAllowance } from "../../api/plans";
 import { useCapabilities } from "../../api/queries";
 import { periodOf, periodParts } from "../../api/time";
 import { PeriodField } from "../../parts/BudgetFields";
@@ -13,6 +13,7 @@ const zoneOf = (a?: PlanAllowance) => (typeof a?.cadence === "object" ? a.cadenc
 
 export function useAllowance(was?: PlanAllowance) {
   const capabilities = useCapabilities();
+  const currency = useCurrency() ?? "your invoice currency";
   const [chosen, setCapability] = useState(was?.capability);
   const [texts, setTexts] = useState({
     amount: was ? typed(was.capability, was.amount) : "",
@@ -64,18 +65,15 @@ export function useAllowance(was?: PlanAllowance) {
           placeholder="None"
           {...decimal("rollOver")}
         />
-        <Field label="Price" description="In your invoice currency" placeholder="Unknown" {...decimal("price")} />
+        <Field label="Price" description={`Of a seat, in ${currency}`} placeholder="Unknown" {...decimal("price")} />
         <Field
           label="Overage rate"
-          description="What one further credit costs"
+          description={`Of one further credit, in ${currency}`}
           placeholder="Unknown"
           {...decimal("overagePrice")}
         />
       </SimpleGrid>
-      <Note size="xs">
-        Amounts are for one seat and period. A customer gets them when you set its plan, not by a binding. An edit takes
-        effect at each customer’s next renewal.
-      </Note>
+      <Note size="xs">Amounts are for one seat and period. An edit takes effect at each customer’s next renewal.</Note>
     </>
   );
   return { fields, allowance: isPlan ? allowance : undefined, valid: !Object.values(errors).some(Boolean) };

@@ -14,6 +14,8 @@ export function Checklist() {
 
 const NoCalls = () => <Empty title="No calls this month"><Note>Calls appear here within seconds.</Note></Empty>;
 
+export const ForVendors = () => <Note mt="sm">To sell AI by plan or in credits, begin under <To page="customers" underline="always">Customers</To>.</Note>;
+
 function Progress() {
   const { go } = useAddress();
   const { done, error } = useProgress();
@@ -26,6 +28,7 @@ function Progress() {
           {steps.map((s, i) => <li key={s.id}><Tick n={i + 1} done={done[s.id]} />{done[s.id] ? s.task : <To page="setup" q={{ step: s.id }}>{s.task}</To>}</li>)}
         </ol>
         <Button size="sm" mt="sm" onClick={() => go("setup")}>Continue setup</Button>
+        <ForVendors />
       </Card>
     </div>
   );

@@ -10,6 +10,7 @@ import { ClientSetup } from "../../parts/ClientSetup";
 import { Empty, Loading } from "../../parts/Say";
 import { BudgetStep } from "./BudgetStep";
 import { CallStep } from "./CallStep";
+import { ForVendors } from "./Checklist";
 import { StepForm, Steps } from "./Frame";
 import { KeyStep } from "./KeyStep";
 import { useProgress } from "./progress";
@@ -57,6 +58,7 @@ function Done({ call, secret }: { call?: Schemas["GatewayTest"]; secret?: string
       actions={<><Button type="submit" size="sm">Invite people</Button><Button size="sm" variant="default" onClick={() => go("overview")}>Go to Overview</Button></>}>
       {call?.text && <Text size="sm"><b>The model replied:</b> {call.text}</Text>}
       <ClientSetup secret={secret} />
+      <ForVendors />
     </StepForm>
   );
 }

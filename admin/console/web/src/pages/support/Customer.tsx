@@ -1,18 +1,24 @@
-// One customer, as support needs it: what it has, who has used it, and why calls were refused.
-import { Stack, Text } from "@mantine/core";
+// One customer: its balance, the ways to change it, what has happened, who has used it, and why calls were refused.
+import { Button, Modal, Select, Stack, Text } from "@mantine/core";
+import { useState } from "react";
 import { To, useAddress } from "../../address";
+import { nameOf } from "../../api/amount";
 import { get } from "../../api/client";
-import { hasCredits, usePrepaidMetric } from "../../api/credits";
+import { canTakeCredits, hasCredits, usePrepaidMetric } from "../../api/credits";
 import { useChain, useMay } from "../../api/me";
-import { useAccount, useAsk, useMainCapability } from "../../api/queries";
+import { useClosedPeriods } from "../../api/plans";
+import { usePolicyName } from "../../api/policies";
+import { useAccount, useAsk, useCapabilities, useMainCapability, type Balance } from "../../api/queries";
 import { useRefusals, whoWas } from "../../api/refusals";
 import { moment } from "../../api/time";
 import { BudgetCard } from "../../parts/BudgetCard";
 import { Card, Head } from "../../parts/Card";
+import { CreditForm } from "../../parts/CreditForm";
+import { CreditTimeline } from "../../parts/CreditTimeline";
 import { EntityMenu } from "../../parts/EntityMenu";
 import { ChangeLimit } from "../../parts/limit/ChangeLimit";
 import { Name } from "../../parts/Name";
-import { PlanCard } from "../../parts/Plan";
+import { PeriodRow, PlanCard } from "../../parts/Plan";
 import { Failure, Loading, Note } from "../../parts/Say";
 import { Observing } from "../../parts/Observing";
 import { Archived } from "../../parts/Stopped";
@@ -21,7 +27,7 @@ import { WhoUsed } from "./WhoUsed";
 import "./support.css";
 
 export function Customer({ id }: { id: string }) {
-  const { query } = useAddress();
+  const { query, go } = useAddress();
   const entity = useAsk(["entity", id], (account) => get("/v1/accounts/{account}/entities/{id}", { account, id }), {
     refetchInterval: false,
   });
@@ -30,48 +36,117 @@ export function Customer({ id }: { id: string }) {
   const prepaid = usePrepaidMetric();
   const main = useMainCapability();
   const customer = chain.data?.items.at(-1);
-  const budgets = [...(customer?.budgets ?? [])].sort((a, b) => Number(hasCredits(b)) - Number(hasCredits(a)));
-  const capability = budgets.find(hasCredits)?.capability ?? prepaid ?? main;
+  const budgets = customer?.budgets ?? [];
+  const awaitsCredits = (b: Balance) => canTakeCredits(b) && Number(b.limit) === 0;
+  const balance = budgets.find(hasCredits) ?? budgets.find(awaitsCredits);
+  const others = budgets.filter((b) => b !== balance);
+  const capability = balance?.capability ?? prepaid ?? main;
   const name = entity.data?.name || id;
   const metadata = Object.entries(entity.data?.metadata ?? {}).map(([key, value]) => `${key}: ${value}`);
   const error = entity.error ?? chain.error;
+  const isLive = !!customer && !customer.archived;
+  const back = (
+    <To size="sm" page="customers" q={{ ...query, customer: undefined }}>
+      All customers
+    </To>
+  );
   return (
     <div className="page">
-      <Head title={name}>
-        <To size="sm" page="customers" q={{ ...query, customer: undefined }}>
-          All customers
-        </To>
-        <To size="sm" mx="sm" page="budgets" q={{ entity: id }}>
-          Show in Budgets
-        </To>
-        {customer && !customer.archived && <ChangeLimit of={{ entity: id, name }} />}
+      <Head title={name} note={back}>
+        <Button variant="default" onClick={() => go("customers", { view: "revenue", entity: id })}>
+          Statement
+        </Button>
+        {isLive && <ChangeLimit of={{ entity: id, name }} secondary />}
+        {isLive && <GrantCredits entity={id} name={name} balance={balance} budgets={budgets} />}
         {customer && <EntityMenu of={customer} />}
       </Head>
       <Archived entity={id} />
       <Observing entity={id} />
-      <Text size="sm" c="dimmed" mb="sm" style={{ overflowWrap: "anywhere" }}>
-        {[id, ...metadata].join(" · ")}
-      </Text>
       <Loading of={customer} error={error} />
       {customer && (
         <div className="customer">
           <Stack gap="sm">
-            <PlanCard entity={id} name={name} offer />
-            {budgets.map((b) => (
+            {balance && <BudgetCard budget={balance} brief />}
+            {others.map((b) => (
               <BudgetCard key={b.assignment} budget={b} />
             ))}
-            {budgets.length === 0 && <Note>It has no credits or limits of its own.</Note>}
-            {readsCalls && <RecentRefusals entity={id} />}
+            {budgets.length === 0 && (
+              <Card title="No balance yet">
+                <Note>It has no plan, credits or limit of its own.</Note>
+              </Card>
+            )}
+            {balance && hasCredits(balance) && <Timeline of={balance} />}
+            {readsCalls && <Calls entity={id} capability={capability} />}
           </Stack>
-          {readsCalls && (
-            <Stack gap="sm">
-              <WhoUsed customer={customer} capability={capability} />
-              <Calls entity={id} capability={capability} />
-            </Stack>
-          )}
+          <Stack gap="sm">
+            <PlanCard entity={id} name={name} offer={isLive} brief />
+            {readsCalls && <WhoUsed customer={customer} capability={capability} />}
+            {readsCalls && <RecentRefusals entity={id} />}
+            <Card
+              title="Details"
+              tools={
+                <To size="sm" page="budgets" q={{ entity: id }}>
+                  Show in Budgets
+                </To>
+              }
+            >
+              <Text size="sm">{[`ID: ${id}`, ...metadata].join(" · ")}</Text>
+            </Card>
+          </Stack>
         </div>
       )}
     </div>
+  );
+}
+
+type GrantProps = { entity: string; name: string; balance?: Balance; budgets: Balance[] };
+
+/** A customer without a balance gets one, in a unit that is chosen here. */
+function GrantCredits({ entity, name, balance, budgets }: GrantProps) {
+  const mayGrant = useMay("credit:grant", entity) && !!balance;
+  const mayWrite = useMay("assignment:write", entity);
+  const [isOpen, setOpen] = useState(false);
+  const [chosen, choose] = useState<string | null>(null);
+  const units = useCapabilities();
+  const usual = usePrepaidMetric() ?? units.find((unit) => unit.from_cost ?? unit.feature_rates)?.id ?? "usd";
+  const capability = chosen ?? usual;
+  const inUnit = budgets.find((b) => canTakeCredits(b) && b.capability === capability && !b.models?.length);
+  if (!mayGrant && !mayWrite) return null;
+  return (
+    <>
+      <Button onClick={() => setOpen(true)}>Grant credits</Button>
+      {isOpen && (
+        <Modal opened title={`Grant credits to ${name}`} size="lg" onClose={() => setOpen(false)}>
+          {!balance && (
+            <Select
+              label="Unit"
+              value={capability}
+              onChange={choose}
+              data={units.map((unit) => ({ value: unit.id, label: nameOf(unit.id) }))}
+            />
+          )}
+          <CreditForm budget={balance ?? inUnit ?? { entity, capability }} close={() => setOpen(false)} />
+        </Modal>
+      )}
+    </>
+  );
+}
+
+const mostPeriods = 1000;
+
+function Timeline({ of: balance }: { of: Balance }) {
+  const may = useMay("assignment:write", balance.entity);
+  const nameOfPlan = usePolicyName();
+  const { data, error } = useClosedPeriods(balance.entity, mostPeriods);
+  const periods = data?.items.map((p) => ({
+    at: p.end,
+    row: <PeriodRow key={p.id} period={p} plan={nameOfPlan(p.plan)} />,
+  }));
+  return (
+    <Card title="Timeline">
+      <Failure error={error} />
+      <CreditTimeline budget={balance} may={may} firstShown={10} further={periods} />
+    </Card>
   );
 }
 

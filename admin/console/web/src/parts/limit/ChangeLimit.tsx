@@ -15,6 +15,8 @@ type Props = {
   refused?: { budget: string; needs?: bigint };
   /** A team's form for what each of its members gets. */
   eachMember?: (close: () => void) => ReactNode;
+  /** The page has another main button. */
+  secondary?: boolean;
 };
 
 const whoseLimit = [
@@ -22,7 +24,7 @@ const whoseLimit = [
   { value: "each", label: "Each member" },
 ];
 
-export function ChangeLimit({ of, refused, eachMember }: Props) {
+export function ChangeLimit({ of, refused, eachMember, secondary }: Props) {
   const me = useMe();
   const queries = useQueryClient();
   const [isOpen, setOpen] = useState(false);
@@ -60,7 +62,11 @@ export function ChangeLimit({ of, refused, eachMember }: Props) {
   const sets = changeable.length > 0;
   return (
     <>
-      <Button rightSection={refresh.isPending && <Loader size={12} color="currentColor" />} onClick={open}>
+      <Button
+        variant={secondary ? "default" : undefined}
+        rightSection={refresh.isPending && <Loader size={12} color="currentColor" />}
+        onClick={open}
+      >
         {sets ? "Change limit" : "Ask for more"}
       </Button>
       {isOpen && !sets && (

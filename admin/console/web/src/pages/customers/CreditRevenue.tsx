@@ -1,10 +1,15 @@
 // A month's credits in money: what was sold, earned and is still deferred, against what the calls cost.
 import { Button, Group, SegmentedControl, Text } from "@mantine/core";
 import { useState } from "react";
-import { download, get, type Problem, type Schemas } from "../api/client";
-import { useAccount, useAsk } from "../api/queries";
-import { Card } from "./Card";
-import { Loading } from "./Say";
+import { tidy, To } from "../../address";
+import { download, get, type Problem, type Schemas } from "../../api/client";
+import { grantName } from "../../api/credits";
+import { moneyText } from "../../api/plans";
+import { useAccount, useAsk } from "../../api/queries";
+import { Card } from "../../parts/Card";
+import { Name } from "../../parts/Name";
+import { Loading, Note } from "../../parts/Say";
+import { rowsPerPage, useCursor } from "../../parts/usePaged";
 
 type Report = Schemas["CreditRevenue"];
 type Row = Schemas["RevenueRow"];
@@ -33,29 +38,32 @@ type Figure = keyof typeof titles;
 const ofFeatures: Figure[] = ["earned", "cost", "margin"];
 const ofGrants = (Object.keys(titles) as Figure[]).filter((figure) => figure !== "margin");
 
-const shownRows = 20;
-
-export function CreditRevenue({ month }: { month: string }) {
+export function CreditRevenue({ month, entity }: { month: string; entity?: string }) {
   const { id: account } = useAccount();
   const [by, setBy] = useState("customer");
   const [problem, setProblem] = useState<Problem>();
-  const query = { month, by, limit: shownRows };
+  const cursor = useCursor("revenue");
+  const query = { month, by, entity, limit: rowsPerPage, after: cursor.after };
+  function group(to: string) {
+    setBy(to);
+    cursor.restart();
+  }
   // It reads every customer, so it does not refresh by itself.
   const { data, error } = useAsk(
-    ["credit revenue", month, by],
+    ["credit revenue", query],
     () => get("/v1/accounts/{account}/credit-revenue", { account }, query),
     { refetchInterval: false, placeholderData: undefined },
   );
   function save() {
-    const path = `/v1/accounts/${encodeURIComponent(account)}/credit-revenue/export?${new URLSearchParams({ month, by })}`;
-    void download(path, "text/csv", `${account}-${month}-revenue-by-${by}.csv`).then(
+    const path = `/v1/accounts/${encodeURIComponent(account)}/credit-revenue/export?${new URLSearchParams(tidy({ month, by, entity }))}`;
+    void download(path, "text/csv", `${entity ?? account}-${month}-revenue-by-${by}.csv`).then(
       () => setProblem(undefined),
       setProblem,
     );
   }
   const tools = (
     <Group gap={8}>
-      <SegmentedControl size="xs" aria-label="Group revenue by" value={by} onChange={setBy} data={groupings} />
+      <SegmentedControl size="xs" aria-label="Group revenue by" value={by} onChange={group} data={groupings} />
       <Button variant="default" onClick={save}>
         Export revenue
       </Button>
@@ -64,8 +72,10 @@ export function CreditRevenue({ month }: { month: string }) {
   return (
     <Card title="Revenue and margin" note="Lowest margin first" tools={tools} wide>
       <Loading of={data} error={error ?? problem} rows={4} />
-      {data && <RevenueTable report={data} />}
-      {data &&
+      {data?.rows === 0 && <Note>No credits were sold or used in this month.</Note>}
+      {!!data?.rows && <RevenueTable report={data} />}
+      {cursor.pager(data?.next)}
+      {!!data?.rows &&
         notesOf(data).map((note) => (
           <Text key={note} size="xs" c="dimmed" mt={8}>
             {note}
@@ -82,7 +92,8 @@ function notesOf(report: Report): string[] {
     notes.push(
       "Total margin is earned, lapsed and open overage, less model cost. Unused credits lapse at their period's end.",
     );
-  if (report.next) notes.push(`The total and the export have all ${report.rows.toLocaleString("en")} rows.`);
+  if (report.rows > report.items.length)
+    notes.push(`The total and the export have all ${report.rows.toLocaleString("en")} rows.`);
   if (report.total.prices !== "known") notes.push("Credits without a price add cost but no revenue.");
   if (isOfFeatures)
     notes.push("A call's feature is its tag or metadata of that name. It earns overage when that period ends.");
@@ -91,19 +102,30 @@ function notesOf(report: Report): string[] {
 
 function RevenueTable({ report }: { report: Report }) {
   const figures = report.by === "feature" ? ofFeatures : ofGrants;
-  const money = new Intl.NumberFormat("en", { style: "currency", currency: report.currency });
+  const { zone } = useAccount();
   function cell(row: Row, figure: Figure) {
     const value = row[figure];
     if (value === undefined) return <span className="note">Unknown</span>;
-    const text = money.format(value).replace("-", "−");
-    const isLoss = figure.endsWith("margin") && value < 0;
+    const text = moneyText(value, report.currency);
+    const isLoss = figure.endsWith("margin") && text.startsWith("−");
     return isLoss ? <strong>{text}</strong> : text;
+  }
+  function nameOf(row: Row) {
+    const customer = report.by === "customer" ? row.id : row.customer;
+    const name = row.name || row.customer || row.id;
+    return customer ? (
+      <To plain page="customers" q={{ customer }}>
+        {name}
+      </To>
+    ) : (
+      name
+    );
   }
   const line = (row: Row) => (
     <tr key={`${row.customer}/${row.id}`}>
       <th scope="row">
-        {row.name || row.customer || row.id}
-        {row.customer && <span className="note"> {row.id || row.customer}</span>}
+        {nameOf(row)}
+        {row.customer && <span className="note"> {row.id ? grantName(row.id, zone) : <Name id={row.customer} />}</span>}
         {row.prices === "partly_unknown" && <span className="note"> some prices unknown</span>}
       </th>
       {figures.map((figure) => (

@@ -1,0 +1,213 @@
+// What has happened to a prepaid balance, newest first, and the ways to undo a grant.
+import { Button, Stack } from "@mantine/core";
+import { useState, type ReactNode } from "react";
+import { parseAmount, show, typed } from "../api/amount";
+import { dayOf, isGeneratedID, manualID, useDebits, useGrants, type CreditGrant } from "../api/credits";
+import { put } from "../api/edit";
+import { useAccount, type Balance } from "../api/queries";
+import { date, periodOf } from "../api/time";
+import { quantity } from "../api/words";
+import { place } from "../place";
+import { Actions } from "./Actions";
+import { Amount } from "./Amount";
+import { Confirm } from "./Confirm";
+import { Field } from "./controls";
+import { flags, lastArgument, quote } from "./Same";
+import { Failure, Note, Result } from "./Say";
+import "./credits.css";
+
+/** What has become of a grant, in a few words. */
+function fate(g: CreditGrant, capability: string, zone: string): string {
+  if (g.status === "voided") return `${show(capability, g.voided ?? 0)} voided`;
+  const end = g.ends_at ?? g.expires_at;
+  if (g.status === "expired")
+    return `${show(capability, g.expired ?? 0)} expired${end ? ` on ${dayOf(end, zone)}` : ""}`;
+  if (g.ends_at) return `no longer renews, and ends on ${dayOf(g.ends_at, zone)}`;
+  if (g.renews_at) return `renews on ${dayOf(g.renews_at, zone)}`;
+  if (g.status === "depleted") return "";
+  return g.expires_at ? `expires on ${dayOf(g.expires_at, zone)}` : "does not expire";
+}
+
+/** A plan's amount differs from period to period, by roll-over and upgrades. */
+function originOf(g: CreditGrant, zone: string): string {
+  if (g.of_plan) return "in its latest period, with any roll-over";
+  const made = dayOf(g.created_at ?? "", zone);
+  return g.renews ? `every ${periodOf(g.renews)} since ${made}` : `granted on ${made}`;
+}
+
+function titleOf(g: CreditGrant): string {
+  if (g.reason) return g.reason;
+  if (g.id?.startsWith("overage~")) return "Overage";
+  return g.of_plan ? "Plan allowance" : "Credits granted";
+}
+
+const statuses = { active: "Active", depleted: "Used up", expired: "Expired", voided: "Voided" };
+
+type RowProps = { grant: CreditGrant; capability: string; showsID?: boolean; children?: ReactNode };
+
+/** showsID: the vendor reads it, who may have named the grant after a payment. */
+export function GrantRow({ grant: g, capability, showsID, children }: RowProps) {
+  const { zone } = useAccount();
+  const facts = [
+    `${show(capability, g.amount)} ${originOf(g, zone)}`,
+    Number(g.debited) > 0 && `${show(capability, g.debited!)} taken back`,
+    fate(g, capability, zone),
+    showsID && !isGeneratedID(g.id!) && g.id,
+  ];
+  return (
+    <li>
+      <b>{titleOf(g)}</b>
+      <span>
+        {g.status === "active" ? (
+          <>
+            <Amount capability={capability} value={g.remaining} /> left
+          </>
+        ) : (
+          statuses[g.status ?? "active"]
+        )}
+      </span>
+      <small>{facts.filter(Boolean).join(" · ")}</small>
+      {children}
+    </li>
+  );
+}
+
+/** `row` is an item of the list, with a key. */
+export type TimelineEntry = { at?: string; row: ReactNode };
+
+const mostShown = 1000;
+
+type Props = {
+  budget: Balance;
+  /** Grants can be taken back, ended and voided. */
+  may: boolean;
+  firstShown?: number;
+  /** What has happened besides grants and debits. */
+  further?: TimelineEntry[];
+};
+
+export function CreditTimeline({ budget: b, may, firstShown = 5, further = [] }: Props) {
+  const { zone } = useAccount();
+  const [limit, setLimit] = useState(firstShown);
+  const grants = useGrants(b.assignment, limit);
+  const debits = useDebits(b.assignment, limit);
+  const ofGrants = (grants.data?.items ?? []).map((g) => ({
+    at: g.created_at,
+    row: (
+      <GrantRow key={`grant ${g.id}`} grant={g} capability={b.capability} showsID={!place.root}>
+        {may && !g.of_plan && <GrantActions budget={b} grant={g} />}
+      </GrantRow>
+    ),
+  }));
+  const ofDebits = (debits.data?.items ?? []).map((d) => ({
+    at: d.created_at,
+    row: (
+      <li key={`debit ${d.id}`}>
+        <b>{d.reason || "Credits taken back"}</b>
+        <span>−{show(b.capability, d.amount)}</span>
+        <small>Taken back on {dayOf(d.created_at ?? "", zone)}</small>
+      </li>
+    ),
+  }));
+  const timeOf = (entry: TimelineEntry) => Date.parse(entry.at ?? "") || 0;
+  const entries = [...ofDebits, ...ofGrants, ...further].sort((x, y) => timeOf(y) - timeOf(x));
+  const hasOlder = entries.length > limit || !!grants.data?.next || !!debits.data?.next;
+  return (
+    <>
+      <Failure error={grants.error ?? debits.error} />
+      <ul className="credit-grants" aria-label="History of credits">
+        {entries.slice(0, limit).map((entry) => entry.row)}
+      </ul>
+      {hasOlder && limit < mostShown && (
+        <Button variant="subtle" size="compact-xs" onClick={() => setLimit(Math.min(mostShown, limit * 10))}>
+          Show older
+        </Button>
+      )}
+      {hasOlder && limit === mostShown && <Note size="xs">The latest {mostShown.toLocaleString("en")} are shown.</Note>}
+    </>
+  );
+}
+
+type GrantProps = { budget: Balance; grant: CreditGrant };
+
+function GrantActions({ budget: b, grant: g }: GrantProps) {
+  const { id: account, zone } = useAccount();
+  const [doing, setDoing] = useState<"debit" | "end" | "void">();
+  const close = () => setDoing(undefined);
+  const name = `the ${quantity(b.capability, g.amount)} granted on ${date(g.created_at ?? "", zone)}`;
+  const remaining = <b>{quantity(b.capability, g.remaining ?? 0)}</b>;
+  const path = `/v1/accounts/${account}/assignments/${b.assignment}/credit-grants/${encodeURIComponent(g.id!)}`;
+  const names = `${quote(account)} ${quote(b.assignment)} ${lastArgument(g.id!)}`;
+  const isActive = g.status === "active";
+  const isSpent = g.status === "depleted" && Number(g.used) > 0;
+  return (
+    <>
+      <Actions
+        of={g.reason || name}
+        items={[
+          { may: isActive || isSpent, label: "Take back credits", run: () => setDoing("debit") },
+          { may: g.renews_at, label: "End renewals", run: () => setDoing("end") },
+          { may: isActive || g.renews_at, label: "Void", run: () => setDoing("void"), danger: true },
+        ]}
+      />
+      {doing === "debit" && <TakeBack budget={b} grant={g} name={name} close={close} />}
+      {doing === "end" && (
+        <Confirm
+          title={`End the renewals of ${name}?`}
+          action="End renewals"
+          close={close}
+          same={{ cli: `credit end ${names}`, call: { method: "POST", path: `${path}/end` } }}
+        >
+          The {remaining} that remain can be spent until {dayOf(g.renews_at ?? "", zone)}. It cannot be undone.
+        </Confirm>
+      )}
+      {doing === "void" && (
+        <Confirm
+          title={`Void ${name}?`}
+          action="Void"
+          close={close}
+          same={{ cli: `credit void ${names}`, call: { method: "DELETE", path } }}
+        >
+          This takes away the {remaining} that remain{g.renews_at && ", and ends the renewals"}. What was spent stays
+          spent. It cannot be undone.
+        </Confirm>
+      )}
+    </>
+  );
+}
+
+function TakeBack({ budget: b, grant: g, name, close }: GrantProps & { name: string; close: () => void }) {
+  const { id: account } = useAccount();
+  const [id] = useState(() => manualID(Date.now())); // a second try cannot take twice
+  const [text, setText] = useState("");
+  const [reason, setReason] = useState("");
+  const remaining = BigInt(g.remaining ?? 0);
+  const most = remaining + BigInt(g.used ?? 0);
+  const amount = parseAmount(b.capability, text) ?? 0n;
+  const isValid = amount > 0n && amount <= most;
+  const body = { amount, grant: g.id, reason: reason || undefined };
+  const same = {
+    cli: `credit debit ${quote(account)} ${quote(b.assignment)} ${typed(b.capability, amount)}${flags({ id, grant: g.id, reason })}`,
+    call: put(["accounts", account, "assignments", b.assignment, "credit-debits", id], body),
+  };
+  const outcome =
+    amount <= remaining
+      ? `${quantity(b.capability, remaining - amount)} of this grant will remain.`
+      : `That includes ${quantity(b.capability, amount - remaining)} already spent. Other grants pay for that, or the balance goes below zero.`;
+  return (
+    <Confirm title={`Take back from ${name}`} action="Take back" disabled={!isValid} close={close} same={same}>
+      <Stack gap="sm">
+        <Field
+          label="Amount"
+          data-autofocus
+          unit={b.capability}
+          value={text}
+          onChange={setText}
+          error={text && !isValid && `Enter an amount above 0, up to ${show(b.capability, most)}.`}
+        />
+        <Field label="Reason" description="The customer sees it" maxLength={1000} value={reason} onChange={setReason} />
+        {isValid && <Result>{outcome}</Result>}
+      </Stack>
+    </Confirm>
+  );
+}
