@@ -45,8 +45,8 @@ func (t *txn) account(id string) (*tenant, *Error) {
 
 func (t *txn) applyPutAccount(c PutAccount) *Error {
 	var f faults
-	f.id("account", c.ID)
-	f.name("name", c.Name)
+	f.id("account", "account's ID", c.ID)
+	f.name("name", "name", c.Name)
 	if _, err := period.Location(c.Timezone); err != nil {
 		f.add("timezone", "is %q, which the IANA time zone database does not have; use a name like Europe/Berlin or UTC", c.Timezone)
 	}

@@ -79,8 +79,8 @@ func (t *txn) applyPutToken(c PutToken) *Error {
 
 func (t *txn) checkToken(k *Token) *Error {
 	var f faults
-	f.id("id", k.ID)
-	f.name("name", k.Name)
+	f.id("id", "ID", k.ID)
+	f.name("name", "name", k.Name)
 	switch {
 	case k.Role == RoleRoot, k.Role == RoleAdmin, k.Role == RoleAuditor, k.Role == RoleService:
 	case k.Role == RoleBackup && !t.old(replay.NoBackupRole):

@@ -286,7 +286,7 @@ func (d *Default) equal(o *Default) bool {
 
 func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 	var f faults
-	f.id("id", d.ID)
+	f.id("id", "ID", d.ID)
 	switch under := tn.entities[d.Under]; {
 	case under == nil:
 		f.add("under", "is %q, which is not an entity of account %q; create it first, or leave it out for the whole account", d.Under, tn.ID)

@@ -84,7 +84,15 @@ func (t *txn) learn(o Outcome) {
 	}
 	r := &remembered{Seq: m.next, ID: t.cmd.ID, Index: o.Index}
 	if o.Err != nil {
-		r.Code, r.Message, r.Fields = o.Err.Code, o.Err.Message, o.Err.Fields
+		refusal := o.Err
+		if t.old(replay.RefusalWordsAreSummed) {
+			refusal = refusal.inFormerWords()
+		}
+		r.Code = refusal.Code
+		r.Message = refusal.Message
+		for _, f := range refusal.Fields {
+			r.Fields = append(r.Fields, FieldError{Field: f.Field, Message: f.Message})
+		}
 		for name, v := range o.Err.Numbers {
 			r.Numbers = append(r.Numbers, number{name, v})
 		}

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
-	"github.com/bursar-dev/bursar/internal/amount"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Code classifies an Error. It is part of the log format, because a replica returns it as the
@@ -27,6 +27,8 @@ const (
 type FieldError struct {
 	Field   string `msgpack:"f" json:"field"`
 	Message string `msgpack:"m" json:"message"`
+	// Text is Message with its typed arguments, or nil. It is never stored.
+	Text *message.Text `msgpack:"t,omitempty" json:"-"`
 }
 
 // Error is a deterministic rejection: every replica returns the same one for the same log entry. It
@@ -36,9 +38,52 @@ type Error struct {
 	Message string           `msgpack:"m"`
 	Fields  []FieldError     `msgpack:"f,omitempty"`
 	Numbers map[string]int64 `msgpack:"n,omitempty"` // the amounts behind a conflict
+	// Text is Message with its typed arguments, or nil. It is never stored.
+	Text *message.Text `msgpack:"t,omitempty"`
 }
 
-func (e *Error) Error() string { return string(e.Code) + ": " + e.Message }
+// Refusal returns a rejection with a message, as package message describes it.
+func Refusal(code Code, format string, args ...any) *Error {
+	text := message.New(format, args...)
+	return &Error{Code: code, Message: text.Error(), Text: text}
+}
+
+// WithNumbers gives a rejection the amounts behind it, and returns the rejection.
+func (e *Error) WithNumbers(numbers map[string]int64) *Error {
+	e.Numbers = numbers
+	return e
+}
+
+func (e *Error) Error() string {
+	if len(e.Fields) > 0 {
+		return string(e.Code) + ": " + e.Fields[0].Field + ": " + e.Message
+	}
+	return string(e.Code) + ": " + e.Message
+}
+
+// inFormerWords returns the rejection as the releases under replay.RefusalWordsAreSummed wrote it.
+func (e *Error) inFormerWords() *Error {
+	former := &Error{Code: e.Code, Message: formerWords(e.Text, e.Message), Numbers: e.Numbers}
+	for _, f := range e.Fields {
+		former.Fields = append(former.Fields, FieldError{Field: f.Field, Message: formerWords(f.Text, f.Message)})
+	}
+	return former
+}
+
+func formerWords(text *message.Text, plain string) string {
+	if text == nil {
+		return plain
+	}
+	return text.Reworded(replay.FormerWords)
+}
+
+// StoredWords returns a sentence that an entry of a cluster version writes into the state.
+func StoredWords(version Version, text *message.Text) string {
+	if replay.FormerWordsAreStored.HoldsAt(uint8(version)) {
+		return text.Reworded(replay.FormerWords)
+	}
+	return text.Error()
+}
 
 // Is reports whether target is the sentinel with the same code. So errors.Is(err, ErrNotFound) also
 // works for rejections that crossed the network.
@@ -72,31 +117,36 @@ func (s *state) amounts(capability string) amountWriter {
 	return w
 }
 
-// text writes an amount. before is what preceded the capability under that old rule; empty: it was left out.
-func (w amountWriter) text(n int64, before string) string {
+// storedAmount is an amount under that old rule.
+type storedAmount string
+
+func (a storedAmount) String() string { return string(a) }
+
+// text returns an amount as a message's argument. before is what preceded the capability under that old rule; empty: it was left out.
+func (w amountWriter) text(n int64, before string) fmt.Stringer {
 	switch {
 	case !w.asStored:
-		return amount.Words(w.capability, n, w.decimals)
+		return message.Amount{Metric: w.capability, N: n, Decimals: w.decimals}
 	case before == "":
-		return strconv.FormatInt(n, 10)
+		return storedAmount(strconv.FormatInt(n, 10))
 	}
-	return strconv.FormatInt(n, 10) + before + w.capability
+	return storedAmount(strconv.FormatInt(n, 10) + before + w.capability)
 }
 
-// AmountText writes an amount for a rejection: $1,250.50.
-func (v *View) AmountText(capability string, n int64) string {
+// Amount returns an amount as a message's argument: $1,250.50.
+func (v *View) Amount(capability string, n int64) fmt.Stringer {
 	return v.s.amounts(capability).text(n, "")
 }
 
-func invalid(field, format string, args ...any) *Error {
-	m := fmt.Sprintf(format, args...)
-	return &Error{Code: CodeInvalid, Message: field + ": " + m, Fields: []FieldError{{Field: field, Message: m}}}
+// Invalid returns the rejection of one wrong field.
+func Invalid(field, format string, args ...any) *Error {
+	var f faults
+	f.add(field, format, args...)
+	return f.err()
 }
 
-func notFound(format string, args ...any) *Error {
-	return &Error{Code: CodeNotFound, Message: fmt.Sprintf(format, args...)}
-}
+func invalid(field, format string, args ...any) *Error { return Invalid(field, format, args...) }
 
-func conflict(format string, args ...any) *Error {
-	return &Error{Code: CodeConflict, Message: fmt.Sprintf(format, args...)}
-}
+func notFound(format string, args ...any) *Error { return Refusal(CodeNotFound, format, args...) }
+
+func conflict(format string, args ...any) *Error { return Refusal(CodeConflict, format, args...) }

@@ -55,7 +55,7 @@ type ModuleView interface {
 	ApprovalLimit(a *Assignment) int64
 	Default(account, id string) *Default
 	FarthestDefault(a *Assignment) *Default
-	AmountText(capability string, n int64) string
+	Amount(capability string, n int64) fmt.Stringer
 
 	PlanOf(account, entity string) *CustomerPlan
 	FollowsPlan(account, entity string) bool
@@ -364,21 +364,19 @@ type Faults struct{ f faults }
 // Add says what is wrong with a field, and how to correct it.
 func (f *Faults) Add(field, format string, args ...any) { f.f.add(field, format, args...) }
 
-// ID checks an id.
-func (f *Faults) ID(field, id string) { f.f.id(field, id) }
+// ID checks an id. noun is what people call it, such as "channel's ID".
+func (f *Faults) ID(field, noun, id string) { f.f.id(field, noun, id) }
 
 // Name checks a display name.
-func (f *Faults) Name(field, name string) { f.f.name(field, name) }
+func (f *Faults) Name(field, noun, name string) { f.f.name(field, noun, name) }
 
 // Cadence checks when budgets begin anew.
 func (f *Faults) Cadence(field string, c Cadence) { f.f.cadence(field, c) }
 
 // Text checks a text that people read.
-func (f *Faults) Text(field, text string, maxBytes int) {
-	if len(text) > maxBytes {
-		f.f.add(field, "is %d bytes long; shorten it to at most %d", len(text), maxBytes)
-	}
-	f.f.check(field, textFault(text))
+func (f *Faults) Text(field, noun, text string, maxBytes int) {
+	f.f.check(field, lengthFault(noun, text, maxBytes))
+	f.f.check(field, textFault(noun, text))
 }
 
 // Thresholds checks at which percentages of a budget there are alerts.

@@ -7,9 +7,11 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Limits of the domain. Each is enforced where a command is validated, so no replica ever holds
@@ -67,46 +69,66 @@ const idMarks = "._-:@+~=|'"
 // ValidID reports whether id may name an entity, an account, a type, a capability or
 // anything else a caller names: 1 to MaxIDBytes ASCII letters, digits and any of . _ - : @ + ~ = | ',
 // and neither "." nor "..", which a URL path cannot carry. Case matters.
-func ValidID[T ~string | ~[]byte](id T) bool { return idFault(string(id)) == "" }
+func ValidID[T ~string | ~[]byte](id T) bool {
+	isPathStep := string(id) == "." || string(id) == ".."
+	return len(id) > 0 && len(id) <= MaxIDBytes && !isPathStep && firstNonIDByte(id) < 0
+}
 
-// idFault says what is wrong with an id and how to mend it, or "".
-func idFault(id string) string {
+// firstNonIDByte returns the offset of the first character that no id may have, or -1.
+func firstNonIDByte[T ~string | ~[]byte](id T) int {
+	for i := range len(id) {
+		c := id[i]
+		isLetter := c >= 'A' && c <= 'Z' || c >= 'a' && c <= 'z'
+		isDigit := c >= '0' && c <= '9'
+		if !isLetter && !isDigit && strings.IndexByte(idMarks, c) < 0 {
+			return i
+		}
+	}
+	return -1
+}
+
+// idFault says what is wrong with an id, or returns nil. noun is what people call it, such as "parent's ID".
+func idFault(noun, id string) *message.Text {
 	switch {
 	case id == "":
-		return fmt.Sprintf("is empty; give an id of 1 to %d bytes", MaxIDBytes)
+		return message.New("The %[2]s is missing. Enter 1 to %[1]d characters.", MaxIDBytes, noun)
 	case len(id) > MaxIDBytes:
-		return fmt.Sprintf("is %d bytes long; shorten it to at most %d", len(id), MaxIDBytes)
+		return message.New("The %[3]s has %[1]d bytes. Shorten it to at most %[2]d.", len(id), MaxIDBytes, noun)
 	case id == "." || id == "..":
-		return fmt.Sprintf("is %q, which a URL path cannot carry; add a letter or a digit", id)
+		return message.New("The %[2]s cannot be %[1]q. Add a letter or a digit.", id, noun)
 	}
-	for i, r := range id {
-		if r >= '0' && r <= '9' || r >= 'A' && r <= 'Z' || r >= 'a' && r <= 'z' || strings.ContainsRune(idMarks, r) && r != utf8.RuneError {
-			continue
-		}
-		return fmt.Sprintf("has %q at byte %d; use only ASCII letters, digits and %s", r, i, idMarks)
+	at := firstNonIDByte(id)
+	if at < 0 {
+		return nil
 	}
-	return ""
+	wrong, _ := utf8.DecodeRuneInString(id[at:])
+	return message.New("The %[4]s %[5]q cannot contain %[1]q. Use only A to Z, a to z, digits and any of %[3]s", wrong, at, idMarks, noun, id)
 }
 
-// nameFault says what is wrong with a display name, or "". An empty name is fine.
-func nameFault(name string) string {
-	if len(name) > MaxNameBytes {
-		return fmt.Sprintf("is %d bytes long; shorten it to at most %d", len(name), MaxNameBytes)
+// lengthFault says that a text is too long, or returns nil.
+func lengthFault(noun, text string, maxBytes int) *message.Text {
+	if len(text) <= maxBytes {
+		return nil
 	}
-	return textFault(name)
+	return message.New("The %[3]s has %[1]d bytes. Shorten it to at most %[2]d.", len(text), maxBytes, noun)
 }
 
-// textFault says what is wrong with a text that people read, or "".
-func textFault(s string) string {
+// nameFault says what is wrong with a display name, or returns nil. An empty name is fine.
+func nameFault(noun, name string) *message.Text {
+	return cmp.Or(lengthFault(noun, name, MaxNameBytes), textFault(noun, name))
+}
+
+// textFault says what is wrong with a text that people read, or returns nil.
+func textFault(noun, s string) *message.Text {
 	if !utf8.ValidString(s) {
-		return "is not UTF-8; send it as UTF-8"
+		return message.New("The %s is not valid UTF-8. Send it as UTF-8.", noun)
 	}
 	for i, r := range s {
-		if r < 0x20 || r >= 0x7f && r < 0xa0 {
-			return fmt.Sprintf("has the control character %q at byte %d; remove it", r, i)
+		if unicode.IsControl(r) {
+			return message.New("The %[3]s contains the control character %[1]q. Remove it.", r, i, noun)
 		}
 	}
-	return ""
+	return nil
 }
 
 // faults collects the errors in a request, field by field. The zero value is ready.
@@ -124,7 +146,8 @@ func (f *faults) add(field, format string, args ...any) {
 		f.more++
 		return
 	}
-	f.fields = append(f.fields, FieldError{Field: field, Message: fmt.Sprintf(format, args...)})
+	text := message.New(format, args...)
+	f.fields = append(f.fields, FieldError{Field: field, Message: text.Error(), Text: text})
 }
 
 // err returns the rejection, or nil if nothing was wrong.
@@ -132,27 +155,34 @@ func (f *faults) err() *Error {
 	if len(f.fields) == 0 {
 		return nil
 	}
-	e := &Error{Code: CodeInvalid, Fields: f.fields, Message: f.fields[0].Field + ": " + f.fields[0].Message}
-	if n := len(f.fields) - 1 + f.more; n > 0 {
-		e.Message += fmt.Sprintf(" (and %d more)", n)
+	var e *Error
+	first := f.fields[0] // its name is an argument for the former words alone
+	switch others := len(f.fields) - 1 + f.more; others {
+	case 0:
+		e = Refusal(CodeInvalid, "%[2]s", first.Field, first.Text)
+	case 1:
+		e = Refusal(CodeInvalid, "%[2]s There is 1 more error.", first.Field, first.Text, others)
+	default:
+		e = Refusal(CodeInvalid, "%[2]s There are %[3]d more errors.", first.Field, first.Text, others)
 	}
+	e.Fields = f.fields
 	return e
 }
 
-// check adds a fault to field, unless fault is "".
-func (f *faults) check(field, fault string) {
-	if fault != "" {
+// check adds a fault to field, unless fault is nil.
+func (f *faults) check(field string, fault *message.Text) {
+	if fault != nil {
 		f.add(field, "%s", fault)
 	}
 }
 
-func (f *faults) id(field, id string)     { f.check(field, idFault(id)) }
-func (f *faults) name(field, name string) { f.check(field, nameFault(name)) }
+func (f *faults) id(field, noun, id string)     { f.check(field, idFault(noun, id)) }
+func (f *faults) name(field, noun, name string) { f.check(field, nameFault(noun, name)) }
 
 // size checks the number of items of a bulk write.
 func (f *faults) size(field string, n int) {
 	if n < 1 || n > MaxBulk {
-		f.add(field, "has %d items; send 1 to %d at a time", n, MaxBulk)
+		f.add(field, "The list has %d items. Send 1 to %d at a time.", n, MaxBulk)
 	}
 }
 
@@ -161,7 +191,7 @@ func (f *faults) repeats(list string, n int, id func(int) string) {
 	seen := make(map[string]int, n)
 	for i := range n {
 		if first, ok := seen[id(i)]; ok {
-			f.add(item(list, i)+".id", "is %q, as in %s; send each once", id(i), item(list, first))
+			f.add(item(list, i)+".id", "The ID %[1]q is in the list twice, first as item %[3]d. Keep only one.", id(i), item(list, first), first+1)
 			continue
 		}
 		seen[id(i)] = i
@@ -170,21 +200,21 @@ func (f *faults) repeats(list string, n int, id func(int) string) {
 
 func (f *faults) metadata(field string, m map[string]string) {
 	if len(m) > MaxMetadataPairs {
-		f.add(field, "has %d entries; keep at most %d", len(m), MaxMetadataPairs)
+		f.add(field, "The metadata has %d entries. Keep at most %d.", len(m), MaxMetadataPairs)
 		return
 	}
 	total := 0
 	for _, k := range slices.Sorted(maps.Keys(m)) {
 		total += len(k) + len(m[k])
-		switch fault := cmp.Or(textFault(k), textFault(m[k])); {
+		switch fault := cmp.Or(textFault("key", k), textFault("value", m[k])); {
 		case k == "":
-			f.add(field, "has an empty key; name it")
-		case fault != "":
-			f.add(field, "entry %q %s", k, fault)
+			f.add(field, "A metadata entry has an empty key. Give it a key, or remove it.")
+		case fault != nil:
+			f.add(field, "The metadata entry %q cannot be stored. %s", k, fault)
 		}
 	}
 	if total > MaxMetadataBytes {
-		f.add(field, "is %d bytes of keys and values; keep at most %d", total, MaxMetadataBytes)
+		f.add(field, "The metadata has %d bytes of keys and values. Keep at most %d.", total, MaxMetadataBytes)
 	}
 }
 

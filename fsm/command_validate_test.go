@@ -16,7 +16,7 @@ func TestIDs(t *testing.T) {
 		strings.Repeat("x", MaxIDBytes),
 	} {
 		if !ValidID(id) || !ValidID([]byte(id)) {
-			t.Errorf("%q is refused: %s", id, idFault(id))
+			t.Errorf("%q is refused: %s", id, idFault("ID", id))
 		}
 	}
 	for _, id := range []string{
@@ -34,14 +34,14 @@ func FuzzValidID(f *testing.F) {
 	f.Add("a/b")
 	f.Add("\xff")
 	f.Fuzz(func(t *testing.T, id string) {
-		fault := idFault(id)
-		if (fault == "") != ValidID(id) {
+		fault := idFault("ID", id)
+		if (fault == nil) != ValidID(id) {
 			t.Fatalf("%q: %q", id, fault)
 		}
-		if fault == "" && (len(id) > MaxIDBytes || strings.ContainsAny(id, "/\x00 ,\"\n%?#") || !utf8.ValidString(id)) {
+		if fault == nil && (len(id) > MaxIDBytes || strings.ContainsAny(id, "/\x00 ,\"\n%?#") || !utf8.ValidString(id)) {
 			t.Fatalf("%q is allowed", id)
 		}
-		if !utf8.ValidString(fault) {
+		if fault != nil && !utf8.ValidString(fault.Error()) {
 			t.Fatalf("%q: the message is not UTF-8", id)
 		}
 	})

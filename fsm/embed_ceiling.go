@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
@@ -25,7 +24,7 @@ func (t *txn) isByView() bool {
 }
 
 func forbidden(format string, args ...any) *Error {
-	return &Error{Code: CodeForbid, Message: fmt.Sprintf(format, args...)}
+	return Refusal(CodeForbid, format, args...)
 }
 
 func setFromAbove(what string, args ...any) *Error {
@@ -119,7 +118,7 @@ func (s *state) checkCeiling(a, ceiling *Assignment) *Error {
 		return nil
 	}
 	const format = "your vendor's default allows %s; use a hard limit of at most that, raises included, and keep its carry-over"
-	return forbidden(format, (&View{s: s}).AmountText(ceiling.Capability, ceiling.Limit))
+	return forbidden(format, (&View{s: s}).Amount(ceiling.Capability, ceiling.Limit))
 }
 
 // ViewMayRaise reports whether the vendor has left a view any room to raise a stored budget.

@@ -73,8 +73,8 @@ func (p *entityPut) validate() *Error {
 			e.Parent = p.tn.ID
 		}
 		p.index[e.ID] = i
-		f.id(p.field(i, "id"), e.ID)
-		f.name(p.field(i, "name"), e.Name)
+		f.id(p.field(i, "id"), "ID", e.ID)
+		f.name(p.field(i, "name"), "name", e.Name)
 		f.metadata(p.field(i, "metadata"), e.Metadata)
 	}
 	for i := range p.items {

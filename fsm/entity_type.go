@@ -38,8 +38,8 @@ func (t *txn) applyPutEntityTypes(c PutEntityTypes) *Error {
 
 // checkEntityType checks one item against the existing types and those in the same call.
 func (t *txn) checkEntityType(f *faults, field string, e *EntityType, put map[string]*EntityType) {
-	f.id(field+".id", e.ID)
-	f.name(field+".name", e.Name)
+	f.id(field+".id", "ID", e.ID)
+	f.name(field+".name", "name", e.Name)
 	if e.ID == TypeAccount || t.isKey(e.ID) {
 		f.add(field+".id", "is %q, which is built in and cannot be redefined; choose another id", e.ID)
 	}
@@ -94,8 +94,8 @@ func (t *txn) applyPutCapabilities(c PutCapabilities) *Error {
 		e.Builtin = false
 		put[e.ID] = e
 		field := item(list, i)
-		f.id(field+".id", e.ID)
-		f.name(field+".unit", e.Unit)
+		f.id(field+".id", "ID", e.ID)
+		f.name(field+".unit", "unit", e.Unit)
 		if e.Unit == "" {
 			f.add(field+".unit", "is empty; name what one of it is, such as image")
 		}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Ledger is one account's lines and sums at one index, sealed or not. It is all that package report knows of
@@ -257,8 +258,8 @@ func (it *SumIterator) AddTo(s *Sum) error {
 // Close returns the error that has ended the iteration early, if any.
 func (it *SumIterator) Close() error { return it.rows.close() }
 
-// GroupFault says what is wrong with a dimension by metadata or by a subject, or returns "".
-func (d Dimension) GroupFault() string { return groupFault(d) }
+// GroupFault says what is wrong with a dimension by metadata or by a subject, or returns nil.
+func (d Dimension) GroupFault() *message.Text { return groupFault(d) }
 
 // The types below are the vocabulary of usage queries. Package report answers them.
 

@@ -156,8 +156,8 @@ func (t *txn) book(account string, all []Booking) *Error {
 
 func (t *txn) checkBooking(tn *tenant, b *Booking) *Error {
 	var f faults
-	f.id("provider", b.Provider)
-	f.check("reason", nameFault(b.Reason))
+	f.id("provider", "provider's ID", b.Provider)
+	f.check("reason", nameFault("reason", b.Reason))
 	if b.USD < -MaxAmount || b.USD > MaxAmount {
 		f.add("amount", "is %d; use at most %d either way", b.USD, MaxAmount)
 	}

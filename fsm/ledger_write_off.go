@@ -59,7 +59,7 @@ type writeOffDocument struct {
 
 func (t *txn) applyWriteOffSegment(c WriteOffSegment) *Error {
 	var f faults
-	if f.check("reason", nameFault(c.Reason)); c.Reason == "" {
+	if f.check("reason", nameFault("reason", c.Reason)); c.Reason == "" {
 		f.add("reason", "is missing: say how the segment was lost")
 	}
 	if err := f.err(); err != nil {

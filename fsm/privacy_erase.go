@@ -378,7 +378,7 @@ type erasureDocument struct {
 
 func (t *txn) applyErase(c Erase) *Error {
 	var f faults
-	if f.id("id", c.ID); f.err() != nil {
+	if f.id("id", "ID", c.ID); f.err() != nil {
 		return f.err()
 	}
 	x, err := t.s.planErasure(t, c)

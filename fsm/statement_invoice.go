@@ -1,12 +1,13 @@
 package fsm
 
 import (
-	"fmt"
+	"cmp"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // The limits of invoice settings.
@@ -145,7 +146,7 @@ func (t *txn) checkInvoice(s *InvoiceSettings) *Error {
 	if len(s.TaxNote) > MaxTaxNoteBytes {
 		f.add("tax_note", "is %d bytes long; shorten it to at most %d", len(s.TaxNote), MaxTaxNoteBytes)
 	}
-	f.check("tax_note", textFault(s.TaxNote))
+	f.check("tax_note", textFault("tax note", s.TaxNote))
 	if len(s.Currency) != 3 || strings.Trim(s.Currency, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != "" {
 		f.add("currency", "is %q; use the three capital letters of ISO 4217, as USD", s.Currency)
 	}
@@ -156,7 +157,7 @@ func (t *txn) checkInvoice(s *InvoiceSettings) *Error {
 		f.add("due_days", "is %d; use 0 to %d", s.DueDays, MaxDueDays)
 	}
 	n := &s.Numbers
-	f.check("numbers.prefix", textFault(n.Prefix))
+	f.check("numbers.prefix", textFault("prefix of invoice numbers", n.Prefix))
 	if len(n.Prefix) > MaxNumberBytes-20 { // a uint64 has at most 20 digits
 		f.add("numbers.prefix", "is %d bytes long; shorten it to at most %d", len(n.Prefix), MaxNumberBytes-20)
 	}
@@ -189,23 +190,20 @@ func (t *txn) checkLayout(f *faults, field string, y StatementLayout) {
 }
 
 func checkParty(f *faults, field string, p *Party) {
-	f.name(below(field, "name"), p.Name)
-	f.name(below(field, "tax_id"), p.TaxID)
-	f.name(below(field, "contact"), p.Contact)
+	f.name(below(field, "name"), "name", p.Name)
+	f.name(below(field, "tax_id"), "tax ID", p.TaxID)
+	f.name(below(field, "contact"), "contact", p.Contact)
 	if len(p.Address) > MaxAddressLines {
 		f.add(below(field, "address"), "has %d lines; use at most %d", len(p.Address), MaxAddressLines)
 		return
 	}
 	for i, line := range p.Address {
-		f.name(item(below(field, "address"), i), line)
+		f.name(item(below(field, "address"), i), "address's line", line)
 	}
 }
 
-func numberFault(number string) string {
-	if len(number) > MaxNumberBytes {
-		return fmt.Sprintf("is %d bytes long; shorten it to at most %d", len(number), MaxNumberBytes)
-	}
-	return textFault(number)
+func numberFault(number string) *message.Text {
+	return cmp.Or(lengthFault("invoice number", number, MaxNumberBytes), textFault("invoice number", number))
 }
 
 // invoiceSettingsOf reads an account's settings, or returns the default ones.

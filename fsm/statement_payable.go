@@ -68,7 +68,7 @@ func checkRates(f *faults, s *InvoiceSettings) {
 		f.add("exchange_rate", "is out of range; use at most %d", MaxExchangeRate/WholeRate)
 	}
 	if t := s.Tax; t != nil {
-		f.name("tax.name", t.Name)
+		f.name("tax.name", "tax's name", t.Name)
 		if t.Rate < 0 || t.Rate > WholeRate {
 			f.add("tax.percent", "is out of range; use 0 to 100")
 		}
@@ -80,8 +80,8 @@ func checkRates(f *faults, s *InvoiceSettings) {
 	seen := map[Markup]int{}
 	for i, m := range s.Markups {
 		field := item("markups", i)
-		f.name(below(field, "entity"), m.Entity)
-		f.name(below(field, "model"), m.Model)
+		f.name(below(field, "entity"), "team or customer", m.Entity)
+		f.name(below(field, "model"), "model", m.Model)
 		if m.Rate < -WholeRate || m.Rate > MaxMarkup {
 			f.add(below(field, "percent"), "is out of range; use -100 to %d", MaxMarkup/WholeRate*100)
 		}

@@ -37,7 +37,7 @@ var groupFields = map[fsm.Dimension]int{
 func Groups(by fsm.Dimension) bool {
 	_, isField := groupFields[by]
 	name, isSubject := by.Subject()
-	isSubject = isSubject && name != fsm.SubjectMember && by.GroupFault() == ""
+	isSubject = isSubject && name != fsm.SubjectMember && by.GroupFault() == nil
 	return isField || isSubject
 }
 

@@ -41,7 +41,7 @@ func (c ChangeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	var f fsm.Faults
 	if c.Name != nil {
 		k.Name = *c.Name
-		f.Name("name", k.Name)
+		f.Name("name", "name", k.Name)
 	}
 	if c.ExpiresAt != nil && *c.ExpiresAt != k.ExpiresAt {
 		k.changeExpiry(&f, *c.ExpiresAt, s.maxLife(v, old, nil))

@@ -2,7 +2,6 @@ package access
 
 import (
 	"cmp"
-	"fmt"
 	"iter"
 	"time"
 
@@ -122,8 +121,8 @@ func (c MakeChild) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 
 func (c *MakeChild) check() *fsm.Error {
 	var f fsm.Faults
-	f.ID("id", c.ID)
-	f.Name("name", c.Name)
+	f.ID("id", "ID", c.ID)
+	f.Name("name", "name", c.Name)
 	if c.TTLMS != 0 && (c.TTLMS < MinChildTTL.Milliseconds() || c.TTLMS > MaxChildTTL.Milliseconds()) {
 		f.Add("ttl_ms", "is %d; use %d to %d, which is 30 days", c.TTLMS, MinChildTTL.Milliseconds(), MaxChildTTL.Milliseconds())
 	}
@@ -174,7 +173,7 @@ func (s *State) mayHaveChild(v fsm.ModuleView, parent *Key) *fsm.Error {
 }
 
 func forbidden(format string, args ...any) *fsm.Error {
-	return &fsm.Error{Code: fsm.CodeForbid, Message: fmt.Sprintf(format, args...)}
+	return fsm.Refusal(fsm.CodeForbid, format, args...)
 }
 
 // fixed refuses a change that a child key does not take.

@@ -39,8 +39,8 @@ func (c MakeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 		return p, nil // another node was first
 	}
 	var f fsm.Faults
-	f.ID("id", k.ID)
-	f.Name("name", k.Name)
+	f.ID("id", "ID", k.ID)
+	f.Name("name", "name", k.Name)
 	of := v.Entity(k.Account, k.Entity)
 	switch {
 	case of == nil:

@@ -88,8 +88,8 @@ func (c PutPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Err
 // checkPolicy checks a policy by itself. The control plane has checked the addresses.
 func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 	var f fsm.Faults
-	f.ID("id", p.ID)
-	f.Name("name", p.Name)
+	f.ID("id", "ID", p.ID)
+	f.Name("name", "name", p.Name)
 	for _, l := range []struct {
 		field string
 		items []string

@@ -2,7 +2,6 @@ package costreport
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -88,8 +87,8 @@ func (s *State) importStep(v fsm.ModuleView, x *ImportStep) (fsm.Plan, *fsm.Erro
 // CheckImport refuses an import that does not fit the account's reports.
 func (s *State) CheckImport(v fsm.ModuleView, b *Bill, logins map[string]string) *fsm.Error {
 	var f fsm.Faults
-	f.ID("vendor", b.Vendor)
-	f.ID("report", b.Name.ID)
+	f.ID("vendor", "vendor's ID", b.Vendor)
+	f.ID("report", "cost report's ID", b.Name.ID)
 	account, old := b.Name.Account, s.bills[b.Name]
 	count := len(s.logins[account])
 	for id, member := range logins {
@@ -113,7 +112,7 @@ func (s *State) CheckImport(v fsm.ModuleView, b *Bill, logins map[string]string)
 }
 
 func conflict(format string, args ...any) *fsm.Error {
-	return &fsm.Error{Code: fsm.CodeConflict, Message: fmt.Sprintf(format, args...)}
+	return fsm.Refusal(fsm.CodeConflict, format, args...)
 }
 
 func (s *State) storeBill(t *fsm.Txn, b *Bill) {

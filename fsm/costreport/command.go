@@ -86,15 +86,15 @@ func (s *State) put(v fsm.ModuleView, x Settings) (fsm.Plan, *fsm.Error) {
 		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeNotFound, Message: "there is no account " + x.Account}
 	}
 	var f fsm.Faults
-	f.ID("id", x.ID)
+	f.ID("id", "ID", x.ID)
 	if s.bills[Name{x.Account, x.ID}] != nil {
 		f.Add("id", "is that of a report whose files are booked; choose another")
 	}
 	for _, id := range x.Providers {
-		f.ID("providers", id)
+		f.ID("providers", "provider's ID", id)
 	}
 	for _, pattern := range x.Models {
-		f.Text("models", pattern, maxPatternBytes)
+		f.Text("models", "model pattern", pattern, maxPatternBytes)
 	}
 	var next Report
 	old := s.reports[Name{x.Account, x.ID}]

@@ -238,7 +238,7 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 
 func (s *State) make(v fsm.ModuleView, k *Token, user string) (fsm.Plan, *fsm.Error) {
 	var f fsm.Faults
-	f.Name("user_name", user)
+	f.Name("user_name", "user's name", user)
 	if k.ExpiresAt < MinTTL || k.ExpiresAt > MaxTTL {
 		f.Add("ttl_ms", "is %d; use %d to %d", k.ExpiresAt, MinTTL, MaxTTL)
 	}

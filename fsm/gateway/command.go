@@ -159,7 +159,7 @@ func server(url string) string {
 // plan stores a new or changed item. carry takes over what stays of the old one, and says what may not.
 func plan[T any](v fsm.ModuleView, all map[place]*T, at place, most int, carry func(old *T, f *fsm.Faults), item *T, s *State, row, what string) (fsm.Plan, *fsm.Error) {
 	var f fsm.Faults
-	f.ID("id", at.id)
+	f.ID("id", "ID", at.id)
 	if err := f.Err(); err != nil {
 		return fsm.Plan{}, err
 	}

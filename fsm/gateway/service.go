@@ -192,7 +192,7 @@ func (g *Guardrail) Check(f *fsm.Faults) {
 		f.Add("providers", "has %d items; list at most %d", len(g.Providers), MaxProviders)
 	} else {
 		for i, id := range g.Providers {
-			f.ID(fmt.Sprintf("providers[%d]", i), id)
+			f.ID(fmt.Sprintf("providers[%d]", i), "provider's ID", id)
 		}
 	}
 	switch {

@@ -106,7 +106,7 @@ func (s *State) named(n Name) (*line, *fsm.Error) {
 }
 
 func conflict(format string, args ...any) *fsm.Error {
-	return &fsm.Error{Code: fsm.CodeConflict, Message: fmt.Sprintf(format, args...)}
+	return fsm.Refusal(fsm.CodeConflict, format, args...)
 }
 
 func (s *State) report(v fsm.ModuleView, r *Report) (fsm.Plan, *fsm.Error) {

@@ -86,7 +86,7 @@ func (l *line) store(t *fsm.Txn, c *Channel, action string, old *Channel) {
 }
 
 func (c *Channel) check(f *fsm.Faults, v fsm.ModuleView) {
-	f.ID("id", c.ID)
+	f.ID("id", "ID", c.ID)
 	switch c.Type {
 	case Webhook, Slack:
 		if c.URL == "" || len(c.URL) > maxURLBytes {

@@ -250,7 +250,7 @@ func (c Rename) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error)
 		return plan, notFound("no person %q", c.Person)
 	}
 	var f fsm.Faults
-	if f.Name("name", c.Name); f.Err() != nil || c.Name == old.Name {
+	if f.Name("name", "name", c.Name); f.Err() != nil || c.Name == old.Name {
 		return plan, f.Err()
 	}
 	p := *old

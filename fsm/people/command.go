@@ -164,13 +164,13 @@ func corrupt(format string, args ...any) *fsm.Error {
 }
 
 func notFound(format string, args ...any) *fsm.Error {
-	return &fsm.Error{Code: fsm.CodeNotFound, Message: fmt.Sprintf(format, args...)}
+	return fsm.Refusal(fsm.CodeNotFound, format, args...)
 }
 
 func conflict(format string, args ...any) *fsm.Error {
-	return &fsm.Error{Code: fsm.CodeConflict, Message: fmt.Sprintf(format, args...)}
+	return fsm.Refusal(fsm.CodeConflict, format, args...)
 }
 
 func forbidden(format string, args ...any) *fsm.Error {
-	return &fsm.Error{Code: fsm.CodeForbid, Message: fmt.Sprintf(format, args...)}
+	return fsm.Refusal(fsm.CodeForbid, format, args...)
 }

@@ -180,7 +180,7 @@ func (c AddPasskey) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 		return plan, err
 	}
 	var f fsm.Faults
-	if f.Name("name", c.Passkey.Name); f.Err() != nil {
+	if f.Name("name", "name", c.Passkey.Name); f.Err() != nil {
 		return plan, f.Err()
 	}
 	if len(p.Passkeys) >= MaxPasskeys {

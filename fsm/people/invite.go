@@ -37,9 +37,9 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	if !validEmail(c.Person.Email) || isMistyped {
 		f.Add("email", "is %q, which is no address; write it as ada@example.com", c.Person.Email)
 	}
-	f.Name("name", c.Person.Name)
-	f.ID("id", c.Member)
-	f.ID("id", c.Person.ID)
+	f.Name("name", "name", c.Person.Name)
+	f.ID("id", "ID", c.Member)
+	f.ID("id", "ID", c.Person.ID)
 	if err := f.Err(); err != nil {
 		return p, err
 	}

@@ -24,7 +24,7 @@ func (c MakeToken) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Err
 	}
 	rights := s.rights(v, x.Account, c.By)
 	var f fsm.Faults
-	f.Name("name", x.Name)
+	f.Name("name", "name", x.Name)
 	if x.ExpiresAt != 0 && x.ExpiresAt <= v.Now() {
 		f.Add("expires_at", "is in the past; choose a later time, or null for never")
 	}

@@ -131,7 +131,7 @@ func (c PutProvider) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.E
 		return plan, forbidden("whoever chooses an identity provider can sign in as anybody of account %q, so it takes all that an owner may do", p.Account)
 	}
 	var f fsm.Faults
-	f.ID("id", p.ID)
+	f.ID("id", "ID", p.ID)
 	if len(p.Domains) > MaxDomains {
 		f.Add("domains", "has %d items; the most are %d", len(p.Domains), MaxDomains)
 	}

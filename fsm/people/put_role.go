@@ -58,8 +58,8 @@ func (c PutRole) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 
 func (s *State) checkRole(v fsm.ModuleView, r, old *Role) *fsm.Error {
 	var f fsm.Faults
-	f.ID("id", r.ID)
-	f.Name("name", r.Name)
+	f.ID("id", "ID", r.ID)
+	f.Name("name", "name", r.Name)
 	// Scripts that are older than a built-in role may still make their own of that id, unless members hold the built-in one.
 	yields := builtInLater[r.ID] != 0 && s.held(r.Account, r.ID) == nil
 	if known := s.roleAt(v, r.Account, r.ID); known != nil && known.Account == "" && !yields {

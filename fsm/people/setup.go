@@ -77,7 +77,7 @@ func (OfferSetup) kind() kind { return kindOfferSetup }
 
 func (c OfferSetup) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	var f fsm.Faults
-	if f.ID("node", c.Link.Node); f.Err() != nil {
+	if f.ID("node", "node's name", c.Link.Node); f.Err() != nil {
 		return plan, f.Err()
 	}
 	switch {
@@ -130,10 +130,10 @@ func (c *FirstOwner) Check(s *State, v fsm.ModuleView) *fsm.Error {
 	} else if p := s.PersonByEmail(email); p != nil && (p.SignsIn() || p.Reset != nil || len(p.Identities) > 0) {
 		f.Add("email", "belongs to a person who has signed in before; use another address")
 	}
-	f.Name("name", c.Person.Name)
-	f.ID("account", c.Account)
-	f.ID("id", c.Member)
-	f.ID("id", c.Person.ID)
+	f.Name("name", "name", c.Person.Name)
+	f.ID("account", "account's ID", c.Account)
+	f.ID("id", "ID", c.Member)
+	f.ID("id", "ID", c.Person.ID)
 	return f.Err()
 }
 

@@ -163,7 +163,7 @@ func (c AcceptInvitation) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *
 			p.Name = c.Name
 		}
 		var f fsm.Faults
-		if f.Name("name", p.Name); f.Err() != nil {
+		if f.Name("name", "name", p.Name); f.Err() != nil {
 			return plan, f.Err()
 		}
 	}

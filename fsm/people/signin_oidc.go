@@ -83,7 +83,7 @@ func (s *State) identified(v fsm.ModuleView, provider *Provider, c *SignInOIDC) 
 		}
 		old = &Person{ID: c.Person, Email: c.Email, Name: c.Name, CreatedAt: v.Now()}
 		var f fsm.Faults
-		if f.Name("name", old.Name); f.Err() != nil {
+		if f.Name("name", "name", old.Name); f.Err() != nil {
 			old.Name = ""
 		}
 	}

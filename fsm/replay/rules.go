@@ -286,6 +286,8 @@ const (
 
 // Rules that ended with cluster version 13. Release 0.11.0 was the last to follow them.
 const (
+	// FormerWordsAreStored: The sentences that an entry stores have the words of words.txt.
+	FormerWordsAreStored Rule = 13
 	// ProviderBudgetsAreOrdinary: Any entity takes a provider's budget, and none is the operator's.
 	ProviderBudgetsAreOrdinary Rule = 13
 	// ProtectionsNeedPolicies: Only policies keep keys to their own names and objects, and refuse checks without a price.

@@ -2,7 +2,6 @@ package report
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -130,7 +129,7 @@ func (p *plan) group() error {
 			return invalid("group_by", "is %q, which is built in; choose member", d)
 		case !bySubject && !byMetadata:
 			return invalid("group_by", "is %q; choose entity, entity_type, key, member, spender, provider, priced_feature, subject:NAME, metadata:KEY, model or capability", d)
-		case d.GroupFault() != "":
+		case d.GroupFault() != nil:
 			return invalid("group_by", "%s", d.GroupFault())
 		case bySubject:
 			p.dimension, p.stem = fsm.SumBySubject, name+":"
@@ -217,10 +216,9 @@ func withoutFilters(q fsm.UsageQuery, passed *fsm.UsageQuery) *fsm.UsageQuery {
 }
 
 func invalid(field, format string, args ...any) *fsm.Error {
-	m := fmt.Sprintf(format, args...)
-	return &fsm.Error{Code: fsm.CodeInvalid, Message: field + ": " + m, Fields: []fsm.FieldError{{Field: field, Message: m}}}
+	return fsm.Invalid(field, format, args...)
 }
 
 func conflict(format string, args ...any) *fsm.Error {
-	return &fsm.Error{Code: fsm.CodeConflict, Message: fmt.Sprintf(format, args...)}
+	return fsm.Refusal(fsm.CodeConflict, format, args...)
 }

@@ -54,7 +54,7 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 }
 
 func conflict(format string, args ...any) *fsm.Error {
-	return &fsm.Error{Code: fsm.CodeConflict, Message: fmt.Sprintf(format, args...)}
+	return fsm.Refusal(fsm.CodeConflict, format, args...)
 }
 
 // make plans a new request. With replace, the requester's pending one for the budget is withdrawn.
@@ -100,14 +100,14 @@ func (s *State) make(v fsm.ModuleView, r *Request, replace bool) (fsm.Plan, *fsm
 
 func check(v fsm.ModuleView, r *Request) *fsm.Error {
 	var f fsm.Faults
-	f.ID("id", r.ID)
+	f.ID("id", "ID", r.ID)
 	if r.Amount < 1 || r.Amount > fsm.MaxAmount {
 		f.Add("amount", "is %d; say how much more is needed, 1 to %d", r.Amount, fsm.MaxAmount)
 	}
 	if r.Until <= v.Now() {
 		f.Add("until", "is not later than now; say until when more is needed")
 	}
-	f.Text("reason", r.Reason, fsm.MaxReasonBytes)
+	f.Text("reason", "reason", r.Reason, fsm.MaxReasonBytes)
 	return f.Err()
 }
 
@@ -132,7 +132,7 @@ func (s *State) decide(v fsm.ModuleView, c *Decide) (fsm.Plan, *fsm.Error) {
 		return fsm.Plan{}, conflict("only whoever has asked withdraws a request; deny it instead")
 	}
 	var f fsm.Faults
-	if f.Text("reason", c.Answer, fsm.MaxReasonBytes); f.Err() != nil {
+	if f.Text("reason", "reason", c.Answer, fsm.MaxReasonBytes); f.Err() != nil {
 		return fsm.Plan{}, f.Err()
 	}
 	next := *old
@@ -170,7 +170,7 @@ func (c *Decide) raise(v fsm.ModuleView, r *Request) (*fsm.RaiseLimit, *fsm.Erro
 	}
 	if limit := v.LimitOf(a); limit != r.Limit || a.Unlimited {
 		err := conflict("the budget has changed since: its limit was %s when %s asked at %s, and is %s now; deny the request, and let it be made again if it is not enough",
-			v.AmountText(a.Capability, r.Limit), r.By, time.UnixMilli(r.CreatedAt).UTC().Format(time.RFC3339), v.AmountText(a.Capability, limit))
+			v.Amount(a.Capability, r.Limit), r.By, time.UnixMilli(r.CreatedAt).UTC().Format(time.RFC3339), v.Amount(a.Capability, limit))
 		err.Numbers = map[string]int64{"asked_at_limit": r.Limit, "limit": limit}
 		return nil, err
 	}

@@ -3,7 +3,6 @@ package trust
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -46,7 +45,7 @@ func (s *State) Plan(v fsm.ModuleView, data []byte) (fsm.Plan, *fsm.Error) {
 }
 
 func rejection(code fsm.Code, format string, args ...any) *fsm.Error {
-	return &fsm.Error{Code: code, Message: fmt.Sprintf(format, args...)}
+	return fsm.Refusal(code, format, args...)
 }
 
 func (s *State) put(v fsm.ModuleView, x *Trust) (p fsm.Plan, err *fsm.Error) {

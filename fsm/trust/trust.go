@@ -68,9 +68,9 @@ var publicIssuers = []string{"https://token.actions.githubusercontent.com", "htt
 func (x *Trust) CheckForm(f *fsm.Faults) { x.checkForm(f, fsm.LatestVersion) }
 
 func (x *Trust) checkForm(f *fsm.Faults, version fsm.Version) {
-	f.ID("id", x.ID)
+	f.ID("id", "ID", x.ID)
 	required := func(field, text, fix string) {
-		if f.Text(field, text, MaxTextBytes); text == "" {
+		if f.Text(field, field, text, MaxTextBytes); text == "" {
 			f.Add(field, "is required: %s", fix)
 		}
 	}
@@ -94,7 +94,7 @@ func (x *Trust) checkForm(f *fsm.Faults, version fsm.Version) {
 		}
 		required("subjects."+s.Name, s.Value, "the claim that has the subject's value")
 	}
-	f.Text("member_claim", x.MemberClaim, MaxTextBytes)
+	f.Text("member_claim", "member's claim", x.MemberClaim, MaxTextBytes)
 	switch {
 	case (x.Key == "") == (x.MemberClaim == ""):
 		f.Add("key", "or member_claim says as whom a token acts; give exactly one of them")

@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/embed"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/request"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // An embedded view is in the hands of the vendor's customer, who must not learn what the vendor pays, or to whom. So
@@ -315,9 +316,10 @@ func (a *API) screenError(s *Screen, err error) error {
 	if p.Status != http.StatusConflict {
 		return err
 	}
+	isHidden := func(part message.Part) bool { return part.Kind == message.KindMetric && s.Hides(part.ID) }
 	a.machine.View(func(v *fsm.View) {
-		if s.hidesText(v, p.Detail) {
-			err = &fsm.Error{Code: fsm.CodeConflict, Message: "this conflicts with a budget that this view does not show"}
+		if slices.ContainsFunc(p.Text().Parts, isHidden) || s.hidesText(v, p.Detail) {
+			err = Conflict("This conflicts with a budget that you cannot see here. Contact support.")
 		}
 	})
 	return err

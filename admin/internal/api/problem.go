@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"strconv"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelcall/bidi"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
@@ -86,6 +86,10 @@ type Problem struct {
 	client.Problem
 	cause error         // for the log, and never sent
 	wait  time.Duration // of Retry-After; 0: retryAfter
+
+	// These are Detail and the messages of Errors with their typed arguments, for API.inWords. Each may be nil.
+	text       *message.Text
+	fieldTexts []*message.Text
 }
 
 func (p *Problem) Error() string {
@@ -136,13 +140,31 @@ func (p *Problem) Write(w http.ResponseWriter) {
 
 // NewProblem returns a problem with a status, one of the codes, and a detail for the caller.
 func NewProblem(status int, code, format string, args ...any) *Problem {
-	return &Problem{Problem: client.Problem{
+	text := message.New(format, args...)
+	return &Problem{text: text, Problem: client.Problem{
 		Type:   problemType,
 		Title:  http.StatusText(status),
 		Status: status,
 		Code:   code,
-		Detail: Shown(fmt.Sprintf(format, args...)),
+		Detail: Shown(text.Error()),
 	}}
+}
+
+// Text returns the problem's detail as an argument for another message.
+func (p *Problem) Text() *message.Text { return textOr(p.text, p.Detail) }
+
+// textOr returns a text, or else a text of plain words.
+func textOr(text *message.Text, plain string) *message.Text {
+	if text == nil {
+		return message.New("%s", plain)
+	}
+	return text
+}
+
+// WithReason gives the problem a reason by which programs tell it from others of its code, and returns the problem.
+func (p *Problem) WithReason(reason string) *Problem {
+	p.Reason = reason
+	return p
 }
 
 // NotFound returns a 404.
@@ -170,25 +192,16 @@ func StartedWithout(flag, detail string) *Problem {
 
 // InvalidField is the problem of one wrong field.
 func InvalidField(field, format string, args ...any) *Problem {
-	return InvalidFields([]client.FieldError{{Field: field, Message: fmt.Sprintf(format, args...)}})
+	return problemOfRejection(fsm.Invalid(field, format, args...))
 }
 
 // InvalidFields is the problem of a request with wrong fields. There is at least one.
 func InvalidFields(fields []client.FieldError) *Problem {
-	detail := fields[0].Field + ": " + fields[0].Message
-	if n := len(fields) - 1; n > 0 {
-		detail += fmt.Sprintf(" (and %d more)", n)
+	var faults fsm.Faults
+	for _, f := range fields {
+		faults.Add(f.Field, "%s", f.Message)
 	}
-	p := NewProblem(http.StatusBadRequest, CodeInvalid, "%s", detail)
-	for _, f := range fields[:min(len(fields), maxFieldErrors)] {
-		p.add(f.Field, f.Message)
-	}
-	return p
-}
-
-// add adds a wrong field.
-func (p *Problem) add(field, message string) {
-	p.Errors = append(p.Errors, client.FieldError{Field: Shown(field), Message: Shown(message)})
+	return problemOfRejection(faults.Err())
 }
 
 // ProblemOf maps the errors of the layers below to problems. All such mappings are here. It returns
@@ -228,23 +241,24 @@ func ProblemOf(err error) *Problem {
 // problemOfRejection maps a rejection by the state machine.
 func problemOfRejection(e *fsm.Error) *Problem {
 	var p *Problem
-	message := reworded(e.Message)
+	text := textOr(e.Text, e.Message)
 	switch e.Code {
 	case fsm.CodeInvalid:
-		p = NewProblem(http.StatusBadRequest, CodeInvalid, "%s", message)
+		p = NewProblem(http.StatusBadRequest, CodeInvalid, "%s", text)
 	case fsm.CodeNotFound:
-		p = NotFound("%s", message)
+		p = NotFound("%s", text)
 	case fsm.CodeConflict:
-		p = Conflict("%s", message)
+		p = Conflict("%s", text)
 	case fsm.CodeForbid:
-		p = Forbidden("%s", message)
+		p = Forbidden("%s", text)
 	case fsm.CodeTooLarge:
-		p = NewProblem(http.StatusRequestEntityTooLarge, codeTooLarge, "%s", message)
+		p = NewProblem(http.StatusRequestEntityTooLarge, codeTooLarge, "%s", text)
 	default: // fsm.CodeCorrupt: the state machine could not read what we sent
 		p = NewProblem(http.StatusInternalServerError, codeInternal, "the request could not be completed; the node's log says why")
 	}
 	for _, f := range e.Fields[:min(len(e.Fields), maxFieldErrors)] {
-		p.add(f.Field, reworded(f.Message))
+		p.Errors = append(p.Errors, client.FieldError{Field: Shown(f.Field), Message: Shown(f.Message)})
+		p.fieldTexts = append(p.fieldTexts, f.Text)
 	}
 	p.Numbers = e.Numbers
 	p.cause = e

@@ -37,7 +37,7 @@ func (a *API) guard(rt *Route, op *huma.Operation, w http.ResponseWriter, r *htt
 	}
 	if err != nil {
 		a.refused(r.Context(), rt, who, ProblemOf(err))
-		return nil, nil, err
+		return nil, nil, cluster.inWords(context.WithValue(r.Context(), identityKey{}, who), r.PathValue("account"), err)
 	}
 	who.request, who.stale, who.sent, who.body = w.Header().Get(HeaderRequestID), stale, r, body
 	return context.WithValue(cluster.fenced(a.InBrowser(w, r), who), identityKey{}, who), body, nil

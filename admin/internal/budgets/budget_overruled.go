@@ -36,7 +36,7 @@ func overruledWarnings(ctx context.Context, budgets *budgetIndex, a *fsm.Assignm
 			isComparable := o.StopsAllByDefault(lower) || plan.SameLength(cadence, a.Cadence)
 			if isLower && isComparable {
 				const format = "limit: the lower limit of %q%s, %s, still applies; to allow more, change or raise that one"
-				return []string{fmt.Sprintf(format, e.ID, origin, v.AmountText(a.Capability, lower))}
+				return []string{fmt.Sprintf(format, e.ID, origin, v.Amount(a.Capability, lower))}
 			}
 		}
 	}

@@ -155,7 +155,7 @@ func CreditCapWarnings(v *fsm.View, account, entity, capability string) (warning
 	for _, a := range v.Assignments(account, entity) {
 		limitsAll := a.Capability == capability && a.Leased() && len(a.Models)+len(a.Scope) == 0
 		isMeant := customer != nil && !plan.SameLength(a.Cadence, customer.Cadence)
-		switch limit := v.AmountText(capability, a.Limit); {
+		switch limit := v.Amount(capability, a.Limit); {
 		case !limitsAll || isMeant:
 		case a.Policy == "" && customer == nil:
 		case a.Policy == "":

@@ -172,6 +172,6 @@ func (h *Handlers) describePlan(was *client.CreditPosition) string {
 }
 
 func (h *Handlers) amountText(of *client.CreditPosition, amount int64) (text string) {
-	h.Machine().View(func(v *fsm.View) { text = v.AmountText(of.Capability, amount) })
+	h.Machine().View(func(v *fsm.View) { text = v.Amount(of.Capability, amount).String() })
 	return text
 }

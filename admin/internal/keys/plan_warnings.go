@@ -32,7 +32,7 @@ func firstPlanWarnings(v *fsm.View, account string, given *client.EntityPlan) (w
 			warn("plan: the prepaid budget %q is soft, so calls go on without credits; make it hard to stop them", a.ID)
 		}
 		if a.Limit > 0 && given.OverageLimit == 0 {
-			warn("overage_limit: the prepaid budget permitted an overdraft of %s, and now permits none", v.AmountText(a.Capability, a.Limit))
+			warn("overage_limit: the prepaid budget permitted an overdraft of %s, and now permits none", v.Amount(a.Capability, a.Limit))
 		}
 		for _, g := range cmp.Or(v.Budget(a, 0).Credits, new(fsm.Credits)).Grants {
 			mayBeOfInvoice := g.Renews == nil && g.Until-api.Now() <= end-start
@@ -40,7 +40,7 @@ func firstPlanWarnings(v *fsm.View, account string, given *client.EntityPlan) (w
 			case g.WillRenew() && !plan.SameLength(*g.Renews, terms.Cadence):
 				warn("plan: grant %q renews at another interval, and goes on beside the plan; `bursar credit end` stops it", g.ID)
 			case mayBeOfInvoice && given.Anchor == nil:
-				warn("anchor: grant %q counts as a pack. If it was this period's allowance, debit %s", g.ID, v.AmountText(a.Capability, g.Amount))
+				warn("anchor: grant %q counts as a pack. If it was this period's allowance, debit %s", g.ID, v.Amount(a.Capability, g.Amount))
 			}
 		}
 	}

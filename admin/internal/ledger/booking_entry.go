@@ -98,8 +98,8 @@ func checkEntry(v *fsm.View, account string, x *client.ManualEntry) error {
 		return err
 	}
 	var f fsm.Faults
-	f.ID("provider", x.Provider)
-	f.Name("reason", x.Reason)
+	f.ID("provider", "provider's ID", x.Provider)
+	f.Name("reason", "reason", x.Reason)
 	if strings.TrimSpace(x.Reason) == "" {
 		f.Add("reason", "is empty; say why it is booked")
 	}

@@ -200,7 +200,7 @@ func dollarLimits(ctx context.Context, box *fsm.Sandbox, account, member, place 
 		var limits []string
 		for _, b := range api.HeldAbove(v, account, place, place, member) {
 			if b.IsPersonalLimit() {
-				limits = append(limits, v.AmountText(b.Capability, b.Limit)+"/"+wire.Cadence(b.Cadence).Period())
+				limits = append(limits, v.Amount(b.Capability, b.Limit).String()+"/"+wire.Cadence(b.Cadence).Period())
 			}
 		}
 		words = strings.Join(limits, " and ")

@@ -60,7 +60,7 @@ func (h *Handlers) settleCostCenters(ctx context.Context, p *importPlan) {
 	skip("the rows have different ones", func(x *teamCenter) bool { return x.isMixed })
 	skip("the cell is too long or not plain text", func(x *teamCenter) bool {
 		var faults fsm.Faults
-		faults.Name("cost center", x.center)
+		faults.Name("cost center", "cost center", x.center)
 		return faults.Err() != nil
 	})
 	skip("you may not set one there", func(x *teamCenter) bool {

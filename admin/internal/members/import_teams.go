@@ -117,7 +117,7 @@ var placeholders = []string{"", "-", "–", "—", "?", "n/a", "null", "none", "
 
 func (x *teamIndex) create(v *fsm.View, name string) (*fsm.Entity, error) {
 	var faults fsm.Faults
-	faults.Name("team", name)
+	faults.Name("team", "team's name", name)
 	switch {
 	case faults.Err() != nil:
 		return nil, faults.Err()

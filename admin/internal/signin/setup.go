@@ -127,7 +127,7 @@ func (h *Handlers) beforeFirstOwner(ctx context.Context, first *people.FirstOwne
 			return api.Conflict("the owners of account %q would operate the cluster, and %s could become one; choose another account id, or remove that first", x.Account, heir)
 		}
 		var f fsm.Faults
-		if f.Name("account_name", x.AccountName); f.Err() != nil {
+		if f.Name("account_name", "account's name", x.AccountName); f.Err() != nil {
 			return f.Err()
 		}
 		put, err := accountOfSetup(x, v.Account(x.Account), hasLines)

@@ -87,7 +87,7 @@ func (c *fileCheck) list(ctx context.Context, k *kind, entries []any) {
 				c.add(c.in()+change.Noun(k.key), fmt.Errorf("each %s needs an id", k.noun))
 				continue
 			}
-			c.fields(where, func(f *fsm.Faults) { f.ID("id", idOf(entry)) })
+			c.fields(where, func(f *fsm.Faults) { f.ID("id", "ID", idOf(entry)) })
 		}
 		if c.part.entry != nil {
 			for _, r := range setting.References(change.ObjectOf(entry)) {
@@ -222,7 +222,7 @@ func (c *fileCheck) refers(ctx context.Context, where, what, id, key string) {
 }
 
 func (c *fileCheck) entityType(_ context.Context, where string, t *client.EntityType) {
-	c.fields(where, func(f *fsm.Faults) { f.Name("name", t.Name) })
+	c.fields(where, func(f *fsm.Faults) { f.Name("name", "name", t.Name) })
 }
 
 func (c *fileCheck) accountEntry(ctx context.Context, where string, a *accountEntry) {
@@ -233,14 +233,14 @@ func (c *fileCheck) accountEntry(ctx context.Context, where string, a *accountEn
 	}
 	c.accounts[a.ID] = true
 	c.fields(where, func(f *fsm.Faults) {
-		f.Name("name", a.Name)
+		f.Name("name", "name", a.Name)
 		fsm.Cadence{Every: period.EveryDay, Timezone: a.Timezone}.Check(f.Add)
 	})
 	c.section(ctx, sectionOf(a))
 }
 
 func (c *fileCheck) entity(ctx context.Context, where string, e *client.Entity) {
-	c.fields(where, func(f *fsm.Faults) { f.Name("name", e.Name) })
+	c.fields(where, func(f *fsm.Faults) { f.Name("name", "name", e.Name) })
 	if e.Type != fsm.TypeAccount { // the root's is built in
 		c.refers(ctx, where, "the type", e.Type, "entity_types")
 	}
@@ -303,7 +303,7 @@ func (c *fileCheck) budgets(where string, budgets []client.Budget, timezone stri
 
 func (c *fileCheck) policy(ctx context.Context, where string, p *policyEntry) {
 	tools := cmp.Or(p.Tools, new(client.ToolLists))
-	c.fields(where, func(f *fsm.Faults) { f.Name("name", p.Name) })
+	c.fields(where, func(f *fsm.Faults) { f.Name("name", "name", p.Name) })
 	c.fields(where, func(f *fsm.Faults) { access.CheckTools(f, access.Lists(*tools)) })
 	for _, id := range p.Guardrails {
 		c.refers(ctx, where, "the guardrail", id, "guardrails")

@@ -137,7 +137,7 @@ func (p *planner) toolPrices(costs *setting) map[string]int64 {
 // checkMCPServer finds what the cluster would refuse, so that an import does not stop halfway.
 func (p *planner) checkMCPServer(where string, x *client.MCPServer) {
 	var faults fsm.Faults
-	faults.ID("name", x.ID)
+	faults.ID("name", "name", x.ID)
 	if slices.ContainsFunc(p.MCPServers, func(o client.MCPServer) bool { return o.ID == x.ID }) {
 		faults.Add("alias", "is also the name or alias of another server")
 	}

@@ -320,12 +320,12 @@ func FuzzPlan(f *testing.F) {
 				t.Errorf("%s is planned twice, or before its parent", e.ID)
 			}
 			made[e.ID] = true
-			faults.ID("id", e.ID)
-			faults.Name("name", e.Name)
+			faults.ID("id", "ID", e.ID)
+			faults.Name("name", "name", e.Name)
 		}
 		budgets := p.Budgets
 		for _, k := range p.Keys {
-			if faults.Name("key", k.Name); !made[k.Entity] {
+			if faults.Name("key", "key's name", k.Name); !made[k.Entity] {
 				t.Errorf("the entity of %s is missing", k.Where)
 			}
 			budgets = append(budgets, k.Spending...)
