@@ -351,6 +351,9 @@ func TestASyncComparesAgainAfterAnotherWrite(t *testing.T) {
 func TestOneSyncTakesALargeCustomer(t *testing.T) {
 	t.Parallel()
 	r, users := newSyncRig(t), suite.Size(fsm.MaxBulk+1, 20_000)
+	if testing.Short() { // the race detector would outlast a request's deadline
+		users = fsm.MaxBulk + 1
+	}
 	for _, team := range []string{"sales", "ops"} {
 		var s client.Sync
 		for n := range users {
