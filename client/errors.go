@@ -14,11 +14,11 @@ type Problem struct {
 	Title   string           `json:"title"`
 	Status  int              `json:"status"`
 	Code    string           `json:"code"`
-	Detail  string           `json:"detail"`
+	Detail  string           `json:"detail" doc:"whole sentences for people, which may change in any release; programs match code, reason and errors[].field"`
 	Errors  []FieldError     `json:"errors,omitempty"`
 	Numbers map[string]int64 `json:"numbers,omitempty"`
 	Missing string           `json:"missing,omitempty" doc:"of a 503: the flag that this node was started without, such as master-key-file; the request has changed nothing"`
-	Reason  string           `json:"reason,omitempty" doc:"of some 503s of the data plane: no_leader, stale, timeout or lease_unreachable; of its 404: account_unknown; of a bill that needs its columns named: format_unknown; of a PDF whose font lacks a character: pdf_unprintable; of a sign-in that is not enough: sso_required, password_required, second_factor_required or fresh_sign_in_required"`
+	Reason  string           `json:"reason,omitempty" doc:"of some 503s: no_leader, unreachable, stale, timeout or lease_unreachable; of some 404s: account_unknown, key_unknown or path_unknown; of a 403 for the kind of an access token: token_role; of a bill that needs its columns named: format_unknown; of a PDF whose font lacks a character: pdf_unprintable; of a sign-in that is not enough: sso_required, password_required, second_factor_required or fresh_sign_in_required"`
 	Columns []string         `json:"columns,omitempty" doc:"with the reason format_unknown: the names in the bill's header"`
 }
 
@@ -63,16 +63,13 @@ var (
 func (p *Problem) Error() string {
 	var b strings.Builder
 	b.WriteString(p.Code)
-	switch {
-	case p.Detail != "":
-		b.WriteString(": " + p.Detail)
-	case p.Title != "":
-		b.WriteString(": " + p.Title)
+	if len(p.Errors) == 0 && cmp.Or(p.Detail, p.Title) != "" {
+		b.WriteString(": " + cmp.Or(p.Detail, p.Title))
 	}
-	for _, f := range p.Errors {
-		if !strings.Contains(p.Detail, f.Message) { // with a single field, both say the same
-			fmt.Fprintf(&b, "; %s: %s", f.Field, f.Message)
-		}
+	separator := ": "
+	for _, f := range p.Errors { // the detail repeats the first
+		b.WriteString(separator + f.Field + ": " + f.Message)
+		separator = " "
 	}
 	return b.String()
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/internal/outbound"
+	"github.com/bursar-dev/bursar/internal/test/sentences"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
 
@@ -108,6 +109,9 @@ func (p *Person) Do(node int, method, path, body string) Reply {
 	}
 	_ = json.Unmarshal(r.Body, &r.JSON) // some answers have none
 	conforms(p.F.T, req, r)
+	for _, fault := range sentences.Faults(r.Body, false) {
+		p.F.T.Errorf("%s %.200s: %s", method, path, fault)
+	}
 	return r
 }
 

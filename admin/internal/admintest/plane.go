@@ -23,6 +23,7 @@ import (
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/test/sentences"
 	"github.com/bursar-dev/bursar/internal/test/testclock"
 )
 
@@ -240,6 +241,9 @@ func (p *Plane) CallWith(token, method, path, body string, header map[string]str
 	}
 	json.Unmarshal(r.Body, &r.JSON)
 	conforms(p.T, req, r)
+	for _, fault := range sentences.Faults(r.Body, token == p.Root) {
+		p.T.Errorf("%s %.200s: %s", method, path, fault)
+	}
 	return r
 }
 

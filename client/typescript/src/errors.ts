@@ -20,8 +20,8 @@ export class ProblemError extends BursarError {
   ) {
     const code = problem.code ?? (`http_${status}` as ErrorCode);
     const detail = problem.detail ?? `status ${status}`;
-    const fields = (problem.errors ?? []).filter((e) => !detail.includes(e.message));
-    super([`${code}: ${detail}`, ...fields.map((e) => `${e.field}: ${e.message}`)].join("; "));
+    const fields = (problem.errors ?? []).map((e) => `${e.field}: ${e.message}`);
+    super(`${code}: ${fields.join(" ") || detail}`);
     this.code = code;
   }
 }

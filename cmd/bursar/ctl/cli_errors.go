@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/url"
 	"regexp"
 	"slices"
@@ -14,8 +13,8 @@ import (
 	"github.com/bursar-dev/bursar/client"
 )
 
-// explain turns an error of the API into one that a person can act on: the problem's detail, each
-// wrong field, the numbers behind it, and, if that is known, what to do.
+// explain turns an error of the API into one that a person can act on: the server's messages as they are,
+// and the flag or command that may help.
 func explain(err error) error {
 	problem, ok := errors.AsType[*client.Problem](err)
 	unavailable := errors.Is(err, client.ErrUnavailable)
@@ -27,10 +26,7 @@ func explain(err error) error {
 	}
 	text := err.Error()
 	if !unavailable {
-		said := inCommands(problemText(problem))
-		if text == problem.Error() && !laterItem.MatchString(said) { // the command has sent a list of one
-			said = firstItem.ReplaceAllString(said, "$1")
-		}
+		said := problemText(problem, text != problem.Error())
 		text = strings.Replace(text, problem.Error(), said, 1) // the wrapping errors say where it happened
 	} else if u, ok := errors.AsType[*client.UnavailableError](err); ok {
 		text = strings.Replace(text, u.Error(), unavailableText(u), 1)
@@ -39,35 +35,6 @@ func explain(err error) error {
 		text += "\n" + h
 	}
 	return explained{text: text, err: err}
-}
-
-// The fields of a list's items, as problemText writes them.
-var (
-	firstItem = regexp.MustCompile(`(: |\n  )(?:assignments|entities|entity_types|capabilities)\[0\]\.`)
-	laterItem = regexp.MustCompile(`\w\[[1-9]\d*\]\.`)
-)
-
-// routeCommands are the commands for the routes that errors of the API recommend.
-var routeCommands = []struct {
-	route   *regexp.Regexp
-	command string
-}{
-	{regexp.MustCompile(`PUT /v1/capabilities`), "bursar capability set"},
-	{regexp.MustCompile(`GET /v1/capabilities`), "bursar capability list"},
-	{regexp.MustCompile(`PUT /v1/entity-types`), "bursar entity-type set"},
-	{regexp.MustCompile(`PUT /v1/accounts/\{account\}`), "bursar account create"},
-	{regexp.MustCompile(`POST /v1/accounts/\S+/keys/\S+/disable or DELETE`), "bursar key disable or bursar key revoke"},
-	{regexp.MustCompile(`PUT /v1/accounts/\S+/keys/\S+`), "bursar key set"},
-	{regexp.MustCompile(`POST /v1/accounts/\S+/keys\b`), "bursar key create"},
-	{regexp.MustCompile(`POST /v1/accounts/\S+/entities/\S+/move`), "bursar entity move"},
-	{regexp.MustCompile(`(?m)PUT /v1/accounts/[^\s/]+$`), "bursar account rename"},
-}
-
-func inCommands(text string) string {
-	for _, r := range routeCommands {
-		text = r.route.ReplaceAllLiteralString(text, r.command)
-	}
-	return text
 }
 
 // unavailableText leaves out the request's path and URL.
@@ -93,24 +60,24 @@ type explained struct {
 func (e explained) Error() string { return e.text }
 func (e explained) Unwrap() error { return e.err }
 
-func problemText(p *client.Problem) string {
-	var b strings.Builder
-	b.WriteString(p.Code)
-	if d := cmp.Or(p.Detail, p.Title); d != "" {
-		b.WriteString(": " + d)
+// laterItem matches the path of a field in a list's second or later item.
+var laterItem = regexp.MustCompile(`\[[1-9]\d*\]`)
+
+// problemText returns a line for each message. A line begins with its field's path if the request was a file or had several items.
+func problemText(p *client.Problem, isOfFile bool) string {
+	if len(p.Errors) == 0 {
+		return cmp.Or(p.Detail, p.Title, p.Code)
 	}
-	for _, f := range p.Errors {
-		if !strings.Contains(p.Detail, f.Message) { // with a single field, both say the same
-			fmt.Fprintf(&b, "\n  %s: %s", f.Field, f.Message)
+	isLater := func(f client.FieldError) bool { return laterItem.MatchString(f.Field) }
+	needsPaths := isOfFile || slices.ContainsFunc(p.Errors, isLater)
+	lines := make([]string, len(p.Errors))
+	for i, f := range p.Errors {
+		lines[i] = f.Message
+		if needsPaths {
+			lines[i] = f.Field + ": " + f.Message
 		}
 	}
-	if strings.Contains(p.Detail, "$") { // it has the amounts in dollars, and the numbers are nano-dollars
-		return b.String()
-	}
-	for _, name := range slices.Sorted(maps.Keys(p.Numbers)) {
-		fmt.Fprintf(&b, "\n  %s = %d", name, p.Numbers[name])
-	}
-	return b.String()
+	return strings.Join(lines, "\n  ")
 }
 
 // hint returns what to do about an error.
@@ -123,14 +90,14 @@ func hint(err error) string {
 		return "The response was cut off. The node's log says why, for example which ledger segment it cannot read."
 	case errors.Is(err, client.ErrUnavailable) && !answered:
 		return "Is a node listening there? --admin and --endpoint (BURSAR_ADMIN, BURSAR_ENDPOINT) set the addresses."
-	case answered && (p.Code == "http_404" || p.Detail == "there is no such path"):
+	case answered && (p.Code == "http_404" || p.Reason == "path_unknown"):
 		return "Is that the right port? By default --admin (the control plane) has 7080, and --endpoint (the data plane) 7070."
-	case errors.Is(err, client.ErrNotFound) && strings.Contains(p.Detail, " has no key "):
+	case answered && p.Reason == "key_unknown":
 		return "Name a key by its ID (key_…), which bursar key list shows."
 	case errors.Is(err, client.ErrUnauthorized):
 		return "Set BURSAR_TOKEN or --token-file to a valid access token (bt_…). An API key (bk_…) is for the gateway."
-	case errors.Is(err, client.ErrForbidden) && isAboutTokens(p.Detail):
-		return "Access tokens: root and admin can write, auditor can read, service can call the data plane, and backup can take backups. Members have roles: see bursar member explain."
+	case answered && p.Reason == "token_role":
+		return "Access tokens: root and admin can write, auditor can read, service can call the data plane, and backup can take backups."
 	}
 	return ""
 }
@@ -144,8 +111,3 @@ type UsageError struct{ Err error }
 func (e UsageError) Error() string { return e.Err.Error() }
 func (UsageError) ExitCode() int   { return ExitUsage }
 func (e UsageError) Unwrap() error { return e.Err }
-
-// isAboutTokens reports whether a 403 is due to the kind of an access token, and not to a member's roles.
-func isAboutTokens(detail string) bool {
-	return strings.HasPrefix(detail, "role ") || strings.Contains(detail, " token ")
-}

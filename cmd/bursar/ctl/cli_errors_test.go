@@ -10,8 +10,14 @@ import (
 	"github.com/bursar-dev/bursar/client"
 )
 
-func TestErrorsSpeakOfCommandsAndNotOfRoutes(t *testing.T) {
-	invalid := func(detail string) error { return &client.Problem{Code: "invalid_request", Detail: detail} }
+func TestAnErrorHasTheServersWordsAndAPathOnlyWhereThatHelps(t *testing.T) {
+	invalid := func(fields ...string) error {
+		p := &client.Problem{Code: "invalid_request", Detail: "The ID is missing."}
+		for _, field := range fields {
+			p.Errors = append(p.Errors, client.FieldError{Field: field, Message: p.Detail})
+		}
+		return p
+	}
 	unreached := func(cause string) error {
 		return &client.UnavailableError{Path: "/v1/accounts", Tries: 3, Err: &url.Error{Op: "Get", URL: "http://node:7080/v1/accounts", Err: errors.New(cause)}}
 	}
@@ -19,13 +25,10 @@ func TestErrorsSpeakOfCommandsAndNotOfRoutes(t *testing.T) {
 		err  error
 		want string // the first line
 	}{
-		{invalid(`entities[0].type: is "x"; define it with PUT /v1/entity-types`), `invalid_request: type: is "x"; define it with bursar entity-type set`},
-		{invalid(`entities[0].id: is bad; entities[1].id: is bad`), `invalid_request: entities[0].id: is bad; entities[1].id: is bad`},
-		{fmt.Errorf("a.yaml: %w", invalid(`entities[0].id: is bad`)), `a.yaml: invalid_request: entities[0].id: is bad`},
-		{invalid(`use POST /v1/accounts/a/entities/b/move`), `invalid_request: use bursar entity move`},
-		{invalid(`rename it with PUT /v1/accounts/a`), `invalid_request: rename it with bursar account rename`},
-		{invalid(`change it with PUT /v1/accounts/a/keys/key_1`), `invalid_request: change it with bursar key set`},
-		{invalid(`with POST /v1/accounts/a/keys/key_1/disable or DELETE`), `invalid_request: with bursar key disable or bursar key revoke`},
+		{invalid("entities[0].id"), `The ID is missing.`},
+		{invalid("entities[0].id", "entities[1].id"), `entities[0].id: The ID is missing.`},
+		{fmt.Errorf("a.yaml: %w", invalid("entities[0].id")), `a.yaml: entities[0].id: The ID is missing.`},
+		{&client.Problem{Code: "conflict", Detail: "Wait an hour.", Numbers: map[string]int64{"wait_ms": 1}}, `Wait an hour.`},
 		{unreached("dial tcp node:7080: refused"), `no response after 3 attempts: dial tcp node:7080: refused`},
 		{unreached("timeout"), `no response after 3 attempts: node:7080: timeout`},
 	} {

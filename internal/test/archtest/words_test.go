@@ -32,9 +32,8 @@ var usualWords = map[string]string{
 	`he|his|him|himself|whoever|somebody who`: "you, they, or the role",
 }
 
-// unread matches sources whose strings users do not read as they are. The state machine's refusals are
-// stored, and admin/internal/api/problem_wording.go rewords them for display.
-var unread = regexp.MustCompile(`^(fsm/|enforcer/[^/]+$|cmd/bursar/e2e/|enforcer/gateway/demo/|internal/(test/simulation|tools/mutants)/|admin/internal/admintest/|admin/internal/api/problem_wording\.go$)`)
+// unread matches sources whose strings users do not read.
+var unread = regexp.MustCompile(`^(enforcer/[^/]+$|cmd/bursar/e2e/|enforcer/gateway/demo/|internal/(test/simulation|tools/mutants)/|admin/internal/admintest/)`)
 
 // forEachBanned returns a function that reports each banned phrase in a text.
 func forEachBanned(t *testing.T) func(where, text string) {

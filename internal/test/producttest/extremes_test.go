@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/admin"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/server"
+	"github.com/bursar-dev/bursar/internal/test/sentences"
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
@@ -199,6 +200,12 @@ func (x *extremesRun) judged(r *route, c httpCall, after string) httpReply {
 		x.t.Errorf("%s %.300s %s: %d after %v and %d MiB: %.300s\nafter %s", c.method, c.target, brief(c.body), reply.status, waited, bytes>>20, reply.body, after)
 	} else if *showLog && bytes > maxAllocated/8 {
 		x.t.Logf("%d MiB: %s %.200s %.200s after %.200s", bytes>>20, c.method, c.target, brief(c.body), after)
+	}
+	for _, fault := range sentences.Faults(reply.body, true) {
+		if !x.failed[fault] {
+			x.failed[fault] = true
+			x.t.Errorf("%s %.300s %s: %s", c.method, c.target, brief(c.body), fault)
+		}
 	}
 	return reply
 }

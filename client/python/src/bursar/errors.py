@@ -25,8 +25,8 @@ class ProblemError(BursarError):
         self.problem = problem
         self.code = cast(ErrorCode, problem.get("code") or f"http_{status}")
         detail = str(problem.get("detail") or f"status {status}")
-        fields = [f"{e['field']}: {e['message']}" for e in problem.get("errors") or [] if e["message"] not in detail]
-        super().__init__("; ".join([f"{self.code}: {detail}", *fields]))
+        fields = [f"{e['field']}: {e['message']}" for e in problem.get("errors") or []]
+        super().__init__(f"{self.code}: {' '.join(fields) or detail}")
 
 
 class UnavailableError(BursarError):

@@ -1,0 +1,96 @@
+package files
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/internal/test/sentences"
+)
+
+// interactive are the commands that wait for a person, run a program, or write the user's files.
+var interactive = regexp.MustCompile(`^(login|logout|run|context|setup|account export|cluster (remove|transfer|drain))\b`)
+
+// place matches what says where an error is, such as a flag, a file or a field's path.
+var place = regexp.MustCompile(`^(\S+( \S+){0,2}: )+`)
+
+// usualArgument returns an argument that names something which exists.
+func usualArgument(command string, arg *kong.Positional) string {
+	usual := map[string]string{"account": "acme", "entity": "web", "key": "KEY1", "member": "MEMBER", "policy": "a", "capability": "usd", "type": "project"}
+	first, _, _ := strings.Cut(command, " ")
+	if value, ok := usual[arg.Name]; ok {
+		return value
+	}
+	if value, ok := usual[first]; ok && arg.Name == "id" && !strings.HasSuffix(command, " delete") {
+		return value
+	}
+	return "1"
+}
+
+// wrongLines returns a command with each argument wrong in turn, and then with each flag that takes a text.
+func wrongLines(command *kong.Node) (lines []string) {
+	var words []string
+	for node := command; node.Parent != nil; node = node.Parent {
+		words = slices.Insert(words, 0, node.Name)
+	}
+	name := strings.Join(words, " ")
+	if interactive.MatchString(name) {
+		return nil
+	}
+	var usual []string
+	for _, arg := range command.Positional {
+		usual = append(usual, usualArgument(name, arg))
+	}
+	for i := range usual {
+		for _, wrong := range []string{"nowhere", "no,such!"} {
+			lines = append(lines, name+" "+strings.Join(slices.Replace(slices.Clone(usual), i, i+1, wrong), " "))
+		}
+	}
+	for _, flag := range command.Flags {
+		isOfConnection := slices.Contains([]string{"admin", "endpoint", "token", "token-file", "gateway"}, flag.Name)
+		namesFile := flag.Tag.Type == "path" || flag.PlaceHolder == "FILE" || flag.PlaceHolder == "DIR"
+		if !flag.IsBool() && !isOfConnection && !namesFile {
+			lines = append(lines, name+" "+strings.Join(usual, " ")+" --"+flag.Name+"=no,such!")
+		}
+	}
+	return lines
+}
+
+func TestEveryCommandRefusesWrongInputInWholeSentences(t *testing.T) {
+	t.Parallel()
+	s := startSetter(t)
+	refused := 0
+	for _, command := range s.parser.Model.Leaves(true) {
+		isOfDataPlane := slices.ContainsFunc(command.Flags, func(f *kong.Flag) bool { return f.Name == "endpoint" })
+		for _, line := range wrongLines(command) {
+			if isOfDataPlane {
+				line += " --endpoint http://" + s.Nodes[0].HTTP
+			}
+			err := s.run(line)
+			if err == nil || errors.As(err, new(*kong.ParseError)) { // the parser's own are followed by the command's help
+				continue
+			}
+			refused++
+			first, _, _ := strings.Cut(err.Error(), "\n")
+			fault := sentences.Fault(first)
+			if fault != "" {
+				fault = sentences.Fault(place.ReplaceAllString(first, ""))
+			}
+			if sentences.HasGeneratedID(first) {
+				fault = "it has a generated id"
+			}
+			if fault != "" {
+				t.Errorf("bursar %s: %s: %s", line, fault, first)
+			} else {
+				t.Logf("bursar %s: %s", line, first)
+			}
+		}
+	}
+	if refused < 300 {
+		t.Errorf("only %d lines were refused", refused)
+	}
+}
