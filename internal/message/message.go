@@ -43,7 +43,7 @@ func New(format string, args ...any) *Text {
 }
 
 // separator stands for a typed argument while a message is split. It is not UTF-8, so no valid text has it.
-const separator = "\xff\x00\xff"
+const separator = "\xff\x00\xfe"
 
 // slot prints a separator, and notes the parts that belong there.
 type slot struct {

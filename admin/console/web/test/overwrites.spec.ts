@@ -1,4 +1,5 @@
 // No form loses a setting: one that creates replaces nothing, and one that edits changes only the field that was changed.
+// And each says what is wrong with wrong input.
 import type { Locator, Page } from "@playwright/test";
 import { ask, expect, signIn, test } from "./console";
 import { serveServices, startIssuer } from "./services";
@@ -267,25 +268,31 @@ async function save(dialog: Locator, done?: Locator) {
   }).toPass({ timeout: 45_000, intervals: [50] });
 }
 
+/** Opens the form for a new one, and enters what it needs. */
+async function fillNew(page: Page, kind: Kind, outside: Outside) {
+  if (kind.opener) await page.getByRole("button", { name: kind.opener }).click();
+  const dialog = page.getByRole("dialog");
+  for (const [label, value] of Object.entries(kind.fields(outside))) {
+    await expect(saveButton(dialog)).toBeVisible();
+    await unfold(dialog);
+    const field = labelled(dialog, label);
+    if (typeof value === "string") await field.fill(value);
+    else if (Array.isArray(value)) await field.fill(value.join()).then(() => field.press("Enter"));
+    else {
+      await field.click();
+      await page.getByRole("option", { name: value.option }).first().click();
+      await dialog.getByRole("heading").first().click();
+    }
+  }
+  for (const own of await dialog.getByText(/^Only (for )?this account/).all()) await own.click();
+  return dialog;
+}
+
 for (const [noun, kind] of Object.entries(kinds)) {
   test(`a new ${noun} does not replace one that has got its name meanwhile`, async ({ open }) => {
     const { outside, read, write } = await setUp(kind);
     const page = await open(`/${outside.account}/${kind.place}`);
-    if (kind.opener) await page.getByRole("button", { name: kind.opener }).click();
-    const dialog = page.getByRole("dialog");
-    for (const [label, value] of Object.entries(kind.fields(outside))) {
-      await expect(saveButton(dialog)).toBeVisible();
-      await unfold(dialog);
-      const field = labelled(dialog, label);
-      if (typeof value === "string") await field.fill(value);
-      else if (Array.isArray(value)) await field.fill(value.join()).then(() => field.press("Enter"));
-      else {
-        await field.click();
-        await page.getByRole("option", { name: value.option }).first().click();
-        await dialog.getByRole("heading").first().click();
-      }
-    }
-    for (const own of await dialog.getByText(/^Only (for )?this account/).all()) await own.click();
+    const dialog = await fillNew(page, kind, outside);
     let stored: Stored | undefined;
     await page.route(`**/v1/accounts/${outside.account}/${kind.path}`, async (route) => {
       if (route.request().method() === "PUT") stored = await write().then(read);
@@ -360,5 +367,26 @@ for (const [noun, kind] of Object.entries(kinds)) {
       cleared++;
     }
     expect(cleared).toBeGreaterThan(0);
+  });
+}
+
+const sentence = /^[\p{Lu}"“$\d].*[.?]"?$|any of \S+$/u;
+const forPrograms = /\b(key|mem|per|asg|tok|req)_[0-9A-Z]{26}|\/v1\/|\w\[\d+\]|\b(assignment|capability|cadence)\b|%!/;
+
+for (const [noun, kind] of Object.entries(kinds)) {
+  test(`a wrong ${noun} is refused in whole sentences`, async ({ open }) => {
+    const { outside } = await setUp(kind);
+    const page = await open(`/${outside.account}/${kind.place}`);
+    const dialog = await fillNew(page, kind, outside);
+    for (const field of await dialog.locator("input.mantine-TextInput-input:enabled:visible").all()) {
+      if (await field.isEditable()) await field.fill(`no such\u0007 ${"x".repeat(300)}`);
+    }
+    if (await saveButton(dialog).isEnabled()) await saveButton(dialog).click();
+    const messages = dialog.locator("[role=alert] p, .mantine-InputWrapper-error");
+    await expect(messages.first()).toBeVisible();
+    for (const message of await messages.allInnerTexts()) {
+      expect.soft(message).toMatch(sentence);
+      expect.soft(message).not.toMatch(forPrograms);
+    }
   });
 }
