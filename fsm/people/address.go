@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // The hazard: budgets, ledger lines and policies know a member by an address. If a new address were a new name, it would
@@ -80,9 +81,13 @@ func (s *State) Identify(account, email string) (m *Member, isFormer bool) {
 	return m, false
 }
 
-// FormerAddressAdvice follows an address that Identify has found to be a former one. Strangers read it, so it names nobody.
-const FormerAddressAdvice = "is a member's former address, and identifies nobody; for that member, use their present address. " +
-	"Somebody else needs another address, until an owner has removed and erased that member"
+// formerAddressRemedy says what to do about an address that Identify has found to be a former one. Strangers read it, so it
+// names nobody. It has no final full stop.
+const formerAddressRemedy = "For that member, use their current address. " +
+	"Anybody else needs a different address, until an owner removes and erases that member"
+
+// FormerAddressAdvice follows such an address, and completes its sentence.
+const FormerAddressAdvice = "is a member's former address. " + formerAddressRemedy
 
 // refusesAddress reports whether a command must not take an address for anybody.
 func (s *State) refusesAddress(v fsm.ModuleView, account, email string) bool {
@@ -140,7 +145,7 @@ func (a *account) fileAddresses(old, next *Member) {
 	a.index.Store(nil)
 }
 
-var errAddressTaken = conflict("the address already names somebody else; choose another, or have an owner remove and erase that member")
+var errAddressTaken = conflict("This email address belongs to somebody else. Choose another, or ask an owner to remove and erase that member.")
 
 // readdress gives the next form of a member an address in lower case.
 func (s *State) readdress(next *Member, email string) *fsm.Error {
@@ -155,7 +160,7 @@ func (s *State) readdress(next *Member, email string) *fsm.Error {
 		all = append(slices.Clone(all), email)
 	}
 	if len(all) > maxAddresses {
-		return conflict("member %q has had %d addresses, which is as many as a member can have; go back to one of them", next.ID, maxAddresses)
+		return conflict("%s has had %d email addresses, which is the limit. Go back to one of them.", message.Member(next.ID), maxAddresses)
 	}
 	next.Addresses, next.Address = all, email
 	return nil
@@ -192,7 +197,7 @@ func (ChangeAddress) kind() kind { return kindChangeAddress }
 func (c ChangeAddress) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	old, email := s.Person(c.Person), strings.ToLower(c.To)
 	if old == nil || old.Epoch != c.Epoch || old.Email != c.From || !IsAddress(email) {
-		return plan, notFound("the link was used, or your password has changed since; request another")
+		return plan, notFound("This link was already used, or your password has changed since it was sent. Request a new link.")
 	}
 	if s.PersonByEmail(email) != nil {
 		return plan, errAddressTaken
@@ -247,7 +252,7 @@ func (Rename) kind() kind { return kindRename }
 func (c Rename) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	old := s.Person(c.Person)
 	if old == nil {
-		return plan, notFound("no person %q", c.Person)
+		return plan, notFound("There is no person %q.", c.Person)
 	}
 	var f fsm.Faults
 	if f.Name("name", "name", c.Name); f.Err() != nil || c.Name == old.Name {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // SetRoles replaces a member's roles. It touches only those of one source, and of these only those at
@@ -40,7 +41,7 @@ func (c SetRoles) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) 
 		return p, err
 	}
 	if c.Source == "" && s.makesUnprovenOperator(v, old, &next) {
-		return p, conflict("this would make an operator, and somebody other than an owner has seen this member's link; invite them as an owner, which gives them a new link")
+		return p, conflict("This role would let the member operate the cluster, but somebody other than an owner has seen their invitation link. Invite them again as an owner, which gives them a new link.")
 	}
 	return s.change(v, old, &next, "member.roles")
 }
@@ -64,11 +65,11 @@ func (s *State) mayTake(v fsm.ModuleView, by *Rights, g Grant) *fsm.Error {
 func (s *State) mayRule(v fsm.ModuleView, by *Rights, m *Member) *fsm.Error {
 	for _, g := range m.ProtectingRoles(v.Version()) {
 		if s.mayTake(v, by, g) != nil {
-			return forbidden("member %q has roles that you may not take away; take away those that you may", m.ID)
+			return forbidden("%s has roles that you cannot remove. Remove only the roles that you manage, or ask an owner to make this change.", message.Member(m.ID))
 		}
 	}
 	if len(m.Grants) == 0 && !s.holds(v, by, Write("member"), pathOf(v, m.Account, m.Account)) {
-		return forbidden("this needs member:write at %q", m.Account)
+		return forbidden("You need the permission to change members in all of %s. Ask an owner.", message.Account(m.Account))
 	}
 	return nil
 }
@@ -83,7 +84,7 @@ func (s *State) present(account, id string) (*Member, *fsm.Error) {
 	if m := s.Member(account, id); m != nil && !m.Removed {
 		return m, nil
 	}
-	return nil, notFound("account %q has no member %q", account, id)
+	return nil, notFound("There is no member %[2]q.", account, id)
 }
 
 // change plans a changed member, unless nothing has changed.
@@ -118,7 +119,7 @@ func (c SetStatus) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 		return p, err
 	}
 	if old.Status == Invited {
-		return p, conflict("member %q has not accepted the invitation yet; remove him to end it", c.Member)
+		return p, conflict("%s has not accepted the invitation yet. To cancel it, remove the member.", message.Member(c.Member))
 	}
 	next, action := *old, "member.resume"
 	next.Barred = c.Suspended
@@ -201,12 +202,12 @@ func (s *State) takeOwnPart(v fsm.ModuleView, by *Rights, old *Member) (fsm.Plan
 		case s.mayTake(v, by, g) != nil:
 			next.Grants = append(next.Grants, g)
 		case g.Source != "":
-			const format = "the role %q at %q follows a group of %s; end it there, or ask an owner to remove member %q from the account"
-			return fsm.Plan{}, conflict(format, g.Role, g.Entity, g.Source, old.ID)
+			const format = "The role %s in %s comes from a group in your identity provider. Take %s out of that group, or ask an owner to remove them."
+			return fsm.Plan{}, conflict(format, message.Role(g.Role), message.Entity(g.Entity), message.Member(old.ID))
 		}
 	}
 	if len(next.Grants) == len(old.Grants) {
-		return fsm.Plan{}, forbidden("member %q has no role that you may take away; ask an owner", old.ID)
+		return fsm.Plan{}, forbidden("%s has no role that you can remove. Ask an owner.", message.Member(old.ID))
 	}
 	return s.change(v, old, &next, "member.roles")
 }

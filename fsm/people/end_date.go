@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // An end date is a suspension that is decided ahead. It needs the right to suspend, and keeps how high up its author
@@ -45,13 +46,13 @@ func (s *State) setEnd(v fsm.ModuleView, by *Rights, next *Member, at int64) *fs
 	}
 	switch {
 	case next.ID == by.ID:
-		return forbidden("nobody changes their own end date; ask another admin")
+		return forbidden("You cannot change your own end date. Ask another admin.")
 	case at == 0:
 		next.EndsAt, next.EndSetFrom = 0, ""
 		return nil
 	case at <= v.Now():
 		var f fsm.Faults
-		f.Add("ends_at", "has passed; give a later time, or suspend the member now")
+		f.Add("ends_at", "The end date is in the past. Choose a later date, or suspend the member now.")
 		return f.Err()
 	}
 	next.EndsAt, next.EndSetFrom = at, s.standsOver(v, by, next)
@@ -61,7 +62,7 @@ func (s *State) setEnd(v fsm.ModuleView, by *Rights, next *Member, at int64) *fs
 // mayChangeEnd refuses somebody who stands lower than whoever has set a member's end date.
 func (s *State) mayChangeEnd(v fsm.ModuleView, by *Rights, m *Member) *fsm.Error {
 	if m.EndsAt != 0 && s.highestPlace(v, by, pathOrRoot(v, m.Account, m.EndSetFrom)) == "" {
-		return forbidden("the end date of member %q was set from above; ask an admin above you to change it", m.ID)
+		return forbidden("An admin above you set the end date of %s. Ask one of them to change it.", message.Member(m.ID))
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // PersonErase lets somebody erase a person. Only the built-in role owner has it. It is not among Permissions, so no
@@ -45,7 +46,7 @@ func (s *State) PlanErasure(v fsm.ModuleView, x *fsm.Erasure) *fsm.Error {
 		return nil
 	}
 	if !m.Removed {
-		return conflict("member %q still belongs to the account; remove the member first, then erase", m.ID)
+		return conflict("%s is still a member. Remove them first, and then erase their data.", message.Member(m.ID))
 	}
 	x.Member = m.ID
 	x.Remove("members", func(t *fsm.Txn) {

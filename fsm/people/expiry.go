@@ -64,7 +64,7 @@ func (s *State) keepSpent(c *Ceremony) {
 // checkCeremony refuses one that has ended, or that has been used on any node.
 func (s *State) checkCeremony(v fsm.ModuleView, c *Ceremony) *fsm.Error {
 	if c.EndsAt <= v.Now() || s.spent[c.Digest] != 0 {
-		return forbidden("this sign-in was used already or took too long; begin again")
+		return forbidden("This sign-in was already used, or took too long. Start again.")
 	}
 	return nil
 }

@@ -24,13 +24,13 @@ const (
 	MinSecondPassword = 8
 )
 
-var errShort = conflict("the password has fewer than %d characters, which is enough only with a second factor; choose a longer one first", MinPassword)
+var errShort = conflict("A password with fewer than %d characters is allowed only with 2FA. Choose a longer password first.", MinPassword)
 
 // owner returns a person as he may be changed. His epoch is that of the session that asks.
 func (s *State) owner(v fsm.ModuleView, id string, epoch uint64) (*Person, *fsm.Error) {
 	old := s.persons[id]
 	if old == nil || old.Epoch != epoch {
-		return nil, forbidden("you were signed out meanwhile; sign in again")
+		return nil, forbidden("You have been signed out. Sign in again.")
 	}
 	p := *old
 	p.UpdatedAt = v.Now()
@@ -91,7 +91,7 @@ func (c OfferTOTP) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Err
 		return plan, err
 	}
 	if p.HasApp() {
-		return plan, conflict("one-time codes are on; turn them off before you choose another app")
+		return plan, conflict("2FA is already enabled. Disable it before you set up another authenticator app.")
 	}
 	p.TOTP = &TOTP{Sealed: c.Sealed}
 	plan.Do = func(t *fsm.Txn) { s.storePerson(t, p) }
@@ -116,7 +116,7 @@ func (c ConfirmTOTP) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.E
 		return plan, err
 	}
 	if p.TOTP == nil || p.TOTP.Confirmed || !bytes.Equal(p.TOTP.Sealed, c.Sealed) {
-		return plan, conflict("there are no one-time codes to confirm; begin with POST /v1/me/totp")
+		return plan, conflict("There is no 2FA setup to confirm. Start the setup again.")
 	}
 	p.TOTP = &TOTP{Sealed: c.Sealed, Confirmed: true, LastStep: c.Step}
 	p.Recovery = c.Recovery
@@ -180,14 +180,14 @@ func (c AddPasskey) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 		return plan, err
 	}
 	var f fsm.Faults
-	if f.Name("name", "name", c.Passkey.Name); f.Err() != nil {
+	if f.Name("name", "passkey's name", c.Passkey.Name); f.Err() != nil {
 		return plan, f.Err()
 	}
 	if len(p.Passkeys) >= MaxPasskeys {
-		return plan, conflict("you have %d passkeys, which is as many as there can be; remove one", MaxPasskeys)
+		return plan, conflict("You have %d passkeys, which is the limit. Remove one first.", MaxPasskeys)
 	}
 	if slices.ContainsFunc(p.Passkeys, func(k Passkey) bool { return bytes.Equal(k.ID, c.Passkey.ID) }) {
-		return plan, conflict("you have this passkey already")
+		return plan, conflict("You have already added this passkey.")
 	}
 	c.Passkey.CreatedAt = v.Now()
 	p.Passkeys = append(slices.Clone(p.Passkeys), c.Passkey)
@@ -215,11 +215,11 @@ func (c DropPasskey) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.E
 	}
 	at := slices.IndexFunc(p.Passkeys, func(k Passkey) bool { return bytes.Equal(k.ID, c.ID) })
 	if at < 0 {
-		return plan, notFound("you have no such passkey")
+		return plan, notFound("You have no such passkey. It may have been removed already.")
 	}
 	name := p.Passkeys[at].Name
 	if p.Passkeys = slices.Delete(slices.Clone(p.Passkeys), at, at+1); !p.SignsIn() {
-		return plan, conflict("this passkey is your only way to sign in; choose a password or add another passkey first")
+		return plan, conflict("This passkey is your only way to sign in. Set a password or add another passkey first.")
 	}
 	plan.Do = func(t *fsm.Txn) {
 		s.storePerson(t, p)

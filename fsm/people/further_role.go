@@ -5,6 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // The hazard: any lead can give any member a further role, as for a hackathon. That must change nothing about the
@@ -70,12 +71,12 @@ func (s *State) setRoleEnds(v fsm.ModuleView, by *Rights, next *Member, named []
 		case err != nil:
 			return err
 		case next.ID == by.ID:
-			return forbidden("nobody sets the end date of their own role; ask another admin")
+			return forbidden("You cannot set the end date of your own role. Ask another admin.")
 		case held.Source != "":
-			return conflict("the role %q at %q follows a group of %s; end it there", g.Role, g.Entity, held.Source)
+			return conflict("The role %s in %s comes from a group in your identity provider. To end it, take the member out of that group.", message.Role(g.Role), message.Entity(g.Entity))
 		case g.endsBy(v.Now()):
 			var f fsm.Faults
-			f.Add("ends_at", "has passed; give a later time, or take the role away now")
+			f.Add("ends_at", "The role's end date is in the past. Choose a later date, or remove the role now.")
 			return f.Err()
 		}
 		held.EndsAt = g.EndsAt

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Invite makes somebody a member, or gives a member more roles. A person who is no member yet gets an
@@ -29,17 +30,17 @@ func (Invite) kind() kind { return kindInvite }
 func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	by := s.rights(v, c.Account, c.By)
 	if v.Account(c.Account) == nil {
-		return p, notFound("no account %q", c.Account)
+		return p, notFound("There is no account %q.", c.Account)
 	}
 	var f fsm.Faults
 	c.Person.Email = strings.ToLower(c.Person.Email)
 	isMistyped := !v.Old(replay.MistypedAddressesPass) && !IsAddress(c.Person.Email) && !s.HasMember(c.Account, c.Person.Email)
 	if !validEmail(c.Person.Email) || isMistyped {
-		f.Add("email", "is %q, which is no address; write it as ada@example.com", c.Person.Email)
+		f.Add("email", "The email address %q is not valid. Enter one such as ada@example.com.", c.Person.Email)
 	}
 	f.Name("name", "name", c.Person.Name)
-	f.ID("id", "ID", c.Member)
-	f.ID("id", "ID", c.Person.ID)
+	f.ID("id", "member's ID", c.Member)
+	f.ID("id", "person's ID", c.Person.ID)
 	if err := f.Err(); err != nil {
 		return p, err
 	}
@@ -53,7 +54,7 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	if old != nil {
 		next = *old
 		if !old.Removed && s.Address(old) != c.Person.Email { // it may have gone to somebody new, who must not be taken for them
-			return p, conflict("the address belongs to member %q, who is known here by another: it %s", old.ID, FormerAddressAdvice)
+			return p, conflict("This is a former email address of %s. %s.", message.Member(old.ID), formerAddressRemedy)
 		}
 		if err := s.readdress(&next, c.Person.Email); err != nil {
 			return p, err
@@ -62,9 +63,9 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 			next.Removed, next.Status = false, Invited
 		}
 	} else if s.Member(c.Account, c.Member) != nil || fresh && s.persons[person.ID] != nil {
-		return p, conflict("the id is taken; send the request again to get another")
+		return p, conflict("The new member's ID is already in use. Retry to get another.")
 	} else if len(s.in(c.Account).members) >= MaxMembers {
-		return p, conflict("account %q has had %d members, which is as many as it can have", c.Account, MaxMembers)
+		return p, conflict("The account %s has had %d members, which is the limit. Removed members count too.", message.Account(c.Account), MaxMembers)
 	}
 	if next.Grants, err = s.add(v, by, old, next.Grants, givenBy(c.Grants, c.By, "")); err != nil {
 		return p, err
@@ -94,7 +95,7 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 			next.InvitedAs = new(c.Person.Name)
 		}
 	} else if slices.Equal(next.Grants, old.Grants) && next.EndsAt == old.EndsAt {
-		return p, conflict("%s is a member already, with these roles: %s", c.Person.Email, old.ID)
+		return p, conflict("%[1]s is already a member, and has these roles.", c.Person.Email, old.ID)
 	}
 	next.UpdatedAt = v.Now()
 	p.Do = func(t *fsm.Txn) {
@@ -114,14 +115,14 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 // given only to somebody who may give all that the member has been promised.
 func (s *State) invitation(v fsm.ModuleView, by *Rights, m *Member, c *Invite) (*Invitation, *fsm.Error) {
 	if c.Invitation.Digest == [32]byte{} || c.Invitation.ExpiresAt <= v.Now() || s.invitations[c.Invitation.Digest] != (place{}) {
-		return nil, conflict("the invitation has no secret of its own, or is over; send the request again to get another")
+		return nil, conflict("The invitation's link has expired, or is not unique. Retry to get a new one.")
 	}
 	if len(m.Grants) == 0 && !s.holds(v, by, Write("member"), pathOf(v, m.Account, m.Account)) {
-		return nil, forbidden("inviting somebody without a role needs member:write at %q; name a role and an entity", m.Account)
+		return nil, forbidden("Choose a role, and a team or project for it. To invite somebody without a role, you need the permission to change members in all of %s.", message.Account(m.Account))
 	}
 	for _, g := range m.Grants {
 		if role := s.roleAt(v, m.Account, g.Role); role == nil || !s.MayGive(v, by, m.ID, role, g.Entity) {
-			return nil, forbidden("%s has an invitation with roles that you may not give; he can have more once he has accepted it", c.Person.Email)
+			return nil, forbidden("%s is already invited, with roles that you cannot give. Add more roles once they have accepted the invitation.", c.Person.Email)
 		}
 	}
 	inv := c.Invitation
@@ -146,8 +147,8 @@ func (m *Member) paceInvitations(v fsm.ModuleView, c *Invite) *fsm.Error {
 	}
 	restAt := max(m.InvitationsRestAt, v.Now()) + InvitationInterval.Milliseconds()
 	if allowedAt := restAt - InvitationBurst*InvitationInterval.Milliseconds(); allowedAt > v.Now() {
-		const format = "%s has had too many invitations lately. Use the latest one, or invite them again after %s."
-		return conflict(format, c.Person.Email, time.UnixMilli(allowedAt).UTC().Format(time.RFC3339))
+		const format = "Too many invitations have been sent to %s lately. Use the latest one, or invite them again after %s."
+		return conflict(format, c.Person.Email, message.Time(allowedAt))
 	}
 	m.InvitationsRestAt = restAt
 	return nil
@@ -201,7 +202,7 @@ func (s *State) add(v fsm.ModuleView, by *Rights, m *Member, have, more []Grant)
 		return nil, cmp.Or(refused, err)
 	}
 	if len(out) > MaxGrants {
-		return nil, conflict("a member can have %d roles, and this would be %d; give a role at an entity above", MaxGrants, len(out))
+		return nil, conflict("A member can have at most %d roles, and this would make %d. Give one role higher up in place of several.", MaxGrants, len(out))
 	}
 	return out, nil
 }
@@ -212,24 +213,24 @@ func (s *State) checkGrant(v fsm.ModuleView, f *fsm.Faults, field string, by *Ri
 	role, e := s.roleAt(v, by.Account, g.Role), v.Entity(by.Account, g.Entity)
 	switch {
 	case role == nil:
-		f.Add(field+".role", "is %q, which is not a role of account %q", g.Role, by.Account)
+		f.Add(field+".role", "There is no role %[1]q. Choose one of the account's roles.", g.Role, by.Account)
 	case e == nil && s.holds(v, by, Write("member"), pathOf(v, by.Account, by.Account)):
-		f.Add(field+".entity", "is %q, which is not an entity of account %q", g.Entity, by.Account)
+		f.Add(field+".entity", "There is no team or project %[1]q. Choose an existing one for the role.", g.Entity, by.Account)
 	case e == nil || !s.MayGive(v, by, to, role, g.Entity):
 		return s.mayNotGive(by, to, role, g.Entity)
 	case !role.givenAt(v.Version(), e.Type):
-		f.Add(field+".entity", "is %q, of type %q; role %q is held at entities of type %q", e.ID, e.Type, role.ID, role.Tier)
+		f.Add(field+".entity", "The role %[3]s is for the %[4]s level, but %[1]s is at the %[2]s level. Choose another role, or give this one at its level.", message.Entity(e.ID), e.Type, message.Role(role.ID), role.Tier)
 	case s.lacksTeamBudgets(v, by, role, e):
-		return forbidden("appointing the admin of team %q also needs assignment:write there; ask an owner", e.ID)
+		return forbidden("To appoint an admin of the team %s, you also need the permission to change its budgets. Ask an owner.", message.Entity(e.ID))
 	}
 	return nil
 }
 
 func (s *State) mayNotGive(by *Rights, to string, role *Role, entity string) *fsm.Error {
 	if to != "" && to == by.ID {
-		return forbidden("nobody gives himself a role: ask somebody else with member:write above %q for %q", entity, role.ID)
+		return forbidden("You cannot give yourself the role %[2]s in %[1]s. Ask another admin.", message.Entity(entity), message.Role(role.ID))
 	}
-	return forbidden("giving or taking %q at %q needs member:write above it, or member:write there and all that the role allows", role.ID, entity)
+	return forbidden("You cannot give or remove the role %s in %s. That needs the permission to change members there, and all that the role allows. Ask an admin above you.", message.Role(role.ID), message.Entity(entity))
 }
 
 // memberOf returns a person's member in an account, or nil.

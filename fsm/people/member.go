@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Status is where a member stands.
@@ -245,7 +246,7 @@ func (s *State) Accept(v fsm.ModuleView, m *Member) (*Member, *fsm.Error) {
 		return g.Source == "" && (role == nil || !s.MayGive(v, s.rights(v, m.Account, By{ID: g.By}), m.ID, role, g.Entity))
 	})
 	if len(m.Grants) > 0 && len(next.Grants) == 0 {
-		return nil, conflict("the invitation gives nothing any more, because the one who sent it has lost the right to; ask for another")
+		return nil, conflict("This invitation is no longer valid, because its sender can no longer give its roles. Ask for a new invitation.")
 	}
 	return &next, nil
 }
@@ -259,12 +260,12 @@ func (s *State) acceptLink(v fsm.ModuleView, m *Member) (*Member, *fsm.Error) {
 	}
 	by := s.rights(v, m.Account, By{ID: m.Invitation.By})
 	if slices.ContainsFunc(next.Grants, func(g Grant) bool { return s.mayTake(v, by, g) != nil }) {
-		return nil, conflict("the invitation has roles that the one who sent it may not give; ask for another")
+		return nil, conflict("This invitation has roles that its sender cannot give. Ask for a new invitation.")
 	}
 	next.Unproven = !s.Rules(v, by)
 	if s.isInvitedByBackend(v, m) {
 		if next.holdsOwner() {
-			return nil, conflict("this invitation would make an operator, and a token of one account has seen its link; ask an owner for another")
+			return nil, conflict("This invitation would let you operate the cluster, so it cannot come from an account's access token. Ask an owner for a new invitation.")
 		}
 		next.Unproven = true
 	}
@@ -292,7 +293,7 @@ func (m *Member) owns() bool {
 // checkOwner refuses to take the last active owner from an account.
 func (s *State) checkOwner(old, next *Member) *fsm.Error {
 	if old.owns() && !next.owns() && s.in(old.Account).owners == 1 {
-		return conflict("member %q is the last active owner of account %q; make somebody else an owner first", old.ID, old.Account)
+		return conflict("%s is the only active owner of %s. Make somebody else an owner first.", message.Member(old.ID), message.Account(old.Account))
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 const actionMove = "member.move"
@@ -41,7 +42,7 @@ func (c MoveMember) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error
 		if holdsRoleAt(c.To) {
 			return p, nil // a repeated request
 		}
-		return p, conflict("member %q has no role and no key of their own at %q; name the team or project that they are in", c.Member, c.From)
+		return p, conflict("%s has no role and no personal key in %s. Choose the team or project that they are in now.", message.Member(c.Member), message.Entity(c.From))
 	}
 	next := *old
 	next.UpdatedAt = v.Now()
@@ -74,18 +75,18 @@ func (c MoveMember) check(s *State, v fsm.ModuleView) *fsm.Error {
 	for _, place := range []struct{ field, id, receiver string }{{"from", c.From, ""}, {"to", c.To, c.Member}} {
 		switch e := v.Entity(c.Account, place.id); {
 		case e == nil && managesAll:
-			f.Add(place.field, "is %q, which account %q does not have; name a team or a project by its ID", place.id, c.Account)
+			f.Add(place.field, "There is no team or project %q. Choose an existing one.", place.id)
 		case place.receiver == by.ID && s.Manages(v, by, place.id) && !s.MayGive(v, by, by.ID, role, place.id):
-			return forbidden("you cannot move yourself to %q; ask another admin", place.id)
+			return forbidden("You cannot move yourself to %s. Ask another admin.", message.Entity(place.id))
 		case !s.MayGive(v, by, place.receiver, role, place.id):
-			return forbidden("moving a member needs member:write for both places, and you lack it for %q", place.id)
+			return forbidden("To move a member from or to %s, you need the permission to change members there. Ask an owner.", message.Entity(place.id))
 		case place.field == "from":
 		case !role.HeldAt(v.Version(), e.Type):
-			f.Add("to", "is %q, of type %q; name a team or a project", e.ID, e.Type)
+			f.Add("to", "Members cannot be moved to the %s %s. Choose a team or project.", e.Type, message.Entity(e.ID))
 		case e.Archived:
-			f.Add("to", "is %q, which is archived; unarchive it first", e.ID)
+			f.Add("to", "Members cannot be moved to %s, because it is archived. Unarchive it first.", message.Entity(e.ID))
 		case c.From == c.To:
-			f.Add("to", "is the same as from; name another team or project")
+			f.Add("to", "The member would stay where they are. Choose a different team or project to move them to.")
 		}
 	}
 	return f.Err()
@@ -136,7 +137,7 @@ func (s *State) moveWithGroups(t *fsm.Txn, v fsm.ModuleView, old, next *Member, 
 		return
 	}
 	if err := t.MoveMember(move); err != nil { // the roles change all the same, and the team's page names the member
-		t.Refuse(actionMove, next.Account, next.ID, "conflict: "+err.Message, 1, map[string]string{"to": to, "source": source})
+		t.Refuse(actionMove, next.Account, next.ID, "conflict: "+fsm.StoredWords(v.Version(), err.Text), 1, map[string]string{"to": to, "source": source})
 		return
 	}
 	if changesTeam {

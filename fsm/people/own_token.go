@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // MakeToken gives a person a token of his own for programs.
@@ -24,16 +25,16 @@ func (c MakeToken) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Err
 	}
 	rights := s.rights(v, x.Account, c.By)
 	var f fsm.Faults
-	f.Name("name", "name", x.Name)
+	f.Name("name", "token's name", x.Name)
 	if x.ExpiresAt != 0 && x.ExpiresAt <= v.Now() {
-		f.Add("expires_at", "is in the past; choose a later time, or null for never")
+		f.Add("expires_at", "The expiry date is in the past. Choose a later date, or no expiry.")
 	}
 	if len(x.Permissions) == 0 {
-		f.Add("permissions", "is empty; name what the token may do, as [\"ledger:read\"]")
+		f.Add("permissions", "A token needs at least one permission. Choose what it can do.")
 	}
 	for i, permission := range x.Permissions {
 		if !permission.ExistsAt(v.Version()) {
-			f.Add(fmt.Sprintf("permissions[%d]", i), "is %q, which is no permission", permission)
+			f.Add(fmt.Sprintf("permissions[%d]", i), "There is no permission %q. Choose an existing one for the token.", permission)
 		}
 	}
 	if err := f.Err(); err != nil {
@@ -41,15 +42,15 @@ func (c MakeToken) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Err
 	}
 	for _, permission := range x.Permissions {
 		if len(s.Places(v, rights, permission)) == 0 {
-			return plan, forbidden("a token can do no more than you: none of your roles in account %q gives %s", x.Account, permission)
+			return plan, forbidden("A token cannot do more than you can, and you have no permission to %[3]s in %[1]s. Remove that permission from the token.", message.Account(x.Account), permission, permission.Words())
 		}
 	}
 	here := slices.DeleteFunc(s.Tokens(x.Person, v.Now()), func(o *Token) bool { return o.Account != x.Account })
 	if len(here) >= MaxTokens {
-		return plan, conflict("you have %d tokens for account %q, which is as many as there can be; delete one", MaxTokens, x.Account)
+		return plan, conflict("You have %d personal tokens for %s, which is the limit. Delete one first.", MaxTokens, message.Account(x.Account))
 	}
 	if x.Digest == [32]byte{} || s.tokens[x.Digest] != nil {
-		return plan, conflict("the token has no secret of its own; send the request again")
+		return plan, conflict("The token's secret is missing, or is not unique. Retry to get a new one.")
 	}
 	x.Epoch, x.CreatedAt = p.Epoch, v.Now()
 	x.Permissions = slices.Compact(slices.Sorted(slices.Values(x.Permissions)))
@@ -79,7 +80,7 @@ func (c DropToken) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Err
 	all := s.Tokens(c.Person, v.Now())
 	at := slices.IndexFunc(all, func(x *Token) bool { return x.ID == c.ID && Reaches(c.In, x.Factors) })
 	if at < 0 {
-		return plan, notFound("you have no token %q", c.ID)
+		return plan, notFound("You have no personal token %q.", c.ID)
 	}
 	plan.Do = func(t *fsm.Txn) {
 		s.end(t, c.Person, all[at].Digest)

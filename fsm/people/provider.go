@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Provider is a company's own system by which its people sign in to its account, with OpenID Connect.
@@ -96,7 +97,7 @@ func (s *State) ProvidersFor(m *Member) (ids []string) {
 // give it himself. source is what has the groups.
 func (s *State) checkGroupRoles(v fsm.ModuleView, f *fsm.Faults, by *Rights, roles []GroupRole, source string) *fsm.Error {
 	if len(roles) > MaxGroupRoles {
-		f.Add("roles", "has %d items; the most are %d", len(roles), MaxGroupRoles)
+		f.Add("roles", "There are %d mappings of groups to roles. Keep at most %d.", len(roles), MaxGroupRoles)
 	}
 	if err := f.Err(); err != nil {
 		return err
@@ -104,7 +105,7 @@ func (s *State) checkGroupRoles(v fsm.ModuleView, f *fsm.Faults, by *Rights, rol
 	for i, r := range roles {
 		field := fmt.Sprintf("roles[%d]", i)
 		if r.Group == "" {
-			f.Add(field+".group", "is empty; name a group as the %s does", source)
+			f.Add(field+".group", "The group's name is missing. Enter it exactly as your %s has it.", source)
 		}
 		if refused := s.checkGrant(v, f, field, by, "", Grant{Role: r.Role, Entity: r.Entity}); refused != nil {
 			return refused
@@ -124,16 +125,16 @@ func (PutProvider) kind() kind { return kindPutProvider }
 func (c PutProvider) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	p := c.Provider
 	if v.Account(p.Account) == nil {
-		return plan, notFound("no account %q", p.Account)
+		return plan, notFound("There is no account %q.", p.Account)
 	}
 	by := s.rights(v, p.Account, c.By)
 	if !s.Rules(v, by) {
-		return plan, forbidden("whoever chooses an identity provider can sign in as anybody of account %q, so it takes all that an owner may do", p.Account)
+		return plan, forbidden("An identity provider can sign in as any member of %s, so you need an owner's permissions to set one. Ask an owner.", message.Account(p.Account))
 	}
 	var f fsm.Faults
-	f.ID("id", "ID", p.ID)
+	f.ID("id", "identity provider's ID", p.ID)
 	if len(p.Domains) > MaxDomains {
-		f.Add("domains", "has %d items; the most are %d", len(p.Domains), MaxDomains)
+		f.Add("domains", "The identity provider has %d domains. Keep at most %d.", len(p.Domains), MaxDomains)
 	}
 	if err := s.checkGroupRoles(v, &f, by, p.Roles, "provider"); err != nil {
 		return plan, err
@@ -143,7 +144,7 @@ func (c PutProvider) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.E
 	if p.CreatedAt, p.UpdatedAt = v.Now(), v.Now(); old != nil {
 		p.CreatedAt, from = old.CreatedAt, old.document()
 	} else if len(s.Providers(p.Account)) >= MaxProviders {
-		return plan, conflict("account %q has %d identity providers, which is as many as there can be", p.Account, MaxProviders)
+		return plan, conflict("The account %s has %d identity providers, which is the limit. Delete one first.", message.Account(p.Account), MaxProviders)
 	}
 	plan.Do = func(t *fsm.Txn) {
 		if old != nil && old.Issuer != p.Issuer {
@@ -170,13 +171,13 @@ func (DeleteProvider) kind() kind { return kindDeleteProvider }
 func (c DeleteProvider) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	old := s.Provider(c.Account, c.ID)
 	if old == nil {
-		return plan, notFound("account %q has no identity provider %q", c.Account, c.ID)
+		return plan, notFound("There is no identity provider %[2]q.", c.Account, c.ID)
 	}
 	if s.rules[c.Account] == RequireOIDC && len(s.Providers(c.Account)) == 1 {
-		return plan, conflict("account %q takes only people who sign in by an identity provider, and this is its last one; lift that first", c.Account)
+		return plan, conflict("The account %s requires SSO, and this is its last identity provider. Stop requiring SSO first.", message.Account(c.Account))
 	}
 	if len(s.Providers(c.Account)) == 1 && s.ownersNeedProvider(c.Account) {
-		return plan, conflict("the owners of account %q sign in by this identity provider alone; invite an owner with a password first", c.Account)
+		return plan, conflict("The owners of %s can sign in only through this identity provider. First invite an owner who signs in with a password.", message.Account(c.Account))
 	}
 	plan.Do = func(t *fsm.Txn) {
 		s.dropGroupRoles(t, &Provider{Account: old.Account, ID: old.ID}, "", func(Grant) bool { return true })

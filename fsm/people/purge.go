@@ -5,12 +5,13 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // RefusesDeletion implements fsm.DeletionJudge.
 func (s *State) RefusesDeletion(account string) *fsm.Error {
 	if account == s.setup.Operators {
-		return conflict("the owners of account %q operate the cluster, so it cannot be deleted", account)
+		return conflict("The account %s cannot be deleted, because its owners operate the cluster.", message.Account(account))
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Limits of members and roles.
@@ -24,7 +25,7 @@ func (PutRole) kind() kind { return kindPutRole }
 func (c PutRole) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	r, by := &c.Role, s.rights(v, c.Role.Account, c.By)
 	if v.Account(r.Account) == nil {
-		return p, notFound("no account %q", r.Account)
+		return p, notFound("There is no account %q.", r.Account)
 	}
 	old := s.in(r.Account).roles[r.ID]
 	if err := s.checkRole(v, r, old); err != nil {
@@ -58,34 +59,34 @@ func (c PutRole) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 
 func (s *State) checkRole(v fsm.ModuleView, r, old *Role) *fsm.Error {
 	var f fsm.Faults
-	f.ID("id", "ID", r.ID)
-	f.Name("name", "name", r.Name)
+	f.ID("id", "role's ID", r.ID)
+	f.Name("name", "role's name", r.Name)
 	// Scripts that are older than a built-in role may still make their own of that id, unless members hold the built-in one.
 	yields := builtInLater[r.ID] != 0 && s.held(r.Account, r.ID) == nil
 	if known := s.roleAt(v, r.Account, r.ID); known != nil && known.Account == "" && !yields {
-		f.Add("id", "is %q, which is a built-in role; choose another", r.ID)
+		f.Add("id", "A built-in role already has the ID %q. Choose another ID.", r.ID)
 	}
 	switch {
 	case r.Tier == fsm.TypeKey:
-		f.Add("tier", "is %q, and nobody holds a role at an API key; use the type of an entity above", r.Tier)
+		f.Add("tier", "A role cannot be given at the %s level. Choose a higher level, such as project.", r.Tier)
 	case !s.isTier(r.Account, r.Tier) && v.EntityType(r.Tier) == nil:
-		f.Add("tier", "is %q, which is not an entity type; use account, org, project or a type that exists", r.Tier)
+		f.Add("tier", "There is no level %q. Choose account, org, project or another entity type.", r.Tier)
 	case old != nil && old.Tier != r.Tier && s.held(r.Account, r.ID) != nil:
-		f.Add("tier", "is %q, and members hold the role at entities of type %q; make another role", r.Tier, old.Tier)
+		f.Add("tier", "The role's level cannot change from %[2]s to %[1]s while members have the role. Create another role.", r.Tier, old.Tier)
 	}
 	if len(r.Permissions) == 0 {
-		f.Add("permissions", "is empty; name what the role allows, as key:read")
+		f.Add("permissions", "A role needs at least one permission. Choose what it allows.")
 	}
 	for _, p := range r.Permissions {
 		if !p.ExistsAt(v.Version()) {
-			f.Add("permissions", "has %q; use a resource and what is done to it, as key:write", p)
+			f.Add("permissions", "There is no permission %q. Choose an existing one for the role.", p)
 		}
 	}
 	if err := f.Err(); err != nil {
 		return err
 	}
 	if n := len(s.in(r.Account).roles); old == nil && n >= MaxRoles {
-		return conflict("account %q has %d roles, which is as many as it can have; delete one that nobody holds", r.Account, n)
+		return conflict("The account %s has %d roles, which is the limit. Delete one that nobody has.", message.Account(r.Account), n)
 	}
 	return nil
 }
@@ -95,18 +96,18 @@ func (s *State) checkRole(v fsm.ModuleView, r, old *Role) *fsm.Error {
 func (s *State) mayWriteRole(v fsm.ModuleView, by *Rights, r *Role, before []Permission) *fsm.Error {
 	root := pathOf(v, r.Account, r.Account)
 	if !s.holds(v, by, Write("role"), root) {
-		return forbidden("changing roles needs role:write at %q", r.Account)
+		return forbidden("You need the permission to change roles in %s. Ask an owner.", message.Account(r.Account))
 	}
 	for _, p := range r.Permissions {
 		if !slices.Contains(before, p) && !s.holds(v, by, p, root) {
-			return forbidden("the role would allow %s, which you do not hold at %q yourself", p, r.Account)
+			return forbidden("You cannot add the permission to %[3]s to a role, because you do not have it in all of %[2]s. Ask an owner.", p, message.Account(r.Account), p.Words())
 		}
 	}
 	for _, id := range s.MemberIDs(r.Account) { // in order, so that every replica names the same entity
 		m := s.Member(r.Account, id)
 		for _, g := range m.Grants {
 			if g.Role == r.ID && !s.MayGive(v, by, m.ID, r, g.Entity) {
-				return forbidden("members hold the role at %q, where you may not give as much; make another role", g.Entity)
+				return forbidden("Members have this role in %s, where you cannot give all of these permissions. Create another role.", message.Entity(g.Entity))
 			}
 		}
 	}
@@ -136,13 +137,13 @@ func (c DeleteRole) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error
 	r := s.roleAt(v, c.Account, c.ID)
 	switch {
 	case v.Account(c.Account) == nil || r == nil:
-		return p, notFound("account %q has no role %q", c.Account, c.ID)
+		return p, notFound("There is no role %[2]q.", c.Account, c.ID)
 	case r.Account == "":
-		return p, conflict("role %q is built in and stays", c.ID)
+		return p, conflict("The role %s is built in, so it cannot be deleted.", message.Role(c.ID))
 	case !s.holds(v, s.rights(v, c.Account, c.By), Write("role"), pathOf(v, c.Account, c.Account)):
-		return p, forbidden("changing roles needs role:write at %q", c.Account)
+		return p, forbidden("You need the permission to change roles in %s. Ask an owner.", message.Account(c.Account))
 	case s.held(c.Account, c.ID) != nil:
-		return p, conflict("members hold role %q; take it from them first", c.ID)
+		return p, conflict("Members still have the role %s. Remove it from them first.", message.Role(c.ID))
 	}
 	p.Do = func(t *fsm.Txn) {
 		s.dropRole(c.Account, c.ID)

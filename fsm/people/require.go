@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Require is how people have to sign in to enter an account.
@@ -49,13 +50,13 @@ func (c RequireSignIn) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm
 	old := s.Requires(c.Account)
 	switch {
 	case v.Account(c.Account) == nil:
-		return plan, notFound("no account %q", c.Account)
+		return plan, notFound("There is no account %q.", c.Account)
 	case c.Require == old:
 		return plan, nil
 	case c.Require == RequireOIDC && len(s.Providers(c.Account)) == 0:
-		return plan, conflict("account %q has no identity provider; add one first", c.Account)
+		return plan, conflict("The account %s cannot require SSO, because it has no identity provider. Add one first.", message.Account(c.Account))
 	case c.Factors != nil && Himself(c.Factors) && c.Require.lacks(c.Account, c.Factors) != LacksNothing:
-		return plan, conflict("this would lock you out: sign in that way yourself first")
+		return plan, conflict("This requirement would lock you out. First sign in yourself with the method that you want to require.")
 	}
 	plan.Do = func(t *fsm.Txn) {
 		if c.Require == RequireNothing {

@@ -21,10 +21,10 @@ func (Reset) kind() kind { return kindReset }
 func (c Reset) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	old := s.PersonByEmail(strings.ToLower(c.Email))
 	if old == nil {
-		return plan, notFound("nobody signs in as %q", c.Email)
+		return plan, notFound("Nobody signs in with the email address %q. Check its spelling.", c.Email)
 	}
 	if c.Invitation.ExpiresAt <= v.Now() || c.Invitation.Digest == [32]byte{} || s.resets[c.Invitation.Digest] != "" {
-		return plan, conflict("the link has no secret of its own, or is over; send the request again")
+		return plan, conflict("The reset link has expired, or is not unique. Retry to get a new one.")
 	}
 	p := *old
 	p.Password, p.Short, p.TOTP, p.Recovery, p.Passkeys, p.Devices = "", false, nil, nil, nil, nil

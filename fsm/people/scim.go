@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelcall/bidi"
 )
 
@@ -353,7 +354,8 @@ func (s *State) comply(t *fsm.Txn, v fsm.ModuleView, account, id string, back bo
 		next.Status, next.Invitation, next.SignedOutAt, kept = old.Status, old.Invitation, old.SignedOutAt, true
 	}
 	if kept {
-		t.Refuse(action, account, id, "conflict: he is the last active owner of the account, and stays one; make somebody else an owner first", 1, nil)
+		why := message.New("This member is the account's only active owner, so they stay one. Make somebody else an owner first.")
+		t.Refuse(action, account, id, "conflict: "+fsm.StoredWords(v.Version(), why), 1, nil)
 	}
 	if next.Status != old.Status || !slices.Equal(next.Grants, old.Grants) {
 		s.storeMember(t, next, action)

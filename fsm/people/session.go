@@ -190,7 +190,7 @@ func (c EndSessions) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Erro
 		}
 	}
 	if len(over) == 0 && c.ID != "" {
-		return p, notFound("you have no session %q; it may have ended", c.ID)
+		return p, notFound("You have no session %q. It may have ended already.", c.ID)
 	}
 	p.Do = func(t *fsm.Txn) {
 		for _, x := range over {

@@ -63,10 +63,10 @@ func (s *State) storeSetup(t *fsm.Txn, next setup) {
 }
 
 // ErrHasOwner is the rejection of a setup that comes too late.
-var ErrHasOwner = conflict("the cluster is set up and has an owner; sign in, or ask an owner for an invitation")
+var ErrHasOwner = conflict("Bursar is already set up, and has an owner. Sign in, or ask an owner for an invitation.")
 
 // ErrSetupLink is the rejection of a link that opens nothing.
-var ErrSetupLink = notFound("the setup link is unknown, was used, or has expired; if the cluster has no owner yet, restart a node to get another")
+var ErrSetupLink = notFound("This setup link is not valid, was already used, or has expired. If Bursar has no owner yet, restart a node to get a new link.")
 
 // OfferSetup stores a node's link, and ends the one that the node had before.
 type OfferSetup struct {
@@ -84,7 +84,7 @@ func (c OfferSetup) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 	case s.HasOwner():
 		return plan, ErrHasOwner
 	case c.Link.Digest == [32]byte{} || c.Link.ExpiresAt <= v.Now():
-		return plan, conflict("the link has no secret, or has expired already")
+		return plan, conflict("The setup link has no secret, or has already expired.")
 	}
 	next := s.setup
 	next.Links = slices.DeleteFunc(slices.Clone(next.Links), func(l SetupLink) bool { return l.Node == c.Link.Node || l.ExpiresAt <= v.Now() })
@@ -117,7 +117,7 @@ func (c *FirstOwner) Check(s *State, v fsm.ModuleView) *fsm.Error {
 	}
 	if c.Token != "" {
 		if t := v.Token(c.Token); t == nil || t.Account != "" || t.Role != fsm.RoleRoot && t.Role != fsm.RoleAdmin {
-			return forbidden("the setup takes its link, or a root or admin token for all accounts")
+			return forbidden("This token cannot set up Bursar. Use the setup link, or a root or admin token for all accounts.")
 		}
 		if s.HasOwner() {
 			return ErrHasOwner
@@ -126,14 +126,14 @@ func (c *FirstOwner) Check(s *State, v fsm.ModuleView) *fsm.Error {
 	var f fsm.Faults
 	email := strings.ToLower(c.Person.Email)
 	if !validEmail(email) {
-		f.Add("email", "is %q, which is not an email address; write it as ada@example.com", email)
+		f.Add("email", "The owner's email address %q is not valid. Enter one such as ada@example.com.", email)
 	} else if p := s.PersonByEmail(email); p != nil && (p.SignsIn() || p.Reset != nil || len(p.Identities) > 0) {
-		f.Add("email", "belongs to a person who has signed in before; use another address")
+		f.Add("email", "Somebody has already signed in with this email address. Use another address.")
 	}
 	f.Name("name", "name", c.Person.Name)
 	f.ID("account", "account's ID", c.Account)
-	f.ID("id", "ID", c.Member)
-	f.ID("id", "ID", c.Person.ID)
+	f.ID("id", "member's ID", c.Member)
+	f.ID("id", "person's ID", c.Person.ID)
 	return f.Err()
 }
 
@@ -145,11 +145,11 @@ func (c FirstOwner) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 	x.Token, x.CreatedAt = "", now
 	switch {
 	case v.Account(c.Account) == nil:
-		return plan, notFound("no account %q", c.Account)
+		return plan, notFound("There is no account %q.", c.Account)
 	case c.Person.Password == "":
-		return plan, conflict("the first owner needs a password")
+		return plan, conflict("The first owner needs a password. Enter one.")
 	case s.ids[c.Member] != nil || s.persons[c.Person.ID] != nil:
-		return plan, conflict("the id is taken; send the request again to get another")
+		return plan, conflict("The new member's ID is already in use. Retry to get another.")
 	}
 	if err := s.checkSession(&x, now); err != nil {
 		return plan, err

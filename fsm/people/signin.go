@@ -23,30 +23,30 @@ type Proof struct {
 func (c *Proof) check(s *State, v fsm.ModuleView) (*Person, *fsm.Error) {
 	old := s.persons[c.Person]
 	if old == nil || old.Epoch != c.Epoch {
-		return nil, forbidden("the person has changed meanwhile; begin again")
+		return nil, forbidden("Your sign-in settings have just changed. Start signing in again.")
 	}
 	p := *old
 	p.UpdatedAt = v.Now()
 	if c.Step != 0 {
 		if !p.HasApp() || c.Step <= p.TOTP.LastStep {
-			return nil, forbidden("the code was used already; wait for the next")
+			return nil, forbidden("This code was already used. Wait for the next one from your authenticator app.")
 		}
 		p.TOTP = &TOTP{Sealed: p.TOTP.Sealed, Confirmed: true, LastStep: c.Step}
 	}
 	if c.Recovery != [32]byte{} {
 		at := slices.Index(p.Recovery, c.Recovery)
 		if at < 0 {
-			return nil, forbidden("the recovery code was used already")
+			return nil, forbidden("This recovery code was already used. Enter another one.")
 		}
 		p.Recovery = slices.Delete(slices.Clone(p.Recovery), at, at+1)
 	}
 	if p.HasApp() && slices.Equal(c.Factors, []string{FactorPassword}) {
-		return nil, forbidden("a second factor is needed since a moment ago; begin again")
+		return nil, forbidden("2FA has just been enabled for you. Start signing in again.")
 	}
 	if c.Passkey != nil {
 		at := slices.IndexFunc(p.Passkeys, func(k Passkey) bool { return bytes.Equal(k.ID, c.Passkey.ID) })
 		if at < 0 {
-			return nil, forbidden("the passkey was removed")
+			return nil, forbidden("This passkey was removed. Sign in another way.")
 		}
 		p.Passkeys = slices.Clone(p.Passkeys)
 		p.Passkeys[at].Credential = c.Passkey.Credential
@@ -85,7 +85,7 @@ func (c SignIn) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error)
 	if x.Token != "" {
 		token := v.Token(x.Token)
 		if token == nil {
-			return plan, forbidden("the access token was revoked")
+			return plan, forbidden("This access token was revoked. Sign in with another one.")
 		}
 		plan.Do = func(t *fsm.Txn) {
 			s.begin(t, &x, v.Now())
@@ -98,7 +98,7 @@ func (c SignIn) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error)
 		return plan, err
 	}
 	if len(s.Memberships(p.ID, x.CreatedAt)) == 0 {
-		return plan, forbidden("no account is open to the person")
+		return plan, forbidden("You have no account that you can sign in to. Ask an owner for an invitation.")
 	}
 	plan.Do = func(t *fsm.Txn) { c.signIn(s, t, p, &x) }
 	return plan, nil
@@ -121,7 +121,7 @@ func (c *SignIn) signIn(s *State, t *fsm.Txn, p *Person, x *Session) {
 
 func (s *State) checkSession(x *Session, now int64) *fsm.Error {
 	if x.Digest == [32]byte{} || s.sessions[x.Digest] != nil || x.ID == "" || x.ExpiresAt <= now {
-		return conflict("the session has no secret of its own, or is over; send the request again")
+		return conflict("The new session has expired, or its secret is not unique. Sign in again.")
 	}
 	return nil
 }
@@ -148,7 +148,7 @@ func (c AcceptInvitation) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *
 		return plan, errInvitation
 	}
 	if person != c.SignIn.Proof.Person {
-		return plan, forbidden("the invitation is for somebody else; sign out first")
+		return plan, forbidden("This invitation is for somebody else. Sign out, and then open its link again.")
 	}
 	p, err := c.SignIn.Proof.check(s, v)
 	if err != nil {
@@ -156,7 +156,7 @@ func (c AcceptInvitation) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *
 	}
 	if c.Password != "" {
 		if p.SignsIn() || m != nil && p.Reset != nil { // after a reset, only its own link sets the next password
-			return plan, conflict("the person has a password or a passkey already; accept by signing in")
+			return plan, conflict("You already have a password or a passkey. Sign in to accept the invitation.")
 		}
 		p.Password, p.Reset = c.Password, nil
 		if c.Name != "" {
@@ -194,7 +194,7 @@ func (c AcceptInvitation) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *
 }
 
 // errInvitation is the rejection of an invitation that opens nothing.
-var errInvitation = notFound("the invitation is not known, was used, or has ended; ask for another")
+var errInvitation = notFound("This invitation is not valid, was already used, or has expired. Ask for a new one.")
 
 // CountFailures writes failed sign-ins to the audit trail. A node gathers them, so an attacker does not
 // write the log.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // SignInOIDC begins a session of somebody for whom an identity provider vouches. It may make him a member.
@@ -28,7 +29,7 @@ func (SignInOIDC) kind() kind { return kindSignInOIDC }
 func (c SignInOIDC) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	provider := s.Provider(c.Account, c.Provider)
 	if provider == nil || provider.Issuer != c.Identity.Issuer {
-		return plan, forbidden("the identity provider has changed meanwhile; begin again")
+		return plan, forbidden("The SSO settings have just changed. Start signing in again.")
 	}
 	x := c.Session
 	x.CreatedAt = v.Now()
@@ -64,26 +65,26 @@ func (c SignInOIDC) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 // can change hands.
 func (s *State) identified(v fsm.ModuleView, provider *Provider, c *SignInOIDC) (*Person, *fsm.Error) {
 	if len(c.Identity.Subject) > MaxSubjectBytes {
-		return nil, forbidden("identity provider %q names you by more than %d bytes, which OpenID Connect does not allow", provider.ID, MaxSubjectBytes)
+		return nil, forbidden("The identity provider %q sent a user ID of more than %d bytes, which OpenID Connect does not allow. Tell your admin.", provider.ID, MaxSubjectBytes)
 	}
 	id := AccountIdentity{c.Account, c.Identity.Issuer, c.Identity.Subject}
 	old := s.persons[s.identities[id]]
 	if old == nil {
 		if c.Email == "" || !validEmail(c.Email) || !provider.Vouches(c.Email) {
-			return nil, forbidden("identity provider %q does not vouch for an email of its domains; its admin can say which domains it has, and whether emails are verified", provider.ID)
+			return nil, forbidden("The identity provider %q did not send a verified email address in an allowed domain. Ask your admin to check the domains and email verification in the SSO settings.", provider.ID)
 		}
 		if s.refusesAddress(v, c.Account, c.Email) {
-			return nil, forbidden("the email that identity provider %q has for you %s", provider.ID, FormerAddressAdvice)
+			return nil, forbidden("The email address that the identity provider %q has for you is a member's former address. %s.", provider.ID, formerAddressRemedy)
 		}
 		old = s.personIn(c.Account, c.Email)
 	}
 	if old == nil {
 		if s.persons[c.Person] != nil {
-			return nil, conflict("the id is taken; sign in again")
+			return nil, conflict("Your new ID is already in use. Sign in again to get another.")
 		}
 		old = &Person{ID: c.Person, Email: c.Email, Name: c.Name, CreatedAt: v.Now()}
 		var f fsm.Faults
-		if f.Name("name", "name", old.Name); f.Err() != nil {
+		if f.Name("name", "name from your identity provider", old.Name); f.Err() != nil {
 			old.Name = ""
 		}
 	}
@@ -94,7 +95,7 @@ func (s *State) identified(v fsm.ModuleView, provider *Provider, c *SignInOIDC) 
 	}
 	p.Identities = s.identitiesLeft(&p, c.Account)
 	if slices.ContainsFunc(p.Identities, func(i AccountIdentity) bool { return i.Account == id.Account && i.Issuer == id.Issuer }) {
-		return nil, forbidden("%s belongs to somebody else at identity provider %q; an admin can remove that member and invite you", c.Email, provider.ID)
+		return nil, forbidden("The address %s belongs to another user of the identity provider %q. Ask an admin to remove that member and invite you.", c.Email, provider.ID)
 	}
 	p.Identities = append(p.Identities, id)
 	return &p, nil
@@ -115,17 +116,17 @@ func (s *State) admitted(v fsm.ModuleView, provider *Provider, p *Person, c *Sig
 	m := s.memberOf(c.Account, p.ID)
 	switch {
 	case m == nil && s.Member(c.Account, c.Member) != nil:
-		return nil, conflict("the id is taken; sign in again")
+		return nil, conflict("Your new ID is already in use. Sign in again to get another.")
 	case m == nil && len(s.in(c.Account).members) >= MaxMembers:
-		return nil, conflict("account %q has had %d members, which is as many as it can have", c.Account, MaxMembers)
+		return nil, conflict("The account %s has had %d members, which is the limit. Removed members count too.", message.Account(c.Account), MaxMembers)
 	case m == nil:
 		m = s.follow(v, &Member{ID: c.Member, Account: c.Account, Person: p.ID, Status: Active, Joined: true, Vouched: true, CreatedAt: v.Now()}, provider, c.Groups)
 		if len(m.Grants) == 0 {
-			return nil, forbidden("you are no member of account %q, and none of your groups gives you a role there; ask for an invitation", c.Account)
+			return nil, forbidden("You are not a member of %s, and none of your groups gives you a role there. Ask for an invitation.", message.Account(c.Account))
 		}
 		return m, nil
 	case m.Removed || m.Status == Suspended:
-		return nil, forbidden("you are no member of account %q any more; ask for an invitation", c.Account)
+		return nil, forbidden("You are no longer a member of %s. Ask for an invitation.", message.Account(c.Account))
 	case m.Status == Invited:
 		var err *fsm.Error
 		if m, err = s.Accept(v, m); err != nil {

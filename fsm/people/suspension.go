@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // The hazard: a team lead may suspend and resume the team's members, and so could undo what an owner has done.
@@ -69,7 +70,7 @@ func (s *State) MayEndSuspension(v fsm.ModuleView, by *Rights, m *Member) *fsm.E
 		return nil
 	}
 	if from := suspendedFrom(v, m); s.highestPlace(v, by, from) == "" {
-		return forbidden("member %q was suspended from above; resuming or removing them, or handing over their keys, needs member:write at %q or higher", m.ID, from[0].ID)
+		return forbidden("An admin above you suspended %s. To resume or remove them, or hand over their keys, you need the permission to change members in %s.", message.Member(m.ID), message.Entity(from[0].ID))
 	}
 	return nil
 }
@@ -121,7 +122,7 @@ func (s *State) MayEndRemoval(v fsm.ModuleView, by *Rights, m *Member) *fsm.Erro
 			return nil
 		}
 	}
-	return forbidden("this person was removed from above, by an admin of the %s; ask an admin who stands as high to invite them again", from[0].Type)
+	return forbidden("An admin at the %s level removed this person. Ask an admin at that level or higher to invite them again.", from[0].Type)
 }
 
 // HasLeft reports whether a member is suspended or removed. m may be nil.
