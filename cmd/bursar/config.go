@@ -13,6 +13,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // configFile is the --config flag: the path of a YAML file whose keys are flag
@@ -45,7 +46,7 @@ func (configFile) BeforeResolve(k *kong.Kong, ctx *kong.Context, trace *kong.Pat
 		return fmt.Errorf("--config %s: %w", path, err)
 	}
 	if unknown := unknownKeys(k.Model.Node, keys, ""); len(unknown) > 0 {
-		return fmt.Errorf("--config %s: unknown flag %s", path, strings.Join(unknown, ", "))
+		return message.New("--config %s has unknown flags: %s. Check their spelling.", path, strings.Join(unknown, ", "))
 	}
 	ctx.AddResolver(&fileResolver{keys: keys})
 	return nil

@@ -3,13 +3,13 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/doctor"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // doctorCmd is `bursar doctor`.
@@ -34,7 +34,7 @@ Check settings on the node's machine, as its user and with its environment.`
 // Run prints the report. --config counts as a file to check if it has the settings of a node or a gateway.
 func (c *doctorCmd) Run(ctx context.Context, k *kong.Context, root *cli) error {
 	if c.BackupAge <= 0 {
-		return ctl.UsageError{Err: fmt.Errorf("--backup-age %v: give a duration above 0, such as 25h", c.BackupAge)}
+		return ctl.UsageError{Err: message.New("--backup-age must be a duration above 0, such as 25h, not %v.", c.BackupAge)}
 	}
 	if len(c.Settings) == 0 && root.Config != "" {
 		if commands, _ := commandsIn(string(root.Config)); len(commands) > 0 { // kong has read the file
@@ -61,7 +61,7 @@ func (c *doctorCmd) examine(ctx context.Context, k *kong.Context) (*doctor.Repor
 		return checkSettings(c.Settings), nil
 	}
 	if len(c.Admin) == 0 {
-		return nil, ctl.UsageError{Err: errors.New("--admin is empty: name the nodes' control planes, or a settings file")}
+		return nil, ctl.UsageError{Err: message.New("There is nothing to check. Give the nodes' addresses with --admin, or name a settings file.")}
 	}
 	nodes, token, err := c.Credentials(ctx, k)
 	if errors.Is(err, ctl.ErrNoToken) { // the report says what it cannot check

@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"log/slog"
 	"math/big"
 	"net/netip"
@@ -14,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/outbound"
 )
 
@@ -44,10 +44,10 @@ func (f *edgeFlags) checkEdge() error {
 	_, failOpen := f.failOpen()
 	errs := []error{proxies, failOpen, outbound.CheckProxy()}
 	if (f.HTTPSCert == "") != (f.HTTPSKey == "") {
-		errs = append(errs, errors.New("--https-cert and --https-key must be given together, or neither for plain HTTP"))
+		errs = append(errs, message.New("--https-cert and --https-key must be given together. For plain HTTP, give neither."))
 	}
 	if f.DrainTimeout < 0 || f.DrainTimeout > maxDrainTimeout {
-		errs = append(errs, fmt.Errorf("--drain-timeout %v: give 0 to %v", f.DrainTimeout, maxDrainTimeout))
+		errs = append(errs, message.New("--drain-timeout must be between 0 and %v, not %v.", maxDrainTimeout, f.DrainTimeout))
 	}
 	return errors.Join(errs...)
 }
@@ -56,7 +56,7 @@ func (f *edgeFlags) proxies() (all []netip.Prefix, err error) {
 	for _, text := range f.TrustedProxies {
 		p, bad := parseNetwork("--trusted-proxies", text)
 		if bad == nil && p.Bits() == 0 {
-			bad = fmt.Errorf("--trusted-proxies %q would let every client choose its address: name the network of the load balancers", text)
+			bad = message.New("--trusted-proxies %q would let any client fake its IP address. Give only the network of your load balancers.", text)
 		}
 		all, err = append(all, p), errors.Join(err, bad)
 	}
@@ -70,7 +70,7 @@ func parseNetwork(flag, text string) (netip.Prefix, error) {
 	}
 	a, err := netip.ParseAddr(text)
 	if err != nil {
-		return netip.Prefix{}, fmt.Errorf("%s %q: give a network like 10.0.0.0/8", flag, text)
+		return netip.Prefix{}, message.New("%s %q is not a network or an IP address. Write it like 10.0.0.0/8.", flag, text)
 	}
 	return netip.PrefixFrom(a, a.BitLen()), nil
 }
@@ -80,14 +80,14 @@ func (f *edgeFlags) failOpen() (o gateway.FailOpen, err error) {
 		return o, nil
 	}
 	if o.For = f.FailOpenFor; o.For <= 0 || o.For > maxFailOpenFor {
-		err = fmt.Errorf("--fail-open-for %v: failing open needs a time limit of at most %v, such as 15m", o.For, maxFailOpenFor)
+		err = message.New("Failing open needs a time limit. Set --fail-open-for above 0 and at most %v, such as 15m.", maxFailOpenFor)
 	}
 	if plainDecimal.MatchString(f.FailOpenUSD) {
 		usd, _ := new(big.Rat).SetString(f.FailOpenUSD)
 		o.USD = usd.Mul(usd, big.NewRat(1e9, 1)).Num().Int64()
 	}
 	if o.USD <= 0 || o.USD > maxFailOpenUSD*1e9 {
-		err = errors.Join(err, fmt.Errorf("--fail-open-usd %q: failing open needs a limit in dollars, above 0 and at most %d, such as 50.00", f.FailOpenUSD, maxFailOpenUSD))
+		err = errors.Join(err, message.New("Failing open needs a limit in dollars. Set --fail-open-usd above 0 and at most %d, such as 50.00.", maxFailOpenUSD))
 	}
 	return o, err
 }

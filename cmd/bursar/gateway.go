@@ -25,6 +25,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/internal/connlimit"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/outbound"
 	"github.com/bursar-dev/bursar/internal/preset"
 	"github.com/bursar-dev/bursar/internal/safeheader"
@@ -89,7 +90,7 @@ func (c *gatewayCmd) Validate() error {
 	_, _, err := c.allowed()
 	err = errors.Join(err, c.callerFlags.check(), validPprofAddr("--gateway-pprof-addr", c.PprofAddr))
 	if c.StopDelay < 0 || c.StopDelay > maxStopTimeout {
-		err = errors.Join(err, fmt.Errorf("--stop-delay %v: give 0 to %v", c.StopDelay, maxStopTimeout))
+		err = errors.Join(err, message.New("--stop-delay must be between 0 and %v, not %v.", maxStopTimeout, c.StopDelay))
 	}
 	return errors.Join(err, c.checkEdge())
 }
@@ -193,13 +194,13 @@ func (c *gatewayCmd) options(log *slog.Logger) (o gateway.Options, err error) {
 
 // missingDataDir asks for --data-dir. It names the journal that a gateway has left in the user's cache directory.
 func missingDataDir() error {
-	const ask = "give --data-dir, a persistent directory for the gateway's journal of calls in progress"
+	const ask = "The gateway needs a persistent directory for its journal of calls in progress. Give one with --data-dir."
 	cache, err := os.UserCacheDir()
 	journal := filepath.Join(cache, "bursar", "gateway")
 	if files, _ := os.ReadDir(journal); err != nil || len(files) == 0 {
-		return errors.New(ask)
+		return message.New(ask)
 	}
-	return fmt.Errorf("%s. Its present journal is in %s: move that directory there first, so that no call in it is lost", ask, journal)
+	return message.New("%s The current journal is in %s. Move that directory there first, so that no call is lost.", ask, journal)
 }
 
 // usualProviders returns the demo, and the presets of the vendors whose keys are in the environment. own is the gateway's address.

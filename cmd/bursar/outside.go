@@ -2,12 +2,12 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"net/url"
 	"strings"
 
 	"github.com/bursar-dev/bursar/admin"
 	"github.com/bursar-dev/bursar/internal/mail"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // outsideFlags say how people reach the cluster, and how mail reaches them.
@@ -35,7 +35,7 @@ func gatewayURL(text string) (string, error) {
 	text = strings.TrimRight(text, "/")
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.User != nil || strings.ContainsAny(text, "?#") || strings.HasSuffix(u.Path, "/v1") {
-		return "", errors.New("--gateway-url: give the gateway's address without /v1, a query or a password, such as https://ai.example.com")
+		return "", message.New("--gateway-url must be the gateway's address without /v1, a query or a password, such as https://ai.example.com.")
 	}
 	return text, nil
 }
@@ -48,10 +48,10 @@ func publicURL(text string) (string, error) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
-		return "", fmt.Errorf("--public-url %q: give the console's public URL, such as https://bursar.example.com", text)
+		return "", message.New("--public-url %q is not valid. Give the console's public URL, such as https://bursar.example.com.", text)
 	}
 	if u.Scheme == "http" && !isLoopbackHost(u.Hostname()) {
-		return "", fmt.Errorf("--public-url %q: use https; plain http is allowed only on loopback", text)
+		return "", message.New("--public-url %q must use https. Plain http is allowed only on loopback.", text)
 	}
 	return strings.TrimRight(text, "/"), nil
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // How contention is sampled while --pprof-addr is set: one of this many mutex contentions, and one
@@ -33,7 +34,7 @@ func validPprofAddr(flag, addr string) error {
 		return fmt.Errorf("%s %q: %w", flag, addr, err)
 	}
 	if !isLoopback(addr) {
-		return fmt.Errorf("%s %q is refused because it is not a loopback address: profiles show what the process holds in memory; use 127.0.0.1:PORT and reach it over SSH", flag, addr)
+		return message.New("%s %q must be a loopback address, because profiles expose the process's memory. Use 127.0.0.1:PORT, and reach it over SSH.", flag, addr)
 	}
 	return nil
 }

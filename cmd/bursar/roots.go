@@ -13,6 +13,7 @@ import (
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // The directive above makes x509.SetFallbackRoots replace the system's roots. So one pool serves every TLS
@@ -41,7 +42,7 @@ func trustRoots(caFile string) error {
 			return fmt.Errorf("--ca-file: %w", err)
 		}
 		if !pool.AppendCertsFromPEM(text) {
-			return fmt.Errorf("--ca-file %s holds no PEM certificate: give the certificate of the authority", caFile)
+			return message.New("--ca-file %s has no PEM certificate. Give the certificate of the certificate authority.", caFile)
 		}
 	}
 	rootsOnce.Do(func() { x509.SetFallbackRoots(pool) })

@@ -1,16 +1,17 @@
 package cmdline
 
 import (
-	"fmt"
 	"regexp"
 	"strconv"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // MaxNodeID is the length of a DNS label, because a node's id is a name in its certificate.
 const MaxNodeID = 63
 
 // NodeIDRule says in words what ValidNodeID accepts.
-const NodeIDRule = "lower-case letters, digits, '-' and '.', at most 63, beginning and ending with a letter or digit"
+const NodeIDRule = "up to 63 lower-case letters, digits, '-' and '.', beginning and ending with a letter or digit"
 
 var nodeIDPattern = regexp.MustCompile(`^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$`)
 
@@ -34,7 +35,7 @@ const (
 // ValidateBasePort checks that all ports of a cluster exist.
 func ValidateBasePort(base int) error {
 	if base+GatewayOffset < 1 || base+portsAbove > 1<<16 {
-		return fmt.Errorf("--base-port %d: choose %d to %d", base, 1-GatewayOffset, 1<<16-portsAbove)
+		return message.New("--base-port must be between %d and %d, not %d.", 1-GatewayOffset, 1<<16-portsAbove, base)
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type accountCmd struct {
@@ -59,7 +60,7 @@ func (c *accountCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
 		switch _, err := s.Account(ctx, c.Account); {
 		case err == nil:
-			return fmt.Errorf("account %s already exists; to rename it, use bursar account rename", c.Account)
+			return message.New("The account %s already exists. To rename it, use bursar account rename.", c.Account)
 		case !errors.Is(err, client.ErrNotFound):
 			return err
 		}
@@ -116,7 +117,7 @@ func (c *accountSignInCmd) Run(ctx context.Context, k *kong.Context) error {
 		if changes := s.changes; changes.terminal && !c.Yes && changes.asking == nil {
 			changes.confirm = func() error {
 				stopsNobody := len(changes.asking) == 0
-				return confirm(k, stopsNobody, "Save the requirement? The logins that it stops end.")
+				return confirm(k, stopsNobody, "Save this requirement? Logins that do not meet it are signed out.")
 			}
 		}
 		return table(s, accountColumns).one(s.RequireSignIn(ctx, c.Account, require))
@@ -144,7 +145,7 @@ type accountSetCmd struct {
 
 func (c *accountSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	if !asksForChange(k) {
-		return UsageError{errors.New("nothing to change: give --detect-subjects or --no-detect-subjects, --end-user-header, --member-header, --help-text, --help-url, --refuse-unknown-entities, or --pseudonymize")}
+		return UsageError{message.New("There is nothing to change. Give --detect-subjects, --no-detect-subjects, --end-user-header, --member-header, --help-text, --help-url, --refuse-unknown-entities or --pseudonymize.")}
 	}
 	return c.With(k, func(s *Conn) error {
 		stored, err := s.Account(ctx, c.Account)
@@ -165,7 +166,7 @@ func (c *accountSetCmd) Run(ctx context.Context, k *kong.Context) error {
 				column[client.Account]{title: "HELP URL", cell: func(a client.Account) string { return orDash(a.HelpURL) }})
 		}
 		if c.AlignBudgets != nil && !*c.AlignBudgets {
-			s.printWarnings("New budgets always follow the account. Give a budget --timezone UTC or --no-backfill instead.")
+			s.printWarnings("--no-align-budgets has no effect: new budgets use the account's time zone and count earlier usage. For a single budget, use --timezone UTC or --no-backfill.")
 		}
 		if c.RefuseUnknownEntities != nil {
 			columns = append(columns, column[client.Account]{title: "REFUSE UNKNOWN ENTITIES", cell: func(a client.Account) string { return yes(a.RefuseUnknownEntities != nil) }})

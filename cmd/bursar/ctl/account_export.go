@@ -15,6 +15,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/durable"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // The files of an account's export. docs/reference/privacy.md describes them.
@@ -60,7 +61,7 @@ type accountExport struct {
 func (c *accountExportCmd) Run(ctx context.Context, k *kong.Context) error {
 	switch present, err := os.ReadDir(c.Directory); {
 	case len(present) > 0:
-		return UsageError{fmt.Errorf("%s is not empty: name a new directory", c.Directory)}
+		return UsageError{message.New("The directory %s is not empty. Name a new or empty one.", c.Directory)}
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return UsageError{err}
 	}
@@ -70,11 +71,11 @@ func (c *accountExportCmd) Run(ctx context.Context, k *kong.Context) error {
 			return err
 		}
 		if !account.Frozen {
-			fmt.Fprintf(k.Stderr, "Account %s is not frozen, so calls may go on after this export.\n", visible(c.Account))
+			fmt.Fprintf(k.Stderr, "Account %s is not frozen, so it can still make calls, which this export will not include.\n", visible(c.Account))
 		}
 		e := &accountExport{Account: c.Account, NotApplied: []string{}, s: s, dir: c.Directory, withCluster: c.Cluster}
 		if err := e.writeAll(ctx, account, NewProgress(k.Stderr)); err != nil {
-			return fmt.Errorf("the export in %s is incomplete: %w", c.Directory, err)
+			return message.New("The export in %s is incomplete: %w", c.Directory, err)
 		}
 		noteWriteOffs(ctx, s, k.Stderr, c.Account, client.LedgerFilter{})
 		if !c.Cluster {
@@ -176,7 +177,7 @@ func (e *accountExport) report() error {
 	}
 	_, err := fmt.Fprintf(e.s.Out, "Exported %s to %s: ledger lines %d, statements %d, files %d.\n", visible(e.Account), e.dir, e.LedgerLines, e.Statements, len(e.Files))
 	if len(e.NotApplied) > 0 {
-		fmt.Fprintf(e.s.Out, "Applying %s does not bring back:\n", exportConfiguration)
+		fmt.Fprintf(e.s.Out, "Applying %s does not restore:\n", exportConfiguration)
 	}
 	for _, what := range e.NotApplied[:min(len(e.NotApplied), maxProblemsShown)] {
 		fmt.Fprintf(e.s.Out, "  %s\n", visible(what))

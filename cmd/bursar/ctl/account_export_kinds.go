@@ -86,7 +86,7 @@ func (b *specBuilder) allocationsOfCredits(ctx context.Context, stored []client.
 		}
 	}
 	if len(found) > 0 {
-		b.notApplied("what allocations set aside of credits (%d); the file has them as caps", len(found))
+		b.notApplied("allocations of credits (%d), which the file has as ordinary limits", len(found))
 	}
 	return found
 }
@@ -193,7 +193,7 @@ func (b *specBuilder) keys(_ context.Context, stored []any) any {
 		case k.Status != string(access.Active) || !isSharedKey(&k):
 			others++
 		case taken[name]:
-			b.notApplied("key %s, because another has its name %s", k.ID, name)
+			b.notApplied("key %s, because another key is also named %s", k.ID, name)
 		default:
 			taken[name], b.keyNames[k.ID] = true, name
 			k.Budgets = slices.DeleteFunc(k.Budgets, func(x client.Budget) bool { return x.Default != "" })
@@ -234,7 +234,7 @@ func (b *specBuilder) markKey(k *client.Key, entry fileObject) {
 func (b *specBuilder) trust(_ context.Context, t *client.Trust) fileObject {
 	lacksKey := t.Key != "" && b.keyNames[t.Key] == ""
 	if lacksKey || t.Unsafe != "" {
-		b.notApplied("trust %s, which is unsafe or refers to what is left out", t.ID)
+		b.notApplied("trust %s, which is unsafe or uses a key that is not exported", t.ID)
 		return nil
 	}
 	o := objectIn(b.form, *t)
@@ -260,7 +260,7 @@ func (b *specBuilder) existingRoles(ctx context.Context, groups []client.GroupRo
 		if slices.ContainsFunc(roles, func(r client.Role) bool { return r.ID == g.Role }) {
 			kept = append(kept, g)
 		} else {
-			b.notApplied("the role %s of group %s, which does not exist", g.Role, g.Group)
+			b.notApplied("the mapping of the role %s to group %s, because that role does not exist", g.Role, g.Group)
 		}
 	}
 	return kept

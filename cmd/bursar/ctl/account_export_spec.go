@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // An export's configuration is written in the form that apply reads; see fileForm. The result is then compared with the
@@ -217,7 +218,7 @@ func (b *specBuilder) read(ctx context.Context, k *kind, account string) []any {
 func (b *specBuilder) entries(ctx context.Context, k *kind, stored any) map[string]fileObject {
 	setting, o := k.declare(), change.ObjectOf(stored)
 	if !b.dropReferences(ctx, setting, o) {
-		b.notApplied("%s %s, whose entity is left out", k.noun, k.nameOf(b.Account, stored))
+		b.notApplied("%s %s, because the entity that it belongs to is not exported", k.noun, k.nameOf(b.Account, stored))
 		return nil
 	}
 	var out fileObject
@@ -268,11 +269,11 @@ func (e *accountExport) noteDifferences(ctx context.Context, text []byte) error 
 		file, err = decodeConfiguration(ctx, &quiet, doc)
 	}
 	if err != nil {
-		return fmt.Errorf("%s cannot be read back: %w", exportConfiguration, err)
+		return message.New("The exported %s cannot be read back: %w", exportConfiguration, err)
 	}
 	result, err := compareWrites(ctx, &quiet, func(s *Conn, done *applied) error { return file.apply(ctx, s, done) })
 	if err != nil {
-		return fmt.Errorf("comparing %s with the account: %w", exportConfiguration, err)
+		return message.New("The exported %s could not be compared with the account: %w", exportConfiguration, err)
 	}
 	for _, c := range result.changes {
 		for _, f := range c.Fields {

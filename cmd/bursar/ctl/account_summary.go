@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/csv"
 	"encoding/json"
-	"errors"
 	"io"
 	"iter"
 	"strings"
@@ -13,12 +12,13 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/statement"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // summaryFlags select and order a list of customers.
 type summaryFlags struct {
 	Search     string `help:"Only those with this in their ID, their name or an entity's metadata." placeholder:"TEXT"`
-	Capability string `help:"Capability of the amounts." default:"usd" env:"-" placeholder:"CAPABILITY"`
+	Capability string `help:"Metric of the amounts." default:"usd" env:"-" placeholder:"METRIC"`
 	SortBy     string `help:"id, name, spend, balance or utilization." enum:"id,name,spend,balance,utilization" default:"spend" placeholder:"FIELD"`
 	Order      string `help:"asc or desc. Default: desc for spend and utilization, otherwise asc." enum:"asc,desc," default:"" placeholder:"ORDER"`
 	Limit      int    `help:"Maximum rows; 0 for all." default:"100" placeholder:"N"`
@@ -31,7 +31,7 @@ type summaryFlags struct {
 // print lists summaries. title is that of the ids.
 func (f *summaryFlags) print(ctx context.Context, k *kong.Context, title string, list func(*Conn, client.SummaryFilter) iter.Seq2[client.Summary, error]) error {
 	if f.Limit < 0 {
-		return UsageError{errors.New("--limit cannot be negative")}
+		return UsageError{message.New("--limit cannot be negative.")}
 	}
 	filter := client.SummaryFilter{Search: f.Search, Capability: f.Capability, SortBy: f.SortBy, Order: f.Order}
 	if highestFirst := f.SortBy == "spend" || f.SortBy == "utilization"; highestFirst && f.Order == "" {

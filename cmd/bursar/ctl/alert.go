@@ -37,10 +37,10 @@ func (r alertRow) says() string {
 	}
 	if x := new(client.CacheFailure); r.Event == fsm.EventCacheFailing && json.Unmarshal(r.Details, x) == nil {
 		where := strings.TrimSuffix(x.Model+" at "+x.Provider, " at ")
-		return strings.TrimPrefix(fmt.Sprintf("%s: misses of %s cost $%s extra", r.TargetName, where, inCents(x.Excess)), ": ")
+		return strings.TrimPrefix(fmt.Sprintf("%s: cache misses of %s cost $%s extra", r.TargetName, where, inCents(x.Excess)), ": ")
 	}
 	if x := new(client.WeeklySummary); r.Event == fsm.EventWeeklySummary && json.Unmarshal(r.Details, x) == nil {
-		return fmt.Sprintf("%s to %s: %s, after %s", x.From, x.Through, dollars(x.Spent), dollars(x.Before))
+		return fmt.Sprintf("%s to %s: %s spent, compared with %s the week before", x.From, x.Through, dollars(x.Spent), dollars(x.Before))
 	}
 	if x := new(fsm.Loss); r.Event == fsm.EventNodeLost && json.Unmarshal(r.Details, x) == nil {
 		return x.Node + ": " + x.Gap()

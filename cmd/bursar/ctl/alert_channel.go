@@ -3,7 +3,6 @@ package ctl
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type channelCmd struct {
@@ -102,7 +102,7 @@ func (c *channelSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	}
 	return c.With(k, func(s *Conn) error {
 		if x.Type == "" {
-			s.changes.edit.incomplete = errors.New("name a destination: --webhook URL, --slack URL or --email ADDRESS")
+			s.changes.edit.incomplete = message.New("A channel needs a destination. Give --webhook URL, --slack URL or --email ADDRESS.")
 		}
 		made, err := s.PutChannel(ctx, c.Account, x)
 		if err == nil && made.Status == "disabled" && !c.Disable {

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 const (
@@ -70,13 +71,13 @@ hundred lines after; entities and budgets belong to the account named last. Appl
 func (c *applyCmd) Validate() error {
 	switch c.Lines = c.Lines || isLines(c.File); {
 	case c.FromLine < 1:
-		return fmt.Errorf("--from-line %d: lines are counted from 1", c.FromLine)
+		return message.New("--from-line must be at least 1, not %d.", c.FromLine)
 	case c.ExitCode && !c.DryRun:
-		return errors.New("--exit-code needs --dry-run")
+		return message.New("--exit-code works only with --dry-run.")
 	case c.Prune.on && c.Lines:
-		return errors.New("--prune needs a YAML or JSON file: an NDJSON file has no lists to compare")
+		return message.New("--prune does not work with an NDJSON file. Use a YAML or JSON file.")
 	case c.FromLine > 1 && !c.Lines:
-		return errors.New("--from-line needs an NDJSON file (.ndjson, .jsonl or --lines)")
+		return message.New("--from-line works only with an NDJSON file. Name it .ndjson or .jsonl, or add --lines.")
 	}
 	return nil
 }
@@ -96,7 +97,7 @@ func (c *applyCmd) Run(ctx context.Context, k *kong.Context) error {
 			return err
 		}
 		if file.isPart() && c.Prune.on {
-			return UsageError{errors.New("--prune would remove what the other parts of this export list, so it needs a file without part: true")}
+			return UsageError{message.New("This file is one part of an export, so --prune would remove what the other parts list. Leave out --prune.")}
 		}
 		if err := file.check(ctx, s); err != nil {
 			return err
@@ -180,9 +181,9 @@ func (c *applyCmd) others(ctx context.Context, s *Conn, file *configuration) ([]
 	switch {
 	case err == nil:
 	case needsAll:
-		return nil, fmt.Errorf("reading what the file lacks: %w", err)
+		return nil, message.New("Bursar could not list what exists besides the file's entries: %w", err)
 	default:
-		fmt.Fprintln(s.warnings, "note: more may exist than the file lists:", visible(err.Error()))
+		fmt.Fprintln(s.warnings, "note: could not check what exists besides the file's entries:", visible(err.Error()))
 	}
 	return all, nil
 }
@@ -195,7 +196,7 @@ func readConfiguration(path string) (*yaml.Node, error) {
 	defer in.Close()
 	text, err := input.ReadAll(in, maxConfiguration)
 	if refused, ok := errors.AsType[*input.Error](err); ok && refused.IsTooLarge {
-		return nil, fmt.Errorf("%w; split it, or give entities and budgets as NDJSON", err)
+		return nil, message.New("%w\nSplit the file, or give entities and budgets as NDJSON.", err)
 	}
 	if err != nil {
 		return nil, err

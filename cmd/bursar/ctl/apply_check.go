@@ -20,6 +20,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // fileCheck finds the errors of a configuration before any of it is written: amounts, periods, ids, variables, and
@@ -69,9 +70,9 @@ func (c *fileCheck) list(ctx context.Context, k *kind, entries []any) {
 	known, setting := c.references(ctx, k.key), change.OfType(reflect.TypeOf(entries[0]))
 	for _, entry := range entries { // a parent may come after its child
 		if g, ok := entry.(*client.Guardrail); ok && c.marks.cannotCreate(g) && known.lacks(g.ID) {
-			const format = "it cannot be created without its whole URL and its secrets, so calls would pass unscanned. " +
-				"Give them here, or first apply an export's %s"
-			c.add(c.in()+"guardrail "+g.ID, fmt.Errorf(format, exportGuardrails))
+			const format = "This guardrail cannot be created without its whole URL and its secrets, so calls would not be scanned. " +
+				"Give them here, or first apply an export's %s."
+			c.add(c.in()+"guardrail "+g.ID, message.New(format, exportGuardrails))
 		}
 		if id := idOf(entry); id != "" {
 			known.declared[id] = true
@@ -84,7 +85,7 @@ func (c *fileCheck) list(ctx context.Context, k *kind, entries []any) {
 		}
 		if k.name == nil && !k.isSingle {
 			if idOf(entry) == "" {
-				c.add(c.in()+change.Noun(k.key), fmt.Errorf("each %s needs an id", k.noun))
+				c.add(c.in()+change.Noun(k.key), message.New("Each %s needs an id.", k.noun))
 				continue
 			}
 			c.fields(where, func(f *fsm.Faults) { f.ID("id", "ID", idOf(entry)) })
@@ -92,7 +93,7 @@ func (c *fileCheck) list(ctx context.Context, k *kind, entries []any) {
 		if c.part.entry != nil {
 			for _, r := range setting.References(change.ObjectOf(entry)) {
 				if r.Field != "scope" && r.Field != "markups" { // their write refuses them, with the status that releases have
-					c.refers(ctx, where, "the "+r.Noun, r.ID, "entities")
+					c.refers(ctx, where, r.Noun, r.ID, "entities")
 				}
 			}
 		}
@@ -119,7 +120,7 @@ func (c *fileCheck) bounds(where string, setting *change.Setting, o change.Objec
 		switch value := o[f.Name].(type) {
 		case string:
 			if choices := f.Tag("enum"); choices != "" && !slices.Contains(strings.Split(choices, ","), value) {
-				c.add(where, fmt.Errorf("%s is %q; use one of %s", f.Name, value, strings.ReplaceAll(strings.Trim(choices, ","), ",", ", ")))
+				c.add(where, message.New("The field %s cannot be %q. Use one of: %s.", f.Name, value, strings.ReplaceAll(strings.Trim(choices, ","), ",", ", ")))
 			}
 		case json.Number:
 			n, _ := value.Float64() // no amount has a range
@@ -127,7 +128,7 @@ func (c *fileCheck) bounds(where string, setting *change.Setting, o change.Objec
 			most, errMost := strconv.ParseFloat(f.Tag("maximum"), 64)
 			isOutside := n < least || n > most
 			if errLeast == nil && errMost == nil && isOutside {
-				c.add(where, fmt.Errorf("%s is %s; use %v to %v", f.Name, value, least, most))
+				c.add(where, message.New("The field %s cannot be %s. Use %v to %v.", f.Name, value, least, most))
 			}
 		}
 	}
@@ -138,7 +139,7 @@ func nothingApplied(problems []string) error {
 	if more := len(problems) - maxProblemsShown; more > 0 {
 		text += fmt.Sprintf("\n  and %d more", more)
 	}
-	return UsageError{errors.New("nothing was applied; fix this first:\n  " + text)}
+	return UsageError{message.New("Nothing was applied. Fix this first:\n  %s", text)}
 }
 
 // quiet returns a connection for a first pass over a file: it repeats no warning, and keeps what it learns to itself.
@@ -165,7 +166,7 @@ func (c *fileCheck) fields(where string, check func(*fsm.Faults)) {
 	check(&faults)
 	if err := faults.Err(); err != nil {
 		for _, field := range err.Fields {
-			c.add(where, fmt.Errorf("%s %s", field.Field, field.Message))
+			c.add(where, fmt.Errorf("%s: %s", field.Field, field.Message))
 		}
 	}
 }
@@ -217,23 +218,23 @@ func (r *references) lacks(id string) bool {
 
 func (c *fileCheck) refers(ctx context.Context, where, what, id, key string) {
 	if !strings.HasPrefix(id, access.IDPrefix) && c.references(ctx, key).lacks(id) { // a budget may be a key's
-		c.add(where, fmt.Errorf("%s %q is neither in the file nor in the cluster", what, id))
+		c.add(where, message.New("The %s %q is neither in the file nor in the cluster. Check its spelling, or add it to the file.", what, id))
 	}
 }
 
 func (c *fileCheck) entityType(_ context.Context, where string, t *client.EntityType) {
-	c.fields(where, func(f *fsm.Faults) { f.Name("name", "name", t.Name) })
+	c.fields(where, func(f *fsm.Faults) { f.Name("name", "entity type's name", t.Name) })
 }
 
 func (c *fileCheck) accountEntry(ctx context.Context, where string, a *accountEntry) {
 	if isFirst := !c.accounts[a.ID]; isFirst && a.Name == "" {
 		if _, err := c.Account(ctx, a.ID); errors.Is(err, client.ErrNotFound) {
-			c.add(where, errors.New("does not exist; give it a name to create it"))
+			c.add(where, message.New("This account does not exist. To create it, give it a name."))
 		}
 	}
 	c.accounts[a.ID] = true
 	c.fields(where, func(f *fsm.Faults) {
-		f.Name("name", "name", a.Name)
+		f.Name("name", "account's name", a.Name)
 		fsm.Cadence{Every: period.EveryDay, Timezone: a.Timezone}.Check(f.Add)
 	})
 	c.section(ctx, sectionOf(a))
@@ -242,7 +243,7 @@ func (c *fileCheck) accountEntry(ctx context.Context, where string, a *accountEn
 func (c *fileCheck) entity(ctx context.Context, where string, e *client.Entity) {
 	c.fields(where, func(f *fsm.Faults) { f.Name("name", "name", e.Name) })
 	if e.Type != fsm.TypeAccount { // the root's is built in
-		c.refers(ctx, where, "the type", e.Type, "entity_types")
+		c.refers(ctx, where, "entity type", e.Type, "entity_types")
 	}
 }
 
@@ -258,17 +259,17 @@ func (c *fileCheck) retention(_ context.Context, where string, r *client.Retenti
 		return
 	}
 	if days := *r.Days; days < fsm.MinRetentionDays || days > fsm.MaxRetentionDays {
-		c.add(where, fmt.Errorf("days is %d; use %d to %d, or leave it out", days, fsm.MinRetentionDays, fsm.MaxRetentionDays))
+		c.add(where, message.New("A retention cannot be %d days. Use %d to %d, or leave days out.", days, fsm.MinRetentionDays, fsm.MaxRetentionDays))
 	}
 }
 
 func (c *fileCheck) key(ctx context.Context, where string, k *client.Key) {
 	if k.Name == "" || k.Entity == "" {
-		c.add(where, errors.New("a key needs a name and an entity, which identify it"))
+		c.add(where, message.New("A key needs both a name and an entity."))
 	}
 	c.budgets(where, k.Budgets, "")
 	for _, id := range k.Policies {
-		c.refers(ctx, where, "the policy", id, "policies")
+		c.refers(ctx, where, "policy", id, "policies")
 	}
 }
 
@@ -276,11 +277,11 @@ func (c *fileCheck) assignment(_ context.Context, where string, a *client.Assign
 	c.fields(where, func(f *fsm.Faults) {
 		checkTerms(f, client.Budget{Cadence: a.Cadence, AlertThresholds: a.AlertThresholds, Models: a.Models, Enforcement: a.Enforcement})
 		if m := fsm.Mode(a.Mode); m != "" && m != fsm.Cap && m != fsm.Allocated {
-			f.Add("mode", "is %q; use cap or allocated", m)
+			f.Add("mode", "The mode must be cap or allocated, not %q.", m)
 		}
 	})
 	if a.Subject == "" && a.Entity == "" {
-		c.add(where, errors.New("a budget needs an entity"))
+		c.add(where, message.New("A budget needs an entity, such as a team or a customer."))
 	}
 }
 
@@ -289,7 +290,7 @@ func checkTerms(f *fsm.Faults, b client.Budget) {
 	f.Thresholds("alert_thresholds", b.AlertThresholds)
 	f.Models("models", fsm.NewModels(b.Models))
 	if e := fsm.Enforcement(b.Enforcement); e != "" && e != fsm.Hard && e != fsm.Soft {
-		f.Add("enforcement", "is %q; use hard or soft", e)
+		f.Add("enforcement", "The enforcement must be hard or soft, not %q.", e)
 	}
 }
 
@@ -303,21 +304,21 @@ func (c *fileCheck) budgets(where string, budgets []client.Budget, timezone stri
 
 func (c *fileCheck) policy(ctx context.Context, where string, p *policyEntry) {
 	tools := cmp.Or(p.Tools, new(client.ToolLists))
-	c.fields(where, func(f *fsm.Faults) { f.Name("name", "name", p.Name) })
+	c.fields(where, func(f *fsm.Faults) { f.Name("name", "policy's name", p.Name) })
 	c.fields(where, func(f *fsm.Faults) { access.CheckTools(f, access.Lists(*tools)) })
 	for _, id := range p.Guardrails {
-		c.refers(ctx, where, "the guardrail", id, "guardrails")
+		c.refers(ctx, where, "guardrail", id, "guardrails")
 	}
 	c.budgets(where, p.Budgets, "")
 	for _, limit := range p.RateLimits {
 		if access.Periods[access.Every(limit.Every)] == 0 {
-			c.add(where, fmt.Errorf("rate of %s per %s: the period is second, minute, hour or day", limit.Capability, limit.Every))
+			c.add(where, message.New("The rate limit on %s cannot be per %q. Use second, minute, hour or day.", limit.Capability, limit.Every))
 		}
 	}
 	providers := cmp.Or(p.Providers, new(client.ProviderLists))
 	for _, names := range [][]string{p.Models.Allow, p.Models.Block, p.Members.Allow, p.Members.Deny, tools.Allow, tools.Block, providers.Allow, providers.Block} {
 		if _, wrong := policy.CheckNames(names); wrong != "" {
-			c.add(where, errors.New("a list of models, tools or members: an item "+wrong))
+			c.add(where, errors.New(wrong))
 		}
 	}
 	for _, text := range slices.Concat(p.IPs.Allow, p.IPs.Block) {
@@ -335,7 +336,7 @@ func checkLines(ctx context.Context, s *Conn, path string, from int) error {
 	defer in.Close()
 	r := &lineReader{s: s.quiet(), from: from, send: func(*lineWrite) error { return nil }}
 	if err := r.read(ctx, in); err != nil {
-		return fmt.Errorf("--file %s: %w\nNothing was applied", path, err)
+		return message.New("--file %s: %w\nNothing was applied.", path, err)
 	}
 	return nil
 }

@@ -96,7 +96,7 @@ func (d *dryRun) previewTogether(ctx context.Context, account string, writes []c
 	p, err := d.sender.Preview(ctx, ask)
 	if errors.Is(err, client.ErrForbidden) && !d.isReadOnly {
 		d.isReadOnly = true
-		fmt.Fprintln(d.sender.warnings, "note: this token may not make these writes, so the dry run cannot say whom they stop or free")
+		fmt.Fprintln(d.sender.warnings, "note: this token may not make these changes, so the dry run cannot show whose calls they would block or allow")
 	}
 	isOfLastWrite := func(w client.WriteWarning) bool { return !isOfCallers(w) }
 	d.previews.print(withSampleNote(slices.DeleteFunc(p.Warnings, isOfLastWrite), p.Sample))

@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // A file of apply has the API's own objects, so a new setting needs no code here. It differs only in spelling: amounts
@@ -160,7 +161,7 @@ func (r *fileReader) object(ctx context.Context, n *yaml.Node, s *change.Setting
 			inner = at.in(f.Name)
 		}
 		if !given[f.Name] {
-			r.fail(n, inner, UsageError{errors.New("is missing; give an amount")})
+			r.fail(n, inner, UsageError{message.New("The amount is missing.")})
 			continue
 		}
 		r.read(ctx, new(member), f, v.FieldByIndex(f.Index), inner)
@@ -169,7 +170,7 @@ func (r *fileReader) object(ctx context.Context, n *yaml.Node, s *change.Setting
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(members)) {
-		r.fail(new(members[key]), at, UsageError{fmt.Errorf("field %s not found", key)})
+		r.fail(new(members[key]), at, UsageError{message.New("There is no field %q here. Check its spelling and indentation.", key)})
 	}
 	switch x := v.Addr().Interface().(type) {
 	case *client.Capability: // the amounts that follow are written so, if the cluster takes it
@@ -218,7 +219,7 @@ func nameInFile(s *change.Setting, members map[string]yaml.Node) string {
 // amount reads a decimal, which never becomes a float. An amount that can be nil may be unlimited.
 func (r *fileReader) amount(ctx context.Context, n *yaml.Node, v reflect.Value, of string) error {
 	if n.Kind != yaml.ScalarNode {
-		return UsageError{errors.New("expected an amount, such as 250.00")}
+		return UsageError{message.New("This must be an amount, such as 250.00.")}
 	}
 	capability, err := r.capability(ctx, of)
 	isUnlimited := v.Kind() == reflect.Pointer && n.Value == unlimited
@@ -252,7 +253,7 @@ func (r *fileReader) shortForm(ctx context.Context, n *yaml.Node, into any) (err
 	case *client.RateLimit:
 		*x, err = r.parseRate(ctx, n.Value)
 	default:
-		err = UsageError{errors.New("expected an object")}
+		err = UsageError{message.New("This must be an object with fields, not a single value.")}
 	}
 	return err
 }
@@ -260,7 +261,7 @@ func (r *fileReader) shortForm(ctx context.Context, n *yaml.Node, into any) (err
 // readTime also takes YAML's other forms of a time.
 func readTime(n *yaml.Node, into *time.Time) (err error) {
 	if *into, err = parseTime(n.Value); err != nil && n.Decode(into) != nil {
-		return fmt.Errorf("%q is neither a date nor a time; write it as YYYY-MM-DD, or as YYYY-MM-DDThh:mm:ssZ", n.Value)
+		return message.New("%q is not a date or a time. Write it as 2026-01-31 or 2026-01-31T12:00:00Z.", n.Value)
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // kind is a row of the table that drives apply, its check, its dry run, its pruning and exports. It needs a key, a noun,
@@ -131,7 +132,7 @@ func (s section) entries(k *kind) (all []any) {
 	return all
 }
 
-var errLongList = errors.New("a long list was read only in part; --dry-run --prune reads all")
+var errLongList = message.New("A long list was read only in part. To read all of it, use --dry-run --prune.")
 
 // collect gathers a list. Beyond the connection's bound, it returns the first items with errLongList.
 func collect[T any](s *Conn, list iter.Seq2[T, error]) (all []T, _ error) {

@@ -19,6 +19,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // A configuration of any size is a file of lines, each a JSON object with one key, which says what it is:
@@ -108,14 +109,14 @@ func (r *lineReader) read(ctx context.Context, in io.Reader) error {
 		return r.at(err)
 	}
 	if r.line == 0 {
-		return UsageError{errors.New("it is empty")}
+		return UsageError{message.New("The file is empty.")}
 	}
 	return r.flush(&r.assignments)
 }
 
 func (r *lineReader) decode(ctx context.Context, text []byte, declared *change.Setting) (*configurationLine, error) {
 	if text[0] != '{' || !json.Valid(text) { // Tree would take YAML
-		return nil, cmp.Or(input.JSON(text, new(struct{})), errors.New("it must be a JSON object"))
+		return nil, cmp.Or[error](input.JSON(text, new(struct{})), message.New("Each line must be a JSON object."))
 	}
 	doc, err := input.Tree(text)
 	if err != nil {
@@ -132,7 +133,7 @@ func (r *lineReader) at(err error) error {
 		return err
 	}
 	if errors.Is(err, bufio.ErrTooLong) {
-		err = fmt.Errorf("it is longer than %d bytes", maxConfigurationLine)
+		err = message.New("This line is longer than the limit of %d bytes.", maxConfigurationLine)
 	}
 	return UsageError{fmt.Errorf("line %d: %w", r.line, err)}
 }
@@ -148,7 +149,7 @@ func (r *lineReader) take(l *configurationLine) error {
 		}
 	}
 	if given != 1 {
-		return errors.New("it must be one of entity_type, capability, account, entity and assignment")
+		return message.New("Each line must have exactly one of the fields entity_type, capability, account, entity and assignment.")
 	}
 	switch {
 	case l.Account != nil:
@@ -160,7 +161,7 @@ func (r *lineReader) take(l *configurationLine) error {
 		r.caps.caps = append(r.caps.caps, *l.Capability)
 		return r.added(&r.caps, len(r.caps.caps))
 	case r.account == "":
-		return errors.New(`it comes before the account that it belongs to; begin with {"account": {"id": …}}`)
+		return message.New("This line must come after its account. Begin the file with {\"account\": {\"id\": …}}.")
 	case l.Entity != nil:
 		r.entities.entities = append(r.entities.entities, *l.Entity)
 		return r.added(&r.entities, len(r.entities.entities))
@@ -171,7 +172,7 @@ func (r *lineReader) take(l *configurationLine) error {
 
 func (r *lineReader) takeAccount(a *accountLine) error {
 	if a.ID == "" {
-		return errors.New("an account needs an id")
+		return message.New("An account needs an id.")
 	}
 	if err := r.flush(&r.assignments); err != nil {
 		return err
@@ -340,5 +341,5 @@ func cutOff(err error, written int) error {
 	if written == 0 {
 		return err
 	}
-	return fmt.Errorf("%w\nEverything before line %d is written: run the same command again, or add --from-line %d", err, written+1, written+1)
+	return message.New("%w\nEverything before line %d was applied. Run the same command again, or add --from-line %d.", err, written+1, written+1)
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/secreturl"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // An export serves a restore, and also as the file in git. Two marks let it do both.
@@ -60,7 +62,7 @@ func (r *fileReader) takeMark(members map[string]yaml.Node, entry any, at place)
 			continue
 		}
 		if r.marks[entry] != "" {
-			r.fail(&member, at.in(mark), usage(errors.New("cannot be combined with "+createOnly+"; give one of them")))
+			r.fail(&member, at.in(mark), usage(message.New("This cannot be combined with %s. Give only one of them.", createOnly)))
 		}
 		r.marks[entry] = mark
 	}
@@ -152,7 +154,7 @@ func (w *fileWriter) entriesToWrite(ctx context.Context, k *kind) ([]any, error)
 	}
 	stored, err := w.s.storedObjects(ctx, k, w.account, 0)
 	if err != nil && !errors.Is(err, client.ErrNotFound) {
-		return nil, fmt.Errorf("reading %s for the entries with %s: %w", change.Noun(k.plural()), createOnly, err)
+		return nil, message.New("Bursar could not check which %s marked %s exist already: %w", change.Noun(k.plural()), createOnly, err)
 	}
 	name := func(x any) string {
 		if _, isBudget := x.(*client.Assignment); isBudget { // its periods may have followed a plan
@@ -170,7 +172,7 @@ func (w *fileWriter) entriesToWrite(ctx context.Context, k *kind) ([]any, error)
 	created := slices.DeleteFunc(slices.Clone(due), func(entry any) bool { return !isMarked(entry) })
 	isOfCustomers := slices.Contains([]string{"assignments", "defaults", "keys"}, k.key)
 	if len(created) > 0 && w.accountExisted && isOfCustomers {
-		const format = "warning: these %s are missing, and are created; if customers have deleted or renamed them, take them out of the file: %s\n"
+		const format = "warning: these %s are in the file but not in the cluster, so they are created; if customers deleted or renamed them, remove them from the file: %s\n"
 		fmt.Fprintf(w.s.warnings, format, k.plural(), visible(change.Some(mapped(created, name))))
 	}
 	w.done.count(k, len(entries)-len(due))

@@ -3,7 +3,6 @@ package ctl
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // memberEntry is a member in a file: a row of a spreadsheet, with what no row can say. Roles are only added.
@@ -216,7 +216,7 @@ func (b *specBuilder) member(_ context.Context, m *client.Member) fileObject {
 		}
 	}
 	if was := cmp.Or(m.Team, b.Account); was != cmp.Or(entry.Team, b.Account) {
-		b.notApplied("the place of %s in %s, where they have no lasting role in %s", m.Email, was, exportMembers)
+		b.notApplied("the membership of %s in team %s, because they have no permanent role there in %s", m.Email, was, exportMembers)
 	}
 	return objectIn(b.form, entry)
 }
@@ -228,10 +228,10 @@ func (c *fileCheck) member(ctx context.Context, where string, m *memberEntry) {
 		return
 	}
 	if !people.IsAddress(m.Email) {
-		c.add(where, errors.New("is no address; write it as ada@example.com"))
+		c.add(where, message.New("This is not an email address. Write it like ada@example.com."))
 	}
 	if !m.hasRow() && !slices.ContainsFunc(m.Roles, roleEntry.lasts) { // the cluster would end the membership
-		c.add(where, errors.New("all roles have ends_at; list one without, or give the member a team"))
+		c.add(where, message.New("All of this member's roles have an end date. Add a role without ends_at, or give the member a team."))
 	}
 	for _, r := range m.Roles {
 		c.role(ctx, where, r.Role)
@@ -241,7 +241,7 @@ func (c *fileCheck) member(ctx context.Context, where string, m *memberEntry) {
 func (c *fileCheck) role(ctx context.Context, where, name string) {
 	isMeant := func(r *people.Role) bool { return refersTo(name, r.ID, r.Name) }
 	if !slices.ContainsFunc(people.Builtin, isMeant) && !c.part.entry.hasRole(name) {
-		c.refers(ctx, where, "the role", name, "roles")
+		c.refers(ctx, where, "role", name, "roles")
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // newInvitation is a link that no mail has delivered.
@@ -53,7 +54,7 @@ func (a *accountEntry) importMembers(ctx context.Context, s *Conn, done *applied
 		}
 	}
 	for _, team := range result.NewTeams {
-		fmt.Fprintf(s.warnings, "warning: team %s was neither in the file nor in the cluster, so it is new\n", visible(team))
+		fmt.Fprintf(s.warnings, "warning: team %s was neither in the file nor in the cluster, so it was created\n", visible(team))
 	}
 	for _, note := range result.Notes {
 		fmt.Fprintln(s.warnings, "note:", visible(note))
@@ -111,7 +112,7 @@ func (c *fileCheck) members(ctx context.Context, in string, a *accountEntry) {
 			c.role(ctx, in+": member "+m.Email, m.Role)
 		}
 		if !people.IsAddress(m.Email) {
-			c.add(in+": members", fmt.Errorf("%q is no address; write it as ada@example.com", m.Email))
+			c.add(in+": members", message.New("%q is not an email address. Write it like ada@example.com.", m.Email))
 		}
 	}
 }

@@ -360,10 +360,10 @@ func printOthers(w io.Writer, groups []*otherGroup) {
 			names += fmt.Sprintf(" and %d more (%d in all)", more, g.Count)
 		}
 		fate := cmp.Or(g.Kept, "still in force; --prune removes them")
-		line := fmt.Sprintf("%s of %s that the file lacks (%s): %s", change.Noun(g.Kind), cmp.Or(g.Account, "the cluster"), fate, names)
+		line := fmt.Sprintf("%s of %s that are not in the file (%s): %s", change.Noun(g.Kind), cmp.Or(g.Account, "the cluster"), fate, names)
 		fmt.Fprintln(w, "note:", visible(line))
 	}
 	if more := len(groups) - maxOtherGroups; more > 0 {
-		fmt.Fprintf(w, "note: %d more lists lack something; -o json has all\n", more)
+		fmt.Fprintf(w, "note: %d more lists have items that are not in the file; -o json shows all\n", more)
 	}
 }

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"time"
 
 	"go.yaml.in/yaml/v3"
@@ -15,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // priceEntry is a model's override in a file.
@@ -54,7 +53,7 @@ func readPrices(n *yaml.Node) (value any, err error) {
 		value = mapped(n.Content, inner)
 	case "!!int", "!!float":
 		if !json.Valid([]byte(n.Value)) {
-			return nil, fmt.Errorf("%q is no price; write it as 0.000002 or 2e-6", n.Value)
+			return nil, message.New("%q is not a price. Write it as 0.000002 or 2e-6.", n.Value)
 		}
 		value = json.Number(n.Value)
 	case "!!bool", "!!null":
@@ -89,7 +88,7 @@ func (s *Conn) priceEntries(ctx context.Context, _ string) ([]priceEntry, error)
 
 func (c *fileCheck) price(_ context.Context, where string, p *priceEntry) {
 	if p.Model == "" || len(p.Prices) == 0 {
-		c.add(where, errors.New("needs a model and its prices, such as {model: llama, prices: {input_cost_per_token: 2e-7}}"))
+		c.add(where, message.New("This entry needs a model and its prices, such as {model: llama, prices: {input_cost_per_token: 2e-7}}."))
 		return
 	}
 	_, err := fsm.ParsePriceOverride(p.Model, change.Encode(p.Prices))
@@ -118,7 +117,7 @@ func (s *Conn) discountEntries(ctx context.Context, _ string) ([]discountEntry, 
 
 func (c *fileCheck) discount(_ context.Context, where string, d *discountEntry) {
 	if d.Name == "" {
-		c.add(where, errors.New("needs a name: SELLER or SELLER/MODEL"))
+		c.add(where, message.New("A discount needs a name, in the form SELLER or SELLER/MODEL."))
 	}
 	_, err := price.ParsePercent(d.Percent)
 	c.add(where+": percent", err)

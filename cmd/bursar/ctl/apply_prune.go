@@ -19,6 +19,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // exitDrift is the status of --exit-code if the cluster differs from the file.
@@ -52,7 +53,7 @@ func (p *pruneFlag) Decode(ctx *kong.DecodeContext) error {
 	for name := range strings.SplitSeq(ctx.Scan.Pop().String(), ",") {
 		plural := (&kind{key: strings.ReplaceAll(name, "-", "_")}).plural()
 		if !slices.Contains(allowed, plural) {
-			return fmt.Errorf("%q cannot be pruned; --prune can also remove %s", name, strings.Join(further, ", "))
+			return message.New("%q cannot be pruned. Choose from: %s.", name, strings.Join(further, ", "))
 		}
 		p.kinds = append(p.kinds, plural)
 	}
@@ -93,7 +94,7 @@ func printRemovals(w, warnings io.Writer, all []unlisted) {
 	for _, u := range all {
 		fmt.Fprintf(w, "- %s %s in %s\n", change.Singular(change.Noun(u.Kind)), visible(u.Name), cmp.Or(u.Account, "the cluster"))
 		if u.Disabled {
-			const format = "warning: key %s last called on %s, so --prune only disables and renames it; to revoke it, run: %s\n"
+			const format = "warning: key %s was last used at %s, so --prune only disables and renames it; to revoke it, run: %s\n"
 			fmt.Fprintf(warnings, format, visible(u.Name), at(u.key.LastUsedAt), input.Command("key revoke %s %s", u.Account, u.ID))
 		}
 	}
@@ -103,7 +104,7 @@ func printRemovals(w, warnings io.Writer, all []unlisted) {
 func (c *applyCmd) prune(ctx context.Context, k *kong.Context, s *Conn, file *configuration, doc *yaml.Node) error {
 	others, err := c.others(ctx, s, file)
 	if err != nil {
-		return fmt.Errorf("%w\nNothing was applied", err)
+		return message.New("%w\nNothing was applied.", err)
 	}
 	p := &pruning{confirmed: map[string]bool{}, written: map[string]bool{}, unbinds: map[string]func() error{}}
 	removals, _ := splitOthers(others)
@@ -123,7 +124,7 @@ func (c *applyCmd) prune(ctx context.Context, k *kong.Context, s *Conn, file *co
 
 	done := &applied{pruning: p}
 	if err := file.apply(ctx, s, done); err != nil {
-		return done.report(s, fmt.Errorf("%w\nNothing was pruned", err))
+		return done.report(s, message.New("%w\nNothing was pruned.", err))
 	}
 	for _, unbind := range p.unbinds {
 		if err := unbind(); err != nil {

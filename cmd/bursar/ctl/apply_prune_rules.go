@@ -137,7 +137,7 @@ func (v *survey) keepsBinding(ctx context.Context, policy, entity string, bound 
 	case v.isOfSetup(policy):
 		return keptSetup
 	case slices.Contains(bound.Locked, entity):
-		return "bound from above, so not yours to prune"
+		return "locked by a higher-level admin, so not pruned"
 	}
 	return keptIf(v.hasCredits(ctx, "binding", policy, entity), keptPrepaid)
 }

@@ -107,6 +107,6 @@ func (c *auditListCmd) findMember(ctx context.Context, s *Conn, name *string) er
 			}
 		}
 	}
-	fmt.Fprintf(s.warnings, "warning: the trail names members by id; %s is looked up only among the present members of --account\n", visible(*name))
+	fmt.Fprintf(s.warnings, "warning: %s is looked up only among the current members of --account; to find a former member, give their ID\n", visible(*name))
 	return nil
 }

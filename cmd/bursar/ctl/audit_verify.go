@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/durable"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type auditExportCmd struct {
@@ -93,9 +94,9 @@ func (c *auditVerifyCmd) Run(ctx context.Context, k *kong.Context) error {
 		if key == "" {
 			var err error
 			if key, err = s.AuditKey(ctx); err != nil {
-				return fmt.Errorf("no --key, and no node to ask for it: %w", err)
+				return message.New("Give the public key with --key, because it could not be read from a node: %w", err)
 			}
-			fmt.Fprintf(k.Stderr, "This key came from the node, where an attacker could replace it too: store it with the checkpoint, and pass it as --key.\n")
+			fmt.Fprintf(k.Stderr, "The public key came from the node, where an attacker could have replaced it. Store it with the checkpoint, and pass it as --key next time.\n")
 		}
 		if c.Trail != "" {
 			return c.here(s.Out, key, fileTrail(c.Trail))
@@ -127,9 +128,9 @@ func (c *auditVerifyCmd) onNode(ctx context.Context, s *Conn) error {
 	}
 	switch {
 	case !v.Valid && v.BrokenAt != nil:
-		return fmt.Errorf("the audit trail is broken at entry %d", *v.BrokenAt)
+		return message.New("The audit trail is broken at entry %d: an entry was changed or is missing.", *v.BrokenAt)
 	case !v.Valid:
-		return errors.New("the audit trail is broken")
+		return message.New("The audit trail is broken: an entry was changed or is missing.")
 	case s.Format == OutputTable:
 		_, err = fmt.Fprintf(s.Out, "%s is intact: %d entries.\n", whose, v.Entries)
 	}
@@ -156,7 +157,7 @@ func (c *auditVerifyCmd) here(out io.Writer, key string, trail func(account stri
 			return fmt.Errorf("%s: %w", c.Checkpoint, err)
 		}
 		if account != "" && account != point.Account {
-			return UsageError{fmt.Errorf("%s belongs to account %s, not %s", c.Checkpoint, visible(point.Account), visible(account))}
+			return UsageError{message.New("The checkpoint %s belongs to account %s, not %s.", c.Checkpoint, visible(point.Account), visible(account))}
 		}
 		account, checkpoints = point.Account, append(checkpoints, point)
 	}
@@ -165,15 +166,15 @@ func (c *auditVerifyCmd) here(out io.Writer, key string, trail func(account stri
 	case err != nil:
 		return err
 	case last.AccountSeq == nil:
-		return errors.New("the trail has no entries")
+		return message.New("The audit trail has no entries.")
 	case account != "" && *last.Account != account:
-		return UsageError{fmt.Errorf("%s is the trail of %s and not of %s", c.Trail, visible(*last.Account), visible(account))}
+		return UsageError{message.New("%s is the audit trail of %s, not of %s.", c.Trail, visible(*last.Account), visible(account))}
 	case c.Output == OutputJSON:
 		return WriteJSON(out, client.AuditVerification{Valid: true, Entries: *last.AccountSeq})
 	}
 	text := fmt.Sprintf("The audit trail of %s is intact: %d entries.", visible(*last.Account), *last.AccountSeq)
 	for _, p := range checkpoints {
-		text += fmt.Sprintf(" Its first %d are those of %s, as the checkpoint says.", p.Seq, p.At.Format(time.RFC3339))
+		text += fmt.Sprintf(" Its first %d entries match the checkpoint of %s.", p.Seq, p.At.Format(time.RFC3339))
 	}
 	_, err = fmt.Fprintln(out, text)
 	return err

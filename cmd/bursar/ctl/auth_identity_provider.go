@@ -2,12 +2,12 @@ package ctl
 
 import (
 	"context"
-	"errors"
 	"strings"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type idpCmd struct {
@@ -41,7 +41,7 @@ type idpSetCmd struct {
 func (c *idpSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	p := client.IdentityProvider{ID: c.ID, Issuer: c.Issuer, ClientID: c.ClientID, Domains: c.Domain, GroupsClaim: c.GroupsClaim}
 	if c.MoveKeys && len(c.Group) == 0 && !c.Replace {
-		return UsageError{errors.New("--move-keys is for the groups beside it: give each with --group")}
+		return UsageError{message.New("--move-keys applies only to the groups in the same command. Name each with --group.")}
 	}
 	var err error
 	if p.Roles, err = parseGroupRoles(c.Group, c.Account, c.MoveKeys); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/login"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type loginCmd struct {
@@ -91,7 +92,7 @@ func chargedText(l *login.Login) string {
 	return "AI calls are charged to " + visible(l.Entity) + "."
 }
 
-var errNoLogin = UsageError{errors.New("you are not logged in: run bursar login URL")}
+var errNoLogin = UsageError{message.New("You are not logged in. Run bursar login URL.")}
 
 type logoutCmd struct {
 	Force bool `env:"-" help:"Forget the login even if the cluster cannot be told. It then stays valid until it expires."`
@@ -106,7 +107,7 @@ func (c *logoutCmd) Run(ctx context.Context, k *kong.Context) error {
 		return errNoLogin
 	}
 	if err := at.Login.Revoke(ctx); err != nil && !c.Force {
-		return fmt.Errorf("the login could not be ended; retry, or give --force: %w", err)
+		return message.New("The cluster could not end your login: %w\nRetry, or add --force to log out on this machine only.", err)
 	}
 	if err := login.DefaultStore().Update(ctx, func(all *login.Contexts) error {
 		if c := all.Contexts[at.name]; c != nil {
@@ -321,9 +322,9 @@ func (c *contextSetCmd) Run(ctx context.Context) error {
 		x := cmp.Or(all.Contexts[c.Name], &login.Context{})
 		switch {
 		case x.Login != nil && (c.Admin != "" || c.TokenFile != "" || c.Account != nil):
-			return UsageError{fmt.Errorf("context %s has a login, which is for its own cluster and account; choose another name", c.Name)}
+			return UsageError{message.New("The context %s belongs to a login, so its cluster, account and token cannot be changed. Choose another name.", c.Name)}
 		case c.Name == "" || x.Admin == "" && c.Admin == "":
-			return UsageError{errors.New("a new context needs a name and --admin")}
+			return UsageError{message.New("A new context needs a name and --admin.")}
 		case c.Admin != "":
 			x.Admin = WithScheme([]string{c.Admin})[0]
 		}
@@ -346,7 +347,7 @@ func (c *contextDeleteCmd) Run(ctx context.Context) error {
 		}
 		if x.Login != nil {
 			if err := x.Login.Revoke(ctx); err != nil {
-				return fmt.Errorf("its login could not be ended; retry, or run %s first: %w", input.Command("logout --force --context %s", c.Name), err)
+				return message.New("The context's login could not be ended: %w\nRetry, or first run: %s", err, input.Command("logout --force --context %s", c.Name))
 			}
 		}
 		if delete(all.Contexts, c.Name); all.Current == c.Name {

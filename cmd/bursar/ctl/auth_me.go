@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // meCmd is about what a person signs in with. Only the person may change it, so each command signs in, and
@@ -80,7 +81,7 @@ func askSecret(k *kong.Context, question string) (string, error) {
 		return line, nil
 	}
 	if err == nil || errors.Is(err, io.EOF) {
-		err = UsageError{fmt.Errorf("standard input has no line for %q", strings.TrimSuffix(question, ": "))}
+		err = UsageError{message.New("Standard input ended before the prompt %q. Give one line for each prompt, or use a terminal.", strings.TrimSuffix(question, ": "))}
 	}
 	return "", err
 }
@@ -207,7 +208,7 @@ func (c *myEmailCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		err := s.ChangeMyEmail(ctx, c.To)
 		if err == nil {
-			fmt.Fprintf(k.Stderr, "A link is on its way to %s. Open it within an hour, or give it to --confirm.\n", visible(c.To))
+			fmt.Fprintf(k.Stderr, "A confirmation link was sent to %s. Open it within an hour, or pass it to --confirm.\n", visible(c.To))
 		}
 		return err
 	})
@@ -231,7 +232,7 @@ func (c *myPasswordCmd) Run(ctx context.Context, k *kong.Context) error {
 			return err
 		}
 		if again, err := askSecret(k, "Repeat it: "); err != nil || again != next {
-			return errors.Join(err, errors.New("the passwords do not match; nothing has changed"))
+			return errors.Join(err, message.New("The passwords do not match. Nothing was changed."))
 		}
 		return s.SetPassword(ctx, client.NewPassword{Old: old, New: next})
 	})

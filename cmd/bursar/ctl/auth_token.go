@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type tokenCmd struct {
@@ -59,7 +59,7 @@ type tokenCreateCmd struct {
 func (c *tokenCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 	expires := c.ExpiresAt.orNil()
 	if c.ExpiresIn < 0 {
-		return UsageError{fmt.Errorf("--expires-in cannot be negative")}
+		return UsageError{message.New("--expires-in cannot be negative.")}
 	}
 	if c.ExpiresIn > 0 {
 		t := time.Now().Add(c.ExpiresIn).UTC().Truncate(time.Second)
@@ -82,7 +82,7 @@ func (c *tokenCreateCmd) checkScope(k *kong.Context) error {
 	}
 	applying, err := lineOf(k).contextFor(c.Admin, &c.TokenFlags)
 	if applying != nil {
-		return UsageError{errors.New("say what the token covers: give --account ID, or --all-accounts")}
+		return UsageError{message.New("Choose which accounts the token can access. Give --account ID or --all-accounts.")}
 	}
 	return err
 }
@@ -120,5 +120,5 @@ func accessTokensOf(ctx context.Context, s *Conn, member string) string {
 	if len(names) == 0 {
 		return ""
 	}
-	return "These access tokens that they created end too, and so does any backend that uses one: " + strings.Join(names, ", ") + "."
+	return "These access tokens that they created are revoked too, so any backend that uses one stops working: " + strings.Join(names, ", ") + "."
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/trust"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/jwt"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type trustCmd struct {
@@ -197,7 +198,7 @@ func keyNamed(ctx context.Context, s *Conn, account, name string) (string, error
 			return k.ID, nil
 		}
 	}
-	return "", UsageError{errors.New("its key is neither in the file nor in the cluster; give ENTITY/NAME or an id (key_…)")}
+	return "", UsageError{message.New("The trust's key is neither in the file nor in the cluster. Give it as ENTITY/NAME, or by its ID (key_…).")}
 }
 
 func (w *fileWriter) trust(ctx context.Context, t *trustEntry) error {

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type assignmentCmd struct {
@@ -33,7 +34,7 @@ type assignmentRow struct {
 var assignmentColumns = []column[assignmentRow]{
 	{title: "BUDGET", cell: func(r assignmentRow) string { return r.ID }},
 	{title: "ENTITY", cell: func(r assignmentRow) string { return withSubject(r.Entity, r.Subject) }},
-	{title: "CAPABILITY", cell: func(r assignmentRow) string { return withModels(r.Capability, r.Models) }},
+	{title: "METRIC", cell: func(r assignmentRow) string { return withModels(r.Capability, r.Models) }},
 	{title: "LIMIT", number: true, cell: func(r assignmentRow) string { return formatLimit(r.Limit, r.capability.Decimals) }},
 	{title: "UNIT", cell: func(r assignmentRow) string { return r.capability.Unit }},
 	{title: "EVERY", cell: func(r assignmentRow) string { return describeCadence(r.Cadence) }},
@@ -80,7 +81,7 @@ func (p periodFlag) String() string { return client.ParseCadence(string(p)).Ever
 // checkCount says what is wrong with the period's count.
 func (p periodFlag) checkCount() (err error) {
 	storedCadence(client.ParseCadence(string(p))).Check(func(field, format string, args ...any) {
-		err = fmt.Errorf("%s: the %s %s", string(p), field, fmt.Sprintf(format, args...))
+		err = message.New("%s: %s", string(p), message.New(format, args...))
 	})
 	return err
 }
@@ -184,7 +185,7 @@ type assignmentListCmd struct {
 
 type assignmentFilterFlags struct {
 	Entity     string  `help:"Only for this entity."`
-	Capability string  `aliases:"metric" help:"Only for this capability."`
+	Capability string  `aliases:"metric" help:"Only for this metric."`
 	Subject    subject `help:"Only for this member or value of a subject." placeholder:"NAME:VALUE"`
 }
 

@@ -36,7 +36,7 @@ func (r balanceRow) leased() string {
 
 var balanceColumns = []column[balanceRow]{
 	{title: "ENTITY", cell: func(r balanceRow) string { return withSubject(r.Entity, r.Subject) }},
-	{title: "CAPABILITY", cell: func(r balanceRow) string { return withModels(r.Capability, r.Models) }},
+	{title: "METRIC", cell: func(r balanceRow) string { return withModels(r.Capability, r.Models) }},
 	{title: "SCOPE", cell: func(r balanceRow) string { return strings.Join(r.Scope, ",") }},
 	{title: "EVERY", cell: func(r balanceRow) string { return describeCadence(r.Cadence) }},
 	{title: "ENFORCEMENT", cell: func(r balanceRow) string { return r.Enforcement }},

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // A command or a file takes what it leaves out of a cadence from the budget that it changes; see change.MeantCadence.
@@ -115,7 +116,7 @@ func (s *Conn) readCadences(ctx context.Context, account string, budgets []clien
 	}
 	stored, err := s.budgetsLike(ctx, account, budgets)
 	if err != nil && !isHidden(err) {
-		return nil, fmt.Errorf("reading the time zones of existing budgets: %w", err)
+		return nil, message.New("The time zones of the existing budgets could not be read: %w", err)
 	}
 	found := &existingCadences{of: map[string][]client.Cadence{}, defaults: map[[2]string][]client.Default{}}
 	for _, x := range stored {
@@ -127,7 +128,7 @@ func (s *Conn) readCadences(ctx context.Context, account string, budgets []clien
 	if len(budgets) > maxReadSingly || slices.ContainsFunc(budgets, func(a client.Assignment) bool { return a.Subject != "" }) {
 		defaults, err := storedAs[client.Default](ctx, s, "defaults", account)
 		if err != nil && !isHidden(err) {
-			return nil, fmt.Errorf("reading the default's time zone, since none is given: %w", err)
+			return nil, message.New("No time zone was given, and that of the default budget could not be read: %w", err)
 		}
 		for _, d := range defaults {
 			key := [2]string{d.Subject, d.Under}

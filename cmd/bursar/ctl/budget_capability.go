@@ -2,8 +2,6 @@ package ctl
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -13,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 var entityTypeColumns = []column[client.EntityType]{
@@ -27,12 +26,12 @@ var entityTypeColumns = []column[client.EntityType]{
 }
 
 type capabilityCmd struct {
-	Set  capabilitySetCmd  `cmd:"" help:"Create a capability, or change its rate. Unit and decimals cannot change later."`
-	List capabilityListCmd `cmd:"" help:"List capabilities."`
+	Set  capabilitySetCmd  `cmd:"" help:"Create a metric, or change its rate. Unit and decimals cannot change later."`
+	List capabilityListCmd `cmd:"" help:"List metrics."`
 }
 
 var capabilityColumns = []column[client.Capability]{
-	{title: "CAPABILITY", cell: func(c client.Capability) string { return c.ID }},
+	{title: "METRIC", cell: func(c client.Capability) string { return c.ID }},
 	{title: "UNIT", cell: func(c client.Capability) string { return c.Unit }},
 	{title: "DECIMALS", number: true, cell: func(c client.Capability) string { return strconv.Itoa(c.Decimals) }},
 	{title: "BUILT-IN", cell: func(c client.Capability) string { return yes(c.Builtin) }},
@@ -41,7 +40,7 @@ var capabilityColumns = []column[client.Capability]{
 }
 
 type capabilitySetCmd struct {
-	Capability string `arg:"" help:"ID of the capability."`
+	Capability string `arg:"" help:"ID of the metric."`
 	Unit       string `help:"Name of its unit, such as image or second."`
 	Decimals   int    `help:"Decimal places that amounts may have." default:"0"`
 	rateFlags
@@ -89,7 +88,7 @@ type rateFlags struct {
 	NotDerived bool     `names:"from_cost" xor:"derived" help:"Stop deriving it from cost."`
 }
 
-var errNoUsualRate = errors.New("--model-rate needs --per-usd, the rate of all other models")
+var errNoUsualRate = message.New("--model-rate needs --per-usd, which sets the rate of all other models.")
 
 func (f *rateFlags) fromCost() (*client.FromCost, error) {
 	if f.NotDerived && len(f.ModelRate) > 0 {
@@ -102,7 +101,7 @@ func (f *rateFlags) fromCost() (*client.FromCost, error) {
 	for _, text := range f.ModelRate {
 		models, rate, ok := strings.Cut(text, "=")
 		if !ok {
-			return nil, UsageError{fmt.Errorf("--model-rate is %q; write models and their rate, such as 'claude-opus-*=150'", text)}
+			return nil, UsageError{message.New("--model-rate %q must give models and their rate, such as 'claude-opus-*=150'.", text)}
 		}
 		from.Exceptions = append(from.Exceptions, client.RateException{Models: strings.Split(models, ","), Rate: rate})
 	}
@@ -129,11 +128,11 @@ func parseFeatureRates(texts []string) (*map[string]string, error) {
 	for _, text := range texts {
 		at := strings.LastIndexByte(text, '=') // an id may have one
 		if at <= 0 {
-			return nil, UsageError{fmt.Errorf("--feature-rate is %q; write a metric and the price of one unit, such as images=10", text)}
+			return nil, UsageError{message.New("--feature-rate %q must give a metric and its price, such as images=10.", text)}
 		}
 		feature := text[:at]
 		if _, isKnown := rates[feature]; isKnown {
-			return nil, UsageError{fmt.Errorf("--feature-rate names %q twice; give each feature one price", feature)}
+			return nil, UsageError{message.New("--feature-rate names %q twice. Give each feature one price.", feature)}
 		}
 		rates[feature] = text[at+1:]
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type creditCmd struct {
@@ -87,7 +88,7 @@ func (c *creditGrantCmd) Run(ctx context.Context, k *kong.Context) error {
 		g.Renews = new(client.ParseCadence(c.Renews))
 		g.Renews.Timezone, g.Renews.Anchor = c.Timezone, c.Anchor.orNil()
 	} else if c.Timezone != "" || c.Anchor.orNil() != nil {
-		return UsageError{errors.New("--anchor and --timezone say when a grant renews; add --renews, or leave them out")}
+		return UsageError{message.New("--anchor and --timezone say when a grant renews. Add --renews, or leave them out.")}
 	}
 	return c.With(k, func(s *Conn) error {
 		capability, err := c.find(ctx, s, budgetUse{credits: true, adds: true})
@@ -266,7 +267,7 @@ func (c *creditStatementCmd) Run(ctx context.Context, k *kong.Context) error {
 	f := c.filter()
 	inMoney := c.By != "" || c.Output == outputCSV
 	if inMoney && f.Subject != "" {
-		return UsageError{errors.New("--subject goes with neither --by nor -o csv; leave it out, and each end user has a row")}
+		return UsageError{message.New("--subject cannot be combined with --by or -o csv. Leave it out to get a row for each end user.")}
 	}
 	return withAdmin(c.Admin, &c.TokenFlags, c.Output, k, func(s *Conn) error {
 		if inMoney {
@@ -322,7 +323,7 @@ func describeCredits(b client.CreditBalance, amount func(int64) string) string {
 		text += fmt.Sprintf("; %s expire at %s", amount(e.Amount), at(&e.At))
 	}
 	if e := b.NextRenewal; e != nil {
-		text += fmt.Sprintf("; %s granted at %s", amount(e.Amount), at(&e.At))
+		text += fmt.Sprintf("; %s will be granted at %s", amount(e.Amount), at(&e.At))
 	}
 	return text
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type defaultCmd struct {
@@ -98,7 +99,7 @@ func (s *Conn) putDefault(ctx context.Context, account string, d client.Default)
 	if keepsTeams || needsZone || hasAnchor {
 		was, err = listedOr(ctx, s, account, d.ID, s.Default)
 		if err != nil && !isHidden(err) {
-			return was, fmt.Errorf("reading the default's time zone and team limits: %w", err)
+			return was, message.New("The default budget's time zone and team limits could not be read: %w", err)
 		}
 	}
 	if keepsTeams {
@@ -116,7 +117,7 @@ func (s *Conn) putDefault(ctx context.Context, account string, d client.Default)
 			_, err = first(s.Defaults(ctx, account), 1)
 		}
 		if err != nil && !errors.Is(err, client.ErrNotFound) {
-			return was, fmt.Errorf("reading the default's time zone, since none is given: %w", err)
+			return was, message.New("No time zone was given, and that of the default budget could not be read: %w", err)
 		}
 	}
 	s.inheritCadences(ctx, account, d.Budgets, was.Budgets)
@@ -142,12 +143,12 @@ type defaultSetCmd struct {
 	Type     string        `names:"type subject" xor:"each" help:"For each entity of this type; key: for each API key."`
 	Subject  string        `names:"type subject" xor:"each" help:"For each value of this subject: member, end_user, session, or a tag's name." placeholder:"NAME"`
 	Under    string        `help:"Only below this entity." placeholder:"ENTITY"`
-	Budget   []string      `names:"budgets" sep:"none" needed:"" help:"A budget, such as usd=20/day or usd=5/day@claude-opus-*; repeatable." placeholder:"CAPABILITY=LIMIT/PERIOD"`
+	Budget   []string      `names:"budgets" sep:"none" needed:"" help:"A budget, such as usd=20/day or usd=5/day@claude-opus-*; repeatable." placeholder:"METRIC=LIMIT/PERIOD"`
 	Options  budgetOptions `embed:"" envprefix:"BURSAR_"`
 	Max      int           `help:"How many values the subject may have; 100,000 if omitted." placeholder:"N"`
 	IdleDays int           `help:"Days without spend after which a value is forgotten; 35 if omitted." placeholder:"N"`
 
-	ApprovalLimit map[string]string `names:"approval_limits" help:"With --type or --subject member: how much leads may add to each one's budget in a period, such as usd=50; repeatable." placeholder:"CAPABILITY=AMOUNT"`
+	ApprovalLimit map[string]string `names:"approval_limits" help:"With --type or --subject member: how much leads may add to each one's budget in a period, such as usd=50; repeatable." placeholder:"METRIC=AMOUNT"`
 
 	CustomerManaged bool  `negatable:"" help:"Let embedded views change it, and go beyond it. Otherwise it is their ceiling."`
 	Backfill        *bool `negatable:"" env:"-" help:"Each new budget counts usage so far this period. Default for a new default: on."`

@@ -21,7 +21,7 @@ type defaultSimulateCmd struct {
 	Type     string `xor:"each" help:"For each entity of this type; key: for each API key."`
 	Subject  string `xor:"each" help:"For each value of this subject; member if omitted." placeholder:"NAME"`
 	Under    string `help:"Only below this entity." placeholder:"ENTITY"`
-	Budget   string `env:"-" default:"usd=unlimited/day" help:"The budget to try, such as usd=15/day or usd=5/day@claude-opus-*." placeholder:"CAPABILITY=LIMIT/PERIOD"`
+	Budget   string `env:"-" default:"usd=unlimited/day" help:"The budget to try, such as usd=15/day or usd=5/day@claude-opus-*." placeholder:"METRIC=LIMIT/PERIOD"`
 	Timezone string `help:"Where its periods begin; if omitted, that of a default like it, or else the account's." placeholder:"ZONE"`
 	From     moment `help:"Only periods from this time on; 30 days if omitted." placeholder:"TIME"`
 	To       moment `help:"Only periods before this time." placeholder:"TIME"`
@@ -64,7 +64,7 @@ func (s *Conn) printSimulatedDefault(ctx context.Context, x *client.DefaultSimul
 	}
 	fmt.Fprintf(s.Out, "A limit of %s would have stopped %d of %d.\n", formatAmount(*x.Budget.Limit, decimals), out.Stopped, out.Spenders)
 	if out.Exempt > 0 {
-		fmt.Fprintf(s.Out, "Another %d passed it, but it would not apply to them.\n", out.Exempt)
+		fmt.Fprintf(s.Out, "Another %d exceeded it, but it would not apply to them.\n", out.Exempt)
 	}
 	if len(out.Items) == 0 {
 		return nil

@@ -3,7 +3,6 @@ package ctl
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type defaultTeamCmd struct {
@@ -33,7 +33,7 @@ exception still wins:
 
 func (c *defaultTeamCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.Remove == (len(c.Limits) > 0) {
-		return UsageError{errors.New("give either the team's limit, such as usd=50/day, or --remove without a limit")}
+		return UsageError{message.New("Give either the team's limit, such as usd=50/day, or --remove.")}
 	}
 	return c.With(k, func(s *Conn) error {
 		stored, err := s.Default(ctx, c.Account, c.ID)
@@ -66,7 +66,7 @@ func (c *defaultTeamCmd) edit(ctx context.Context, s *Conn, stored client.Defaul
 		}
 		if len(cadencesLike(b, stored.Budgets)) == 0 {
 			kinds := mapped(stored.Budgets, func(b client.Budget) string { return change.BudgetOf(change.ObjectOf(b)).Kind() })
-			return w, UsageError{fmt.Errorf("%s: default %s has only %s; give a limit for that", text, c.ID, change.Some(kinds))}
+			return w, UsageError{message.New("%s matches no budget of the default %s. Give a limit for one that it has: %s.", text, c.ID, change.Some(kinds))}
 		}
 		limits = append(limits, client.TeamLimit{Entity: c.Team, Capability: b.Capability, Limit: b.Limit, Cadence: b.Cadence, Models: b.Models})
 	}

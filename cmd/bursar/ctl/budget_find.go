@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // budgetRef names a budget in a command: by its id, or by who has it.
@@ -48,9 +49,9 @@ func (ref *budgetRef) find(ctx context.Context, s *Conn, use budgetUse) (client.
 	}
 	switch {
 	case len(all) == 0 && use.credits:
-		return client.Capability{}, fmt.Errorf("%s has no such budget that never resets, which credits need; see %s", visible(ref.Assignment), input.Command("budget list %s", ref.Account))
+		return client.Capability{}, message.New("%s has no budget that can hold credits. Give it a plan or a budget that never resets, or check the name with: %s", visible(ref.Assignment), input.Command("budget list %s", ref.Account))
 	case len(all) == 0:
-		return client.Capability{}, fmt.Errorf("%s has no such budget that you may read; see %s", visible(ref.Assignment), input.Command("budget list %s", ref.Account))
+		return client.Capability{}, message.New("No matching budget was found for %s. To see the budgets that you may read, run: %s", visible(ref.Assignment), input.Command("budget list %s", ref.Account))
 	case len(all) > 1:
 		names := mapped(all, func(b client.Assignment) string {
 			name := identityOf(&b).Name()
@@ -59,7 +60,7 @@ func (ref *budgetRef) find(ctx context.Context, s *Conn, use budgetUse) (client.
 			}
 			return b.ID + "  " + visible(name)
 		})
-		return client.Capability{}, UsageError{fmt.Errorf("%s has %d budgets; add --metric or --period, or give one's ID:\n  %s", visible(ref.Assignment), len(all), strings.Join(names, "\n  "))}
+		return client.Capability{}, UsageError{message.New("%s has %d budgets. Choose one with --metric or --period, or give its ID:\n  %s", visible(ref.Assignment), len(all), strings.Join(names, "\n  "))}
 	}
 	ref.Assignment = all[0].ID
 	return s.capability(ctx, all[0].Capability)
@@ -127,11 +128,11 @@ func (s *Conn) admitToOnlyDefault(ctx context.Context, account, subject string) 
 		return nil
 	}
 	if slices.ContainsFunc(defaults, func(d client.Default) bool { return d.Under != defaults[0].Under }) {
-		return fmt.Errorf("%s has no budget yet, and several defaults could give one; choose with: %s", visible(value), input.Command("default admit %s DEFAULT %s", account, value))
+		return message.New("%s has no budget yet, and several default budgets could apply. Choose one with: %s", visible(value), input.Command("default admit %s DEFAULT %s", account, value))
 	}
 	if _, err := s.PutSubjectValue(ctx, account, defaults[0].ID, value); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.warnings, "warning: %s has made no call yet, and now has the budgets of default %s; check the spelling\n", visible(value), visible(defaults[0].ID))
+	fmt.Fprintf(s.warnings, "warning: %s has never made a call, so check the spelling; it now has the budgets of default %s\n", visible(value), visible(defaults[0].ID))
 	return nil
 }

@@ -3,12 +3,12 @@ package ctl
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // budgetOptions are the flags of a budget wherever it is written: for an entity, a key, a policy or a default. They
@@ -58,7 +58,7 @@ func (o *budgetOptions) applyTo(ctx context.Context, s *Conn, budgets []client.B
 			return err
 		}
 		if b.LowBalance != 0 && resets(*b) {
-			return UsageError{errors.New("a low balance is for credit grants, which need a budget that never resets, such as credits=0/never")}
+			return UsageError{message.New("A low-balance alert works only with credits, which need a budget that never resets, such as credits=0/never.")}
 		}
 	}
 	return nil
@@ -70,7 +70,7 @@ func (s *Conn) flagAmount(ctx context.Context, of, flag, text string) (int64, er
 		return 0, nil
 	}
 	if of == "" {
-		return 0, UsageError{fmt.Errorf("%s needs the --budget that it is for", flag)}
+		return 0, UsageError{message.New("%s applies to a budget. Add --budget.", flag)}
 	}
 	capability, err := s.capability(ctx, of)
 	if err != nil {
@@ -91,7 +91,7 @@ func (s *Conn) budgetsWith(ctx context.Context, texts []string, o *budgetOptions
 		return nil, err
 	}
 	if len(budgets) == 0 && s.changes != nil && s.changes.namesOptions {
-		needsBudget := errors.New("options such as --soft and --timezone need the --budget that they are for")
+		needsBudget := message.New("Options such as --soft and --timezone apply to a budget. Add --budget.")
 		if s.changes.edit == nil || s.changes.edit.resets {
 			return nil, UsageError{needsBudget}
 		}
@@ -103,7 +103,7 @@ func (s *Conn) budgetsWith(ctx context.Context, texts []string, o *budgetOptions
 
 // budgetFlags are budgets as a person writes them.
 type budgetFlags struct {
-	Budget []string `names:"budgets" sep:"none" help:"A budget of its own, such as usd=5.00/month or usd=2/5h, or for some models as usd=5.00/month@claude-opus-*; repeatable." placeholder:"CAPABILITY=LIMIT/PERIOD"`
+	Budget []string `names:"budgets" sep:"none" help:"A budget of its own, such as usd=5.00/month or usd=2/5h, or for some models as usd=5.00/month@claude-opus-*; repeatable." placeholder:"METRIC=LIMIT/PERIOD"`
 }
 
 // parseBudgets reads the flags --budget.
@@ -123,7 +123,7 @@ func (s *Conn) parseBudget(ctx context.Context, text, where string) (b client.Bu
 	name, rest, named := strings.Cut(text, "=")
 	amount, every, cut := strings.Cut(rest, "/")
 	if !named || !cut {
-		return b, UsageError{fmt.Errorf("%s: write it as CAPABILITY=LIMIT/PERIOD, such as usd=5.00/month", text)}
+		return b, UsageError{message.New("%s: A budget must have the form METRIC=LIMIT/PERIOD, such as usd=5.00/month.", text)}
 	}
 	capability, err := s.capability(ctx, name)
 	if err != nil {

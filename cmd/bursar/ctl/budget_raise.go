@@ -10,6 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type raiseCmd struct {
@@ -46,7 +47,7 @@ type endFlags struct {
 
 func (f *endFlags) time() (*time.Time, error) {
 	if f.For < 0 {
-		return nil, UsageError{fmt.Errorf("--for cannot be negative")}
+		return nil, UsageError{message.New("--for cannot be negative.")}
 	}
 	if f.For > 0 {
 		t := time.Now().Add(f.For).UTC().Truncate(time.Second)
@@ -67,7 +68,7 @@ type raiseCreateCmd struct {
 
 func (c *raiseCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 	if strings.HasPrefix(c.ID, "rse_") {
-		return UsageError{errors.New("--id: rse_ begins the IDs that Bursar chooses; use another")}
+		return UsageError{message.New("--id cannot begin with rse_, which is reserved for generated IDs. Choose another ID.")}
 	}
 	until, err := c.time()
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type requestCmd struct {
@@ -85,7 +86,7 @@ type requestCreateCmd struct {
 	Assignment string `arg:"" optional:"" help:"ID of the budget, from bursar member home or bursar key balance. Default: your own budget with the least remaining."`
 	Amount     string `arg:"" optional:"" help:"How much more, such as 250.00."`
 	More       string `name:"amount" help:"How much more, in place of the argument." env:"-" placeholder:"AMOUNT"`
-	Capability string `help:"Capability of your own budget, or of one that you cannot read." default:"usd" env:"-"`
+	Capability string `help:"Metric of your own budget, or of one that you cannot read." default:"usd" env:"-"`
 	Reason     string `help:"Reason, shown to the approver." placeholder:"TEXT"`
 	endFlags
 	AdminFlags
@@ -93,7 +94,7 @@ type requestCreateCmd struct {
 
 func (c *requestCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 	if (c.Amount == "") == (c.More == "") {
-		return UsageError{errors.New("give the amount exactly once, such as --amount 5")}
+		return UsageError{message.New("Give the amount exactly once, such as --amount 5.")}
 	}
 	until, err := c.time()
 	if err != nil {
@@ -128,7 +129,7 @@ func (c *requestCreateCmd) budget(ctx context.Context, s *Conn) (client.Capabili
 		return capability, err
 	}
 	if err != nil {
-		return client.Capability{}, fmt.Errorf("name the budget, because your own cannot be read: %w", err)
+		return client.Capability{}, message.New("Name the budget to raise, because your own budgets could not be read: %w", err)
 	}
 	var least *int64
 	for _, b := range home.Budgets {
@@ -137,7 +138,7 @@ func (c *requestCreateCmd) budget(ctx context.Context, s *Conn) (client.Capabili
 		}
 	}
 	if least == nil {
-		return client.Capability{}, UsageError{fmt.Errorf("you have no %s budget of your own; name one of those that %s lists", c.Capability, input.Command("member home %s", c.Account))}
+		return client.Capability{}, UsageError{message.New("You have no %s budget of your own. Name one of the budgets that %s lists.", c.Capability, input.Command("member home %s", c.Account))}
 	}
 	return s.capability(ctx, c.Capability)
 }
@@ -200,7 +201,7 @@ func (s *Conn) requested(ctx context.Context, account, id string) (client.Capabi
 			return s.capability(ctx, r.Capability)
 		}
 	}
-	return client.Capability{}, fmt.Errorf("account %q has no pending request %q", account, id)
+	return client.Capability{}, message.New("The account %q has no pending request %q.", account, id)
 }
 
 type requestDenyCmd struct {

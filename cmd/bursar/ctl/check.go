@@ -15,6 +15,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // callFlags describe a call.
@@ -23,7 +24,7 @@ type callFlags struct {
 	Entities []string `arg:"" optional:"" name:"entity" help:"Entities that make the call."`
 
 	Key    string            `help:"The caller's API key, instead of account and entities." placeholder:"bk_…"`
-	Usage  map[string]string `short:"u" mapsep:"," help:"Amounts, such as tokens=1200 or usd=0.25; if omitted, one request of unknown cost." placeholder:"CAPABILITY=AMOUNT"`
+	Usage  map[string]string `short:"u" mapsep:"," help:"Amounts, such as tokens=1200 or usd=0.25; if omitted, one request of unknown cost." placeholder:"METRIC=AMOUNT"`
 	Raw    bool              `help:"Amounts are integers in the smallest unit."`
 	Model  string            `help:"Model that is called."`
 	Member string            `help:"Member that the call is made for."`
@@ -42,7 +43,7 @@ func (f *callFlags) usage(ctx context.Context, s *Conn) (client.Usage, error) {
 		if !f.Raw {
 			c, err := s.capability(ctx, id)
 			if errors.Is(err, client.ErrForbidden) {
-				return nil, UsageError{fmt.Errorf("this token may not read the decimals of %s: give amounts in the smallest unit with --raw", id)}
+				return nil, UsageError{message.New("This token may not look up the metric %s. Add --raw, and give amounts as whole numbers without a decimal point, as the API takes them.", id)}
 			}
 			if err != nil {
 				return nil, err
@@ -136,11 +137,11 @@ func showDecision(ctx context.Context, s *Conn, d *client.CheckResponse) error {
 			continue
 		}
 		if w.Code == string(client.CodeEntityUnknown) {
-			fmt.Fprintf(s.Out, "warning: %s: %s does not exist, so at most a default's limit applies; compare the entity IDs with bursar tree\n", w.Code, visible(w.Entity))
+			fmt.Fprintf(s.Out, "warning: %s: %s does not exist, so only a default budget can limit it; compare the entity IDs with bursar tree\n", w.Code, visible(w.Entity))
 			continue
 		}
 		if w.Code == client.WarningEntityForeign {
-			fmt.Fprintf(s.Out, "warning: %s: %s is outside the customer that pays, and is not charged\n", w.Code, visible(w.Entity))
+			fmt.Fprintf(s.Out, "warning: %s: %s does not belong to the paying customer, so it is not charged\n", w.Code, visible(w.Entity))
 			continue
 		}
 		dec := s.decimals(ctx, w.Capability).Decimals
@@ -175,7 +176,7 @@ type chainRow struct {
 var chainColumns = []column[chainRow]{
 	{title: "ENTITY", cell: func(r chainRow) string { return r.Entity }},
 	{title: "TYPE", cell: func(r chainRow) string { return r.Type }},
-	{title: "CAPABILITY", cell: func(r chainRow) string { return r.Capability }},
+	{title: "METRIC", cell: func(r chainRow) string { return r.Capability }},
 	{title: "SCOPE", cell: func(r chainRow) string { return strings.Join(r.Scope, ",") }},
 	{title: "EVERY", cell: func(r chainRow) string { return describeCadence(r.Cadence) }},
 	{title: "ENFORCEMENT", cell: func(r chainRow) string { return r.Enforcement }},

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/amount"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // unlimited is how a person writes that there is no limit.
@@ -22,18 +23,18 @@ const unlimited = change.Unlimited
 func parseAmount(s string, decimals int) (int64, error) {
 	whole, fraction, dotted := strings.Cut(s, ".")
 	if !digits(whole) || dotted && !digits(fraction) {
-		return 0, fmt.Errorf("%q is not an amount: use digits, with optional _ separators and one decimal point, such as 1_000.50", s)
+		return 0, message.New("%q is not an amount. Write a number without a sign, currency or commas, such as 1000.50 or 1_000.50.", s)
 	}
 	whole, fraction = strings.ReplaceAll(whole, "_", ""), strings.ReplaceAll(fraction, "_", "")
 	if len(fraction) > decimals {
 		if decimals == 0 {
-			return 0, fmt.Errorf("%q has decimals, and this capability has none", s)
+			return 0, message.New("%q has decimals, but this metric takes only whole numbers.", s)
 		}
-		return 0, fmt.Errorf("%q has %d decimals, at most %d are allowed", s, len(fraction), decimals)
+		return 0, message.New("%q has %d decimals. Use at most %d.", s, len(fraction), decimals)
 	}
 	n, err := strconv.ParseInt(whole+fraction+strings.Repeat("0", decimals-len(fraction)), 10, 64)
 	if errors.Is(err, strconv.ErrRange) || n > fsm.MaxAmount {
-		return 0, fmt.Errorf("%q is more than the largest amount, %s", s, formatAmount(fsm.MaxAmount, decimals))
+		return 0, message.New("%q is too large. The maximum is %s.", s, formatAmount(fsm.MaxAmount, decimals))
 	}
 	return n, err
 }

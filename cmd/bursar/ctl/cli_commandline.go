@@ -13,6 +13,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // commandLine is a command line as far as it can be read without parsing values. It may be incomplete.
@@ -156,7 +157,7 @@ func parseDuration(text string) (time.Duration, error) {
 	}
 	d, err := time.ParseDuration(inHours)
 	if err != nil {
-		return 0, fmt.Errorf("expected duration but got %q: write it as 90s, 15m, 12h or 30d", text)
+		return 0, message.New("%q is not a duration. Write it as 90s, 15m, 12h or 30d.", text)
 	}
 	return d, nil
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // TokenFlags give the caller's token.
@@ -29,7 +30,7 @@ type TokenFlags struct {
 }
 
 // ErrNoToken says that no flag or variable gives a token.
-var ErrNoToken = errors.New("no access token: set BURSAR_TOKEN, or give --token-file or --token")
+var ErrNoToken = message.New("No access token was given. Set BURSAR_TOKEN, or give --token-file or --token.")
 
 // Secret returns the token. A token on the command line comes first, then one in a file, then one
 // in the environment.
@@ -143,7 +144,7 @@ func (s *Conn) absolute(i *client.Invitation) {
 // are not built in.
 type dataFlags struct {
 	Endpoint []string `help:"Data plane URL of a node; repeatable." env:"BURSAR_ENDPOINT" default:"http://127.0.0.1:7070" placeholder:"URL"`
-	Admin    []string `help:"Control plane URL of a node, to look up the decimals of custom capabilities." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
+	Admin    []string `help:"Control plane URL of a node, to look up the decimals of custom metrics." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
 	Output   string   `short:"o" help:"table or json." env:"BURSAR_OUTPUT" enum:"table,json" default:"table"`
 	TokenFlags
 }
@@ -152,7 +153,7 @@ type dataFlags struct {
 func (f *dataFlags) with(k *kong.Context, do func(s *Conn, c *client.Client) error) error {
 	token, err := f.Secret() // a service token, which no login has
 	if errors.Is(err, ErrNoToken) {
-		err = fmt.Errorf("%w\nThe data plane takes no login. An owner makes a token for it with: bursar token create NAME --role service --account ACCOUNT", err)
+		err = message.New("%w\nThis command needs a service token, and cannot use a login. An owner can create one with: bursar token create NAME --role service --account ACCOUNT", err)
 	}
 	if err != nil {
 		return UsageError{err}
@@ -187,11 +188,11 @@ func (s *Conn) capability(ctx context.Context, id string) (client.Capability, er
 		return c, nil
 	}
 	if s.Admin == nil {
-		return client.Capability{}, UsageError{fmt.Errorf("%s is not a built-in capability, such as usd, tokens or requests", id)}
+		return client.Capability{}, UsageError{message.New("%s is not a built-in metric, such as usd, tokens or requests.", id)}
 	}
 	all, err := client.Collect(s.Capabilities(ctx))
 	if err != nil {
-		return client.Capability{}, fmt.Errorf("reading the decimals of %s: %w", id, err)
+		return client.Capability{}, message.New("The metric %s could not be looked up: %w", id, err)
 	}
 	for _, c := range all {
 		s.caps[c.ID] = c
@@ -200,7 +201,7 @@ func (s *Conn) capability(ctx context.Context, id string) (client.Capability, er
 		return c, nil
 	}
 	known := strings.Join(slices.Sorted(maps.Keys(s.caps)), ", ")
-	return client.Capability{}, UsageError{fmt.Errorf("unknown capability %s; choose from %s", id, known)}
+	return client.Capability{}, UsageError{message.New("There is no metric %q. Choose from: %s.", id, known)}
 }
 
 // known returns the capabilities that need not be read from the cluster.
@@ -247,12 +248,12 @@ func confirm(k *kong.Context, given bool, question string) error {
 		return nil
 	}
 	if !node.IsTerminal(os.Stdin) {
-		return UsageError{fmt.Errorf("%s This cannot be undone: confirm with --yes", question)}
+		return UsageError{message.New("%s This cannot be undone. To confirm, add --yes.", question)}
 	}
 	fmt.Fprintf(k.Stderr, "%s This cannot be undone. Type yes: ", question)
 	line, err := bufio.NewReader(os.Stdin).ReadString('\n')
 	if err != nil || strings.TrimSpace(line) != "yes" {
-		return errors.New("canceled")
+		return message.New("Canceled.")
 	}
 	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/login"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // A context supplies what a command is not told. A token or an address that is given sets it aside, so scripts
@@ -32,7 +32,7 @@ type namedContext struct {
 }
 
 func noContext(name string) error {
-	return UsageError{fmt.Errorf("there is no context %q; bursar context list shows them", name)}
+	return UsageError{message.New("There is no context %q. To see the contexts, run bursar context list.", name)}
 }
 
 // context returns the name of the context that a command line or the environment asks for, or "".
@@ -105,9 +105,9 @@ func (l *commandLine) credentials(ctx context.Context, endpoints []string, t *To
 	}
 	if token, err = t.Secret(); err != nil {
 		if t.Token == "" && t.TokenFile == "" {
-			err = fmt.Errorf("%w; or run bursar login URL", err)
+			err = message.New("%w Or log in with bursar login URL.", err)
 			if other, _ := l.chosen(); c == nil && other != nil && other.Login != nil {
-				err = fmt.Errorf("%w\nYour login is for %s. To use it, unset BURSAR_ADMIN and leave out --admin", err, other.Admin)
+				err = message.New("%w\nYour login is for %s. To use it, unset BURSAR_ADMIN and leave out --admin.", err, other.Admin)
 			}
 		}
 		return nil, "", nil, UsageError{err}
@@ -129,7 +129,7 @@ func (c *namedContext) gatewayToken(ctx context.Context) (string, error) {
 		return "", err
 	}
 	if l.Entity == "" {
-		return "", fmt.Errorf("when you logged in, none of your roles in %s let you make AI calls; ask for one with key:own, and log in again", c.Account)
+		return "", message.New("When you logged in, none of your roles in %s allowed AI calls. Ask an admin for a role that lets you have your own keys, then log in again.", c.Account)
 	}
 	return l.AccessToken, nil
 }
@@ -141,7 +141,7 @@ func (c *namedContext) controlToken(ctx context.Context) (string, error) {
 		return "", err
 	}
 	if l.ControlToken == "" {
-		return "", UsageError{errors.New("your login is for AI calls only; log in again without --gateway-only")}
+		return "", UsageError{message.New("Your login is for AI calls only. Log in again without --gateway-only.")}
 	}
 	return l.ControlToken, nil
 }
@@ -151,7 +151,7 @@ func (c *namedContext) explain(err error) error {
 	if c == nil || c.Login == nil || !errors.Is(err, client.ErrUnauthorized) {
 		return err
 	}
-	return fmt.Errorf("%w: it was ended, or your membership is suspended\nRun: %s", login.ErrEnded, input.Command("login %s", c.Login.URL))
+	return message.New("%w It was revoked, or your membership is suspended.\nRun: %s", login.ErrEnded, input.Command("login %s", c.Login.URL))
 }
 
 // WithDefaultAccount returns a command line with the context's account in its place, if it lacks one. A login

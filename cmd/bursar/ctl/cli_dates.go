@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // A date without a zone is read in the zone of its object, or else of its account. Neither is known while flags and
@@ -28,7 +29,7 @@ func parseTime(text string) (time.Time, error) {
 	if t, err := time.Parse(time.RFC3339, text); err == nil {
 		return t, nil
 	}
-	return time.Time{}, fmt.Errorf("%q is neither a date (2026-01-31) nor a time (2026-01-31T12:00:00Z)", text)
+	return time.Time{}, message.New("%q is not a date or a time. Write it as 2026-01-31 or 2026-01-31T12:00:00Z.", text)
 }
 
 // inLocation returns when a date begins in a zone, as budgets and sums count it, even if its midnight is skipped. It
@@ -119,7 +120,7 @@ func (s *Conn) zoneOf(ctx context.Context, account string) (period.Zone, error) 
 	}
 	a, err := s.Account(ctx, account)
 	if err != nil {
-		return utc, fmt.Errorf("reading the account's time zone: %w", err)
+		return utc, message.New("The account's time zone could not be read: %w", err)
 	}
 	if s.zones == nil {
 		s.zones = map[string]period.Zone{}

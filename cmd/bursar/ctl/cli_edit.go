@@ -11,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // A command that sets a resource builds a PUT from its flags alone. Unless it has --replace, changeTransport turns that
@@ -87,7 +88,7 @@ func (e *edit) checkComplete(given change.Object) error {
 		}
 	}
 	if len(missing) > 0 {
-		return fmt.Errorf("to create or replace it, add %s", strings.Join(missing, ", "))
+		return message.New("To create or replace it, add %s.", strings.Join(missing, ", "))
 	}
 	return e.incomplete
 }
@@ -206,9 +207,9 @@ func (e *edit) remove(resource change.Object) error {
 		path := e.pathOf(name)
 		switch {
 		case path == "":
-			return fmt.Errorf("--remove %s: there is no such field; name it by its flag, without the dashes", name)
+			return message.New("--remove %s names no setting. Use the name of a flag, without the dashes.", name)
 		case hasItem && item == "":
-			return fmt.Errorf("--remove %s names no item; to remove the whole field, leave out the equals sign", text)
+			return message.New("--remove %s names no item. To remove the whole setting, leave out the equals sign.", text)
 		case listsBudgets && strings.HasPrefix(path, "budgets.") && !hasItem: // an option is for the budgets beside it
 			e.named = append(e.named, path)
 		default:
@@ -229,14 +230,14 @@ func (e *edit) checkSecrets(stored, after change.Object) error {
 		return nil
 	}
 	if stored["credential_set"] == true && after["credential"] == nil {
-		return errors.New("the stored credential is not sent to another address; give it again with --credential-file")
+		return message.New("The address has changed, and a stored credential is never sent to a new address. Give it again with --credential-file.")
 	}
 	headers, isNamed := after["headers"].(change.Object)
 	kept := slices.DeleteFunc(change.Texts(stored["header_names"]), func(name string) bool {
 		return isNamed && headers[name] != change.KeptSecret
 	})
 	if len(kept) > 0 {
-		return fmt.Errorf("the stored headers (%s) are not sent to another address; give each again with --header, or add --remove header", visible(change.Some(kept)))
+		return message.New("The address has changed, and the stored headers (%s) are never sent to a new address. Give each again with --header, or add --remove header.", visible(change.Some(kept)))
 	}
 	return nil
 }
@@ -256,7 +257,7 @@ func (t *changeTransport) plan(r *http.Request, put client.Write) (client.Write,
 	case err != nil:
 		return put, err
 	case stored == nil && len(e.removals) > 0:
-		return put, UsageError{errors.New("there is nothing of this name to remove anything from; check its spelling")}
+		return put, UsageError{message.New("Nothing with this name exists, so --remove has nothing to change. Check the spelling.")}
 	case stored == nil && t.isTaken: // the cluster says why it cannot be read
 		put.Only = e.named
 		return put, nil
@@ -285,12 +286,12 @@ func (t *changeTransport) plan(r *http.Request, put client.Write) (client.Write,
 // its author may mean to clear the resource.
 func (t *changeTransport) checkRepeats(r *http.Request, put client.Write, given change.Object) error {
 	if t.edit.checkComplete(given) != nil {
-		return errors.New("the command names nothing to change; give a flag for what you want to change")
+		return message.New("There is nothing to change. Give a flag for each setting that you want to change.")
 	}
 	if preview := t.preview(r, client.PreviewRequest{Write: put}); t.answered && len(preview.Changes) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the command names nothing to change. To clear what it leaves out, run:\n  %s", commandWith(t.edit.k, "--replace"))
+	return message.New("There is nothing to change. To clear the settings that you have left out, run:\n  %s", commandWith(t.edit.k, "--replace"))
 }
 
 func asUsageError(err error) error {

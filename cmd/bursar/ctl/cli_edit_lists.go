@@ -8,6 +8,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // What a flag does to a stored list depends on the list. A blocklist and bindings gain its items. Any other list grants or
@@ -133,8 +134,8 @@ func (e *edit) refuseOmissions(all []omission) error {
 			removed = append(removed, "--remove="+left.flag.Name+"="+item)
 		}
 	}
-	const format = "%s, so nothing is changed.\nTo add to what is stored, run:\n  %s\nTo take the rest away, run:\n  %s"
-	return fmt.Errorf(format, strings.Join(said, ", and "), commandWith(e.k, repeated...), commandWith(e.k, removed...))
+	const format = "%s, so nothing was changed.\nTo add to the stored list, run:\n  %s\nTo remove what you left out, run:\n  %s"
+	return message.New(format, strings.Join(said, ", and "), commandWith(e.k, repeated...), commandWith(e.k, removed...))
 }
 
 // checkLastItems refuses the removal of the last item of a list that stands for all when it is empty.
@@ -148,7 +149,7 @@ func (e *edit) checkLastItems(after change.Object) error {
 		}
 		emptyMeansAll := e.setting.Find(path).Tag("rule") == "allow" || flag.Tag.Get("list") == "selects"
 		if left, _ := change.At(after, path).([]any); emptyMeansAll && len(left) == 0 {
-			return fmt.Errorf("--remove %s would leave the list empty, and an empty list means all; if you want that, use --remove %s", text, name)
+			return message.New("--remove %s would leave the list empty, and an empty list matches everything. If you want that, use --remove %s.", text, name)
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // ToStdio is the file name that means standard output or input.
@@ -60,7 +61,7 @@ func readSecret(flag, file string) (string, error) {
 	secret, err := input.Secret(f)
 	switch {
 	case errors.Is(err, input.ErrEmpty):
-		return "", UsageError{fmt.Errorf("%s %s is empty", flag, file)}
+		return "", UsageError{message.New("%s %s: The file is empty.", flag, file)}
 	case err != nil:
 		return "", UsageError{fmt.Errorf("%s %s: %w", flag, file, err)}
 	}
@@ -71,7 +72,7 @@ func readSecret(flag, file string) (string, error) {
 // anything is fetched.
 func NotThere(path string, force bool) error {
 	if _, err := os.Lstat(path); err == nil && !force {
-		return UsageError{fmt.Errorf("%s already exists: use --force to replace it", path)}
+		return UsageError{message.New("%s already exists. To replace it, add --force.", path)}
 	}
 	return nil
 }

@@ -2,17 +2,18 @@ package ctl
 
 import (
 	"encoding/json"
-	"fmt"
 	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // cutSubject splits NAME:VALUE or NAME=VALUE. A name has neither sign, and a value may have both.
 func cutSubject(text string) (name, value string, err error) {
 	i := strings.IndexAny(text, ":=")
 	if i < 0 {
-		return "", "", fmt.Errorf("%q has no value: write NAME:VALUE, such as end_user:u-17", text)
+		return "", "", message.New("%q has no value. Write it as NAME:VALUE, such as end_user:u-17.", text)
 	}
 	return text[:i], text[i+1:], nil
 }
@@ -50,7 +51,7 @@ func (s *subjects) Decode(ctx *kong.DecodeContext) error {
 	}
 	object, err := json.Marshal(token.Value) // of a file of flags
 	if err != nil || json.Unmarshal(object, s) != nil {
-		return fmt.Errorf("want names with a text each, not %v", token.Value)
+		return message.New("Subjects must be names with text values, such as {end_user: u-17}, not %v.", token.Value)
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -113,7 +114,7 @@ func shortText(s *client.SegmentCopies) string {
 	if s == nil || s.Short == 0 {
 		return ""
 	}
-	return fmt.Sprintf("\nLedger segments that are under-replicated: %d of %d. Without any copy within reach: %d.\n", s.Short, s.Total, s.Unavailable)
+	return fmt.Sprintf("\nUnder-replicated ledger segments: %d of %d. Segments with no reachable copy: %d.\n", s.Short, s.Total, s.Unavailable)
 }
 
 // restoreText says that the cluster is a drill, and what a restore has left to do.
@@ -185,9 +186,8 @@ func (c *clusterRemoveCmd) remove(ctx context.Context, k *kong.Context, s *Conn)
 	if !c.AcceptLoss || !ok || refusal.Numbers["segments_short"] == 0 {
 		return err
 	}
-	finding, _, _ := strings.Cut(refusal.Detail, "; ") // the advice follows
-	fmt.Fprintf(k.Stderr, "Warning: %s.\n", visible(finding))
-	if err := confirm(k, c.Yes, "Remove it all the same?"); err != nil {
+	fmt.Fprintf(k.Stderr, "Warning: %s\n", visible(refusal.Detail))
+	if err := confirm(k, c.Yes, "Remove it anyway?"); err != nil {
 		return err
 	}
 	return s.RemoveNodeAcceptingLoss(ctx, c.Node)
@@ -203,11 +203,11 @@ func (c *clusterRemoveCmd) awaitStop(ctx context.Context, k *kong.Context, s *Co
 		case err != nil && asked == c.Node && ctx.Err() == nil: // it has stopped, and no other was named
 			return nil
 		case err != nil:
-			return fmt.Errorf("%s is being removed, and may still have calls; repeat this command to wait for them: %w", c.Node, err)
+			return message.New("%s is being removed, but may still have calls in progress: %w\nRun this command again to wait for them.", c.Node, err)
 		case !slices.ContainsFunc(state.Members, isLeaving):
 			return nil
 		case first:
-			fmt.Fprintf(k.Stderr, "%s has lost its vote, and stops once its calls have ended. That goes on without this command.\n", visible(c.Node))
+			fmt.Fprintf(k.Stderr, "%s no longer votes, and will stop once its calls have ended. You can interrupt this command safely.\n", visible(c.Node))
 		}
 		asked = state.Node
 		pause.For(ctx, time.Second)
@@ -231,7 +231,7 @@ func (c *clusterForfeitCmd) Run(ctx context.Context, k *kong.Context) error {
 		if i := slices.IndexFunc(state.Members, func(m client.ClusterNode) bool { return m.ID == c.Node }); i >= 0 {
 			fmt.Fprint(k.Stderr, c.amountsText(ctx, s, state.Members[i]))
 		}
-		if err := confirm(k, c.Yes, fmt.Sprintf("Forfeit what node %s had leased?", c.Node)); err != nil {
+		if err := confirm(k, c.Yes, fmt.Sprintf("Forfeit the budget that node %s had leased?", c.Node)); err != nil {
 			return err
 		}
 		return s.ForfeitNode(ctx, c.Node, c.Charge)
@@ -282,7 +282,7 @@ type clusterResetTimeCmd struct {
 }
 
 func (c *clusterResetTimeCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("Is it %s, and should the cluster's time be set back to that?", time.Now().UTC().Format(time.RFC3339))); err != nil {
+	if err := confirm(k, c.Yes, fmt.Sprintf("This machine's time is %s. Set the cluster's time back to the present?", time.Now().UTC().Format(time.RFC3339))); err != nil {
 		return err
 	}
 	return c.With(k, func(s *Conn) error { return s.ResetTime(ctx, time.Now()) })

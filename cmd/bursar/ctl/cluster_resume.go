@@ -3,7 +3,6 @@ package ctl
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // positionsAtOnce keeps a request below the size of a body, whatever its customers' grants.
@@ -31,13 +31,13 @@ func (c *clusterResumePeriodsCmd) Run(ctx context.Context, k *kong.Context) erro
 			return err
 		}
 		if slices.ContainsFunc(files, func(o *balanceFile) bool { return o.Account == f.Account }) {
-			return UsageError{fmt.Errorf("--balances %s: another file has account %s too; give only the latest", name, visible(f.Account))}
+			return UsageError{message.New("--balances %s is the second file for account %s. Give only the latest one.", name, visible(f.Account))}
 		}
 		files = append(files, f)
 	}
 	return c.With(k, func(s *Conn) error {
 		if len(files) == 0 {
-			s.printWarnings("no balances were compared, so a customer may have less than before the restore; give them with --balances")
+			s.printWarnings("no balances were compared, so a customer may have fewer credits than before the restore; to compare them, add --balances")
 		} else if err := c.compare(ctx, s, files); err != nil {
 			return err
 		}
@@ -63,7 +63,7 @@ func (c *clusterResumePeriodsCmd) compare(ctx context.Context, s *Conn, files []
 		for part := range slices.Chunk(f.Credits, positionsAtOnce) {
 			differences, err := s.CompareBalances(ctx, client.BalanceComparison{Positions: part, DryRun: c.DryRun})
 			if err != nil {
-				return fmt.Errorf("--balances %s: %w; %d balances are compared, and it is safe to run this again", f.name, err, compared)
+				return message.New("--balances %s: %w\n%d balances were compared so far. It is safe to run this command again.", f.name, err, compared)
 			}
 			all, compared = append(all, differences...), compared+len(part)
 		}
@@ -130,7 +130,7 @@ func readBalanceFile(name string) (*balanceFile, error) {
 	defer in.Close()
 	f, err := decodeBalanceFile(in)
 	if err != nil {
-		return nil, UsageError{fmt.Errorf("--balances %s: %w; give the whole output of one `bursar balance list ACCOUNT -o json`", name, err)}
+		return nil, UsageError{message.New("--balances %s: %w\nGive the whole output of one `bursar balance list ACCOUNT -o json`.", name, err)}
 	}
 	f.name = name
 	return f, nil
@@ -139,13 +139,13 @@ func readBalanceFile(name string) (*balanceFile, error) {
 func decodeBalanceFile(in io.Reader) (*balanceFile, error) {
 	f, d := new(balanceFile), json.NewDecoder(in)
 	if err := d.Decode(f); err != nil {
-		return nil, fmt.Errorf("it cannot be read: %w", err)
+		return nil, message.New("The file cannot be read: %w", err)
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return nil, errors.New("more follows after its first object")
+		return nil, message.New("The file has more than one JSON object.")
 	}
 	if f.Account == "" || f.Credits == nil {
-		return nil, errors.New("it has no account and no credits, like a file from Bursar 0.9 or earlier")
+		return nil, message.New("The file lacks the account or its credits. It may be from Bursar 0.9 or earlier.")
 	}
 	return f, nil
 }

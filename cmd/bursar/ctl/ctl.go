@@ -7,7 +7,7 @@ package ctl
 type Commands struct {
 	Account    accountCmd    `cmd:"" group:"Configure:" help:"Accounts: the tenants."`
 	EntityType entityTypeCmd `cmd:"" group:"Configure:" help:"Entity types: the kinds of nodes in a tree."`
-	Capability capabilityCmd `cmd:"" aliases:"metric" group:"Configure:" help:"Capabilities: the metrics that budgets limit."`
+	Capability capabilityCmd `cmd:"" aliases:"metric" group:"Configure:" help:"Metrics: what budgets count, such as dollars or tokens."`
 	Entity     entityCmd     `cmd:"" group:"Configure:" help:"Entities: the nodes of an account's tree."`
 	Assignment assignmentCmd `cmd:"" name:"budget" aliases:"assignment" group:"Configure:" help:"Budgets: limits on the spend or usage of entities."`
 	Default    defaultCmd    `cmd:"" group:"Configure:" help:"Default budgets: for each member, key, entity of a type or end user."`

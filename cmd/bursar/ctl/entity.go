@@ -2,11 +2,11 @@ package ctl
 
 import (
 	"context"
-	"errors"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type entityCmd struct {
@@ -53,7 +53,7 @@ func (c *entitySetCmd) Run(ctx context.Context, k *kong.Context) error {
 			entity.Observe = &c.Observe
 		}
 		if c.Type == "" {
-			s.changes.edit.incomplete = errors.New("to create or replace an entity, give its type after its ID")
+			s.changes.edit.incomplete = message.New("To create or replace an entity, give its type after its ID.")
 		}
 		stored, err := s.PutEntities(ctx, c.Account, []client.Entity{entity})
 		return table(s, entityColumns).list(stored, err)

@@ -3,7 +3,6 @@ package ctl
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"iter"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // maxDrawnRows is how many rows are drawn as a tree. More rows are listed, because it would take
@@ -27,7 +27,7 @@ type treeCmd struct {
 	Account        string   `arg:"" help:"ID of the account."`
 	Rows           string   `help:"entities: every entity, with what it can spend. budgets: every budget. The default is entities for a table at a terminal, and otherwise budgets." enum:"entities,budgets," default:"" placeholder:"ROWS"`
 	EntityTypes    []string `help:"Only entities of these types." placeholder:"TYPE"`
-	Capabilities   []string `help:"Only these capabilities." placeholder:"CAPABILITY"`
+	Capabilities   []string `help:"Only these metrics." placeholder:"METRIC"`
 	Search         string   `help:"Only entities with this in id or name." placeholder:"TEXT"`
 	Subtree        string   `help:"Only this entity and its descendants." placeholder:"ENTITY"`
 	Depth          *int     `help:"Levels below that; all if omitted." placeholder:"N"`
@@ -64,7 +64,7 @@ var treeColumns = []column[treeRow]{
 	{title: "ENTITY", cell: func(r treeRow) string { return strings.Repeat("  ", r.indent) + r.id }},
 	{title: "TYPE", cell: func(r treeRow) string { return r.kind }},
 	{title: "NAME", cell: func(r treeRow) string { return r.name }},
-	{title: "CAPABILITY", cell: of(func(b balanceRow) string { return withModels(b.Capability, b.Models) })},
+	{title: "METRIC", cell: of(func(b balanceRow) string { return withModels(b.Capability, b.Models) })},
 	{title: "SCOPE", cell: of(func(b balanceRow) string { return strings.Join(b.Scope, ",") })},
 	{title: "EVERY", cell: of(func(b balanceRow) string { return describeCadence(b.Cadence) })},
 	{title: "LIMIT", number: true, cell: of(treeLimit)},
@@ -157,7 +157,7 @@ func percent(ratio *float64) string {
 
 func (c *treeCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.Depth != nil && *c.Depth < 0 || c.Limit < 0 {
-		return UsageError{errors.New("--depth and --limit cannot be negative")}
+		return UsageError{message.New("--depth and --limit cannot be negative.")}
 	}
 	c.readUtilization(k.Stderr)
 	filter := client.TreeFilter{

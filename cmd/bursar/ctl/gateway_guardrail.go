@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"strings"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type guardrailCmd struct {
@@ -64,7 +64,7 @@ type guardrailSetCmd struct {
 func (c *guardrailSetCmd) Run(ctx context.Context, k *kong.Context) (err error) {
 	g := copyFlags(k, client.Guardrail{ID: c.ID, Type: c.Type})
 	if c.Params != "" && json.Unmarshal([]byte(c.Params), &g.Params) != nil {
-		return UsageError{errors.New(`--params: give a JSON object, such as {"language":"en"}`)}
+		return UsageError{message.New("--params must be a JSON object, such as {\"language\":\"en\"}.")}
 	}
 	if g.Credential, g.Headers, err = c.secrets(); err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 var serviceTestColumns = []column[client.ServiceTest]{
@@ -32,7 +33,7 @@ func printServiceTest(s *Conn, id string, result client.ServiceTest, err error) 
 	if err := table(s, serviceTestColumns).one(result, err); err != nil || result.OK {
 		return err
 	}
-	return fmt.Errorf("the connection test of %s failed: %s", id, result.Cause)
+	return message.New("The connection test of %s failed (%s).", id, result.Cause)
 }
 
 type mcpServerTestCmd struct {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/bursar-dev/bursar/cmd/bursar/litellm"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 const (
@@ -49,7 +50,7 @@ changes nothing that exists, so it can be run again. It needs an admin token for
 // Validate implements kong's hook.
 func (c *importLiteLLMCmd) Validate() error {
 	if _, err := os.Stat(c.Account); err == nil && strings.Contains(c.Account, ".") || !fsm.ValidID(c.Account) {
-		return fmt.Errorf("%q is not an account's id: name the account first, then the files", c.Account)
+		return message.New("%q is not an account ID. Name the account first, then the files.", c.Account)
 	}
 	return nil
 }
@@ -88,7 +89,7 @@ func (c *importLiteLLMCmd) Run(ctx context.Context, k *kong.Context) error {
 		if !c.DryRun {
 			err := m.write(ctx)
 			if m.live.Done(); err != nil {
-				return fmt.Errorf("%w\nThe import is incomplete. No key was enabled before its limits were in place. Run the same command again to finish", err)
+				return message.New("%w\nThe import is incomplete, but no key was enabled without its limits. Run the same command again to finish.", err)
 			}
 		}
 		return m.report(c.DryRun)
@@ -106,7 +107,7 @@ func hasOtherAccount(ctx context.Context, s *Conn, account string) (bool, error)
 
 func refuseImport(problems []litellm.Remark) error {
 	var text strings.Builder
-	text.WriteString("nothing was imported; fix this first:")
+	text.WriteString("Nothing was imported. Fix this first:")
 	for _, p := range problems[:min(len(problems), maxProblemsShown)] {
 		text.WriteString("\n  " + p.String())
 	}

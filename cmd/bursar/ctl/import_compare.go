@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/secreturl"
 )
 
@@ -87,7 +88,7 @@ func (m *migration) compare(ctx context.Context) error {
 	if wanted := m.plan.EndUserHeader; account.EndUserHeader == nil {
 		m.userHeader = wanted
 	} else if wanted != "" && !strings.EqualFold(wanted, *account.EndUserHeader) {
-		m.note(litellm.Unlimited, "the account", "names end users by %s already, so %s names nobody; see `bursar account set --end-user-header`", *account.EndUserHeader, wanted)
+		m.note(litellm.Unlimited, "the account", "already reads end users from the header %s, so %s is ignored; see `bursar account set --end-user-header`", *account.EndUserHeader, wanted)
 	}
 	for _, step := range []func(context.Context) error{m.compareKeys, m.compareEntities, m.compareBudgets, m.comparePolicies, m.compareProviders, m.compareGuardrails, m.compareMCPServers, m.comparePrices} {
 		if err := step(ctx); err != nil {
@@ -117,7 +118,7 @@ func (m *migration) compareKeys(ctx context.Context) error {
 	for batch := range slices.Chunk(m.plan.Keys, maxBulk) {
 		matches, err := m.LookUpKeys(ctx, mapped(batch, func(k litellm.Key) string { return k.SHA256 }))
 		if err != nil {
-			return fmt.Errorf("importing keys needs an admin token for all accounts: %w", err)
+			return message.New("Importing keys needs an admin token for all accounts: %w", err)
 		}
 		for _, match := range matches {
 			found[match.SHA256] = match
@@ -219,7 +220,7 @@ func (m *migration) compareBudgets(ctx context.Context) error {
 	for i, b := range m.allBudgets() {
 		if balance, ok := have[litellm.Identity(b.Assignment)]; ok {
 			if count.Existing++; inUse(balance) && b.Spent > 0 && balance.Raised == 0 {
-				m.note(litellm.Unlimited, b.Where, "its spend is left out: the budget is in use here already")
+				m.note(litellm.Unlimited, b.Where, "its spend so far is not imported, because the budget is already in use in Bursar")
 			}
 		} else if i < len(m.plan.Budgets) { // those of a key are made only with the key
 			m.budgets = append(m.budgets, b)
@@ -258,7 +259,7 @@ func (m *migration) allBudgets() []litellm.Budget {
 func (m *migration) comparePolicies(ctx context.Context) error {
 	lacks, have, err := missing(m, "policies", m.plan.Policies, m.Policies(ctx, m.account), func(p client.Policy) string { return p.ID })
 	if m.policies = lacks; len(have)+len(lacks) > access.MaxPolicies {
-		m.problem("account "+m.account, "would have %d policies, and can have %d", len(have)+len(lacks), access.MaxPolicies)
+		m.problem("account "+m.account, "would have %d policies, but the limit is %d", len(have)+len(lacks), access.MaxPolicies)
 	}
 	return err
 }
@@ -282,7 +283,7 @@ func (m *migration) compareProviders(ctx context.Context) error {
 	m.providers = slices.DeleteFunc(slices.Clone(m.plan.Providers), func(p client.Provider) bool { return have[p.ID].ID != "" })
 	m.counts = append(m.counts, importCount{"providers", len(m.providers), len(m.plan.Providers) - len(m.providers)})
 	if n := len(have) + len(m.providers); n > gateway.MaxProviders {
-		m.problem("account "+m.account, "would have %d providers, and can have %d", n, gateway.MaxProviders)
+		m.problem("account "+m.account, "would have %d providers, but the limit is %d", n, gateway.MaxProviders)
 	}
 	for _, p := range m.plan.Providers {
 		where := "provider " + p.ID
@@ -309,7 +310,7 @@ func (m *migration) compareGuardrails(ctx context.Context) error {
 	}
 	lacks, have, err := missing(m, "guardrails", m.plan.Guardrails, m.Guardrails(ctx, m.account), func(g client.Guardrail) string { return g.ID })
 	if m.guardrails = lacks; len(have)+len(lacks) > gateway.MaxGuardrails {
-		m.problem("account "+m.account, "would have %d guardrails, and can have %d", len(have)+len(lacks), gateway.MaxGuardrails)
+		m.problem("account "+m.account, "would have %d guardrails, but the limit is %d", len(have)+len(lacks), gateway.MaxGuardrails)
 	}
 	for _, g := range m.plan.Guardrails {
 		old, ok := have[g.ID]
@@ -340,7 +341,7 @@ func (m *migration) compareMCPServers(ctx context.Context) error {
 	}
 	lacks, have, err := missing(m, "MCP servers", m.plan.MCPServers, m.MCPServers(ctx, m.account), func(s client.MCPServer) string { return s.ID })
 	if m.mcpServers = lacks; len(have)+len(lacks) > gateway.MaxMCPServers {
-		m.problem("account "+m.account, "would have %d MCP servers, and can have %d", len(have)+len(lacks), gateway.MaxMCPServers)
+		m.problem("account "+m.account, "would have %d MCP servers, but the limit is %d", len(have)+len(lacks), gateway.MaxMCPServers)
 	}
 	unlimited := slices.IndexFunc(m.plan.Keys, func(k litellm.Key) bool {
 		key, exists := m.keys[k.SHA256]

@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type keyCmd struct {
@@ -92,7 +93,7 @@ type expiryFlags struct {
 
 func (f *expiryFlags) time() (*time.Time, error) {
 	if f.ExpiresIn < 0 {
-		return nil, UsageError{fmt.Errorf("--expires-in cannot be negative")}
+		return nil, UsageError{message.New("--expires-in cannot be negative.")}
 	}
 	if f.ExpiresIn > 0 {
 		t := time.Now().Add(f.ExpiresIn).UTC().Truncate(time.Second)
@@ -135,7 +136,7 @@ func (c *keyCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		key, err = s.CreateKey(ctx, c.Account, key)
 		if key.RotationRenews && expires != nil {
-			fmt.Fprintf(s.warnings, "warning: a policy ends this secret earlier, at %s; rotate the key before then\n", at(key.ExpiresAt))
+			fmt.Fprintf(s.warnings, "warning: a policy makes this secret expire earlier, at %s; rotate the key before then\n", at(key.ExpiresAt))
 		}
 		return table(s, append([]column[client.Key]{keySecretColumn}, keyColumns...)).one(key, err)
 	})
@@ -321,7 +322,7 @@ func (c *keySearchCmd) Run(ctx context.Context, k *kong.Context) (err error) {
 			return err
 		}
 		if len(found) == 0 {
-			return fmt.Errorf("account %s has no such key that you may see", c.Account)
+			return message.New("No matching key was found among those that you may see in account %s.", c.Account)
 		}
 		return table(s, keyColumns).all(func(yield func(client.Key, error) bool) {
 			for _, key := range found {

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // envKey has the secret of an API key. No flag takes it, because other users can read a command line.
@@ -60,7 +61,7 @@ func (f *holderFlags) open(ctx context.Context, k *kong.Context) (h *client.Hold
 		}
 	}
 	if _, ok := access.KeyDigest([]byte(secret)); !ok { // anything else may be another service's secret, and is not sent
-		return nil, "", UsageError{errors.New("no API key: set BURSAR_KEY to a whole key (bk_…), or give --key-file; or run bursar login URL")}
+		return nil, "", UsageError{message.New("No valid API key was given. Set BURSAR_KEY to a whole key (bk_…), give --key-file, or run bursar login URL.")}
 	}
 	if h, err = client.NewHolder([]string{f.gateway()}, secret); err != nil {
 		return nil, "", UsageError{fmt.Errorf("--gateway-url: %w", err)}
@@ -80,9 +81,9 @@ func (f *holderFlags) useLogin(ctx context.Context, line *commandLine) (string, 
 	given := line.has("gateway-url") || !line.has("context") && (f.GatewayURL != defaultGateway || os.Getenv("BURSAR_GATEWAY_URL") != "")
 	switch {
 	case c.Gateway == "":
-		return "", UsageError{fmt.Errorf("the cluster has named no gateway; run %s", input.Command("context set %s --gateway-url URL", c.name))}
+		return "", UsageError{message.New("The gateway's address is unknown. To set it, run: %s", input.Command("context set %s --gateway-url URL", c.name))}
 	case given && f.gateway() != known:
-		return "", UsageError{fmt.Errorf("your login is for the gateway %s, not %s; unset BURSAR_GATEWAY_URL, or log in there", known, f.gateway())}
+		return "", UsageError{message.New("Your login is for the gateway %s, not %s. Unset BURSAR_GATEWAY_URL and leave out --gateway-url, or log in there.", known, f.gateway())}
 	}
 	f.GatewayURL, f.login = c.Gateway, c
 	return c.gatewayToken(ctx)
@@ -91,7 +92,7 @@ func (f *holderFlags) useLogin(ctx context.Context, line *commandLine) (string, 
 // explain says which gateway did not respond.
 func (f *holderFlags) explain(err error) error {
 	if errors.Is(err, client.ErrUnavailable) {
-		return fmt.Errorf("the gateway at %s is unavailable (set --gateway-url or BURSAR_GATEWAY_URL): %w", f.gateway(), err)
+		return message.New("The gateway at %s is unavailable: %w\nIf that is the wrong address, set --gateway-url or BURSAR_GATEWAY_URL.", f.gateway(), err)
 	}
 	return f.login.explain(err)
 }
@@ -128,7 +129,7 @@ func (r allowanceRow) shown(n *int64) string {
 var allowanceColumns = []column[allowanceRow]{
 	{title: "BUDGET", cell: func(r allowanceRow) string { return r.Name }},
 	{title: "SCOPE", cell: func(r allowanceRow) string { return r.Of }},
-	{title: "CAPABILITY", cell: func(r allowanceRow) string { return r.Capability }},
+	{title: "METRIC", cell: func(r allowanceRow) string { return r.Capability }},
 	{title: "MODELS", cell: func(r allowanceRow) string { return strings.Join(r.Models, ",") }},
 	{title: "LIMIT", number: true, cell: func(r allowanceRow) string { return r.shown(r.Limit) }},
 	{title: "USED", number: true, cell: func(r allowanceRow) string { return r.shown(r.Used) }},
@@ -156,11 +157,11 @@ type keyBalanceCmd struct {
 func (c *keyBalanceCmd) Run(ctx context.Context, k *kong.Context) error {
 	switch {
 	case c.Line && lineOf(k).has("output"):
-		return UsageError{errors.New("give --line or --output, not both")}
+		return UsageError{message.New("Give --line or --output, not both.")}
 	case c.Line:
 		return c.printLine(ctx, k)
 	case c.Model != "":
-		return UsageError{errors.New("--model needs --line")}
+		return UsageError{message.New("--model works only with --line.")}
 	}
 	return c.with(k, func(s *Conn, h *client.Holder) error { return allowanceTable(ctx, s).list(h.Balance(ctx)) })
 }
@@ -202,7 +203,7 @@ func (c *childCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 
 func checkChildTTL(ttl time.Duration) error {
 	if ttl < access.MinChildTTL || ttl > access.MaxChildTTL {
-		return UsageError{fmt.Errorf("--ttl is %v; use 1s to 720h", ttl)}
+		return UsageError{message.New("--ttl must be between 1s and 720h, not %v.", ttl)}
 	}
 	return nil
 }

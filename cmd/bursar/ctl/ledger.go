@@ -40,7 +40,7 @@ type ledgerListCmd struct {
 	Model        string  `help:"Only events that used this model."`
 	Member       string  `help:"Only for this member."`
 	Subject      subject `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
-	Capability   string  `help:"Only lines that used this capability."`
+	Capability   string  `help:"Only lines that used this metric."`
 	EventID      string  `aliases:"request-id" help:"Only this event. The Bursar-Request-Id of a served call is its event's ID." placeholder:"ID"`
 	Unattributed bool    `help:"Only unattributed events: none of their entities exists."`
 	Unpriced     bool    `help:"Only events whose model, or some of whose usage, had no price."`
@@ -206,7 +206,7 @@ func (c *ledgerRejectedCmd) Run(ctx context.Context, k *kong.Context) error {
 				fmt.Fprintf(s.Out, "%s did not respond: its rejected events are missing.\n", n.Node)
 				continue
 			}
-			fmt.Fprintf(s.Out, "%s counts since %s.\n", n.Node, at(n.Since))
+			fmt.Fprintf(s.Out, "The counts of %s begin at %s.\n", n.Node, at(n.Since))
 		}
 		return nil
 	})

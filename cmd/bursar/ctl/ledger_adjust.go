@@ -10,6 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // correctionFlags are the flags of every command that corrects events.
@@ -65,7 +66,7 @@ type ledgerAdjustCmd struct {
 	Account string            `arg:"" help:"ID of the account."`
 	Event   string            `arg:"" help:"ID of the event."`
 	Seq     uint64            `help:"The event's ledger line, if its ID was used twice." env:"-" placeholder:"N"`
-	Usage   map[string]string `short:"u" mapsep:"," required:"" help:"Corrected amounts, such as tokens=1200 or usd=0.25; other capabilities are unchanged." placeholder:"CAPABILITY=AMOUNT"`
+	Usage   map[string]string `short:"u" mapsep:"," required:"" help:"Corrected amounts, such as tokens=1200 or usd=0.25; other metrics are unchanged." placeholder:"METRIC=AMOUNT"`
 	ID      string            `help:"Idempotency key: a correction with the same ID takes effect only once." placeholder:"ID"`
 	correctionFlags
 }
@@ -123,7 +124,7 @@ func (c *ledgerRepriceCmd) Run(ctx context.Context, k *kong.Context) error {
 		for {
 			page, err := s.Reprice(ctx, c.Account, q)
 			if err != nil {
-				return fmt.Errorf("after %d events: %w", looked, err)
+				return message.New("Repricing stopped after %d events: %w", looked, err)
 			}
 			events, looked = append(events, page.Items...), looked+page.Looked
 			shown.Step("checked %d events, %d differ", looked, len(events))
@@ -176,7 +177,7 @@ func (c *creditRefundCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
 		refund, err := s.Refund(ctx, c.Account, client.Refund{EventID: c.Event, EventSeq: c.Seq, Reason: c.Reason})
 		if len(refund.Lapsed) > 0 {
-			const lapsed = "warning: %s went to a grant that has ended, and cannot be spent; bursar credit grant gives new credits\n"
+			const lapsed = "warning: %s was refunded to a grant that has ended, so it cannot be spent; to give new credits, use bursar credit grant\n"
 			fmt.Fprintf(s.warnings, lapsed, usageText(ctx, s, refund.Lapsed))
 		}
 		if refund.Repeated {

@@ -6,7 +6,6 @@ import (
 	"compress/gzip"
 	"context"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/bill"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Bounds of a vendor's file, which must fit into one request.
@@ -100,9 +100,9 @@ func encodeVendorFile(name string) (string, error) {
 	}
 	switch {
 	case len(file) == 0:
-		return "", fmt.Errorf("%s is empty", name)
+		return "", message.New("The file %s is empty.", name)
 	case len(file) > maxUploadBytes:
-		return "", fmt.Errorf("%s has over %d MiB, or over %d compressed; export fewer days", name, maxVendorFileBytes>>20, maxUploadBytes>>20)
+		return "", message.New("%s is larger than %d MiB, or %d MiB when compressed. Export fewer days.", name, maxVendorFileBytes>>20, maxUploadBytes>>20)
 	}
 	return base64.StdEncoding.EncodeToString(file), nil
 }
@@ -125,7 +125,7 @@ func readLogins(name string) (map[string]string, error) {
 	login, errLogin := sheet.Column(headings...)
 	email, errEmail := sheet.Column("email")
 	if email < 0 {
-		return nil, cmp.Or(errEmail, fmt.Errorf("%s has no column email", name))
+		return nil, cmp.Or[error](errEmail, message.New("%s needs a column with the heading \"email\".", name))
 	}
 	for _, row := range sheet.Rows {
 		if row.Cell(login) != "" && row.Cell(email) != "" {
@@ -142,7 +142,7 @@ type billClearCmd struct {
 
 func (c *billClearCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.From.IsZero() || c.To.IsZero() {
-		return UsageError{errors.New("give the days to take back with --from and --to")}
+		return UsageError{message.New("Give the days to clear with --from and --to.")}
 	}
 	return c.book(ctx, k, client.BillImport{Vendor: c.Vendor, Clear: true})
 }
@@ -174,7 +174,7 @@ func (s *Conn) dateOf(ctx context.Context, account, flag string, m moment) (stri
 	}
 	zone, err := s.zoneOf(ctx, account)
 	if start, _ := zone.Day(m.UnixMilli()); err == nil && start != m.UnixMilli() {
-		err = UsageError{fmt.Errorf("%s is not the start of a day in the account's time zone; give a date such as 2026-01-01", flag)}
+		err = UsageError{message.New("%s must be the start of a day in the account's time zone. Give a date, such as 2026-01-01.", flag)}
 	}
 	return m.In(zone.Location()).Format(time.DateOnly), err
 }
@@ -189,8 +189,8 @@ func (c *billRange) print(s *Conn, x *client.ImportedBill) error {
 			fmt.Fprintf(s.Out, "  %s: %s\n", visible(what), dollars(r.USD))
 		}
 	}
-	printRows("Unknown people, booked to the account; name members with --login", x.Unknown)
-	printRows("Rows that vanish", x.Vanished)
+	printRows("People who match no member, charged to the account; match them with --login", x.Unknown)
+	printRows("Earlier rows that this import removes", x.Vanished)
 	for _, note := range x.Notes {
 		fmt.Fprintf(s.Out, "Note: %s\n", visible(note))
 	}

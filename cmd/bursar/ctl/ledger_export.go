@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/parquet"
 	"github.com/bursar-dev/bursar/internal/durable"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // The formats of an export.
@@ -33,7 +34,7 @@ type ledgerExportCmd struct {
 	Model        string  `help:"Only for this model."`
 	Member       string  `help:"Only for this member."`
 	Subject      subject `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
-	Capability   string  `help:"Only lines that used this capability." placeholder:"ID"`
+	Capability   string  `help:"Only lines that used this metric." placeholder:"ID"`
 	Unattributed bool    `help:"Only unattributed events: none of their entities exists."`
 	Unpriced     bool    `help:"Only events whose model, or some of whose usage, had no price."`
 	Uncertain    bool    `help:"Only events whose cost may be wrong."`
@@ -56,7 +57,7 @@ type ExportReport struct {
 func (c *ledgerExportCmd) Run(ctx context.Context, k *kong.Context) error {
 	format := cmp.Or(c.Format, strings.TrimPrefix(strings.ToLower(filepath.Ext(c.File)), "."))
 	if !slices.Contains([]string{formatParquet, outputCSV, outputNDJSON}, format) {
-		return UsageError{fmt.Errorf("%s has no known extension: use --format parquet, csv or ndjson", c.File)}
+		return UsageError{message.New("The format cannot be told from the name %s. Add --format parquet, csv or ndjson.", c.File)}
 	}
 	if err := NotThere(c.File, c.Force); err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 const (
@@ -30,13 +31,13 @@ type ingestCmd struct {
 	At          moment            `help:"When it happened; now if omitted." placeholder:"TIME"`
 	Reservation string            `help:"Reservation that it settles." placeholder:"ID"`
 	Metadata    map[string]string `help:"Your own metadata." placeholder:"KEY=VALUE"`
-	Part        []string          `sep:"none" help:"Usage of a further model, on top of --usage, as claude-opus-4-8:input_tokens=900,output_tokens=40; repeatable." placeholder:"MODEL:CAPABILITY=AMOUNT,…"`
+	Part        []string          `sep:"none" help:"Usage of a further model, on top of --usage, as claude-opus-4-8:input_tokens=900,output_tokens=40; repeatable." placeholder:"MODEL:METRIC=AMOUNT,…"`
 	dataFlags
 }
 
 func (c *ingestCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.File != "" && (c.Account != "" || len(c.Usage)+len(c.Part) > 0 || c.ID != "") {
-		return UsageError{errors.New("--file holds complete events: omit the account, --usage, --part and --id")}
+		return UsageError{message.New("--file has complete events, so leave out the account, --usage, --part and --id.")}
 	}
 	return c.with(k, func(s *Conn, cl *client.Client) error {
 		if c.File != "" {
@@ -77,7 +78,7 @@ func (c *ingestCmd) parts(ctx context.Context, s *Conn) (parts []client.Part, er
 		for pair := range strings.SplitSeq(text[colon+1:], ",") {
 			id, amount, ok := strings.Cut(pair, "=")
 			if _, twice := amounts.Usage[id]; colon < 1 || !ok || twice {
-				return nil, UsageError{fmt.Errorf("--part %q: write MODEL:CAPABILITY=AMOUNT,…, with each capability once", text)}
+				return nil, UsageError{message.New("--part %q must have the form MODEL:METRIC=AMOUNT,…, with each metric once.", text)}
 			}
 			amounts.Usage[id] = amount
 		}
@@ -98,7 +99,7 @@ func (c *ingestCmd) report(s *Conn, sum ingestSummary) error {
 		return err
 	}
 	if n := len(sum.Rejected); n > 0 {
-		return fmt.Errorf("rejected events: %d", n)
+		return message.New("Some events were rejected (%d).", n)
 	}
 	return nil
 }
@@ -177,7 +178,7 @@ func (s *eventSender) close(ctx context.Context, rec *client.Recorder) error {
 func recordLines(ctx context.Context, rec *client.Recorder, in io.Reader) error {
 	return eachJSONLine(in, func(e *client.Event) error {
 		if e.ID == "" {
-			return errors.New("the event has no id")
+			return message.New("Each event needs an id.")
 		}
 		return rec.Record(ctx, *e)
 	})

@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/resend"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // A ledger's export is sent as ordinary events, so it needs and gives no other right. If the token may also read the
@@ -90,7 +91,7 @@ func resendLedger(ctx context.Context, s *Conn, sender *eventSender, in io.Reade
 
 func (r *ledgerResend) survey(l *client.LedgerLine) error {
 	if l.Seq == 0 || l.EventID == "" || l.Kind == "" || l.At.IsZero() {
-		return errors.New("a ledger line needs seq, event_id, kind and at; export it again with `bursar ledger list -o ndjson`")
+		return message.New("A ledger line needs seq, event_id, kind and at. Export the file again with `bursar ledger list -o ndjson`.")
 	}
 	return r.corrections.Add(l)
 }
@@ -106,10 +107,10 @@ func (r *ledgerResend) send(ctx context.Context, l *client.LedgerLine) error {
 		r.tooOld++
 		return nil
 	case l.Kind != fsm.KindUsage:
-		r.skip(l.EventID, "a %s line of %s is no call; book it again if the backup is older", visible(l.Kind), l.SettledAt.Format(time.RFC3339))
+		r.skip(l.EventID, "this %s line of %s is not a call, so it cannot be resent; if the backup is older, book it again", visible(l.Kind), l.SettledAt.Format(time.RFC3339))
 		return nil
 	case correction != nil && correction.Replaced:
-		r.skip(l.EventID, "the line of its expired reservation; the later report is sent in its place")
+		r.skip(l.EventID, "this line is an expired reservation; the call's later usage report is sent instead")
 		return nil
 	case correction != nil && correction.Void:
 		r.mu.Lock()
@@ -121,7 +122,7 @@ func (r *ledgerResend) send(ctx context.Context, l *client.LedgerLine) error {
 	payers := resend.Payers(l)
 	mayExist := func(id string) bool { return r.mayExist(ctx, resend.Name{Account: l.Account, ID: id}) }
 	if len(payers) > 0 && !slices.ContainsFunc(payers, mayExist) { // it would stay unattributed for good
-		detail := fmt.Sprintf("account %q has no entity %q; create it with its plan or budgets, and send the file again", l.Account, payers[0])
+		detail := fmt.Sprintf("The account %q has no entity %q. Create it with its plan or budgets, and send the file again.", l.Account, payers[0])
 		r.reject(e, client.Rejection{ID: e.ID, Code: enforcer.RejectEntities, Detail: detail})
 		return nil
 	}
@@ -166,7 +167,7 @@ func (r *ledgerResend) skip(event, format string, args ...any) {
 func (r *ledgerResend) nameTheRest(ctx context.Context) {
 	const repeat = "repeat it with `bursar credit refund`, `ledger adjust` or `ledger void`"
 	for _, c := range r.corrections.WithoutCall() {
-		r.skip(c.ID, "the file has its correction of %s, but not the call; if the backup is older, %s", c.At.Format(time.RFC3339), repeat)
+		r.skip(c.ID, "the file has a correction of %s, but not the call that it corrects; if the backup is older, %s", c.At.Format(time.RFC3339), repeat)
 	}
 	slices.SortStableFunc(r.unsent, func(a, b correctedCall) int { return a.At.Compare(b.At) })
 	for _, c := range r.unsent {
@@ -176,11 +177,11 @@ func (r *ledgerResend) nameTheRest(ctx context.Context) {
 		}
 		switch agrees := r.ledgerAgrees(ctx, c); {
 		case r.cannotRead:
-			r.skip(c.ID, "its %s; if the backup has the call without it, %s", what, repeat)
+			r.skip(c.ID, "its %s cannot be resent; if the restored ledger lacks it, %s", what, repeat)
 		case !agrees:
 			r.skip(c.ID, "the ledger has the call without its %s; %s", what, repeat)
 		case c.Void:
-			r.skip(c.ID, "the call is void")
+			r.skip(c.ID, "the call was voided")
 		}
 	}
 	if r.tooOld > 0 {

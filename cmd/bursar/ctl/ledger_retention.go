@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 
@@ -10,6 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type retentionCmd struct {
@@ -67,7 +67,7 @@ type retentionSetCmd struct {
 func (c *retentionSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
 		if c.Days == 0 && !c.ForEver {
-			s.changes.edit.incomplete = errors.New("use --days, or --for-ever")
+			s.changes.edit.incomplete = message.New("Say how long to keep the ledger, with --days or --for-ever.")
 		}
 		want := client.Retention{RequireExport: c.RequireExport}
 		if !c.ForEver {
@@ -100,11 +100,11 @@ func (c *retentionExportedCmd) Run(ctx context.Context, k *kong.Context) error {
 	shown.Done()
 	switch {
 	case !found.Valid:
-		return fmt.Errorf("%s failed verification: %d faults; %s lists them", c.File, found.FaultCount, input.Command("ledger verify --export %s", c.File))
+		return message.New("%s failed verification with %d faults. To list them, run: %s", c.File, found.FaultCount, input.Command("ledger verify --export %s", c.File))
 	case found.Lines == 0:
-		return fmt.Errorf("%s has no lines", c.File)
+		return message.New("%s has no ledger lines.", c.File)
 	case found.Account != c.Account:
-		return UsageError{fmt.Errorf("%s has the ledger of %s and not of %s", c.File, visible(found.Account), visible(c.Account))}
+		return UsageError{message.New("%s has the ledger of %s, not of %s.", c.File, visible(found.Account), visible(c.Account))}
 	}
 	return c.With(k, func(s *Conn) error {
 		now, err := s.Admin.Retention(ctx, c.Account)
@@ -112,7 +112,7 @@ func (c *retentionExportedCmd) Run(ctx context.Context, k *kong.Context) error {
 			return err
 		}
 		if done := max(now.ExportedThrough, now.DroppedThrough); found.FirstSeq > done+1 {
-			return fmt.Errorf("%s begins with line %d, and only lines up to %d have been acknowledged: export from line %d on", c.File, found.FirstSeq, done, done+1)
+			return message.New("%s begins at line %d, but only lines up to %d are recorded as exported. Export again from line %d.", c.File, found.FirstSeq, done, done+1)
 		}
 		r, err := s.MarkExported(ctx, c.Account, client.ExportMark{ThroughSeq: found.LastSeq, Hash: nonEmpty(found.Head)})
 		return showRetention(s, c.Account, r, err)

@@ -3,7 +3,6 @@ package ctl
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -13,6 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type ledgerSegmentsCmd struct {
@@ -81,7 +81,7 @@ func (c *LedgerSQLCmd) Run(k *kong.Context) error {
 	location := strings.TrimRight(cmp.Or(c.Archive, "s3://BUCKET/PREFIX"), "/")
 	// The engines differ in how they escape and expand these.
 	if strings.ContainsFunc(location+c.S3Endpoint+c.S3Region, func(r rune) bool { return r < ' ' || strings.ContainsRune(`'\*?{}`, r) }) {
-		return UsageError{Err: errors.New(`the archive's location must have none of ' \ * ? { }`)}
+		return UsageError{Err: message.New("The archive's location cannot contain any of these characters: ' \\ * ? { }")}
 	}
 	files := location + "/*/*.parquet"
 	var duckDB, clickHouse string
@@ -90,7 +90,7 @@ func (c *LedgerSQLCmd) Run(k *kong.Context) error {
 	} else if path, ok := strings.CutPrefix(files, "s3://"); ok {
 		duckDB, clickHouse = "read_parquet('"+files+"')", "s3('"+BucketURL(c.S3Endpoint, c.S3Region, path)+"', 'Parquet')"
 	} else {
-		return UsageError{Err: errors.New("--archive: give s3://bucket/prefix or file:///directory")}
+		return UsageError{Err: message.New("--archive must have the form s3://bucket/prefix or file:///directory.")}
 	}
 	var scripts []string
 	if c.Engine != "duckdb" {

@@ -3,7 +3,6 @@ package ctl
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -13,6 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // usageCmd shows sums of the ledger.
@@ -25,7 +25,7 @@ type usageCmd struct {
 	Member     string      `help:"Only for this member."`
 	Subject    subject     `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
 	Model      string      `help:"Only for this model."`
-	Capability string      `help:"Only for this capability." placeholder:"ID"`
+	Capability string      `help:"Only for this metric." placeholder:"ID"`
 	From       moment      `help:"Only at or after this time. A date is read in the account's time zone." placeholder:"TIME"`
 	To         moment      `help:"Only before this time." placeholder:"TIME"`
 	Period     string      `help:"current or previous: exactly that billing period of --entity." enum:"current,previous," default:"" env:"-" placeholder:"PERIOD"`
@@ -68,7 +68,7 @@ func (c *usageCmd) Run(ctx context.Context, k *kong.Context) error {
 		return UsageError{err}
 	}
 	if c.Output == outputCSV && c.Limit != 0 {
-		return errors.New("--limit does not go with -o csv, which has all rows; leave it out")
+		return message.New("--limit cannot be combined with -o csv, which always has all rows.")
 	}
 	if c.Output != outputCSV { // there the first grouping is divided by the second
 		slices.Sort(c.By)
@@ -158,7 +158,7 @@ func usagePeriodText(p *client.UsagePeriod) string {
 func (c *usageCmd) warnOfWholeSums(s *Conn, page *client.ListUsageSum) {
 	warn := func(flag string, asked moment, covered *time.Time) {
 		if covered != nil && !asked.IsZero() && !covered.Equal(asked.Time) && asked.Before(time.Now()) {
-			const moved = "warning: the sums are of whole %ss, so %s counts as %s; --exact cuts them\n"
+			const moved = "warning: usage is summed by whole %ss, so %s is rounded to %s; add --exact to use the exact time\n"
 			fmt.Fprintf(s.warnings, moved, c.Every, flag, covered.Format(time.RFC3339))
 		}
 	}

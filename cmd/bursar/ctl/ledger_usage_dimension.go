@@ -2,11 +2,11 @@ package ctl
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // dimension is what usage is grouped by.
@@ -40,7 +40,7 @@ func (c *usageCmd) readLevel() error {
 			continue
 		}
 		if c.EntityType != "" && c.EntityType != string(by) {
-			return fmt.Errorf("--by %q does not go with the entity type %q; name one type", string(by), c.EntityType)
+			return message.New("--by %q conflicts with the entity type %q. Name only one type.", string(by), c.EntityType)
 		}
 		c.level = string(by)
 		c.EntityType = c.level
@@ -56,12 +56,12 @@ func (c *usageCmd) checkLevel(ctx context.Context, s *Conn) error {
 	}
 	types, err := client.Collect(s.EntityTypes(ctx))
 	if err != nil {
-		return fmt.Errorf("--by %q may be an entity type, and those cannot be read: %w", c.level, err)
+		return message.New("Bursar could not check whether --by %q is an entity type: %w", c.level, err)
 	}
 	ids := mapped(types, func(t client.EntityType) string { return t.ID })
 	if slices.Contains(ids, c.level) {
 		return nil
 	}
-	const unknown = "--by must be one of %s, subject:NAME and metadata:KEY, or an entity type (%s), but got %q"
-	return UsageError{fmt.Errorf(unknown, strings.Join(plainDimensions, ", "), strings.Join(ids, ", "), c.level)}
+	const unknown = "Usage cannot be grouped by %[3]q. Give --by one of %[1]s, subject:NAME, metadata:KEY, or an entity type (%[2]s)."
+	return UsageError{message.New(unknown, strings.Join(plainDimensions, ", "), strings.Join(ids, ", "), c.level)}
 }

@@ -3,7 +3,6 @@ package ctl
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/insight"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // insightFlags choose a report in place of the sums.
@@ -29,17 +29,17 @@ func (c *usageCmd) checkReport(hasEvery bool) error {
 	cutsHours := c.Period != "" || c.Exact
 	switch {
 	case !c.Cache && (c.Misses != 0 || slices.Contains(c.By, "cause")):
-		return errors.New("--misses and --by cause need --cache")
+		return message.New("--misses and --by cause work only with --cache.")
 	case isReport && cutsHours:
-		return errors.New("--cache and --why take neither --period nor --exact; use --from and --to")
+		return message.New("--cache and --why cannot be combined with --period or --exact. Use --from and --to.")
 	case !c.Why && hasBase:
-		return errors.New("--base-from and --base-to need --why")
+		return message.New("--base-from and --base-to work only with --why.")
 	case isReport && (hasEvery || c.Capability != "" || c.Output == outputCSV):
-		return errors.New("--cache and --why show dollars of the whole time, as a table or JSON; leave out --every, --capability and -o csv")
+		return message.New("--cache and --why cannot be combined with --every, --capability or -o csv. They show dollars for the whole date range.")
 	case c.Cache && (len(c.By) > 1 || c.EntityType != ""):
-		return errors.New("--cache takes one --by, and no --entity-type")
+		return message.New("--cache takes at most one --by, and no --entity-type.")
 	case c.Why && (len(c.By) > 0 || c.Limit != 0):
-		return errors.New("--why takes neither --by nor --limit; narrow it with --entity, --member or --model")
+		return message.New("--why cannot be combined with --by or --limit. Narrow it with --entity, --member or --model.")
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ func (c *usageCmd) printCache(ctx context.Context, s *Conn, f client.UsageFilter
 		return err
 	}
 	if x.PendingLines > 0 {
-		fmt.Fprintf(s.warnings, "warning: %d ledger lines are still to be analyzed; ask again shortly\n", x.PendingLines)
+		fmt.Fprintf(s.warnings, "warning: %d ledger lines have not been analyzed yet; retry shortly\n", x.PendingLines)
 	}
 	if s.Format == OutputJSON {
 		return WriteJSON(s.Out, x)
@@ -116,7 +116,7 @@ func (c *usageCmd) printCache(ctx context.Context, s *Conn, f client.UsageFilter
 		return err
 	}
 	if total.JudgedUSD == 0 {
-		_, err := fmt.Fprintf(s.Out, "None of $%s could be analyzed. That takes calls of coding agents, such as Claude Code and Codex.\n", inCents(total.USD))
+		_, err := fmt.Fprintf(s.Out, "None of the $%s spent could be analyzed. Cache analysis covers only calls from coding agents, such as Claude Code and Codex.\n", inCents(total.USD))
 		return err
 	}
 	fmt.Fprintf(s.Out, "Cache misses cost about $%s: %s of the $%s that was analyzed, out of $%s spent.\n",

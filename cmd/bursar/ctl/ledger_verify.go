@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // LedgerVerifyCmd is `bursar ledger verify`.
@@ -97,11 +98,11 @@ func (c *LedgerVerifyCmd) verifyOnline(ctx context.Context, v *Verification, s *
 
 func (c *LedgerVerifyCmd) VerifyDir(ctx context.Context, v *Verification, log *slog.Logger) (err error) {
 	if _, err := os.Stat(filepath.Join(c.DataDir, node.StateDir)); err != nil {
-		return fmt.Errorf("--data-dir %s is not a node's data directory: %w", c.DataDir, err)
+		return message.New("--data-dir %s is not a node's data directory: %w", c.DataDir, err)
 	}
 	lock, err := node.LockDataDir(c.DataDir)
 	if err != nil {
-		return fmt.Errorf("%w: stop the node first, or verify on the running one: leave --data-dir out", err)
+		return message.New("%w\nStop the node first, or leave out --data-dir to verify the running node.", err)
 	}
 	defer lock.Close()
 	books, err := fsm.OpenBooks(filepath.Join(c.DataDir, node.StateDir), fsm.Options{Logger: log})
@@ -209,7 +210,7 @@ func (v *Verification) End() error {
 		}
 	}
 	if len(v.wrong) > 0 {
-		return fmt.Errorf("the ledger of %s is not sound: %d faults", visible(strings.Join(v.wrong, ", ")), v.faults)
+		return message.New("The ledger of %s failed verification with %d faults.", visible(strings.Join(v.wrong, ", ")), v.faults)
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // maxExportLine bounds a line of an export, in bytes: an event has at most 64 KiB.
@@ -233,14 +234,14 @@ func (c *LedgerVerifyCmd) verifyExport(ctx context.Context, v *Verification) err
 		return err
 	}
 	if c.Account != "" && found.Lines > 0 && found.Account != c.Account {
-		return UsageError{fmt.Errorf("%s has the ledger of %s and not of %s", c.Export, visible(found.Account), visible(c.Account))}
+		return UsageError{message.New("%s has the ledger of %s, not of %s.", c.Export, visible(found.Account), visible(c.Account))}
 	}
 	v.Shown.Done()
 	if err := v.printExport(found); err != nil {
 		return err
 	}
 	if !found.Valid {
-		return fmt.Errorf("%s is not sound: %d faults", c.Export, found.FaultCount)
+		return message.New("%s failed verification with %d faults.", c.Export, found.FaultCount)
 	}
 	return nil
 }

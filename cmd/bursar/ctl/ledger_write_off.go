@@ -12,6 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // rowsFolder has the files that belong to no account.
@@ -38,7 +39,7 @@ func (c *ledgerWriteOffCmd) Run(ctx context.Context, k *kong.Context) error {
 	if path.Dir(c.Segment) == rowsFolder {
 		account = ""
 	} else if account == "." {
-		return UsageError{fmt.Errorf("%s has no folder: give the whole name, as 'bursar ledger segments' lists it", visible(c.Segment))}
+		return UsageError{message.New("The segment name %s lacks its folder. Give the whole name, as `bursar ledger segments` lists it.", visible(c.Segment))}
 	}
 	if err := confirm(k, c.Yes, fmt.Sprintf("Write off %s?", visible(c.Segment))); err != nil {
 		return err

@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type memberCmd struct {
@@ -149,7 +149,7 @@ func (r *memberRef) id(ctx context.Context, s *Conn) (string, error) {
 		}
 		return m.ID, nil
 	}
-	return "", fmt.Errorf("account %s has no member %s that you may see", r.Account, r.Member)
+	return "", message.New("No member %[2]s was found among those that you may see in account %[1]s.", r.Account, r.Member)
 }
 
 // change runs one change of the member that a command names, and prints the member.
@@ -175,7 +175,7 @@ func (c *memberRolesCmd) Run(ctx context.Context, k *kong.Context) error {
 	c.mayGiveRights = true
 	isContradictory := c.None && len(c.Role) > 0
 	if isContradictory || !asksForChange(k) {
-		return UsageError{errors.New("give the member's roles with --role, take one away with --remove role=ROLE=ENTITY, or use --none")}
+		return UsageError{message.New("Give the member's roles with --role, remove one with --remove role=ROLE=ENTITY, or remove all with --none.")}
 	}
 	return c.change(ctx, &c.AdminFlags, k, func(s *Conn, id string) (client.Member, error) {
 		m, err := s.PutMemberRoles(ctx, c.Account, id, c.held(c.Account))
@@ -250,7 +250,7 @@ type memberRevokeKeysCmd struct {
 }
 
 func (c *memberRevokeKeysCmd) Run(ctx context.Context, k *kong.Context) error {
-	question := fmt.Sprintf("Revoke all own keys and access tokens of %s permanently, and sign them out?", c.Member)
+	question := fmt.Sprintf("Permanently revoke all personal keys and access tokens of %s, and sign them out?", c.Member)
 	return c.change(ctx, &c.AdminFlags, k, func(s *Conn, id string) (client.Member, error) {
 		s.printWarnings(accessTokensOf(ctx, s, id))
 		if err := confirm(k, c.Yes, question); err != nil {
@@ -267,7 +267,7 @@ type memberRemoveCmd struct {
 }
 
 func (c *memberRemoveCmd) Run(ctx context.Context, k *kong.Context) error {
-	question := fmt.Sprintf("In %s, remove %s and all their access? If you may take all their roles, their own API keys and access tokens stop permanently.", c.Account, c.Member)
+	question := fmt.Sprintf("Remove %[2]s from %[1]s? If you may remove all their roles, their personal keys and access tokens are revoked permanently.", c.Account, c.Member)
 	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error {
 		id, err := c.id(ctx, s)
 		if err != nil {

@@ -1,12 +1,12 @@
 package ctl
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // parseGroupRole reads GROUP=ROLE=ENTITY, GROUP=ROLE@ENTITY, or GROUP=ROLE for a role at the account. A group's name may
@@ -24,7 +24,7 @@ func parseGroupRole(text, account string) (client.GroupRole, error) {
 		x = client.GroupRole{Group: group, Role: middle, Entity: last}
 	}
 	if x.Group == "" || x.Role == "" {
-		return x, UsageError{fmt.Errorf("--group %q: write it as eng=project_admin=chatbot or eng=project_admin@chatbot", text)}
+		return x, UsageError{message.New("--group %q must name a group, a role and where it applies, such as eng=project_admin@chatbot.", text)}
 	}
 	return x, nil
 }

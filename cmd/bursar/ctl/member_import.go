@@ -13,6 +13,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // maxSheetBytes bounds a spreadsheet of members, which must fit into one request.
@@ -48,7 +49,7 @@ func (c *memberImportCmd) Run(ctx context.Context, k *kong.Context) error {
 		return err
 	}
 	if len(file) > maxSheetBytes {
-		return UsageError{fmt.Errorf("%s is larger than %d MiB; delete the columns that are not needed, or save it as CSV", c.File, maxSheetBytes>>20)}
+		return UsageError{message.New("%s is larger than %d MiB. Delete the columns that are not needed, or save it as CSV.", c.File, maxSheetBytes>>20)}
 	}
 	return c.With(k, func(s *Conn) error {
 		x := client.MemberImport{File: base64.StdEncoding.EncodeToString(file), DryRun: c.DryRun, RemoveMissing: c.RemoveMissing, Reinvite: c.Reinvite}
@@ -67,7 +68,7 @@ func (c *memberImportCmd) Run(ctx context.Context, k *kong.Context) error {
 func failedRows(result client.ImportedMembers) error {
 	for _, m := range result.Items {
 		if m.Action == "failed" {
-			return fmt.Errorf("not every row was written; repeat the command. The first is %s: %s", m.Email, m.Note)
+			return message.New("Some rows were not imported. Run the command again. The first that failed is %s: %s", m.Email, m.Note)
 		}
 	}
 	return nil

@@ -61,7 +61,7 @@ var teamMemberColumns = []column[client.TeamMember]{
 	{title: "KEYS OUTSIDE", cell: func(m client.TeamMember) string {
 		var places []string
 		for _, x := range m.Outside {
-			places = append(places, fmt.Sprintf("%d in %s", x.Keys, cmp.Or(x.Entity, "other places")))
+			places = append(places, fmt.Sprintf("%d in %s", x.Keys, cmp.Or(x.Entity, "other teams")))
 		}
 		return strings.Join(places, ", ")
 	}},

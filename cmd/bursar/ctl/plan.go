@@ -13,6 +13,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // priceFlag is an amount of the invoice currency. Empty: it is not known.
@@ -22,7 +23,7 @@ type priceFlag json.Number
 func (p *priceFlag) UnmarshalText(text []byte) error {
 	price, ok := plan.ParsePrice(json.Number(text))
 	if !ok {
-		return fmt.Errorf("%q is no price; write it without a currency and with at most %d decimals, such as 24.99", text, plan.PriceDecimals)
+		return message.New("%q is not a price. Write it without a currency and with at most %d decimals, such as 24.99.", text, plan.PriceDecimals)
 	}
 	*p = priceFlag(price.Number())
 	return nil
@@ -55,7 +56,7 @@ func (f *allowanceFlags) read(ctx context.Context, s *Conn, of policyRef) (a *cl
 		return nil, fmt.Errorf("--allowance %w", err)
 	}
 	if a == nil {
-		return nil, UsageError{errors.New("--roll-over, the prices and --allowance-timezone describe an allowance; add --allowance")}
+		return nil, UsageError{message.New("--roll-over, --allowance-timezone and the prices apply to an allowance. Add --allowance.")}
 	}
 	a.Price, a.OveragePrice = json.Number(f.Price), json.Number(f.OveragePrice)
 	a.Cadence.Timezone = f.AllowanceTimezone
@@ -70,7 +71,7 @@ func (s *Conn) parseAllowance(ctx context.Context, text, where string) (*client.
 		return nil, err
 	}
 	if b.Limit == nil || len(b.Models) > 0 {
-		return nil, UsageError{fmt.Errorf("%s: an allowance is an amount for all models, such as credits=1000/month", text)}
+		return nil, UsageError{message.New("%s: An allowance must be a fixed amount for all models, such as credits=1000/month.", text)}
 	}
 	return &client.PlanAllowance{Capability: b.Capability, Amount: *b.Limit, Cadence: b.Cadence}, nil
 }
@@ -111,9 +112,9 @@ func (c *entityPlanCmd) Run(ctx context.Context, k *kong.Context) error {
 	onlyShows := !namesPlan && !asksForChange(k)
 	switch {
 	case c.Plan != nil && c.Cancel:
-		return UsageError{errors.New("--cancel leaves no plan; leave the plan out, or use --then-cancel to keep it until the period ends")}
+		return UsageError{message.New("--cancel cannot be combined with a plan. Leave the plan out, or use --then-cancel to keep it until the period ends.")}
 	case !namesPlan && replaces(k):
-		return UsageError{errors.New("--replace states the whole result, so name the plan, or use --cancel")}
+		return UsageError{message.New("--replace needs a plan. Name one, or use --cancel.")}
 	}
 	return c.With(k, func(s *Conn) error {
 		stored, err := s.EntityPlan(ctx, c.Account, c.Entity)
@@ -124,8 +125,8 @@ func (c *entityPlanCmd) Run(ctx context.Context, k *kong.Context) error {
 		onlyRepeatsPlan := c.Plan != nil && *c.Plan == stored.Plan && !asksForChange(k) && !c.Keep
 		mayUndo := stored.Paused || stored.Then != nil
 		if onlyRepeatsPlan && mayUndo {
-			const format = "%s has this plan already, and nothing is changed.\nTo resume it and drop any pending change, run:\n  %s"
-			return UsageError{fmt.Errorf(format, visible(c.Entity), commandWith(k, "--no-paused", "--no-then"))}
+			const format = "%s already has this plan, so nothing was changed.\nTo resume it and drop any pending change, run:\n  %s"
+			return UsageError{message.New(format, visible(c.Entity), commandWith(k, "--no-paused", "--no-then"))}
 		}
 		if namesPlan {
 			s.changes.edit.named = append(s.changes.edit.named, c.replacedFields(&stored)...)
@@ -178,7 +179,7 @@ func (c *entityPlanCmd) complete(ctx context.Context, s *Conn, want, stored *cli
 		}
 	}
 	if terms.Capability == "" && c.OverageLimit+c.Used != "" {
-		return UsageError{errors.New("--overage-limit and --used need a plan with an allowance that you may read; see `bursar policy list`")}
+		return UsageError{message.New("--overage-limit and --used need a plan that has an allowance, and that you may read. See `bursar policy list`.")}
 	}
 	if want.OverageLimit, err = s.flagAmount(ctx, terms.Capability, "--overage-limit", c.OverageLimit); err != nil {
 		return err
@@ -195,7 +196,7 @@ func (c *entityPlanCmd) complete(ctx context.Context, s *Conn, want, stored *cli
 	}
 	if c.Quantity != nil {
 		if want.Quantity = *c.Quantity; want.Quantity < 1 {
-			return UsageError{fmt.Errorf("--quantity is %d; use 1 or more, or --cancel", want.Quantity)}
+			return UsageError{message.New("--quantity must be at least 1, not %d. To end the plan, use --cancel.", want.Quantity)}
 		}
 	}
 	readTime := func(flag, text string) (*time.Time, error) {
@@ -218,13 +219,13 @@ func (c *entityPlanCmd) complete(ctx context.Context, s *Conn, want, stored *cli
 	case pending != nil && c.At == "":
 		changesAt = &pending.At
 	case !hasChange && pending == nil:
-		return UsageError{errors.New("--at and --then-overage-limit need the change that happens then; add --then, --then-quantity or --then-cancel")}
+		return UsageError{message.New("--at and --then-overage-limit apply to a scheduled change. Add --then, --then-quantity or --then-cancel.")}
 	case cmp.Or(c.At, periodEnd) != periodEnd:
 		if changesAt, err = readTime("--at", c.At); err != nil {
 			return err
 		}
 	case stored.Period == nil || want.Anchor != nil:
-		return UsageError{errors.New("with a first plan or --anchor, give --at a time, such as the end of the first period")}
+		return UsageError{message.New("With a customer's first plan or with --anchor, --at needs an explicit time, such as the end of the first period.")}
 	default:
 		changesAt = &stored.Period.End
 	}

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"time"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type entityPeriodsCmd struct {
@@ -21,7 +21,7 @@ type entityPeriodsCmd struct {
 
 func (c *entityPeriodsCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.Entity != "" && !c.Since.IsZero() {
-		return UsageError{errors.New("--since is for the list of all customers; leave the customer out")}
+		return UsageError{message.New("--since works only for the list of all customers. Leave out either --since or the customer.")}
 	}
 	return c.With(k, func(s *Conn) error {
 		if c.Entity != "" {
@@ -68,7 +68,7 @@ type entityPaidCmd struct {
 func (c *entityPaidCmd) Run(ctx context.Context, k *kong.Context) error {
 	onlyLists := c.Total == "" && c.OverageTotal == ""
 	if onlyLists && !c.At.IsZero() {
-		return UsageError{errors.New("--at names the period of a payment; add --total or --overage-total")}
+		return UsageError{message.New("--at says which period a payment is for. Add --total or --overage-total.")}
 	}
 	return c.With(k, func(s *Conn) error {
 		if onlyLists {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -16,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type policyCmd struct {
@@ -122,7 +122,7 @@ type policySetCmd struct {
 	BlockIP       []string `sets:"ips.block" name:"block-ip" help:"Block these IP addresses." placeholder:"RANGE"`
 	AllowMember   []string `sets:"members.allow" help:"Allow only these members, such as *@acme.test." placeholder:"MEMBER"`
 	DenyMember    []string `sets:"members.deny" help:"Block these members." placeholder:"MEMBER"`
-	Rate          []string `names:"rate_limits" sep:"none" help:"A rate limit, such as requests=60/minute; repeatable. The burst defaults to the limit: write requests=60/minute,10 for a burst of 10." placeholder:"CAPABILITY=LIMIT/PERIOD"`
+	Rate          []string `names:"rate_limits" sep:"none" help:"A rate limit, such as requests=60/minute; repeatable. The burst defaults to the limit: write requests=60/minute,10 for a burst of 10." placeholder:"METRIC=LIMIT/PERIOD"`
 	Fallback      []string `names:"fallbacks" help:"A model for the gateway to try when a budget for some models refuses a call, such as 'claude-opus-*=claude-sonnet-5'; repeatable." placeholder:"FROM=TO"`
 	Concurrent    int64    `help:"Concurrency limit: the most open reservations." placeholder:"N"`
 	Observe       bool     `sets:"mode=observe" xor:"mode" help:"Refuse nothing, and list what would have been refused."`
@@ -160,10 +160,10 @@ func (*policySetCmd) Help() string {
 
 func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
 	if isRepeated(k, "allowance") {
-		return UsageError{errors.New("a plan has one --allowance; limit each further metric with --budget, such as --budget images=10/month")}
+		return UsageError{message.New("A plan can have only one --allowance. Limit each further metric with --budget, such as --budget images=10/month.")}
 	}
 	if c.Allowance != "" && len(c.Budget) == 0 && isGiven(k, "timezone") {
-		return UsageError{errors.New("--timezone is for --budget; an allowance takes --allowance-timezone")}
+		return UsageError{message.New("--timezone applies to --budget. For an allowance, use --allowance-timezone.")}
 	}
 	return c.With(k, func(s *Conn) error {
 		s.changes.edit.inspect = func(stored change.Object) error { return c.checkMode(k, s.changes.edit, stored) }
@@ -171,7 +171,7 @@ func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
 		for _, text := range c.Fallback {
 			from, to, ok := strings.Cut(text, "=")
 			if !ok {
-				return UsageError{fmt.Errorf("--fallback %s: write it as FROM=TO, such as 'claude-opus-*=claude-sonnet-5'", text)}
+				return UsageError{message.New("--fallback %s must have the form FROM=TO, such as 'claude-opus-*=claude-sonnet-5'.", text)}
 			}
 			p.Fallbacks = append(p.Fallbacks, client.Fallback{From: from, To: to})
 		}
@@ -201,8 +201,8 @@ func (c *policySetCmd) checkMode(k *kong.Context, e *edit, stored change.Object)
 	if stored["mode"] != "observe" || saysMode {
 		return nil
 	}
-	const format = "policy %s only observes, so say whether it goes on doing so.\nTo go on observing, run:\n  %s\nTo enforce it, run:\n  %s"
-	return fmt.Errorf(format, visible(c.ID), commandWith(k, "--observe"), commandWith(k, "--enforce"))
+	const format = "The policy %s only observes calls. Choose whether that should continue.\nTo keep observing, run:\n  %s\nTo enforce it, run:\n  %s"
+	return message.New(format, visible(c.ID), commandWith(k, "--observe"), commandWith(k, "--enforce"))
 }
 
 // putPolicy writes a policy, whose budgets keep their time zones and anchors.
@@ -210,7 +210,7 @@ func (s *Conn) putPolicy(ctx context.Context, account string, p client.Policy) (
 	if len(p.Budgets) > 0 {
 		stored, err := listedOr(ctx, s, account, p.ID, s.Policy)
 		if err != nil && !isHidden(err) {
-			return stored, fmt.Errorf("reading the time zones of the policy's budgets: %w", err)
+			return stored, message.New("The time zones of the policy's budgets could not be read: %w", err)
 		}
 		s.inheritCadences(ctx, account, p.Budgets, stored.Budgets)
 	}
@@ -227,7 +227,7 @@ func (s *Conn) parseRate(ctx context.Context, text string) (l client.RateLimit, 
 	name, rest, named := strings.Cut(text, "=")
 	amount, every, cut := strings.Cut(rest, "/")
 	if !named || !cut {
-		return l, UsageError{fmt.Errorf("%s: write it as CAPABILITY=LIMIT/PERIOD, such as requests=60/minute", text)}
+		return l, UsageError{message.New("%s: A rate limit must have the form METRIC=LIMIT/PERIOD, such as requests=60/minute.", text)}
 	}
 	capability, err := s.capability(ctx, name)
 	if err != nil {
@@ -436,7 +436,7 @@ type entityPoliciesCmd struct {
 
 func (c *entityPoliciesCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.None && len(c.Policies) > 0 {
-		return UsageError{errors.New("give policies or --none, not both")}
+		return UsageError{message.New("Give policies or --none, not both.")}
 	}
 	return c.With(k, func(s *Conn) error {
 		if !asksForChange(k) {

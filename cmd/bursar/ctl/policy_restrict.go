@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"regexp"
 	"slices"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type policyRestrictCmd struct {
@@ -70,11 +70,11 @@ func (c *policyRestrictCmd) policyWrite(ctx context.Context, s *Conn, id string)
 		w.Only = []string{"models.block", "models_except"}
 		w.Body = change.Encode(change.Object{"models": change.Object{"block": []string{c.Model}}, "models_except": c.To})
 	case errors.Is(err, client.ErrForbidden):
-		return w, fmt.Errorf("restricting a model needs policy:write for the whole account: %w", err)
+		return w, message.New("To restrict a model, you need the permission to change policies in the whole account: %w", err)
 	case err != nil:
 		return w, err
 	case !slices.Equal(stored.Models.Block, []string{c.Model}) || len(stored.Models.Allow) > 0:
-		return w, UsageError{fmt.Errorf("policy %s exists with other models; choose another with --id", id)}
+		return w, UsageError{message.New("The policy %s already exists for other models. Choose another ID with --id.", id)}
 	default:
 		w.From, w.Body = []byte(`{"models_except":[]}`), change.Encode(change.Object{"models_except": c.To})
 	}

@@ -3,7 +3,6 @@ package ctl
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -15,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/preset"
 )
 
@@ -145,7 +145,7 @@ func (c *providerSetCmd) Run(ctx context.Context, k *kong.Context) error {
 		removals := e.takeRemovals("budget")
 		changesBudget := c.Budget != "" || len(removals) > 0
 		if !changesBudget && c.BudgetAccount != "" {
-			return UsageError{errors.New("--budget-account needs --budget")}
+			return UsageError{message.New("--budget-account works only with --budget.")}
 		}
 		if changesBudget {
 			return c.putWithBudget(ctx, s, x, removals)
@@ -233,6 +233,6 @@ func (c *providerTestCmd) Run(ctx context.Context, k *kong.Context) error {
 		if err := table(s, providerTestColumns).one(result, err); err != nil || result.OK {
 			return err
 		}
-		return fmt.Errorf("the connection test of %s failed: %s", c.ID, result.Cause)
+		return message.New("The connection test of %s failed (%s).", c.ID, result.Cause)
 	})
 }

@@ -3,7 +3,6 @@ package ctl
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -11,11 +10,12 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // A provider's budget is an account's own budget for one value of client.SubjectProvider.
 type providerBudgetFlags struct {
-	Budget string `names:"-" env:"-" help:"What one account may spend there, such as usd=500/month, or none. At the limit, the next provider takes over. Omit it to keep the stored one." placeholder:"CAPABILITY=LIMIT/PERIOD"`
+	Budget string `names:"-" env:"-" help:"What one account may spend there, such as usd=500/month, or none. At the limit, the next provider takes over. Omit it to keep the stored one." placeholder:"METRIC=LIMIT/PERIOD"`
 
 	BudgetAccount string `names:"-" env:"-" help:"Account that gets the budget. Default: --account, or the only account." placeholder:"ID"`
 }
@@ -46,7 +46,7 @@ func (s *Conn) budgetAccount(ctx context.Context, named string) (string, error) 
 	return only, nil
 }
 
-var errWhoseBudget = UsageError{errors.New("a budget counts the calls of one account; name it with --budget-account")}
+var errWhoseBudget = UsageError{message.New("A provider's budget counts the calls of one account. Name it with --budget-account.")}
 
 // putWithBudget writes the provider and then its budget. Without another flag it writes only the budget, which an
 // account's admin may do for a provider of the cluster.
@@ -56,7 +56,7 @@ func (c *providerSetCmd) putWithBudget(ctx context.Context, s *Conn, x client.Pr
 		return err
 	}
 	if c.Account != "" && account != c.Account {
-		return UsageError{errors.New("only its own account calls a provider with --account; leave out --budget-account")}
+		return UsageError{message.New("A provider with --account serves only that account. Leave out --budget-account.")}
 	}
 	change, err := s.planProviderBudget(ctx, account, c.ID, c.Budget, removals)
 	if err != nil {
@@ -133,7 +133,7 @@ func (s *Conn) changeProviderBudget(ctx context.Context, account string, c provi
 		}
 	}
 	if c.isNew() {
-		fmt.Fprintf(s.warnings, "note: The budget counts the calls of the account %s alone.\n", account)
+		fmt.Fprintf(s.warnings, "note: The budget counts only the calls of the account %s.\n", account)
 	}
 	return s.deleteBudgets(ctx, account, c.removed)
 }
@@ -163,7 +163,7 @@ func (s *Conn) warnOfUnknownProvider(ctx context.Context, account, id string) {
 	isListed := slices.ContainsFunc(append(own, shared...), func(p client.Provider) bool { return p.ID == id })
 	wasCalled := slices.ContainsFunc(called, func(h client.ProviderHealth) bool { return h.Provider == id })
 	if !isListed && !wasCalled {
-		fmt.Fprintf(s.warnings, "warning: You can list no provider %s. The budget counts only if a gateway has one of that id.\n", id)
+		fmt.Fprintf(s.warnings, "warning: No provider %s was found among those that you may see. The budget counts only if a gateway has a provider with that ID.\n", id)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"math/big"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type pricesCmd struct {
@@ -82,7 +82,7 @@ func (c *pricesImportCmd) Run(ctx context.Context, k *kong.Context) error {
 		if err = table(s, storedPricesColumns).one(stored, err); err != nil || s.Format == OutputJSON {
 			return err
 		}
-		_, err = fmt.Fprintf(s.Out, "Models that lose their price: %d. Dropped, but priced by another entry: %d.\n", stored.Unpriced, stored.Dropped-stored.Unpriced)
+		_, err = fmt.Fprintf(s.Out, "Models that lose their price: %d. Models that were removed, but still get a price from another entry: %d.\n", stored.Unpriced, stored.Dropped-stored.Unpriced)
 		return err
 	})
 }
@@ -157,7 +157,7 @@ func perMillion(usd json.Number) string {
 
 func (c *pricesListCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.Version != 0 && (len(c.Search) > 0 || c.Source != "") {
-		return UsageError{errors.New("--version lists a whole version: leave out the search and --source")}
+		return UsageError{message.New("--version lists all models of a version. Leave out the search text and --source.")}
 	}
 	return c.With(k, func(s *Conn) error {
 		book, err := s.Prices(ctx, client.PricesFilter{Version: c.Version})
@@ -237,7 +237,7 @@ func onlyModel(book client.PriceBook) (name string, fields map[string]any, err e
 	for name, fields := range models {
 		return name, fields, nil
 	}
-	return "", nil, errors.New("the response has no model")
+	return "", nil, message.New("The server's response has no model.")
 }
 
 // priceRows lists the one model of an answer: where it stands, then its prices.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type pricesSetCmd struct {
@@ -81,7 +82,7 @@ func (c *pricesSetCmd) Run(ctx context.Context, k *kong.Context) error {
 			}
 		}
 		if len(entry) == 0 && len(given) == len(c.Fact) && c.AliasOf == "" {
-			return UsageError{errors.New("the model would have no price: add --in and --out, in USD for a million tokens")}
+			return UsageError{message.New("The model would have no price. Add --in and --out, in dollars per million tokens.")}
 		}
 		for key, value := range given {
 			setKey(entry, key, value)
@@ -116,7 +117,7 @@ func (c *pricesSetCmd) keptPrices(ctx context.Context, s *Conn, given map[string
 			key = cmp.Or(keysOfFlags[text], text)
 		}
 		if !deleteKey(entry, key) {
-			return nil, UsageError{fmt.Errorf("--remove %s: the model has no such price; name a flag such as cached, or write price=KEY", text)}
+			return nil, UsageError{message.New("--remove %s matches none of the model's prices. Name a flag, such as cached, or write price=KEY.", text)}
 		}
 		unschedule(entry, map[string]any{key: nil})
 	}
@@ -187,23 +188,23 @@ func (c *pricesSetCmd) prices() (map[string]any, error) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(c.Price)) {
 		if _, ok := price.ParseField(key); !ok {
-			errs = append(errs, fmt.Errorf("--price %q is not a known key; bursar prices show MODEL lists those of a model", key))
+			errs = append(errs, message.New("--price %q is not a known kind of price. To see a model's prices, run bursar prices show MODEL.", key))
 		}
 		read("--price "+key, key, c.Price[key], "")
 	}
 	switch {
 	case c.AliasOf != "" && len(given)+len(c.Remove) > 0:
-		errs = append(errs, errors.New("--alias-of takes all prices of the other model: leave out the other flags"))
+		errs = append(errs, message.New("--alias-of uses all prices of the other model. Leave out the other flags."))
 	case c.AliasOf != "":
 		given["alias_of"] = c.AliasOf
 	case len(given)+len(c.Fact)+len(c.Remove) == 0:
-		errs = append(errs, errors.New("no price is given: add --in and --out, in USD for a million tokens"))
+		errs = append(errs, message.New("No price was given. Add --in and --out, in dollars per million tokens."))
 	}
 	for _, key := range slices.Sorted(maps.Keys(c.Fact)) {
 		if value := c.Fact[key]; price.IsFact(key, value) && json.Valid([]byte(value)) {
 			given[key] = json.RawMessage(value)
 		} else {
-			errs = append(errs, fmt.Errorf("--fact %q is not known: give max_output_tokens a number, or a key such as supports_reasoning true or false", key+"="+value))
+			errs = append(errs, message.New("--fact %q is not valid. Write it like max_output_tokens=8192 or supports_reasoning=true.", key+"="+value))
 		}
 	}
 	return given, errors.Join(errs...)

@@ -3,7 +3,6 @@ package ctl
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/preset"
 )
 
@@ -29,7 +29,7 @@ var discountColumns = []column[client.PriceDiscount]{
 func (c *pricesDiscountCmd) Run(ctx context.Context, k *kong.Context) error {
 	percent := strings.TrimSuffix(c.Percent, "%")
 	if c.Name != "" && percent == "" {
-		return UsageError{errors.New("give the percentage, too, as in: bursar prices discount anthropic 10")}
+		return UsageError{message.New("The percentage is missing. Give it after the name, as in: bursar prices discount anthropic 10")}
 	}
 	return c.With(k, func(s *Conn) error {
 		switch percent {
@@ -80,7 +80,7 @@ func (c *pricesRefreshCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		set, err := s.PutPriceRefresh(ctx, client.PriceRefresh{URL: c.From, Now: c.Now, TakeOver: c.TakeOver})
 		if err == nil && !c.Off && c.TakeOver == "" && layers.OwnImports > 0 {
-			fmt.Fprintf(k.Stderr, "note: the refresh leaves your imported prices alone (models: %d); see --take-over\n", layers.OwnImports)
+			fmt.Fprintf(k.Stderr, "note: the refresh does not update the prices that you imported (%d models); to include them, use --take-over\n", layers.OwnImports)
 		}
 		return table(s, refreshColumns).one(set, err)
 	})

@@ -2,13 +2,13 @@ package ctl
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/admin/bill"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // reconcileCmd compares the ledger with a provider's bill; docs/statements.md is its manual.
@@ -17,7 +17,7 @@ type reconcileCmd struct {
 	ProviderCSV []string `name:"provider-csv" required:"" sep:"none" help:"The provider's bill, CSV or .xlsx; several files add up; - reads standard input." placeholder:"FILE"`
 
 	Provider     []string `help:"Compare only the calls of this provider; repeatable. Default: all calls." env:"-" placeholder:"ID"`
-	Map          []string `help:"Which columns hold what: date, model, cost, currency, end, or the id of a capability. Not needed for the exports of OpenAI, Anthropic, OpenRouter, Azure, AWS, Google and FOCUS." placeholder:"KEY=COLUMN"`
+	Map          []string `help:"Which columns hold what: date, model, cost, currency, end, or the id of a metric. Not needed for the exports of OpenAI, Anthropic, OpenRouter, Azure, AWS, Google and FOCUS." placeholder:"KEY=COLUMN"`
 	Delimiter    string   `help:"Delimiter to try first: ${enum}. The header decides." enum:"comma,semicolon,tab" default:"comma"`
 	DateFormat   string   `help:"Form of dates that are not ISO 8601, such as DD.MM.YYYY." placeholder:"FORM"`
 	Decimal      string   `help:"Decimal separator, if the numbers leave it open: point or comma." placeholder:"point|comma"`
@@ -33,7 +33,7 @@ type reconcileCmd struct {
 	To     date     `help:"Only before this day." placeholder:"DATE"`
 
 	Tolerance       string `help:"USD by which a day's model may differ." default:"0" placeholder:"USD"`
-	AmountTolerance string `help:"The same for amounts other than cost, in the capability's unit." default:"0" placeholder:"N"`
+	AmountTolerance string `help:"The same for amounts other than cost, in the metric's unit." default:"0" placeholder:"N"`
 	Differences     bool   `help:"Show only what differs by more than that."`
 	Lines           int    `help:"Show up to N ledger lines behind each difference." placeholder:"N"`
 
@@ -53,13 +53,10 @@ type date struct{ time.Time }
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (d *date) UnmarshalText(b []byte) (err error) {
 	if d.Time, err = time.Parse(time.DateOnly, string(b)); err != nil {
-		return fmt.Errorf("%q is not a date such as 2026-01-31", b)
+		return message.New("%q is not a date. Write it as 2026-01-31.", b)
 	}
 	return nil
 }
-
-// errDiffers makes the command exit with 1. It is the result of the comparison, and no failure.
-var errDiffers = errors.New("ledger and bill differ")
 
 // Run reads the whole bill before it asks the cluster for anything.
 func (c *reconcileCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -134,10 +131,10 @@ func (c *reconcileCmd) prepare() (*comparison, error) {
 		rc.Sheet.To = days.Date(c.To.Time)
 	}
 	if !c.From.IsZero() && !c.To.IsZero() && rc.Sheet.To <= rc.Sheet.From {
-		return nil, errors.New("--to: must be after --from")
+		return nil, message.New("--to must be after --from.")
 	}
 	if c.Lines < 0 || c.Lines > 0 && c.Output == outputCSV {
-		return nil, errors.New("--lines: a number of lines, for --output table or json")
+		return nil, message.New("--lines cannot be negative, or combined with -o csv.")
 	}
 	return rc, nil
 }
@@ -177,7 +174,7 @@ func (rc *comparison) ours(ctx context.Context) error {
 		return err
 	}
 	if _, _, ok := rc.Sheet.Span(); !ok {
-		return UsageError{errors.New("no row of the bill is compared")}
+		return UsageError{message.New("The bill has no rows to compare. Check the file, and --from and --to.")}
 	}
 	if err := rc.Sheet.AddLedger(ctx, remoteLedger{rc}, accountZone(account)); err != nil {
 		return err

@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // costReportPoll is how often `cost-report run` asks whether the run has ended.
@@ -132,7 +132,7 @@ func (c *costReportRunCmd) Run(ctx context.Context, k *kong.Context) error {
 			err = c.Name.show(ctx, s, 0)
 		}
 		if err == nil && r.Status != "matches" {
-			err = fmt.Errorf("cost report %s: %s", r.ID, r.Status)
+			err = message.New("The run of cost report %s ended with the status %q.", r.ID, r.Status)
 		}
 		return err
 	})
@@ -146,7 +146,7 @@ func (n costReportName) show(ctx context.Context, s *Conn, number uint64) error 
 	}
 	i := slices.IndexFunc(runs, func(r client.CostReportRun) bool { return number == 0 || r.Number == number })
 	if i < 0 {
-		return errors.New("there is no such run: bursar cost-report history lists those that are kept")
+		return message.New("There is no such run. To see the stored runs, use bursar cost-report history.")
 	}
 	run := runs[i]
 	if s.Format == OutputJSON {

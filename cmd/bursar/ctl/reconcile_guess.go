@@ -24,7 +24,7 @@ type guessedDoc struct {
 func (rc *comparison) guesses(ctx context.Context) error {
 	from, to, _ := rc.Sheet.Span()
 	for _, basis := range []string{client.BasisCounted, client.BasisHeld} {
-		rc.progress.Step("Reading what was %s", basis)
+		rc.progress.Step("Reading the estimated usage")
 		f := client.LedgerFilter{Entity: rc.cmd.Entity, From: time.UnixMilli(from), To: time.UnixMilli(to), Basis: basis}
 		for l, err := range rc.StreamLedger(ctx, rc.cmd.Account, f) {
 			if err != nil {
@@ -88,7 +88,7 @@ func (rc *comparison) writeGuesses(all []guessedDoc) {
 		if i == 0 {
 			fmt.Fprintln(rc.Out, "\nEstimated, because the provider reported no usage:")
 		}
-		fmt.Fprintf(rc.Out, "  %s: %s in the ledger, from %d estimated events and %d charged as reserved. Where there are any, the difference is %s.\n",
+		fmt.Fprintf(rc.Out, "  %s: %s in the ledger, from %d estimated events and %d charged as reserved. The rows with such events differ from the bill by %s.\n",
 			g.Capability, g.Amount, g.Counted, g.Held, g.Difference)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/amount"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // ComparedDoc is the command's JSON. Amounts are exact decimals in the capability's unit, as text.
@@ -55,14 +56,14 @@ type comparedLine struct {
 var comparedColumns = []column[comparedLine]{
 	{title: "DAY", cell: func(l comparedLine) string { return l.Day }},
 	{title: "MODEL", cell: func(l comparedLine) string { return text(l.Model) }},
-	{title: "CAPABILITY", cell: func(l comparedLine) string { return l.Capability }},
+	{title: "METRIC", cell: func(l comparedLine) string { return l.Capability }},
 	{title: "OURS", number: true, cell: func(l comparedLine) string { return l.Ours }},
 	{title: "THEIRS", number: true, cell: func(l comparedLine) string { return l.Theirs }},
 	{title: "DIFFERENCE", number: true, cell: func(l comparedLine) string { return l.Difference }},
 	{title: "NOTE", cell: func(l comparedLine) string { return l.Note }},
 }
 
-// print writes the comparison. It returns errDiffers if a row is beyond the tolerance.
+// print writes the comparison. It returns an error, and so the exit code 1, if a row is beyond the tolerance.
 func (rc *comparison) print(ctx context.Context) error {
 	lines, totals := rc.Sheet.Lines(&rc.Allowed)
 	left := rc.Sheet.LeftOut()
@@ -104,7 +105,7 @@ func (rc *comparison) print(ctx context.Context) error {
 		return err
 	}
 	if doc.Beyond > 0 {
-		return fmt.Errorf("%w in %d of %d lines by more than the tolerance", errDiffers, doc.Beyond, len(lines))
+		return message.New("The ledger and the bill differ by more than the tolerance in %d of %d lines.", doc.Beyond, len(lines))
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -70,7 +71,7 @@ func (c *runCmd) Run(ctx context.Context, k *kong.Context) error {
 		c.Command = c.Command[1:]
 	}
 	if len(c.Command) == 0 {
-		return UsageError{errors.New("name the command after --, as in: bursar run --budget 5 -- claude")}
+		return UsageError{message.New("The command to run is missing. Give it after --, as in: bursar run --budget 5 -- claude")}
 	}
 	if err := checkMCPServers(c.MCP, c.Command[0]); err != nil {
 		return UsageError{err}
@@ -186,7 +187,7 @@ func finish(ctx context.Context, h *client.Holder, key client.ChildKey) string {
 	defer cancel()
 	note := ""
 	if err := h.RevokeChild(revoke, key.ID); err != nil && !errors.Is(err, client.ErrUnauthorized) {
-		note = fmt.Sprintf("\nbursar: its key could not be revoked, and ends at %s: %v", at(key.ExpiresAt), err)
+		note = fmt.Sprintf("\nbursar: this run's key could not be revoked, and expires at %s: %v", at(key.ExpiresAt), err)
 	}
 	ctx, cancel = context.WithTimeout(ctx, settleWait)
 	defer cancel()

@@ -7,6 +7,8 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 const claudeSettingsFlag = "--settings"
@@ -39,7 +41,7 @@ func cutClaudeSettings(command []string) (rest []string, settings map[string]any
 		if !isSettings {
 			rest = append(rest, argument)
 		} else if settings, err = readClaudeSettings(value); err != nil {
-			return nil, nil, fmt.Errorf("claude --settings needs a JSON object, or a file that has one: %w", err)
+			return nil, nil, message.New("The --settings of claude must be a JSON object, or a file that has one: %w", err)
 		}
 	}
 	return slices.Concat(rest, command), settings, nil

@@ -3,7 +3,6 @@ package ctl
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // withheld are variables that a run's command does not get: with them it could spend past its key, or
@@ -100,7 +100,7 @@ func keyHelper(system, program string) string {
 func printKeyOfRun(out io.Writer) error {
 	key := os.Getenv(envKey)
 	if key == "" || os.Getenv("BURSAR_IN_RUN") == "" {
-		return UsageError{errors.New("--of-run works only in a command that bursar run has started; leave it out for your login's token")}
+		return UsageError{message.New("--of-run works only inside bursar run. Leave it out to get your login's token.")}
 	}
 	_, err := fmt.Fprintln(out, key)
 	return err
@@ -113,10 +113,10 @@ func programName(path string) string {
 // checkMCPServers returns why --mcp cannot give a program these servers.
 func checkMCPServers(servers []string, program string) error {
 	if i := slices.IndexFunc(servers, func(id string) bool { return !fsm.ValidID(id) }); i >= 0 {
-		return fmt.Errorf("--mcp %q: give the id of an MCP server, as `bursar mcp-server list` shows it", servers[i])
+		return message.New("--mcp %q is not the ID of an MCP server. To see the IDs, run bursar mcp-server list.", servers[i])
 	}
 	if len(servers) > 0 && !slices.Contains([]string{"claude", "codex", "opencode"}, programName(program)) {
-		return fmt.Errorf("--mcp configures claude, codex and opencode; have %s call $BURSAR_GATEWAY_URL/mcp/%s with the bearer token $%s", visible(programName(program)), servers[0], envKey)
+		return message.New("--mcp works only with claude, codex and opencode. Configure %s to call $BURSAR_GATEWAY_URL/mcp/%s with the bearer token $%s.", visible(programName(program)), servers[0], envKey)
 	}
 	return nil
 }

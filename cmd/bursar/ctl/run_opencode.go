@@ -65,10 +65,10 @@ func opencodeModels(ctx context.Context, to runTarget, warnings io.Writer) map[s
 		}
 	}
 	if omitted > 0 {
-		fmt.Fprintf(warnings, "bursar: warning: opencode gets %d models of a provider, which leaves out %d\n", maxOpencodeModels, omitted)
+		fmt.Fprintf(warnings, "bursar: warning: opencode is given at most %d models per provider, so %d are left out\n", maxOpencodeModels, omitted)
 	}
 	if len(models) == 0 {
-		fmt.Fprintln(warnings, "bursar: warning: this key may use no model that a provider lists; ask an administrator")
+		fmt.Fprintln(warnings, "bursar: warning: this key may not use any of the models that the providers list; ask an administrator")
 	}
 	return models
 }

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -22,6 +21,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/durable"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type statementCmd struct {
@@ -67,10 +67,10 @@ var documentTypes = map[string]string{"json": client.PlainJSON, "csv": client.CS
 // write asks for a statement in the chosen format and writes it. It writes the whole file, or none.
 func (f *documentFlags) write(k *kong.Context, ask func(s *Conn, contentType string, w io.Writer) error) error {
 	if f.Format == "pdf" && f.Out == "" && node.IsTerminal(k.Stdout) {
-		return UsageError{errors.New("a PDF cannot be written to a terminal: name a file with -o, or redirect standard output")}
+		return UsageError{message.New("A PDF cannot be written to a terminal. Name a file with -o, or redirect standard output.")}
 	}
 	if f.Format == "table" && documentTypes[f.Out] != "" { // other commands take the format from -o
-		return UsageError{fmt.Errorf("-o names a file here: use --format %s, or -o ./%[1]s for a file of that name", f.Out)}
+		return UsageError{message.New("For this command, -o names the output file. Use --format %s, or -o ./%[1]s for a file of that name.", f.Out)}
 	}
 	if f.Out != "" {
 		if err := NotThere(f.Out, f.Force); err != nil {
@@ -102,7 +102,7 @@ func (f *documentFlags) into(w io.Writer, s *Conn, ask func(s *Conn, contentType
 }
 
 var statementTotalColumns = []column[client.StatementTotal]{
-	{title: "CAPABILITY", cell: func(t client.StatementTotal) string { return t.Capability }},
+	{title: "METRIC", cell: func(t client.StatementTotal) string { return t.Capability }},
 	{title: "OPENING", number: true, cell: func(t client.StatementTotal) string { return formatAmount(t.Opening, t.Decimals) }},
 	{title: "USAGE", number: true, cell: func(t client.StatementTotal) string { return formatAmount(t.Usage, t.Decimals) }},
 	{title: "ADJUSTMENTS", number: true, cell: func(t client.StatementTotal) string { return formatAmount(t.Adjustments, t.Decimals) }},
@@ -355,7 +355,7 @@ func (c *statementSettingsCmd) Run(ctx context.Context, k *kong.Context) error {
 	var settings client.InvoiceSettings
 	var named []string
 	if c.File == "" && replaces(k) {
-		return UsageError{errors.New("--replace needs a file with all settings")}
+		return UsageError{message.New("--replace needs a file with all settings.")}
 	}
 	if c.File != "" {
 		var err error

@@ -45,7 +45,7 @@ func checkZoneAge(c Check, zones *client.TimeZones) {
 		c.Skip("the node does not report them", "")
 		return
 	}
-	c.age("the rules of release "+zones.Release, zones.PublishedAt, maxZoneAge, "upgrade Bursar: where a country has changed its clocks since, days end at the wrong hour")
+	c.age("the rules of release "+zones.Release, zones.PublishedAt, maxZoneAge, "upgrade Bursar; if a country has changed its clocks since, budgets there reset at the wrong hour")
 }
 
 // checkTokenExpiries names the access tokens that the alert token.expiring does. It says nothing if there are none.
@@ -57,7 +57,7 @@ func checkTokenExpiries(ctx context.Context, r *Report, admin *client.Admin) {
 	for _, k := range tokens {
 		if k.ExpiresAt != nil && notice.IsTokenExpiring(*k.CreatedAt, *k.ExpiresAt, time.Now()) {
 			r.Check("tokens", k.ID).Warn(fmt.Sprintf("%q expires on %s", k.Name, k.ExpiresAt.Format(time.DateOnly)),
-				"give its programs a new one from `bursar token create`, then revoke it")
+				"create a new token with `bursar token create`, switch its programs over, then revoke this one")
 		}
 	}
 }

@@ -13,7 +13,7 @@ func checkCapacity(ctx context.Context, r *Report, admin *client.Admin) {
 	case err != nil:
 		c.unread(err)
 	case len(capacity.Limits) == 0:
-		c.OK("no limit on keys, subjects, members and the like is near")
+		c.OK("no account is near its maximum number of keys, members or other objects")
 	}
 	for _, l := range capacity.Limits {
 		r.Check("capacity", l.Account).Warn(l.Summary, l.Fix)

@@ -76,9 +76,9 @@ func Cluster(ctx context.Context, o Options) *Report {
 			}
 			return r
 		}
-		r.Check("quorum", "").Fail("the cluster does not confirm a read: "+err.Error(), "retry; the quorum may just have been lost")
+		r.Check("quorum", "").Fail("the cluster cannot serve a consistent read: "+err.Error(), "retry; the quorum may just have been lost")
 	}
-	r.Check("quorum", "").Skip("gateway, providers, prices and backups are not checked without it", "")
+	r.Check("quorum", "").Skip("gateway, providers, prices and backups cannot be checked without a quorum", "")
 	return r
 }
 
@@ -86,7 +86,7 @@ func Cluster(ctx context.Context, o Options) *Report {
 func connect(ctx context.Context, c Check, url, token string) (*client.Admin, client.Cluster) {
 	const fix = "set BURSAR_TOKEN or --token-file to a root token, or an admin token for all accounts"
 	if token == "" {
-		c.Warn("none is given, so quorum, gateway, providers, prices and backups are not checked", fix)
+		c.Warn("no token was given, so quorum, gateway, providers, prices and backups are not checked", fix)
 		return nil, client.Cluster{}
 	}
 	admin, err := client.NewAdmin([]string{url}, token)
@@ -110,14 +110,14 @@ func connect(ctx context.Context, c Check, url, token string) (*client.Admin, cl
 // checkRestore reports a drill, and what a restore has left to do.
 func checkRestore(r *Report, cluster client.Cluster) {
 	if cluster.Drill {
-		r.Check("drill", "").Warn("this cluster is a drill: it only reads the archive, and sends no backup, alert, mail or log", "send it no real traffic; for that, restore without --drill")
+		r.Check("drill", "").Warn("this cluster is a restore drill: it only reads the archive, and sends no backups, alerts, emails or logs", "do not send it real traffic; for production, restore without --drill")
 	}
 	if left := cluster.DiscardedSecrets; len(left) > 0 {
-		r.Check("secrets", "").Fail(fmt.Sprintf("a restore has discarded %s, such as %s", count(len(left), "secret"), left[0]), "enter again those that `bursar cluster status` lists")
+		r.Check("secrets", "").Fail(fmt.Sprintf("a restore has discarded %s, such as %s", count(len(left), "secret"), left[0]), "run `bursar cluster status` to list them, and enter each one again")
 	}
 	if until := cluster.PeriodsHeldUntil; until != nil && !cluster.Drill {
 		r.Check("periods", "").Warn("after a restore, no plan's period closes until "+until.Format(time.RFC3339),
-			"send the events since the backup again, then run `bursar cluster resume-periods`")
+			"resend the events since the backup, then run `bursar cluster resume-periods`")
 	}
 	if paused := cluster.PausedRetentions; len(paused) > 0 {
 		r.Check("retention", "").Warn(fmt.Sprintf("a restore has paused it for %s, such as %s", count(len(paused), "account"), paused[0]), "run `bursar retention set` for those that `bursar cluster status` lists")
@@ -135,7 +135,7 @@ func checkVersions(c Check, cluster client.Cluster, nodes []*nodeState) {
 		c.Warn("nodes run "+strings.Join(versions, " and "), fix)
 	case ahead >= 0:
 		m := cluster.Members[ahead]
-		c.Warn(fmt.Sprintf("the cluster is at version %d, and %s has %d", cluster.Version, m.ID, *m.Version), fix)
+		c.Warn(fmt.Sprintf("the cluster is at version %d, but %s already supports version %d", cluster.Version, m.ID, *m.Version), fix)
 	case len(versions) == 1:
 		c.OK(versions[0])
 	default:
@@ -165,7 +165,7 @@ func checkClocks(r *Report, cluster client.Cluster, nodes []*nodeState) {
 		if message := fmt.Sprintf("its clock differs from that of %s by %v", cluster.Node, offset); offset > client.MaxClockOffset {
 			c.Fail(message, fix)
 		} else if offset > clockDrift {
-			c.Warn(message, fix+"; at 5s its node stops serving")
+			c.Warn(message, fix+"; a node stops serving once its clock is off by 5s")
 		}
 	}
 	for _, n := range nodes {

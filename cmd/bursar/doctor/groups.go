@@ -21,7 +21,7 @@ func checkGroups(ctx context.Context, r *Report, admin *client.Admin, accounts [
 			}
 			if !slices.ContainsFunc(d.Groups, matches) {
 				r.Check("groups", account).Warn(
-					fmt.Sprintf("the directory has no group %q, so its mapping gives nobody the role %s at %s", role.Group, role.Role, role.Entity),
+					fmt.Sprintf("the SCIM directory has no group %q, so nobody gets its role %s in %s", role.Group, role.Role, role.Entity),
 					"have the directory send that group, or map the role to one that `bursar scim show` lists")
 			}
 		}

@@ -43,7 +43,7 @@ func checkCustomerKeys(ctx context.Context, r *Report, admin *client.Admin, acco
 			c.unread(err)
 		}
 		if keys := effective.RestrictedByTeam; len(keys) > 0 {
-			const format = "outside their owners' teams, these keys have those teams' restrictions on models and providers: %s"
+			const format = "these keys are outside their owners' teams, but those teams' restrictions on models and providers still apply to them: %s"
 			r.Check("keys", id).OK(fmt.Sprintf(format, strings.Join(keys, ", ")))
 		}
 	}

@@ -18,13 +18,13 @@ func (n *nodeState) checkLedger(r *Report) {
 	is := func(metric string) float64 { v, _ := n.gauge("bursar_ledger_" + metric); return v }
 	switch c := r.Check("ledger", n.name()); {
 	case is("archive_failing") > 0:
-		c.Fail("the archive cannot be written, so sealing waits", "check --archive, its credentials, and that it is this cluster's own; under systemd, a directory needs ReadWritePaths; the node's log has the error")
+		c.Fail("the archive cannot be written, so old ledger lines are not moved to it", "check --archive, its credentials, and that it is this cluster's own; under systemd, a directory needs ReadWritePaths; the node's log has the error")
 	case is("sealing_failing") > 0:
-		c.Fail("lines are not being sealed", "the node's log says why; most often a majority of the nodes lacks disk space, or a segment is lost")
+		c.Fail("old ledger lines are not being sealed into segment files", "the node's log says why; most often a majority of the nodes lacks disk space, or a segment is lost")
 	case math.IsNaN(segments):
 		c.Warn("it has not counted its segments yet", "wait until it is ready")
 	case is("segments_missing") > 0:
-		c.Warn(fmt.Sprintf("it lacks %.0f of %.0f segments", is("segments_missing"), segments), "a new node fetches them by itself; if this lasts, its log names the files")
+		c.Warn(fmt.Sprintf("it lacks %.0f of %.0f ledger segments", is("segments_missing"), segments), "a new node fetches them by itself; if this lasts, its log names the files")
 	case is("segments_unarchived") > 1: // one is usual, for a moment after it was sealed
 		c.Warn(fmt.Sprintf("%.0f of %.0f segments are not in the archive yet", is("segments_unarchived"), segments), "the leader uploads them; if this lasts, compare the nodes' --archive")
 	default:
@@ -65,13 +65,13 @@ func checkCopies(c Check, nodes []*nodeState, now time.Time) {
 	case !known:
 		c.Warn("it is unknown how many segments are under-replicated", "wait until the nodes are ready; those of release 0.4.0 cannot tell")
 	case unavailable > 0:
-		c.Fail(fmt.Sprintf("%s; no sound copy of %.0f is within reach", found, unavailable), "start the nodes that are down; otherwise recover the files that the log names from a backup")
+		c.Fail(fmt.Sprintf("%s; %.0f have no intact copy that can be reached", found, unavailable), "start the nodes that are down; otherwise recover the files that the log names from a backup")
 	case short > 0:
-		c.Warn(found, "the nodes repair them by themselves; replace no disk and keep the old archive until none is short")
+		c.Warn(found, "the nodes repair them automatically; until then, do not replace a disk or delete the old archive")
 	case math.IsNaN(checked):
-		c.Warn(found, "a node hashes its files after a start; if this lasts, a node does not answer, or the leader's log says why the archive was not listed")
+		c.Warn(found, "wait, since a node checks its files after each start; if this lasts, look for a node that does not respond, or for archive errors in the leader's log")
 	case age > overdueCheck:
-		c.Warn(found, "the leader's log says why the archive was not listed")
+		c.Warn(found, "look for archive errors in the leader's log")
 	default:
 		c.OK(found)
 	}

@@ -51,7 +51,7 @@ func checkMembers(r *Report, state client.Cluster, nodes []*nodeState) {
 		answers := slices.ContainsFunc(nodes, func(n *nodeState) bool { return n.id() == m.ID })
 		if missing := entriesMissing(state, m, answers); missing > 0 {
 			r.Check("nodes", m.ID).Warn(fmt.Sprintf("it runs, and is %d log entries behind", missing),
-				"let it catch up; if that number does not fall, it does not reach the leader, or its link or disk is slower than the log grows")
+				"let it catch up; if that number does not fall, check that it can reach the leader, and that its network and disk are fast enough")
 		} else {
 			checkMember(r.Check("nodes", m.ID), m, replaces(nodes))
 		}
@@ -111,15 +111,15 @@ func checkMember(c Check, m client.ClusterNode, replaces bool) {
 	case m.Status == "drained":
 		c.Warn("stopped", fmt.Sprintf("start it again, or run `%s`", input.Command("cluster remove %s", m.ID)))
 	case m.Removing:
-		c.OK("it lets its calls end, and is removed then")
+		c.OK("it is being removed, once its calls in progress have ended")
 	case m.Status == "live" && !m.Voter:
 		c.Warn("it has no vote yet", "let it catch up; if another node is dead, start, replace or remove that one")
 	case len(m.InDoubt) > 0 && replaces:
-		c.OK("the removed node's leases will be released")
+		c.OK("the budget that the removed node had leased will be released")
 	case len(m.InDoubtLasting) > 0:
-		c.Warn("the removed node holds leases of credits, or of budgets that never reset", setReplaceAfter+", which releases them")
+		c.Warn("the removed node still holds leased credits, or part of a budget that never resets", setReplaceAfter+", which releases them")
 	case len(m.InDoubt) > 0:
-		c.OK("the removed node's leases stay in doubt until their budgets reset")
+		c.OK("the budget that the removed node had leased stays unavailable until each budget resets")
 	}
 }
 
@@ -127,7 +127,7 @@ func checkMember(c Check, m client.ClusterNode, replaces bool) {
 func checkLosses(r *Report, lost []client.LostNode) {
 	for _, l := range lost {
 		r.Check("nodes", l.Node).Warn("it was lost, and "+fsm.Loss{From: l.From, To: l.To}.Gap(),
-			"if its disk still exists, start it once to hand them over; otherwise compare that day with your providers' bills. This warning ends after three days")
+			"if its disk still exists, start the node once so that it delivers those calls; otherwise compare that day with your providers' bills. This warning ends after three days")
 	}
 }
 
@@ -141,9 +141,9 @@ func checkQuorum(r *Report, leader *string, voters, live int) {
 	r.Check("quorum", "").OK(fmt.Sprintf("%s leads; %s", *leader, state))
 	switch c := r.Check("redundancy", ""); {
 	case spare == 0:
-		c.Warn("the next node that fails stops all requests", "run three or five nodes, each on its own machine")
+		c.Warn("if one more node fails, all requests stop", "run three or five nodes, each on its own machine")
 	case voters%2 == 0:
-		c.Warn(fmt.Sprintf("%d voters survive no more failures than %d", voters, voters-1), "add a node, or remove one")
+		c.Warn(fmt.Sprintf("%d voting nodes tolerate no more failures than %d do", voters, voters-1), "add a node, or remove one")
 	default:
 		c.OK(count(spare, "node") + " may fail")
 	}
@@ -157,12 +157,12 @@ func checkHealing(r *Report, nodes []*nodeState) {
 			manual = append(manual, n.name())
 		}
 		if founds, _ := n.gauge("bursar_may_found_cluster"); founds == 1 {
-			r.Check("bootstrap", n.name()).Warn("with an empty disk it would found a second cluster, unless another node calls it within 5 s",
+			r.Check("bootstrap", n.name()).Warn("if it starts with an empty disk, it creates a second cluster unless another node contacts it within 5 s",
 				"give it bootstrap-expect: 0, and the other nodes' gossip addresses as join")
 		}
 	}
 	if len(manual) > 0 {
-		r.Check("replacement", strings.Join(manual, ", ")).Warn("a lost machine needs commands before a new one can take its place", setReplaceAfter)
+		r.Check("replacement", strings.Join(manual, ", ")).Warn("a failed node is not replaced automatically: you would have to remove it first", setReplaceAfter)
 	}
 }
 

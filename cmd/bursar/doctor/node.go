@@ -66,6 +66,12 @@ func (p page) probe() (whyNot string, ours bool) {
 	return said.Detail, p.StatusCode == http.StatusServiceUnavailable && said.Detail != ""
 }
 
+// isStopping reports whether a node is not ready only because it lets its calls end.
+func (p page) isStopping() bool {
+	var problem client.Problem
+	return json.Unmarshal(p.body, &problem) == nil && problem.Reason == "stopping"
+}
+
 // failForeign reports a page that did not come from Bursar.
 func (p page) failForeign(c Check, fix string) {
 	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](p.err); untrusted {
@@ -150,10 +156,10 @@ func (n *nodeState) check(r *Report) bool {
 		n.readyz.failForeign(c, "start the node, or correct --admin: it takes the address of --admin-addr, with https:// if the node has --https-cert")
 		return false
 	case n.readyz.Header.Get(client.HeaderTime) != "":
-		c.Fail("this is a data plane", "give --admin the address of the node's --admin-addr, port 7080 by default")
+		c.Fail("this address is a node's data plane, not its admin port", "give --admin the address of the node's --admin-addr, port 7080 by default")
 		return false
-	case whyNot == "the node is stopping":
-		c.Warn("it lets its calls end, and stops then", "wait for that, and start it again unless it is being removed")
+	case n.readyz.isStopping():
+		c.Warn("it is stopping, once its calls in progress have ended", "wait for that, and start it again unless it is being removed")
 	case whyNot != "":
 		c.Fail("not ready: "+whyNot, "fix that cause; the node's log has details")
 	default:

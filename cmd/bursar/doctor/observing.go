@@ -21,7 +21,7 @@ func checkObserving(ctx context.Context, r *Report, admin *client.Admin, account
 			c.unread(err)
 		}
 		for _, e := range observing[:min(len(observing), maxObservingNamed)] {
-			const format = "%s has been observing since %s, for %s, so its limits refuse no call"
+			const format = "%s has been in observe mode since %s (%s), so its limits are not enforced"
 			days := int(max(0, time.Since(*e.ObserveSince)) / day)
 			report := input.Command("usage %s --by subject:would_refuse", id)
 			enforce := input.Command("entity set %s %s --enforce", id, e.ID)
@@ -29,7 +29,7 @@ func checkObserving(ctx context.Context, r *Report, admin *client.Admin, account
 			c.Warn(message, fmt.Sprintf("see who would be refused with `%s`, and then run `%s`", report, enforce))
 		}
 		if len(observing) > maxObservingNamed {
-			c.Warn(fmt.Sprintf("%d entities observe in all", len(observing)), fmt.Sprintf("`%s` shows them", input.Command("entity list %s", id)))
+			c.Warn(fmt.Sprintf("%d entities are in observe mode in all", len(observing)), fmt.Sprintf("`%s` shows them", input.Command("entity list %s", id)))
 		}
 	}
 }

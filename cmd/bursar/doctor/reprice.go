@@ -33,8 +33,8 @@ func checkLateChanges(ctx context.Context, c Check, admin *client.Admin, account
 					return
 				}
 				if named[model] {
-					c.Warn(fmt.Sprintf("calls of %q in %s were charged before a change of its price was known", model, account),
-						"run `"+repriceCommand(account, model, change)+"`; budgets and credits follow, and --dry-run shows the amounts")
+					c.Warn(fmt.Sprintf("calls of %q in %s were charged at an old price, because the price change arrived late", model, account),
+						"run `"+repriceCommand(account, model, change)+"`; it corrects budgets and credits too, and --dry-run shows the amounts")
 				}
 			}
 		}
@@ -130,8 +130,8 @@ func checkMarkedLines(ctx context.Context, c Check, admin *client.Admin, account
 			}
 			if differs {
 				command := input.Command("ledger reprice %s --model %s", account, sum.Model)
-				c.Warn(fmt.Sprintf("calls of %q in %s lack a fee, a premium or a discount that is now known", sum.Model, account),
-					"run `"+command+"`; budgets and credits follow, and --dry-run shows the amounts")
+				c.Warn(fmt.Sprintf("calls of %q in %s were charged without a fee, premium or discount that applies to them", sum.Model, account),
+					"run `"+command+"`; it corrects budgets and credits too, and --dry-run shows the amounts")
 			}
 		}
 	}

@@ -75,7 +75,7 @@ func checkProviders(ctx context.Context, r *Report, admin *client.Admin, account
 			for _, alias := range p.AliasesWithoutSpare {
 				fix := "give a second provider the same alias"
 				if alias.Command != "" {
-					fix = "if its prompts may go there, run `" + alias.Command + "`"
+					fix = "if the alias's prompts may be sent to this second provider, run `" + alias.Command + "`"
 				}
 				c.Warn(alias.Detail, fix)
 			}
@@ -116,8 +116,8 @@ func checkPrices(ctx context.Context, c Check, admin *client.Admin, accounts []s
 	}
 	checkMarkedLines(ctx, c, admin, accounts)
 	if layers.UnknownImports > 0 {
-		c.Warn("the daily refresh leaves "+count(layers.UnknownImports, "imported model")+" of unknown origin alone",
-			"import your contract prices again, then hand over the rest with `bursar prices refresh --take-over unknown`")
+		c.Warn("the daily refresh does not update "+count(layers.UnknownImports, "imported model")+", because the source of those prices is unknown",
+			"import your contract prices again, then let the refresh update the rest with `bursar prices refresh --take-over unknown`")
 	}
 	uncertain, err := within(ctx, func(ctx context.Context) (client.Uncertain, error) {
 		return admin.Uncertain(ctx, "", time.Now().Add(-day))
@@ -133,7 +133,7 @@ func checkPrices(ctx context.Context, c Check, admin *client.Admin, accounts []s
 		}
 	}
 	if len(standIns) > 0 {
-		c.Warn("a relative's price stands in for "+strings.Join(standIns, ", "),
+		c.Warn("a similar model's price is used as a fallback for "+strings.Join(standIns, ", "),
 			"run `bursar prices refresh --now` or `bursar prices set MODEL`; the calls are then corrected")
 	}
 	switch unpriced := uncertain.UnpricedModels; {

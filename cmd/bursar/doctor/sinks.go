@@ -27,7 +27,7 @@ func checkSinks(ctx context.Context, r *Report, admin *client.Admin, accounts []
 			case h.Status != "ok":
 				c.Warn("it is failing: "+h.LastError+"; "+dropped, "check the receiver, and the sink's URL and headers")
 			case h.Dropped > 0:
-				c.Warn(dropped, "if the receiver was away, the ledger has those calls; if it is slow, lower the sample rate")
+				c.Warn(dropped, "if the receiver was down, read those calls from the ledger; if it is slow, lower the sample rate")
 			}
 		}
 	}

@@ -54,7 +54,7 @@ func checkGatewayURL(ctx context.Context, r *Report, address string) {
 	c := r.Check("gateway-url", address)
 	switch {
 	case address == "":
-		c.Skip("the nodes know of no gateway", "to govern AI clients, set --gateway-addr, or --gateway-url for gateways beside the nodes")
+		c.Skip("the nodes know of no gateway", "to route AI calls through Bursar, set --gateway-addr, or --gateway-url if the gateways run separately")
 		return
 	case net.ParseIP(hostOf(address)).IsUnspecified():
 		c.NoGatewayURL()

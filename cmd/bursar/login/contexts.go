@@ -13,6 +13,7 @@ import (
 
 	"github.com/bursar-dev/bursar/internal/durable"
 	"github.com/bursar-dev/bursar/internal/filelock"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -80,7 +81,7 @@ func (s Store) Read() (*Contexts, error) {
 		return nil, err
 	}
 	if info.Mode().Perm()&0o077 != 0 && runtime.GOOS != "windows" { // where the profile's directory is private
-		return nil, fmt.Errorf("other users can access your credentials: run chmod 600 %s", s.Path())
+		return nil, message.New("Other users of this machine can access your credentials. Run: chmod 600 %s", s.Path())
 	}
 	text, err := os.ReadFile(s.Path())
 	if err != nil {
@@ -91,7 +92,7 @@ func (s Store) Read() (*Contexts, error) {
 		damaged = damaged || c == nil
 	}
 	if damaged { // the parser's error could quote a token
-		return nil, fmt.Errorf("%s is damaged: delete it, and log in again", s.Path())
+		return nil, message.New("%s is damaged. Delete it, and log in again.", s.Path())
 	}
 	return all, nil
 }
@@ -102,7 +103,7 @@ const lockPoll = 20 * time.Millisecond
 // Update changes the contexts under the lock. It writes nothing if change fails.
 func (s Store) Update(ctx context.Context, change func(*Contexts) error) error {
 	if s == "" {
-		return errors.New("there is no home directory to keep a login in: set " + EnvDir)
+		return message.New("There is no home directory to store the login in. Set %s to a directory.", EnvDir)
 	}
 	if err := os.MkdirAll(string(s), 0o700); err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 const (
@@ -33,7 +34,7 @@ const (
 var httpClient = &http.Client{Timeout: requestTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 
 // ErrEnded says that the cluster gives a login no more tokens.
-var ErrEnded = errors.New("your login is no longer valid")
+var ErrEnded = message.New("Your login is no longer valid.")
 
 // ParseURL returns the address of a gateway or a console as people paste it, without /v1 or the console's page.
 func ParseURL(text string) (*url.URL, error) {
@@ -43,7 +44,7 @@ func ParseURL(text string) (*url.URL, error) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.User != nil || u.Scheme != "https" && u.Scheme != "http" {
-		return nil, errors.New("give the URL of a gateway or of the console, such as https://ai.example.com")
+		return nil, message.New("This is not a valid URL. Give that of a gateway or of the console, such as https://ai.example.com.")
 	}
 	if bare && IsLoopback(u) {
 		u.Scheme = "http"
@@ -88,7 +89,7 @@ func Begin(ctx context.Context, base *url.URL, control bool) (*Flow, error) {
 	}
 	page, err := url.Parse(f.device.VerificationURIComplete)
 	if err != nil || page.Scheme != "https" && page.Scheme != "http" { // it goes to a program that opens anything
-		return nil, fmt.Errorf("%s names no web page to approve the login at", base)
+		return nil, message.New("%s did not return a web page for approving the login. Check that it is the URL of a Bursar gateway or console.", base)
 	}
 	f.UserCode, f.Page = f.device.UserCode, page.String()
 	return f, nil
@@ -113,12 +114,12 @@ func discover(ctx context.Context, base *url.URL) (e endpoints, err error) {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK || json.NewDecoder(io.LimitReader(resp.Body, maxMetadata)).Decode(&e) != nil || e.Device == "" {
-		return e, fmt.Errorf("%s offers no login (status %d): give the URL of a gateway or of the console, whose nodes are up to date", base, resp.StatusCode)
+		return e, message.New("%s does not offer a login (status %d). Give the URL of a gateway or of the console, and check that Bursar is up to date there.", base, resp.StatusCode)
 	}
 	for _, endpoint := range []*string{&e.Device, &e.Token, &e.Revoke} {
 		u, err := url.Parse(*endpoint)
 		if err != nil {
-			return e, fmt.Errorf("%s names an endpoint that is no URL", base)
+			return e, message.New("%s returned an invalid login endpoint. Check that it is the URL of a Bursar gateway or console.", base)
 		}
 		*endpoint = base.JoinPath(u.Path).String()
 	}
@@ -133,7 +134,7 @@ func (f *Flow) Wait(ctx context.Context) (*Context, error) {
 		t, err = f.config.DeviceAccessToken(ctx, f.device) // which waits for the interval first
 	}
 	if err != nil && !time.Now().Before(f.device.Expiry) {
-		return nil, errors.New("the code has expired; start the login again")
+		return nil, message.New("The code has expired. Run bursar login again.")
 	}
 	if err != nil {
 		return nil, described(err)
@@ -176,7 +177,7 @@ func described(err error) error {
 		Description string `json:"error_description"`
 	}
 	if json.Unmarshal(r.Body, &body) != nil || body.Description == "" {
-		return fmt.Errorf("the server has responded with status %d", r.Response.StatusCode)
+		return message.New("The server responded with status %d.", r.Response.StatusCode)
 	}
 	return fmt.Errorf("%.300s", strings.Map(printable, body.Description))
 }
@@ -204,7 +205,7 @@ func (s Store) Tokens(ctx context.Context, name string, l *Login) (*Login, error
 	err := s.Update(ctx, func(all *Contexts) error {
 		c := all.Contexts[name]
 		if c == nil || c.Login == nil {
-			return fmt.Errorf("%w: you have logged out", ErrEnded)
+			return message.New("%w You have logged out.", ErrEnded)
 		}
 		if fresh = c.Login; time.Until(fresh.ExpiresAt) > minLife {
 			return nil // another command was first
@@ -219,13 +220,13 @@ func (s Store) Tokens(ctx context.Context, name string, l *Login) (*Login, error
 	case time.Now().Before(l.ExpiresAt):
 		return l, nil
 	}
-	return nil, fmt.Errorf("refreshing your login: %w", err)
+	return nil, message.New("Your login could not be refreshed: %w", err)
 }
 
 func (l *Login) refresh(ctx context.Context) error {
 	t, err := config(l.TokenURL, "").TokenSource(context.WithValue(ctx, oauth2.HTTPClient, httpClient), &oauth2.Token{RefreshToken: l.RefreshToken}).Token()
 	if r, ok := errors.AsType[*oauth2.RetrieveError](err); ok && r.ErrorCode == "invalid_grant" {
-		return fmt.Errorf("%w: %w", ErrEnded, described(err))
+		return message.New("%w %w", ErrEnded, described(err))
 	}
 	if err != nil {
 		return described(err)
@@ -248,7 +249,7 @@ func (l *Login) Revoke(ctx context.Context) error {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("the server has responded with status %d", resp.StatusCode)
+		return message.New("The server responded with status %d.", resp.StatusCode)
 	}
 	return nil
 }

@@ -59,7 +59,7 @@ func (c *SalvageCmd) wayAround(e fsm.EntryInfo, logEnd uint64) string {
 	case e.Kind == "Reconcile": // beyond the log, each has one event
 		return "to leave it out, run this again with --drop-event for " + e.Targets
 	}
-	return "the date itself is the cause, so only a corrected release helps"
+	return "the current date causes this, so only a fixed release of Bursar can help"
 }
 
 // listDropped prints what the backup leaves out on request.
@@ -77,7 +77,7 @@ func listDropped(w io.Writer, out *cluster.Salvaged, events []string) {
 		if slices.Contains(out.DroppedEvents, event) {
 			fmt.Fprintf(w, "The event %q is dropped.\n", event)
 		} else {
-			fmt.Fprintf(w, "The event %q is not among those to settle, so --drop-event has not changed anything for it.\n", event)
+			fmt.Fprintf(w, "The event %q is not among the pending events, so --drop-event had no effect on it.\n", event)
 		}
 	}
 }
