@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // BindPolicy replaces all bindings of a policy, but for those of the customers whose plan it is.
@@ -30,20 +31,20 @@ func (c BindPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 	want := map[string]bool{}
 	var f fsm.Faults
 	if n := len(c.Keys) + len(c.Entities); n > MaxBindings && v.Old(replay.BindingsAreBounded) {
-		f.Add("entities", "and keys are %d; bind a policy to at most %d, or to an entity above them", n, MaxBindings)
+		f.Add("entities", "A policy can apply to at most %[2]d keys, teams and customers, and this has %[1]d. Apply it to something above them.", n, MaxBindings)
 		return plan, f.Err()
 	}
 	for i, id := range c.Keys {
 		if _, secret := Digest([]byte(id)); secret { // which no error repeats
-			f.Add(fmt.Sprintf("keys[%d]", i), "is the secret of a key; name the key's id, which begins with %s", IDPrefix)
+			f.Add(fmt.Sprintf("keys[%d]", i), "This is a key's secret. Enter the key's ID, which begins with %s.", IDPrefix)
 		} else if s.Key(c.Account, id) == nil {
-			f.Add(fmt.Sprintf("keys[%d]", i), "is %q, which is not a key of account %q", id, c.Account)
+			f.Add(fmt.Sprintf("keys[%d]", i), "There is no key %[1]q. Enter the ID of each key separately.", id, c.Account)
 		}
 		want[id] = true
 	}
 	for i, id := range c.Entities {
 		if v.Entity(c.Account, id) == nil {
-			f.Add(fmt.Sprintf("entities[%d]", i), "is %q, which is not an entity of account %q; create it first", id, c.Account)
+			f.Add(fmt.Sprintf("entities[%d]", i), "There is no team or customer %[1]q. Create it before you apply the policy to it.", id, c.Account)
 		}
 		want[id] = true
 	}
@@ -52,7 +53,7 @@ func (c BindPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 	}
 	for _, id := range slices.Concat(c.Keys, c.Entities) {
 		if k := s.Key(c.Account, id); k != nil && k.Parent != "" {
-			return plan, conflict("key %q is a child key, which has the policies of its parent; bind the policy to %q", id, k.Top)
+			return plan, conflict("The key %s is a child key, which has its parent's policies. Apply the policy to %s instead.", message.Entity(id), message.Entity(k.Top))
 		}
 	}
 	b := binder{s: s, v: v, borrowed: c.Borrowed, author: c.Author, spread: spread{s: s, v: v, seed: c.Seed, plan: &plan}}
@@ -71,7 +72,7 @@ func (c BindPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 		}
 	}
 	if n := len(b.bound) + len(b.unbound); n > MaxRebound && !v.Old(replay.BindingsAreBounded) { // keys can have bound it to more
-		f.Add("entities", "and keys would make or remove %d bindings; change at most %d in one write", n, MaxRebound)
+		f.Add("entities", "This would apply or remove the policy for %d keys, teams and customers. Change at most %d at a time.", n, MaxRebound)
 		refusal := f.Err()
 		if len(b.bound) <= MaxRebound {
 			refusal.Numbers = map[string]int64{numberRemoved: int64(len(b.unbound))}
@@ -156,7 +157,7 @@ func (b *binder) room(p *Policy, entity string) *fsm.Error {
 	if _, found := b.s.findBinding(p.Account, Binding{Policy: p.ID, Entity: entity}); found || n < MaxBound {
 		return nil
 	}
-	e := conflict("%d policies are bound to %q, and at most %d can be; unbind one, or bind %q to an entity above", n, entity, MaxBound, p.ID)
+	e := conflict("The policy %[4]s cannot be applied to %[2]s, which has %[1]d policies and can have at most %[3]d. Remove one, or apply this one higher up.", n, message.Entity(entity), MaxBound, message.Policy(p.ID))
 	e.Numbers = map[string]int64{"limit": MaxBound}
 	return e
 }
@@ -196,11 +197,11 @@ func (b *binder) rebind(account, key string, policies []string) *fsm.Error {
 	var f fsm.Faults
 	for i, id := range policies {
 		if b.s.Policy(account, id) == nil {
-			f.Add(fmt.Sprintf("policies[%d]", i), "is %q, which is not a policy of account %q; create it first", id, account)
+			f.Add(fmt.Sprintf("policies[%d]", i), "There is no policy %[1]q. Create it first.", id, account)
 		}
 	}
 	if len(policies) > MaxBound {
-		f.Add("policies", "has %d items; bind at most %d to a key", len(policies), MaxBound)
+		f.Add("policies", "The list has %d policies. Apply at most %d to one key, team or customer.", len(policies), MaxBound)
 	}
 	if err := f.Err(); err != nil {
 		return err
@@ -210,7 +211,7 @@ func (b *binder) rebind(account, key string, policies []string) *fsm.Error {
 			continue
 		}
 		if IsPlanOf(b.v, account, x.Policy, key) {
-			return conflict("policy %q is the plan of %q; list it too, or change the plan with `bursar entity plan`", x.Policy, key)
+			return conflict("The policy %s is the plan of %s, so it cannot be removed here. Keep it in the list, or change the plan.", message.Policy(x.Policy), message.Entity(key))
 		}
 		p := b.s.Policy(account, x.Policy)
 		b.unbind(p, key)

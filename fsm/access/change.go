@@ -1,6 +1,9 @@
 package access
 
-import "github.com/bursar-dev/bursar/fsm"
+import (
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
+)
 
 // ChangeKey changes the changeable fields of a key. A nil field stays as it is.
 type ChangeKey struct {
@@ -32,16 +35,16 @@ func (c ChangeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 		return p, fixed(old, "expiry and policies")
 	}
 	if c.Disabled != nil && !*c.Disabled && old.Stopped() && old.RevokedAt == 0 {
-		return p, conflict("key %q has stopped because its owner is %s; hand it over to keep it working without them", old.ID, old.OwnerStatus)
+		return p, conflict("The key %s has stopped, because its owner is %s. To use it again, hand it over to somebody else.", message.Entity(old.ID), old.OwnerStatus)
 	}
 	if c.Disabled != nil && !*c.Disabled && old.OwnerRole == RoleLost && old.RevokedAt == 0 {
-		return p, conflict("key %q has stopped because its owner has no role at %q; give them one there, move them, or hand the key over", old.ID, old.Entity)
+		return p, conflict("The key %s has stopped, because its owner has no role in %s. Give them a role there, move them, or hand the key over.", message.Entity(old.ID), message.Entity(old.Entity))
 	}
 	k, action := *old, "key.put"
 	var f fsm.Faults
 	if c.Name != nil {
 		k.Name = *c.Name
-		f.Name("name", "name", k.Name)
+		f.Name("name", "key's name", k.Name)
 	}
 	if c.ExpiresAt != nil && *c.ExpiresAt != k.ExpiresAt {
 		k.changeExpiry(&f, *c.ExpiresAt, s.maxLife(v, old, nil))
@@ -98,14 +101,14 @@ func (c ChangeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 func (k *Key) setDisabled(disabled, asLead bool) *fsm.Error {
 	byAdmin := k.Disabled && !k.ByLead
 	if asLead && byAdmin && !disabled {
-		return &fsm.Error{Code: fsm.CodeForbid, Message: "an admin has disabled this key, so enabling it needs key:write; ask an admin"}
+		return forbidden("An admin disabled this key, so you need the permission to change keys to enable it. Ask an admin.")
 	}
 	k.Disabled, k.ByLead = disabled, disabled && asLead && !byAdmin
 	return nil
 }
 
 func revoked(k *Key) *fsm.Error {
-	return conflict("key %q is revoked, for good; make another for %q", k.ID, k.Entity)
+	return conflict("The key %s is permanently revoked. Create another key for %s.", message.Entity(k.ID), message.Entity(k.Entity))
 }
 
 // RevokeKey revokes a key for good, with its child keys. Its spend stays, and it stays listed unless it is

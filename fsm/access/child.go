@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // A child key is a key whose entity is below that of another key. So it meets the budgets, policies
@@ -74,16 +75,16 @@ func (c MakeChild) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	now := v.Now()
 	parent := c.parent(s, now)
 	if parent == nil {
-		return p, forbidden("the key is not active, so it makes no child keys")
+		return p, forbidden("This key is not active, so it cannot create child keys. Use an active key.")
 	}
 	if t := c.Trusted; t != nil && t.Trust != "" && !trustsOf(v).Has(t.Account, t.Trust) {
-		return p, forbidden("the token's trust was deleted, so it makes no child keys")
+		return p, forbidden("This token cannot create child keys, because its trust was deleted.")
 	}
 	if err := cmp.Or(c.check(), s.mayHaveChild(v, parent)); err != nil {
 		return p, err
 	}
 	if _, taken := s.ByDigest(c.Digest); taken || v.Entity(parent.Account, c.ID) != nil {
-		return p, conflict("the id or the secret is taken; send the request again to get others")
+		return p, conflict("The new key's ID or secret is already in use. Retry to get new ones.")
 	}
 	top, limit := parent.TopID(), now-ChildGrace.Milliseconds()
 	if len(s.family(parent.Account, top).ids) >= MaxChildren {
@@ -91,7 +92,7 @@ func (c MakeChild) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	}
 	swept := s.endedBy(parent.Account, top, limit)
 	if len(s.family(parent.Account, top).ids)-len(swept) >= MaxChildren {
-		e := conflict("%d child keys are live below one key, which is the limit; revoke some, or give them a shorter ttl_ms", MaxChildren)
+		e := conflict("A key can have at most %d active child keys below it. Revoke some, or give them shorter lifetimes.", MaxChildren)
 		e.Numbers = map[string]int64{"limit": MaxChildren}
 		return p, e
 	}
@@ -121,16 +122,16 @@ func (c MakeChild) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 
 func (c *MakeChild) check() *fsm.Error {
 	var f fsm.Faults
-	f.ID("id", "ID", c.ID)
-	f.Name("name", "name", c.Name)
+	f.ID("id", "key's ID", c.ID)
+	f.Name("name", "key's name", c.Name)
 	if c.TTLMS != 0 && (c.TTLMS < MinChildTTL.Milliseconds() || c.TTLMS > MaxChildTTL.Milliseconds()) {
-		f.Add("ttl_ms", "is %d; use %d to %d, which is 30 days", c.TTLMS, MinChildTTL.Milliseconds(), MaxChildTTL.Milliseconds())
+		f.Add("ttl_ms", "A child key's lifetime must be from 1 second to %[4]d days.", c.TTLMS, MinChildTTL.Milliseconds(), MaxChildTTL.Milliseconds(), int(MaxChildTTL.Hours()/24))
 	}
 	if len(c.Budgets) > MaxChildBudgets {
-		f.Add("budgets", "has %d items; give a child key at most %d", len(c.Budgets), MaxChildBudgets)
+		f.Add("budgets", "The child key has %d budgets. Give it at most %d.", len(c.Budgets), MaxChildBudgets)
 	}
 	if c.Digest == [32]byte{} {
-		f.Add("secret", "has no digest")
+		f.Add("secret", "The key's secret has no digest.")
 	}
 	return f.Err()
 }
@@ -156,16 +157,16 @@ func (c *MakeChild) expiry(s *State, parent *Key, now int64) int64 {
 func (s *State) mayHaveChild(v fsm.ModuleView, parent *Key) *fsm.Error {
 	for p := range s.Enforced(v, parent.Account, parent.ID) {
 		if p.ForbidChildKeys {
-			return forbidden("policy %q forbids child keys", p.ID)
+			return forbidden("The policy %s does not allow child keys. Use the key itself, or ask an admin to change the policy.", message.Policy(p.ID))
 		}
 	}
 	for k := range s.Lineage(parent) { // a child would outlast the tokens that the member can still get
 		if m := people.Of(v).Member(k.Account, k.Member); k.Login != "" && (m == nil || !MaySpendAt(v, m.KeyRights(), k.Entity)) {
-			return forbidden("none of your roles lets you make AI calls at %q any more", k.Entity)
+			return forbidden("Your roles no longer let you make AI calls in %s. Ask an admin for a role there.", message.Entity(k.Entity))
 		}
 	}
 	if parent.Depth >= MaxChildDepth {
-		e := conflict("this key is %d generations below its top key, which is the limit; make the child with a key further up", MaxChildDepth)
+		e := conflict("Child keys can be nested at most %d levels deep. Create this one with a key higher up.", MaxChildDepth)
 		e.Numbers = map[string]int64{"limit": MaxChildDepth}
 		return e
 	}
@@ -178,7 +179,7 @@ func forbidden(format string, args ...any) *fsm.Error {
 
 // fixed refuses a change that a child key does not take.
 func fixed(k *Key, what string) *fsm.Error {
-	return conflict("key %q is a child key, whose %s cannot change; revoke it and make another", k.ID, what)
+	return conflict("The key %s is a child key, so its %s cannot be changed. Revoke it, and create another.", message.Entity(k.ID), what)
 }
 
 // TopID returns the id of the key at the top of k's family, which is k unless it is a child.

@@ -115,5 +115,5 @@ func (s *State) find(account, id string) (*Key, *fsm.Error) {
 	if k := s.Key(account, id); k != nil {
 		return k, nil
 	}
-	return nil, notFound("account %q has no key %q", account, id)
+	return nil, notFound("There is no key %[2]q.", account, id)
 }

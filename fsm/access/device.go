@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // A program begins a login with a device code, and a person approves it by its user code (RFC 8628).
@@ -110,9 +111,9 @@ func (c RequestLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Err
 	r.CreatedAt, r.Denied, r.Approval = v.Now(), false, nil
 	switch {
 	case r.UserCode == "" || s.requests[r.UserCode] != nil || s.LoginRequest(r.Digest) != nil:
-		return p, conflict("the code is taken; send the request again")
+		return p, conflict("The login's code is already in use. Retry to get another.")
 	case !s.RoomForLoginRequest(r.Host, v.Now()):
-		return p, conflict("too many logins are waiting for approval; retry in a few minutes")
+		return p, conflict("Too many logins are waiting for approval. Retry in a few minutes.")
 	}
 	p.Do = func(t *fsm.Txn) {
 		for _, code := range slices.Sorted(maps.Keys(s.requests)) {
@@ -136,7 +137,7 @@ func (DecideLogin) kind() kind { return kindDecideLogin }
 func (c DecideLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	old := s.Undecided(c.UserCode, v.Now())
 	if old == nil {
-		return p, notFound("no login is waiting for this code; it may have expired or been used")
+		return p, notFound("No login is waiting for this code. It may have expired or been used. Check the code, or log in again to get a new one.")
 	}
 	r := *old
 	if r.Approval, r.Denied = c.Approval, c.Approval == nil; !r.Denied {
@@ -159,20 +160,20 @@ func (s *State) CheckApproval(v fsm.ModuleView, r *LoginRequest) *fsm.Error {
 	m := ps.Member(a.Account, a.Member)
 	switch {
 	case m == nil || ps.Lacks(people.Shown{Factors: a.Factors, At: a.Since, Epoch: a.Epoch}, ps.ToEnter(m)) != people.LacksNothing:
-		return forbidden("the session that approved this login has ended; sign in again")
+		return forbidden("The session that approved this login has ended. Sign in again.")
 	case r.Within != "" && r.Within != a.Account:
-		return forbidden("the gateway at which this login began serves another account")
+		return forbidden("This login began at a gateway that serves another account. Approve it in that account.")
 	case a.Key == "" && !r.Client.Control:
-		return forbidden("none of your roles lets you make AI calls in account %q; ask for one with %s", a.Account, people.KeyOwn)
+		return forbidden("Your roles do not let you make AI calls in %s. Ask an admin for the permission to %s.", message.Account(a.Account), people.KeyOwn.Words())
 	case a.Key == "":
 		return nil
 	}
 	k := s.Key(a.Account, a.Key)
 	switch {
 	case k == nil || !k.SignIn || k.Member != m.ID || !MaySpendAt(v, m.Rights(), k.Entity):
-		return forbidden("none of your roles lets you make AI calls there")
+		return forbidden("Your roles do not let you make AI calls in that team or project. Choose another, or ask an admin for a role there.")
 	case k.Status(v.Now()) != Active:
-		return forbidden("your sign-in key %q is %s; ask an administrator", k.ID, k.Status(v.Now()))
+		return forbidden("Your sign-in key %s is %s. Ask an admin for help.", message.Entity(k.ID), k.Status(v.Now()))
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ type Fallback struct {
 
 func checkFallbacks(f *fsm.Faults, all []Fallback) {
 	if len(all) > MaxFallbacks {
-		f.Add("fallbacks", "has %d items; list at most %d, or use patterns", len(all), MaxFallbacks)
+		f.Add("fallbacks", "The policy has %d fallbacks. Keep at most %d, or use patterns such as claude-opus-*.", len(all), MaxFallbacks)
 		return
 	}
 	isName := func(s string) bool {
@@ -29,14 +29,14 @@ func checkFallbacks(f *fsm.Faults, all []Fallback) {
 	for i, x := range all {
 		field := fmt.Sprintf("fallbacks[%d]", i)
 		if !isName(x.From) {
-			f.Add(field+".from", "must be a model or a pattern such as claude-opus-*, of 1 to %d bytes without surrounding spaces", MaxPatternBytes)
+			f.Add(field+".from", "The model to fall back from must be a name or a pattern such as claude-opus-*, of 1 to %d bytes, with no spaces around it.", MaxPatternBytes)
 		} else if first := slices.IndexFunc(all, func(y Fallback) bool { return strings.EqualFold(y.From, x.From) }); first < i {
-			f.Add(field+".from", "is that of fallbacks[%d]; send each once", first)
+			f.Add(field+".from", "Fallback %[2]d is already for this model. Keep only one.", first, first+1)
 		}
 		if !isName(x.To) || strings.Contains(x.To, "*") {
-			f.Add(field+".to", "must be one model, of 1 to %d bytes without * or surrounding spaces", MaxPatternBytes)
+			f.Add(field+".to", "The model to fall back to must be one name of 1 to %d bytes, with no * and no spaces around it.", MaxPatternBytes)
 		} else if strings.EqualFold(x.From, x.To) {
-			f.Add(field+".to", "is the same as from; name another model")
+			f.Add(field+".to", "A model cannot fall back to itself. Choose another model.")
 		}
 	}
 }

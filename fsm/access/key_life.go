@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // A policy bounds how long a secret lives. The bound becomes the key's expiry when the secret is made, so a new policy
@@ -95,8 +96,8 @@ func (k *Key) changeExpiry(f *fsm.Faults, at, life int64) {
 	isLater := orForever(at) > orForever(k.ExpiresAt)
 	k.ExpiresAt, k.Renews, k.ChosenExpiry = at, false, 0
 	if isLater && k.outlives(life) {
-		const format = "is too late: a policy gives a secret %d days, and so this one until %s; rotate the key first"
-		f.Add("expires_at", format, life/dayMS, *timestamp(k.secretSince() + life))
+		const format = "A policy limits secrets to %d days, so this key must expire by %s. Choose an earlier date, or rotate the key first."
+		f.Add("expires_at", format, life/dayMS, message.Time(k.secretSince()+life))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // A login keeps a program signed in as a member. It makes calls with a child of the member's sign-in key, whose
@@ -128,11 +129,11 @@ func (s *State) MayRefresh(v fsm.ModuleView, l *Login, now int64) *fsm.Error {
 	m, k := people.Of(v).Member(l.Account, l.Member), s.Key(l.Account, l.Key)
 	switch {
 	case m.Status != people.Active || m.Removed:
-		return forbidden("your membership of account %q is suspended", l.Account)
+		return forbidden("Your membership of %s is suspended. Ask an admin to resume it.", message.Account(l.Account))
 	case k != nil && !MaySpendAt(v, m.KeyRights(), k.Entity):
-		return forbidden("none of your roles lets you make AI calls at %q any more", k.Entity)
+		return forbidden("Your roles no longer let you make AI calls in %s. Ask an admin for a role there.", message.Entity(k.Entity))
 	case k != nil && s.Standing(k, now) != Active:
-		return forbidden("the key of this login is %s", s.Standing(k, now))
+		return forbidden("The key of this login is %s. Log in again, or ask an admin.", s.Standing(k, now))
 	}
 	return nil
 }
@@ -213,7 +214,7 @@ func withSecret(old []Secret, latest Secret, now int64) (valid []Secret, over []
 
 func (s *State) checkTokens(tokens *LoginTokens) *fsm.Error {
 	if _, taken := s.ByDigest(tokens.Access); taken || s.loginTokens[tokens.Control] != nil || s.loginTokens[tokens.Refresh] != nil {
-		return conflict("a token is taken; send the request again to get others")
+		return conflict("One of the login's new tokens is already in use. Retry to get new ones.")
 	}
 	return nil
 }
@@ -231,7 +232,7 @@ func (BeginLogin) kind() kind { return kindBeginLogin }
 func (c BeginLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	now, r := v.Now(), s.LoginRequest(c.Device)
 	if r == nil || r.Approval == nil || !r.live(now) {
-		return p, notFound("the device code has expired or been used")
+		return p, notFound("The device code has expired, or was already used. Log in again.")
 	}
 	a := r.Approval
 	if err := cmp.Or(s.CheckApproval(v, r), s.checkTokens(&c.Tokens)); err != nil {
@@ -242,7 +243,7 @@ func (c BeginLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error
 	var k *Key
 	if parent := s.Key(a.Account, a.Key); parent != nil {
 		if v.Entity(a.Account, c.Key) != nil || len(s.family(a.Account, parent.ID).ids) >= MaxChildren {
-			return p, conflict("your logins have %d child keys, which is the limit; end some, and retry in a minute", MaxChildren)
+			return p, conflict("Your logins have %d child keys, which is the limit. End some logins, and retry in a minute.", MaxChildren)
 		}
 		if err := s.roomForKey(a.Account); err != nil {
 			return p, err
@@ -281,7 +282,7 @@ func (c RefreshLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Err
 	now := v.Now()
 	old := s.LoginByRefresh(c.Refresh, now)
 	if old == nil {
-		return p, notFound("this login has ended")
+		return p, notFound("This login has ended. Log in again.")
 	}
 	if err := cmp.Or(s.MayRefresh(v, old, now), s.checkTokens(&c.Tokens)); err != nil {
 		return p, err
@@ -316,7 +317,7 @@ func (c EndLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) 
 			return fsm.Plan{Do: func(t *fsm.Txn) { s.endLogin(t, l, v.Now()) }}, nil
 		}
 	}
-	return p, notFound("you have no login %q; it may have ended", c.ID)
+	return p, notFound("You have no login %q. It may have ended already.", c.ID)
 }
 
 var _ fsm.SignOutListener = (*State)(nil)

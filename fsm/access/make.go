@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Limits of keys.
@@ -33,26 +34,26 @@ func (MakeKey) kind() kind { return kindMakeKey }
 func (c MakeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	k := &c.Key
 	if v.Account(k.Account) == nil {
-		return p, notFound("no account %q", k.Account)
+		return p, notFound("There is no account %q.", k.Account)
 	}
 	if k.SignIn && s.SignInKey(k.Account, k.Member, k.Entity) != nil {
 		return p, nil // another node was first
 	}
 	var f fsm.Faults
-	f.ID("id", "ID", k.ID)
-	f.Name("name", "name", k.Name)
+	f.ID("id", "key's ID", k.ID)
+	f.Name("name", "key's name", k.Name)
 	of := v.Entity(k.Account, k.Entity)
 	switch {
 	case of == nil:
-		f.Add("entity", "is %q, which is not an entity of account %q; create it first", k.Entity, k.Account)
+		f.Add("entity", "There is no team, project or customer %[1]q. Create it before you create a key for it.", k.Entity, k.Account)
 	case of.Type == fsm.TypeKey:
-		f.Add("entity", "is %q, which is an API key itself; name the entity that the key is for", k.Entity)
+		f.Add("entity", "A key cannot belong to another key, and %s is one. Choose a team, project or customer.", message.Entity(k.Entity))
 	}
 	checkExpiry(&f, k.ExpiresAt, v.Now())
 	checkBudgets(&f, c.Budgets)
 	k.checkDelegation(&f)
 	if len(k.Secrets) != 1 || k.Secrets[0].Digest == [32]byte{} {
-		f.Add("secret", "has no digest")
+		f.Add("secret", "The key's secret has no digest.")
 	}
 	if err := f.Err(); err != nil {
 		return p, err
@@ -61,7 +62,7 @@ func (c MakeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 		return p, err
 	}
 	if _, taken := s.ByDigest(k.Secrets[0].Digest); taken || v.Entity(k.Account, k.ID) != nil {
-		return p, conflict("the id or the secret is taken; send the request again to get others")
+		return p, conflict("The new key's ID or secret is already in use. Retry to get new ones.")
 	}
 	k.CreatedAt, k.UpdatedAt = v.Now(), v.Now()
 	k.beginLife(s.maxLife(v, k, c.Policies))
@@ -90,20 +91,20 @@ func (s *State) roomForKey(account string) *fsm.Error {
 	if n < MaxKeys {
 		return nil
 	}
-	e := conflict("account %q has had %d keys, which is as many as an account can have; rotate the secrets of those there are", account, n)
+	e := conflict("The account %s has had %d keys, which is the limit. Rotate an existing key instead of creating one.", message.Account(account), n)
 	e.Numbers = map[string]int64{"limit": MaxKeys}
 	return e
 }
 
 func checkExpiry(f *fsm.Faults, at, now int64) {
 	if at != 0 && at <= now {
-		f.Add("expires_at", "is in the past; choose a later time, or null for never")
+		f.Add("expires_at", "The expiry date is in the past. Choose a later date, or no expiry.")
 	}
 }
 
 func checkBudgets(f *fsm.Faults, budgets []fsm.Assignment) {
 	if len(budgets) > MaxKeyBudgets {
-		f.Add("budgets", "has %d items; give a key at most %d at a time", len(budgets), MaxKeyBudgets)
+		f.Add("budgets", "The key has %d budgets. Give it at most %d at a time.", len(budgets), MaxKeyBudgets)
 	}
 }
 

@@ -1,6 +1,9 @@
 package access
 
-import "github.com/bursar-dev/bursar/fsm"
+import (
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
+)
 
 // MoveKey charges a shared key to another entity from now on. It keeps its secret, budgets, policies and child keys.
 // Past lines and running calls stay with the old entity.
@@ -20,12 +23,12 @@ func (c MoveKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	case k.RevokedAt != 0:
 		return p, revoked(k)
 	case k.Parent != "":
-		return p, conflict("key %q is a child key, which moves with its parent; move %q", k.ID, k.TopID())
+		return p, conflict("The key %s is a child key, which moves with its parent. Move %s instead.", message.Entity(k.ID), message.Entity(k.TopID()))
 	case k.Member != "":
-		return p, conflict("key %q is a member's own, which moves with them; move the member, or hand the key over first", k.ID)
+		return p, conflict("The key %s is a personal key, which moves with its owner. Move the member, or hand the key over first.", message.Entity(k.ID))
 	case v.Entity(c.Account, c.Entity) == nil:
 		var f fsm.Faults
-		f.Add("entity", "is %q, which is not an entity of account %q", c.Entity, c.Account)
+		f.Add("entity", "There is no team, project or customer %[1]q to move the key to.", c.Entity, c.Account)
 		return p, f.Err()
 	case k.Entity == c.Entity:
 		return p, nil

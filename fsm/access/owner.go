@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // A member's own keys stop with the member. Child keys need no mark: they stop with any key above them.
@@ -199,7 +200,7 @@ func (c HandOverKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Erro
 	case err != nil:
 		return p, err
 	case old.Parent != "":
-		return p, conflict("key %q is a child key, which has the owner of the key at its top; hand over %q", old.ID, old.Top)
+		return p, conflict("The key %s is a child key, which has its parent's owner. Hand over %s instead.", message.Entity(old.ID), message.Entity(old.Top))
 	case old.RevokedAt != 0:
 		return p, revoked(old)
 	case old.SignIn:

@@ -4,6 +4,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/plan"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // A policy's allowance reaches a customer only through fsm.PutPlans, which also binds the policy. That binding is the
@@ -63,22 +64,22 @@ func checkAllowance(f *fsm.Faults, a *plan.Allowance, v fsm.ModuleView) {
 		return
 	}
 	if v.Capability(a.Capability) == nil {
-		f.Add("allowance.capability", "is %q, which is not a capability; define it with PUT /v1/capabilities", a.Capability)
+		f.Add("allowance.capability", "There is no metric %q. Choose an existing metric, or create it first.", a.Capability)
 	}
 	if a.Amount < 0 {
-		f.Add("allowance.amount", "is %d; use 0 or more", a.Amount)
+		f.Add("allowance.amount", "The allowance cannot be negative. Enter 0 or more.")
 	}
 	if a.RollOver < 0 {
-		f.Add("allowance.roll_over", "is %d; use 0 or more", a.RollOver)
+		f.Add("allowance.roll_over", "The rollover cannot be negative. Enter 0 or more.")
 	}
 	f.Cadence("allowance.cadence", a.Cadence)
 	switch {
 	case a.Cadence.Every == fsm.EveryNever:
-		f.Add("allowance.cadence", "is never, and an allowance renews; choose a period such as month, or make a credit grant")
+		f.Add("allowance.cadence", "An allowance must renew. Choose a period such as monthly, or give credits instead.")
 	case a.Cadence.Anchored:
-		f.Add("allowance.cadence.anchor", "is each customer's own; leave it out here, and give it with the customer's plan")
+		f.Add("allowance.cadence.anchor", "A plan cannot set the date on which its allowance renews. Set that date for each customer when you give them the plan.")
 	case f.Err() == nil && fsm.MostSeats(&plan.Choice{Terms: *a}) == 0:
-		f.Add("allowance", "is too large: ten years of its amount, or of its price in millionths, may add up to %d", fsm.MaxAmount)
+		f.Add("allowance", "The allowance or its price is too large to add up over ten years. Enter a smaller amount or price.")
 	}
 }
 
@@ -91,16 +92,16 @@ func checkSubscribers(v fsm.ModuleView, old *Policy, next *plan.Allowance) *fsm.
 	losesPrice := old.Allowance.LosesOveragePrice(next) && !v.Old(replay.OverageOutlivesItsPrice)
 	for customer, choice := range v.Subscribers(old.Account, old.ID) {
 		if !keepsMetric {
-			return conflict("customers are on plan %q or will move to it, so it must keep an allowance of %s; "+
-				"move them first with `bursar entity plan`, or repeat the allowance in an edit", old.ID, old.Allowance.Capability)
+			return conflict("Customers are on the plan %s or will move to it, so it must keep an allowance of %s. "+
+				"Keep the allowance, or move them to another plan first.", message.Policy(old.ID), message.Metric(old.Allowance.Capability))
 		}
 		if losesPrice && v.PlanOf(old.Account, customer).PermitsOverageOn(old.ID) {
-			return conflict("customers of plan %q may use overage, which would be free without its price; "+
-				"keep the price, set it to 0, or first set their overage limits to 0", old.ID)
+			return conflict("Customers on the plan %s can use overage, which would be free without a price. "+
+				"Keep the price, set it to 0, or first set their overage limits to 0.", message.Policy(old.ID))
 		}
 		choice.Terms = *next
 		if choice.Quantity > fsm.MostSeats(&choice) {
-			return conflict("a customer of plan %q has too many seats for so large an allowance or price; make a second plan", old.ID)
+			return conflict("A customer on the plan %s has too many seats for so large an allowance or price. Create a second plan.", message.Policy(old.ID))
 		}
 	}
 	return nil

@@ -1,6 +1,9 @@
 package access
 
-import "github.com/bursar-dev/bursar/fsm"
+import (
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
+)
 
 // SetPolicies replaces all policies that are bound to one entity. It is how a customer changes plans: there is no
 // entry between the old limits and the new ones, and alike budgets keep their usage.
@@ -21,10 +24,10 @@ type boundDocument struct {
 
 func (c SetPolicies) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	if v.Entity(c.Account, c.Entity) == nil {
-		return plan, notFound("account %q has no entity %q", c.Account, c.Entity)
+		return plan, notFound("There is no team, customer or key %[2]q.", c.Account, c.Entity)
 	}
 	if k := s.Key(c.Account, c.Entity); k != nil && k.Parent != "" && len(c.Policies) > 0 {
-		return plan, conflict("key %q is a child key, which has the policies of its parent; bind the policy to %q", c.Entity, k.Top)
+		return plan, conflict("The key %s is a child key, which has its parent's policies. Apply the policy to %s instead.", message.Entity(c.Entity), message.Entity(k.Top))
 	}
 	b := binder{s: s, v: v, borrowed: c.Borrowed, author: c.Author, spread: spread{s: s, v: v, seed: c.Seed, plan: &plan}}
 	if err := b.rebind(c.Account, c.Entity, c.Policies); err != nil || len(b.changes) == 0 {

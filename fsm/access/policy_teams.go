@@ -86,12 +86,12 @@ func (s *State) RestrictedElsewhere(v fsm.ModuleView, account string, now int64)
 // checkModelsExcept checks the exempt teams, and sorts them.
 func checkModelsExcept(f *fsm.Faults, p *Policy, v fsm.ModuleView) {
 	if len(p.ModelsExcept) > MaxListed {
-		f.Add("models_except", "has %d items; list at most %d, or the project above some teams", len(p.ModelsExcept), MaxListed)
+		f.Add("models_except", "The policy exempts %d teams. List at most %d, or list a project in place of its teams.", len(p.ModelsExcept), MaxListed)
 		return
 	}
 	for i, id := range p.ModelsExcept {
 		if e := v.Entity(p.Account, id); e == nil || e.Type == fsm.TypeKey || id == p.Account {
-			f.Add(fmt.Sprintf("models_except[%d]", i), "is %q, which is no team or project of account %q; name one by its ID", id, p.Account)
+			f.Add(fmt.Sprintf("models_except[%d]", i), "There is no team or project %q to exempt. Enter the ID of an existing one.", id)
 		}
 	}
 	p.ModelsExcept = slices.Compact(slices.Sorted(slices.Values(p.ModelsExcept)))

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Limits of policies. They are checked when a command is planned, so no replica ever holds more.
@@ -39,7 +40,7 @@ func (c PutPolicy) Needs() fsm.Version {
 func (c PutPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	p := &c.Policy
 	if v.Account(p.Account) == nil {
-		return plan, notFound("no account %q", p.Account)
+		return plan, notFound("There is no account %q.", p.Account)
 	}
 	if err := checkPolicy(p, v); err != nil {
 		return plan, err
@@ -48,7 +49,7 @@ func (c PutPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Err
 	if p.CreatedAt = v.Now(); old != nil {
 		p.CreatedAt, p.Home = old.CreatedAt, old.Home
 	} else if n := s.policyCount[p.Account]; n >= MaxPolicies {
-		e := conflict("account %q has %d policies, which is as many as an account can have; delete one that is bound to nothing", p.Account, n)
+		e := conflict("The account %s has %d policies, which is the limit. Delete one that applies to nothing.", message.Account(p.Account), n)
 		e.Numbers = map[string]int64{"limit": MaxPolicies}
 		return plan, e
 	}
@@ -88,23 +89,25 @@ func (c PutPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Err
 // checkPolicy checks a policy by itself. The control plane has checked the addresses.
 func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 	var f fsm.Faults
-	f.ID("id", "ID", p.ID)
-	f.Name("name", "name", p.Name)
+	f.ID("id", "policy's ID", p.ID)
+	f.Name("name", "policy's name", p.Name)
 	for _, l := range []struct {
-		field string
-		items []string
+		field, noun string
+		items       []string
 	}{
-		{"models.allow", p.Models.Allow}, {"models.block", p.Models.Block}, {"ips.allow", p.IPs.Allow}, {"ips.block", p.IPs.Block},
-		{"members.allow", p.Members.Allow}, {"members.deny", p.Members.Block}, {"tools.allow", p.ToolLists().Allow}, {"tools.block", p.ToolLists().Block},
-		{"providers.allow", p.ProviderLists().Allow}, {"providers.block", p.ProviderLists().Block},
+		{"models.allow", "allowed models", p.Models.Allow}, {"models.block", "blocked models", p.Models.Block},
+		{"ips.allow", "allowed IP addresses", p.IPs.Allow}, {"ips.block", "blocked IP addresses", p.IPs.Block},
+		{"members.allow", "allowed members", p.Members.Allow}, {"members.deny", "blocked members", p.Members.Block},
+		{"tools.allow", "allowed tools", p.ToolLists().Allow}, {"tools.block", "blocked tools", p.ToolLists().Block},
+		{"providers.allow", "allowed providers", p.ProviderLists().Allow}, {"providers.block", "blocked providers", p.ProviderLists().Block},
 	} {
 		if len(l.items) > MaxListed {
-			f.Add(l.field, "has %d items; list at most %d, or use patterns", len(l.items), MaxListed)
+			f.Add(l.field, "The list of %[3]s has %[1]d entries. Keep at most %[2]d, or use patterns.", len(l.items), MaxListed, l.noun)
 			continue
 		}
 		for i, x := range l.items {
 			if len(x) == 0 || len(x) > MaxPatternBytes {
-				f.Add(fmt.Sprintf("%s[%d]", l.field, i), "has %d bytes; use 1 to %d", len(x), MaxPatternBytes)
+				f.Add(fmt.Sprintf("%s[%d]", l.field, i), "An entry in the list of %[3]s has %[1]d bytes. Each must have 1 to %[2]d.", len(x), MaxPatternBytes, l.noun)
 			}
 		}
 	}
@@ -114,37 +117,37 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 	CheckTools(&f, p.ToolLists())
 	checkGuardrails(&f, p, v)
 	if p.MaxKeyDays < 0 || p.MaxKeyDays > maxKeyDays {
-		f.Add("max_key_days", "is %d; use 1 to %d, or 0 for no limit", p.MaxKeyDays, maxKeyDays)
+		f.Add("max_key_days", "The longest life of a secret must be 1 to %d days, or 0 for no limit.", maxKeyDays)
 	}
 	if p.WaitForApproval < 0 || p.WaitForApproval > MaxWaitForApproval {
-		f.Add("wait_for_approval_ms", "is %d; use 0 to %d, which is 30 minutes", p.WaitForApproval, MaxWaitForApproval)
+		f.Add("wait_for_approval_ms", "The wait for approval must be from 0 to 30 minutes.")
 	}
 	if p.RefuseUnpriced && p.AllowUnpriced {
-		f.Add("refuse_unpriced", "contradicts allow_unpriced; set one of them")
+		f.Add("refuse_unpriced", "A policy cannot both allow and refuse calls without a price. Choose one.")
 	}
 	if p.ConfineObjects && p.ShareObjects {
-		f.Add("confine_objects", "contradicts share_objects; set one of them")
+		f.Add("confine_objects", "A policy cannot both keep stored objects private and share them between teams. Choose one.")
 	}
 	if p.Strict && p.AllowUnpriced {
-		f.Add("strict", "contradicts allow_unpriced; set one of them")
+		f.Add("strict", "A policy with strict limits cannot allow calls without a price. Turn one of them off.")
 	}
 	if len(p.RateLimits) > MaxRateLimits {
-		f.Add("rate_limits", "has %d items; list at most %d", len(p.RateLimits), MaxRateLimits)
+		f.Add("rate_limits", "The policy has %d rate limits. Keep at most %d.", len(p.RateLimits), MaxRateLimits)
 	} else {
 		for i := range p.RateLimits {
 			l, field := &p.RateLimits[i], fmt.Sprintf("rate_limits[%d]", i)
-			checkRateLimit(&f, field, l)
+			checkRateLimit(&f, field, l, v)
 			same := func(x RateLimit) bool { return x.Capability == l.Capability && x.Every == l.Every && x.Per == l.Per }
 			if first := slices.IndexFunc(p.RateLimits, same); first < i {
-				f.Add(field, "has the capability, period and per of rate_limits[%d]; send each once", first)
+				f.Add(field, "Rate limit %[2]d already has the same metric and period, and is counted the same way. Keep only one.", first, first+1)
 			}
 		}
 	}
 	if p.Concurrent < 0 || p.Concurrent > fsm.MaxAmount {
-		f.Add("concurrent", "is %d; use 1 or more, or leave it out for no cap", p.Concurrent)
+		f.Add("concurrent", "The concurrency limit cannot be %d. Enter 1 or more, or leave it empty for no limit.", p.Concurrent)
 	}
 	if len(p.Budgets) > MaxBudgets {
-		f.Add("budgets", "has %d items; list at most %d", len(p.Budgets), MaxBudgets)
+		f.Add("budgets", "The policy has %d budgets. Keep at most %d.", len(p.Budgets), MaxBudgets)
 	}
 	for i := range p.Budgets {
 		b, field := &p.Budgets[i], fmt.Sprintf("budgets[%d]", i)
@@ -152,31 +155,31 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 		if first := slices.IndexFunc(p.Budgets, func(x fsm.Assignment) bool {
 			return x.Capability == b.Capability && x.Cadence == b.Cadence && slices.Equal(x.Models, b.Models)
 		}); first < i {
-			f.Add(field, "has the capability and cadence of budgets[%d]; send each once", first)
+			f.Add(field, "Budget %[2]d of this policy already has the same metric, period and models. Keep only one.", first, first+1)
 		}
 	}
 	return f.Err()
 }
 
-func checkRateLimit(f *fsm.Faults, field string, l *RateLimit) {
+func checkRateLimit(f *fsm.Faults, field string, l *RateLimit, v fsm.ModuleView) {
 	switch l.Capability {
 	case fsm.CapRequests, fsm.CapTokens, fsm.CapUSD:
 	default:
-		f.Add(field+".capability", "is %q; use requests, tokens or usd", l.Capability)
+		f.Add(field+".capability", "A rate limit cannot count %q. Choose requests, tokens or dollars (usd).", l.Capability)
 	}
 	if Periods[l.Every] == 0 {
-		f.Add(field+".every", "is %q; use second, minute, hour or day, and a budget for longer", l.Every)
+		f.Add(field+".every", "A rate limit's period cannot be %q. Choose second, minute, hour or day, or use a budget for a longer period.", l.Every)
 	}
 	if l.Limit < 0 || l.Limit > fsm.MaxAmount {
-		f.Add(field+".limit", "is %d; use 0 to %d", l.Limit, fsm.MaxAmount)
+		f.Add(field+".limit", "A rate limit cannot be negative, or more than %[3]s.", l.Limit, fsm.MaxAmount, v.Amount(l.Capability, fsm.MaxAmount))
 	}
 	if l.Burst < 0 || l.Burst > fsm.MaxAmount {
-		f.Add(field+".burst", "is %d; use 1 to %d, or leave it out for as much as the limit", l.Burst, fsm.MaxAmount)
+		f.Add(field+".burst", "The burst cannot be negative, or more than %[3]s. Leave it empty to make it equal to the rate limit.", l.Burst, fsm.MaxAmount, v.Amount(l.Capability, fsm.MaxAmount))
 	}
 	switch l.Per {
 	case "", PerKey, PerBinding, PerMember:
 	default:
-		f.Add(field+".per", "is %q; use key, binding or member", l.Per)
+		f.Add(field+".per", "A rate limit cannot be counted per %q. Choose key, binding or member.", l.Per)
 	}
 }
 
@@ -184,20 +187,20 @@ func checkRateLimit(f *fsm.Faults, field string, l *RateLimit) {
 // that the core would check.
 func checkBudget(f *fsm.Faults, field string, b *fsm.Assignment, v fsm.ModuleView) {
 	if v.Capability(b.Capability) == nil {
-		f.Add(field+".capability", "is %q, which is not a capability; define it with PUT /v1/capabilities", b.Capability)
+		f.Add(field+".capability", "There is no metric %q. Choose an existing metric, or create it first.", b.Capability)
 	}
 	if b.Limit < 0 || b.Limit > fsm.MaxAmount {
-		f.Add(field+".limit", "is %d; use 0 to %d, or null for no limit", b.Limit, fsm.MaxAmount)
+		f.Add(field+".limit", "A budget's limit cannot be negative, or more than %[3]s. For no limit, leave it empty.", b.Limit, fsm.MaxAmount, v.Amount(b.Capability, fsm.MaxAmount))
 	}
 	if len(b.Scope) > 0 || b.Mode != fsm.Cap {
-		f.Add(field, "has a scope or a mode; those are for assignments that are made by themselves")
+		f.Add(field, "A policy's budget cannot have a scope or be allocated. Create such a budget outside the policy.")
 	}
 	f.Cadence(field+".cadence", b.Cadence)
 	f.Models(field+".models", b.Models)
 	f.Thresholds(field+".alert_thresholds", b.Thresholds)
 	f.CarryOver(field+".carry_over", b)
 	if b.LowBalance != 0 {
-		f.Add(field+".low_balance", "is for credit grants, which a policy's budget cannot hold; leave it out")
+		f.Add(field+".low_balance", "A policy's budget cannot hold credits, so it cannot have a low-balance alert. Remove the alert.")
 	}
 }
 
@@ -235,7 +238,7 @@ func (s *State) findPolicy(account, id string) (*Policy, *fsm.Error) {
 	if p := s.Policy(account, id); p != nil {
 		return p, nil
 	}
-	return nil, notFound("account %q has no policy %q", account, id)
+	return nil, notFound("There is no policy %[2]q.", account, id)
 }
 
 // storePolicy writes a policy, and makes every node read its bound entities again.

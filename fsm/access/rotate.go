@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Limits of rotations.
@@ -35,14 +36,14 @@ func (c RotateKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	now := v.Now()
 	var f fsm.Faults
 	if c.OverlapMS < 0 || c.OverlapMS > MaxOverlap.Milliseconds() {
-		f.Add("overlap_ms", "is %d; use 0 to %d, which is %d days", c.OverlapMS, MaxOverlap.Milliseconds(), int(MaxOverlap.Hours()/24))
+		f.Add("overlap_ms", "The old secret can keep working for 0 to %[3]d days. Choose an overlap in that range.", c.OverlapMS, MaxOverlap.Milliseconds(), int(MaxOverlap.Hours()/24))
 	}
 	if err := f.Err(); err != nil {
 		return p, err
 	}
 	switch _, taken := s.ByDigest(c.Digest); {
 	case c.AsLead && !old.LeadsRotate:
-		return p, &fsm.Error{Code: fsm.CodeForbid, Message: notDelegated}
+		return p, forbidden(notDelegated)
 	case old.Parent != "":
 		return p, fixed(old, "secret")
 	case old.SignIn:
@@ -50,9 +51,9 @@ func (c RotateKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	case old.Status(now) == Revoked:
 		return p, revoked(old)
 	case orForever(old.lastExpiry()) <= now:
-		return p, conflict("key %q has expired, and its new secret would be no good; change expires_at first", old.ID)
+		return p, conflict("The key %s has expired, so a new secret would not work. Change its expiry date first.", message.Entity(old.ID))
 	case taken:
-		return p, conflict("the secret is taken; send the request again to get another")
+		return p, conflict("The new secret is already in use. Retry to get another.")
 	}
 	k := *old
 	k.Secrets, k.Old = []Secret{{Digest: c.Digest}}, slices.Clone(old.Old)
@@ -71,7 +72,7 @@ func (c RotateKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 		}
 	}
 	if len(k.Secrets) > MaxSecrets {
-		return p, conflict("%d secrets of key %q would be good at once, and at most %d can be; rotate with overlap_ms 0, or wait until an overlap is over", len(k.Secrets), k.ID, MaxSecrets)
+		return p, conflict("The key %[2]s would have %[1]d valid secrets, and the limit is %[3]d. Rotate it without an overlap, or wait until an old secret expires.", len(k.Secrets), message.Entity(k.ID), MaxSecrets)
 	}
 	forgotten := k.Old[:max(0, len(k.Old)-MaxOld)]
 	k.Old = k.Old[len(forgotten):]
@@ -89,14 +90,14 @@ func (c RotateKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	return p, nil
 }
 
-const notDelegated = "rotating this key needs key:write, because it reveals the new secret; " +
-	"an admin can delegate that for a shared key with bursar key set --leads-may-rotate"
+const notDelegated = "Rotating this key reveals its new secret, so you need the permission to change keys. " +
+	"Ask an admin to rotate it or, if it is a shared key, to let team leads rotate it."
 
 // checkDelegation refuses to let leads have the secret of a key that is not shared.
 func (k *Key) checkDelegation(f *fsm.Faults) {
 	isShared := k.Member == "" && k.Parent == ""
 	if k.LeadsRotate && !isShared {
-		f.Add("leads_may_rotate", "is for shared keys, and this is a member's own or a child key; leave it out")
+		f.Add("leads_may_rotate", "Team leads can be allowed to rotate only shared keys, and this is a personal key or a child key.")
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // A sign-in key is the own key through which a member's logins and trusted tokens spend at one entity. Nobody
@@ -74,5 +75,5 @@ func (s *State) SpendingPlaces(v fsm.ModuleView, r *people.Rights) (places []str
 }
 
 func signInKeyFixed(k *Key, what string) *fsm.Error {
-	return conflict("key %q carries its member's logins and trusted tokens, so it cannot be %s; create another key for %q", k.ID, what, k.Entity)
+	return conflict("The key %s is a member's sign-in key, so it cannot be %s. Create another key for %s.", message.Entity(k.ID), what, message.Entity(k.Entity))
 }

@@ -145,11 +145,11 @@ func (w *spread) err() *fsm.Error {
 		return nil
 	}
 	if w.defers() { // all else has been deferred
-		e := conflict("this would delete %d budgets, and one write may delete %d; unbind the policy's entities in parts, or move them to another policy", n, MaxSpread)
+		e := conflict("This would delete %d budgets, and one change can delete at most %d. Remove the policy from fewer teams, customers or keys at a time, or move them to another policy.", n, MaxSpread)
 		e.Numbers = map[string]int64{"limit": MaxSpread, "requested": int64(n), numberRemoved: int64(n)}
 		return e
 	}
-	e := conflict("the budgets of the policy, times what it is bound to, are %d assignments, and one write may make or delete %d; bind it to an entity above them, or split it", n, MaxSpread)
+	e := conflict("This would create or delete %d budgets of the policy, and the limit for one change is %d. Apply the policy higher up, or split it into several.", n, MaxSpread)
 	e.Numbers = map[string]int64{"limit": MaxSpread, "requested": int64(n)}
 	return e
 }

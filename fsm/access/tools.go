@@ -30,7 +30,7 @@ func CheckTools(f *fsm.Faults, l Lists) {
 	check := func(field string, items []string) {
 		for i, x := range items[:min(len(items), MaxListed)] {
 			if server, tool, _ := strings.Cut(x, "/"); (server == "" || tool == "") && x != "*" && x != HostedMCP {
-				f.Add(fmt.Sprintf("%s[%d]", field, i), "is %.40q; write SERVER/TOOL, such as exa/search, exa/* or */delete_*, or %s", x, HostedMCP)
+				f.Add(fmt.Sprintf("%s[%d]", field, i), "The tool %.40q is not in the form SERVER/TOOL. Enter one such as exa/search, exa/*, */delete_* or %s.", x, HostedMCP)
 			}
 		}
 	}
@@ -40,15 +40,15 @@ func CheckTools(f *fsm.Faults, l Lists) {
 
 func checkGuardrails(f *fsm.Faults, p *Policy, v fsm.ModuleView) {
 	if len(p.Guardrails) > MaxGuardrails {
-		f.Add("guardrails", "has %d items; list at most %d", len(p.Guardrails), MaxGuardrails)
+		f.Add("guardrails", "The policy has %d guardrails. Keep at most %d.", len(p.Guardrails), MaxGuardrails)
 		return
 	}
 	stored, _ := v.Module(gatewayModule).(interface{ HasGuardrail(account, id string) bool })
 	for i, id := range p.Guardrails {
 		if field := fmt.Sprintf("guardrails[%d]", i); stored == nil || !stored.HasGuardrail(p.Account, id) {
-			f.Add(field, "is %.40q, which is no guardrail of this account; create it first", id)
+			f.Add(field, "There is no guardrail %.40q. Create it first.", id)
 		} else if slices.Index(p.Guardrails, id) < i {
-			f.Add(field, "repeats %q; list it once", id)
+			f.Add(field, "The guardrail %q is in the list twice. Keep only one.", id)
 		}
 	}
 }

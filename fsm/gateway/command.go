@@ -106,7 +106,7 @@ func (s *State) putSink(v fsm.ModuleView, k *Sink) (fsm.Plan, *fsm.Error) {
 		k.CreatedAt = old.CreatedAt
 		if k.Sealed == nil {
 			if len(old.Headers) > 0 && old.Moved(k.URL) {
-				f.Add("headers", "the stored ones are not sent to another server; give them again, or {} for none")
+				f.Add("headers", "The saved headers are not sent to a different server. Enter them again, or clear them.")
 			}
 			k.Sealed, k.Headers = old.Sealed, old.Headers
 		}
@@ -128,13 +128,13 @@ func (p *Provider) keepSecrets(old *Provider, f *fsm.Faults) {
 	moved := old.Moved(p.Kind, p.BaseURL, p.Project)
 	if p.Sealed == nil && len(old.Sealed) > 0 {
 		if moved {
-			f.Add("credential", "the stored one is not sent to another server or kind; give it again, or delete the provider first if it needs none")
+			f.Add("credential", "The saved credential is not sent to a different server or kind of provider. Enter it again. If none is needed, delete the provider and add it again.")
 		}
 		p.Sealed = old.Sealed
 	}
 	if p.SealedHeaders == nil && len(old.Headers) > 0 {
 		if moved {
-			f.Add("headers", "the stored ones are not sent to another server or kind; give them again, or {} for none")
+			f.Add("headers", "The saved headers are not sent to a different server or kind of provider. Enter them again, or clear them.")
 		}
 		p.SealedHeaders, p.Headers = old.SealedHeaders, old.Headers
 	}
@@ -159,19 +159,17 @@ func server(url string) string {
 // plan stores a new or changed item. carry takes over what stays of the old one, and says what may not.
 func plan[T any](v fsm.ModuleView, all map[place]*T, at place, most int, carry func(old *T, f *fsm.Faults), item *T, s *State, row, what string) (fsm.Plan, *fsm.Error) {
 	var f fsm.Faults
-	f.ID("id", "ID", at.id)
+	f.ID("id", noun(what)+"'s ID", at.id)
 	if err := f.Err(); err != nil {
 		return fsm.Plan{}, err
 	}
 	if at.account != "" && v.Account(at.account) == nil {
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeNotFound, Message: "there is no account " + at.account}
+		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no account %[1]q.", at.account)
 	}
 	old := all[at]
 	if n := len(sorted(all, at.account, func(*T) string { return "" })); old == nil && n >= most {
-		return fsm.Plan{}, &fsm.Error{
-			Code: fsm.CodeConflict, Message: "there are as many " + noun(what) + "s as there may be; delete one first",
-			Numbers: map[string]int64{"limit": int64(most)},
-		}
+		err := fsm.Refusal(fsm.CodeConflict, "There are already %[3]d %[2]ss, which is the limit. Delete one first.", what, noun(what), most)
+		return fsm.Plan{}, err.WithNumbers(map[string]int64{"limit": int64(most)})
 	}
 	carry(old, &f)
 	if err := f.Err(); err != nil {
@@ -188,7 +186,7 @@ func plan[T any](v fsm.ModuleView, all map[place]*T, at place, most int, carry f
 func remove[T any](all map[place]*T, at place, s *State, row, what string) (fsm.Plan, *fsm.Error) {
 	old := all[at]
 	if old == nil {
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeNotFound, Message: "there is no " + noun(what) + " " + at.id}
+		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no %[3]s %[2]q.", what, at.id, noun(what))
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		delete(all, at)
@@ -199,7 +197,9 @@ func remove[T any](all map[place]*T, at place, s *State, row, what string) (fsm.
 }
 
 // noun returns the words for a kind of item, given its name in audit entries.
-func noun(what string) string { return strings.Replace(what, "mcp_", "MCP ", 1) }
+func noun(what string) string {
+	return strings.NewReplacer("mcp_", "MCP ", "sink", "log export").Replace(what)
+}
 
 // documentOf returns an item as the audit trail has it: without its secrets. nil: there is none.
 func documentOf[T any](item *T) any {

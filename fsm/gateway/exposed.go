@@ -35,10 +35,10 @@ func (s *State) Exposed(account, key string, digest [32]byte) bool {
 
 func (s *State) expose(v fsm.ModuleView, x *Exposure) (fsm.Plan, *fsm.Error) {
 	if v.Entity(x.Account, x.Key) == nil {
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeNotFound, Message: "there is no such key"}
+		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no such key.")
 	}
 	if s.Exposed(x.Account, x.Key, x.Digest) {
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeConflict, Message: "the secret was reported before"}
+		return fsm.Plan{}, fsm.Refusal(fsm.CodeConflict, "This secret was already reported as exposed.")
 	}
 	at, next := place{x.Account, x.Key}, &exposed{Account: x.Account, Key: x.Key}
 	if old := s.exposed[at]; old != nil {

@@ -62,15 +62,15 @@ func (s *State) Response(account, id string) *Response { return s.responses.know
 func CheckResponses(all []Response) *fsm.Error {
 	var f fsm.Faults
 	if len(all) == 0 || len(all) > maxResponsesAtOnce {
-		f.Add("items", "has %d items; send 1 to %d", len(all), maxResponsesAtOnce)
+		f.Add("items", "The list has %d stored objects. Send 1 to %d at a time.", len(all), maxResponsesAtOnce)
 	}
 	if slices.ContainsFunc(all, func(r Response) bool {
 		return r.ID == "" || r.Tokens < 0 || max(len(r.Account), len(r.ID), len(r.Provider), len(r.Scope), len(r.Model), len(r.Project), len(r.Key)) > maxResponseField
 	}) {
-		f.Add("items", "each needs an id, tokens that are not negative, and fields of at most %d bytes", maxResponseField)
+		f.Add("items", "Each item needs an ID, a token count that is not negative, and fields of at most %d bytes.", maxResponseField)
 	}
 	if slices.ContainsFunc(all, func(r Response) bool { return r.Kind != "" && !slices.Contains(ObjectKinds, r.Kind) }) {
-		f.Add("items", "a kind is none of %s", strings.Join(ObjectKinds, ", "))
+		f.Add("items", "An item has an unknown kind. Use one of %s.", strings.Join(ObjectKinds, ", "))
 	}
 	return f.Err()
 }
@@ -80,7 +80,7 @@ func (s *State) planResponses(v fsm.ModuleView, all []Response) (fsm.Plan, *fsm.
 		return fsm.Plan{}, err
 	}
 	if slices.ContainsFunc(all, func(r Response) bool { return v.Account(r.Account) == nil }) {
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeNotFound, Message: "there is no such account"}
+		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no such account.")
 	}
 	all = slices.Clone(all)
 	for i := range all {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -120,13 +121,13 @@ func (x *Service) check(f *fsm.Faults, needsURL bool, maxTimeoutMS int64) {
 	switch {
 	case x.URL == "" && !needsURL:
 	case !urlForm.MatchString(x.URL) || len(x.URL) > maxURLBytes:
-		f.Add("url", "must be an http or https URL of at most %d bytes, such as https://example.com/path", maxURLBytes)
+		f.Add("url", "The URL must begin with http:// or https://, as in https://example.com/path, and have at most %d bytes.", maxURLBytes)
 	case strings.Contains(urlForm.FindStringSubmatch(x.URL)[1], "@"):
-		f.Add("url", "has a user or a password, which would be stored unencrypted; give it as credential or in headers")
+		f.Add("url", "The URL contains a user name or password, which would be stored unencrypted. Move it to the credential or a header.")
 	}
 	const minTimeoutMS = 100
 	if x.TimeoutMS < minTimeoutMS || x.TimeoutMS > maxTimeoutMS {
-		f.Add("timeout_ms", "is %d; use %d to %d", x.TimeoutMS, minTimeoutMS, maxTimeoutMS)
+		f.Add("timeout_ms", "The timeout must be from %[2]d to %[3]d milliseconds.", x.TimeoutMS, minTimeoutMS, maxTimeoutMS)
 	}
 }
 
@@ -136,35 +137,38 @@ func (m *MCPServer) Check(f *fsm.Faults) {
 	m.TimeoutMS = cmp.Or(m.TimeoutMS, defaultTimeoutMS)
 	m.check(f, true, maxTimeoutMS)
 	if len(m.ID) > MaxServerIDBytes {
-		f.Add("id", "is %d bytes long; shorten it to at most %d", len(m.ID), MaxServerIDBytes)
+		f.Add("id", "The MCP server's ID has %d bytes. Shorten it to at most %d.", len(m.ID), MaxServerIDBytes)
 	}
 	if len(m.Prices) > MaxToolPrices {
-		f.Add("prices", "has %d tools; list at most %d, or use patterns such as search_*", len(m.Prices), MaxToolPrices)
+		f.Add("prices", "The server has prices for %d tools. Keep at most %d, or use patterns such as search_*.", len(m.Prices), MaxToolPrices)
 		return
 	}
 	seen := map[string]bool{}
 	for _, p := range m.Prices {
 		switch folded := modelname.Fold(p.Tool); {
 		case p.Tool == "" || len(p.Tool) > MaxToolNameBytes || strings.TrimSpace(p.Tool) != p.Tool:
-			f.Add("prices", "has the name %.40q; use 1 to %d bytes, without spaces around them", p.Tool, MaxToolNameBytes)
+			f.Add("prices", "The tool name %.40q is not valid. Use 1 to %d bytes, with no spaces around them.", p.Tool, MaxToolNameBytes)
 		case p.USD < 0 || p.USD > fsm.MaxAmount:
-			f.Add("prices."+p.Tool, "is %d; use 0 to %d nano-dollars", p.USD, fsm.MaxAmount)
+			f.Add("prices."+p.Tool, "The price of the tool %q must be from $0 to %s.", p.Tool, maxToolPrice)
 		case seen[folded]:
-			f.Add("prices."+p.Tool, "differs from another name only in case, which prices ignore; list it once")
+			f.Add("prices."+p.Tool, "The tool %q has two prices, because upper and lower case count as the same. Keep only one.", p.Tool)
 		default:
 			seen[folded] = true
 		}
 	}
 }
 
+// maxToolPrice is the highest price of a tool, for messages.
+var maxToolPrice = message.Amount{Metric: fsm.CapUSD, N: fsm.MaxAmount, Decimals: 9}
+
 // bedrockForms has the forms of the fields that name a guardrail at Bedrock. They become parts of a URL.
 var bedrockForms = []struct {
-	field, example string
-	form           *regexp.Regexp
+	field, noun, example string
+	form                 *regexp.Regexp
 }{
-	{"region", "us-east-1", regexp.MustCompile(`^[a-z0-9-]{1,32}$`)},
-	{"guardrail_id", "gr4kx0abc123, or an ARN", regexp.MustCompile(`^([a-z0-9]{1,64}|arn:aws(-[a-z-]{1,20})?:bedrock:[a-z0-9-]{1,20}:[0-9]{12}:guardrail/[a-z0-9]{1,64})$`)},
-	{"guardrail_version", "1 or DRAFT", regexp.MustCompile(`^([1-9][0-9]{0,7}|DRAFT)$`)},
+	{"region", "region", "us-east-1", regexp.MustCompile(`^[a-z0-9-]{1,32}$`)},
+	{"guardrail_id", "guardrail ID", "gr4kx0abc123, or an ARN", regexp.MustCompile(`^([a-z0-9]{1,64}|arn:aws(-[a-z-]{1,20})?:bedrock:[a-z0-9-]{1,20}:[0-9]{12}:guardrail/[a-z0-9]{1,64})$`)},
+	{"guardrail_version", "version", "1 or DRAFT", regexp.MustCompile(`^([1-9][0-9]{0,7}|DRAFT)$`)},
 }
 
 // Check fills in the defaults, and adds what is wrong with the guardrail by itself.
@@ -173,7 +177,7 @@ func (g *Guardrail) Check(f *fsm.Faults) {
 	g.TimeoutMS, g.Scan, g.Mode = cmp.Or(g.TimeoutMS, defaultTimeoutMS), cmp.Or(g.Scan, "requests"), cmp.Or(g.Mode, "enforce")
 	oneOf := func(field, value string, values ...string) {
 		if !slices.Contains(values, value) {
-			f.Add(field, "is %.40q; use one of %s", value, strings.Join(values, ", "))
+			f.Add(field, "The guardrail's %s setting cannot be %.40q. Choose one of %s.", field, value, strings.Join(values, ", "))
 		}
 	}
 	oneOf("type", g.Type, "http", "bedrock")
@@ -183,13 +187,13 @@ func (g *Guardrail) Check(f *fsm.Faults) {
 	g.check(f, !bedrock, maxTimeoutMS)
 	for i, value := range []string{g.Region, g.GuardrailID, g.GuardrailVersion} {
 		if x := bedrockForms[i]; bedrock && !x.form.MatchString(value) {
-			f.Add(x.field, "is %.40q; give one such as %s", value, x.example)
+			f.Add(x.field, "The Bedrock %s %.40q is not valid. Enter one such as %s.", x.noun, value, x.example)
 		} else if !bedrock && value != "" {
-			f.Add(x.field, "is only for the type bedrock; leave it out")
+			f.Add(x.field, "Only a Bedrock guardrail has a %s. Remove it.", x.noun)
 		}
 	}
 	if len(g.Providers) > MaxProviders {
-		f.Add("providers", "has %d items; list at most %d", len(g.Providers), MaxProviders)
+		f.Add("providers", "The guardrail lists %d providers. Keep at most %d.", len(g.Providers), MaxProviders)
 	} else {
 		for i, id := range g.Providers {
 			f.ID(fmt.Sprintf("providers[%d]", i), "provider's ID", id)
@@ -198,9 +202,9 @@ func (g *Guardrail) Check(f *fsm.Faults) {
 	switch {
 	case g.Params == "":
 	case bedrock:
-		f.Add("params", "is only for the type http; leave it out")
+		f.Add("params", "A Bedrock guardrail takes no parameters. Remove them.")
 	case len(g.Params) > maxParamsBytes || !json.Valid([]byte(g.Params)):
-		f.Add("params", "must be a JSON object of at most %d bytes", maxParamsBytes)
+		f.Add("params", "The parameters must be a JSON object of at most %d bytes.", maxParamsBytes)
 	}
 }
 
@@ -210,12 +214,12 @@ func (x *Service) succeed(old *Service, moved bool, f *fsm.Faults) {
 	x.CreatedAt, moved = old.CreatedAt, moved || x.URL != old.URL
 	if x.Sealed == nil && len(old.Sealed) > 0 {
 		if x.Sealed = old.Sealed; moved {
-			f.Add("credential", "the stored one is not sent to another address; give it again, or delete this first if it needs none")
+			f.Add("credential", "The saved credential is not sent to a different address. Enter it again. If none is needed, delete this service and add it again.")
 		}
 	}
 	if x.SealedHeaders == nil && len(old.Headers) > 0 {
 		if x.SealedHeaders, x.Headers = old.SealedHeaders, old.Headers; moved {
-			f.Add("headers", "the stored ones are not sent to another address; give them again, or {} for none")
+			f.Add("headers", "The saved headers are not sent to a different address. Enter them again, or clear them.")
 		}
 	}
 }
@@ -239,14 +243,14 @@ func (s *State) putGuardrail(v fsm.ModuleView, g *Guardrail) (fsm.Plan, *fsm.Err
 			g.succeed(&old.Service, g.Type != old.Type || g.Region != old.Region, f)
 		}
 		if g.Type == "bedrock" && len(g.Sealed) == 0 {
-			f.Add("credential", "is required: give an API key of Bedrock, or AWS keys as JSON")
+			f.Add("credential", "A Bedrock guardrail needs a credential. Enter a Bedrock API key, or AWS keys as JSON.")
 		}
 	}, g, s, rowGuardrail, "guardrail")
 }
 
 func (s *State) deleteGuardrail(v fsm.ModuleView, n *Name) (fsm.Plan, *fsm.Error) {
 	if by := access.Of(v).NamingGuardrail(n.Account, n.ID); len(by) > 0 {
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeConflict, Message: "the policy " + by[0] + " names the guardrail " + n.ID + "; take it out of its policies first"}
+		return fsm.Plan{}, fsm.Refusal(fsm.CodeConflict, "The policy %s uses the guardrail %q. Remove it from every policy first.", message.Policy(by[0]), n.ID)
 	}
 	return remove(s.guardrails, place{n.Account, n.ID}, s, rowGuardrail, "guardrail")
 }

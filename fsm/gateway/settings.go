@@ -65,7 +65,7 @@ func (x Settings) document() any {
 
 func (s *State) planSettings(v fsm.ModuleView, x Settings) (fsm.Plan, *fsm.Error) {
 	if v.Account(x.Account) == nil {
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeNotFound, Message: "there is no account " + x.Account}
+		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no account %[1]q.", x.Account)
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		if old := s.Settings(x.Account); old != x {

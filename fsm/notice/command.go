@@ -102,7 +102,7 @@ func (s *State) named(n Name) (*line, *fsm.Error) {
 	if l := s.line(n.Account, n.ID); l != nil {
 		return l, nil
 	}
-	return nil, &fsm.Error{Code: fsm.CodeNotFound, Message: fmt.Sprintf("account %q has no channel %q", n.Account, n.ID)}
+	return nil, fsm.Refusal(fsm.CodeNotFound, "There is no channel %[2]q.", n.Account, n.ID)
 }
 
 func conflict(format string, args ...any) *fsm.Error {

@@ -139,14 +139,14 @@ func (s *State) test(v fsm.ModuleView, x *Test) (fsm.Plan, *fsm.Error) {
 		return fsm.Plan{}, err
 	}
 	if l.channel.Disabled != "" {
-		return fsm.Plan{}, conflict("channel %q is disabled: %s; PUT it again to make it active", x.ID, l.channel.Disabled)
+		return fsm.Plan{}, conflict("The channel %q is disabled: %s. Enable it first.", x.ID, l.channel.Disabled)
 	}
 	if l.channel.Type == Email && len(l.channel.To) == 0 {
-		return fsm.Plan{}, conflict("channel %q writes only to the members whom an alert is for; test one that lists an address", x.ID)
+		return fsm.Plan{}, conflict("The channel %q has no address to send a test to, because it emails only the members whom an alert concerns. Test a channel that lists an address.", x.ID)
 	}
 	to := l.channel.Listed(v)
 	if l.channel.Type == Email && len(to) == 0 {
-		return fsm.Plan{}, conflict("channel %q mails nobody: %s", x.ID, NobodyListed)
+		return fsm.Plan{}, conflict("The channel %q has no recipients left: they have left the account, or can no longer see its alerts. Add another address.", x.ID)
 	}
 	a := &fsm.Alert{Event: EventTest, At: v.Now(), Account: x.Account, Entity: x.Account, Target: x.ID}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
@@ -163,15 +163,15 @@ func (s *State) replay(v fsm.ModuleView, given *Delivery) (fsm.Plan, *fsm.Error)
 	case err != nil:
 		return fsm.Plan{}, err
 	case !l.known(d.ID):
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeNotFound, Message: "channel " + d.Channel + " has no delivery " + d.Name()}
+		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "The channel %q has no delivery %q.", d.Channel, d.Name())
 	case l.open[d.ID] != nil:
-		return fsm.Plan{}, conflict("delivery %s is pending: it is tried again by itself", d.Name())
+		return fsm.Plan{}, conflict("This delivery to the channel %[2]q is still pending, and is retried automatically.", d.Name(), d.Channel)
 	case l.channel.Disabled != "":
-		return fsm.Plan{}, conflict("channel %q is disabled: %s; PUT it again to make it active", d.Channel, l.channel.Disabled)
+		return fsm.Plan{}, conflict("The channel %q is disabled: %s. Enable it first.", d.Channel, l.channel.Disabled)
 	}
 	d.State, d.Failed, d.Since, d.NextAt, d.Left = Pending, 0, v.Now(), v.Now(), l.channel.recipients(v, &d.Alert)
 	if l.channel.Type == Email && len(d.Left) == 0 {
-		return fsm.Plan{}, conflict("channel %q has nobody left to write to about delivery %s", d.Channel, d.Name())
+		return fsm.Plan{}, conflict("The channel %q has no recipients left for this alert, so it cannot be sent again.", d.Channel)
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		l.storeDelivery(t, &d)

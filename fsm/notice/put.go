@@ -5,13 +5,14 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // put makes or replaces a channel. A webhook keeps its secrets, and a channel the URL of which people
 // see only a part.
 func (s *State) put(v fsm.ModuleView, c *Channel, part string) (fsm.Plan, *fsm.Error) {
 	if v.Account(c.Account) == nil {
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeNotFound, Message: "there is no account " + c.Account}
+		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no account %[1]q.", c.Account)
 	}
 	var f fsm.Faults
 	c.check(&f, v)
@@ -28,13 +29,13 @@ func (s *State) put(v fsm.ModuleView, c *Channel, part string) (fsm.Plan, *fsm.E
 		}
 	}
 	if c.Type == Webhook && len(c.Secrets) == 0 {
-		f.Add("secret", "is missing")
+		f.Add("secret", "The webhook's signing secret is missing.")
 	}
 	if err := f.Err(); err != nil {
 		return fsm.Plan{}, err
 	}
 	if old == nil && len(s.accounts[c.Account]) >= MaxChannels {
-		err := conflict("account %q has %d channels, as many as an account can have; delete one first", c.Account, MaxChannels)
+		err := conflict("The account %s has %d channels, which is the limit. Delete one first.", message.Account(c.Account), MaxChannels)
 		err.Numbers = map[string]int64{"limit": MaxChannels}
 		return fsm.Plan{}, err
 	}
@@ -71,7 +72,7 @@ func (s *State) roomInPart(v fsm.ModuleView, account, part string) *fsm.Error {
 	}
 	switch {
 	case inPart >= MaxChannelsOfPart:
-		return conflict("%q has %d channels, and its admins may fill it to %d. %s", part, inPart, MaxChannelsOfPart, advice)
+		return conflict("There are %d channels in %s, and its admins can add channels only up to %d. %s", inPart, message.Entity(part), MaxChannelsOfPart, advice)
 	case len(s.accounts[account]) >= MaxChannels-ReservedChannels:
 		return conflict("The account's last %d channels are reserved. %s", ReservedChannels, advice)
 	}
@@ -86,41 +87,41 @@ func (l *line) store(t *fsm.Txn, c *Channel, action string, old *Channel) {
 }
 
 func (c *Channel) check(f *fsm.Faults, v fsm.ModuleView) {
-	f.ID("id", "ID", c.ID)
+	f.ID("id", "channel's ID", c.ID)
 	switch c.Type {
 	case Webhook, Slack:
 		if c.URL == "" || len(c.URL) > maxURLBytes {
-			f.Add("url", "must have 1 to %d bytes", maxURLBytes)
+			f.Add("url", "The channel needs a URL of at most %d bytes.", maxURLBytes)
 		}
 		if len(c.To) > 0 {
-			f.Add("to", "is for channels of type email; leave it out")
+			f.Add("to", "Only an email channel can have recipients. Remove them, or choose the type email.")
 		}
 		if c.Concerned {
-			f.Add("to_concerned", "is for channels of type email; leave it out")
+			f.Add("to_concerned", "Only an email channel can notify the members whom an alert concerns. Turn that off, or choose the type email.")
 		}
 	case Email:
 		if len(c.To) == 0 && !c.Concerned || len(c.To) > MaxPeople {
-			f.Add("to", "has %d addresses; give 1 to %d", len(c.To), MaxPeople)
+			f.Add("to", "The channel has %d recipients. Enter 1 to %d email addresses.", len(c.To), MaxPeople)
 		}
 		if len(c.To) == 0 && c.Concerned && c.names(fsm.EventWeeklySummary) {
-			f.Add("to", "is empty, and %s concerns no single member; give the addresses of its readers", fsm.EventWeeklySummary)
+			f.Add("to", "The weekly summary concerns no single member, so it needs recipients. Enter their email addresses.")
 		}
 		if c.URL != "" {
-			f.Add("url", "does not go with type email; leave it out")
+			f.Add("url", "An email channel cannot have a URL. Remove it, or choose another type.")
 		}
 	default:
-		f.Add("type", "is %q; use webhook, slack or email", c.Type)
+		f.Add("type", "There is no channel type %q. Choose webhook, slack or email.", c.Type)
 	}
 	if len(c.Events) == 0 || len(c.Events) > MaxEvents {
-		f.Add("events", "has %d items; give 1 to %d", len(c.Events), MaxEvents)
+		f.Add("events", "The channel has %d events. Choose 1 to %d.", len(c.Events), MaxEvents)
 	}
 	for _, pattern := range c.Events {
 		if !fsm.ValidEventPattern(pattern) || v.Old(unknownUnder(pattern)) {
-			f.Add("events", "has %q, which no alert has; use events such as %s, groups such as budget.*, or *", pattern, fsm.EventThreshold)
+			f.Add("events", "There is no event %q. Enter an event such as %s, a group such as budget.*, or * for all events.", pattern, fsm.EventThreshold)
 		}
 	}
 	if c.Entity != "" && v.Entity(c.Account, c.Entity) == nil {
-		f.Add("entity", "is %q, which is not an entity of account %q", c.Entity, c.Account)
+		f.Add("entity", "There is no team, customer or key %[1]q. Choose an existing one for the channel.", c.Entity, c.Account)
 	}
 }
 
@@ -146,13 +147,13 @@ func (s *State) rotate(v fsm.ModuleView, r *Rotate) (fsm.Plan, *fsm.Error) {
 	}
 	var f fsm.Faults
 	if r.OverlapMS < 0 || r.OverlapMS > MaxOverlap.Milliseconds() {
-		f.Add("overlap_ms", "is %d; use 0 to %d, which is %d days", r.OverlapMS, MaxOverlap.Milliseconds(), int(MaxOverlap.Hours()/24))
+		f.Add("overlap_ms", "The old secret can keep working for 0 to %[3]d days. Choose an overlap in that range.", r.OverlapMS, MaxOverlap.Milliseconds(), int(MaxOverlap.Hours()/24))
 	}
 	if err := f.Err(); err != nil {
 		return fsm.Plan{}, err
 	}
 	if l.channel.Type != Webhook {
-		return fsm.Plan{}, conflict("channel %q is of type %s and has no secret; only webhooks are signed", r.ID, l.channel.Type)
+		return fsm.Plan{}, conflict("The channel %q is of type %s, so it has no secret to rotate. Only webhooks have one.", r.ID, l.channel.Type)
 	}
 	c := *l.channel
 	c.UpdatedAt, c.Secrets = v.Now(), []Secret{{Sealed: r.Sealed}}
@@ -166,7 +167,7 @@ func (s *State) rotate(v fsm.ModuleView, r *Rotate) (fsm.Plan, *fsm.Error) {
 		}
 	}
 	if len(c.Secrets) > MaxSecrets {
-		return fsm.Plan{}, conflict("%d secrets of channel %q would sign at once, and at most %d can; rotate with overlap_ms 0, or wait until an overlap is over", len(c.Secrets), c.ID, MaxSecrets)
+		return fsm.Plan{}, conflict("The channel %[2]q would have %[1]d signing secrets, and the limit is %[3]d. Rotate it without an overlap, or wait until an old secret expires.", len(c.Secrets), c.ID, MaxSecrets)
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) { l.store(t, &c, "channel.rotate", l.channel) }}, nil
 }

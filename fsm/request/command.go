@@ -1,10 +1,10 @@
 package request
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Command makes or changes one request. Exactly one field is set.
@@ -61,22 +61,22 @@ func conflict(format string, args ...any) *fsm.Error {
 func (s *State) make(v fsm.ModuleView, r *Request, replace bool) (fsm.Plan, *fsm.Error) {
 	a := v.AssignmentByNum(r.Number)
 	if a == nil || a.Account != r.Account {
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeNotFound, Message: fmt.Sprintf("account %q has no assignment %q", r.Account, r.Assignment)}
+		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no budget %[2]q.", r.Account, r.Assignment)
 	}
-	if err := check(v, r); err != nil {
+	if err := check(v, r, a.Capability); err != nil {
 		return fsm.Plan{}, err
 	}
 	if a.Unlimited {
-		return fsm.Plan{}, conflict("%q has no limit of %s, so there is nothing to ask for", a.Entity, a.Capability)
+		return fsm.Plan{}, conflict("There is nothing to ask for, because this budget of %s has no limit on %s.", message.Entity(a.Entity), message.Metric(a.Capability))
 	}
 	old := s.pending(r.By, r.Number, v.Now())
 	if old != nil && !replace {
-		return fsm.Plan{}, conflict("%s asks for more of this budget already; withdraw it first, or wait for its answer", old.ID)
+		return fsm.Plan{}, conflict("You have already asked for %[2]s more. Wait for the decision, or withdraw that request.", old.ID, v.Amount(a.Capability, old.Amount))
 	}
 	var drop *Request
 	if len(s.accounts[r.Account]) >= MaxRequests {
 		if drop = s.oldest(r.Account, v.Now()); drop == nil {
-			return fsm.Plan{}, conflict("the account has %d pending requests, and there is no room for more until some are decided", MaxRequests)
+			return fsm.Plan{}, conflict("The account has %d pending requests, which is the limit. Retry once some are approved or denied.", MaxRequests)
 		}
 	}
 	r.Assignment, r.Entity, r.Capability, r.Limit = a.ID, a.Entity, a.Capability, v.LimitOf(a)
@@ -98,14 +98,14 @@ func (s *State) make(v fsm.ModuleView, r *Request, replace bool) (fsm.Plan, *fsm
 	}}, nil
 }
 
-func check(v fsm.ModuleView, r *Request) *fsm.Error {
+func check(v fsm.ModuleView, r *Request, capability string) *fsm.Error {
 	var f fsm.Faults
-	f.ID("id", "ID", r.ID)
+	f.ID("id", "request's ID", r.ID)
 	if r.Amount < 1 || r.Amount > fsm.MaxAmount {
-		f.Add("amount", "is %d; say how much more is needed, 1 to %d", r.Amount, fsm.MaxAmount)
+		f.Add("amount", "The amount to ask for must be more than 0, and at most %[3]s.", r.Amount, fsm.MaxAmount, v.Amount(capability, fsm.MaxAmount))
 	}
 	if r.Until <= v.Now() {
-		f.Add("until", "is not later than now; say until when more is needed")
+		f.Add("until", "The end date is in the past. Choose until when you need the extra amount.")
 	}
 	f.Text("reason", "reason", r.Reason, fsm.MaxReasonBytes)
 	return f.Err()
@@ -119,17 +119,17 @@ func (s *State) store(t *fsm.Txn, r *Request) {
 func (s *State) decide(v fsm.ModuleView, c *Decide) (fsm.Plan, *fsm.Error) {
 	old := s.Request(c.Account, c.ID)
 	if old == nil {
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeNotFound, Message: fmt.Sprintf("account %q has no request %q", c.Account, c.ID)}
+		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no request %[2]q.", c.Account, c.ID)
 	}
 	if status := old.StatusAt(v.Now()); status != Pending {
-		return fsm.Plan{}, conflict("request %q is %s, and only a pending one can be decided", c.ID, status)
+		return fsm.Plan{}, conflict("This request is %[2]s. Only a pending request can be approved, denied or withdrawn.", c.ID, status)
 	}
 	decidesForOutsider := c.To != Withdrawn && old.IsOfOutsider(v)
 	if mine := old.AskedBy(c.By) && !decidesForOutsider; mine != (c.To == Withdrawn) {
 		if mine {
-			return fsm.Plan{}, conflict("whoever asks for more does not decide on it; ask somebody else who may approve requests")
+			return fsm.Plan{}, conflict("You cannot approve or deny your own request. Ask another approver.")
 		}
-		return fsm.Plan{}, conflict("only whoever has asked withdraws a request; deny it instead")
+		return fsm.Plan{}, conflict("Only the requester can withdraw a request. Deny it instead.")
 	}
 	var f fsm.Faults
 	if f.Text("reason", "reason", c.Answer, fsm.MaxReasonBytes); f.Err() != nil {
@@ -166,10 +166,10 @@ var verbs = map[Status]string{Approved: "approve", Denied: "deny", Withdrawn: "w
 func (c *Decide) raise(v fsm.ModuleView, r *Request) (*fsm.RaiseLimit, *fsm.Error) {
 	a := v.AssignmentByNum(r.Number)
 	if a == nil {
-		return nil, conflict("the budget that request %q is about is gone; deny it", r.ID)
+		return nil, conflict("The budget of %[2]s that this request is for was deleted. Deny the request.", r.ID, message.Entity(r.Entity))
 	}
 	if limit := v.LimitOf(a); limit != r.Limit || a.Unlimited {
-		err := conflict("the budget has changed since: its limit was %s when %s asked at %s, and is %s now; deny the request, and let it be made again if it is not enough",
+		err := conflict("The budget has changed since this request was made: its limit was %[1]s, and is now %[4]s. Deny the request. The requester can ask again if they still need more.",
 			v.Amount(a.Capability, r.Limit), r.By, time.UnixMilli(r.CreatedAt).UTC().Format(time.RFC3339), v.Amount(a.Capability, limit))
 		err.Numbers = map[string]int64{"asked_at_limit": r.Limit, "limit": limit}
 		return nil, err
@@ -183,7 +183,7 @@ func (c *Decide) raise(v fsm.ModuleView, r *Request) (*fsm.RaiseLimit, *fsm.Erro
 	}
 	if g.Amount < 0 {
 		var f fsm.Faults
-		f.Add("amount", "is %d, but an approval gives more; deny the request instead", g.Amount)
+		f.Add("amount", "An approval cannot be for a negative amount (%[2]s). Enter a positive amount, or deny the request.", g.Amount, v.Amount(a.Capability, g.Amount))
 		return nil, f.Err()
 	}
 	return &fsm.RaiseLimit{Account: r.Account, Assignment: r.Assignment, Raise: g}, nil

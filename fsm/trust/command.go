@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Command is one change of the module's state. It has one of its fields.
@@ -50,7 +51,7 @@ func rejection(code fsm.Code, format string, args ...any) *fsm.Error {
 
 func (s *State) put(v fsm.ModuleView, x *Trust) (p fsm.Plan, err *fsm.Error) {
 	if v.Account(x.Account) == nil {
-		return p, rejection(fsm.CodeNotFound, "no account %q", x.Account)
+		return p, rejection(fsm.CodeNotFound, "There is no account %q.", x.Account)
 	}
 	var f fsm.Faults
 	old := s.Trust(x.Account, x.ID)
@@ -61,16 +62,16 @@ func (s *State) put(v fsm.ModuleView, x *Trust) (p fsm.Plan, err *fsm.Error) {
 	}
 	x.checkTarget(&f, v)
 	if len(x.JWKS) > 0 && !json.Valid(x.JWKS) {
-		f.Add("jwks", "is not JSON")
+		f.Add("jwks", "The public keys are not valid JSON. Paste the issuer's JWKS document.")
 	}
 	if err := f.Err(); err != nil {
 		return p, err
 	}
 	if slices.ContainsFunc(s.byIssuer[x.Issuer], func(o *Trust) bool { return o.Audience == x.Audience && o.Account != x.Account }) {
-		return p, rejection(fsm.CodeConflict, "this issuer and audience are taken, and a token must lead to one account; have the tokens issued for another audience, such as %q", "bursar:"+x.Account)
+		return p, rejection(fsm.CodeConflict, "This issuer and audience are already in use, and each token must lead to one account. Have the tokens issued for another audience, such as %q.", "bursar:"+x.Account)
 	}
 	if old == nil && len(s.byAccount[x.Account]) >= MaxTrusts {
-		return p, rejection(fsm.CodeConflict, "account %q has %d trusts, which is the limit; delete one, or let a pattern cover several", x.Account, MaxTrusts)
+		return p, rejection(fsm.CodeConflict, "The account %s has %d trusts, which is the limit. Delete one, or cover several with a pattern.", message.Account(x.Account), MaxTrusts)
 	}
 	if x.sameAs(old) {
 		return p, nil
@@ -92,7 +93,7 @@ func (s *State) put(v fsm.ModuleView, x *Trust) (p fsm.Plan, err *fsm.Error) {
 func (s *State) delete(n Name) (p fsm.Plan, err *fsm.Error) {
 	old := s.Trust(n.Account, n.ID)
 	if old == nil {
-		return p, rejection(fsm.CodeNotFound, "no trust %q in account %q", n.ID, n.Account)
+		return p, rejection(fsm.CodeNotFound, "There is no trust %q.", n.ID)
 	}
 	p.Do = func(t *fsm.Txn) {
 		s.drop(old)

@@ -92,7 +92,6 @@ func (x *Trust) HasPublicIssuer() bool {
 }
 
 // Unsafe says why strangers can get tokens that a trust accepts, and how to change that. It returns "" if they cannot.
-// The text continues the name of the field claims.
 func (x *Trust) Unsafe() string {
 	issuer, public := ownerClaims[x.Issuer]
 	fixesOwner := func(c Pair) bool {
@@ -103,7 +102,7 @@ func (x *Trust) Unsafe() string {
 	if !public || namesItsBearer || slices.ContainsFunc(x.Claims, fixesOwner) {
 		return ""
 	}
-	return fmt.Sprintf("must say whose tokens pass, such as %s, because anybody can get a token from %s. Give the owner's whole name or id, before any *, in one of: %s",
+	return fmt.Sprintf("Anybody can get a token from %[2]s, so the trust needs a claim that says whose tokens to accept, such as %[1]s. Put the owner's whole name or ID, before any *, in one of these claims: %[3]s.",
 		issuer.example, x.Issuer, strings.Join(slices.Sorted(maps.Keys(issuer.owners)), ", "))
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Limits of trusts.
@@ -68,43 +69,43 @@ var publicIssuers = []string{"https://token.actions.githubusercontent.com", "htt
 func (x *Trust) CheckForm(f *fsm.Faults) { x.checkForm(f, fsm.LatestVersion) }
 
 func (x *Trust) checkForm(f *fsm.Faults, version fsm.Version) {
-	f.ID("id", "ID", x.ID)
-	required := func(field, text, fix string) {
-		if f.Text(field, field, text, MaxTextBytes); text == "" {
-			f.Add(field, "is required: %s", fix)
+	f.ID("id", "trust's ID", x.ID)
+	required := func(field, noun, text, fix string) {
+		if f.Text(field, noun, text, MaxTextBytes); text == "" {
+			f.Add(field, "The %s is missing. %s", noun, fix)
 		}
 	}
-	required("issuer", x.Issuer, "the claim iss of the tokens")
-	required("audience", x.Audience, "without it, tokens that were issued for other applications would pass")
+	required("issuer", "issuer", x.Issuer, "Enter the value of the tokens' iss claim.")
+	required("audience", "audience", x.Audience, "Enter one, so that tokens for other applications are refused.")
 	if len(x.Claims) > MaxClaims {
-		f.Add("claims", "has %d entries; keep at most %d", len(x.Claims), MaxClaims)
+		f.Add("claims", "The trust has %d claims. Keep at most %d.", len(x.Claims), MaxClaims)
 	}
 	for _, c := range x.Claims {
-		required("claims", c.Name, "the name of each claim")
-		required("claims."+c.Name, c.Value, "a value, in which * stands for any text")
+		required("claims", "claim's name", c.Name, "Give each claim a name.")
+		required("claims."+c.Name, "claim's value", c.Value, "Enter one, in which * stands for any text.")
 	}
 	if len(x.Subjects) > fsm.MaxSubjects {
-		f.Add("subjects", "has %d entries; keep at most %d", len(x.Subjects), fsm.MaxSubjects)
+		f.Add("subjects", "The trust has %d tags. Keep at most %d.", len(x.Subjects), fsm.MaxSubjects)
 	}
 	for _, s := range x.Subjects {
 		if _, err := fsm.Subjects(nil).With([]byte(s.Name), []byte("x")); s.Name == fsm.SubjectMember {
-			f.Add("subjects.member", "is built in; name the member with member_claim")
+			f.Add("subjects.member", "The tag name \"member\" is built in. To identify members, set the claim with the member's email.")
 		} else if err != nil {
-			f.Add("subjects", "%v", err)
+			f.Add("subjects", "The trust cannot have the tag %.40q. %s", s.Name, err)
 		}
-		required("subjects."+s.Name, s.Value, "the claim that has the subject's value")
+		required("subjects."+s.Name, "tag's claim", s.Value, "Enter the claim that has the tag's value.")
 	}
-	f.Text("member_claim", "member's claim", x.MemberClaim, MaxTextBytes)
+	f.Text("member_claim", "claim with the member's email", x.MemberClaim, MaxTextBytes)
 	switch {
 	case (x.Key == "") == (x.MemberClaim == ""):
-		f.Add("key", "or member_claim says as whom a token acts; give exactly one of them")
+		f.Add("key", "A token acts either as a key or as a member. Choose a key, or enter the claim with the member's email, but not both.")
 	case x.Key != "" && x.Entity != "":
-		f.Add("entity", "goes with member_claim; a key has its own entity")
+		f.Add("entity", "A token that acts as a key is charged to that key. Choose a team to charge only if tokens act as members.")
 	case version.Old(replay.TrustsNeedNoOwner) && x.Key != "" && !x.narrowed() && slices.Contains(publicIssuers, x.Issuer):
-		f.Add("claims", `must say whose tokens pass, such as {"sub":"repo:acme/*"}, because anybody can get a token from %s`, x.Issuer)
+		f.Add("claims", "Anybody can get a token from %s, so the trust needs a claim that says whose tokens to accept, such as sub=repo:acme/*.", x.Issuer)
 	}
 	if len(x.JWKS) > MaxKeySetBytes {
-		f.Add("jwks", "has %d bytes; keep at most %d", len(x.JWKS), MaxKeySetBytes)
+		f.Add("jwks", "The public keys have %d bytes. Keep at most %d.", len(x.JWKS), MaxKeySetBytes)
 	}
 }
 
@@ -122,24 +123,24 @@ func (x *Trust) narrowed() bool {
 // checkTarget adds what is wrong with the key or the entity that a trust names.
 func (x *Trust) checkTarget(f *fsm.Faults, v fsm.ModuleView) {
 	if e := v.Entity(x.Account, x.Entity); x.Entity != "" && (e == nil || e.Type == fsm.TypeKey) {
-		f.Add("entity", "is not an entity of account %q; create it first", x.Account)
+		f.Add("entity", "There is no such team or project to charge. Choose an existing one.")
 	}
 	if x.Key == "" {
 		return
 	}
 	switch k := access.Of(v).Key(x.Account, x.Key); {
 	case k == nil: // not repeated, because it may be a secret
-		f.Add("key", "is not the id of a key of account %q; give an id (key_…), not a secret", x.Account)
+		f.Add("key", "There is no such key. Enter a key's ID, and not its secret.")
 	case k.Parent != "":
-		f.Add("key", "is a child key, which ends by itself; name %q", k.Top)
+		f.Add("key", "A trust cannot use a child key, because it expires by itself. Choose %s instead.", message.Entity(k.Top))
 	case k.SignIn:
-		f.Add("key", "is a member's sign-in key; name another, or use member_claim")
+		f.Add("key", "A trust cannot use a member's sign-in key. Choose another key, or have tokens act as members.")
 	case k.RevokedAt != 0:
-		f.Add("key", "is revoked; name another")
+		f.Add("key", "This key is revoked. Choose another key.")
 	}
 	signsIn := func(p *people.Provider) bool { return p.Issuer == x.Issuer && p.ClientID == x.Audience }
 	if !x.narrowed() && slices.ContainsFunc(people.Of(v).Providers(x.Account), signsIn) {
-		f.Add("audience", "is the client id of this account's SSO, so the token of everybody who signs in would act as the key; add claims, or use member_claim")
+		f.Add("audience", "The audience is the client ID of this account's SSO, so everybody who signs in could act as the key. Add claims that must match, or have tokens act as members.")
 	}
 }
 
