@@ -88,15 +88,13 @@ func (l *leadership) historyStays(ctx context.Context, r *removeRequest) (lost i
 	case r.AcceptLoss, len(loses)+len(weakens) == 0:
 		return 0, nil
 	}
-	refusal := &fsm.Error{Code: fsm.CodeConflict, Numbers: map[string]int64{"segments_lost": int64(len(loses)), "segments_short": int64(len(loses) + len(weakens))}}
-	const wait = "let the node run until bursar_ledger_segments_missing is 0 on the others, then retry"
+	numbers := map[string]int64{"segments_lost": int64(len(loses)), "segments_short": int64(len(loses) + len(weakens))}
+	const wait = "Keep the node running until the metric bursar_ledger_segments_missing is 0 on the other nodes, then retry."
 	if len(loses) == 0 {
-		refusal.Message = fmt.Sprintf("without node %q, too few voters have a verified copy of %s; %s", r.Name, countSegments(weakens), wait)
-	} else {
-		refusal.Message = fmt.Sprintf("without node %q, no verified copy is left of %s, with %s; %s. If its disk is gone, remove it with --accept-loss (accept_loss=true)",
-			r.Name, countSegments(loses), describeSegments(loses), wait)
+		return 0, fsm.Refusal(fsm.CodeConflict, "Without the node %q, too few voting nodes have a verified copy of %s. %s", r.Name, countSegments(weakens), wait).WithNumbers(numbers)
 	}
-	return 0, refusal
+	return 0, fsm.Refusal(fsm.CodeConflict, "Without the node %q, no verified copy is left of %s, with %s. %s If its disk is gone, remove it with --accept-loss (accept_loss=true).",
+		r.Name, countSegments(loses), describeSegments(loses), wait).WithNumbers(numbers)
 }
 
 // rehashArchive reads the archive's copies of what a leaving node may have cached, the newest first, for rehashWait.

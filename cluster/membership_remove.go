@@ -114,7 +114,7 @@ func (l *leadership) remove(ctx context.Context, r *removeRequest) error {
 		return nil
 	}
 	if t.named(name) == nil {
-		return &fsm.Error{Code: fsm.CodeNotFound, Message: fmt.Sprintf("there is no node %q", name)}
+		return fsm.Refusal(fsm.CodeNotFound, "The cluster has no node named %q.", name)
 	}
 	if name == l.n.cfg.Name {
 		if err := l.removable(name); err != nil {
@@ -238,9 +238,6 @@ func (l *leadership) removable(name string) error {
 	if alive > voters/2 {
 		return nil
 	}
-	return &fsm.Error{
-		Code:    fsm.CodeConflict,
-		Message: fmt.Sprintf("without node %q, only %d of %d voters are live: not a majority", name, alive, voters),
-		Numbers: map[string]int64{"voters": int64(voters), "alive": int64(alive)},
-	}
+	return fsm.Refusal(fsm.CodeConflict, "Without the node %q, only %d of %d voting nodes would be live, which is not a majority. Start the nodes that are down, or add a node first.", name, alive, voters).
+		WithNumbers(map[string]int64{"voters": int64(voters), "alive": int64(alive)})
 }

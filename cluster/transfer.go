@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/hashicorp/raft"
@@ -57,7 +56,7 @@ func (l *leadership) handOver(ctx context.Context, to string) error {
 		}
 		if l.n.clockIsWrong(name) {
 			if to != "" {
-				return &fsm.Error{Code: fsm.CodeConflict, Message: fmt.Sprintf("the clock of %q disagrees with the other nodes, so it cannot lead: synchronize it with NTP", to)}
+				return fsm.Refusal(fsm.CodeConflict, "The node %q cannot lead, because its clock disagrees with the other nodes. Synchronize it with NTP.", to)
 			}
 			continue
 		}
@@ -85,8 +84,7 @@ func (l *leadership) handOver(ctx context.Context, to string) error {
 	if l.ctx.Err() != nil {
 		return ErrNotLeader
 	}
-	return &fsm.Error{Code: fsm.CodeConflict, Message: fmt.Sprintf(
-		"leadership was not handed over: no node that could take it is there and has caught up (voters asked: %d)", asked)}
+	return fsm.Refusal(fsm.CodeConflict, "Leadership was not transferred, because no voting node that could take it is live and up to date (%d asked). Check the nodes, then retry.", asked)
 }
 
 // GiveUpLeadership hands leadership over if this node leads and another can. A node that is about to stop calls it.
@@ -113,7 +111,7 @@ func (n *Node) anotherVoterStays() bool {
 }
 
 func noVoter(name string) error {
-	return &fsm.Error{Code: fsm.CodeNotFound, Message: fmt.Sprintf("there is no voter %q to lead", name)}
+	return fsm.Refusal(fsm.CodeNotFound, "There is no voting node %q, so it cannot become the leader. Choose a node that votes.", name)
 }
 
 // handOver has raft give leadership to a voter, the one with the longest log if to is empty. A node
@@ -139,7 +137,7 @@ func (n *Node) handOver(ctx context.Context, to string) error {
 	select {
 	case err := <-done:
 		if err != nil {
-			return &fsm.Error{Code: fsm.CodeConflict, Message: "leadership was not handed over: " + err.Error()}
+			return fsm.Refusal(fsm.CodeConflict, "Leadership was not transferred (%v). Check the nodes, then retry.", err)
 		}
 		return nil
 	case <-ctx.Done():

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Account is a tenant. Its id is also the id of its root entity.
@@ -40,22 +41,22 @@ func (t *txn) account(id string) (*tenant, *Error) {
 	if d := t.s.tombstone(id); d != nil {
 		return nil, notFound("%s", d.Gone())
 	}
-	return nil, notFound("no account is called %q; create it with PUT /v1/accounts/{account}", id)
+	return nil, notFound("There is no account %q. Check the ID, or create the account first.", id)
 }
 
 func (t *txn) applyPutAccount(c PutAccount) *Error {
 	var f faults
 	f.id("account", "account's ID", c.ID)
-	f.name("name", "name", c.Name)
+	f.name("name", "account's name", c.Name)
 	if _, err := period.Location(c.Timezone); err != nil {
-		f.add("timezone", "is %q, which the IANA time zone database does not have; use a name like Europe/Berlin or UTC", c.Timezone)
+		f.add("timezone", "There is no time zone %q. Use a name such as Europe/Berlin or UTC.", c.Timezone)
 	}
 	c.Pseudonymize.check(&f)
 	if err := f.err(); err != nil {
 		return err
 	}
 	if d := t.s.tombstone(c.ID); d != nil { // late events of the former account would be charged to the new one
-		return conflict("%s; its ID cannot be used again", d.Gone())
+		return conflict("%s Its ID cannot be used again, so choose another.", d.Gone())
 	}
 	tn := t.s.accounts[c.ID]
 	if tn == nil {
@@ -73,7 +74,7 @@ func (t *txn) applyPutAccount(c PutAccount) *Error {
 	case tn.Name == c.Name && tn.Timezone == c.Timezone && tn.Pseudonyms == pseudonyms && keepsSwitches:
 		return nil
 	case tn.Timezone != c.Timezone && tn.ledgerSeq > 0:
-		err := conflict("the time zone of account %q is %q and its usage of %d lines is summed by it; it can be changed only before the first line", c.ID, tn.Zone(), tn.ledgerSeq)
+		err := conflict("The time zone of %[1]s can no longer be changed, because its usage is already recorded by days in %[2]q.", message.Account(c.ID), tn.Zone(), tn.ledgerSeq)
 		err.Numbers = map[string]int64{"lines": int64(tn.ledgerSeq)}
 		return err
 	}
@@ -114,7 +115,7 @@ func (t *txn) applyFreezeAccount(c FreezeAccount) *Error {
 		return nil
 	}
 	if t.s.deletions[c.ID] != nil {
-		return conflict("account %q is deleted; undelete it first", c.ID)
+		return conflict("The account %s is deleted. Undelete it first.", message.Account(c.ID))
 	}
 	from := tn.Account
 	to := from

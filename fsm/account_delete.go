@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // An account is closed in stages. Only the first can be undone.
@@ -97,7 +99,7 @@ func (t *txn) applyDeleteAccount(c DeleteAccount) *Error {
 		return err
 	}
 	if c.PurgeAfterMS < MinPurgeAfter.Milliseconds() || c.PurgeAfterMS > MaxPurgeAfter.Milliseconds() {
-		return invalid("purge_after", "is %d ms; use %v to %v", c.PurgeAfterMS, MinPurgeAfter, MaxPurgeAfter)
+		return invalid("purge_after", "The grace period must be between %d seconds and %d days.", int(MinPurgeAfter.Seconds()), int(MaxPurgeAfter.Hours()/24))
 	}
 	for id := range maxModules {
 		if judge, ok := t.s.modules[id].(DeletionJudge); ok {
@@ -107,7 +109,7 @@ func (t *txn) applyDeleteAccount(c DeleteAccount) *Error {
 		}
 	}
 	if !tn.Frozen {
-		return conflict("account %q is not frozen; freeze it first, which shows who still depends on it", c.ID)
+		return conflict("The account %s must be frozen before it is deleted. Freeze it first, to see what still depends on it.", message.Account(c.ID))
 	}
 	d := &Deletion{Account: c.ID, Stage: DeletionScheduled, DeletedAt: t.s.now, PurgeAt: t.s.now + c.PurgeAfterMS}
 	t.putDeletion(d)
@@ -132,7 +134,7 @@ func (t *txn) applyUndeleteAccount(c UndeleteAccount) *Error {
 func (t *txn) applyMarkArchiveCleared(c MarkArchiveCleared) *Error {
 	d := t.s.deletions[c.ID]
 	if d == nil || d.Stage != DeletionPurged {
-		return conflict("account %q is not purged", c.ID)
+		return conflict("The data of the account %q has not been purged yet.", c.ID)
 	}
 	next := *d
 	next.ArchiveCleared = true
@@ -162,8 +164,9 @@ func (s *state) tombstone(id string) *Deletion {
 }
 
 // Gone says what has become of an account whose purge has begun.
-func (d *Deletion) Gone() string {
-	return "account " + d.Account + " was deleted on " + time.UnixMilli(d.DeletedAt).UTC().Format(time.DateOnly) + ", and its data cannot be restored"
+func (d *Deletion) Gone() *message.Text {
+	day := time.UnixMilli(d.DeletedAt).UTC().Format(time.DateOnly) // for the former words
+	return message.New("The account %[1]q was deleted on %[3]s, and its data cannot be restored.", d.Account, day, message.Time(d.DeletedAt))
 }
 
 // noteLateEvent requests another scrub if an event of a purged account has reached the log, as from the outbox of

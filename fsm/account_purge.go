@@ -3,6 +3,8 @@ package fsm
 import (
 	"fmt"
 	"slices"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // A purge deletes all that the state has of an account. It follows a list of rules (account_purge_rules.go, then each
@@ -170,11 +172,11 @@ func (t *txn) applyPurgeAccount(c PurgeAccount) *Error {
 	old := t.s.deletions[c.ID]
 	switch {
 	case old == nil:
-		return conflict("account %q is not deleted", c.ID)
+		return conflict("The account %s is not deleted, so its data cannot be purged.", message.Account(c.ID))
 	case old.Stage == DeletionPurged:
 		return nil
 	case old.Stage == DeletionScheduled && t.s.now < old.PurgeAt:
-		return conflict("account %q may be restored until %s", c.ID, timestamp(old.PurgeAt))
+		return conflict("The account %s can be restored until %s, so its data cannot be purged yet.", message.Account(c.ID), message.Time(old.PurgeAt))
 	}
 	d := *old
 	p := &Purge{Txn: &Txn{t: t}, View: &View{s: t.s}, Account: c.ID, deletion: &d, rules: t.s.purgeRules(), work: purgeWork}

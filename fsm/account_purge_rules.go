@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // coreRules has a rule for each table of store_tables.go; a test fails if one has none. Their order is that of the purge.
@@ -171,7 +172,7 @@ func purgeExpiry(p *Purge, key string, _ *struct{}) bool {
 func purgeRefusal(p *Purge, key string, stored *remembered) bool {
 	if stored.Code != "" {
 		r := stored.withoutWords()
-		r.Message = "the request was refused; send it again to see why"
+		r.Message = StoredWords(p.t.s.version(), message.New("The request was refused. Send it again to see why."))
 		p.t.s.memory.add(r)
 		p.t.put(stringKey(tableMemory, key), r)
 	}

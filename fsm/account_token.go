@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Role is what a token may do.
@@ -64,10 +65,10 @@ func (t *txn) applyPutToken(c PutToken) *Error {
 		if old.Digest == k.Digest {
 			return nil
 		}
-		return conflict("token id %q is taken by another token; send the request again to get another id", k.ID)
+		return conflict("Another access token already has the ID %q. Retry to get a new ID.", k.ID)
 	}
 	if t.s.tokens[k.Digest] != nil {
-		return conflict("another token has the same secret; make a new secret")
+		return conflict("Another access token has the same secret. Generate a new secret.")
 	}
 	k.CreatedAt = t.s.now
 	t.s.tokens[k.Digest], t.s.tokenIDs[k.ID] = &k, &k
@@ -79,25 +80,25 @@ func (t *txn) applyPutToken(c PutToken) *Error {
 
 func (t *txn) checkToken(k *Token) *Error {
 	var f faults
-	f.id("id", "ID", k.ID)
-	f.name("name", "name", k.Name)
+	f.id("id", "access token's ID", k.ID)
+	f.name("name", "access token's name", k.Name)
 	switch {
 	case k.Role == RoleRoot, k.Role == RoleAdmin, k.Role == RoleAuditor, k.Role == RoleService:
 	case k.Role == RoleBackup && !t.old(replay.NoBackupRole):
 		if k.Account != "" {
-			f.add("account", "does not go with the role backup, which copies all accounts; leave it out")
+			f.add("account", "A backup token copies all accounts, so it cannot be limited to one. Leave the account out.")
 		}
 	default:
-		f.add("role", "is %q; use root, admin, auditor or service", k.Role)
+		f.add("role", "An access token cannot have the role %q. Choose root, admin, auditor, service or backup.", k.Role)
 	}
 	if k.Account != "" && t.s.liveAccount(k.Account) == nil {
-		f.add("account", "is %q, which does not exist; create it first, or leave it out for all accounts", k.Account)
+		f.add("account", "There is no account %q. Create it first, or leave the account out for a token that covers all accounts.", k.Account)
 	}
 	if k.Digest == [32]byte{} {
-		f.add("digest", "is empty; send the SHA-256 of the secret")
+		f.add("digest", "The access token's digest is missing. Send the SHA-256 of its secret.")
 	}
 	if k.ExpiresAt != 0 && k.ExpiresAt <= t.s.now && t.s.tokenIDs[k.ID] == nil {
-		f.add("expires_at", "is in the past; choose a later time, or null for never")
+		f.add("expires_at", "The expiry date is in the past. Choose a later one, or none for a token that never expires.")
 	}
 	return f.err()
 }
@@ -105,10 +106,10 @@ func (t *txn) checkToken(k *Token) *Error {
 func (t *txn) applyDeleteToken(c DeleteToken) *Error {
 	k := t.s.tokenIDs[c.ID]
 	if k == nil {
-		return notFound("no token has the id %q", c.ID)
+		return notFound("There is no access token with the ID %q.", c.ID)
 	}
 	if k.master(t.s.now) && t.masters() == 1 {
-		return conflict("token %q is the last root token of the whole cluster; create another before deleting it, or nobody could administer the cluster", c.ID)
+		return conflict("%s is the cluster's last root token, and without it nobody could administer the cluster. Create another root token first.", message.Token(c.ID))
 	}
 	t.deleteToken(k)
 	return nil

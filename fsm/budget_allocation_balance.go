@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -141,8 +142,8 @@ func (p prospect) checkOnePeriod(a, balance *Assignment) *Error {
 		}
 		for _, other := range others {
 			if other.Num != a.Num && other.Mode == Allocated && newTerms(other).CountsSameCalls(newTerms(a)) {
-				const format = "%q would have its %s set aside twice, because %q has an allocation with another period; give both the same period, or make one a cap"
-				return conflict(format, a.Entity, a.Capability, other.Entity)
+				const format = "The %[2]s of %[1]s would be allocated twice, because %[3]s has an allocation with another period. Give both the same period, or make one a cap."
+				return conflict(format, message.Entity(a.Entity), message.Metric(a.Capability), message.Entity(other.Entity))
 			}
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Default gives budgets to each entity of a type below Under, or to each value of a subject in calls that
@@ -171,7 +172,7 @@ func (t *txn) applyDeleteDefault(c DeleteDefault) *Error {
 	}
 	d := tn.defaults.byID[c.ID]
 	if d == nil {
-		return notFound("account %q has no default %q", c.Account, c.ID)
+		return notFound("There is no default %[2]q.", c.Account, c.ID)
 	}
 	tn.defaults.remove(d)
 	t.del(defaultKey(tn.ID, d.ID))
@@ -286,50 +287,50 @@ func (d *Default) equal(o *Default) bool {
 
 func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 	var f faults
-	f.id("id", "ID", d.ID)
+	f.id("id", "default's ID", d.ID)
 	switch under := tn.entities[d.Under]; {
 	case under == nil:
-		f.add("under", "is %q, which is not an entity of account %q; create it first, or leave it out for the whole account", d.Under, tn.ID)
+		f.add("under", "There is no team or customer %[1]q. Create it first, or set the default for the whole account.", d.Under, tn.ID)
 	case t.isKey(under.Type) && (d.Type != "" || tn.isChildKey(under)):
-		f.add("under", "is %q, an API key; name the entity that the key belongs to", d.Under)
+		f.add("under", "This default cannot be set under the key %s. Choose the team or customer that the key belongs to.", message.Entity(d.Under))
 	}
 	switch {
 	case (d.Type == "") == (d.Subject == ""):
-		f.add("type", "or subject is required, and only one of them: an entity type or key, or a subject such as member or end_user")
+		f.add("type", "A default applies either to an entity type, such as team or key, or to people or a tag, such as member or end_user. Choose exactly one.")
 	case d.Subject != "":
 		if err := CheckSubjectName(d.Subject); err != nil {
-			f.add("subject", "%v", err)
+			f.add("subject", "A tag's name must have 1 to %[2]d characters from a to z, 0 to 9 and _, such as end_user.", err, MaxSubjectNameBytes)
 		}
 		t.checkProviderPlace(&f, "under", d.Subject, EntityID{Account: tn.ID, ID: d.Under})
 		if d.Max < 1 || d.Max > MaxValues {
-			f.add("max", "is %d; use 1 to %d", d.Max, MaxValues)
+			f.add("max", "The maximum number of people or tag values must be between 1 and %[2]d.", d.Max, MaxValues)
 		}
 		if d.IdleDays < 1 || d.IdleDays > MaxIdleDays {
-			f.add("idle_days", "is %d; use 1 to %d", d.IdleDays, MaxIdleDays)
+			f.add("idle_days", "The number of idle days must be between 1 and %[2]d.", d.IdleDays, MaxIdleDays)
 		}
 	case d.Type != TypeKey && t.s.types[d.Type] == nil:
-		f.add("type", "is %q, which is not an entity type; define it with PUT /v1/entity-types, or use key", d.Type)
+		f.add("type", "There is no entity type %q. Choose an existing type or key, or define the type first.", d.Type)
 	case d.Max != 0:
-		f.add("max", "goes with a subject, not with a type; leave it out")
+		f.add("max", "Only a default for people or a tag can have a maximum number of values. Leave the maximum out.")
 	case d.IdleDays != 0:
-		f.add("idle_days", "goes with a subject, not with a type; leave it out")
+		f.add("idle_days", "Only a default for people or a tag can have idle days. Leave them out.")
 	}
 	if len(d.Budgets) == 0 || len(d.Budgets) > MaxDefaultBudgets {
-		f.add("budgets", "has %d items; list 1 to %d", len(d.Budgets), MaxDefaultBudgets)
+		f.add("budgets", "The default has %d budgets. Give it 1 to %d.", len(d.Budgets), MaxDefaultBudgets)
 		return f.err()
 	}
 	for _, q := range d.ApprovalLimits {
 		switch field := "approval_limits." + q.Capability; {
 		case d.Type != "" && t.old(replay.OnlyMembersHaveApprovalLimits), d.Type == "" && d.Subject != SubjectMember:
-			f.add(field, "goes with a type or the subject member, because of all subjects only members have leads; leave it out")
+			f.add(field, "Leads cannot approve requests under this default. Remove the amount that leads may approve.")
 		case !slices.ContainsFunc(d.Budgets, func(b Assignment) bool { return b.Capability == q.Capability }):
-			f.add(field, "is for a capability that none of the default's budgets has; leave it out")
+			f.add(field, "Leads cannot approve %s, because the default has no budget of that metric. Add such a budget, or remove the amount.", message.Metric(q.Capability))
 		case q.Amount < 1 || q.Amount > MaxAmount:
-			f.add(field, "is %d; use 1 to %d", q.Amount, MaxAmount)
+			f.add(field, "The amount that leads may approve must be more than 0 and at most %[3]s.", q.Amount, MaxAmount, t.s.amounts(q.Capability).text(MaxAmount, ""))
 		}
 	}
 	if d.Backfill && d.Subject != "" && t.old(replay.BudgetsStartAtZero) {
-		f.add("backfill", "goes with a type, because the budgets of a subject start at zero; leave it out")
+		f.add("backfill", "A default for people or a tag cannot count earlier usage until every node is upgraded. Start its budgets at zero, or finish the upgrade.")
 	}
 	t.checkTeamLimits(&f, tn, d)
 	d.checkCustomerManaged(&f)
@@ -339,7 +340,7 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 		p.checkMeter(&f, i, b)
 		p.checkNumbers(&f, i, b)
 		if first := slices.IndexFunc(d.Budgets, func(o Assignment) bool { return o.measuresSame(b) }); first < i {
-			f.add(item("budgets", i), "has the capability, cadence and models of budgets[%d]; send each once", first)
+			f.add(item("budgets", i), "Budgets %[2]d and %[3]d of the default have the same metric, period and models. Keep only one.", first, first+1, i+1)
 		}
 	}
 	return f.err()
@@ -348,7 +349,7 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 // admit refuses a default that is one too many, or that leaves it open which of two limits applies.
 func (ds *defaults) admit(version Version, d *Default) *Error {
 	if beside := ds.under[d.Under]; !version.Old(replay.DefaultsAreCountedByAccount) && len(beside) >= MaxDefaults && !slices.Contains(beside, ds.byID[d.ID]) {
-		return conflict("entity %q has %d defaults, the most that it can have; delete one first", d.Under, MaxDefaults)
+		return conflict("%s has %d defaults, which is the limit. Delete one first.", message.Entity(d.Under), MaxDefaults)
 	}
 	if version.Old(replay.DefaultsAreCountedByAccount) && ds.byID[d.ID] == nil && len(ds.byID) >= MaxDefaults {
 		return conflict("account %q has %d defaults, the most that it can have; delete one first", d.Account, MaxDefaults)
@@ -359,8 +360,7 @@ func (ds *defaults) admit(version Version, d *Default) *Error {
 		}
 		for i := range d.Budgets {
 			if slices.ContainsFunc(other.Budgets, func(o Assignment) bool { return o.measuresSame(&d.Budgets[i]) }) {
-				return conflict("default %q already gives each %s under %q a budget with the capability, cadence and models of budgets[%d]; change that default instead",
-					other.ID, d.Type+d.Subject, d.Under, i)
+				return conflict("The default %[1]q already gives each %[2]s under %[3]s a budget with the same metric, period and models. Change that default instead.", other.ID, d.Type+d.Subject, message.Entity(d.Under), i)
 			}
 		}
 	}

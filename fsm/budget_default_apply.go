@@ -85,7 +85,7 @@ func (t *txn) applyApplyDefaults(c ApplyDefaults) *Error {
 
 func (t *txn) spendersOf(account string, spenders []Spender) (*tenant, *Error) {
 	if len(spenders) > MaxSpenders {
-		return nil, invalid("spenders", "has %d items; list at most %d", len(spenders), MaxSpenders)
+		return nil, invalid("spenders", "The list has %d spenders. Send at most %d at a time.", len(spenders), MaxSpenders)
 	}
 	return t.account(account)
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // A member has one budget from a default, wherever they sit. Its limit is their own exception, else their team's limit,
@@ -126,11 +128,11 @@ func (d *Default) BudgetOf(l TeamLimit) *Assignment {
 func (t *txn) checkTeamLimits(f *faults, tn *tenant, d *Default) {
 	const list = "team_limits"
 	if len(d.TeamLimits) > 0 && d.Subject != SubjectMember {
-		f.add(list, "goes with the subject member, because only members have a team; leave it out")
+		f.add(list, "Only a default for members can have limits by team. Remove the team limits.")
 		return
 	}
 	if len(d.TeamLimits) > MaxTeamLimits {
-		f.add(list, "has %d items; list at most %d, or give the limit to the project above some teams", len(d.TeamLimits), MaxTeamLimits)
+		f.add(list, "The default has %d team limits, and can have at most %d. Set one limit on a project instead of on each of its teams.", len(d.TeamLimits), MaxTeamLimits)
 		return
 	}
 	for i, l := range d.TeamLimits {
@@ -139,13 +141,13 @@ func (t *txn) checkTeamLimits(f *faults, tn *tenant, d *Default) {
 		first := slices.IndexFunc(d.TeamLimits, func(o TeamLimit) bool { return compareTeamLimits(o, l) == 0 })
 		switch {
 		case !isBelow || t.isKey(team.Type):
-			f.add(field+".entity", "is %q, which is no team or project below %q; name one by its ID", l.Entity, d.Under)
+			f.add(field+".entity", "There is no team or project %q under %s. Choose one that the default covers.", l.Entity, message.Entity(d.Under))
 		case l.Budget < 0 || l.Budget >= len(d.Budgets):
-			f.add(field, "is a limit of %q for a budget that the default does not have; give it the metric, period and models of one, or remove it", l.Entity)
+			f.add(field, "The limit for %s matches none of the default's budgets. Give it the metric, period and models of one, or remove it.", message.Entity(l.Entity))
 		case l.Limit < 0 || l.Limit > MaxAmount:
-			f.add(field+".limit", "is %d; use 0 to %d, or null for no limit", l.Limit, MaxAmount)
+			f.add(field+".limit", "The team's limit must be between 0 and %[3]s, or unlimited.", l.Limit, MaxAmount, t.s.amounts(d.Budgets[l.Budget].Capability).text(MaxAmount, ""))
 		case first < i:
-			f.add(field, "has the team and the budget of %s; send each once", item(list, first))
+			f.add(field, "%s has two limits for the same budget. Keep only one.", message.Entity(l.Entity))
 		}
 	}
 }

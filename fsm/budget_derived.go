@@ -111,14 +111,14 @@ func (t *txn) checkDerivations(f *faults, items []Capability) {
 		case d.End:
 			c.FromCost = nil
 		case old.Builtin:
-			f.add(field, "does not go with the built-in capability %q; define one of your own, such as credits", c.ID)
+			f.add(field, "The metric %q is built in, so it cannot be derived from cost. Define a metric of your own, such as credits.", c.ID)
 		case len(d.Exceptions) > MaxRateExceptions:
-			f.add(field+".exceptions", "has %d items; list at most %d, or use patterns such as claude-opus-*", len(d.Exceptions), MaxRateExceptions)
+			f.add(field+".exceptions", "The rate has %d exceptions. List at most %d, or use patterns such as claude-opus-*.", len(d.Exceptions), MaxRateExceptions)
 		default:
 			for n, x := range d.Exceptions {
 				at := item(field+".exceptions", n) + ".models"
 				if f.models(at, x.Models); len(x.Models) == 0 {
-					f.add(at, "is empty; name at least one model")
+					f.add(at, "An exception to the rate names no model. Name at least one, or remove the exception.")
 				}
 			}
 		}
@@ -127,7 +127,7 @@ func (t *txn) checkDerivations(f *faults, items []Capability) {
 		}
 	}
 	if count > MaxDerived {
-		f.add("capabilities", "would make %d capabilities derived from cost; at most %d can be", count, MaxDerived)
+		f.add("capabilities", "There would be %d metrics derived from cost, and at most %d are allowed. Use an existing one.", count, MaxDerived)
 	}
 }
 

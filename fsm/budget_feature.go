@@ -159,10 +159,10 @@ func (t *txn) checkFeatures(f *faults, items []Capability, put map[string]*Capab
 		case given == nil:
 			c.Features = old.Features
 		case old.Builtin && len(given.Rates) > 0:
-			f.add(field, "does not go with the built-in capability %q; define one of your own, such as credits", c.ID)
+			f.add(field, "The metric %q is built in, so it cannot have feature rates. Define a metric of your own, such as credits.", c.ID)
 			return
 		case len(given.Rates) > MaxFeatureRates:
-			f.add(field, "has %d features; list at most %d", len(given.Rates), MaxFeatureRates)
+			f.add(field, "The metric has rates for %d features. List at most %d.", len(given.Rates), MaxFeatureRates)
 			return
 		default:
 			c.Features = old.Features.followedBy(t.readFeatureRates(f, field, given.Rates, after), t.s.now)
@@ -174,12 +174,12 @@ func (t *txn) checkFeatures(f *faults, items []Capability, put map[string]*Capab
 		withPrices += min(len(rates), 1)
 		for _, rate := range rates {
 			if feature := after[rate.Feature]; feature.FromCost != nil || len(feature.Features.Now()) > 0 {
-				f.add("capabilities", "would give %q a price in %q, and rates of its own; a feature is counted by its callers, so remove one of the two", feature.ID, id)
+				f.add("capabilities", "The feature %q has a rate in %q, so it cannot also be derived from cost or from other features. Remove one of the two rates.", feature.ID, id)
 			}
 		}
 	}
 	if withPrices > MaxDerived {
-		f.add("capabilities", "would give %d capabilities feature rates; at most %d can have them", withPrices, MaxDerived)
+		f.add("capabilities", "There would be %d metrics with feature rates, and at most %d are allowed. Use an existing one.", withPrices, MaxDerived)
 	}
 }
 
@@ -189,9 +189,9 @@ func (t *txn) readFeatureRates(f *faults, field string, given FeatureRates, defi
 		feature, stored := defined[rate.Feature], t.capability(rate.Feature)
 		switch {
 		case stored != nil && stored.Builtin:
-			f.add(field, "has the built-in capability %q, which a refund could not return; count the feature in one of your own, such as images", rate.Feature)
+			f.add(field, "The metric %q is built in, so it cannot be a feature. Count the feature in a metric of your own, such as images.", rate.Feature)
 		case feature == nil:
-			f.add(field, "has %q, which is not defined; define it first, with bursar metric set", rate.Feature)
+			f.add(field, "There is no metric %q for this feature. Define the metric first.", rate.Feature)
 		default:
 			rate.Decimals = feature.Decimals
 			rates = append(rates, rate)

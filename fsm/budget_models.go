@@ -78,15 +78,15 @@ func (f *Faults) Models(field string, m Models) { f.f.models(field, m) }
 
 func (f *faults) models(field string, m Models) {
 	if len(m) > MaxModels {
-		f.add(field, "has %d items; list at most %d, or use patterns such as claude-opus-*", len(m), MaxModels)
+		f.add(field, "The list has %d models. List at most %d, or use patterns such as claude-opus-*.", len(m), MaxModels)
 		return
 	}
 	for _, pattern := range m {
 		switch {
 		case pattern == "" || len(pattern) > MaxModelPatternBytes:
-			f.add(field, "has a name of %d bytes; use 1 to %d", len(pattern), MaxModelPatternBytes)
+			f.add(field, "A model's name must have 1 to %[2]d bytes, and one in the list has %[1]d.", len(pattern), MaxModelPatternBytes)
 		case strings.ContainsAny(pattern, "?,^$|\\") || strings.ContainsFunc(pattern, func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }):
-			f.add(field, "has %q; write one model name in each item, without spaces, and * for any text, such as claude-opus-*", pattern)
+			f.add(field, "%q is not a model name or pattern. Enter each model separately and without spaces. Use * for any text, as in claude-opus-*.", pattern)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // A provider's budget is that of one value of SubjectProvider. It decides where calls go, so only an account's root has one.
@@ -23,7 +24,7 @@ type OwnProviders interface {
 func (t *txn) checkProviderPlace(f *faults, field, subjectName string, at EntityID) {
 	isBelowRoot := at.ID != at.Account
 	if subjectName == SubjectProvider && isBelowRoot && !t.old(replay.ProviderBudgetsAreOrdinary) {
-		f.add(field, "is %q, but only the whole account has budgets at providers; name %q", at.ID, at.Account)
+		f.add(field, "Only the whole account can have a budget for a provider. Set it on %[2]s instead of %[1]s.", message.Entity(at.ID), message.Account(at.Account))
 	}
 }
 
@@ -46,7 +47,7 @@ func (t *txn) checkNotOperators(r *record) *Error {
 	if !r.terms.OfOperator || t.cmd.Actor.Operates || t.cmd.Actor.Type == ActorNode {
 		return nil
 	}
-	return forbidden("the cluster's operator has set this cap at a shared provider, so only an operator can change it or what it has counted; ask them")
+	return forbidden("The cluster's operator set this budget for a shared provider, so only an operator can change it or its usage. Ask an operator.")
 }
 
 // checkOperatorsCommand judges the commands that change a budget without writing it. Writes, deletions and raises are

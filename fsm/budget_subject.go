@@ -215,16 +215,16 @@ func (p *assignmentPut) checkSubjectOf(f *faults, i int, a *Assignment) {
 	name, value, _ := strings.Cut(a.Subject, ":")
 	for _, err := range []error{CheckSubjectName(name), CheckSubjectValue([]byte(value))} {
 		if err != nil {
-			f.add(p.field(i, "subject"), "%v, as in end_user:u-17", err)
+			f.add(p.field(i, "subject"), "Write the tag as name:value, such as end_user:u-17. The name takes 1 to %[2]d characters from a to z, 0 to 9 and _, and the value 1 to %[3]d bytes of text.", err, MaxSubjectNameBytes, MaxSubjectValueBytes)
 			return
 		}
 	}
 	p.t.checkProviderPlace(f, p.field(i, "entity"), name, EntityID{Account: p.tn.ID, ID: a.Entity})
 	if len(a.Scope) > 0 || a.Mode != Cap || a.Policy != "" || p.backfillsOnlyEntities(i) {
-		f.add(p.field(i, "subject"), "does not go with scope, backfill or mode allocated; leave those out")
+		f.add(p.field(i, "subject"), "This budget is for a person or a tag, so it cannot have a scope, be an allocation or count earlier usage. Leave those out.")
 	}
 	if m := p.tn.entities[a.Entity]; m != nil && p.tn.isChildKey(m) {
-		f.add(p.field(i, "entity"), "is a child key, which cannot have budgets for subjects; name its parent")
+		f.add(p.field(i, "entity"), "A child key cannot have budgets for people or tags. Set the budget on its parent key.")
 	}
 }
 

@@ -22,9 +22,9 @@ func (t *txn) applyUpgrade(c Upgrade) *Error {
 	from := t.s.version()
 	switch {
 	case t.s.settings == nil:
-		return conflict("the cluster is not initialised")
+		return conflict("The cluster is not initialized yet. Wait until its first node has started, then retry.")
 	case c.To > LatestVersion:
-		return invalid("version", "must be at most %d", LatestVersion)
+		return invalid("version", "The cluster version must be at most %d.", LatestVersion)
 	case c.To <= from:
 		return nil
 	}

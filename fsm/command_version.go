@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"fmt"
-
 	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
@@ -83,11 +81,8 @@ func (v Version) Require(needed Version) *Error {
 	if v >= needed {
 		return nil
 	}
-	return &Error{
-		Code:    CodeConflict,
-		Message: fmt.Sprintf("this needs cluster version %d and the cluster is at version %d: finish the upgrade of every node (see `bursar cluster status`), then try again", needed, v),
-		Numbers: map[string]int64{"cluster_version": int64(v), "needed": int64(needed)},
-	}
+	return Refusal(CodeConflict, "This needs cluster version %d, and the cluster is at version %d. Finish upgrading every node, then retry.", needed, v).
+		WithNumbers(map[string]int64{"cluster_version": int64(v), "needed": int64(needed)})
 }
 
 // Admits returns why a command must not be proposed to a cluster of version v, or nil. Below oldestServing a cluster
@@ -107,8 +102,7 @@ func (v Version) Admits(b Body, oldestServing Version) *Error {
 }
 
 // AwaitsUpgrade says why a cluster below OldestServingVersion does not serve, and what to do.
-const AwaitsUpgrade = "the cluster's data is of a release before 0.11.0, and is upgraded once every node runs this release: " +
-	"start all nodes, or remove those that are lost with `bursar cluster remove`"
+const AwaitsUpgrade = "The cluster's data is from a release before 0.11.0, and is upgraded once every node runs this release. Start all nodes, or remove the lost ones with `bursar cluster remove`."
 
 // Old reports whether a cluster of version v follows an old rule.
 func (v Version) Old(rule replay.Rule) bool { return rule.HoldsAt(uint8(v)) }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -27,8 +28,8 @@ func forbidden(format string, args ...any) *Error {
 	return Refusal(CodeForbid, format, args...)
 }
 
-func setFromAbove(what string, args ...any) *Error {
-	return forbidden(what+" was set by your vendor, so this view cannot change it; ask them", args...)
+func prepaidIsVendors(entity string) *Error {
+	return forbidden("Your vendor set the prepaid budget of %s, so you cannot change it here. Ask your vendor.", message.Entity(entity))
 }
 
 // awaitsCredits reports whether a budget is of no use without credit grants.
@@ -91,11 +92,11 @@ func (s *state) isGoverned(tn *tenant, r *record) bool {
 func (s *state) checkNotVendors(tn *tenant, a *Assignment) *Error {
 	switch {
 	case s.isForCredits(a):
-		return setFromAbove("the prepaid budget of %q", a.Entity)
+		return prepaidIsVendors(a.Entity)
 	case a.Policy != "":
-		return forbidden("this budget of %q comes from a plan or a policy, so this view cannot change it; ask your vendor", a.Entity)
+		return forbidden("This budget of %s comes from a plan or a policy, so you cannot change it here. Ask your vendor.", message.Entity(a.Entity))
 	case a.Default == "" && !a.OfView && s.ceilingOf(tn, a) != nil:
-		return setFromAbove("the exception of %q", cmp.Or(a.Subject, a.Entity))
+		return forbidden("Your vendor set this limit for %q, so you cannot change it here. Ask your vendor.", cmp.Or(a.Subject, a.Entity))
 	}
 	return nil
 }
@@ -108,7 +109,7 @@ func (s *state) checkViewWrite(tn *tenant, old, next *Assignment) *Error {
 		}
 	}
 	if next.awaitsCredits() {
-		return forbidden("a limit of 0 that never resets is a prepaid budget, which only your vendor sets; to stop calls, use 0 a month")
+		return forbidden("Only your vendor can set a limit of 0 that never resets, because that makes a prepaid budget. To stop calls, set a monthly limit of 0.")
 	}
 	return s.checkCeiling(next, s.ceilingOf(tn, next))
 }
@@ -117,7 +118,7 @@ func (s *state) checkCeiling(a, ceiling *Assignment) *Error {
 	if !a.exceeds(ceiling) {
 		return nil
 	}
-	const format = "your vendor's default allows %s; use a hard limit of at most that, raises included, and keep its carry-over"
+	const format = "Your vendor allows at most %s, including raises. Set a hard limit of no more than that, and leave the carry-over as your vendor set it."
 	return forbidden(format, (&View{s: s}).Amount(ceiling.Capability, ceiling.Limit))
 }
 
@@ -143,7 +144,7 @@ func (p *assignmentPut) checkView() *Error {
 			most = cmp.Or(most, DefaultMaxValues)
 			newValues[sp.pool()]++
 			if len(p.tn.pools[sp.pool()])+newValues[sp.pool()] > most {
-				return forbidden("%q may have %d values of %s, and this is one more; ask your vendor", sp.Entity, most, sp.SubjectName())
+				return forbidden("%s can have budgets for at most %d values of the tag %s. Ask your vendor for more.", message.Entity(sp.Entity), most, sp.SubjectName())
 			}
 		}
 	}

@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"slices"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // checkViewCommand holds a command to the rules of embed_ceiling.go. Writes of budgets, raises and moves are checked where
@@ -13,7 +15,7 @@ func (t *txn) checkViewCommand() *Error {
 	}
 	switch c := t.cmd.Body.(type) {
 	case GrantCredits, VoidCredits, EndCredits, DebitCredits, PutPlans, PutPeriodTotal, Correct:
-		return forbidden("only your vendor grants, refunds and takes back credits; to share them, set limits")
+		return forbidden("Only your vendor can grant, refund or take back credits. To share your credits among teams or people, set limits for them.")
 	case PutDefault:
 		return t.inAccount(c.Default.Account, func(tn *tenant) *Error { return t.checkViewDefault(tn, c.Default) })
 	case DeleteDefault:
@@ -44,14 +46,14 @@ func (t *txn) checkGrantsNotToView() *Error {
 	}
 	r, _ := t.assignmentNamed(t.s.accounts[c.Account], c.Assignment) // the command reports a missing one
 	if r != nil && r.terms.OfView && r.terms.Cadence.Every == EveryNever {
-		return conflict("budget %q was set in an embedded view; set it yourself first, with a limit of 0 that never resets", c.Assignment)
+		return conflict("%s was set by the customer in an embedded view, so it cannot hold credits yet. First set it yourself, with a limit of 0 that never resets.", message.Budget(c.Assignment))
 	}
 	return nil
 }
 
 func (ds *defaults) checkNotVendors(id string) *Error {
 	if ds.ofVendor[id] != nil {
-		return setFromAbove("default %q", id)
+		return forbidden("Your vendor set the default %q, so you cannot change it here. Ask your vendor.", id)
 	}
 	return nil
 }
@@ -62,11 +64,11 @@ func (d *Default) checkCustomerManaged(f *faults) {
 		return
 	}
 	if len(d.ApprovalLimits)+len(d.TeamLimits) > 0 {
-		f.add("customer_managed", "does not go with approval_limits or team_limits; leave those out")
+		f.add("customer_managed", "A default that the customer manages cannot have team limits or an amount that leads may approve. Remove those.")
 	}
 	for i := range d.Budgets {
 		if d.Budgets[i].isLifetime() { // credits could be granted to it
-			f.add(item("budgets", i)+".cadence", "is never, but a default that the customer manages must reset; choose a period such as month")
+			f.add(item("budgets", i)+".cadence", "A default that the customer manages must reset. Choose a period, such as a month.")
 		}
 	}
 }
@@ -77,10 +79,10 @@ func (t *txn) checkViewDefault(tn *tenant, d Default) *Error {
 	}
 	old := cmp.Or(tn.defaults.byID[d.ID], &Default{Under: d.Under})
 	if old.Under != d.Under { // also where two customers have chosen one id at once
-		return conflict("default %q exists under another entity; choose another id", d.ID)
+		return conflict("A default with the ID %q already exists elsewhere. Choose another ID.", d.ID)
 	}
 	if most := max(DefaultMaxValues, old.Max); d.Max > most {
-		return invalid("max", "is %d; in an embedded view, use at most %d", d.Max, most)
+		return invalid("max", "The maximum number of people or tag values cannot be more than %d here.", most)
 	}
 	d.Budgets = slices.Clone(d.Budgets)
 	d.normalize()
@@ -109,7 +111,7 @@ func (tn *tenant) ceilingOfDefault(d *Default, b *Assignment) *Assignment {
 func (t *txn) checkViewGuarantees(tn *tenant, assignment string) *Error {
 	r, err := t.assignmentNamed(tn, assignment)
 	if err == nil && !r.terms.SharesCredits && t.s.isForCredits(t.s.assignment(r)) {
-		return setFromAbove("the prepaid budget of %q", r.of.ID)
+		return prepaidIsVendors(r.of.ID)
 	}
 	return err
 }
@@ -121,7 +123,7 @@ func (t *txn) checkViewForgets(tn *tenant, c ForgetValues) *Error {
 			isVendors := r.terms.Default == "" && !r.terms.OfView
 			limits := isVendors || t.s.isGoverned(tn, r)
 			if limits && c.Force {
-				return setFromAbove("a budget of %q", sp.Subject)
+				return forbidden("Your vendor set a budget of %q, so you cannot remove it here. Ask your vendor.", sp.Subject)
 			}
 		}
 	}
@@ -136,7 +138,7 @@ func (tn *tenant) checkViewArchives(id string) (err *Error) {
 	tn.walk(id, func(e *Entity, _ int) bool {
 		for r := range tn.records(Spender{Entity: e.ID}) {
 			if r.credits() != nil {
-				err = forbidden("%q has credits from your vendor, so only they archive or restore it; to stop its calls, set a limit of 0", e.ID)
+				err = forbidden("%s has credits from your vendor, so only your vendor can archive or restore it. To stop its calls, set a limit of 0.", message.Entity(e.ID))
 			}
 		}
 		return err == nil
@@ -156,7 +158,7 @@ func (t *txn) checkViewMove(tn *tenant, e *Entity, parent string) *Error {
 		return t.s.isForCredits(a) || !slices.ContainsFunc(entered, a.HasPeriodsLike)
 	})
 	if escapes || leavesDefault || entersDefault {
-		return forbidden("this move would take %q out from under credits or limits that your vendor has set; ask them", e.ID)
+		return forbidden("This move would change which of your vendor's credits or limits apply to %s. Ask your vendor to move it.", message.Entity(e.ID))
 	}
 	return nil
 }

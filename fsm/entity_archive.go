@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/internal/message"
+)
 
 // applyArchiveEntity archives an entity with everything below it, or brings it back.
 //
@@ -21,13 +25,13 @@ func (t *txn) applyArchiveEntity(c ArchiveEntity) *Error {
 		return err
 	}
 	if t.isKey(e.Type) {
-		return conflict("entity %q is an API key; disable or revoke it, with POST /v1/accounts/%s/keys/%s/disable or DELETE", e.ID, tn.ID, e.ID)
+		return conflict("%[1]s is an API key, so it cannot be archived. Disable or revoke it instead.", message.Entity(e.ID), tn.ID, e.ID)
 	}
 	if !c.Archived {
 		return t.unarchive(tn, e)
 	}
 	if e.ID == tn.ID {
-		return conflict("entity %q is the account's root and cannot be archived; freeze the account instead", e.ID)
+		return conflict("%s is the account itself, so it cannot be archived. Freeze the account instead.", message.Entity(e.ID))
 	}
 	if e.ArchivedBy == e.ID {
 		return nil
@@ -67,9 +71,9 @@ func (t *txn) unarchive(tn *tenant, e *Entity) *Error {
 func (tn *tenant) checkUnarchive(e *Entity) *Error {
 	switch {
 	case e.ArchivedBy != e.ID:
-		return conflict("entity %q is archived along with %q; unarchive that one", e.ID, e.ArchivedBy)
+		return conflict("%[1]s was archived together with %[2]s. Restore %[2]s to get both back.", message.Entity(e.ID), message.Entity(e.ArchivedBy))
 	case tn.entities[e.Parent].Archived:
-		return conflict("entity %q hangs under %q, which is archived; unarchive %q first", e.ID, e.Parent, tn.entities[e.Parent].ArchivedBy)
+		return conflict("%s is under %s, which is archived. Restore %s first.", message.Entity(e.ID), message.Entity(e.Parent), message.Entity(tn.entities[e.Parent].ArchivedBy))
 	}
 	return nil
 }

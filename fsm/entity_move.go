@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // applyMoveEntity puts an entity with everything below it under another parent (empty: the root).
@@ -21,10 +22,10 @@ func (t *txn) applyMoveEntity(c MoveEntity) *Error {
 		c.Parent = tn.ID
 	}
 	if e.ID == tn.ID {
-		return conflict("entity %q is the account's root and cannot be moved; move what is below it", e.ID)
+		return conflict("%s is the account itself, so it cannot be moved. Move the teams or customers under it instead.", message.Entity(e.ID))
 	}
 	if t.isKey(e.Type) && !t.old(replay.KeysDoNotMove) {
-		return conflict("entity %q is an API key; move a shared key with bursar key move, and a member's own with bursar member move", e.ID)
+		return conflict("%s is an API key, so it cannot be moved like a team. Move a shared key as a key, and a personal key by moving its member.", message.Entity(e.ID))
 	}
 	if t.isKey(e.Type) {
 		return conflict("entity %q is an API key, which stays with the entity that it is of; make another key for %q", e.ID, c.Parent)
@@ -138,16 +139,16 @@ func (t *txn) checkPlace(tn *tenant, e *Entity, parent string, moved map[string]
 	p := tn.entities[parent]
 	switch {
 	case p == nil:
-		return invalid("parent", "is %q, which is not an entity of account %q; create it first", parent, tn.ID)
+		return invalid("parent", "There is no team or customer %[1]q to move to. Create it first, or choose another.", parent, tn.ID)
 	case t.isKey(p.Type):
-		return conflict("entity %q cannot be moved under %q, which is an API key; choose the entity that the key is of", e.ID, parent)
+		return conflict("%s cannot be moved under %s, which is an API key. Choose the team or customer that the key belongs to.", message.Entity(e.ID), message.Entity(parent))
 	case p.Archived:
-		return conflict("entity %q cannot be moved under %q, which is archived; unarchive %q first", e.ID, parent, p.ArchivedBy)
+		return conflict("%s cannot be moved under %s, which is archived. Restore %s first.", message.Entity(e.ID), message.Entity(parent), message.Entity(p.ArchivedBy))
 	case e.Archived && e.ArchivedBy != e.ID:
-		return conflict("entity %q is archived along with %q; unarchive that one before moving this one away from it", e.ID, e.ArchivedBy)
+		return conflict("%[1]s was archived together with %[2]s, so it cannot be moved. Restore %[2]s first.", message.Entity(e.ID), message.Entity(e.ArchivedBy))
 	}
 	if typ := t.s.types[e.Type]; typ != nil && !typ.allowsParent(p.Type) {
-		return conflict("entity %q cannot be moved under %q, of type %q: type %q hangs under %q only; choose another parent, or widen the parents of the type", e.ID, parent, p.Type, e.Type, typ.Parents)
+		return conflict("%[1]s cannot be moved under %[2]s, because the type %[4]q must be directly under %[6]s. Choose another parent.", message.Entity(e.ID), message.Entity(parent), p.Type, e.Type, typ.Parents, typ.parentsInWords())
 	}
 	if err := t.checkViewMove(tn, e, parent); err != nil {
 		return err
@@ -161,10 +162,10 @@ func (t *txn) checkPlace(tn *tenant, e *Entity, parent string, moved map[string]
 		return !cycle
 	})
 	if cycle {
-		return conflict("entity %q cannot be moved under %q, which is itself or below it: that would be a cycle; choose a parent outside its subtree", e.ID, parent)
+		return conflict("%[1]s cannot be moved under itself, or under anything that it contains. Choose a parent other than %[2]s.", message.Entity(e.ID), message.Entity(parent))
 	}
 	if depth := tn.depth(parent) + levels; depth > MaxDepth {
-		err := conflict("moving %q under %q would make the tree %d levels deep; it has at most %d: choose a parent nearer to the root", e.ID, parent, depth, MaxDepth)
+		err := conflict("Moving %s under %s would make the hierarchy %d levels deep, and the limit is %d. Choose a parent higher up.", message.Entity(e.ID), message.Entity(parent), depth, MaxDepth)
 		err.Numbers = map[string]int64{"limit": MaxDepth, "requested": int64(depth)}
 		return err
 	}

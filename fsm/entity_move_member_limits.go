@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -58,7 +59,7 @@ func (t *txn) carryBudgets(tn *tenant, m *MemberMove, from []string) *Error {
 	}
 	write, err := t.checkAssignments(tn, r.copies, "budgets", false)
 	if err != nil {
-		return conflict("the member's own limit cannot go along to %q: %s", m.To, err.Message)
+		return conflict("The member's own limit cannot move with them to %s. %s", message.Entity(m.To), err.Text)
 	}
 	firstNew := t.s.nextAssignment
 	write()
@@ -86,7 +87,7 @@ func (s *state) isPrepaid(a *Assignment) bool {
 func (r *relocation) plan() *Error {
 	for _, a := range r.left {
 		if r.t.s.isPrepaid(a) {
-			return conflict("the member pays from credits at %q, which would stay behind and no longer limit them; grant their credits above both places, then delete budget %q", a.Entity, a.ID)
+			return conflict("The member has credits in %s, which would stay behind and no longer limit them. Grant their credits at a level above both teams, then delete %s.", message.Entity(a.Entity), message.Budget(a.ID))
 		}
 		if isOwn := a.Default == "" && a.Policy == ""; isOwn && a.Leased() {
 			if err := r.planOwnLimit(a); err != nil {
@@ -101,7 +102,7 @@ func (r *relocation) plan() *Error {
 		}
 		takesCut := func(b *Assignment) bool { return b.Leased() && b.HasPeriodsLike(a) }
 		if !slices.Contains(r.own, a) && !slices.ContainsFunc(r.budgetsAt(r.gained...), takesCut) {
-			return conflict("the member's limit at %q is lowered for now, and %q has no such limit to lower; move them after budget %q has its usual limit again", a.Entity, r.move.To, a.ID)
+			return conflict("The member's limit in %[1]s is temporarily lowered, and %[2]s has no matching limit to lower. Move them once their usual limit applies again.", message.Entity(a.Entity), message.Entity(r.move.To), a.ID)
 		}
 		r.cuts = append(r.cuts, cut)
 	}
@@ -119,7 +120,7 @@ func (r *relocation) planOwnLimit(own *Assignment) *Error {
 	copied := *own
 	for _, there := range r.budgetsAt(r.move.To) {
 		if there.Alike(own) && s.isPrepaid(there) {
-			return conflict("the member's own limit at %q would replace their prepaid budget at %q; delete budget %q first", own.Entity, there.Entity, own.ID)
+			return conflict("The member's own limit in %s would replace their prepaid budget in %s. Delete %s first.", message.Entity(own.Entity), message.Entity(there.Entity), message.Budget(own.ID))
 		}
 		if !there.Alike(own) || !there.Leased() || there.Limit > own.Limit {
 			continue

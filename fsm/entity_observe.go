@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -65,11 +66,11 @@ func (p *entityPut) checkSwitch(e *Entity) *Error {
 	case stored.after(e.Observe) == stored:
 		return nil
 	case e.Observe > SwitchClear:
-		return invalid("observe", "is %d, which is no position of the switch", e.Observe)
+		return invalid("observe", "The command has the unknown value %d for observe.", e.Observe)
 	case p.t.isByView():
-		return forbidden("only your vendor decides whether limits are enforced")
+		return forbidden("Only your vendor can decide whether limits are enforced. Ask your vendor.")
 	case p.t.isKey(e.Type):
-		return conflict("entity %q is an API key, which follows the entity that it belongs to; set observe on that entity", e.ID)
+		return conflict("%s is an API key, so it cannot be set to observe by itself. Set that on the team or customer that it belongs to.", message.Entity(e.ID))
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 func (t *txn) applyPutEntities(c PutEntities) *Error {
@@ -81,7 +82,7 @@ func (p *entityPut) validate() *Error {
 		if e := &p.items[i]; p.tn.entities[e.ID] == nil {
 			p.place(&f, i, e)
 		} else if e.Type == "" {
-			f.add(p.field(i, "type"), "is empty; give the entity's type, which is %q", p.tn.entities[e.ID].Type)
+			f.add(p.field(i, "type"), "The type of %[2]s is missing. Send its type, which is %[1]q.", p.tn.entities[e.ID].Type, message.Entity(e.ID))
 		}
 	}
 	return f.err()
@@ -92,35 +93,35 @@ func (p *entityPut) place(f *faults, i int, e *Entity) {
 	typ := p.t.s.types[e.Type]
 	switch {
 	case e.Type == TypeAccount:
-		f.add(p.field(i, "type"), "is %q, which only an account's root has; choose another", TypeAccount)
+		f.add(p.field(i, "type"), "Only the account itself has the type %q. Choose another type.", TypeAccount)
 		return
 	case e.Type == TypeKey && p.module:
 		typ = &EntityType{ID: TypeKey}
 	case p.t.isKey(e.Type):
-		f.add(p.field(i, "type"), "is %q, which only API keys have; make one with POST /v1/accounts/%s/keys", TypeKey, p.tn.ID)
+		f.add(p.field(i, "type"), "Only API keys have the type %[1]q. Create a key instead, or choose another type.", TypeKey, p.tn.ID)
 		return
 	case typ == nil:
-		f.add(p.field(i, "type"), "is %q, which is not an entity type; define it with PUT /v1/entity-types", e.Type)
+		f.add(p.field(i, "type"), "There is no entity type %q. Choose an existing type, or define it first.", e.Type)
 		return
 	}
 	parent := p.lookup(e.Parent)
 	if parent == nil {
-		f.add(p.field(i, "parent"), "is %q, which is not an entity of account %q; create it before or in the same call", e.Parent, p.tn.ID)
+		f.add(p.field(i, "parent"), "The parent %[1]q does not exist. Create it first, or choose another parent.", e.Parent, p.tn.ID)
 		return
 	}
 	if p.t.isKey(parent.Type) && e.Type != TypeKey { // only a module gets here with a key
-		f.add(p.field(i, "parent"), "is %q, an API key, below which nothing hangs; choose the entity that it is of", e.Parent)
+		f.add(p.field(i, "parent"), "The parent %s is an API key, and nothing can be created under a key. Choose the team or customer that the key belongs to.", message.Entity(e.Parent))
 		return
 	}
 	if !typ.allowsParent(parent.Type) {
-		f.add(p.field(i, "parent"), "is %q, of type %q; type %q hangs under %q only", e.Parent, parent.Type, e.Type, typ.Parents)
+		f.add(p.field(i, "parent"), "%[1]s cannot be the parent, because the type %[3]q must be directly under %[5]s. Choose another parent.", message.Entity(e.Parent), parent.Type, e.Type, typ.Parents, typ.parentsInWords())
 		return
 	}
 	switch depth := p.depth(e); {
 	case depth == 0:
-		f.add(p.field(i, "parent"), "is %q, which closes a cycle; one of the entities in it needs another parent", e.Parent)
+		f.add(p.field(i, "parent"), "With the parent %[1]q, %[2]q would be under itself. Choose another parent.", e.Parent, e.ID)
 	case depth > MaxDepth:
-		f.add(p.field(i, "parent"), "is %q, which puts the entity on level %d; a tree has at most %d, the root being the first", e.Parent, depth, MaxDepth)
+		f.add(p.field(i, "parent"), "Under %s, the hierarchy would be %d levels deep, and the limit is %d. Choose a parent higher up.", message.Entity(e.Parent), depth, MaxDepth)
 	}
 }
 
@@ -158,22 +159,21 @@ func (p *entityPut) checkExisting(e *Entity) *Error {
 	switch {
 	case old == nil:
 		if parent := p.tn.entities[e.Parent]; parent != nil && parent.Archived {
-			return conflict("entity %q cannot be created under %q, which is archived; unarchive %q first", e.ID, e.Parent, parent.ArchivedBy)
+			return conflict("%q cannot be created under %s, which is archived. Restore %s first.", e.ID, message.Entity(e.Parent), message.Entity(parent.ArchivedBy))
 		}
 	case e.ID == p.tn.ID && (e.Type != old.Type || e.Parent != ""):
-		return conflict("entity %q is the account's root: its type is %q and it has no parent; send it so, or leave it out", e.ID, TypeAccount)
+		return conflict("The ID %q belongs to the account itself, which has the type %q and no parent. Choose another ID.", e.ID, TypeAccount)
 	case e.ID == p.tn.ID && e.Name != old.Name:
-		return conflict("entity %q is the account's root and bears the account's name; rename it with PUT /v1/accounts/%s", e.ID, e.ID)
+		return conflict("%[1]s is the account itself, and has the account's name. Rename the account instead.", message.Entity(e.ID), e.ID)
 	case p.t.isKey(old.Type) && !p.module && (e.Name != old.Name || !maps.Equal(e.Metadata, old.Metadata)):
-		return conflict("entity %q is an API key; change it with PUT /v1/accounts/%s/keys/%s", e.ID, p.tn.ID, e.ID)
+		return conflict("%[1]s is an API key, so it cannot be edited like a team or customer. Edit the key instead.", message.Entity(e.ID), p.tn.ID, e.ID)
 	case e.Parent != old.Parent && p.customerAt(e.Parent) != p.customerAt(old.Parent):
 		// A move would hand the entity, with all that is below it, to another customer.
-		return conflict("the id %q is taken, and not within the same customer as %q; all customers of an account share one set of ids, so choose another, such as %q",
-			e.ID, e.Parent, cmp.Or(p.customerAt(e.Parent), e.Parent)+"-"+e.ID)
+		return conflict("The ID %q is already used elsewhere in the account, and all customers share one set of IDs. Choose another, such as %q.", e.ID, cmp.Or(p.customerAt(e.Parent), e.Parent)+"-"+e.ID)
 	case e.Type != old.Type:
-		return conflict("entity %q is a %s; the type of an entity does not change: archive it and create another id", e.ID, old.Type)
+		return conflict("The ID %q already exists with the type %q, and a type cannot be changed. Choose another ID.", e.ID, old.Type)
 	case e.Parent != old.Parent:
-		return conflict("entity %q hangs under %q; to hang it under %q use POST /v1/accounts/%s/entities/%s/move", e.ID, old.Parent, e.Parent, p.tn.ID, e.ID)
+		return conflict("The ID %[1]q already exists under %[2]s. Move it to put it under %[3]s, or choose another ID.", e.ID, message.Entity(old.Parent), message.Entity(e.Parent), p.tn.ID, e.ID)
 	}
 	return nil
 }
@@ -239,7 +239,7 @@ func (tn *tenant) entity(id string) (*Entity, *Error) {
 	if m := tn.entities[id]; m != nil {
 		return &m.Entity, nil
 	}
-	return nil, notFound("account %q has no entity %q", tn.ID, id)
+	return nil, notFound("There is no team or customer with the ID %[2]q.", tn.ID, id)
 }
 
 // depth returns the level of an entity. The root's is 1.

@@ -5,6 +5,8 @@ import (
 	"hash/fnv"
 	"maps"
 	"slices"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // The hazard: a sync is many writes, of which each depends on those before it, and a rejection must leave nothing. So
@@ -190,7 +192,7 @@ func (s *syncTrial) changeable(id string) (*Entity, *Error) {
 	case err != nil:
 		return nil, err
 	case id == s.tn.ID || e.Type == TypeKey:
-		return nil, conflict("entity %q is an API key or the account's root; leave it out", id)
+		return nil, conflict("%s is an API key or the account itself, so a sync cannot change it. Leave it out of the list.", message.Entity(id))
 	}
 	return e, nil
 }
@@ -227,7 +229,7 @@ func (s *syncTrial) move(e *Entity, parent string) *Error {
 func (s *syncTrial) checkBillingDay(id, parent string) *Error {
 	for m := s.tn.entities[parent]; m != nil; m = s.tn.entities[m.Parent] {
 		if s.redated[m.ID] && len(s.tn.allocatedBelow(id)) > 0 {
-			return conflict("entity %q has an allocation, and would go below %q, whose billing day this call changes; move %q first", id, m.ID, m.ID)
+			return conflict("%[1]s has an allocation, so it cannot move under %[2]s in the sync that changes the billing day of %[2]s. Move %[2]s by itself first.", message.Entity(id), message.Entity(m.ID))
 		}
 	}
 	return nil

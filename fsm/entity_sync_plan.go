@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Sync states the tree below an entity. See client.Sync.
@@ -56,9 +58,9 @@ func (v *View) PlanSync(s Sync) (SyncPlan, *Error) {
 	p := &syncPlanner{Sync: s, v: v, tn: v.s.liveAccount(s.Account), next: make(map[string]*Entity, len(s.Rows))}
 	switch top := v.Entity(s.Account, s.Under); {
 	case top == nil:
-		return SyncPlan{}, notFound("account %q has no entity %q", s.Account, s.Under)
+		return SyncPlan{}, notFound("There is no team or customer with the ID %[2]q.", s.Account, s.Under)
 	case top.Archived:
-		return SyncPlan{}, conflict("entity %q is archived; unarchive it first", s.Under)
+		return SyncPlan{}, conflict("%s is archived, so nothing under it can be synced. Restore it first.", message.Entity(s.Under))
 	}
 	if err := p.readRows(); err != nil {
 		return SyncPlan{}, err
@@ -87,7 +89,7 @@ func (p *syncPlanner) afterwards(id string) *Entity { return cmp.Or(p.next[id], 
 func (p *syncPlanner) readRows() *Error {
 	var f faults
 	if len(p.Rows) == 0 {
-		f.add("entities", "is empty; list the entities that are below %q", p.Under)
+		f.add("entities", "The list is empty. List everything that belongs under %s.", message.Entity(p.Under))
 	}
 	f.repeats("entities", len(p.Rows), func(i int) string { return p.Rows[i].ID })
 	for _, row := range p.Rows {
@@ -97,11 +99,11 @@ func (p *syncPlanner) readRows() *Error {
 		old := cmp.Or(p.stored(row.ID), &Entity{})
 		switch {
 		case old.Type == TypeKey:
-			f.add(item("entities", i)+".id", "is %q, an API key, which follows the entity that it belongs to; leave it out", row.ID)
+			f.add(item("entities", i)+".id", "%q is an API key, which follows the team or customer that it belongs to. Leave it out of the list.", row.ID)
 		case p.tn.within(p.Under, old.ID) && old.ID != "":
-			f.add(item("entities", i)+".id", "is %q; list only what is below %q", row.ID, p.Under)
+			f.add(item("entities", i)+".id", "%q is not under %s, so this sync cannot change it. Leave it out of the list.", row.ID, message.Entity(p.Under))
 		case row.Type == "" && old.ID == "":
-			f.add(item("entities", i)+".type", "is empty, but %q is new; give its type", row.ID)
+			f.add(item("entities", i)+".type", "%q is new, so it needs a type. Add its type to the list.", row.ID)
 		}
 		next := p.next[row.ID]
 		next.Type = cmp.Or(row.Type, old.Type)
@@ -145,11 +147,11 @@ func (p *syncPlanner) checkParents() *Error {
 		isListed := parent == p.Under || p.next[parent] != nil
 		switch {
 		case !p.mayBeParent(parent):
-			f.add(item("entities", i)+".parent", "is %q, which is neither in the list nor below %q; list it", parent, p.Under)
+			f.add(item("entities", i)+".parent", "The parent %q is neither in the list nor under %s. Add it to the list, or choose another parent.", parent, message.Entity(p.Under))
 		case !isListed && p.ArchiveMissing:
-			f.add(item("entities", i)+".parent", "is %q, which is not in the list, and so would be archived; list it, or give another parent", parent)
+			f.add(item("entities", i)+".parent", "The parent %q is not in the list, so it would be archived. Add it to the list, or choose another parent.", parent)
 		case p.level(row.ID) == MaxDepth:
-			f.add(item("entities", i)+".parent", "is %q, which leads into a cycle or more than %d levels deep; choose another", parent, MaxDepth)
+			f.add(item("entities", i)+".parent", "The parent %q would make a cycle, or a hierarchy more than %d levels deep. Choose another parent.", parent, MaxDepth)
 		}
 	}
 	return f.err()
@@ -214,17 +216,17 @@ func (p *syncPlanner) checkAskedFor(plan *SyncPlan) *Error {
 	var reasons []string
 	taken := slices.DeleteFunc(slices.Clone(plan.Moved), func(id string) bool { return !p.isTaken(id) })
 	if len(taken) > 0 && !p.TakeFromOthers {
-		const format = "the list has ids that belong to another customer, or are not below %q: %s; choose other ids, or set take_from_others to move them"
+		const format = "These IDs belong to another customer, or are not under %q: %s. Choose other IDs, or set take_from_others to move them."
 		reasons = append(reasons, fmt.Sprintf(format, p.Under, someIDs(taken)))
 	}
 	if len(plan.Restored) > 0 && !p.RestoreArchived {
-		const format = "the list has archived entities: %s; leave them out, or set restore_archived to let them call again"
+		const format = "These IDs are archived: %s. Leave them out, or set restore_archived to allow their calls again."
 		reasons = append(reasons, fmt.Sprintf(format, someIDs(plan.Restored)))
 	}
 	if len(reasons) == 0 {
 		return nil
 	}
-	return conflict("%s", strings.Join(reasons, ". Also, "))
+	return conflict("%s", strings.Join(reasons, " "))
 }
 
 // someIDs lists the first few of some ids, and counts the others.

@@ -1,9 +1,12 @@
 package fsm
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 func (t *txn) applyPutEntityTypes(c PutEntityTypes) *Error {
@@ -27,7 +30,7 @@ func (t *txn) applyPutEntityTypes(c PutEntityTypes) *Error {
 	if err := t.checkLegacyPlacement(put); err != nil {
 		return err
 	}
-	if err := room("entity types", t.s.types, put, MaxEntityTypes); err != nil {
+	if err := room(message.New("entity types"), t.s.types, put, MaxEntityTypes); err != nil {
 		return err
 	}
 	for i := range c.Items {
@@ -38,21 +41,21 @@ func (t *txn) applyPutEntityTypes(c PutEntityTypes) *Error {
 
 // checkEntityType checks one item against the existing types and those in the same call.
 func (t *txn) checkEntityType(f *faults, field string, e *EntityType, put map[string]*EntityType) {
-	f.id(field+".id", "ID", e.ID)
-	f.name(field+".name", "name", e.Name)
+	f.id(field+".id", "entity type's ID", e.ID)
+	f.name(field+".name", "entity type's name", e.Name)
 	if e.ID == TypeAccount || t.isKey(e.ID) {
-		f.add(field+".id", "is %q, which is built in and cannot be redefined; choose another id", e.ID)
+		f.add(field+".id", "The entity type %q is built in, so it cannot be redefined. Choose another ID.", e.ID)
 	}
 	if len(e.Parents) > MaxParents {
-		f.add(field+".parents", "has %d items; list at most %d, or none to allow any", len(e.Parents), MaxParents)
+		f.add(field+".parents", "The entity type lists %d parent types. List at most %d, or none to allow any parent.", len(e.Parents), MaxParents)
 		return
 	}
 	for i, p := range e.Parents {
 		switch {
 		case slices.Index(e.Parents, p) < i:
-			f.add(item(field+".parents", i), "is %q again; list each type once", p)
+			f.add(item(field+".parents", i), "The parent type %q is listed twice. List it once.", p)
 		case p != TypeAccount && t.s.types[p] == nil && put[p] == nil:
-			f.add(item(field+".parents", i), "is %q, which is not an entity type; define it before or in the same call", p)
+			f.add(item(field+".parents", i), "There is no entity type %q to use as a parent. Define it first, or in the same request.", p)
 		}
 	}
 }
@@ -94,13 +97,13 @@ func (t *txn) applyPutCapabilities(c PutCapabilities) *Error {
 		e.Builtin = false
 		put[e.ID] = e
 		field := item(list, i)
-		f.id(field+".id", "ID", e.ID)
-		f.name(field+".unit", "unit", e.Unit)
+		f.id(field+".id", "metric's ID", e.ID)
+		f.name(field+".unit", "metric's unit", e.Unit)
 		if e.Unit == "" {
-			f.add(field+".unit", "is empty; name what one of it is, such as image")
+			f.add(field+".unit", "The metric's unit is missing. Say what one of it is called, such as image.")
 		}
 		if e.Decimals > maxDecimals {
-			f.add(field+".decimals", "is %d; use 0 to %d", e.Decimals, maxDecimals)
+			f.add(field+".decimals", "The number of decimals must be between 0 and %[2]d.", e.Decimals, maxDecimals)
 		}
 	}
 	t.checkDerivations(&f, c.Items)
@@ -115,7 +118,7 @@ func (t *txn) applyPutCapabilities(c PutCapabilities) *Error {
 			return err
 		}
 	}
-	if err := room("capabilities", t.s.caps, put, MaxCapabilities); err != nil {
+	if err := room(message.New("metrics"), t.s.caps, put, MaxCapabilities); err != nil {
 		return err
 	}
 	for i := range c.Items {
@@ -131,11 +134,11 @@ func (t *txn) checkRedefinition(c *Capability) *Error {
 		return nil
 	}
 	if old.Builtin {
-		err := conflict("capability %q is built in (unit %q, decimals %d) and cannot be redefined; choose another id", c.ID, old.Unit, old.Decimals)
+		err := conflict("The metric %[1]q is built in, so it cannot be redefined. Choose another ID.", c.ID, old.Unit, old.Decimals)
 		err.Numbers = map[string]int64{"decimals": int64(old.Decimals), "requested": int64(c.Decimals)}
 		return err
 	}
-	err := conflict("capability %q has unit %q and %d decimals, which amounts already recorded depend on; define a new capability instead", c.ID, old.Unit, old.Decimals)
+	err := conflict("The metric %q must keep its unit %q and its %d decimals, because recorded amounts depend on them. Define a new metric instead.", c.ID, old.Unit, old.Decimals)
 	err.Numbers = map[string]int64{"decimals": int64(old.Decimals), "requested": int64(c.Decimals)}
 	return err
 }
@@ -165,7 +168,7 @@ func (t *txn) storeCapability(c *Capability) {
 }
 
 // room refuses a bulk write that would leave the cluster with more than limit things of a kind.
-func room[T any](kind string, have, put map[string]T, limit int) *Error {
+func room[T any](kind *message.Text, have, put map[string]T, limit int) *Error {
 	total := len(have)
 	for id := range put {
 		if _, ok := have[id]; !ok {
@@ -175,7 +178,19 @@ func room[T any](kind string, have, put map[string]T, limit int) *Error {
 	if total <= limit {
 		return nil
 	}
-	err := conflict("there would be %d %s; a cluster has at most %d: use those there are", total, kind, limit)
+	err := conflict("The cluster would have %[1]d %[2]s, and can have at most %[3]d. Use the existing ones.", total, kind, limit)
 	err.Numbers = map[string]int64{"limit": int64(limit), "have": int64(len(have)), "requested": int64(total - len(have))}
 	return err
+}
+
+// parentsInWords lists the parents that a type allows: the account or the type "project".
+func (e *EntityType) parentsInWords() string {
+	words := make([]string, len(e.Parents))
+	for i, parent := range e.Parents {
+		words[i] = fmt.Sprintf("the type %q", parent)
+		if parent == TypeAccount {
+			words[i] = "the account"
+		}
+	}
+	return strings.Join(words, " or ")
 }

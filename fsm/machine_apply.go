@@ -267,7 +267,7 @@ func (t *txn) checkBasis() *Error {
 		return nil
 	}
 	if a.Type == ActorToken && t.s.tokenIDs[a.ID] == nil {
-		return &Error{Code: CodeForbid, Message: "the token was revoked while the request was under way"}
+		return Refusal(CodeForbid, "The access token was revoked while the request was in progress. Use another token.")
 	}
 	if a.Type != ActorMember && a.Type != ActorEmbed {
 		return nil
@@ -275,7 +275,7 @@ func (t *txn) checkBasis() *Error {
 	for _, m := range t.s.modules {
 		judge, ok := m.(interface{ ActorBasis(id string) int64 })
 		if ok && judge.ActorBasis(a.ID) != a.Basis {
-			return conflict("your rights were changed while the request was under way; send it again")
+			return conflict("Your permissions changed while the request was in progress. Retry.")
 		}
 	}
 	return nil

@@ -53,7 +53,7 @@ func page[T any](m *Machine, prefix []byte, after string, limit int, pick func(v
 // CheckCursor refuses what cannot be the next of a list by id.
 func CheckCursor(after string) error {
 	if after != "" && !ValidID(after) {
-		return invalid("after", "is not a cursor of this list")
+		return invalid("after", "The cursor does not belong to this list. Start again from the first page.")
 	}
 	return nil
 }
@@ -115,7 +115,7 @@ func (m *Machine) Assignment(account, id string) (Assignment, error) {
 		ok, err = m.get(assignmentKey(num), &a)
 	}
 	if err == nil && !ok {
-		return Assignment{}, notFound("account %q has no assignment %q", account, id)
+		return Assignment{}, notFound("There is no budget with the ID %[2]q.", account, id)
 	}
 	return a, err
 }

@@ -97,13 +97,13 @@ func (t *txn) applyInit(c Init) *Error {
 	}
 	switch {
 	case c.ClusterID == "" || len(c.ClusterID) > MaxIDBytes:
-		return invalid("cluster_id", "must have 1 to %d bytes", MaxIDBytes)
+		return invalid("cluster_id", "The cluster's ID must have 1 to %d bytes.", MaxIDBytes)
 	case c.Shares < 1 || c.Shares > maxShares:
-		return invalid("shares", "must be 1 to %d", maxShares)
+		return invalid("shares", "The number of shares must be between 1 and %d.", maxShares)
 	case c.MaxStalenessMS < 1 || c.MaxStalenessMS > maxStalenessMax:
-		return invalid("max_staleness", "must be 1 to %d milliseconds", maxStalenessMax)
+		return invalid("max_staleness", "The maximum staleness must be between 1 and %d milliseconds.", maxStalenessMax)
 	case c.Version > LatestVersion:
-		return invalid("version", "must be at most %d", LatestVersion)
+		return invalid("version", "The cluster version must be at most %d.", LatestVersion)
 	}
 	s := &Settings{ClusterID: c.ClusterID, Shares: c.Shares, MaxStalenessMS: c.MaxStalenessMS, Version: c.Version}
 	t.adoptZones(s, replay.FirstRelease)
@@ -116,11 +116,11 @@ func (t *txn) applyInit(c Init) *Error {
 func (t *txn) applyAdmitNode(c AdmitNode) *Error {
 	switch {
 	case c.Name == "" || len(c.Name) > MaxIDBytes:
-		return invalid("name", "must have 1 to %d bytes", MaxIDBytes)
+		return invalid("name", "The node's name must have 1 to %d bytes.", MaxIDBytes)
 	case len(c.Addr) > MaxNameBytes:
-		return invalid("addr", "must have at most %d bytes", MaxNameBytes)
+		return invalid("addr", "The node's address must have at most %d bytes.", MaxNameBytes)
 	case t.s.settings == nil:
-		return conflict("the cluster is not initialised")
+		return conflict("The cluster is not initialized yet. Wait until its first node has started, then retry.")
 	}
 	if n := t.s.nodeNamed(c.Name); n != nil {
 		if n.Addr != c.Addr {
@@ -153,14 +153,11 @@ func (t *txn) roomForNode() *Error {
 		}
 	}
 	if limit := 2 * t.s.settings.Shares; count >= limit {
-		return &Error{
-			Code:    CodeConflict,
-			Message: "the cluster has as many nodes as it has shares for: remove one first, and wait for the staleness bound",
-			Numbers: map[string]int64{"nodes": count, "limit": limit},
-		}
+		return Refusal(CodeConflict, "The cluster already has as many nodes as its shares allow. Remove a node, wait for the maximum staleness to pass, then retry.").
+			WithNumbers(map[string]int64{"nodes": count, "limit": limit})
 	}
 	if len(t.s.nodes) >= 1<<16-1 {
-		return conflict("every node number has been used")
+		return conflict("The cluster has used all of its node numbers, so no node can be added.")
 	}
 	return nil
 }
@@ -236,7 +233,7 @@ func (t *txn) materializeBirths(nodes []NodeNum, at int64) {
 func (t *txn) liveNode(num NodeNum) (*Node, *Error) {
 	n := t.s.node(num)
 	if n == nil || n.RemovedAt != 0 {
-		return nil, notFound("node %d is not a member", num)
+		return nil, notFound("Node number %d is not in the cluster.", num)
 	}
 	return n, nil
 }

@@ -15,10 +15,10 @@ const MaxLocalTTL = time.Minute
 func (t *txn) applyRemoveNode(c RemoveNode) *Error {
 	n := t.s.nodeNamed(c.Name)
 	if n == nil {
-		return notFound("no node %q is a member", c.Name)
+		return notFound("The cluster has no node named %q.", c.Name)
 	}
 	if c.ReplacedBy != "" && !n.Dead {
-		return conflict("node %q is back, and is not replaced", c.Name)
+		return conflict("The node %q is running again, so it is not replaced.", c.Name)
 	}
 	from, audited := n.document(), n.Removing
 	n = t.change(n)
@@ -90,7 +90,7 @@ func (t *txn) applyFreeLeases(c FreeLeases) *Error {
 		return nil
 	}
 	if t.s.now < t.s.settings.FreesAt(n) {
-		return conflict("reservations on the leases of node %q may still be live", n.Name)
+		return conflict("The leases of the node %q cannot be freed yet, because reservations on them may still be open.", n.Name)
 	}
 	n = t.change(n)
 	n.Freed, n.FreedAll = true, !t.old(replay.FreeingSkipsBudgetsThatReset)

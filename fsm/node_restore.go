@@ -1,6 +1,10 @@
 package fsm
 
-import "time"
+import (
+	"time"
+
+	"github.com/bursar-dev/bursar/internal/message"
+)
 
 // A backup is a snapshot: the state at one index. A cluster that is made from it knows everything
 // that was settled by then. Of the old nodes it knows only the leases. What they had given out of
@@ -33,7 +37,7 @@ func (d InDoubt) String() string {
 // taken after the entry was applied.
 func (t *txn) applyBackup(Backup) *Error {
 	if t.s.settings == nil {
-		return conflict("the cluster is not initialised")
+		return conflict("The cluster is not initialized yet. Wait until its first node has started, then retry.")
 	}
 	t.audit(actionClusterBackup, "", t.s.settings.ClusterID, nil, nil)
 	return nil
@@ -43,17 +47,17 @@ func (t *txn) applyBackup(Backup) *Error {
 func (t *txn) applyRestore(c Restore) *Error {
 	switch {
 	case t.s.settings == nil:
-		return conflict("the backup is of a cluster that was never initialised")
+		return conflict("The backup is of a cluster that was never initialized, so it has nothing to restore. Use another backup.")
 	case c.ClusterID == "" || len(c.ClusterID) > MaxIDBytes:
-		return invalid("cluster_id", "must have 1 to %d bytes", MaxIDBytes)
+		return invalid("cluster_id", "The cluster's ID must have 1 to %d bytes.", MaxIDBytes)
 	case c.ClusterID == t.s.settings.ClusterID:
-		return conflict("the new cluster needs an id of its own")
+		return conflict("The restored cluster cannot have the ID of the cluster that was backed up. Give it a new ID.")
 	case c.Node == "" || len(c.Node) > MaxIDBytes:
-		return invalid("node", "must have 1 to %d bytes", MaxIDBytes)
+		return invalid("node", "The node's name must have 1 to %d bytes.", MaxIDBytes)
 	case c.InDoubt > DoubtCharged:
-		return invalid("in_doubt", "must be one of wait, free and charge")
+		return invalid("in_doubt", "Amounts in doubt must be handled with wait, free or charge. Choose one of those.")
 	case len(t.s.nodes) >= 1<<16-1:
-		return conflict("every node number has been used")
+		return conflict("The cluster has used all of its node numbers, so no node can be added.")
 	}
 	from := restoreDocument{ID: t.s.settings.ClusterID, At: timestamp(t.clockBefore), Nodes: len(t.s.nodes)}
 	t.holdPeriods() // before anything renews
@@ -108,7 +112,7 @@ func (t *txn) applyEndDoubt(EndDoubt) *Error {
 	case t.s.settings == nil || t.s.settings.DoubtUntil == 0:
 		return nil
 	case t.s.now < t.s.settings.DoubtUntil:
-		return conflict("reservations of the former cluster may be live until %s", timestamp(t.s.settings.DoubtUntil))
+		return conflict("Reservations of the cluster that was backed up may be open until %[2]s. Retry after that.", timestamp(t.s.settings.DoubtUntil), message.Time(t.s.settings.DoubtUntil))
 	}
 	s := *t.s.settings
 	s.DoubtUntil = 0

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -38,8 +39,7 @@ func (p *assignmentPut) scanBackfills() (map[int]int64, *Error) {
 		return nil, nil
 	}
 	if p.tn.closed(oldest) {
-		return nil, conflict("the present period begins at %s, and lines of events until %s were dropped by retention; make the assignment without backfill",
-			timestamp(oldest), timestamp(p.tn.mark.DroppedLast))
+		return nil, conflict("Earlier usage cannot be counted, because the period began on %[3]s and retention has deleted the calls up to %[4]s. Start the budget at zero.", timestamp(oldest), timestamp(p.tn.mark.DroppedLast), message.Time(oldest), message.Time(p.tn.mark.DroppedLast))
 	}
 	used, summed, stale := p.summedUse(targets)
 	if stale != nil {
@@ -63,7 +63,7 @@ func (p *assignmentPut) scanBackfills() (map[int]int64, *Error) {
 		return lines <= maxBackfillLines, nil
 	})
 	if err == nil && lines > maxBackfillLines {
-		e := conflict("the present period has more than %d ledger lines, more than one write may read; make the assignment without backfill", maxBackfillLines)
+		e := conflict("Earlier usage cannot be counted, because this period has more than %d calls. Start the budget at zero.", maxBackfillLines)
 		e.Numbers = map[string]int64{"limit": maxBackfillLines}
 		return nil, e
 	}

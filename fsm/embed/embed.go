@@ -240,24 +240,24 @@ func (s *State) make(v fsm.ModuleView, k *Token, user string) (fsm.Plan, *fsm.Er
 	var f fsm.Faults
 	f.Name("user_name", "user's name", user)
 	if k.ExpiresAt < MinTTL || k.ExpiresAt > MaxTTL {
-		f.Add("ttl_ms", "is %d; use %d to %d", k.ExpiresAt, MinTTL, MaxTTL)
+		f.Add("ttl_ms", "The token's lifetime, ttl_ms, must be between %[2]d and %[3]d milliseconds.", k.ExpiresAt, MinTTL, MaxTTL)
 	}
 	if v.Entity(k.Account, k.Entity) == nil {
-		f.Add("entity", "is %q, which is not an entity of account %q", k.Entity, k.Account)
+		f.Add("entity", "There is no team or customer %[1]q. Create it before you embed its view.", k.Entity, k.Account)
 	}
 	if len(k.Only) == 0 {
-		f.Add("permissions", "is empty; name at least one, such as assignment:read")
+		f.Add("permissions", "An embedded view needs at least one permission. Name one, such as assignment:read.")
 	}
 	for i, p := range k.Only {
 		if !p.ExistsAt(v.Version()) {
-			f.Add(fmt.Sprintf("permissions[%d]", i), "is %q; use a resource and what is done to it, such as assignment:write", p)
+			f.Add(fmt.Sprintf("permissions[%d]", i), "There is no permission %q. Write a resource and an action, such as assignment:write.", p)
 		}
 	}
 	if err := f.Err(); err != nil {
 		return fsm.Plan{}, err
 	}
 	if s.count[k.Account] >= MaxTokens && s.expiry[0].ExpiresAt > v.Now() {
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeConflict, Message: fmt.Sprintf("the account has %d live tokens of embedded views, and more are not possible; give them shorter lives", MaxTokens)}
+		return fsm.Plan{}, fsm.Refusal(fsm.CodeConflict, "The account has %d unexpired embed tokens, which is the limit. Wait until some expire, and give new ones a shorter lifetime.", MaxTokens)
 	}
 	k.CreatedAt, k.ExpiresAt = v.Now(), v.Now()+k.ExpiresAt
 	return fsm.Plan{Do: func(t *fsm.Txn) {
@@ -284,15 +284,15 @@ func (s *State) make(v fsm.ModuleView, k *Token, user string) (fsm.Plan, *fsm.Er
 func (s *State) putOrigins(v fsm.ModuleView, c *Origins) (fsm.Plan, *fsm.Error) {
 	var f fsm.Faults
 	if v.Account(c.Account) == nil {
-		f.Add("account", "is %q, which does not exist", c.Account)
+		f.Add("account", "There is no account %q to embed views of.", c.Account)
 	}
 	if len(c.List) > MaxOrigins {
-		f.Add("embed_origins", "has %d items; list at most %d", len(c.List), MaxOrigins)
+		f.Add("embed_origins", "There are %d allowed origins. List at most %d.", len(c.List), MaxOrigins)
 		return fsm.Plan{}, f.Err()
 	}
 	for i, origin := range c.List {
 		if !ValidOrigin(origin) {
-			f.Add(fmt.Sprintf("embed_origins[%d]", i), "is %q; write the page's scheme, host and port, such as https://app.example", origin)
+			f.Add(fmt.Sprintf("embed_origins[%d]", i), "%q is not an origin. Enter only the page's scheme, host and port, such as https://app.example.", origin)
 		}
 	}
 	if err := f.Err(); err != nil {

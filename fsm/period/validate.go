@@ -24,23 +24,23 @@ func (c Cadence) Check(fault func(field, format string, args ...any)) {
 	switch c.Every {
 	case EveryMinute, EveryHour, EveryDay, EveryWeek, EveryMonth, EveryQuarter, EveryYear, EveryNever:
 	default:
-		fault("every", "is %q; use minute, hour, day, week, month, quarter, year or never", c.Every)
+		fault("every", "There is no period %q. Choose minute, hour, day, week, month, quarter, year or never.", c.Every)
 	}
 	switch {
 	case c.Count < 0 || c.Count > c.Every.MaxCount():
-		fault("count", "is %d; use 1 to %d where every is %s", c.Count, c.Every.MaxCount(), c.Every)
+		fault("count", "For the period %[3]q, the count must be between 1 and %[2]d. Change the count, or choose another period.", c.Count, c.Every.MaxCount(), c.Every)
 	case c.Count > 1 && c.Every == EveryNever:
-		fault("count", "has no meaning where every is never; leave it out")
+		fault("count", "A period that never resets cannot have a count. Leave the count out.")
 	}
 	if _, err := Location(c.Timezone); err != nil {
-		fault("timezone", "is %q, which the IANA time zone database does not have; use a name like Europe/Berlin or UTC", c.Timezone)
+		fault("timezone", "There is no time zone %q. Use a name such as Europe/Berlin or UTC.", c.Timezone)
 	}
 	switch {
 	case !c.Anchored:
 	case c.Every == EveryNever:
-		fault("anchor", "has no meaning where every is never; leave it out")
+		fault("anchor", "A period that never resets cannot be aligned to a start date. Leave the date out.")
 	case c.Anchor < MinTime || c.Anchor > MaxTime:
-		fault("anchor", "lies outside the years 2 to 9998; move it")
+		fault("anchor", "The date that the period is aligned to must be in the years 2 to 9998. Choose another date.")
 	}
 }
 

@@ -109,7 +109,7 @@ func (s *State) putKeyset(k *Keyset) (fsm.Plan, *fsm.Error) {
 		last = s.keyset.Version
 	}
 	if k.Version != last+1 {
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeConflict, Message: "another keyset was made meanwhile"}
+		return fsm.Plan{}, fsm.Refusal(fsm.CodeConflict, "Another encryption key was created at the same time. Retry.")
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		s.keyset = k
@@ -121,7 +121,7 @@ func (s *State) putKeyset(k *Keyset) (fsm.Plan, *fsm.Error) {
 func (s *State) putSigner(x *Signer) (fsm.Plan, *fsm.Error) {
 	switch {
 	case s.signer != nil:
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeConflict, Message: "the cluster has a signer already"}
+		return fsm.Plan{}, fsm.Refusal(fsm.CodeConflict, "The cluster already has a signing key.")
 	case len(x.Sealed) == 0 || len(x.Sealed) > maxKeysetBytes || x.Verifier == "" || len(x.Verifier) > maxVerifierBytes:
 		return fsm.Plan{}, corrupt("the signer cannot be read")
 	}
