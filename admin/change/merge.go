@@ -1,11 +1,12 @@
 package change
 
 import (
-	"fmt"
 	"maps"
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // KeptSecret stands for the stored value of a secret header, which an edit cannot read. No header may have this value.
@@ -234,7 +235,7 @@ func (s *Setting) Rebase(stored, from, to Object) (Object, error) {
 		emptyMeansNone := list.Tag("rule") == "block" || list.Tag("merge") == "add"
 		left, stays := after[d.Path]
 		if list.Shape == List && !emptyMeansNone && d.To.exists() && stays && !left.exists() {
-			return nil, fmt.Errorf("somebody else has changed the %s meanwhile, and both changes together would leave none; load them again", d.To.Label)
+			return nil, message.New("Somebody else has changed the %s meanwhile, and both changes together would leave none. Reload, and make your change again.", d.To.Label)
 		}
 	}
 	return s.withoutUnchanged(rebased, stored), nil

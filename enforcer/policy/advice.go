@@ -10,50 +10,51 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Advise returns warnings for the author of a valid policy: that no call passes it, or that a part
 // of it has less effect than it seems to. book may be nil.
 func Advise(p *access.Policy, book *price.Book) (warnings []string) {
 	warn := func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }
-	everybody := "so no call passes"
+	areRefused := "are refused"
 	if p.Observe {
-		everybody = "so no call would pass"
+		areRefused = "would be refused"
 	}
 	if len(p.ModelsExcept) > 0 && len(p.Models.Allow)+len(p.Models.Block) == 0 {
-		warn("models_except: the policy allows or blocks no model, so its exceptions have no effect")
+		warn("The policy neither allows nor blocks any model, so its exceptions have no effect.")
 	}
 	if shut(p.Models) && len(p.ModelsExcept) == 0 {
-		warn("models: everything that is allowed is blocked, %s", everybody)
+		warn("Every allowed model is also blocked, so calls %s.", areRefused)
 	}
 	if shut(p.Members) {
-		warn("members: every allowed member is also blocked, %s that names a member", everybody)
+		warn("Every allowed member is also blocked, so calls that name a member %s.", areRefused)
 	}
 	if tools := p.ToolLists(); len(tools.Allow) > 0 && shut(tools) {
-		warn("tools: every allowed tool is also blocked, %s that names a tool", everybody)
+		warn("Every allowed tool is also blocked, so calls that name a tool %s.", areRefused)
 	}
 	if providers := p.ProviderLists(); shut(providers) {
-		warn("providers: every allowed provider is also blocked, %s that names a provider", everybody)
+		warn("Every allowed provider is also blocked, so calls that name a provider %s.", areRefused)
 	}
 	if shutRanges(p.IPs) {
-		warn("ips: every address that is allowed is blocked, %s", everybody)
+		warn("Every allowed IP address is also blocked, so calls %s.", areRefused)
 	}
-	for i, l := range p.RateLimits {
+	for _, l := range p.RateLimits {
 		if l.Limit == 0 || l.Burst == 0 {
-			warn("rate_limits[%d]: the limit is 0, %s", i, everybody)
+			warn("The rate limit on %s is 0, so calls %s.", message.Metric(l.Capability), areRefused)
 		}
 	}
-	for i, b := range p.Budgets {
+	for _, b := range p.Budgets {
 		if b.Limit == 0 && !b.Unlimited && b.Enforcement == fsm.Hard {
-			warn("budgets[%d]: the limit is 0, so no call passes that uses %s", i, b.Capability)
+			warn("A budget's limit is 0, so calls that use %s are refused.", message.Metric(b.Capability))
 		}
 	}
 	if p.Default && len(p.Budgets) > 0 {
-		warn("budgets: the whole account shares the budgets of a default policy; to give each member or key its own, use a default budget (bursar default set)")
+		warn("The whole account shares the budgets of a default policy. To give each member or key its own, use a default budget.")
 	}
 	for _, x := range slices.Concat(p.IPs.Allow, p.IPs.Block) {
 		if r, err := ParseRange(x); err == nil && strings.Contains(x, "/") && !strings.HasPrefix(x, r.Addr().String()+"/") && !strings.HasPrefix(x, "::ffff:") {
-			warn("ips: %s is the range %s", x, r)
+			warn("The IP range %s covers all of %s. For one address, leave out the slash and the number after it.", x, r)
 		}
 	}
 	return append(warnings, adviseModels(p, book)...)
@@ -109,13 +110,23 @@ func adviseModels(p *access.Policy, book *price.Book) (warnings []string) {
 				continue
 			}
 			if names, provider := book.Known(Fold(x)); names == nil && provider == "" {
-				warnings = append(warnings, fmt.Sprintf("%s: the price book has no model %q; check its spelling", l.field, x))
+				warnings = append(warnings, UnknownModel(x))
 			} else if others := slices.DeleteFunc(book.Beginning(Fold(x)+"-"), block.covers); l.field == "models.block" && len(others) > 0 {
-				warnings = append(warnings, fmt.Sprintf("%s: %q does not cover %s; write %q for all of them", l.field, x, some(others), x+"*"))
+				warnings = append(warnings, fmt.Sprintf("Blocking %q does not block %s. Write %q to block all of them.", x, some(others), x+"*"))
 			}
 		}
 	}
 	return warnings
+}
+
+// UnknownModel is the warning about a listed model that the price book lacks.
+func UnknownModel(name string) string {
+	return fmt.Sprintf("The price book has no model %q. Check its spelling.", name)
+}
+
+// ReplacesDefault is the warning about a policy that takes another's place as the default.
+func ReplacesDefault(former string) string {
+	return fmt.Sprintf("This policy replaces %q as the account's default policy.", former)
 }
 
 // some names a few of a list.

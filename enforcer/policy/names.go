@@ -100,14 +100,14 @@ func CheckNames(list []string) (at int, wrong string) {
 	globs := 0
 	for i, x := range list {
 		if strings.TrimSpace(x) != x || x == "" {
-			return i, fmt.Sprintf("is %q; write a name without spaces around it", x)
+			return i, fmt.Sprintf("The name %q is empty or has spaces around it. Remove it, or its spaces.", x)
 		}
 		if star := strings.IndexByte(x, '*'); star >= 0 && strings.Trim(x[star:], "*") != "" {
 			globs++
 		}
 	}
 	if globs > MaxGlobs {
-		return -1, fmt.Sprintf("has %d patterns with a star before their end; use at most %d, or patterns that end with it", globs, MaxGlobs)
+		return -1, fmt.Sprintf("The list has %d patterns with a star before their end. Keep at most %d, or use patterns that end with the star.", globs, MaxGlobs)
 	}
 	return 0, ""
 }

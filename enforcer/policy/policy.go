@@ -10,6 +10,7 @@ import (
 	"github.com/gaissmai/bart"
 
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -137,13 +138,13 @@ func ParseRange(text string) (netip.Prefix, error) {
 	if err != nil {
 		a, aerr := netip.ParseAddr(text)
 		if aerr != nil || a.Zone() != "" {
-			return r, fmt.Errorf("%q is neither an address nor a range such as 10.0.0.0/8", text)
+			return r, message.New("%q is not an IP address or range. Enter one such as 203.0.113.7 or 10.0.0.0/8.", text)
 		}
 		r = netip.PrefixFrom(a, a.BitLen())
 	}
 	if a := r.Addr(); a.Is4In6() {
 		if r.Bits() < 96 {
-			return r, fmt.Errorf("%q is a range of IPv4 addresses written as IPv6, and wider than all of them; write 0.0.0.0/0", text)
+			return r, message.New("%q is an IPv4 range written as IPv6, and is wider than all IPv4 addresses. Write 0.0.0.0/0 instead.", text)
 		}
 		r = netip.PrefixFrom(a.Unmap(), r.Bits()-96)
 	}

@@ -41,7 +41,7 @@ type listAccountsInput struct {
 
 func (h *Handlers) listAccounts(ctx context.Context, in *listAccountsInput) (*api.Response[client.List[client.Account]], error) {
 	if in.After != "" && !fsm.ValidID(in.After) {
-		return nil, api.InvalidField("after", "is not a cursor of this list")
+		return nil, api.BadCursor()
 	}
 	out := &api.Response[client.List[client.Account]]{Index: h.Applied(), Body: client.List[client.Account]{Items: []client.Account{}}}
 	ids := h.AccountsSeen(ctx, in.Search)
@@ -65,7 +65,7 @@ type putAccountInput struct {
 
 func (h *Handlers) putAccount(ctx context.Context, in *putAccountInput) (*api.Response[client.Account], error) {
 	if in.Body.ID != "" && in.Body.ID != in.Account {
-		return nil, api.InvalidField("id", "is %q, but the path says %q", in.Body.ID, in.Account)
+		return nil, api.InvalidField("id", "The body has the ID %q, but the path has %q. Leave the ID out of the body.", in.Body.ID, in.Account)
 	}
 	if err := cmp.Or(checkUserHeaders(&in.Body), checkHelp(&in.Body), h.checkFrozenKept(in)); err != nil {
 		return nil, err
@@ -96,7 +96,7 @@ func (h *Handlers) putAccount(ctx context.Context, in *putAccountInput) (*api.Re
 		hasSettings := x.SignIn != nil || x.EmbedOrigins != nil || hasGatewaySettings(x) || x.Pseudonymize != nil || x.AlignBudgets != nil || x.RefuseUnknownEntities != nil
 		isEmpty := !hasSettings && x.Timezone == ""
 		if err != nil || isEmpty {
-			return nil, api.InvalidField("name", "is required: the account's display name")
+			return nil, api.InvalidField("name", "The account needs a name.")
 		}
 		put.Name = old.Body.Name
 	}
@@ -126,7 +126,7 @@ func (h *Handlers) checkFrozenKept(in *putAccountInput) error {
 	var stored fsm.Account
 	h.Machine().View(func(v *fsm.View) { stored = *cmp.Or(v.Account(in.Account), &stored) })
 	if in.Body.Frozen && !stored.Frozen {
-		return api.Conflict("the account is not frozen, and a PUT does not freeze it; leave frozen out, and use POST /v1/accounts/%s/freeze", in.Account)
+		return api.Conflict("The account is not frozen, and a PUT does not freeze it. Leave \"frozen\" out, and use POST /v1/accounts/%s/freeze.", in.Account)
 	}
 	return nil
 }
@@ -244,9 +244,9 @@ func (h *Handlers) signInRule(ctx context.Context, account string, x *client.Sig
 	case who.Session() != nil:
 		set.Factors = who.Session().Factors
 	case who.Person() != nil:
-		return nil, api.Forbidden("sign in to change this: a personal token does not show that you would still get in")
+		return nil, api.Forbidden("A personal token cannot change the sign-in requirement, because you could lock yourself out. Sign in to change it.")
 	case set.Require.Loosens(old) && !isOperatorsToken:
-		return nil, api.Forbidden("a token that a member has created cannot loosen the sign-in requirement; sign in to the console as an owner, or use the root token")
+		return nil, api.Forbidden("A token that a member has created cannot loosen the sign-in requirement. Sign in to the console as an owner, or use the root token.")
 	}
 	return set, h.AllowForOperators(ctx, people.Body(*set)) // before the request writes anything else
 }

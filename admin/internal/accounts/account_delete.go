@@ -42,7 +42,7 @@ func (h *Handlers) deleteAccount(ctx context.Context, in *deleteAccountInput) (*
 	if in.PurgeNow {
 		grace = fsm.MinPurgeAfter
 		if time.Since(*out.Body.CreatedAt) > maxAgeToPurgeNow {
-			return nil, api.InvalidField("purge_now", "is only for an account that is less than a day old; leave it out, or start the nodes with a shorter --purge-after")
+			return nil, api.InvalidField("purge_now", "Only an account that is less than a day old can be purged at once. Delete it with the usual delay, or start the nodes with a shorter --purge-after.")
 		}
 	}
 	if err := h.Propose(ctx, fsm.DeleteAccount{ID: in.Account, PurgeAfterMS: grace.Milliseconds()}); err != nil {
@@ -87,7 +87,7 @@ func (h *Handlers) getDeletion(_ context.Context, in *deletionInput) (out *api.R
 	out.Index, err = h.View(func(v *fsm.View) error {
 		d := v.Deletion(in.ID)
 		if d == nil {
-			return api.NotFound("account %q was not deleted", in.ID)
+			return api.NotFound("There is no deleted account %q.", in.ID)
 		}
 		out.Body = wireDeletion(v, d)
 		return nil

@@ -114,7 +114,7 @@ func (h *Handlers) putCapabilities(ctx context.Context, in *putCapabilitiesInput
 		for i := range put.Items {
 			c := v.Capability(put.Items[i].ID)
 			if c == nil {
-				return api.GoneAgain("capability", put.Items[i].ID)
+				return api.GoneAgain("metric", put.Items[i].ID)
 			}
 			out.Body.Capabilities[i] = wireCapability(c)
 		}
@@ -157,7 +157,7 @@ func domainDerivation(i int, x *client.FromCost) (d *fsm.Derivation, err error) 
 	rate := func(field, text string) fsm.CostRate {
 		r, ok := fsm.ParseCostRate(text)
 		if !ok && err == nil {
-			err = api.InvalidField(fmt.Sprintf("capabilities[%d].from_cost.%s", i, field), "is %q; write the units for one dollar as a decimal such as 100 or 0.5, with at most 9 digits on each side of the point", api.Shown(text))
+			err = api.InvalidField(fmt.Sprintf("capabilities[%d].from_cost.%s", i, field), "%q is not a valid rate. Enter the units for one dollar as a decimal such as 100 or 0.5, with at most 9 digits on each side of the point.", api.Shown(text))
 		}
 		return r
 	}
@@ -181,7 +181,7 @@ func (h *Handlers) domainFeatures(i int, given *map[string]string) (*fsm.Feature
 		}
 		rate, ok := fsm.ParseCostRate(texts[feature])
 		if !ok {
-			const format = "has %q for %q; write the price of one unit as a decimal such as 10 or 0.5, with at most 9 digits on each side of the point"
+			const format = "%q is not a valid price for %q. Enter the price of one unit as a decimal such as 10 or 0.5, with at most 9 digits on each side of the point."
 			return nil, api.InvalidField(fmt.Sprintf("capabilities[%d].feature_rates", i), format, api.Shown(texts[feature]), api.Shown(feature))
 		}
 		rates = append(rates, fsm.FeatureRate{Feature: feature, Rate: rate})

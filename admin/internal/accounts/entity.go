@@ -102,11 +102,11 @@ func (h *Handlers) putEntities(ctx context.Context, in *putEntitiesInput) (*api.
 		for i := range put.Items {
 			e := v.Entity(in.Account, put.Items[i].ID)
 			if e == nil {
-				return api.GoneAgain("entity", put.Items[i].ID)
+				return api.GoneAgain("team or customer", put.Items[i].ID)
 			}
 			out.Body.Entities[i] = wireEntity(e)
 			if e.Archived && !in.Body.Entities[i].Archived {
-				out.Body.Entities[i].Warnings = []string{stillArchived(e)}
+				out.Body.Entities[i].Warnings = []string{stillArchived(ctx, v, e)}
 			}
 		}
 		return nil

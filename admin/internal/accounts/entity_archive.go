@@ -3,14 +3,13 @@ package accounts
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"sync"
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // maxPlanWarnings bounds the plans that the response to an archiving names.
@@ -38,20 +37,20 @@ func (h *Handlers) checkArchivedKept(ctx context.Context, account string, rows [
 		switch {
 		case row.Archived == stored.Archived:
 		case row.Archived:
-			const format = "entity %q is not archived, and a PUT does not archive it; leave archived out, and use POST /v1/accounts/%s/entities/%s/archive"
-			return api.Conflict(format, row.ID, account, row.ID)
+			const format = "%s is not archived, and a PUT does not archive it. Leave \"archived\" out, and use POST /v1/accounts/%s/entities/%s/archive."
+			return api.Conflict(format, message.Entity(row.ID), account, row.ID)
 		case i < len(stated()) && stated()[i]["archived"] == false:
-			const format = "entity %q is archived, and a PUT does not restore it; leave archived out, or first use POST /v1/accounts/%s/entities/%s/unarchive"
-			return api.Conflict(format, row.ID, account, stored.ArchivedBy)
+			const format = "%s is archived, and a PUT does not restore it. Leave \"archived\" out, or first use POST /v1/accounts/%s/entities/%s/unarchive."
+			return api.Conflict(format, message.Entity(row.ID), account, stored.ArchivedBy)
 		}
 	}
 	return nil
 }
 
 // stillArchived warns the writer of an archived entity, who may have meant to add it again.
-func stillArchived(e *fsm.Entity) string {
-	restore := input.Command("entity unarchive %s %s", e.Account, e.ArchivedBy)
-	return fmt.Sprintf("Entity %s stays archived, so its calls are refused. To restore it: %s", e.ID, restore)
+func stillArchived(ctx context.Context, v *fsm.View, e *fsm.Entity) string {
+	const format = "%s stays archived, so its calls are refused. To restore it, unarchive %s."
+	return api.WordsIn(ctx, v, e.Account, format, message.Entity(e.ID), message.Entity(e.ArchivedBy))
 }
 
 // warningsOfLivePlans names the plans of archived entities that go on renewing, if the caller may read them.
@@ -63,10 +62,10 @@ func (h *Handlers) warningsOfLivePlans(ctx context.Context, account string, enti
 			continue
 		}
 		if len(warnings) == maxPlanWarnings {
-			return append(warnings, "More plans go on.")
+			return append(warnings, "More customers have plans that continue to renew.")
 		}
-		const format = "Plan %s of %s goes on, and each renewal counts as sold. To end that, cancel the plan: %s"
-		warnings = append(warnings, fmt.Sprintf(format, plan, id, input.Command("entity plan %s %s --cancel", account, id)))
+		const format = "The plan %s of %s continues, and each renewal counts as sold. To end that, cancel the plan."
+		warnings = append(warnings, h.Words(ctx, account, message.New(format, message.Policy(plan), message.Entity(id))))
 	}
 	return warnings
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // The hazard: an entity that observes is free of its limits. So its switch belongs to those who set its own budgets.
@@ -73,7 +74,7 @@ func (h *Handlers) allowMoveToObserved(ctx context.Context, account, id, parent 
 	case !becomesObserved:
 		return nil
 	case api.Caller(ctx).IsView():
-		return api.Forbidden("only your vendor can move anything under %q, because its limits are not enforced", parent)
+		return api.Forbidden("Only your vendor can move anything under %s, because its limits are not enforced. Ask your vendor.", message.Entity(parent))
 	}
 	return h.Allow(ctx, account, "assignment:write", id)
 }

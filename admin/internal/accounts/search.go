@@ -27,7 +27,7 @@ type searchInput struct {
 func (h *Handlers) search(ctx context.Context, in *searchInput) (*api.Response[client.List[client.Found]], error) {
 	text := strings.TrimSpace(in.Text)
 	if text == "" {
-		return nil, api.InvalidField("text", "is missing: a part of an entity's id or name, or an event's id")
+		return nil, api.InvalidField("text", "Enter something to search for: a part of a name or an ID, or an event's ID.")
 	}
 	index, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {

@@ -37,22 +37,22 @@ func (i Identity) NoAccess(account string) error {
 	if at < 0 {
 		return NoAccount(account)
 	}
-	return Lacking(i.closed[at].lack, fmt.Sprintf("account %q", i.closed[at].member.Account))
+	return Lacking(i.closed[at].lack, fmt.Sprintf("The account %q", i.closed[at].member.Account))
 }
 
-// Lacking returns the problem of a session that lacks something. subject is what requires it.
+// Lacking returns the problem of a session that lacks something. subject is what requires it, and begins the sentence.
 func Lacking(lack people.Lack, subject string) *Problem {
-	code, requirement := codeForbidden, "a new sign-in; sign in again"
+	code, requirement := codeForbidden, "a new sign-in. Sign in again."
 	switch lack {
 	case people.LacksSSO:
-		requirement = "SSO; sign in to the console with its identity provider"
+		requirement = "SSO. Sign in to the console with its identity provider."
 	case people.LacksOwnSignIn:
-		requirement = "your password or a passkey, because SSO is valid only for its account; sign in that way"
+		requirement = "your password or a passkey, because SSO is valid only for its own account. Sign in that way."
 	case people.LacksSecondFactor:
 		code = CodeSecondFactor
-		requirement = "2FA; sign in with your code, or use the console if you have only a passkey; if you have neither, first turn 2FA on, in the console or with bursar me codes on"
+		requirement = "2FA. Sign in with your code, or with your passkey in the console. If you have neither, turn on 2FA in the console first."
 	case people.LacksFreshSignIn:
-		requirement = "a sign-in in the last five minutes; sign in again"
+		requirement = "a sign-in in the last five minutes. Sign in again."
 	}
 	p := NewProblem(http.StatusForbidden, code, "%s requires %s", subject, requirement)
 	p.Reason = string(lack)
@@ -66,7 +66,7 @@ func closedToken(closed closedAccount) error {
 	if closed.lack == people.LacksSSO {
 		way = "SSO"
 	}
-	const format = "account %q requires %s, and this token was created without it; sign in with %[2]s and create another token"
+	const format = "The account %q requires %s, and this token was created without it. Sign in with %[2]s, and create another token."
 	p := NewProblem(http.StatusUnauthorized, CodeUnauthorized, format, closed.member.Account, way)
 	p.Reason = string(closed.lack)
 	return p

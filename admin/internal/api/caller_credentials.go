@@ -23,7 +23,7 @@ var credentials = []func(v *fsm.View, secret string) (who Identity, ok bool){
 	KeyCaller,
 }
 
-var errUnknownToken = NewProblem(http.StatusUnauthorized, CodeUnauthorized, "the token is not known, or has expired or been revoked")
+var errUnknownToken = NewProblem(http.StatusUnauthorized, CodeUnauthorized, "The token is unknown, expired or revoked. Sign in again, or use another token.")
 
 // Identify finds the caller by the token in a request, or else by its cookie. A caller without either
 // learns no more than 401.
@@ -36,7 +36,7 @@ func (a *API) Identify(r *http.Request) (who Identity, err error) {
 	} else {
 		scheme, secret, ok := strings.Cut(header, " ")
 		if !ok || !strings.EqualFold(scheme, "Bearer") || len(header) > MaxAuthorizationBytes {
-			return who, NewProblem(http.StatusUnauthorized, CodeUnauthorized, "the Authorization header must be: Bearer <token>")
+			return who, NewProblem(http.StatusUnauthorized, CodeUnauthorized, "The Authorization header must have the form \"Bearer <token>\".")
 		}
 		a.machine.View(func(v *fsm.View) {
 			for _, recognise := range credentials {
@@ -50,7 +50,7 @@ func (a *API) Identify(r *http.Request) (who Identity, err error) {
 	case err != nil:
 		return Identity{}, err
 	case !found && header == "":
-		return Identity{}, NewProblem(http.StatusUnauthorized, CodeUnauthorized, "sign in, or send the header Authorization: Bearer <token>")
+		return Identity{}, NewProblem(http.StatusUnauthorized, CodeUnauthorized, "You are not signed in. Sign in, or send a token in the header \"Authorization: Bearer <token>\".")
 	case !found:
 		return Identity{}, errUnknownToken
 	case who.session == nil && len(who.closed) > 0:

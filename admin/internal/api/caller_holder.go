@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // HolderHandler returns what serves the registered routes to requests that gateways hand on.
@@ -23,7 +24,8 @@ func (a *API) HolderHandler() func(ctx context.Context, within string, in nodeap
 		w := &recorded{header: http.Header{}, status: http.StatusOK}
 		r, err := http.NewRequestWithContext(ctx, in.Method, in.Target, bytes.NewReader(in.Body))
 		if err != nil {
-			NotFound("there is nothing at this path").Write(w)
+			path, _, _ := strings.Cut(in.Target, "?")
+			noPath(path).Write(w)
 		} else if r, err = a.admitHolder(r, within, &in); err != nil {
 			ProblemOf(err).Write(w)
 		} else {
@@ -50,7 +52,7 @@ func (a *API) admitHolder(r *http.Request, within string, in *nodeapi.HolderRequ
 			return nil, err
 		}
 		if id.Code != client.CodeOK {
-			return nil, NewProblem(http.StatusUnauthorized, CodeUnauthorized, "this token is refused: %s", id.Detail)
+			return nil, NewProblem(http.StatusUnauthorized, CodeUnauthorized, "This token is refused: %s.", strings.TrimSuffix(id.Detail, "."))
 		}
 		token := newVerifiedToken(in.Key, id)
 		r, recognise = r.WithContext(context.WithValue(r.Context(), trustedKey{}, token)), func(v *fsm.View) (Identity, bool) { return trustedToken(v, token) }
@@ -59,7 +61,7 @@ func (a *API) admitHolder(r *http.Request, within string, in *nodeapi.HolderRequ
 	a.machine.View(func(v *fsm.View) {
 		who, ok := recognise(v)
 		if !ok || within != "" && within != who.key.Account {
-			err = NewProblem(http.StatusUnauthorized, CodeUnauthorized, "send an active API key, as Authorization: Bearer bk_…; this one is missing, unknown, expired, disabled or revoked")
+			err = NewProblem(http.StatusUnauthorized, CodeUnauthorized, "The API key is missing, unknown, expired, disabled or revoked. Send an active key in the header \"Authorization: Bearer bk_…\".")
 			return
 		}
 		for p := range access.Of(v).Enforced(v, who.key.Account, who.key.ID) {
@@ -71,7 +73,7 @@ func (a *API) admitHolder(r *http.Request, within string, in *nodeapi.HolderRequ
 	facts := policy.Facts{IP: ip.Unmap().WithZone(""), Forwarded: forwarded}
 	for _, p := range policies {
 		if verdict := policy.Compile(&access.Policy{IPs: p.IPs}).Judge(&facts); verdict != policy.Passes {
-			return nil, Forbidden("policy %q refuses this key: %s", p.ID, verdict.Detail(&facts))
+			return nil, Forbidden("The policy %s refuses this key, because %s. Call from an allowed address, or ask an admin.", message.Policy(p.ID), verdict.Detail(&facts))
 		}
 	}
 	return r, err

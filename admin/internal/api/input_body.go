@@ -70,11 +70,11 @@ func ReadBody(w http.ResponseWriter, r *http.Request, account string, limit int6
 		return nil, err
 	}
 	if encoding := r.Header.Get("Content-Encoding"); encoding != "" && encoding != "identity" {
-		return nil, InvalidField("Content-Encoding", "is %q, which is not accepted: send the body uncompressed", encoding)
+		return nil, InvalidField("Content-Encoding", "The Content-Encoding %q is not accepted. Send the body uncompressed.", encoding)
 	}
 	values := jsonbound.Values(body)
 	if most := maxBodyValues * limit / maxBodyBytes; int64(values) > most {
-		return nil, NewProblem(http.StatusRequestEntityTooLarge, codeTooLarge, "the request body has %d values, and may have at most %d", values, most)
+		return nil, NewProblem(http.StatusRequestEntityTooLarge, codeTooLarge, "The request's body has %d values, and the limit is %d. Split it into smaller requests.", values, most)
 	}
 	decoded := min(jsonbound.DecodedBytes(body, values), leases.decoded.Largest()) // the largest run alone
 	if leases.decoded.Resize(decoded) != nil {
@@ -93,11 +93,11 @@ func receiveBody(w http.ResponseWriter, r *http.Request, memory *bodies.Lease, l
 	case err == nil:
 		return body, nil
 	case errors.Is(err, bodies.ErrTooLarge):
-		refusal = NewProblem(http.StatusRequestEntityTooLarge, codeTooLarge, "a request body may have at most %d bytes", limit)
+		refusal = NewProblem(http.StatusRequestEntityTooLarge, codeTooLarge, "The request's body is too large. Send at most %d bytes.", limit)
 	case errors.Is(err, bodies.ErrFull):
 		refusal = noMemory()
 	default:
-		return nil, InvalidFields([]client.FieldError{{Field: "body", Message: "was not received completely"}})
+		return nil, InvalidFields([]client.FieldError{{Field: "body", Message: "The request's body was not received completely. Send it again."}})
 	}
 	memory.Release()
 	// If the connection ended now, a caller that is still sending would never see the reason.
@@ -106,5 +106,5 @@ func receiveBody(w http.ResponseWriter, r *http.Request, memory *bodies.Lease, l
 }
 
 func noMemory() *Problem {
-	return NewProblem(http.StatusTooManyRequests, CodeOverloaded, "this node's memory for large requests is in use; retry, or use another node")
+	return NewProblem(http.StatusTooManyRequests, CodeOverloaded, "This node is busy with other large requests. Retry, or use another node.")
 }

@@ -2,6 +2,7 @@ package api
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
@@ -21,7 +22,7 @@ const maxParamBytes = 8 << 10
 func checkQuery(op *huma.Operation, u *url.URL) []client.FieldError {
 	values, err := url.ParseQuery(u.RawQuery)
 	if err != nil {
-		return []client.FieldError{{Field: "query", Message: "is not a valid query string"}}
+		return []client.FieldError{{Field: "query", Message: "The URL's query string cannot be read. Check its percent-encoding."}}
 	}
 	var wrong []client.FieldError
 	known := 0
@@ -32,15 +33,16 @@ func checkQuery(op *huma.Operation, u *url.URL) []client.FieldError {
 		}
 		known++
 		if m := checkParam(p.Schema, given); m != "" {
-			wrong = append(wrong, client.FieldError{Field: p.Name, Message: m})
+			wrong = append(wrong, misfit(p.Name, m))
 		}
 	}
 	if known == len(values) {
 		return wrong
 	}
+	const unknown = "The query parameter %.100q is unknown. Check its spelling, or leave it out."
 	for name := range values {
 		if !declares(op, name) {
-			wrong = append(wrong, client.FieldError{Field: name, Message: "is not a known query parameter"})
+			wrong = append(wrong, client.FieldError{Field: name, Message: fmt.Sprintf(unknown, name)})
 		}
 	}
 	return wrong
@@ -125,7 +127,7 @@ func TimeRange(from, to time.Time) (fromMS, toMS int64, err error) {
 		toMS = to.UnixMilli()
 	}
 	if !from.IsZero() && !to.IsZero() && !to.After(from) {
-		return 0, 0, InvalidField("to", "must be after from")
+		return 0, 0, InvalidField("to", "The end date must be after the start date.")
 	}
 	return fromMS, toMS, nil
 }

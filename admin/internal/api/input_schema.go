@@ -39,7 +39,7 @@ var typedField = regexp.MustCompile(`(^|\.)(name|account_name|reason|text|unit|v
 // and ignored, so that an answer can be sent back.
 func checkDocument(registry huma.Registry, s *huma.Schema, body []byte) []client.FieldError {
 	if !utf8.Valid(body) {
-		return []client.FieldError{{Field: "body", Message: "is not valid UTF-8"}}
+		return []client.FieldError{misfit("", "is not valid UTF-8")}
 	}
 	c := checker{registry: registry, dec: json.NewDecoder(bytes.NewReader(body))}
 	c.dec.UseNumber()
@@ -56,7 +56,7 @@ func checkDocument(registry huma.Registry, s *huma.Schema, body []byte) []client
 		err = errHalfSurrogate
 	}
 	if err != nil {
-		return []client.FieldError{{Field: "body", Message: malformed(err, c.dec.InputOffset())}}
+		return []client.FieldError{misfit("", malformed(err, c.dec.InputOffset()))}
 	}
 	return c.fields
 }
@@ -96,10 +96,24 @@ func (c *checker) wrong(path, format string, args ...any) {
 	if len(c.fields) > maxFieldErrors {
 		return
 	}
+	c.fields = append(c.fields, misfit(path, fmt.Sprintf(format, args...)))
+}
+
+// fieldInPath splits a path into the field's name within the innermost list's item, and an index after it.
+var fieldInPath = regexp.MustCompile(`(?s)^(?:.*\]\.)?(.*?)(?:\[(\d{1,9})\])?$`)
+
+// misfit writes the error of a field or a query parameter that does not fit its schema. The checks of a schema know no
+// names, so they return a predicate such as "must be a whole number". The path of the body itself is empty.
+func misfit(path, predicate string) client.FieldError {
 	if path == "" {
-		path = "body"
+		return client.FieldError{Field: "body", Message: "The request's body " + predicate + "."}
 	}
-	c.fields = append(c.fields, client.FieldError{Field: path, Message: fmt.Sprintf(format, args...)})
+	parts := fieldInPath.FindStringSubmatch(path)
+	subject := fmt.Sprintf("The field %.100q", parts[1])
+	if index, err := strconv.Atoi(parts[2]); err == nil {
+		subject = fmt.Sprintf("Item %d of the field %.100q", index+1, parts[1])
+	}
+	return client.FieldError{Field: path, Message: subject + " " + predicate + "."}
 }
 
 // value checks the next value. A nil schema accepts anything.
@@ -135,7 +149,7 @@ func (c *checker) token(s *huma.Schema, tok json.Token, path string, depth int) 
 			c.wrong(path, "%s", m)
 		}
 		if text, _ := tok.(string); !s.ReadOnly && bidi.Strip(text) != text && typedField.MatchString(path) {
-			c.wrong(path, "has a character that overrides the direction of text (U+202A to U+202E, or U+2066 to U+2069); remove it")
+			c.wrong(path, "has a character that overrides the direction of text (U+202A to U+202E, or U+2066 to U+2069). Remove it")
 		}
 	}
 	return nil
@@ -223,9 +237,9 @@ func (c *checker) required(s *huma.Schema) string {
 	}
 	switch {
 	case len(s.Enum) > 0:
-		return "is required: " + choices(s)
+		return "is required, and must be " + choices(s)
 	case s.Description != "":
-		return "is required: " + s.Description
+		return "is required: " + strings.TrimSuffix(s.Description, ".")
 	}
 	return "is required"
 }
@@ -244,7 +258,7 @@ func (c *checker) property(s *huma.Schema, key, at string, depth int) error {
 		if more, ok := s.AdditionalProperties.(*huma.Schema); ok {
 			return c.token(more, tok, at, depth+1)
 		}
-		c.wrong(at, "is not a known field")
+		c.wrong(at, "is unknown. Check its spelling, or leave it out")
 		return c.token(nil, tok, at, depth+1)
 	}
 	if tok == nil && !slices.Contains(s.Required, key) {
@@ -285,6 +299,8 @@ func (c *checker) array(s *huma.Schema, path string, depth int) error {
 	}
 	switch {
 	case s == nil:
+	case s.MinItems != nil && *s.MinItems == 1 && n == 0:
+		c.wrong(path, "must not be empty")
 	case s.MinItems != nil && n < *s.MinItems:
 		c.wrong(path, "must have at least %d items", *s.MinItems)
 	case s.MaxItems != nil && n > *s.MaxItems:

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -134,9 +135,30 @@ func (a *API) EntityOf(account, id string) string {
 	return account
 }
 
-// MayNot is the problem of a caller who lacks a permission for an entity.
-func MayNot(needs people.Permission, entity string) error {
-	return Forbidden("this needs %s for %q, and none of your roles grants it there; bursar member explain shows which role would, and where", needs, Shown(entity))
+// askForRole ends the refusal of a caller who lacks a permission.
+const askForRole = "Ask an admin for a role that allows this."
+
+// MayNot is the problem of a caller who lacks a permission for an entity, a key or a budget.
+func MayNot(needs people.Permission, id string) error {
+	switch {
+	case id == "":
+		return lacks(needs)
+	case strings.HasPrefix(id, "asg_"):
+		return Forbidden("You need the permission to %s in the team or customer that has this budget. %s", needs.Words(), askForRole)
+	case strings.HasPrefix(id, "key_"):
+		return Forbidden("You need the permission to %s in the team or customer that has this key. %s", needs.Words(), askForRole)
+	}
+	return Forbidden("You need the permission to %s in %s. %s", needs.Words(), message.Entity(Shown(id)), askForRole)
+}
+
+// MayNotUsePolicy is the problem of a caller who lacks a permission for a policy, which need not exist.
+func MayNotUsePolicy(needs people.Permission, id string) error {
+	return Forbidden("You need the permission to %s where the policy %s belongs. %s", needs.Words(), message.Policy(Shown(id)), askForRole)
+}
+
+// lacks is the problem of a caller who has a permission nowhere in the account.
+func lacks(needs people.Permission) error {
+	return Forbidden("You need the permission to %s. %s", needs.Words(), askForRole)
 }
 
 // judgeFilter judges a read that a filter limits to a part of the account. A caller who names no part and
@@ -166,13 +188,13 @@ func (a *API) judgeFilter(rights *people.Rights, rt *Route, r *http.Request, nam
 		}
 	})
 	if len(places) == 0 && rt.Mine {
-		return Forbidden("this needs %s, and none of your roles grants it; for your own calls, give your email as member", rt.Needs)
+		return Forbidden("You need the permission to %s. Filter by your own email address as the member, or ask an admin for a role that allows this.", rt.Needs.Words())
 	}
 	if len(places) == 0 {
-		return Forbidden("this needs %s, and none of your roles grants it", rt.Needs)
+		return lacks(rt.Needs)
 	}
 	if len(places) > 1 {
-		return Forbidden("you may read this for parts of the account only; name one with ?%s=: %s", names[0], strings.Join(places, ", "))
+		return Forbidden("You may see this only for parts of the account. Set the filter %q to one of these: %s.", names[0], strings.Join(places, ", "))
 	}
 	query.Set(names[0], places[0])
 	return nil
@@ -244,7 +266,7 @@ func (a *API) AllowOwner(ctx context.Context, account string) (err error) {
 	if who := Caller(ctx); who.token == nil { // the guard has judged a token's role
 		a.machine.View(func(v *fsm.View) {
 			if !people.Of(v).Rules(v, who.In(account)) {
-				err = Forbidden("this can remove roles from every member, so it needs an owner's permissions")
+				err = Forbidden("Only an owner can do this, because it can remove roles from every member. Ask an owner.")
 			}
 		})
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // WritesPoliciesAt reports whether rights have policy:write at one of some entities.
@@ -36,11 +37,11 @@ func MayUnbind(v *fsm.View, rights *people.Rights, policy, entity string) error 
 		return nil
 	}
 	if IsVendorsPlan(v, rights, access.Of(v).Policy(rights.Account, policy)) {
-		return Forbidden("plan %q of %q is your vendor's, so this view cannot change or leave it; ask them", policy, entity)
+		return Forbidden("The plan %s of %s is your vendor's, so you cannot change or leave it here. Ask your vendor.", message.Policy(policy), message.Entity(entity))
 	}
 	chain := access.Chain(v, rights.Account, entity)
 	if from := chain[b.Rank(chain):]; !WritesPoliciesAt(v, rights, from) {
-		return Forbidden("policy %q was bound to %q from above; changing or unbinding it needs policy:write at %q or higher", policy, entity, from[0])
+		return Forbidden("The policy %s was applied to %s from above. To change or remove it, you need the permission to change policies in %s. Ask an admin there.", message.Policy(policy), message.Entity(entity), message.Entity(from[0]))
 	}
 	return nil
 }
@@ -58,7 +59,7 @@ func MayLeave(v *fsm.View, rights *people.Rights, from, to string) error {
 				return found && MayUnbind(v, rights, b.Policy, id) != nil
 			})
 			if !alsoThere && MayUnbind(v, rights, b.Policy, entity) != nil {
-				return Forbidden("policy %q was bound to %q from above, and would no longer apply after this move; ask an admin above it", b.Policy, entity)
+				return Forbidden("The policy %s was applied to %s from above, and would no longer apply after this move. Ask an admin above to make the move.", message.Policy(b.Policy), message.Entity(entity))
 			}
 		}
 	}

@@ -37,9 +37,9 @@ func (rt *Route) admit(v *fsm.View, who *Identity, account string) error {
 	case who.Confined() != nil:
 		return who.Confined()
 	case rt.Writes() && role != fsm.RoleAdmin && role != fsm.RoleRoot:
-		return Forbidden("role %s may not change anything", role)
+		return wrongToken("An access token with the role %s cannot change anything. Use a token with the role admin.", role)
 	case rt.Reach == OfAll && who.Bound() != "":
-		return Forbidden("a token of one account may not reach the whole cluster")
+		return wrongToken("This concerns the whole cluster, but your access token is for one account. Use a token that covers all accounts.")
 	case rt.Reach == OfAccount && who.In(account) == nil:
 		return NoAccount(account)
 	}
@@ -65,7 +65,7 @@ func (rt *Route) admitOther(v *fsm.View, who *Identity, account string) error {
 			who.MarkJudged()
 			return nil
 		}
-		return Forbidden("this is for cluster operators: it needs an access token that covers all accounts")
+		return Forbidden("Only the cluster's operators can do this. Ask one, or use an access token that covers all accounts.")
 	case OfAny:
 		return nil
 	}
@@ -79,9 +79,9 @@ func (rt *Route) admitOther(v *fsm.View, who *Identity, account string) error {
 		roles := *rights
 		roles.Only = nil
 		if who.PersonalToken() != nil && HoldsSomewhere(v, &roles, rt.Needs) {
-			return Forbidden("this needs %s, which your roles give, but this token lacks; create another with bursar me token create", rt.Needs)
+			return Forbidden("Your roles allow you to %s, but this personal token does not. Create a token with that permission.", rt.Needs.Words())
 		}
-		return Forbidden("this needs %s, which none of your roles gives in account %q", rt.Needs, account)
+		return lacks(rt.Needs)
 	}
 	return nil
 }
@@ -108,9 +108,14 @@ func HoldsSomewhere(v *fsm.View, r *people.Rights, p people.Permission) bool {
 	return len(people.Of(v).Places(v, r, p)) > 0
 }
 
+// wrongToken is the problem of an access token whose role or reach does not allow a route.
+func wrongToken(format string, args ...any) *Problem {
+	return Forbidden(format, args...).WithReason("token_role")
+}
+
 var (
-	errServiceToken = Forbidden("a service token is for the data plane")
-	errBackupToken  = Forbidden("a backup token only takes backups")
+	errServiceToken = wrongToken("A service token can only check calls and record usage. Sign in, or use an admin or auditor token.")
+	errBackupToken  = wrongToken("A backup token can only take backups. Sign in, or use an admin or auditor token.")
 )
 
 // AccountFilter limits a route's filter by account to what the caller covers and may read there.
@@ -125,7 +130,7 @@ func (a *API) AccountFilter(ctx context.Context, account string, needs people.Pe
 	case account == "" && len(who.rights) == 0:
 		return "", who.NoAccess("")
 	case account == "":
-		return "", InvalidField("account", "is required, because you belong to several accounts")
+		return "", InvalidField("account", "You belong to several accounts. Choose one.")
 	case who.In(account) == nil:
 		return "", who.NoAccess(account)
 	}

@@ -89,7 +89,7 @@ func (s *Screen) HidesBudget(a *fsm.Assignment) bool {
 // AllowUsage refuses a caller who may know present balances, but no earlier usage.
 func (s *Screen) AllowUsage() error {
 	if s != nil && !s.usage {
-		return Forbidden("this shows usage, so an embedded view needs usage:read for it")
+		return Forbidden("This embedded view does not have the permission to see sums of usage. Ask your vendor for access.")
 	}
 	return nil
 }
@@ -123,27 +123,27 @@ func (a *API) screenRequest(who *Identity, rt *Route, query url.Values, body []b
 	}
 	doc := decodeAny(body)
 	if s.HidesCosts() && namesProviders(query, doc) {
-		return Forbidden("providers are the vendor's, so this view can neither name nor limit them")
+		return Forbidden("Your vendor manages the providers, so you cannot choose or limit them here. Leave the provider out.")
 	}
 	if rt.isOfSums() || slices.Contains(usageRoutes, rt.ID) {
 		return s.AllowUsage()
 	}
 	if !s.opens(rt) {
-		return Forbidden("this can show costs, so an embedded view needs ledger:read for it, and usd among any capabilities that it names")
+		return Forbidden("This can show costs, so an embedded view needs the permission to see calls and costs, with dollars among its metrics. Ask your vendor for access.")
 	}
 	ids := []string{who.target}
 	eachText(doc, "assignment", func(id string) { ids = append(ids, id) })
 	for _, id := range ids {
 		if id != "" && s.HidesBudget(a.budgetOf(who.account, id)) {
-			return NotFound("no %q in account %q", Shown(id), who.account)
+			return NotFound("There is no budget %q.", Shown(id))
 		}
 	}
 	var err error
 	eachText(doc, "capability", func(id string) {
 		if s.Hides(id) && who.key != nil {
-			err = Forbidden("this key pays in credits, so it cannot name usd; use a capability of its balance")
+			err = Forbidden("This key pays in credits, so it cannot use dollars as a metric. Use a metric of its balance.")
 		} else if s.Hides(id) {
-			err = Forbidden("the token of this embedded view does not name the capability %q", Shown(id))
+			err = Forbidden("The metric %q is not available in this embedded view. Choose another metric.", Shown(id))
 		}
 	})
 	return err

@@ -38,7 +38,7 @@ func (a *API) judgeSums(who *Identity, rights *people.Rights, rt Route, query ur
 	if who.screen.HidesCosts() {
 		for _, by := range groups {
 			if _, isMetadata := fsm.Dimension(by).Metadata(); isMetadata {
-				return Forbidden("sums by %s show the vendor's own settings, so an embedded view needs ledger:read for them", Shown(by))
+				return Forbidden("Grouping by %q would show your vendor's settings, so this view needs the permission to see calls and costs. Group by something else.", Shown(by))
 			}
 		}
 		creator := *rights
@@ -50,7 +50,7 @@ func (a *API) judgeSums(who *Identity, rights *people.Rights, rt Route, query ur
 	a.machine.View(func(v *fsm.View) {
 		isPersonal := func(by string) bool { return groupsByPerson(v, rights.Account, by, query.Get("entity_type")) }
 		if slices.ContainsFunc(groups, isPersonal) || filtersByPerson(v, rights.Account, query) {
-			err = Forbidden("sums of a person, a key or a session need ledger:read; group by model, or by a level such as team")
+			err = Forbidden("To see the usage of one person, key or session, you need the permission to see calls and costs. Group by model or team instead.")
 		}
 	})
 	return err

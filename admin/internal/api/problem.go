@@ -213,29 +213,37 @@ func ProblemOf(err error) *Problem {
 	if e, ok := errors.AsType[*fsm.Error](err); ok {
 		return problemOfRejection(e)
 	}
-	p := NewProblem(http.StatusInternalServerError, codeInternal, "the request could not be completed; the node's log says why")
+	p := internalProblem()
 	switch lost, sealed := errors.AsType[*segment.UnavailableError](err); {
 	case sealed: // the cause names nodes and locations, which are not the account's to know
-		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "%s cannot be read: this node cannot get segment %s; its log says why", lost.File.Content(), lost.File.Name())
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "This node cannot read %s, because the ledger segment %s is unavailable. Retry, or ask your operator to check the node's log.", lost.File.Content(), lost.File.Name())
 	case errors.As(err, new(*report.EngineError)):
-		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "this query needs ClickHouse, which has not answered it; the node's log says why")
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "This report needs ClickHouse, which did not respond. Retry, or ask your operator to check the node's log.")
 	case errors.Is(err, vault.ErrDiscarded):
-		p = Conflict("this needs a stored secret that was discarded when the cluster was restored: an administrator must enter it again")
+		p = Conflict("This needs a stored secret that was discarded when the cluster was restored. Ask an admin to enter it again.")
 	case errors.Is(err, ErrNotAllSaid): // only reads return it
-		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "%v", ErrNotAllSaid)
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "A node has not reported its reservations, so the balances are not known yet. Retry in a few seconds.")
 	case errors.Is(err, enforcer.ErrUnknownOutcome):
-		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "the outcome of the write is unknown: it may still take effect; read before repeating it")
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "The cluster did not confirm this change, so it may or may not take effect. Check before you repeat it.")
 	case errors.Is(err, enforcer.ErrNoLeader), errors.Is(err, cluster.ErrNotLeader):
-		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "the cluster has no leader this node can reach")
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "The cluster has no leader that this node can reach. Retry in a few seconds. If this continues, check that most nodes are running.")
+		p.Reason = "no_leader"
 	case errors.Is(err, enforcer.ErrUnreachable):
-		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "the node that handles this request cannot be reached")
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "The node that handles this request cannot be reached. Retry in a few seconds.")
+		p.Reason = "unreachable"
 	case errors.Is(err, cluster.ErrStopped):
-		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "this node is stopping")
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "This node is stopping. Retry in a few seconds, or use another node.")
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "the cluster did not respond in time")
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "The cluster did not respond in time. Retry in a few seconds.")
+		p.Reason = "timeout"
 	}
 	p.cause = err
 	return p
+}
+
+// internalProblem is the problem of a fault of ours, which it does not describe.
+func internalProblem() *Problem {
+	return NewProblem(http.StatusInternalServerError, codeInternal, "The request failed because of an internal error. Retry, or ask your operator to check the node's log.")
 }
 
 // problemOfRejection maps a rejection by the state machine.
@@ -254,7 +262,7 @@ func problemOfRejection(e *fsm.Error) *Problem {
 	case fsm.CodeTooLarge:
 		p = NewProblem(http.StatusRequestEntityTooLarge, codeTooLarge, "%s", text)
 	default: // fsm.CodeCorrupt: the state machine could not read what we sent
-		p = NewProblem(http.StatusInternalServerError, codeInternal, "the request could not be completed; the node's log says why")
+		p = internalProblem()
 	}
 	for _, f := range e.Fields[:min(len(e.Fields), maxFieldErrors)] {
 		p.Errors = append(p.Errors, client.FieldError{Field: Shown(f.Field), Message: Shown(f.Message)})
@@ -268,11 +276,26 @@ func problemOfRejection(e *fsm.Error) *Problem {
 // GoneAgain is the problem of a write that took effect, and that somebody else undid before it
 // could be read back.
 func GoneAgain(kind, id string) error {
-	return Conflict("%s %q was written, and deleted by another request since", kind, id)
+	return Conflict("The %s %q was saved, but another request has deleted it since. Create it again if you need it.", kind, id)
 }
 
 // NoEntity is the problem of an entity that does not exist.
-func NoEntity(account, id string) error { return NotFound("no entity %q in account %q", id, account) }
+func NoEntity(account, id string) error {
+	return NotFound("There is no team, customer or key %q in %s.", id, message.Account(account))
+}
 
 // NoAccount is the problem of an account that does not exist, or that the caller does not cover.
-func NoAccount(id string) error { return NotFound("no account %q", id) }
+func NoAccount(id string) error { return NotFound("There is no account %q.", id) }
+
+// NoKey is the problem of an API key that does not exist.
+func NoKey(id string) error { return NotFound("There is no key %q.", id).WithReason("key_unknown") }
+
+// BadCursor is the problem of a list's parameter after that no page of the list has returned.
+func BadCursor() *Problem {
+	return InvalidField("after", `The value of "after" is not a cursor of this list. Start again from the first page.`)
+}
+
+// noPath is the problem of a path that no route has.
+func noPath(path string) *Problem {
+	return NotFound("The API has no path %q.", path).WithReason("path_unknown")
+}

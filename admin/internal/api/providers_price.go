@@ -8,7 +8,6 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/price"
-	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/seller"
 )
 
@@ -28,10 +27,9 @@ func (h *API) AskForPrice(p client.Provider) string {
 			return ""
 		}
 	}
-	until := "a hard budget refuses its calls"
+	until := "a hard limit refuses its calls"
 	if !*p.OwnPrices {
-		until = "a model with a vendor's name is charged that vendor's price, and a hard budget refuses the others"
+		until = "a model with a vendor's name is charged that vendor's price, and a hard limit refuses the others"
 	}
-	return fmt.Sprintf("%s, which an operator sets: `%s`, or what it costs you. Until then %s.",
-		seller.NeedsPrice, input.Command("prices set %s --in 0 --out 0", prefix+"/*"), until)
+	return fmt.Sprintf("%s. Ask an operator to set the price of %s/* to 0, or to what it costs you. Until then, %s.", seller.NeedsPrice, prefix, until)
 }

@@ -34,7 +34,7 @@ func SeqAfter(after string) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(after, 10, 64)
 	if err != nil || n == 0 {
-		return 0, InvalidField("after", "is not a cursor of this list")
+		return 0, BadCursor()
 	}
 	return n, nil
 }

@@ -24,7 +24,7 @@ func (a *API) StreamPages(name, contentType string, index uint64, open func(w io
 	select {
 	case a.streams <- struct{}{}:
 	default:
-		return nil, NewProblem(http.StatusTooManyRequests, CodeOverloaded, "this node is already sending %d long lists", maxStreams)
+		return nil, NewProblem(http.StatusTooManyRequests, CodeOverloaded, "This node is already sending %d downloads, which is its limit. Retry when one has finished.", maxStreams)
 	}
 	return NewStream(func(w http.ResponseWriter, r *http.Request) {
 		defer func() { <-a.streams }()

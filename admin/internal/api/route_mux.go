@@ -38,7 +38,7 @@ func (m router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	if !clean {
-		NotFound("there is nothing at %s", r.URL.Path).Write(w)
+		noPath(r.URL.Path).Write(w)
 		return
 	}
 	probe := refusal{header: http.Header{}}
@@ -46,10 +46,10 @@ func (m router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if probe.status == http.StatusMethodNotAllowed {
 		allow := probe.header.Get("Allow")
 		w.Header().Set("Allow", allow)
-		NewProblem(http.StatusMethodNotAllowed, codeMethod, "%s is not defined here; allowed: %s", r.Method, allow).Write(w)
+		NewProblem(http.StatusMethodNotAllowed, codeMethod, "This path does not accept the method %s. It accepts %s.", r.Method, allow).Write(w)
 		return
 	}
-	NotFound("there is nothing at %s", r.URL.Path).Write(w)
+	noPath(r.URL.Path).Write(w)
 }
 
 // refusal records what the mux would have answered.

@@ -182,7 +182,7 @@ func (in *inputs) read(r *http.Request, body []byte) (any, error) {
 			continue
 		}
 		if err := setParam(made.Elem().FieldByIndex(p.at), text); err != nil {
-			return nil, InvalidField(p.name, "is %.64q, which is malformed or out of range", text)
+			return nil, InvalidField(p.name, "The parameter %q cannot be %.64q, which is malformed or out of range.", p.name, text)
 		}
 	}
 	if in.raw != nil {
@@ -192,7 +192,7 @@ func (in *inputs) read(r *http.Request, body []byte) (any, error) {
 		made.Elem().FieldByIndex(in.body).SetBytes(body)
 	} else if in.body != nil {
 		if err := json.Unmarshal(body, made.Elem().FieldByIndex(in.body).Addr().Interface()); err != nil {
-			return nil, InvalidField("body", "cannot be read: %v", input.Explain(err))
+			return nil, InvalidField("body", "The request's body cannot be read: %v.", input.Explain(err))
 		}
 	}
 	boundTimes(made)

@@ -77,7 +77,7 @@ func (a *API) harden(next http.Handler) http.Handler {
 			case places <- struct{}{}:
 				defer func() { <-places }()
 			default:
-				NewProblem(http.StatusTooManyRequests, CodeOverloaded, "this node is already handling %d requests", maxRequests).Write(w)
+				NewProblem(http.StatusTooManyRequests, CodeOverloaded, "This node is already handling %d requests, which is its limit. Retry in a few seconds.", maxRequests).Write(w)
 				return
 			}
 		}
@@ -99,7 +99,7 @@ func (a *API) finish(w *answerWriter, r *http.Request, began time.Time) {
 	if p != nil && p != http.ErrAbortHandler {
 		log.Error("handler panicked", "panic", p, "stack", string(debug.Stack()))
 		if w.status == 0 {
-			NewProblem(http.StatusInternalServerError, codeInternal, "the request could not be completed; the node's log says why").Write(w)
+			internalProblem().Write(w)
 			p = nil
 		} else {
 			p = http.ErrAbortHandler

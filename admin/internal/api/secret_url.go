@@ -69,7 +69,7 @@ func KeepURL(given *string, stored string) error {
 		return nil
 	}
 	if *given != stored && *given != secreturl.Mask(stored) {
-		return InvalidField("url", "ends with %s, and is not the mask of a stored URL; give the whole address", secreturl.Ellipsis)
+		return InvalidField("url", "The URL ends with \"%s\", so a part of it is hidden. Enter the whole URL.", secreturl.Ellipsis)
 	}
 	*given = stored
 	return nil

@@ -88,7 +88,7 @@ func (v *Vault) Open(secret []byte, account, field string) (string, error) {
 func (a *API) Seal(ctx context.Context, secret, account, field string) ([]byte, error) {
 	if !a.vault.HasMasterKey() {
 		return nil, StartedWithout("master-key-file",
-			"this node has no master key to encrypt the secret with: start it with --master-key-file, or use a node that has one")
+			"This node has no master key to encrypt the secret with. Ask your operator to start it with --master-key-file, or use a node that has one.")
 	}
 	k, _, err := a.vault.open()
 	if err == nil && k == nil {
@@ -132,7 +132,7 @@ func (a *API) newKeyset(ctx context.Context, now *vault.Keyset, version uint64) 
 // RotateKeyset gives the cluster another key to encrypt secrets with. Stored secrets stay readable.
 func (a *API) RotateKeyset(ctx context.Context) error {
 	if !a.vault.HasMasterKey() {
-		return StartedWithout("master-key-file", "this node has no master key: use a node that has one")
+		return StartedWithout("master-key-file", "This node has no master key. Use a node that has one.")
 	}
 	k, version, err := a.vault.open()
 	if err == nil {

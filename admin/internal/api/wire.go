@@ -74,7 +74,7 @@ func DomainPrice(field string, text json.Number) (plan.Price, error) {
 	price, ok := plan.ParsePrice(text)
 	if !ok {
 		most := plan.Price{Millionths: plan.MaxPrice, Known: true}.Number()
-		return price, InvalidField(field, "is %s; use 0 to %s with at most %d decimals, such as 24.99", Shown(string(text)), most, plan.PriceDecimals)
+		return price, InvalidField(field, "%q is not a valid price. Enter 0 to %s with at most %d decimals, such as 24.99.", Shown(string(text)), most, plan.PriceDecimals)
 	}
 	return price, nil
 }

@@ -2,10 +2,12 @@ package api
 
 import (
 	"cmp"
+	"context"
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // ScopeOf returns what compares and words the settings of an account, or of the cluster. It calls entities by their ids,
@@ -33,4 +35,11 @@ func (a *API) ScopeOf(account string) change.Scope {
 // ShownWords bounds the texts of a change, which users have chosen.
 func ShownWords(w client.ChangeWords) client.ChangeWords {
 	return client.ChangeWords{Setting: Shown(w.Setting), From: Shown(w.From), To: Shown(w.To)}
+}
+
+// WordsIn is API.Words for a message that is written inside a View, such as a warning. It does not name a message.Budget.
+func WordsIn(ctx context.Context, v *fsm.View, account, format string, args ...any) string {
+	namer := NewNamer(ctx, v, account)
+	words := func(part message.Part) string { return cmp.Or(namer.words(part, nil), part.Words) }
+	return Shown(message.New(format, args...).Render(words))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 func (h *Handlers) assignmentRoutes() {
@@ -75,7 +76,7 @@ func (h *Handlers) putAssignments(ctx context.Context, in *putAssignmentsInput) 
 	for i := range in.Body.Assignments {
 		x := &in.Body.Assignments[i]
 		if x.Policy != "" { // only a list that is sent back has one; writing it would make a second budget beside the policy's
-			return nil, api.InvalidField(fmt.Sprintf("assignments[%d].policy", i), "is %q: change the policy, or omit the field to create a separate budget", x.Policy)
+			return nil, api.InvalidField(fmt.Sprintf("assignments[%d].policy", i), "This budget comes from the policy %s. Change that policy, or leave the field \"policy\" out to create a separate budget.", message.Policy(x.Policy))
 		}
 		put.Items[i] = fsm.AssignmentPut{
 			Assignment: DomainAssignment(in.Account, "asg_"+ulid.Make().String(), x),
@@ -124,7 +125,7 @@ func (h *Handlers) putAssignments(ctx context.Context, in *putAssignmentsInput) 
 			want := &put.Items[i].Assignment
 			x := budgets.find(want)
 			if x == nil {
-				return api.GoneAgain("the budget of "+want.Capability+" to", want.Entity)
+				return api.GoneAgain("budget of", want.Entity)
 			}
 			out.Body.Assignments[i] = wireAssignment(x)
 			out.Body.Assignments[i].Warnings = overruledWarnings(ctx, budgets, x, x.Limit)

@@ -2,12 +2,12 @@ package budgets
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Every budget of a call applies, so a limit of 50 beside a plan's 20 allows nothing more. The write succeeds, because the
@@ -35,8 +35,8 @@ func overruledWarnings(ctx context.Context, budgets *budgetIndex, a *fsm.Assignm
 			isLower := a.Unlimited || lower < limit
 			isComparable := o.StopsAllByDefault(lower) || plan.SameLength(cadence, a.Cadence)
 			if isLower && isComparable {
-				const format = "limit: the lower limit of %q%s, %s, still applies; to allow more, change or raise that one"
-				return []string{fmt.Sprintf(format, e.ID, origin, v.Amount(a.Capability, lower))}
+				const format = "%s has a lower limit of %s%s, which still applies. To allow more, change or raise that limit."
+				return []string{api.WordsIn(ctx, v, a.Account, format, message.Entity(e.ID), v.Amount(a.Capability, lower), origin)}
 			}
 		}
 	}
@@ -44,17 +44,19 @@ func overruledWarnings(ctx context.Context, budgets *budgetIndex, a *fsm.Assignm
 }
 
 // periodLimit returns what a budget allows in its present period, how long its periods are, and words for who has made it.
-func periodLimit(v *fsm.View, a *fsm.Assignment) (limit int64, cadence fsm.Cadence, origin string) {
+func periodLimit(v *fsm.View, a *fsm.Assignment) (limit int64, cadence fsm.Cadence, origin *message.Text) {
 	start, _ := v.Period(a.Cadence, api.Now())
 	b := v.UpcomingBudget(a, start).WithCreditsAt(v.ZoneRules(), api.Now())
 	if s, isOpen := b.Credits.PlanStanding(b.Used); isOpen {
-		return s.Used + b.Left(), s.Cadence, " from its plan's credits"
+		return s.Used + b.Left(), s.Cadence, message.New(" from its plan's credits")
 	}
 	switch {
 	case a.Policy != "":
-		origin = fmt.Sprintf(" from the plan or policy %q", a.Policy)
+		origin = message.New(" from the plan or policy %s", message.Policy(a.Policy))
 	case a.Default != "":
-		origin = fmt.Sprintf(" from the default %q", a.Default)
+		origin = message.New(" from the default %q", a.Default)
+	default:
+		origin = message.New("")
 	}
 	return b.Limit, a.Cadence, origin
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -30,7 +31,7 @@ func (h *Handlers) allocateFromPools(ctx context.Context, put *fsm.PutAssignment
 			asksForMore := was == nil || was.Mode != fsm.Allocated || x.Unlimited || x.Limit > was.Limit
 			switch {
 			case pool == nil && asksForMore:
-				err = api.Forbidden("this view has no budget of %s above %q to allocate from; use mode cap", x.Capability, x.Entity)
+				err = api.Forbidden("Nothing above %s in this view has a budget in %s to allocate from. Set a plain limit instead.", message.Entity(x.Entity), message.Metric(x.Capability))
 			case pool != nil && !prepaid(v, pool):
 				x.Cadence = pool.Cadence
 			}

@@ -3,10 +3,8 @@ package budgets
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
@@ -16,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/plan"
 	"github.com/bursar-dev/bursar/fsm/request"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 func (h *Handlers) creditRoutes() {
@@ -56,7 +55,7 @@ type creditGrantInput struct {
 // sameID refuses a body that has another id than its path.
 func sameID(inBody, inPath string) error {
 	if inBody != "" && inBody != inPath {
-		return api.InvalidField("id", "is %q, but the path has %q; leave it out", api.Shown(inBody), api.Shown(inPath))
+		return api.InvalidField("id", "The body has the ID %q, but the path has %q. Leave the ID out of the body.", api.Shown(inBody), api.Shown(inPath))
 	}
 	return nil
 }
@@ -95,28 +94,28 @@ func (h *Handlers) putCreditGrant(ctx context.Context, in *putCreditGrantInput) 
 		return nil, err
 	}
 	h.Machine().View(func(v *fsm.View) {
-		warnings := RepeatWarnings(v.RepeatGapOf(budget.Num, grant.AsOf, out.Body.CreatedAt.UnixMilli()))
+		warnings := RepeatWarnings(ctx, v, in.Account, v.RepeatGapOf(budget.Num, grant.AsOf, out.Body.CreatedAt.UnixMilli()))
 		if budget.Subject == "" {
-			warnings = append(warnings, CreditCapWarnings(v, in.Account, budget.Entity, budget.Capability)...)
+			warnings = append(warnings, CreditCapWarnings(ctx, v, in.Account, budget.Entity, budget.Capability)...)
 		}
-		out.Body.Warning = strings.Join(warnings, ". ")
+		out.Body.Warning = strings.Join(warnings, " ")
 	})
 	return out, nil
 }
 
 // RepeatRemedy ends a warning about a plan or a grant that is repeated after a restore.
 const RepeatRemedy = "Calls that were paid for may be invoiced as overage, and the balance may differ. " +
-	"`bursar cluster resume-periods --balances` gives back what is missing; " +
-	"compare this customer's closed periods with your invoices before you bill them"
+	"Ask your operator to compare the balances from before the restore, which gives back what is missing. " +
+	"Check this customer's closed periods against your invoices before you bill them."
 
 // RepeatWarnings says so if a write that is repeated after a restore does not count as it first did.
-func RepeatWarnings(gap fsm.RepeatGap) []string {
-	from := time.UnixMilli(gap.CountsFrom).UTC().Format(time.RFC3339)
+func RepeatWarnings(ctx context.Context, v *fsm.View, account string, gap fsm.RepeatGap) []string {
+	from := message.Time(gap.CountsFrom)
 	switch {
 	case gap.IsLate:
-		return []string{fmt.Sprintf("as_of: after the restore, this write counts only from %s. %s", from, RepeatRemedy)}
+		return []string{api.WordsIn(ctx, v, account, "Because of the restore, this change counts only from %s. %s", from, RepeatRemedy)}
 	case gap.HasUndatedCalls:
-		return []string{fmt.Sprintf("as_of: this write counts from %s, but some later calls may count as made before it. %s", from, RepeatRemedy)}
+		return []string{api.WordsIn(ctx, v, account, "This change counts from %s, but some later calls may count as made before it. %s", from, RepeatRemedy)}
 	}
 	return nil
 }
@@ -128,20 +127,20 @@ func (h *Handlers) checkChangesNoLimit(ctx context.Context, budget *fsm.Assignme
 		return nil
 	}
 	if g.Renews != nil {
-		return api.Forbidden("a grant that renews needs assignment:write; with credit:grant, leave renews out")
+		return api.Forbidden("To give credits that renew, you need the permission to change budgets. Give them once, or ask an owner.")
 	}
 	if price, _ := plan.ParsePrice(g.Price); price.Millionths > 0 { // the caller refuses one that cannot be read
-		return api.Forbidden("a grant with a price is a sale, and needs assignment:write; with credit:grant, leave price out")
+		return api.Forbidden("Credits with a price are a sale, for which you need the permission to change budgets. Leave the price out, or ask an owner.")
 	}
 	g.Price = cmp.Or(g.Price, "0")
 	h.Machine().View(func(v *fsm.View) {
 		if !v.IsForCredits(budget) {
-			err = api.Forbidden("budget %q is a limit, and raising it needs assignment:write; grant to a prepaid balance", budget.ID)
+			err = api.Forbidden("%s is a limit, and to raise it you need the permission to change budgets. Give the credits to a prepaid balance instead.", message.Budget(budget.ID))
 			return
 		}
 		giver := people.Of(v).Member(budget.Account, api.Caller(ctx).By(budget.Account).ID)
 		if giver != nil && request.SpendsFrom(v, giver, budget) {
-			err = api.Forbidden("your own calls draw on budget %q, and credit:grant gives nothing to yourself; ask an owner", budget.ID)
+			err = api.Forbidden("You cannot give credits to %s, because your own calls spend from it. Ask an owner.", message.Budget(budget.ID))
 		}
 	})
 	return err
@@ -149,23 +148,30 @@ func (h *Handlers) checkChangesNoLimit(ctx context.Context, budget *fsm.Assignme
 
 // CreditCapWarnings names the budgets that may keep an entity from spending its credits: those of policies and, beside
 // a plan, all of the plan's length. One of another length is meant as a cap.
-func CreditCapWarnings(v *fsm.View, account, entity, capability string) (warnings []string) {
-	const caps = "%s %q limits %q to %s in each period, whatever credits it has; unless that is meant, %s"
+func CreditCapWarnings(ctx context.Context, v *fsm.View, account, entity, capability string) (warnings []string) {
+	warn := func(a *fsm.Assignment, remedy string) {
+		source := message.New("A separate budget")
+		if a.Policy != "" {
+			source = message.New("The policy %s", message.Policy(a.Policy))
+		}
+		const caps = "%s limits %s to %s in each period, whatever credits it has. If you did not intend that, %s."
+		warnings = append(warnings, api.WordsIn(ctx, v, account, caps, source, message.Entity(entity), v.Amount(capability, a.Limit), remedy))
+	}
 	customer := v.PlanOf(account, entity)
 	for _, a := range v.Assignments(account, entity) {
 		limitsAll := a.Capability == capability && a.Leased() && len(a.Models)+len(a.Scope) == 0
 		isMeant := customer != nil && !plan.SameLength(a.Cadence, customer.Cadence)
-		switch limit := v.Amount(capability, a.Limit); {
+		switch {
 		case !limitsAll || isMeant:
 		case a.Policy == "" && customer == nil:
 		case a.Policy == "":
-			warnings = append(warnings, fmt.Sprintf(caps, "budget", a.ID, entity, limit, "delete it"))
+			warn(a, "delete that budget")
 		case customer == nil:
-			warnings = append(warnings, fmt.Sprintf(caps, "policy", a.Policy, entity, limit, "use a plan with an allowance instead"))
+			warn(a, "use a plan with an allowance instead")
 		case customer.Bound == a.Policy:
-			warnings = append(warnings, fmt.Sprintf(caps, "policy", a.Policy, entity, limit, "remove that budget once all its customers are on the plan"))
+			warn(a, "remove the policy's budget once all its customers are on the plan")
 		default:
-			warnings = append(warnings, fmt.Sprintf(caps, "policy", a.Policy, entity, limit, "unbind it"))
+			warn(a, "remove the policy from this customer")
 		}
 	}
 	return warnings
@@ -183,7 +189,7 @@ func (h *Handlers) getCreditGrant(ctx context.Context, in *creditGrantInput) (*a
 	}
 	shown := knownGrants([]fsm.CreditGrant{g}, predates)
 	if len(shown) == 0 {
-		return nil, api.NotFound("budget %q has no credit grant %q", in.ID, in.Grant)
+		return nil, api.NotFound("%s has no credit grant %q.", message.Budget(in.ID), in.Grant)
 	}
 	return &api.Response[client.CreditGrant]{Index: index, Body: wireCreditGrant(&shown[0])}, nil
 }
@@ -267,7 +273,7 @@ func (h *Handlers) listCreditStatements(ctx context.Context, in *listCreditState
 	}
 	month := cmp.Or(in.Month, present)
 	if _, _, err := fsm.MonthOf(period.Zone{}, month); err != nil || month > present {
-		return nil, api.InvalidField("month", "is %q; name a month that has begun, such as %s", api.Shown(month), present)
+		return nil, api.InvalidField("month", "%q is not a month that has begun. Choose one such as %s.", api.Shown(month), present)
 	}
 	filter := fsm.CreditFilter{Entity: in.Entity, Capability: in.Capability, Subject: fsm.NormalSubject(in.Subject)}
 	filter.Part = h.PartSeen(ctx, in.Account, "assignment:read")
@@ -330,7 +336,7 @@ func (h *Handlers) putValue(ctx context.Context, in *putValueInput) (*api.Respon
 		}
 	})
 	if !value.Known {
-		return nil, api.Conflict("default %q has reached its max of %d values; raise that, or forget a value", d.ID, value.Max)
+		return nil, api.Conflict("The default %q has reached its maximum of %d users or other values. Raise that maximum, or remove one that you no longer need.", d.ID, value.Max)
 	}
 	index, balances, err := h.BalancesOf(ctx, budgets)
 	return &api.Response[client.SubjectValue]{Index: index, Body: client.SubjectValue{

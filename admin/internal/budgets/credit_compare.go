@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // comparedAtOnce lets the grants of many customers share a write to the log.
@@ -64,13 +65,13 @@ func checkPrecedesRestore(v *fsm.View, i int, s *client.CreditPosition) error {
 	field := fmt.Sprintf("positions[%d]", i)
 	switch {
 	case s.Cluster == settings.ClusterID:
-		return api.InvalidField(field+".cluster", "is this cluster itself; give the balances from before the restore")
+		return api.InvalidField(field+".cluster", "These balances were exported from this cluster, after the restore. Use those from before the restore.")
 	case !settings.Lineage.Has(s.Cluster):
-		return api.InvalidField(field+".cluster", "is %q, another cluster than the one that this was restored from", api.Shown(s.Cluster))
+		return api.InvalidField(field+".cluster", "These balances are from the cluster %q, which this one was not restored from. Use those of the original cluster.", api.Shown(s.Cluster))
 	case s.At.UnixMilli() < settings.BackupAt:
-		return api.InvalidField(field+".at", "is before the backup of %s; give balances that were exported after it", api.Moment(settings.BackupAt).Format(time.RFC3339))
+		return api.InvalidField(field+".at", "These balances are older than the backup of %s. Use balances that were exported after it.", message.Time(settings.BackupAt))
 	case s.At.UnixMilli() > api.Now():
-		return api.InvalidField(field+".at", "is in the future; give the balances as they were exported")
+		return api.InvalidField(field+".at", "These balances are dated in the future. Use the file as it was exported.")
 	}
 	return nil
 }
@@ -94,10 +95,10 @@ func (h *Handlers) compare(ctx context.Context, was *client.CreditPosition, a *f
 	d := client.BalanceDifference{Account: was.Account, Entity: was.Entity, Subject: was.Subject, Capability: was.Capability}
 	if a == nil {
 		d.Missing = max(0, was.Balance)
-		d.Problem, d.Detail = "no_budget", "It has no prepaid budget: repeat its first plan or grant."
+		d.Problem, d.Detail = "no_budget", "The customer has no prepaid budget. Set its first plan or grant again."
 		h.Machine().View(func(v *fsm.View) {
 			if v.Entity(was.Account, was.Entity) == nil {
-				d.Problem, d.Detail = "no_customer", "It does not exist: repeat its sign-up."
+				d.Problem, d.Detail = "no_customer", "The customer does not exist. Create it again."
 			}
 		})
 		return d, nil
@@ -111,10 +112,10 @@ func (h *Handlers) compare(ctx context.Context, was *client.CreditPosition, a *f
 	var details []string
 	if d.Missing > 0 {
 		d.Problem = "grant_refused"
-		details = append(details, "Grant what is missing by hand.")
+		details = append(details, "Grant the missing credits by hand.")
 	}
 	if refusal != nil {
-		details = append(details, "Its grant is refused: "+refusal.Message+".")
+		details = append(details, "The grant was refused. "+h.Words(ctx, was.Account, api.ProblemOf(refusal).Text()))
 	}
 	for _, problem := range short.Problems {
 		d.Problem = cmp.Or(d.Problem, string(problem))
@@ -122,7 +123,7 @@ func (h *Handlers) compare(ctx context.Context, was *client.CreditPosition, a *f
 	}
 	mayGetTwice := d.Problem != "" || d.Gained > 0
 	if mayGetTwice && d.Returned > 0 && !isDryRun {
-		details = append(details, "Once a lost sale is repeated, void the grant "+credit.ReturnedPrefix+"… that stands for it.")
+		details = append(details, "When you repeat a lost sale, void the grant "+credit.ReturnedPrefix+"… that replaced it.")
 	}
 	d.Detail = strings.Join(details, " ")
 	return d, nil
@@ -132,19 +133,19 @@ func (h *Handlers) compare(ctx context.Context, was *client.CreditPosition, a *f
 func (h *Handlers) describe(problem credit.Problem, was *client.CreditPosition, short *credit.Shortfall) string {
 	switch problem {
 	case credit.Archived:
-		return "It is archived, and was not: unarchive it."
+		return "The customer is archived, but was not before the restore. Unarchive it."
 	case credit.OtherPlan:
 		return h.describePlan(was)
 	case credit.MoreOverage:
-		return "Its restored periods have " + h.amountText(was, short.NewOverage) + " more overage than before: do not invoice that."
+		return "The customer's restored periods have " + h.amountText(was, short.NewOverage) + " more overage than before. Do not invoice that."
 	case credit.LostRefund:
-		return "It has a new refund beside a write that nobody has repeated: repeat its sales and the file's latest_refunds, or check that refund."
+		return "The customer has a new refund, and a lost write that has not been repeated. Repeat its sales and the file's latest_refunds, or check that refund."
 	case credit.NoRenewal:
-		return "One of its grants no longer renews: repeat it."
+		return "One of the customer's grants no longer renews. Grant it again."
 	case credit.LowerLimit:
-		return "Its permitted overdraft was " + h.amountText(was, was.Overdraft) + ": repeat its limit or its raise."
+		return "The customer's permitted overdraft was " + h.amountText(was, was.Overdraft) + ". Set its limit or its raise again."
 	}
-	return h.amountText(was, short.EndsEarlier) + " expire earlier than before: compare its grants with the file."
+	return h.amountText(was, short.EndsEarlier) + " expire earlier than before. Compare the customer's grants with the file."
 }
 
 func (h *Handlers) makeWhole(ctx context.Context, a *fsm.Assignment, was *credit.Position, isDryRun bool) (credit.Shortfall, error) {
@@ -159,16 +160,16 @@ func (h *Handlers) makeWhole(ctx context.Context, a *fsm.Assignment, was *credit
 func (h *Handlers) describePlan(was *client.CreditPosition) string {
 	p := was.Plan
 	if p.Plan == "" {
-		return "Its plan was cancelled: cancel it again, unless it has changed since."
+		return "The customer's plan was cancelled. Cancel it again, unless it has changed since."
 	}
-	words := fmt.Sprintf("Its plan was %q × %d, with a period until %s and then %s", p.Plan, p.Quantity, p.PeriodEnd.UTC().Format(time.RFC3339), h.amountText(was, p.NextAllowance))
+	words := fmt.Sprintf("The customer's plan was %q × %d, with a period until %s and then %s", p.Plan, p.Quantity, message.Time(p.PeriodEnd.UnixMilli()), h.amountText(was, p.NextAllowance))
 	if p.Paused {
 		words += ", paused"
 	}
 	if p.OverageLimit > 0 {
 		words += ", overage up to " + h.amountText(was, p.OverageLimit)
 	}
-	return words + ": set it again, unless it has changed since."
+	return words + ". Set it again, unless it has changed since."
 }
 
 func (h *Handlers) amountText(of *client.CreditPosition, amount int64) (text string) {

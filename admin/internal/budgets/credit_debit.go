@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 func (h *Handlers) debitRoutes() {
@@ -60,7 +61,7 @@ func (h *Handlers) getCreditDebit(ctx context.Context, in *creditDebitInput) (*a
 		return nil, err
 	}
 	if predates(d.CreatedAt) {
-		return nil, api.NotFound("budget %q has no debit %q", in.ID, in.Debit)
+		return nil, api.NotFound("%s has no debit %q.", message.Budget(in.ID), in.Debit)
 	}
 	return &api.Response[client.CreditDebit]{Index: index, Body: wireCreditDebit(&d)}, nil
 }

@@ -23,7 +23,7 @@ func (h *Handlers) positionRoutes() {
 
 func (h *Handlers) listPositions(ctx context.Context, in *listBalancesInput) (*api.Response[client.List[client.CreditPosition]], error) {
 	if api.Caller(ctx).IsView() {
-		return nil, api.Forbidden("an embedded view cannot read credit positions; read its balances")
+		return nil, api.Forbidden("An embedded view cannot export credit positions. Read its balances instead.")
 	}
 	var settings fsm.Settings
 	index, err := h.View(func(v *fsm.View) error {

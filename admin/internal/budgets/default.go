@@ -83,11 +83,11 @@ type putDefaultInput struct {
 	Body    client.Default
 }
 
-const keptForCustomer = "customer_managed was kept, because the request left it out. " +
-	"Embedded views can still change this default and go beyond it; to take it back, send false"
+const keptForCustomer = "Customers can still change this default and go beyond it in their embedded views, because that setting was left out. " +
+	`To take it back, set "customer_managed" to false.`
 
-const backfillsOnlyNew = "backfill: the budgets that this default has already given keep their usage; " +
-	"to have them count the whole period, delete the default and create it again"
+const backfillsOnlyNew = "Budgets that this default has already created keep their present usage. " +
+	"To have them count the whole period, delete the default and create it again."
 
 func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Response[client.Default], error) {
 	x := &in.Body
@@ -250,11 +250,11 @@ func (h *Handlers) allowDefaultInView(ctx context.Context, d *fsm.Default, needs
 	hasHidden := slices.ContainsFunc(d.Budgets, func(b fsm.Assignment) bool { return api.Caller(ctx).Screen().Hides(b.Capability) })
 	switch {
 	case h.AllowBelow(ctx, d.Account, needs, d.Under) != nil: // its error may name another customer
-		return api.Forbidden("this view has no such default; give a new one an id that is not taken, and an entity of the view as under")
+		return api.Forbidden("This view has no such default. To create one, choose an unused ID and a team or customer in this view.")
 	case needs.Reads():
 		return nil
 	case !d.CustomerManaged || hasHidden:
-		return api.Forbidden("this default was set by your vendor, so this view cannot change it; add a stricter one of your own")
+		return api.Forbidden("Your vendor set this default, so you cannot change it here. Add a stricter one of your own.")
 	}
 	return nil
 }
@@ -269,7 +269,7 @@ func (h *Handlers) defaultFor(ctx context.Context, account, id string, needs peo
 		return nil, err
 	}
 	if d == nil {
-		return nil, api.NotFound("no default %q in account %q", api.Shown(id), account)
+		return nil, api.NotFound("There is no default %q.", api.Shown(id))
 	}
 	return d, nil
 }
@@ -302,7 +302,7 @@ func (h *Handlers) deleteDefault(ctx context.Context, in *defaultInput) (*api.Do
 // valueOf returns the spender that a value of a default's subject is.
 func (h *Handlers) valueOf(d *fsm.Default, value string) (fsm.Spender, error) {
 	if d.Subject == "" {
-		return fsm.Spender{}, api.InvalidField("id", "is a default for entities of type %q, which has no subject; their budgets are in the tree", d.Type)
+		return fsm.Spender{}, api.InvalidField("id", "This default is for each %s, so it has no list of users or other values. See its budgets in the budget tree.", d.Type)
 	}
 	return fsm.Spender{Entity: d.Under, Subject: fsm.NormalSubject(h.BookedSubject(d.Account, d.Subject+":"+value))}, nil
 }
@@ -392,7 +392,7 @@ func (h *Handlers) forgetValue(ctx context.Context, in *forgetValueInput) (*api.
 	known := false
 	h.Machine().View(func(v *fsm.View) { known = v.Value(in.Account, sp).Known })
 	if !known {
-		return nil, api.NotFound("default %q has no value %q", d.ID, api.Shown(in.Value))
+		return nil, api.NotFound("The default %q has no budget for %q.", d.ID, api.Shown(in.Value))
 	}
 	if err := h.Propose(ctx, fsm.ForgetValues{Account: in.Account, Spenders: []fsm.Spender{sp}, Force: true}); err != nil {
 		return nil, err

@@ -95,7 +95,7 @@ func RaiseEnd(zones period.Rules, x *fsm.Assignment, until *time.Time) (int64, e
 	}
 	_, end := zones.Period(x.Cadence, api.Now())
 	if end == fsm.Forever {
-		return 0, api.InvalidField("until", "is required, because this budget never resets")
+		return 0, api.InvalidField("until", "This budget never resets, so the raise needs an end date.")
 	}
 	return end, nil
 }
@@ -157,7 +157,7 @@ func (h *Handlers) Assignment(ctx context.Context, account, id string) (fsm.Assi
 		isHidden, err = h.IsOfFormerCustomer(ctx, &x)
 	}
 	if isHidden || errors.Is(err, fsm.ErrNotFound) {
-		err = api.NotFound("no budget %q in account %q", id, account)
+		err = api.NotFound("There is no budget %q.", id)
 	}
 	return x, err
 }

@@ -29,14 +29,14 @@ func (h *Handlers) judgeRaise(ctx context.Context, in *createRaiseInput) (asLead
 	case refused == nil:
 		return false, nil
 	case strings.HasPrefix(in.ID, api.DuePrefix):
-		return false, api.Forbidden("none of your roles lets you raise this budget: a lead gives only to others in the team who have a key; ask for more instead")
+		return false, api.Forbidden("You cannot raise this budget. A lead can give more only to other members of the team who have a key. Ask for more instead.")
 	case in.Body.Amount < 0 && h.leadMay(ctx, in.Account, in.ID, request.MayLower):
 		return true, nil
 	case in.Body.Amount < 0, !h.leadMay(ctx, in.Account, in.ID, request.MayGive):
 		return false, refused
 	case !h.leadMay(ctx, in.Account, in.ID, hasApprovalLimit):
-		return false, api.Forbidden("a lead gives only within an approval limit, and this budget has none; " +
-			"ask for more, or ask an owner for bursar default set --approval-limit")
+		return false, api.Forbidden("A lead can give more only within an approval limit, and this budget has none. " +
+			"Ask for more, or ask an owner to set an approval limit.")
 	}
 	return true, nil
 }

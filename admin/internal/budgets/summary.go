@@ -83,7 +83,7 @@ func (h *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesI
 		case v.Entity(in.Account, root) == nil:
 			return api.NoEntity(in.Account, root)
 		case in.EntityType != "" && v.EntityType(in.EntityType) == nil:
-			return api.InvalidField("entity_type", "is %q, which is not an entity type; see GET /v1/entity-types", api.Shown(in.EntityType))
+			return api.InvalidField("entity_type", "There is no entity type %q.", api.Shown(in.EntityType))
 		}
 		readsMetadata = mayRead(ctx, v, in.Account, "entity:read", root)
 		if in.Plan == "" || !mayRead(ctx, v, in.Account, "policy:read", root) {
@@ -91,7 +91,7 @@ func (h *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesI
 		}
 		policy := access.Of(v).Policy(in.Account, in.Plan)
 		if policy == nil && mayRead(ctx, v, in.Account, "policy:read", in.Account) {
-			return api.InvalidField("plan", "is %q, which is not a policy of this account; bursar policy list shows their ids", api.Shown(in.Plan))
+			return api.InvalidField("plan", "There is no plan or policy %q.", api.Shown(in.Plan))
 		}
 		isByBinding = policy != nil && policy.Allowance == nil
 		return nil

@@ -114,7 +114,7 @@ func (h *Handlers) newSummaryPage(ctx context.Context, in *accountSummariesInput
 	if p.index, err = h.View(func(v *fsm.View) error {
 		// The screen cannot take an amount out of a cursor or an order.
 		if v.Capability(in.Capability) == nil || api.Caller(ctx).Screen().Hides(in.Capability) {
-			return api.InvalidField("capability", "is %q; name one of GET /v1/capabilities", api.Shown(in.Capability))
+			return api.InvalidField("capability", "There is no metric %q.", api.Shown(in.Capability))
 		}
 		return nil
 	}); err != nil || in.After == "" {
@@ -122,10 +122,10 @@ func (h *Handlers) newSummaryPage(ctx context.Context, in *accountSummariesInput
 	}
 	var c summaryCursor
 	if text, err := base64.RawURLEncoding.DecodeString(in.After); err != nil || json.Unmarshal(text, &c) != nil || c.At.ID == "" {
-		return nil, api.InvalidField("after", "is not a cursor of this list")
+		return nil, api.BadCursor()
 	}
 	if c.Order != p.summaryOrder {
-		return nil, api.InvalidField("after", "is a cursor of another capability, period, sort_by or order")
+		return nil, api.InvalidField("after", "The cursor in \"after\" is for another metric, period or order. Start again from the first page.")
 	}
 	p.after = &c.At
 	return p, nil

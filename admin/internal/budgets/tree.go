@@ -45,7 +45,7 @@ func (in *getTreeInput) parse() (*treeQuery, error) {
 	if in.MinUtilization != "" {
 		r, ok := parseRatio(in.MinUtilization)
 		if !ok {
-			return nil, api.InvalidField("min_utilization", "must be a decimal ratio, such as 0.8, with at most %d digits on each side of the point", maxRatioDigits)
+			return nil, api.InvalidField("min_utilization", "The minimum utilization must be a decimal such as 0.8, with at most %d digits on each side of the point.", maxRatioDigits)
 		}
 		q.minUtilization, q.filtered = r, r.num > 0
 	}

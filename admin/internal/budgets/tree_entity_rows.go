@@ -54,12 +54,12 @@ func (h *Handlers) readEntityTree(ctx context.Context, in *getTreeInput, q *tree
 func (in *getTreeInput) checkNames(v *fsm.View, screen *api.Screen) error {
 	for _, id := range in.EntityTypes {
 		if v.EntityType(id) == nil && id != fsm.TypeAccount && id != fsm.TypeKey {
-			return api.InvalidField("entity_types", "has %q, which is not an entity type; see GET /v1/entity-types", api.Shown(id))
+			return api.InvalidField("entity_types", "There is no entity type %q.", api.Shown(id))
 		}
 	}
 	for _, id := range in.Capabilities {
 		if v.Capability(id) == nil || screen.Hides(id) {
-			return api.InvalidField("capabilities", "has %q; name some of GET /v1/capabilities", api.Shown(id))
+			return api.InvalidField("capabilities", "There is no metric %q.", api.Shown(id))
 		}
 	}
 	return nil

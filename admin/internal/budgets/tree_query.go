@@ -188,7 +188,7 @@ func (q *treeQuery) continueAfter(cursor string) error {
 	if cursor == "" {
 		return nil
 	}
-	wrong := api.InvalidField("after", "is not a cursor of this list")
+	wrong := api.BadCursor()
 	b, err := base64.RawURLEncoding.DecodeString(cursor)
 	if err != nil {
 		return wrong
@@ -198,10 +198,10 @@ func (q *treeQuery) continueAfter(cursor string) error {
 		return wrong
 	}
 	if c.SortBy != q.sortBy || c.Descending != q.descending {
-		return api.InvalidField("after", "is a cursor of another sort_by or order")
+		return api.InvalidField("after", "The cursor in \"after\" is for another order. Start again from the first page.")
 	}
 	if c.OfEntities != q.ofEntities {
-		return api.InvalidField("after", "is a cursor of other rows")
+		return api.InvalidField("after", "The cursor in \"after\" is for another kind of rows. Start again from the first page.")
 	}
 	q.after = &c.At
 	return nil

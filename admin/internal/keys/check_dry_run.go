@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -48,7 +49,7 @@ func (h *Handlers) askCheck(ctx context.Context, in *askInput) (*api.Response[cl
 	if in.Body.IP != "" {
 		ip, err := netip.ParseAddr(in.Body.IP)
 		if err != nil {
-			return nil, api.InvalidField("ip", "is %q, which is not an IP address", in.Body.IP)
+			return nil, api.InvalidField("ip", "%q is not an IP address. Enter one such as 203.0.113.7.", in.Body.IP)
 		}
 		call.IP = ip.Unmap()
 	}
@@ -58,7 +59,7 @@ func (h *Handlers) askCheck(ctx context.Context, in *askInput) (*api.Response[cl
 	for _, capability := range slices.Sorted(maps.Keys(in.Body.Usage)) {
 		amount := in.Body.Usage[capability]
 		if amount < 0 || amount > fsm.MaxAmount {
-			return nil, api.InvalidField("usage."+capability, "is %d; give 0 to %d", amount, int64(fsm.MaxAmount))
+			return nil, api.InvalidField("usage."+capability, "The amount of %s must be from 0 to %d.", message.Metric(capability), int64(fsm.MaxAmount))
 		}
 		call.Usage = append(call.Usage, enforcer.Usage{Capability: []byte(capability), Amount: amount})
 	}
@@ -82,18 +83,18 @@ func allowTrial(ctx context.Context, v *fsm.View, account string, x *client.Tria
 	sight, screen := api.SightOf(ctx, v, account), api.Caller(ctx).Screen()
 	for capability := range x.Usage {
 		if fsm.IsDollars(capability) && screen.Hides(capability) { // its amount in credits would give the rate
-			return api.Forbidden("the token of this embedded view does not name the capability %q", capability)
+			return api.Forbidden("The metric %q is not available in this embedded view. Choose another metric.", capability)
 		}
 	}
 	if x.Member != "" && !sight.Budget(&fsm.Assignment{Entity: account, Subject: fsm.NormalSubject(api.MemberPrefix + x.Member)}) {
-		return api.Forbidden("you may not read the budgets of this member; leave member out, or name somebody of your own teams")
+		return api.Forbidden("You may not see this member's budgets. Leave the member out, or choose one from your own teams.")
 	}
 	for _, name := range slices.Sorted(maps.Keys(x.Subjects)) {
 		for _, named := range x.Entities {
 			for _, id := range access.Chain(v, account, cmp.Or(v.Entity(account, named), &fsm.Entity{ID: account}).ID) {
 				hasBudgets := slices.Contains(v.SubjectNames(account, id), name) || screen.HidesSubject(name)
 				if hasBudgets && !sight.Budget(&fsm.Assignment{Entity: id, Subject: name + ":" + x.Subjects[name]}) {
-					return api.Forbidden("you may not read the budgets of the subject %q; leave it out", api.Shown(name))
+					return api.Forbidden("You may not see the budgets of the subject %q. Leave it out.", api.Shown(name))
 				}
 			}
 		}

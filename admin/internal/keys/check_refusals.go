@@ -45,7 +45,7 @@ func (h *Handlers) listRefusals(ctx context.Context, in *listRefusalsInput) (*ap
 		return nil, err
 	}
 	if api.Caller(ctx).Screen().HidesSubject(in.Subject) {
-		return nil, api.InvalidField("subject", "is hidden from this view")
+		return nil, api.InvalidField("subject", "This embedded view cannot filter by that subject. Leave it out.")
 	}
 	from, err := in.cursor()
 	if err != nil {
@@ -154,7 +154,7 @@ func hideForeignCause(v *fsm.View, account string, x *enforcer.Refusal, see func
 	isAboveSeen := slices.ContainsFunc(x.Entities, func(named string) bool { return see(named) && v.Within(account, named, holder) })
 	if !isAboveKey && !isAboveSeen {
 		x.DeniedBy, x.Policy, x.BoundTo = nil, "", ""
-		x.Detail = "The call named somebody else, whose budget or policy has refused it."
+		x.Detail = "The call also named another team or customer, whose budget or policy refused it."
 	}
 }
 

@@ -25,7 +25,7 @@ func (in *listRefusalsInput) cursor() (c refusalCursor, _ error) {
 	}
 	_, err := fmt.Sscanf(in.After, "%d.%d", &c.before, &c.listed)
 	if err != nil || c.before < 1 || c.listed < 0 || c.listed > mostOfOneMoment {
-		return c, api.InvalidField("after", "is not a cursor of this list")
+		return c, api.BadCursor()
 	}
 	return c, nil
 }

@@ -73,7 +73,7 @@ func (h *Handlers) simulate(ctx context.Context, in *simulateInput) (*api.Respon
 			}
 		}
 		if replay.Calls > maxSimulated {
-			return nil, api.InvalidField("from", "and to have more than %d calls between them; choose a shorter time", maxSimulated)
+			return nil, api.InvalidField("from", "These dates cover more than %d calls, which is too many to simulate. Choose a shorter range.", maxSimulated)
 		}
 		after = next
 	}
@@ -90,7 +90,7 @@ func simulatedSpan(givenFrom, givenTo *time.Time) (from, to time.Time, err error
 	to = *cmp.Or(givenTo, new(time.Now()))
 	from = *cmp.Or(givenFrom, new(to.AddDate(0, 0, -simulatedDays)))
 	if !from.Before(to) {
-		return from, to, api.InvalidField("from", "must be earlier than the field to")
+		return from, to, api.InvalidField("from", "The start date must be before the end date.")
 	}
 	return from, to, nil
 }
@@ -136,10 +136,10 @@ func (h *Handlers) proposal(in *simulateInput) (p *whatif.Proposal, warnings []s
 		}
 		p.Policies = append(p.Policies, whatif.Policy{Policy: known, Entities: slices.Concat(x.Bindings.Keys, x.Bindings.Entities)})
 		if len(known.IPs.Allow)+len(known.IPs.Block) > 0 {
-			warnings = append(warnings, fmt.Sprintf("%s: ips: the ledger does not know where calls came from, so these lists refused nothing", x.ID))
+			warnings = append(warnings, fmt.Sprintf("The IP address rules of the policy %q were not simulated, because the ledger does not record where calls came from.", x.ID))
 		}
 		if known.Concurrent > 0 {
-			warnings = append(warnings, fmt.Sprintf("%s: concurrent: the ledger does not know how long calls took, so the cap refused nothing", x.ID))
+			warnings = append(warnings, fmt.Sprintf("The concurrency limit of the policy %q was not simulated, because the ledger does not record how long calls took.", x.ID))
 		}
 	}
 	_, err = h.View(func(v *fsm.View) error {
@@ -160,7 +160,7 @@ func (h *Handlers) proposal(in *simulateInput) (p *whatif.Proposal, warnings []s
 			}
 			for _, id := range x.Entities {
 				if v.Entity(in.Account, id) == nil {
-					return api.InvalidField(fmt.Sprintf("policies[%d].bindings", i), "names %q, which is not an entity of account %q", id, in.Account)
+					return api.InvalidField(fmt.Sprintf("policies[%d].bindings", i), "There is no team, customer or key %q to apply the policy to.", id)
 				}
 			}
 		}
@@ -172,9 +172,9 @@ func (h *Handlers) proposal(in *simulateInput) (p *whatif.Proposal, warnings []s
 func checkProposed(v *fsm.View, field string, d *fsm.Assignment) error {
 	switch {
 	case v.Entity(d.Account, d.Entity) == nil:
-		return api.InvalidField(field+".entity", "is %q, which is not an entity of account %q", d.Entity, d.Account)
+		return api.InvalidField(field+".entity", "There is no team, customer or key %q.", d.Entity)
 	case v.Capability(d.Capability) == nil:
-		return api.InvalidField(field+".capability", "is %q, which is not a capability", d.Capability)
+		return api.InvalidField(field+".capability", "There is no metric %q.", d.Capability)
 	}
 	return fsm.ValidateCadence(field+".cadence", d.Cadence)
 }

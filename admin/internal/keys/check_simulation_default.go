@@ -40,12 +40,12 @@ func (h *Handlers) simulateDefault(ctx context.Context, in *simulateDefaultInput
 	budget := &d.Budgets[0]
 	history, err := whatif.NewHistory(zone.Rules, budget.Cadence, from.UnixMilli(), to.UnixMilli())
 	if err != nil {
-		return nil, api.InvalidField("from", "and to have more than %d periods between them; choose a shorter time", whatif.MaxPeriods)
+		return nil, api.InvalidField("from", "These dates cover more than %d periods, which is too many to simulate. Choose a shorter range.", whatif.MaxPeriods)
 	}
 	bucket, exact := history.Bucket(zone)
 	err = h.readHistory(ctx, d, bucket, history)
 	if errors.Is(err, whatif.ErrTooManySums) {
-		return nil, api.InvalidField("from", "and to have more than %d combinations of spender and period between them; choose a shorter time", whatif.MaxSums)
+		return nil, api.InvalidField("from", "These dates cover too many spenders and periods to simulate: more than %d combinations. Choose a shorter range.", whatif.MaxSums)
 	}
 	if err != nil {
 		return nil, err
@@ -80,7 +80,7 @@ func (h *Handlers) proposedDefault(ctx context.Context, in *simulateDefaultInput
 		Budgets: budgets.DomainBudgets([]client.Budget{x.Budget}),
 	}
 	if api.Caller(ctx).Actor().Type == fsm.ActorEmbed { // it may hide some amounts
-		return nil, api.Forbidden("an embedded view cannot simulate defaults")
+		return nil, api.Forbidden("An embedded view cannot simulate defaults.")
 	}
 	if err := cmp.Or(h.Allow(ctx, d.Account, "ledger:read", d.Under), h.Allow(ctx, d.Account, "assignment:read", d.Under)); err != nil {
 		return nil, err
@@ -92,7 +92,7 @@ func (h *Handlers) proposedDefault(ctx context.Context, in *simulateDefaultInput
 		b := &d.Budgets[0]
 		b.Models = fsm.NewModels(b.Models)
 		if b.Cadence.Every == fsm.EveryMinute {
-			return api.InvalidField("budget.cadence", "is in minutes, and usage is summed by the hour; choose an hour or more")
+			return api.InvalidField("budget.cadence", "A period of minutes cannot be simulated, because usage is summed by the hour. Choose an hour or more.")
 		}
 		if x.Budget.Cadence.Timezone == "" {
 			budgets.InferCadence(v.Account(d.Account), b, x.Budget.Cadence, v.DefaultBudgetsFor(d.Account, d.Under, d.Type, d.Subject))
@@ -108,13 +108,13 @@ func checkProposedDefault(v *fsm.View, d *fsm.Default) error {
 	unknownType := d.Type != "" && d.Type != fsm.TypeKey && v.EntityType(d.Type) == nil
 	switch {
 	case v.Entity(d.Account, d.Under) == nil:
-		return api.InvalidField("under", "is %.128q, which is not an entity of account %q", d.Under, d.Account)
+		return api.InvalidField("under", "There is no team or customer %.128q.", d.Under)
 	case (d.Type == "") == (d.Subject == ""):
-		return api.InvalidField("type", "or subject is required, and only one of them: an entity type or key, or a subject such as member")
+		return api.InvalidField("type", "Choose who gets this budget: either a type such as team or key, or a subject such as member, but not both.")
 	case unknownType:
-		return api.InvalidField("type", "is %.128q, which is not an entity type", d.Type)
+		return api.InvalidField("type", "There is no entity type %.128q.", d.Type)
 	case v.Capability(b.Capability) == nil:
-		return api.InvalidField("budget.capability", "is %.128q, which is not a capability", b.Capability)
+		return api.InvalidField("budget.capability", "There is no metric %.128q.", b.Capability)
 	}
 	if err := fsm.CheckSubjectName(d.Subject); d.Subject != "" && err != nil {
 		return api.InvalidField("subject", "%v", err)

@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 func (h *Handlers) keyRoutes() {
@@ -58,11 +59,11 @@ func (h *Handlers) createKey(ctx context.Context, in *createKeyInput) (*api.Resp
 	x := &in.Body
 	switch {
 	case x.Name == "":
-		return nil, api.InvalidField("name", "is required: say what the key is for")
+		return nil, api.InvalidField("name", "The key needs a name. Say what it is for.")
 	case x.Entity == "":
-		return nil, api.InvalidField("entity", "is required: the id of the entity that the key is for")
+		return nil, api.InvalidField("entity", "Choose the team, project or customer that the key is for.")
 	case stops(x.Status):
-		return nil, api.InvalidField("status", "is %q, but a new key is active; leave it out", x.Status)
+		return nil, api.InvalidField("status", "A new key is active, so its status cannot be %q. Leave the status out.", x.Status)
 	}
 	secret, digest := api.NewKeySecret()
 	make := access.MakeKey{Seed: api.NewKeySeed(), Budgets: h.keyBudgets(ctx, in.Account, "", x.Entity, x.Budgets), Key: access.Key{
@@ -168,10 +169,10 @@ func (h *Handlers) putKey(ctx context.Context, in *putKeyInput) (*api.Response[c
 		return nil, err
 	}
 	if x.Entity != "" && x.Entity != now.Body.Entity {
-		return nil, api.Conflict("the key is for %q, which a PUT does not change; to charge it to %q, use bursar key move", now.Body.Entity, x.Entity)
+		return nil, api.Conflict("The key belongs to %s, and editing it cannot change that. Move the key to charge it to %s.", message.Entity(now.Body.Entity), message.Entity(x.Entity))
 	}
 	if stops(x.Status) && now.Body.Status == string(access.Active) {
-		return nil, api.Conflict("the key is active, and a PUT does not stop it; leave status out, and use bursar key disable or bursar key revoke")
+		return nil, api.Conflict("Editing a key does not change its status. Leave the status out, and disable or revoke the key instead.")
 	}
 	change := access.ChangeKey{Account: in.Account, ID: in.ID, Budgets: h.keyBudgets(ctx, in.Account, in.ID, now.Body.Entity, x.Budgets), Seed: api.NewKeySeed()}
 	if x.Name != "" {
@@ -268,7 +269,7 @@ func (h *Handlers) readKey(ctx context.Context, account, id string) (*api.Respon
 			return err
 		}
 		if key = access.Of(v).Key(account, id); key == nil {
-			return api.NotFound("no key %q in account %q", id, account)
+			return api.NoKey(id)
 		}
 		return nil
 	})

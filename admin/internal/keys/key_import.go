@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // A secret selects its account, and a digest does not prove that the caller has the secret. A tenant that
@@ -28,7 +29,7 @@ func (h *Handlers) importedKeyRoutes() {
 func digestOf(field, text string) ([sha256.Size]byte, error) {
 	digest, err := hex.DecodeString(text)
 	if err != nil || len(digest) != sha256.Size {
-		return [sha256.Size]byte{}, api.InvalidField(field, "must be a SHA-256: 64 hex digits")
+		return [sha256.Size]byte{}, api.InvalidField(field, "The digest must be a SHA-256 of 64 hexadecimal digits.")
 	}
 	return [sha256.Size]byte(digest), nil
 }
@@ -41,7 +42,7 @@ func (h *Handlers) importKey(ctx context.Context, in *struct{ Body client.KeyImp
 	}
 	if _, err := h.View(func(v *fsm.View) error {
 		if id, taken := access.Of(v).ByDigest(digest); taken {
-			return api.Conflict("this secret belongs to key %q of account %q already", id.ID, id.Account)
+			return api.Conflict("This secret already belongs to the key %s of the account %s. Use that key, or import another secret.", message.Entity(id.ID), message.Account(id.Account))
 		}
 		return nil
 	}); err != nil {

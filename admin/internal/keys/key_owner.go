@@ -2,13 +2,13 @@ package keys
 
 import (
 	"context"
-	"strings"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // ownerOfNew returns the member whose own a key will be, or "". It refuses a key with which a member
@@ -20,17 +20,28 @@ func (h *Handlers) ownerOfNew(ctx context.Context, account string, x *client.Key
 		case !x.Own:
 			return "", nil
 		case who.Token() != nil || !who.Is(who.Actor().ID):
-			return "", api.InvalidField("own", "is for members, and this token belongs to no member; sign in, or use a personal token")
+			return "", api.InvalidField("own", "Only a member can have a personal key, and this token belongs to no member. Sign in, or use a personal token.")
 		}
 		return who.Actor().ID, nil
 	}
 	h.Machine().View(func(v *fsm.View) {
 		if s, rights := people.Of(v), who.In(account); !s.MayOwnKeyAt(v, rights, x.Entity) {
-			err = api.Forbidden("your own keys are created where you hold your role: %s. A key for %q needs key:write",
-				strings.Join(s.Places(v, rights, people.KeyOwn), ", "), api.Shown(x.Entity))
+			err = mayNotOwnKeyAt(x.Entity, s.Places(v, rights, people.KeyOwn))
 		}
 	})
 	return who.Actor().ID, err
+}
+
+// mayNotOwnKeyAt refuses a key for an entity. allowed are the entities at which the caller may have personal keys.
+func mayNotOwnKeyAt(entity string, allowed []string) error {
+	if len(allowed) == 0 {
+		return api.MayNot("key:write", entity)
+	}
+	names := message.New("%s", message.Entity(allowed[0]))
+	for _, id := range allowed[1:] {
+		names = message.New("%s or %s", names, message.Entity(id))
+	}
+	return api.Forbidden("You need the permission to change keys in %s. Create a personal key in %s instead.", message.Entity(api.Shown(entity)), names)
 }
 
 // hasLostRole reports whether a key is refused only because its owner has no role at its place.
@@ -49,7 +60,7 @@ func (h *Handlers) allowBudgetsOfNew(ctx context.Context, account, entity string
 		for i := range budgets {
 			own := &budgets[i]
 			if d, b := replacedDefault(v, account, entity, own); d != nil && b.Leased() && (!own.Leased() || own.Limit > b.Limit) {
-				err = api.Forbidden("budgets[%d] would replace default %q, which gives each key %s; give a hard limit of at most that, or ask for more", i, d.ID, client.FormatAmount(b.Capability, b.Limit, 0))
+				err = api.Forbidden("The default %q gives each key %s, and this budget would replace it. Set a hard limit of at most that, or ask for more.", d.ID, v.Amount(b.Capability, b.Limit))
 			}
 		}
 	})
@@ -82,7 +93,7 @@ func (h *Handlers) handOverKey(ctx context.Context, in *api.ObjectInput) (*api.R
 		}
 		if owner := people.Of(v).Member(in.Account, k.Member); owner != nil {
 			if tooLow := people.Of(v).MayEndSuspension(v, who.In(in.Account), owner); tooLow != nil {
-				return api.Forbidden("%s", tooLow.Message)
+				return api.Forbidden("%s", api.ProblemOf(tooLow).Text())
 			}
 		}
 		return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 func (h *Handlers) customerPlanRoutes() {
@@ -38,7 +39,7 @@ type putEntityPlanInput struct {
 
 func (h *Handlers) putEntityPlan(ctx context.Context, in *putEntityPlanInput) (*api.Response[client.EntityPlan], error) {
 	if in.Body.Entity != "" && in.Body.Entity != in.ID {
-		return nil, api.InvalidField("entity", "is %q, but the path has %q; leave it out", api.Shown(in.Body.Entity), api.Shown(in.ID))
+		return nil, api.InvalidField("entity", "The body names the customer %q, but the path has %q. Leave it out of the body.", api.Shown(in.Body.Entity), api.Shown(in.ID))
 	}
 	if _, err := h.readPlan(in.Account, in.ID); err != nil {
 		return nil, err
@@ -80,7 +81,7 @@ func (h *Handlers) writePlans(ctx context.Context, account, list string, given [
 	before := make([]client.EntityPlan, len(given))
 	h.Machine().View(func(v *fsm.View) {
 		for i := range given {
-			ofFirstPlan[i] = firstPlanWarnings(v, account, &given[i])
+			ofFirstPlan[i] = firstPlanWarnings(ctx, v, account, &given[i])
 			before[i] = wirePlan(v, account, given[i].Entity)
 			var replaced any
 			if before[i].Status != "none" {
@@ -99,12 +100,14 @@ func (h *Handlers) writePlans(ctx context.Context, account, list string, given [
 		}
 		x.Ignored = given[i].AsOf != nil && x.AsOf != nil && put.Items[i].AsOf < x.AsOf.UnixMilli()
 		if x.Ignored {
-			x.Warnings = []string{"as_of: it is older than that of an earlier write, so nothing has changed"}
+			x.Warnings = []string{"Nothing was changed, because the plan was already set by a write with a later \"as_of\" time."}
 		} else {
-			h.Machine().View(func(v *fsm.View) { x.Warnings = append(ofFirstPlan[i], planWarnings(v, account, &given[i], &x)...) })
-			x.Warnings = append(x.Warnings, periodWarnings(&before[i], &x)...)
+			h.Machine().View(func(v *fsm.View) {
+				x.Warnings = append(ofFirstPlan[i], planWarnings(ctx, v, account, &given[i], &x)...)
+				x.Warnings = append(x.Warnings, periodWarnings(ctx, v, account, &before[i], &x)...)
+			})
 		}
-		x.Warnings = append(x.Warnings, h.repeatWarnings(account, &put.Items[i], x.Ignored)...)
+		x.Warnings = append(x.Warnings, h.repeatWarnings(ctx, account, &put.Items[i], x.Ignored)...)
 		stored = append(stored, x)
 	}
 	return stored, nil
@@ -117,7 +120,7 @@ func (h *Handlers) allowAllowance(ctx context.Context, next *access.Policy) erro
 	}
 	isVendors := next.Allowance != nil || next.Default // a new default policy displaces the vendor's
 	if api.Caller(ctx).IsView() && isVendors {
-		return api.Forbidden("an embedded view cannot write an allowance or the default policy; set it from your backend")
+		return api.Forbidden("An embedded view cannot change a plan's allowance or the default policy. Set it from your backend.")
 	}
 	var customers []string
 	h.Machine().View(func(v *fsm.View) {
@@ -128,7 +131,7 @@ func (h *Handlers) allowAllowance(ctx context.Context, next *access.Policy) erro
 		}
 	})
 	if h.Allow(ctx, next.Account, "assignment:write", customers...) != nil {
-		return api.Forbidden("editing the allowance of plan %q needs assignment:write above each of its customers; ask an owner", next.ID)
+		return api.Forbidden("To change the allowance of the plan %s, you need the permission to change budgets above each of its customers. Ask an owner.", message.Policy(next.ID))
 	}
 	return nil
 }

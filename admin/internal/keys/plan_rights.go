@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // A plan's restrictions are left only from as high up as they were set, or in exchange for another plan from above.
@@ -18,7 +19,7 @@ import (
 // and its authors.
 func (h *Handlers) allowPlans(ctx context.Context, put *fsm.PutPlans) (err error) {
 	if api.Caller(ctx).Actor().Type == fsm.ActorEmbed {
-		return api.Forbidden("a plan grants credits, so an embedded view cannot set one; set it from your backend")
+		return api.Forbidden("An embedded view cannot set a plan, because a plan grants credits. Set it from your backend.")
 	}
 	if put.Borrowed, err = h.borrowedPlans(ctx, put); err != nil {
 		return err
@@ -144,8 +145,8 @@ func (c *planChange) allowPending() error {
 	}
 	for _, id := range successors {
 		if id != pending && !c.isFromAbove(id) {
-			const format = "the change of %q to plan %q was set from above; repeat it in then, or ask somebody with policy:write at %q"
-			return api.Forbidden(format, c.item.Entity, pending, c.chain[rank])
+			const format = "The scheduled change of %s to the plan %s was set from above. Keep that change, or ask an admin who can change policies in %s."
+			return api.Forbidden(format, message.Entity(c.item.Entity), message.Policy(pending), message.Entity(c.chain[rank]))
 		}
 	}
 	return nil

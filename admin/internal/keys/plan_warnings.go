@@ -2,7 +2,7 @@ package keys
 
 import (
 	"cmp"
-	"fmt"
+	"context"
 	"slices"
 	"time"
 
@@ -13,15 +13,18 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // firstPlanWarnings names what a customer has had so far and its first plan does not carry on. v is from before the write.
-func firstPlanWarnings(v *fsm.View, account string, given *client.EntityPlan) (warnings []string) {
+func firstPlanWarnings(ctx context.Context, v *fsm.View, account string, given *client.EntityPlan) (warnings []string) {
 	terms := access.Of(v).Allowance(account, given.Plan)
 	if terms == nil || v.PlanOf(account, given.Entity) != nil {
 		return nil
 	}
-	warn := func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }
+	warn := func(format string, args ...any) {
+		warnings = append(warnings, api.WordsIn(ctx, v, account, format, args...))
+	}
 	start, end := v.Period(terms.Cadence, api.Now())
 	for _, a := range v.Assignments(account, given.Entity) {
 		countsAll := a.Capability == terms.Capability && len(a.Scope)+len(a.Models) == 0
@@ -29,23 +32,23 @@ func firstPlanWarnings(v *fsm.View, account string, given *client.EntityPlan) (w
 			continue
 		}
 		if a.Enforcement == fsm.Soft {
-			warn("plan: the prepaid budget %q is soft, so calls go on without credits; make it hard to stop them", a.ID)
+			warn("The prepaid budget of %s has a soft limit, so calls continue without credits. Make it a hard limit to stop them.", message.Entity(a.Entity))
 		}
 		if a.Limit > 0 && given.OverageLimit == 0 {
-			warn("overage_limit: the prepaid budget permitted an overdraft of %s, and now permits none", v.Amount(a.Capability, a.Limit))
+			warn("The prepaid budget allowed an overdraft of %s, and now allows none. To keep it, set an overage limit.", v.Amount(a.Capability, a.Limit))
 		}
 		for _, g := range cmp.Or(v.Budget(a, 0).Credits, new(fsm.Credits)).Grants {
 			mayBeOfInvoice := g.Renews == nil && g.Until-api.Now() <= end-start
 			switch {
 			case g.WillRenew() && !plan.SameLength(*g.Renews, terms.Cadence):
-				warn("plan: grant %q renews at another interval, and goes on beside the plan; `bursar credit end` stops it", g.ID)
+				warn("A grant of %s renews at another interval, and continues beside the plan. End its renewals if the plan replaces it.", v.Amount(a.Capability, g.Amount))
 			case mayBeOfInvoice && given.Anchor == nil:
-				warn("anchor: grant %q counts as a pack. If it was this period's allowance, debit %s", g.ID, v.Amount(a.Capability, g.Amount))
+				warn("An earlier grant of %s counts as a pack, on top of the plan. If it was this period's allowance, debit that amount.", v.Amount(a.Capability, g.Amount))
 			}
 		}
 	}
 	if a := limitBelow(v, account, given.Entity, terms); a != nil {
-		warn("anchor: stored limits, such as %q of %q, keep their own periods; to have one follow the plan, delete it and set it again", a.ID, a.Entity)
+		warn("Existing budgets, such as that of %s, keep their own periods. To have one follow the plan, delete it and set it again.", message.Entity(a.Entity))
 	}
 	return warnings
 }
@@ -65,30 +68,33 @@ func limitBelow(v *fsm.View, account, customer string, terms *plan.Allowance) *f
 }
 
 // planWarnings names what a write has done otherwise than its author may expect.
-func planWarnings(v *fsm.View, account string, given, stored *client.EntityPlan) (warnings []string) {
-	warn := func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }
+func planWarnings(ctx context.Context, v *fsm.View, account string, given, stored *client.EntityPlan) (warnings []string) {
+	warn := func(format string, args ...any) {
+		warnings = append(warnings, api.WordsIn(ctx, v, account, format, args...))
+	}
 	if given.Used != nil && *given.Used != *cmp.Or(stored.Used, new(int64)) {
-		warn("used: it was not counted, since only the write that opens a customer's first period takes it; record an event instead")
+		warn("The earlier usage was not counted, because only a customer's first plan can bring it in. Record it as an event instead.")
 	}
 	if then := given.Then; then != nil && then.Plan != "" && then.Quantity == 0 && given.Quantity > 1 {
-		warn("then.quantity: it is left out, so the change leaves 1 of %d seats", given.Quantity)
+		warn("The scheduled change names no number of seats, so it leaves 1 of %d. Give it a number to keep more.", given.Quantity)
 	}
 	if then := stored.Then; then != nil && then.OverageLimit == nil && stored.OverageLimit > 0 {
 		swaps := stored.Plan != "" && then.Plan != "" && then.Plan != stored.Plan
 		if swaps && !access.LosesOveragePrice(v, account, given.Entity, then.Plan) {
-			warn("then.overage_limit: it is left out, so plan %q will permit the same overage; give 0 to end it", then.Plan)
+			warn("The scheduled change names no overage limit, so the plan %s will allow the same overage. Set it to 0 to end the overage.", message.Policy(then.Plan))
 		}
 	}
 	if then := stored.Then; then != nil && stored.Period != nil && then.At.After(stored.Period.End) {
 		if start, end := v.Period(api.DomainCadence(*stored.Cadence), then.At.UnixMilli()); start != then.At.UnixMilli() {
-			warn("then.at: it is no boundary of the periods, so plan %q renews before it, with credits until %s; to end them then, make it the anchor",
-				stored.Plan, api.Moment(end).Format(time.RFC3339))
+			warn("The scheduled change is not at the end of a period, so the plan %s renews before it, with credits until %s. "+
+				"To end them with the change, make its date the billing day.",
+				message.Policy(stored.Plan), message.Time(end))
 		}
 	}
 	if given.Anchor != nil && stored.Cadence != nil {
 		zone, err := period.Location(cmp.Or(stored.Cadence.Timezone, "UTC"))
 		if err == nil && given.Anchor.In(zone).Day() != given.Anchor.Day() {
-			warn("anchor: the plan's periods follow %s, where that is %s; for local billing days, give the allowance a time zone",
+			warn("The plan's periods follow the time zone %s, where this billing day is %s. For local billing days, give the allowance a time zone.",
 				zone, given.Anchor.In(zone).Format("2 January at 15:04"))
 		}
 	}
@@ -97,38 +103,40 @@ func planWarnings(v *fsm.View, account string, given, stored *client.EntityPlan)
 	}
 	for _, id := range access.Of(v).BoundPolicies(account, given.Entity) {
 		if id != stored.Plan && access.Of(v).Allowance(account, id) != nil {
-			warn("plan: the rules of plan %q still apply, because it is bound as a policy; unbind it with `bursar entity policies`", id)
+			warn("The rules of the plan %s still apply, because it is also applied as a policy. Remove it from the policies of %s.", message.Policy(id), message.Entity(given.Entity))
 		}
 	}
-	return append(warnings, budgets.CreditCapWarnings(v, account, given.Entity, stored.Capability)...)
+	return append(warnings, budgets.CreditCapWarnings(ctx, v, account, given.Entity, stored.Capability)...)
 }
 
 // periodWarnings says that a write has refilled a running period, or that its change of plans waits for the period's end.
-func periodWarnings(before, after *client.EntityPlan) []string {
+func periodWarnings(ctx context.Context, v *fsm.View, account string, before, after *client.EntityPlan) []string {
 	if before.Period == nil || after.Period == nil || after.Plan == "" {
 		return nil
 	}
-	const refills = "anchor: a new billing day closes the period early, and the whole allowance of plan %q is granted again; " +
-		"for more days without more credits, extend the present period (--extend-to)"
-	const waits = "plan: the credits of %q begin only on %s, when the period of %q ends; to begin at once, make the present time the billing day (anchor)"
+	const refills = "A new billing day closes the period early, and grants the whole allowance of the plan %s again. " +
+		"For more days without more credits, extend the current period instead."
+	const waits = "The credits of the plan %s begin only on %s, when the period of %s ends. To begin at once, make now the billing day."
 	const usualExtension = 90 * 24 * time.Hour // a longer one may have a mistyped year
 	isNewPeriod := after.Period.ID != before.Period.ID
 	closesEarly := isNewPeriod && after.Period.Start.Before(before.Period.End)
 	changesPlan := after.Plan != before.Plan
+	end := message.Time(after.Period.End.UnixMilli())
 	switch {
 	case closesEarly && !changesPlan:
-		return []string{fmt.Sprintf(refills, after.Plan)}
+		return []string{api.WordsIn(ctx, v, account, refills, message.Policy(after.Plan))}
 	case !isNewPeriod && after.Period.End.Sub(before.Period.End) > usualExtension:
-		return []string{"extend_to: no credits are granted or sold until " + after.Period.End.Format(time.RFC3339)}
+		return []string{api.WordsIn(ctx, v, account, "No credits are granted or sold until %s. Check that this date is right.", end)}
 	case changesPlan && !after.Paused && after.Period.Plan != after.Plan:
-		return []string{fmt.Sprintf(waits, after.Plan, after.Period.End.Format(time.RFC3339), after.Period.Plan)}
+		return []string{api.WordsIn(ctx, v, account, waits, message.Policy(after.Plan), end, message.Policy(after.Period.Plan))}
 	}
 	return nil
 }
 
 // bindingWarnings says which of some policies have an allowance that an ordinary binding does not give to the entities.
-func (h *Handlers) bindingWarnings(account string, policies, entities []string) (warnings []string) {
-	const noCredits = "allowance: a binding gives %q the rules of plan %q, but its allowance neither pays for calls nor limits them; use `bursar entity plan`"
+func (h *Handlers) bindingWarnings(ctx context.Context, account string, policies, entities []string) (warnings []string) {
+	const noCredits = "%s gets the rules of the plan %s but not its credits, so the allowance neither pays for calls nor limits them. " +
+		"To give the credits, set it as the customer's plan."
 	h.Machine().View(func(v *fsm.View) {
 		for _, policy := range policies {
 			if access.Of(v).Allowance(account, policy) == nil {
@@ -136,7 +144,7 @@ func (h *Handlers) bindingWarnings(account string, policies, entities []string) 
 			}
 			isOrdinary := func(entity string) bool { return !access.IsPlanOf(v, account, policy, entity) }
 			if i := slices.IndexFunc(entities, isOrdinary); i >= 0 {
-				warnings = append(warnings, fmt.Sprintf(noCredits, entities[i], policy))
+				warnings = append(warnings, api.WordsIn(ctx, v, account, noCredits, message.Entity(entities[i]), message.Policy(policy)))
 			}
 		}
 	})
@@ -144,13 +152,13 @@ func (h *Handlers) bindingWarnings(account string, policies, entities []string) 
 }
 
 // repeatWarnings says so if a plan that is repeated after a restore does not count as it first did.
-func (h *Handlers) repeatWarnings(account string, put *fsm.PlanPut, isIgnored bool) (warnings []string) {
+func (h *Handlers) repeatWarnings(ctx context.Context, account string, put *fsm.PlanPut, isIgnored bool) (warnings []string) {
 	h.Machine().View(func(v *fsm.View) {
 		switch {
 		case !isIgnored:
-			warnings = budgets.RepeatWarnings(v.PlanRepeatGap(account, put))
+			warnings = budgets.RepeatWarnings(ctx, v, account, v.PlanRepeatGap(account, put))
 		case v.WasLost(put.AsOf):
-			warnings = []string{"as_of: unless you have sent it once since the restore, this write does not count at all. " + budgets.RepeatRemedy}
+			warnings = []string{"This change does not count at all, unless you have already sent it since the restore. " + budgets.RepeatRemedy}
 		}
 	})
 	return warnings

@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -85,7 +86,7 @@ func (h *Handlers) getPolicy(ctx context.Context, in *policyInput) (*api.Respons
 				return
 			}
 			if p == nil || !policyMet(v, who.In(in.Account), p) {
-				err = api.MayNot("policy:read", in.ID)
+				err = api.MayNotUsePolicy("policy:read", in.ID)
 				return
 			}
 			out.Body = wirePolicy(api.SightOf(ctx, v, in.Account).Policy(p))
@@ -102,7 +103,7 @@ type putPolicyInput struct {
 
 func (h *Handlers) putPolicy(ctx context.Context, in *putPolicyInput) (*api.Response[client.Policy], error) {
 	if in.ID == "effective" {
-		return nil, api.InvalidField("id", "is %q, which is the path of another call; choose another", in.ID)
+		return nil, api.InvalidField("id", "The ID %q is reserved. Choose another ID.", in.ID)
 	}
 	stored, missing := h.readPolicy(in.Account, in.ID) // a new policy has nothing to keep
 	api.Exists(ctx, missing == nil)
@@ -147,13 +148,13 @@ func (h *Handlers) putPolicy(ctx context.Context, in *putPolicyInput) (*api.Resp
 		if p.Allowance != nil && stored.Body.Allowance == nil { // so none of its bindings is a plan's
 			var bound []string
 			h.Machine().View(func(v *fsm.View) { bound = access.Of(v).Bindings(in.Account, in.ID) })
-			out.Body.Warnings = append(out.Body.Warnings, h.bindingWarnings(in.Account, []string{in.ID}, bound)...)
+			out.Body.Warnings = append(out.Body.Warnings, h.bindingWarnings(ctx, in.Account, []string{in.ID}, bound)...)
 		}
 		if p.Default {
-			out.Body.Warnings = append(out.Body.Warnings, h.bindingWarnings(in.Account, []string{in.ID}, []string{in.Account})...)
+			out.Body.Warnings = append(out.Body.Warnings, h.bindingWarnings(ctx, in.Account, []string{in.ID}, []string{in.Account})...)
 		}
 		if p.Default && before != nil && before.ID != p.ID {
-			out.Body.Warnings = append(out.Body.Warnings, fmt.Sprintf("default: it replaces %q as the account's default policy", before.ID))
+			out.Body.Warnings = append(out.Body.Warnings, policy.ReplacesDefault(before.ID))
 		}
 	}
 	return out, err
@@ -179,7 +180,7 @@ func (h *Handlers) readPolicy(account, id string) (*api.Response[client.Policy],
 		}
 		p := access.Of(v).Policy(account, id)
 		if p == nil {
-			return api.NotFound("no policy %q in account %q", id, account)
+			return api.NotFound("There is no policy %q.", id)
 		}
 		out.Body = wirePolicy(p)
 		return nil
@@ -234,10 +235,10 @@ func (h *Handlers) putBindings(ctx context.Context, in *putBindingsInput) (*api.
 	if err != nil {
 		return nil, err
 	}
-	out.Body.Warnings = h.bindingWarnings(in.Account, []string{in.ID}, slices.Concat(out.Body.Keys, out.Body.Entities))
+	out.Body.Warnings = h.bindingWarnings(ctx, in.Account, []string{in.ID}, slices.Concat(out.Body.Keys, out.Body.Entities))
 	if keptAsPlan != "" {
-		out.Body.Warnings = append(out.Body.Warnings,
-			fmt.Sprintf("entities: the plan stays bound to its customers, such as %q; move them with `bursar entity plan`", keptAsPlan))
+		const format = "The plan still applies to its customers, such as %s. To remove it from one, change that customer's plan."
+		out.Body.Warnings = append(out.Body.Warnings, h.Words(ctx, in.Account, message.New(format, message.Entity(keptAsPlan))))
 	}
 	return out, nil
 }
@@ -413,7 +414,7 @@ func domainPolicy(account, id string, x *client.Policy) (*access.Policy, error) 
 func ledgerNames(field string, items []string) (wrong []client.FieldError) {
 	for i, item := range items {
 		if tool, ok := modelname.Tool(item); ok && !strings.HasPrefix(tool, "method:") { // a server may be called mcp
-			return append(wrong, client.FieldError{Field: itemField(field, i), Message: fmt.Sprintf("is %.80q, as in the ledger; write %.80q, without mcp/", item, tool)})
+			return append(wrong, client.FieldError{Field: itemField(field, i), Message: fmt.Sprintf("A policy names tools without \"mcp/\". Write %.80q instead of %.80q.", tool, item)})
 		}
 	}
 	return nil

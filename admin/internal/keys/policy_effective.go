@@ -27,7 +27,7 @@ type met struct {
 func (h *Handlers) effective(ctx context.Context, in *effectiveInput) (*api.Response[client.Effective], error) {
 	id := in.Key + in.Entity
 	if in.Key != "" && in.Entity != "" || id == "" {
-		return nil, api.InvalidField("entity", "or key: name one of the two, and not both")
+		return nil, api.InvalidField("entity", "Choose either a key, or a team or customer, but not both.")
 	}
 	var all, limitingModels []met
 	var restricted []string
@@ -36,7 +36,7 @@ func (h *Handlers) effective(ctx context.Context, in *effectiveInput) (*api.Resp
 			return err
 		}
 		if in.Key != "" && access.Of(v).Key(in.Account, in.Key) == nil {
-			return api.NotFound("no key %q in account %q", in.Key, in.Account)
+			return api.NoKey(in.Key)
 		}
 		all, err = policiesMet(v, in.Account, id)
 		team := access.Of(v).TeamOf(v, in.Account, id)
@@ -64,7 +64,7 @@ func (h *Handlers) effective(ctx context.Context, in *effectiveInput) (*api.Resp
 	out.RestrictedByTeam = restricted[:min(len(restricted), api.PageMax)]
 	for _, p := range all {
 		for _, w := range policy.Advise(p.Policy, book) {
-			if w = fmt.Sprintf("%s: %s", p.ID, w); !slices.Contains(out.Warnings, w) { // it may be met more than once
+			if w = fmt.Sprintf("Policy %q: %s", p.ID, w); !slices.Contains(out.Warnings, w) { // it may be met more than once
 				out.Warnings = append(out.Warnings, w)
 			}
 		}

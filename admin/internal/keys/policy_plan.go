@@ -48,7 +48,7 @@ func (h *Handlers) putEntityPolicies(ctx context.Context, in *putEntityPoliciesI
 		return nil, err
 	}
 	out, err := h.getEntityPolicies(ctx, entity)
-	out.Body.Warnings = h.bindingWarnings(in.Account, added, []string{in.ID})
+	out.Body.Warnings = h.bindingWarnings(ctx, in.Account, added, []string{in.ID})
 	return out, err
 }
 

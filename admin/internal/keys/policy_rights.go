@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // What was set from above is changed only from above. A policy belongs to its home, which is where its maker could write
@@ -107,11 +108,11 @@ func (h *Handlers) allowPolicy(ctx context.Context, account, id string, wholeAcc
 	h.Machine().View(func(v *fsm.View) {
 		rights := who.In(account)
 		if err == nil && len(home) > 0 && !api.WritesPoliciesAt(v, rights, home) {
-			err = api.Forbidden("policy %q was made from above, at %q; changing it needs policy:write there. Bind a policy of your own to add restrictions", id, home[0])
+			err = api.Forbidden("The policy %s was created above you, in %s, where you need the permission to change policies. To add restrictions, apply a policy of your own.", message.Policy(id), message.Entity(home[0]))
 		}
 		if p := access.Of(v).Policy(account, id); err == nil && api.IsVendorsPlan(v, rights, p) {
 			if appliesUnbound := p.Default || p.Allowance != nil; appliesUnbound {
-				err = api.Forbidden("plan %q is your vendor's, so this view cannot change it; ask them", id)
+				err = api.Forbidden("The plan %s is your vendor's, so you cannot change it here. Ask your vendor.", message.Policy(id))
 			}
 		}
 		for i := 0; i < len(bound) && err == nil; i++ {
@@ -132,7 +133,7 @@ func (h *Handlers) withoutForeignNames(ctx context.Context, account, policy stri
 			return id != account && !people.Of(v).Meets(v, who.In(account), "entity:read", id)
 		}
 		if slices.ContainsFunc(places, isForeign) {
-			refused = api.Forbidden("this change of policy %q reaches outside your part of the account, and needs policy:write there; ask an owner, or use a policy of your own", api.Shown(policy))
+			refused = api.Forbidden("This change of the policy %s reaches outside your part of the account, where you need the permission to change policies. Ask an owner, or use a policy of your own.", message.Policy(api.Shown(policy)))
 		}
 	})
 	return refused
@@ -238,7 +239,7 @@ func (h *Handlers) borrowed(ctx context.Context, account string, policies ...str
 		borrowed = append(borrowed, id)
 		h.Machine().View(func(v *fsm.View) {
 			if p := access.Of(v).Policy(account, id); p != nil && !mayBorrow(v, &who, p) {
-				err = api.MayNot("policy:write", id)
+				err = api.MayNotUsePolicy("policy:write", id)
 			}
 		})
 	}

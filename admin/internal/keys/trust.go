@@ -47,7 +47,7 @@ func (h *Handlers) readTrust(account, id string) (out *api.Response[client.Trust
 		}
 		x := trust.Of(v).Trust(account, id)
 		if x == nil {
-			return api.NotFound("no trust %q in account %q", id, account)
+			return api.NotFound("There is no trust %q.", id)
 		}
 		out.Body = wireTrust(v, x)
 		return nil
@@ -93,7 +93,7 @@ func (h *Handlers) allowTrust(ctx context.Context, x *trust.Trust) (err error) {
 		return h.Allow(ctx, x.Account, "key:write", x.Key)
 	}
 	if h.AllowOwner(ctx, x.Account) != nil {
-		return api.Forbidden("with member_claim, the issuer can spend as any member, so this needs an owner's permissions")
+		return api.Forbidden("Only an owner can set a member claim, because it lets the issuer spend as any member. Ask an owner.")
 	}
 	return nil
 }
@@ -110,15 +110,15 @@ func (h *Handlers) keysOfTrust(ctx context.Context, x *trust.Trust, sent *client
 		x.JWKS = keys.JSON()
 		return nil, nil
 	}
-	if err := jwt.CheckURL(x.Issuer); err != nil {
-		return nil, api.InvalidField("issuer", "%v, so its keys cannot be fetched; correct it, or give them in jwks", err)
+	if jwt.CheckURL(x.Issuer) != nil {
+		return nil, api.InvalidField("issuer", "The issuer is not an https URL, so its keys cannot be fetched. Correct it, or enter its keys as a JWKS.")
 	}
 	if h.Tokens() == nil {
 		return nil, nil
 	}
 	published, err := h.Tokens().Fetch(ctx, x.Account, x.Issuer)
 	if trusted.IsProhibited(err) {
-		return nil, api.InvalidField("issuer", "is not a public https address; give its keys in jwks, or have the operator add it to --outbound-allow")
+		return nil, api.InvalidField("issuer", "The issuer is not a public https address, so its keys cannot be fetched. Enter them as a JWKS, or ask your operator to add it to --outbound-allow.")
 	}
 	return published, nil
 }

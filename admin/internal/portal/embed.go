@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/embed"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 func (h *Handlers) embedRoutes() {
@@ -25,8 +26,8 @@ func (h *Handlers) embedRoutes() {
 // embedTTL is how long a token lasts if its maker does not say.
 const embedTTL = 15 * time.Minute
 
-const withoutCustomer = "entity: %q belongs to no customer, so the view ignores the limits above it, and its alerts name no customer; " +
-	"put it at or below an entity of the type customer"
+const withoutCustomer = "%s belongs to no customer, so the view ignores the limits above it, and its alerts name no customer. " +
+	"Create the view for a customer, or for something below one."
 
 type createEmbedInput struct {
 	Account string `path:"account"`
@@ -36,7 +37,7 @@ type createEmbedInput struct {
 func (h *Handlers) createEmbed(ctx context.Context, in *createEmbedInput) (*api.Response[client.Embed], error) {
 	x := &in.Body
 	if x.Entity == "" {
-		return nil, api.InvalidField("entity", "is required: the top entity of the embedded view")
+		return nil, api.InvalidField("entity", "An embedded view needs an \"entity\": the customer or team that it shows.")
 	}
 	who := api.Caller(ctx)
 	rights := who.In(in.Account)
@@ -44,7 +45,7 @@ func (h *Handlers) createEmbed(ctx context.Context, in *createEmbedInput) (*api.
 		return nil, who.NoAccess(in.Account)
 	}
 	if rights.Within != "" {
-		return nil, api.Forbidden("an embedded view's token cannot create tokens; use the token that created it")
+		return nil, api.Forbidden("An embedded view's token cannot create tokens. Use the token that created it.")
 	}
 	secret, digest := api.NewSecret(embed.TokenPrefix)
 	token := embed.Token{
@@ -77,7 +78,7 @@ func (h *Handlers) createEmbed(ctx context.Context, in *createEmbedInput) (*api.
 		}
 		out.Body = client.Embed{Token: secret, ExpiresAt: api.MomentOrNull(made.ExpiresAt)}
 		if v.CustomerOf(in.Account, x.Entity) == nil {
-			out.Body.Warnings = []string{fmt.Sprintf(withoutCustomer, x.Entity)}
+			out.Body.Warnings = []string{api.WordsIn(ctx, v, in.Account, withoutCustomer, message.Entity(x.Entity))}
 		}
 		return nil
 	})
@@ -95,7 +96,7 @@ func (h *Handlers) mayEmbed(rights *people.Rights, token *embed.Token) (err erro
 		}
 		for i, id := range token.Capabilities {
 			if v.Capability(id) == nil {
-				err = api.InvalidField(fmt.Sprintf("capabilities[%d]", i), "is %q, which is not defined; GET /v1/capabilities lists those that are", api.Shown(id))
+				err = api.InvalidField(fmt.Sprintf("capabilities[%d]", i), "There is no metric %q.", api.Shown(id))
 				return
 			}
 		}

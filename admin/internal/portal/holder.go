@@ -55,7 +55,7 @@ func (h *Handlers) createChild(ctx context.Context, in *createChildInput) (*api.
 	var trusted *access.TrustedParent
 	if t := who.TrustedToken(); t != nil {
 		if len(t.Subjects) > 0 {
-			return nil, api.Forbidden("this token sets subjects, whose budgets a child key would escape; make calls with the token itself")
+			return nil, api.Forbidden("This token cannot create child keys, because they would escape the budgets of its subjects. Make calls with the token itself.")
 		}
 		trusted = &access.TrustedParent{Account: t.Account, Key: t.Key, Until: t.ExpiresAt.UnixMilli()}
 		trusted.Token = t.Fingerprint()
@@ -137,7 +137,7 @@ func (h *Handlers) revokeChild(ctx context.Context, in *childInput) (*api.Done, 
 		}
 	}
 	if child.Login != "" {
-		return nil, api.Forbidden("this key is a login's; its member can end the login")
+		return nil, api.Forbidden("This key belongs to a member's login from a terminal. That member can end the login to revoke it.")
 	}
 	who.MarkJudged()
 	return h.keys.RevokeKey(ctx, &api.ObjectInput{Account: who.Key().Account, ID: in.ID})
@@ -147,7 +147,7 @@ func (h *Handlers) revokeChild(ctx context.Context, in *childInput) (*api.Done, 
 func (h *Handlers) readChild(who *api.Identity, id string) (out *api.Response[client.ChildKey], child *access.Key, err error) {
 	h.Machine().View(func(v *fsm.View) {
 		if child = access.Of(v).Key(who.Key().Account, id); child == nil || !who.Manages(v, child) {
-			err = api.NotFound("this key has no child key with that id; GET %skeys lists them", client.HolderPrefix)
+			err = api.NotFound("This key has no child key with that ID. GET %skeys lists its child keys.", client.HolderPrefix)
 			return
 		}
 		out = &api.Response[client.ChildKey]{Index: v.Index(), Body: wireChild(v, child)}

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // maxHomeKeys bounds the keys of a member's home.
@@ -86,14 +87,14 @@ func (h *Handlers) getHome(ctx context.Context, in *homeInput) (*api.Response[cl
 		return nil, err
 	}
 	if found == nil {
-		return nil, api.NotFound("the caller is not a member of account %q; sign in, or use a personal token", in.Account)
+		return nil, api.NotFound("Only a member of %s has this page. Sign in as one, or use a personal token.", message.Account(in.Account))
 	}
 	return &api.Response[client.Home]{Index: index, Body: out}, nil
 }
 
 func mayReadHome(who *api.Identity) error {
 	if t := who.PersonalToken(); t != nil && !slices.Contains(t.Permissions, people.KeyOwn) && !slices.Contains(t.Permissions, people.Write("request")) {
-		return api.Forbidden("this needs a token that has %s or %s", people.KeyOwn, people.Write("request"))
+		return api.Forbidden("This personal token needs the permission to %s or to %s. Create a token with one of them.", people.KeyOwn.Words(), people.Write("request").Words())
 	}
 	return nil
 }

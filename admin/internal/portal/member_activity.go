@@ -72,7 +72,7 @@ func (h *Handlers) getActivity(ctx context.Context, in *api.ObjectInput) (*api.R
 		return nil, err
 	}
 	if found == nil {
-		return nil, api.NotFound("no member %q in account %q whose activity you may read", api.Shown(in.ID), in.Account)
+		return nil, api.NotFound("There is no member %q whose activity you may see.", api.Shown(in.ID))
 	}
 	member := api.BookedAs(found.owner)
 	zone, _, err := h.ledger.AccountZone(in.Account)

@@ -55,7 +55,7 @@ type spendRow struct {
 func (h *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput) (*api.Response[client.ListMemberSpend], error) {
 	offset, err := strconv.Atoi(cmp.Or(in.After, "0"))
 	if err != nil || offset < 0 {
-		return nil, api.InvalidField("after", "is not a cursor of this list")
+		return nil, api.BadCursor()
 	}
 	zone, index, err := h.ledger.AccountZone(in.Account)
 	if err != nil {

@@ -42,7 +42,7 @@ type createRequestInput struct {
 func (h *Handlers) createRequest(ctx context.Context, in *createRequestInput) (*api.Response[client.Request], error) {
 	// Each child could have a pending request of its own, so one key could fill the account's list.
 	if key := api.Caller(ctx).Key(); key != nil && key.Parent != "" {
-		return nil, api.Forbidden("a child key cannot ask for more; send the request with its top-level parent key")
+		return nil, api.Forbidden("A child key cannot ask for more. Send the request with its top-level parent key.")
 	}
 	budget, err := h.askedFor(ctx, in.Account, &in.Body)
 	if err != nil {
@@ -101,7 +101,7 @@ func (h *Handlers) askedFor(ctx context.Context, account string, x *client.Reque
 	id := x.Assignment
 	if of := x.Refusal; of != nil {
 		if id != "" {
-			return nil, api.InvalidField("refusal", "or assignment: name one of the two, and not both")
+			return nil, api.InvalidField("refusal", "Send either \"assignment\" or \"refusal\", but not both.")
 		}
 		if id = of.Assignment; id == "" {
 			h.Machine().View(func(v *fsm.View) {
@@ -112,7 +112,7 @@ func (h *Handlers) askedFor(ctx context.Context, account string, x *client.Reque
 		}
 	}
 	if id == "" {
-		return nil, api.InvalidField("assignment", "is required: the id of the budget (asg_…); or send refusal, the denied_by of a refused call")
+		return nil, api.InvalidField("assignment", "The request names no budget. Send a budget's ID as \"assignment\", or the \"denied_by\" of a refused call as \"refusal\".")
 	}
 	if strings.HasPrefix(id, api.DuePrefix) {
 		var err error
@@ -126,13 +126,13 @@ func (h *Handlers) askedFor(ctx context.Context, account string, x *client.Reque
 		h.Machine().View(func(v *fsm.View) {
 			rights := who.In(account)
 			if anothersBudget(v, &who, &found) {
-				err = api.NotFound("no budget %q in account %q", id, account)
+				err = api.NotFound("There is no budget %q.", id)
 			} else if who.Key() != nil {
 				if !v.Within(account, who.Key().ID, found.Entity) {
-					err = api.NotFound("no budget %q in account %q", id, account)
+					err = api.NotFound("There is no budget %q.", id)
 				}
 			} else if !people.Of(v).Meets(v, rights, people.Write("request"), found.Entity) {
-				err = api.NotFound("no budget %q in account %q", id, account)
+				err = api.NotFound("There is no budget %q.", id)
 			}
 		})
 	}

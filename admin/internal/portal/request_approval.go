@@ -63,7 +63,7 @@ func (h *Handlers) decideRequest(ctx context.Context, account, id string, d requ
 	case x != nil && x.AskedBy(who.Actor().ID) && who.Is(who.Actor().ID): // the command says what he may do with his own
 		who.MarkJudged()
 	case x == nil || who.Key() != nil || d.To == request.Withdrawn && who.Token() == nil:
-		return nil, api.NotFound("no request %q in account %q", id, account)
+		return nil, api.NotFound("There is no request %q.", id)
 	default:
 		var lead, isSetAbove bool
 		h.Machine().View(func(v *fsm.View) {
@@ -79,7 +79,7 @@ func (h *Handlers) decideRequest(ctx context.Context, account, id string, d requ
 			err = h.Allow(ctx, account, people.RequestApprove, x.Entity)
 		}
 		if err == nil && !lead && isSetAbove {
-			err = api.Forbidden("this budget comes from a default or a plan above you, and no approval limit has anything left; leave it to an owner")
+			err = api.Forbidden("This budget comes from a default or a plan above you, and nothing remains of any approval limit. Leave the request to an owner.")
 		}
 	}
 	if err != nil {
@@ -99,10 +99,7 @@ func limitToLead(v *fsm.View, x *request.Request, d request.Decide, upTo int64) 
 		return d, nil
 	}
 	if amount := cmp.Or(d.Amount, x.Amount); amount > upTo {
-		format := func(n int64) string {
-			return client.FormatAmount(x.Capability, n, int(v.Capability(x.Capability).Decimals))
-		}
-		return d, api.Forbidden("you may add up to %s to this budget in this period, and this is %s; approve less, or leave it to an owner", format(upTo), format(amount))
+		return d, api.Forbidden("You may add up to %s to this budget in this period, so you cannot approve %s. Approve less, or leave the request to an owner.", v.Amount(x.Capability, upTo), v.Amount(x.Capability, amount))
 	}
 	_, end := v.Period(v.AssignmentByNum(x.Number).Cadence, api.Now())
 	d.Until = min(cmp.Or(d.Until, x.Until), end)

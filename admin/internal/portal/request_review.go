@@ -43,9 +43,9 @@ func (h *Handlers) dueBudget(ctx context.Context, account, due string) (string, 
 	}
 	switch {
 	case held.Assignment == nil:
-		return "", api.NotFound("no budget %q in account %q", due, account)
+		return "", api.NotFound("There is no budget %q.", due)
 	case held.ID == "":
-		return "", api.Conflict("default %q has as many members as its max allows; ask an administrator to raise that", held.Default)
+		return "", api.Conflict("The default %q has reached its maximum number of members. Ask an admin to raise that maximum.", held.Default)
 	}
 	return held.ID, nil
 }

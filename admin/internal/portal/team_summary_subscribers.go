@@ -44,7 +44,7 @@ func (h *Handlers) readSubscription(ctx context.Context, account string) (s subs
 	index, err = h.View(func(v *fsm.View) error {
 		me := people.Of(v).Member(account, api.Caller(ctx).Actor().ID)
 		if me == nil || !api.Caller(ctx).Is(me.ID) {
-			return api.NotFound("only a member has an address to subscribe; give others a channel with the event %s", fsm.EventWeeklySummary)
+			return api.NotFound("Only a member can subscribe to the weekly summary. For others, add an alert channel with the event %s.", fsm.EventWeeklySummary)
 		}
 		s.address = people.Of(v).Address(me)
 		s.channel = notice.Of(v).Channel(account, subscribersChannel)
@@ -86,7 +86,7 @@ func (h *Handlers) putSubscription(ctx context.Context, in *putSubscriptionInput
 		return nil, err
 	}
 	if s.channel != nil && !carriesOnlySummary(s.channel) {
-		return nil, &fsm.Error{Code: fsm.CodeConflict, Message: "an admin has changed or disabled the channel " + subscribersChannel + "; ask them for the summary"}
+		return nil, api.Conflict("An admin has changed or disabled the alert channel %q, which sends the summary. Ask them to add you.", subscribersChannel)
 	}
 	to := s.others
 	if in.Body.Subscribed {

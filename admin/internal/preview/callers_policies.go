@@ -81,7 +81,7 @@ func (p *run) unbound(was, is *caller) (all []finding) {
 		f := found("unbound", "Policy "+old.ID+" no longer applies to "+whoMark+".")
 		switch {
 		case old.at == "" && hasDefault:
-			f.Detail += " An account has one default policy; to keep both, bind one of them to " + p.account + "."
+			f.Detail += " An account has one default policy; to keep both, apply one of them to " + p.account + "."
 		case p.kind == kindBindings && len(old.Budgets) > 0:
 			f.Detail += " The budgets that came with it are deleted there, with their usage."
 		}

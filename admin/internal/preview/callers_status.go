@@ -15,17 +15,12 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/trust"
-	"github.com/bursar-dev/bursar/internal/input"
 )
-
-// maxCommands bounds the warnings of one kind that each have a command of their own.
-const maxCommands = 10
 
 // compareEntities notes who is frozen or archived, and the plans that outlast that.
 func (p *run) compareEntities(ctx context.Context, before, after *rulesInEffect) {
 	byEntity := map[string][]finding{}
 	readsPlan := api.SetOf(p.visible(ctx, after, "assignment:read"))
-	plans := 0
 	for _, id := range p.visible(ctx, after, "entity:read") {
 		was, is := before.callers[id], after.callers[id]
 		if was == nil || is.key != nil {
@@ -43,12 +38,7 @@ func (p *run) compareEntities(ctx context.Context, before, after *rulesInEffect)
 			byEntity[id] = []finding{found("stops_callers", "The limits at and below "+whoMark+" refuse calls again.").expected()}
 		}
 		if is.Archived && !was.Archived && is.plan != "" && readsPlan[id] {
-			plans++
-			command := input.Command("entity plan %s %s --cancel", p.account, id)
-			if plans > maxCommands { // the rest share a command, and so a warning
-				command = input.Command("entity plan %s ID --cancel", p.account)
-			}
-			detail := "Plan " + is.plan + " of " + whoMark + " goes on, and each renewal counts as sold. To end that, cancel the plan: " + command
+			detail := "The plan " + is.plan + " of " + whoMark + " continues, and each renewal counts as sold. To end that, cancel the plan."
 			p.note(found("goes_on", detail), fsm.Spender{Entity: id})
 		}
 	}

@@ -26,7 +26,7 @@ const (
 
 // checkFieldNames refuses a name that is too long to be a field's. field names the list in errors.
 func checkFieldNames(names []string, field string) error {
-	const tooLong = "has a name of %d %s, and the limit is %d; name a field such as models.block"
+	const tooLong = "A field's name has %d %s, and the limit is %d. Name a field such as \"models.block\"."
 	for _, name := range names {
 		if len(name) > maxFieldNameBytes {
 			return api.InvalidField(field, tooLong, len(name), "bytes", maxFieldNameBytes)
@@ -52,10 +52,10 @@ func (h *Handlers) edit(ctx context.Context, in *editInput) (*api.Response[json.
 		return nil, err
 	}
 	if !t.isEdit() {
-		return nil, api.InvalidField("only", "or from is required: the fields to change, such as limit, or the body as it was")
+		return nil, api.InvalidField("only", "An edit needs \"only\", with the fields to change, or \"from\", with the body as it was.")
 	}
 	if in.IfNoneMatch != "" {
-		return nil, api.InvalidField(api.HeaderIfNoneMatch, "goes with a PUT, and an edit changes what exists; send the PUT itself")
+		return nil, api.InvalidField(api.HeaderIfNoneMatch, "An edit changes what exists, so it takes no If-None-Match header. To only create, send the PUT itself.")
 	}
 	if err := h.PrecheckEdit(ctx, t.Write); err != nil {
 		return nil, err
@@ -97,7 +97,7 @@ func (t *target) complete(ctx context.Context, a *api.API) (body json.RawMessage
 		case len(t.Only) > 0:
 			items[i] = t.setting.Merge(stored, item, t.Only)
 		case stored == nil:
-			return nil, read, api.NotFound("the %s to change does not exist; it may have been deleted", change.Noun(t.kind))
+			return nil, read, api.NotFound("The %s that you are changing does not exist. It may have been deleted.", change.Noun(t.kind))
 		default:
 			if items[i], err = t.setting.Rebase(stored, from[i], item); err != nil {
 				return nil, read, api.Conflict("%v", err)
@@ -119,14 +119,14 @@ func (t *target) complete(ctx context.Context, a *api.API) (body json.RawMessage
 func (t *target) checkEdit(items, from []object) error {
 	for _, name := range t.Only {
 		if t.setting.Find(name) == nil {
-			return api.InvalidField("only", "has %q, which is not a field of this resource", name)
+			return api.InvalidField("only", "This resource has no field %q.", name)
 		}
 	}
 	switch {
 	case len(items) > maxEditItems:
-		return api.InvalidField("body."+t.bulk, "has %d items; an edit may list at most %d", len(items), maxEditItems)
+		return api.InvalidField("body."+t.bulk, "The edit lists %d items. Send at most %d at a time.", len(items), maxEditItems)
 	case len(t.From) > 0 && len(from) != len(items):
-		return api.InvalidField("from."+t.bulk, "has %d items, and the body has %d; list the same ones, in the same order", len(from), len(items))
+		return api.InvalidField("from."+t.bulk, "The list in \"from\" has %d items, but the body has %d. List the same items in the same order.", len(from), len(items))
 	}
 	return nil
 }

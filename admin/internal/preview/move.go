@@ -166,7 +166,7 @@ func (p *run) warnOfTeamWithoutRole(ctx context.Context) {
 			return
 		}
 		if may := api.Sees(ctx, v, p.account, "member:read"); may == nil || may(m.Team()) {
-			const format = "%s has no role left in their team, but keeps the limit and the models of %s; to change that, use bursar member move."
+			const format = "%s has no role left in their team, but keeps the limit and the models of %s. To change that, move them to another team."
 			p.warn(client.WriteWarning{Code: "no_effect"}, format, people.Of(v).Email(p.account, m.ID), m.Team())
 		}
 	})

@@ -85,7 +85,7 @@ func (h *Handlers) preview(ctx context.Context, in *previewInput) (*api.Response
 		defer func() { h.sandboxes <- sandbox }()
 		p.sandbox = sandbox()
 	case <-time.After(sandboxWait):
-		return nil, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "this node is already running %d previews", maxPreviews)
+		return nil, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "This node is already running %d previews, which is its limit. Retry in a few seconds.", maxPreviews)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -116,7 +116,7 @@ func (h *Handlers) companions(account, list string, writes []client.Write) (all 
 			return nil, err
 		}
 		if t.account != "" && t.account != account {
-			return nil, api.InvalidField(field+".path", "is in account %q, and the write is not; preview each account by itself", t.account)
+			return nil, api.InvalidField(field+".path", "This write is in the account %q, but the main write is not. Preview each account separately.", t.account)
 		}
 		all = append(all, t)
 	}
@@ -184,7 +184,7 @@ func (p *run) try(ctx context.Context) error {
 	}
 	p.warnOfTakenModels(ctx, providers, p.providers())
 	p.warnOfAliasesWithoutSpare(ctx, providers, p.providers())
-	p.passOnAdvice(change.Texts(response["warnings"]))
+	p.passOnAdvice(response)
 	p.warnOfTeamWithoutRole(ctx)
 	if p.repeatsStored(before) { // its author has seen these warnings
 		p.out.Warnings = nil

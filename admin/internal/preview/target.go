@@ -61,7 +61,7 @@ type target struct {
 func targetOf(a *api.API, w client.Write, field string) (*target, error) {
 	op := a.OperationAt(w.Method, w.Path)
 	if op == nil {
-		return nil, api.InvalidField(api.JoinPath(field, "path"), "is %q, which has no %s; give a path such as /v1/accounts/acme/policies/careful", w.Path, w.Method)
+		return nil, api.InvalidField(api.JoinPath(field, "path"), "The path %q does not accept %s. Send a path such as /v1/accounts/acme/policies/careful.", w.Path, w.Method)
 	}
 	if string(w.From) == "null" {
 		w.From = nil
@@ -71,17 +71,17 @@ func targetOf(a *api.API, w client.Write, field string) (*target, error) {
 	given, declared := strings.Split(t.read, "/"), strings.Split(op.Path, "/")
 	isAction := slices.Contains(actions, path.Base(op.Path))
 	if len(declared) < 3 || !slices.Contains(roots, declared[2]) || w.Method == http.MethodPost && !isAction || op.OperationID == "delete-account" {
-		return nil, api.InvalidField(api.JoinPath(field, "path"), "is %q, which is not a write of a setting; use the PUT or DELETE of a resource", w.Path)
+		return nil, api.InvalidField(api.JoinPath(field, "path"), "The path %q does not change a setting. Use the PUT or DELETE of a resource.", w.Path)
 	}
 	if editable := w.Method == http.MethodPut && declared[2] != "prices"; t.isEdit() && !editable {
-		return nil, api.InvalidField(api.JoinPath(field, "only"), "and from go with the PUT of a resource other than prices; leave them out")
+		return nil, api.InvalidField(api.JoinPath(field, "only"), "The fields \"only\" and \"from\" are for the PUT of a resource other than prices. Leave them out.")
 	}
 	if len(w.Only) > 0 && len(w.From) > 0 {
-		return nil, api.InvalidField(api.JoinPath(field, "from"), "cannot be combined with only; give one of them")
+		return nil, api.InvalidField(api.JoinPath(field, "from"), "Send either \"from\" or \"only\", but not both.")
 	}
 	isWholePut := w.Method == http.MethodPut && !t.isEdit()
 	if w.CreateOnly && !isWholePut {
-		return nil, api.InvalidField(api.JoinPath(field, "create_only"), "goes with a PUT that has neither only nor from; leave it out")
+		return nil, api.InvalidField(api.JoinPath(field, "create_only"), "The field \"create_only\" is for a PUT without \"only\" or \"from\". Leave it out.")
 	}
 	if err := checkFieldNames(w.Only, api.JoinPath(field, "only")); err != nil {
 		return nil, err
@@ -105,7 +105,7 @@ func targetOf(a *api.API, w client.Write, field string) (*target, error) {
 		get = a.OperationAt(http.MethodGet, t.read)
 	}
 	if get == nil {
-		return nil, api.InvalidField(api.JoinPath(field, "path"), "is %q, which cannot be read back, so it has no preview", w.Path)
+		return nil, api.InvalidField(api.JoinPath(field, "path"), "The path %q cannot be read back, so it has no preview. Make the change directly.", w.Path)
 	}
 	t.kind = kindOf(get.OperationID)
 	t.paged = slices.ContainsFunc(get.Parameters, func(p *huma.Param) bool { return p.Name == "limit" })

@@ -270,6 +270,6 @@ func (p *run) warnOfDefaultsStart(ctx context.Context, name string, b change.Bud
 	start, _ := p.sandbox.Machine().ZoneRules().Period(api.DomainCadence(b.Cadence), api.Now())
 	if p.hasCallsSince(ctx, start, change.Text(resource["under"]), b.Capability) {
 		each := change.Noun(change.Text(resource["type"]) + change.Text(resource["subject"]))
-		p.warn(client.WriteWarning{Code: "starts_at_zero"}, "The new %s of each %s starts at zero, because the default has no backfill.", name, each)
+		p.warn(client.WriteWarning{Code: "starts_at_zero"}, "The new %s of each %s starts at zero, because the default does not count earlier calls.", name, each)
 	}
 }

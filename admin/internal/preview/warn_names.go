@@ -12,7 +12,6 @@ import (
 	"github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/internal/modelname"
-	"github.com/bursar-dev/bursar/internal/seller"
 )
 
 // A call may name a model, an entity or a member that nothing here knows, so these are warnings and no errors. A caller
@@ -26,14 +25,14 @@ var matchesNothing = client.WriteWarning{Code: "matches_nothing"}
 // warnOfNames warns of the names in a resource that match nothing known.
 func (p *run) warnOfNames(ctx context.Context, resource object) {
 	for _, budget := range change.Objects(resource["budgets"]) {
-		p.checkModels(ctx, "models", change.Texts(budget["models"]), true)
+		p.checkModels(ctx, change.Texts(budget["models"]), true)
 	}
 	switch p.kind {
 	case kindBudget:
-		p.checkModels(ctx, "models", change.Texts(resource["models"]), true)
+		p.checkModels(ctx, change.Texts(resource["models"]), true)
 		p.checkScope(ctx, change.Texts(resource["scope"]))
 		if name, value, ok := strings.Cut(change.Text(resource["subject"]), ":"); name == fsm.SubjectMember {
-			p.checkMembers(ctx, "subject", []string{value})
+			p.checkMembers(ctx, []string{value})
 		} else if ok {
 			p.checkSubject(name)
 		}
@@ -41,13 +40,13 @@ func (p *run) warnOfNames(ctx context.Context, resource object) {
 		p.checkSubject(change.Text(resource["subject"]))
 	case kindPolicy:
 		for _, rule := range []string{"allow", "block", "deny"} {
-			p.checkModels(ctx, "models."+rule, change.Texts(change.At(resource, "models."+rule)), false)
-			p.checkTools(ctx, "tools."+rule, change.Texts(change.At(resource, "tools."+rule)))
-			p.checkMembers(ctx, "members."+rule, change.Texts(change.At(resource, "members."+rule)))
-			p.checkProviders(ctx, "providers."+rule, change.Texts(change.At(resource, "providers."+rule)))
+			p.checkModels(ctx, change.Texts(change.At(resource, "models."+rule)), false)
+			p.checkTools(ctx, change.Texts(change.At(resource, "tools."+rule)))
+			p.checkMembers(ctx, change.Texts(change.At(resource, "members."+rule)))
+			p.checkProviders(ctx, change.Texts(change.At(resource, "providers."+rule)))
 		}
 		for _, f := range change.Objects(resource["fallbacks"]) {
-			p.checkModels(ctx, "fallbacks", []string{change.Text(f["from"]), change.Text(f["to"])}, true)
+			p.checkModels(ctx, []string{change.Text(f["from"]), change.Text(f["to"])}, true)
 		}
 	}
 }
@@ -71,10 +70,10 @@ func (p *run) knownModels() []string {
 }
 
 // checkModels matches as a budget does, or else as a policy does.
-func (p *run) checkModels(ctx context.Context, field string, patterns []string, ofBudget bool) {
+func (p *run) checkModels(ctx context.Context, patterns []string, ofBudget bool) {
 	for _, pattern := range patterns {
 		if tool, ok := modelname.Tool(pattern); ok && ofBudget {
-			p.checkTools(ctx, field, []string{tool})
+			p.checkTools(ctx, []string{tool})
 			continue
 		}
 		// Advise has judged a policy's exact names. A colon marks an alias or a hosted tool.
@@ -98,7 +97,7 @@ func (p *run) checkModels(ctx context.Context, field string, patterns []string, 
 		if slices.ContainsFunc(known, func(name string) bool { return strings.Contains(name, core) }) {
 			hint = " To match it anywhere in a name, write *" + core + "*."
 		}
-		p.warn(matchesNothing, "%s: %q matches no model that the price book or a provider names.%s", field, pattern, hint)
+		p.warn(matchesNothing, "No model in the price book or at a provider matches %q.%s", pattern, hint)
 	}
 }
 
@@ -110,12 +109,12 @@ func (p *run) checkScope(ctx context.Context, scope []string) {
 		known := false
 		p.box.View(func(v *fsm.View) { known = v.Entity(p.account, id) != nil })
 		if !known {
-			p.warn(matchesNothing, "scope: %q is not an entity of the account, so the budget counts only calls that name it.", id)
+			p.warn(matchesNothing, "There is no team, customer or key %q, so the budget counts only calls that name it.", id)
 		}
 	}
 }
 
-func (p *run) checkProviders(ctx context.Context, field string, patterns []string) {
+func (p *run) checkProviders(ctx context.Context, patterns []string) {
 	if len(patterns) == 0 || !p.readsAll(ctx, "provider:read") {
 		return
 	}
@@ -125,12 +124,12 @@ func (p *run) checkProviders(ctx context.Context, field string, patterns []strin
 	})
 	for _, pattern := range patterns[:min(len(patterns), maxPatterns)] {
 		if !slices.ContainsFunc(all, func(x *gateway.Provider) bool { return modelname.Match(modelname.Fold(pattern), x.ID) }) {
-			p.warn(matchesNothing, "%s: %q matches no stored provider. Write its id, as `bursar provider list` shows it.", field, pattern)
+			p.warn(matchesNothing, "No stored provider matches %q. Use the provider's ID.", pattern)
 		}
 	}
 }
 
-func (p *run) checkTools(ctx context.Context, field string, tools []string) {
+func (p *run) checkTools(ctx context.Context, tools []string) {
 	if len(tools) == 0 || !p.readsAll(ctx, "provider:read") {
 		return
 	}
@@ -143,12 +142,12 @@ func (p *run) checkTools(ctx context.Context, field string, tools []string) {
 	for _, tool := range tools {
 		server, _, _ := strings.Cut(modelname.Fold(tool), "/")
 		if server != "*" && !strings.Contains(server, ":") && !slices.ContainsFunc(servers, func(id string) bool { return modelname.Match(server, id) }) {
-			p.warn(matchesNothing, "%s: %q matches no MCP server. Write it as SERVER/TOOL, such as github/delete_repo.", field, tool)
+			p.warn(matchesNothing, "No MCP server matches %q. Write it as SERVER/TOOL, such as github/delete_repo.", tool)
 		}
 	}
 }
 
-func (p *run) checkMembers(ctx context.Context, field string, members []string) {
+func (p *run) checkMembers(ctx context.Context, members []string) {
 	if len(members) == 0 {
 		return
 	}
@@ -161,11 +160,11 @@ func (p *run) checkMembers(ctx context.Context, field string, members []string) 
 		})
 		switch {
 		case strings.HasPrefix(name, "@"):
-			p.warn(matchesNothing, "%s: %q matches no email address. For a whole domain in a policy, write *%s.", field, name, name)
+			p.warn(matchesNothing, "No email address matches %q. For a whole domain in a policy, write *%s.", name, name)
 		case strings.HasPrefix(name, "mem_"):
-			p.warn(matchesNothing, "%s: %q is a member's id, but calls name members by email address. Write the address.", field, name)
+			p.warn(matchesNothing, "%q is a member's ID, but calls name members by email address. Use the address.", name)
 		case mayList && anybody && !listed && !strings.Contains(name, "*"):
-			p.warn(matchesNothing, "%s: %q is not a member of the account, so it applies only to calls that send this name.", field, name)
+			p.warn(matchesNothing, "%q is not a member of the account, so this applies only to calls that send this name.", name)
 		}
 	}
 }
@@ -193,19 +192,28 @@ func (p *run) checkSubject(name string) {
 	switch {
 	case inUse:
 	case meant != "":
-		p.warn(matchesNothing, "subject: %q is not built in, so it applies only to calls that send it as a tag. You may mean %s.", name, meant)
+		p.warn(matchesNothing, "The subject %q is not built in, so it applies only to calls that send it as a tag. You may mean %s.", name, meant)
 	default:
-		p.warn(client.WriteWarning{Code: matchesNothing.Code, Expected: true}, "subject: %q is not built in, so it applies only to calls that send it as a tag.", name)
+		p.warn(client.WriteWarning{Code: matchesNothing.Code, Expected: true}, "The subject %q is not built in, so it applies only to calls that send it as a tag.", name)
 	}
 }
 
 // passOnAdvice adds the warnings that the write's own response has.
-func (p *run) passOnAdvice(warnings []string) {
-	for _, detail := range warnings {
+func (p *run) passOnAdvice(response object) {
+	isSaid := map[string]bool{} // by comparePolicies
+	for _, r := range p.out.Resources {
+		isSaid[policy.ReplacesDefault(r.ID)] = true
+	}
+	isOfUnknownModel := map[string]bool{}
+	for _, field := range []string{"models.allow", "models.block"} {
+		for _, model := range change.Texts(change.At(response, field)) {
+			isOfUnknownModel[policy.UnknownModel(model)] = true
+		}
+	}
+	for _, detail := range change.Texts(response["warnings"]) {
 		switch {
-		case strings.HasPrefix(detail, "default:") && len(p.out.Resources) > 1: // comparePolicies has said it
-		case strings.HasPrefix(detail, seller.NeedsPrice): // warnOfSelfHosted says it
-		case strings.Contains(detail, "the price book has no model"):
+		case isSaid[detail]:
+		case isOfUnknownModel[detail]:
 			p.warn(matchesNothing, "%s", detail)
 		default:
 			p.warn(client.WriteWarning{Code: "advice"}, "%s", detail)

@@ -13,7 +13,6 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/price"
-	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // Every policy and every default for a subject applies, so a more generous rule below a stricter one does nothing. Either
@@ -76,7 +75,7 @@ func (p *run) overruledLimits(ctx context.Context) (sentences []string) {
 		}
 	})
 	for _, c := range all {
-		advice := "To give one team more, set a team limit in that default: " + input.Command("default team %s %s %s", p.account, c.of.ID, c.place)
+		advice := "To give one team more, set a team limit in that default."
 		if c.isTeamLimit {
 			advice = "Raise or delete that default."
 		}

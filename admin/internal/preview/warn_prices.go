@@ -41,7 +41,7 @@ func (p *run) tryPrices(ctx context.Context) error {
 	}
 	var discount client.PriceDiscount
 	if json.Unmarshal(response, &discount) == nil && discount.Percent != "" && discount.Models == 0 {
-		p.warn(matchesNothing, "%q matches no imported or built-in price, so nothing is discounted. Begin with a seller as `bursar prices list` shows it under PROVIDER, such as anthropic or bedrock/claude-opus-*.", discount.Name)
+		p.warn(matchesNothing, "%q matches no imported or built-in price, so nothing is discounted. Begin with a provider's name in the price book, such as anthropic or bedrock/claude-opus-*.", discount.Name)
 	}
 	after, err := p.sandbox.BookAt(when)
 	if err != nil {

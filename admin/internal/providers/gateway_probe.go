@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Bounds of a test call.
@@ -37,7 +38,7 @@ type testGatewayInput struct {
 func (h *Handlers) testGateway(ctx context.Context, in *testGatewayInput) (*api.Response[client.GatewayTest], error) {
 	index, err := h.View(func(v *fsm.View) error {
 		if who, ok := api.KeyCaller(v, in.Body.Key); !ok || who.In(in.Account) == nil {
-			return api.InvalidField("key", "is not an active API key of account %q", in.Account)
+			return api.InvalidField("key", "This is not an active API key of %s. Use another key.", message.Account(in.Account))
 		}
 		return nil
 	})
@@ -78,7 +79,7 @@ func (h *Handlers) callGateway(ctx context.Context, t *client.GatewayTrial) (*ht
 		transport, base = http.DefaultTransport, h.Outside().GatewayURL // the operator's choice, so it may be private
 	}
 	if base == "" {
-		return nil, api.Conflict("no gateway is on: start the nodes with --gateway-addr, or name a separate gateway with --gateway-url")
+		return nil, api.Conflict("No gateway is running. Ask your operator to start the nodes with --gateway-addr, or to name a separate gateway with --gateway-url.")
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, base+path, bytes.NewReader(body))
 	if err != nil {
@@ -94,9 +95,9 @@ func (h *Handlers) callGateway(ctx context.Context, t *client.GatewayTrial) (*ht
 	if err == nil {
 		return resp, nil
 	}
-	p := api.Conflict("this node cannot reach the gateway at %s; check that it is running, and --gateway-url", h.Outside().GatewayURL)
+	p := api.Conflict("This node cannot reach the gateway at %s. Ask your operator to check that it is running, and that --gateway-url is right.", h.Outside().GatewayURL)
 	if ctx.Err() != nil {
-		p = api.Conflict("the call did not end within %v; if it still does, it is recorded in the ledger", trialTimeout)
+		p = api.Conflict("The test call did not finish within %v. If it finishes later, it is recorded in the ledger.", trialTimeout)
 	}
 	return nil, p.WithCause(err)
 }

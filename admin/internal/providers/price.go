@@ -82,7 +82,7 @@ func (h *Handlers) mergePrices(ctx context.Context, in *putPricesInput) (*api.Re
 func priceText(body []byte) ([]byte, error) {
 	text, err := input.ReadAll(bytes.NewReader(body), price.MaxMapBytes)
 	if err != nil {
-		return nil, api.InvalidField("body", "cannot be read: %v", err)
+		return nil, api.InvalidField("body", "The price file cannot be read: %v.", err)
 	}
 	return text, nil
 }
@@ -183,7 +183,7 @@ func (h *Handlers) getPrices(ctx context.Context, in *getPricesInput) (*api.Resp
 		version, _, _ = v.PricesAt(api.PriceTime(v))
 		if n := in.Version; n != 0 {
 			if n > uint64(len(all)) {
-				return api.NotFound("the price book has no version %d", n)
+				return api.NotFound("The price book has no version %d.", n)
 			}
 			version = all[n-1]
 		}
@@ -224,13 +224,13 @@ func (h *Handlers) pricesOfModel(in *getPricesInput, version fsm.PriceVersion) (
 		if m := priceOf(book, in.Model); m != nil || err != nil {
 			return m, err
 		}
-		return nil, api.NotFound("version %d of the price book has no model %q", version.Version, in.Model)
+		return nil, api.NotFound("Version %d of the price book has no model %q.", version.Version, in.Model)
 	}
 	book, err := h.BookAt(0)
 	if m := priceOf(book, in.Model); m != nil || err != nil {
 		return m, err
 	}
-	return nil, api.NotFound("the price book has no model %q; give it a price with: bursar prices set", in.Model)
+	return nil, api.NotFound("The price book has no model %q. Check the spelling, or set a price for it.", in.Model)
 }
 
 func wirePriceVersion(v fsm.PriceVersion) client.PriceVersion {

@@ -142,7 +142,7 @@ func (h *Handlers) putPriceOverride(ctx context.Context, in *putOverrideInput) (
 		return nil, err
 	}
 	if entry.AliasOf != "" && (entry.AliasOf == entry.Name || !book.Has(entry.AliasOf)) {
-		return nil, api.InvalidField("alias_of", "is %q, which is not the name of another model in the price book", entry.AliasOf)
+		return nil, api.InvalidField("alias_of", "%q is not another model in the price book. Choose a model that has a price.", entry.AliasOf)
 	}
 	h.Machine().View(func(v *fsm.View) {
 		latest := v.LatestPriceOverride(in.Model)
@@ -157,7 +157,7 @@ func (h *Handlers) putPriceOverride(ctx context.Context, in *putOverrideInput) (
 	out.Index, err = h.View(func(v *fsm.View) error {
 		r := v.LatestPriceOverride(in.Model)
 		if r == nil || r.Override == nil {
-			return api.NotFound("the override of %q was deleted meanwhile", in.Model)
+			return api.NotFound("The price of %q was saved, but another request has deleted it since. Set it again if you need it.", in.Model)
 		}
 		out.Body = client.PriceOverride{
 			Model: r.Model, Revision: r.Revision, EffectiveAt: api.MomentOrNull(r.EffectiveAt), CreatedAt: api.Moment(r.CreatedAt), Prices: r.Override.AppendJSON(nil),

@@ -80,12 +80,12 @@ func (h *Handlers) putPriceRefresh(ctx context.Context, in *putRefreshInput) (*a
 	case err != nil:
 		return nil, api.InvalidField("url", "%v", err)
 	case u.User != nil || u.RawQuery != "":
-		return nil, api.InvalidField("url", "has a password or a query, and is stored unencrypted; give such an address to the nodes as --prices-url")
+		return nil, api.InvalidField("url", "This URL is stored unencrypted, so it cannot have a password or a query. Ask your operator to give it to the nodes as --prices-url.")
 	}
 	takesOver := in.Body.TakeOver != ""
 	now := in.Body.Now || takesOver
 	if now && in.Body.URL == "" {
-		return nil, api.InvalidField("url", "is empty, which turns the refresh off; give an address, or leave out now and take_over")
+		return nil, api.InvalidField("url", "Prices cannot be refreshed without a URL. Enter the URL of a price list.")
 	}
 	if takesOver {
 		if err := h.Propose(ctx, fsm.HandOverPrices{All: in.Body.TakeOver == "all"}); err != nil {

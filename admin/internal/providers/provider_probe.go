@@ -25,7 +25,7 @@ func (t *trials) begin(account string) (end func(), err error) {
 	case places <- struct{}{}:
 		return func() { <-places }, nil
 	default:
-		return nil, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "%d tests are running already; retry when one has ended", maxTrials)
+		return nil, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "There are already %d tests running. Retry when one has finished.", maxTrials)
 	}
 }
 
@@ -60,7 +60,7 @@ func (h *Handlers) testProvider(ctx context.Context, account, id string, unsaved
 		return nil, err
 	}
 	if unsaved == nil && old == nil {
-		return nil, api.NotFound("no provider %q", id)
+		return nil, api.NotFound("There is no provider %q.", id)
 	}
 	if unsaved == nil {
 		unsaved = new(wireProvider(old))

@@ -122,7 +122,7 @@ func (k *serviceKind[S, W]) get(h *Handlers, account, id string) (_ *api.Respons
 		}
 		x := k.one(stored.Of(v), account, id)
 		if x == nil {
-			return api.NotFound("no %s %q", k.noun, id)
+			return api.NotFound("There is no %s %q.", k.noun, id)
 		}
 		out.Body = k.wire(x)
 		return nil
@@ -175,7 +175,7 @@ func checkMCPServer(account, id string, x *client.MCPServer) (*stored.MCPServer,
 	checkPlainCredential(&f, x.Credential)
 	for name := range x.Headers {
 		if canonical := http.CanonicalHeaderKey(name); strings.HasPrefix(canonical, "Mcp-") || canonical == "Accept" || canonical == "Last-Event-Id" {
-			f.Add("headers", "%.40s belongs to the protocol; leave it out", canonical)
+			f.Add("headers", "The header %.40s is set by the MCP protocol. Leave it out.", canonical)
 		}
 	}
 	return m, checkService(&f, &m.Service, x.Headers)
@@ -213,7 +213,7 @@ func checkGuardrail(account, id string, x *client.Guardrail) (*stored.Guardrail,
 	if x.Type != gateway.KindBedrock || !credential.IsStructured(x.Credential) {
 		checkPlainCredential(&f, x.Credential)
 	} else if _, err := credential.Parse(x.Credential, credential.Options{Cloud: x.Type, Region: x.Region, Own: true}); err != nil {
-		f.Add("credential", "%v", err)
+		f.Add("credential", "The credential cannot be used: %v.", err)
 	}
 	return g, checkService(&f, &g.Service, x.Headers)
 }
@@ -221,17 +221,17 @@ func checkGuardrail(account, id string, x *client.Guardrail) (*stored.Guardrail,
 func checkPlainCredential(f *fsm.Faults, text string) {
 	const maxBytes = 8 << 10
 	if len(text) > maxBytes || strings.ContainsFunc(text, func(r rune) bool { return r == ' ' || unicode.IsControl(r) }) {
-		f.Add("credential", "must be the key alone, without a space or a line break, and at most %d bytes", maxBytes)
+		f.Add("credential", "The credential must be the key alone, of at most %d bytes, without spaces or line breaks.", maxBytes)
 	}
 }
 
 // checkService returns the faults in f, with those of the URL and the headers.
 func checkService(f *fsm.Faults, s *stored.Service, headers map[string]string) error {
 	if u, err := url.Parse(s.URL); f.Err() == nil && (err != nil || s.URL != "" && u.Hostname() == "") {
-		f.Add("url", "cannot be parsed; give one such as https://example.com/path")
+		f.Add("url", "The URL is not valid. Enter one such as https://example.com/path.")
 	}
 	if err := gateway.CheckHeaders(headers); err != nil {
-		f.Add("headers", "%v", err)
+		f.Add("headers", "The headers cannot be used: %v.", err)
 	}
 	if err := f.Err(); err != nil {
 		return err

@@ -67,7 +67,7 @@ func (h *Handlers) testMCPServer(ctx context.Context, account, id string, x *cli
 	case err != nil:
 		return nil, err
 	case x == nil && old == nil:
-		return nil, api.NotFound("no MCP server %q", id)
+		return nil, api.NotFound("There is no MCP server %q.", id)
 	case x == nil:
 		x = new(server.WireMCPServer(old))
 	}
@@ -92,7 +92,7 @@ func (h *Handlers) testGuardrail(ctx context.Context, account, id string, x *cli
 	case err != nil:
 		return nil, err
 	case x == nil && old == nil:
-		return nil, api.NotFound("no guardrail %q", id)
+		return nil, api.NotFound("There is no guardrail %q.", id)
 	case x == nil:
 		x = new(server.WireGuardrail(old))
 	}

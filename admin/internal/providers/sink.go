@@ -70,7 +70,7 @@ func (h *Handlers) getSink(account, id string) (*api.Response[client.Sink], erro
 		}
 		s := stored.Of(v).Sink(account, id)
 		if s == nil {
-			return api.NotFound("no sink %q in account %q", id, account)
+			return api.NotFound("There is no log export %q.", id)
 		}
 		out.Body = wireSink(s)
 		return nil
