@@ -1,12 +1,11 @@
 package export
 
 import (
-	"errors"
-	"fmt"
 	"math"
 	"net/url"
 	"slices"
 
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelcall/header"
 )
 
@@ -38,27 +37,27 @@ type Sink struct {
 
 // Validate returns everything that is wrong with s, in terms of its fields.
 func (s *Sink) Validate() error {
-	var errs []error
+	faults := message.Faults{Of: "sink " + s.ID}
 	if s.Type != SinkHTTP && s.Type != SinkOTLP {
-		errs = append(errs, fmt.Errorf("sink %s: type: %q is neither http nor otlp", s.ID, s.Type))
+		faults.Add("type", "A log export's type must be http or otlp, not %q.", s.Type)
 	}
 	switch {
 	case s.Encoding == "":
 	case s.Type != SinkOTLP:
-		errs = append(errs, fmt.Errorf("sink %s: encoding: only an otlp sink has one", s.ID))
+		faults.Add("encoding", "Only an OTLP log export has an encoding. Leave it out.")
 	case s.Encoding != EncodingProtobuf && s.Encoding != EncodingJSON:
-		errs = append(errs, fmt.Errorf("sink %s: encoding: %q is neither protobuf nor json", s.ID, s.Encoding))
+		faults.Add("encoding", "The encoding must be protobuf or json, not %q.", s.Encoding)
 	}
 	if u, err := url.Parse(s.URL); err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" {
-		errs = append(errs, fmt.Errorf("sink %s: url: give a URL like https://example.com/calls", s.ID))
+		faults.Add("url", "The log export needs a URL such as https://example.com/calls.")
 	}
 	if err := header.Check(s.Headers); err != nil {
-		errs = append(errs, fmt.Errorf("sink %s: headers: %w", s.ID, err))
+		faults.Add("headers", "The headers cannot be used: %w.", err)
 	}
 	if s.Sample < 0 || s.Sample > 1 || math.IsNaN(s.Sample) {
-		errs = append(errs, fmt.Errorf("sink %s: sample: give a sample rate from 0 to 1", s.ID))
+		faults.Add("sample", "The sample rate must be from 0 to 1.")
 	}
-	return errors.Join(errs...)
+	return faults.Err()
 }
 
 // wants reports whether the sink is to hear of a call that counts for the entities in chain. draw is a

@@ -150,18 +150,18 @@ func (p *Provider) validateAliases(bad func(field, format string, a ...any)) {
 		return
 	}
 	if len(p.Models) > 0 {
-		bad("models", "a provider with aliases_only has none; make each model an alias, such as gpt-4o=gpt-4o")
+		bad("models", "A provider that serves only aliases cannot list models. Make each model an alias, such as gpt-4o=gpt-4o.")
 	}
 	if len(p.Aliases) == 0 {
-		bad("aliases", "a provider with aliases_only needs at least one")
+		bad("aliases", "A provider that serves only aliases needs at least one alias.")
 	}
 	for _, alias := range slices.Sorted(maps.Keys(p.Aliases)) {
 		prefix, isPattern := strings.CutSuffix(alias, "*")
 		switch stars := strings.Count(p.Aliases[alias], "*"); {
 		case alias == "" || strings.Contains(prefix, "*"):
-			bad("aliases", "%.64q is neither a name nor a pattern with one star at its end, such as groq/*", alias)
+			bad("aliases", "%.64q is not a valid alias. Enter a name, or a pattern with one star at its end, such as groq/*.", alias)
 		case stars > 1 || stars == 1 && !isPattern:
-			bad("aliases", "the model of %.64q has a star too many; a star stands for what the alias's star has matched", alias)
+			bad("aliases", "The model of the alias %.64q has too many stars. It may have one, and only if the alias ends with a star.", alias)
 		}
 	}
 }

@@ -50,19 +50,19 @@ var ownHeaders = []string{
 // validatePrices reports what is wrong with the settings that choose a price.
 func (p *Provider) validatePrices(bad func(field, format string, a ...any)) {
 	if len(p.PricePrefix) > maxPricePrefix || strings.Trim(p.PricePrefix, "/") != p.PricePrefix || strings.ContainsFunc(p.PricePrefix, isBlank) {
-		bad("price_prefix", "give the model's prefix in the price book, such as azure/eu: at most %d bytes, no spaces, no slash at either end", maxPricePrefix)
+		bad("price_prefix", "The price prefix must be as in the price book, such as azure/eu: at most %d bytes, with no spaces and no slash at either end.", maxPricePrefix)
 	}
 	if len(p.PriceAs) > maxPriceAs {
-		bad("price_as", "has %d entries; keep at most %d", len(p.PriceAs), maxPriceAs)
+		bad("price_as", "%d models are priced as other models. Keep at most %d.", len(p.PriceAs), maxPriceAs)
 		return
 	}
 	for _, model := range slices.Sorted(maps.Keys(p.PriceAs)) {
 		if entry := p.PriceAs[model]; model == "" || entry == "" || max(len(model), len(entry)) > maxPriceName || strings.ContainsFunc(entry, isControl) {
-			bad("price_as", "%.64q needs the name of a model and of its entry in the price book, of 1 to %d bytes each", model, maxPriceName)
+			bad("price_as", "To price %.64q as another model, enter its name and a name from the price book, of 1 to %d bytes each.", model, maxPriceName)
 		}
 	}
 	if f := p.PriceFactor; f != "" && (!factorForm.MatchString(f) || strings.Trim(f, "0.") == "") {
-		bad("price_factor", "%.32q is not a decimal above 0 and up to 1000 with at most 9 decimals, such as 0.85", f)
+		bad("price_factor", "%.32q is not a valid price factor. Enter a number above 0 and up to 1000 with at most 9 decimals, such as 0.85.", f)
 	}
 }
 

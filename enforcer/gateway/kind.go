@@ -194,14 +194,14 @@ func (p *Provider) root(usual string, ends ...string) string {
 func (p *Provider) validateURL(example string, bad func(field, format string, a ...any)) {
 	u, err := url.Parse(p.BaseURL)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
-		bad("base_url", "give a URL like %s", example)
+		bad("base_url", "The provider needs a base URL such as %s.", example)
 	}
 }
 
 // unused reports a field that p's kind has no use for.
 func (p *Provider) unused(field, value string, bad func(field, format string, a ...any)) {
 	if value != "" {
-		bad(field, "a provider of kind %s has none; leave it out", p.Kind)
+		bad(field, "A provider of the kind %s does not use the setting %q. Leave it out.", p.Kind, field)
 	}
 }
 
@@ -247,7 +247,7 @@ type anthropicKind struct{ makersPrices }
 func (anthropicKind) validate(p *Provider, bad func(field, format string, a ...any)) {
 	p.validateURL("https://api.anthropic.com", bad)
 	if u, err := url.Parse(p.BaseURL); err == nil && strings.HasSuffix(strings.TrimRight(u.Path, "/"), "/v1") {
-		bad("base_url", "for Anthropic, omit /v1")
+		bad("base_url", "Anthropic's base URL must not end with /v1. Remove that part.")
 	}
 	p.unused("region", p.Region, bad)
 	p.unused("project", p.Project, bad)
@@ -275,7 +275,7 @@ func (demoKind) address(h hop) (string, string) { return "http://demo" + h.path(
 type unknownKind struct{ openAIKind }
 
 func (unknownKind) validate(p *Provider, bad func(field, format string, a ...any)) {
-	bad("kind", "%q is not one of %s", p.Kind, strings.Join(Kinds(), ", "))
+	bad("kind", "There is no kind of provider %q. Choose one of %s.", p.Kind, strings.Join(Kinds(), ", "))
 }
 
 func (unknownKind) serves(*Provider, *provider.Endpoint, string) bool { return false }

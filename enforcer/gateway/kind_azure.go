@@ -22,12 +22,12 @@ func (azureKind) validate(p *Provider, bad func(field, format string, a ...any))
 	const maxResource = 63 // of a label in a host name
 	switch {
 	case p.BaseURL != "" || p.Project == "":
-		p.validateURL("https://NAME.services.ai.azure.com, or NAME as project", bad)
+		p.validateURL("https://NAME.services.ai.azure.com, or the resource's name as its project", bad)
 	case !provider.FitsPath(p.Project, "") || strings.ContainsAny(p.Project, "._@") || len(p.Project) > maxResource:
-		bad("project", "give the resource's name: at most %d letters, digits and dashes", maxResource)
+		bad("project", "The Azure resource's name must have at most %d letters, digits and dashes.", maxResource)
 	}
 	if p.Region != "" && p.Region != "global" && !slices.Contains(azureZones, p.Region) {
-		bad("region", "give the deployments' data zone: global, %s", strings.Join(azureZones, ", "))
+		bad("region", "The region must be the deployments' data zone: global, %s.", strings.Join(azureZones, ", "))
 	}
 }
 

@@ -56,7 +56,7 @@ func (p *Provider) validateGPTAPI(bad func(field, format string, a ...any)) {
 	if p.Kind != KindBedrock {
 		p.unused("gpt_api", p.GPTAPI, bad)
 	} else if !slices.Contains([]string{"", GPTAPIOpenAI, GPTAPIConverse}, p.GPTAPI) {
-		bad("gpt_api", "%.40q must be openai or converse", p.GPTAPI)
+		bad("gpt_api", "The API for GPT models must be openai or converse, not %.40q.", p.GPTAPI)
 	}
 }
 
@@ -69,7 +69,7 @@ func (p *Provider) validateAtAWS(exampleURL string, bad func(field, format strin
 		p.validateURL(exampleURL, bad)
 	}
 	if (p.Region != "" || p.BaseURL == "") && !provider.IsRegion(p.Region) {
-		bad("region", "give an AWS region like us-east-1")
+		bad("region", "The provider needs an AWS region such as us-east-1.")
 	}
 	p.unused("project", p.Project, bad)
 }

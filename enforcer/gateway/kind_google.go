@@ -25,10 +25,10 @@ func (vertexKind) validate(p *Provider, bad func(field, format string, a ...any)
 		p.validateURL("https://aiplatform.googleapis.com", bad)
 	}
 	if p.Region != "" && !provider.IsRegion(p.Region) {
-		bad("region", "give a location like us-east5, eu or global")
+		bad("region", "The region must be a Google Cloud location such as us-east5, eu or global.")
 	}
 	if (p.Project != "" || p.BaseURL == "") && !provider.FitsPath(p.Project, ":") {
-		bad("project", "give the id of the Google Cloud project that pays")
+		bad("project", "The provider needs the ID of the Google Cloud project that pays.")
 	}
 }
 

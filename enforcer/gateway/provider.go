@@ -3,14 +3,13 @@ package gateway
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"path"
 	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/enforcer/gateway/credential"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/translate"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 	"github.com/bursar-dev/bursar/internal/seller"
 )
@@ -139,36 +138,34 @@ const maxWeight = 1000
 
 // Validate returns everything that is wrong with p, in terms of its fields.
 func (p *Provider) Validate() error {
-	var errs []error
-	bad := func(field, format string, a ...any) {
-		errs = append(errs, fmt.Errorf("provider %s: %s: %s", p.ID, field, fmt.Sprintf(format, a...)))
-	}
+	faults := message.Faults{Of: "provider " + p.ID}
+	bad := faults.Add
 	if p.ID == "" {
-		bad("id", "is missing")
+		bad("id", "The provider needs an ID.")
 	}
 	p.kind().validate(p, bad)
 	if p.signsIn() {
 		if _, err := credential.Parse(p.Credential, p.credentialOptions()); err != nil {
-			bad("credential", "%v", err)
+			bad("credential", "The credential cannot be used: %v.", err)
 		}
 	} else if strings.ContainsAny(p.Credential, " \r\n") {
-		bad("credential", "contains a space or a line break")
+		bad("credential", "The credential has a space or a line break. Enter the key alone.")
 	}
 	if p.Weight < 0 || p.Weight > maxWeight {
-		bad("weight", "give 1 to %d", maxWeight)
+		bad("weight", "The weight must be from 1 to %d.", maxWeight)
 	}
 	if p.FirstByteTimeoutMS < 0 || p.FirstByteTimeoutMS > maxFirstByteTimeMS {
-		bad("first_byte_timeout_ms", "give 1 to %d (two hours), or leave it out for 15 minutes", maxFirstByteTimeMS)
+		bad("first_byte_timeout_ms", "The first-byte timeout must be from 1 to %d ms (two hours). Leave it out for 15 minutes.", maxFirstByteTimeMS)
 	}
 	for _, m := range p.Models {
 		if _, err := path.Match(m, ""); err != nil {
-			bad("models", "%q is not a pattern like gpt-*", m)
+			bad("models", "%q is not a valid model or pattern. Enter one such as gpt-*.", m)
 		}
 	}
 	switch p.OnHangup {
 	case "", OnHangupCancel, OnHangupDrain, OnHangupFinish:
 	default:
-		bad("on_hangup", "%q must be cancel, finish or drain", p.OnHangup)
+		bad("on_hangup", "When a client disconnects, the action must be cancel, finish or drain, not %q.", p.OnHangup)
 	}
 	p.validatePreset(bad)
 	p.validateAliases(bad)
@@ -178,9 +175,9 @@ func (p *Provider) Validate() error {
 	p.validateWebSockets(bad)
 	p.validatePrices(bad)
 	if err := CheckHeaders(p.Headers); err != nil {
-		bad("headers", "%v", err)
+		bad("headers", "The headers cannot be used: %v.", err)
 	}
-	return errors.Join(errs...)
+	return faults.Err()
 }
 
 // route is a provider that can answer a call, and its name for the model.

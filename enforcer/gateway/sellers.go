@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
@@ -36,11 +37,11 @@ func followsBook(p Provider) bool { return p.identity().FollowsBook() }
 func (p *Provider) hasStandIns() bool { return p.StandInPrices != nil && *p.StandInPrices }
 
 func (p *Provider) validatePreset(bad func(field, format string, a ...any)) {
-	if err := preset.Check(p.Preset); p.Preset != "" && err != nil {
-		bad("preset", "%v", err)
+	if p.Preset != "" && preset.Check(p.Preset) != nil {
+		bad("preset", "There is no preset %.40q. Choose one of %s.", p.Preset, strings.Join(preset.IDs(), ", "))
 	}
 	if s := p.identity().Seller; p.hasStandIns() && s != nil && s.SelfHosted {
-		bad("stand_in_prices", "a vendor's price says nothing about a model that you host; set a price for %s/* instead", s.PricePrefix)
+		bad("stand_in_prices", "A model that you host cannot have a vendor's fallback prices. Set a price for %s/* instead.", s.PricePrefix)
 	}
 }
 

@@ -47,7 +47,7 @@ func (p *Provider) validateWebSockets(bad func(field, format string, a ...any)) 
 	}
 	for i, api := range p.WebSockets {
 		if api != APIResponses && api != APIRealtime || slices.Index(p.WebSockets, api) < i {
-			bad("websockets", "give responses, realtime or both, each once")
+			bad("websockets", "The WebSocket APIs must be responses, realtime or both, each listed once.")
 			return
 		}
 	}

@@ -42,7 +42,7 @@ func (p *Provider) validateAPIs(bad func(field, format string, a ...any)) {
 	}
 	for i, api := range p.APIs {
 		if api != APIChat && api != APIResponses || slices.Index(p.APIs, api) < i {
-			bad("apis", "give chat, responses or both, each once")
+			bad("apis", "The APIs must be chat, responses or both, each listed once.")
 			return
 		}
 	}
@@ -51,11 +51,11 @@ func (p *Provider) validateAPIs(bad func(field, format string, a ...any)) {
 func (p *Provider) validateQuirks(bad func(field, format string, a ...any)) {
 	_, namesLimit := p.Quirks[quirkLimitField]
 	if onlyLimitField := namesLimit && len(p.Quirks) == 1; len(p.Quirks) > 0 && !onlyLimitField && !p.Translate {
-		bad("quirks", "all but %s apply only to a provider that translates; set translate, or leave them out", quirkLimitField)
+		bad("quirks", "Quirks other than %s apply only to a provider that translates. Turn translation on, or remove them.", quirkLimitField)
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Quirks)) {
 		if err := translate.CheckQuirk(name, p.Quirks[name]); err != nil {
-			bad("quirks", "%v", err)
+			bad("quirks", "A quirk cannot be used: %v.", err)
 			return
 		}
 	}

@@ -3,6 +3,7 @@ package providers
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"reflect"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/wire/togateway"
 	"github.com/bursar-dev/bursar/fsm"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 func (h *Handlers) providerRoutes() {
@@ -111,7 +113,7 @@ func (h *Handlers) getProvider(ctx context.Context, account, id string) (*api.Re
 		}
 		p := stored.Of(v).Provider(account, id)
 		if p == nil {
-			return api.NotFound("no provider %q", id)
+			return api.NotFound("There is no provider %q.", id)
 		}
 		out.Body = withWarnings(v, p)
 		return nil
@@ -173,6 +175,9 @@ func (h *Handlers) putProvider(ctx context.Context, account, id string, x *clien
 
 // warnOfMissingPrice adds the request for a self-hosted provider's price to its warnings.
 func (h *Handlers) warnOfMissingPrice(x *client.Provider) {
+	if h.IsSandbox() { // it lacks the real prices, so a preview asks by itself
+		return
+	}
 	if advice := h.AskForPrice(*x); advice != "" {
 		x.Warnings = append(x.Warnings, advice)
 	}
@@ -214,17 +219,17 @@ func (h *Handlers) deleteProvider(ctx context.Context, account, id string) (*api
 	return &api.Done{Index: h.Applied()}, nil
 }
 
-// fieldsOf converts what the gateway says of a provider or a sink, "provider ID: FIELD: MESSAGE" line by line.
+// fieldsOf converts the error of a provider's or a sink's Validate.
 func fieldsOf(err error) error {
-	var fields []client.FieldError
-	for line := range strings.SplitSeq(err.Error(), "\n") {
-		parts := strings.SplitN(line, ": ", 3)
-		if len(parts) < 3 {
-			parts = []string{"", "body", line}
-		}
-		fields = append(fields, client.FieldError{Field: parts[1], Message: parts[2]})
+	wrong, ok := errors.AsType[*message.Faults](err)
+	if !ok {
+		return err
 	}
-	return api.InvalidFields(fields)
+	var faults fsm.Faults
+	for _, f := range wrong.Fields {
+		faults.Add(f.Field, "%s", f.Text)
+	}
+	return faults.Err()
 }
 
 func wireProvider(p *stored.Provider) client.Provider {

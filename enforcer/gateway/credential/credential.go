@@ -82,11 +82,11 @@ func Parse(text string, o Options) (Source, error) {
 		return nil, errors.New("a provider of this kind takes an API key, not JSON")
 	}
 	if len(text) > maxBytes {
-		return nil, fmt.Errorf("has more than %d bytes", maxBytes)
+		return nil, fmt.Errorf("it has more than %d bytes", maxBytes)
 	}
 	var head typed
 	if json.Unmarshal([]byte(text), &head) != nil {
-		return nil, errors.New(`is not valid JSON; give a key, or an object with "type"`)
+		return nil, errors.New(`it is not valid JSON; give a key, or an object with "type"`)
 	}
 	t, known := types[head.Type]
 	if !known {
