@@ -10,6 +10,7 @@ var resourceWords = map[string]string{
 
 var permissionWords = map[Permission]string{
 	KeyOwn:            "create personal keys",
+	PersonErase:       "erase people",
 	"request:read":    "see requests for more",
 	"request:write":   "ask for more",
 	RequestApprove:    "approve requests for more",
