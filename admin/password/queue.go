@@ -8,7 +8,7 @@ import (
 )
 
 // ErrBusy is the error of a node that has too many passwords to hash.
-var ErrBusy = errors.New("too many people are signing in at this node")
+var ErrBusy = errors.New("too many passwords are waiting to be hashed")
 
 // Bounds of a queue.
 const (

@@ -24,19 +24,19 @@ func (r Rule) Check(password string) string {
 	password = norm.NFC.String(password)
 	switch n := utf8.RuneCountInString(password); {
 	case !utf8.ValidString(password):
-		return "is not valid UTF-8"
+		return "The password has characters that are not valid UTF-8. Choose another."
 	case len(password) > MaxBytes:
-		return fmt.Sprintf("has %d bytes; the limit is %d", len(password), MaxBytes)
+		return fmt.Sprintf("The password is too long: it has %d bytes, and the limit is %d. Choose a shorter one.", len(password), MaxBytes)
 	case n < r.Min:
-		return fmt.Sprintf("has %d characters; choose at least %d, such as four words%s", n, r.Min, r.Advice)
+		return fmt.Sprintf("The password is too short. Use at least %d characters, such as four unrelated words.%s", r.Min, r.Advice)
 	}
 	for _, taken := range r.Taken {
 		if taken != "" && strings.EqualFold(strings.TrimSpace(password), taken) {
-			return "is your email or the name of an account, which others know; choose another"
+			return "The password is your email address, your name or an account's name, which others know. Choose another."
 		}
 	}
 	if isGuessable(password, r.Taken) {
-		return "is among the first that an attacker tries: a common password, a name, a row of keys or a repetition; choose another, such as four unrelated words"
+		return "The password is easy to guess: it is a common password, a name, a keyboard pattern or a repetition. Choose another, such as four unrelated words."
 	}
 	return ""
 }

@@ -29,7 +29,7 @@ func (e *Error) Error() string { return e.Detail }
 
 // NotFound returns the error for an id that no resource has.
 func NotFound(id string) error {
-	return &Error{Status: http.StatusNotFound, Detail: fmt.Sprintf("no resource has the id %.100q", id)}
+	return &Error{Status: http.StatusNotFound, Detail: fmt.Sprintf("There is no resource with the ID %.100q.", id)}
 }
 
 func badRequest(kind, format string, args ...any) error {
@@ -38,7 +38,7 @@ func badRequest(kind, format string, args ...any) error {
 
 // WriteError responds with err. Anything but an *Error is a 500 that reveals nothing.
 func WriteError(w http.ResponseWriter, err error) {
-	e := &Error{Status: http.StatusInternalServerError, Detail: "internal error"}
+	e := &Error{Status: http.StatusInternalServerError, Detail: "The request could not be completed. Retry it later."}
 	errors.As(err, &e)
 	body := Resource{"schemas": []string{messages + "Error"}, "status": strconv.Itoa(e.Status), "detail": e.Detail}
 	if e.Type != "" {

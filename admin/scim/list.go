@@ -73,7 +73,7 @@ func searchOf(r *http.Request) (s search, err error) {
 	for name, n := range map[string]*int{"startIndex": &s.StartIndex, "count": &s.Count} {
 		if text := q.Get(name); text != "" {
 			if *n, err = strconv.Atoi(text); err != nil {
-				return s, badRequest(InvalidValue, "%s takes a whole number", name)
+				return s, badRequest(InvalidValue, "The parameter %s must be a whole number.", name)
 			}
 		}
 	}

@@ -54,7 +54,7 @@ func ParsePath(text string) (Path, error) { return parse(text, "path", InvalidPa
 
 func parse[T any](text, what, kind string, rule func(*parser) T) (none T, err error) {
 	if len(text) > maxFilterBytes {
-		return none, badRequest(kind, "the %s has %d bytes; the limit is %d", what, len(text), maxFilterBytes)
+		return none, badRequest(kind, "The %s has %d bytes, and the limit is %d. Shorten it.", what, len(text), maxFilterBytes)
 	}
 	p := parser{text: text}
 	x := rule(&p)
@@ -62,7 +62,7 @@ func parse[T any](text, what, kind string, rule func(*parser) T) (none T, err er
 		p.fail("expected the end")
 	}
 	if p.fault != "" {
-		return none, badRequest(kind, "the %s is invalid %s", what, p.fault)
+		return none, badRequest(kind, "The %s is invalid %s.", what, p.fault)
 	}
 	return x, nil
 }
@@ -169,7 +169,7 @@ func (p *parser) term() *Filter {
 	}
 	f.op, f.value = comparisons[i], p.value()
 	if _, isBool := f.value.(bool); (isBool || f.value == nil) && f.op != "eq" && f.op != "ne" {
-		p.fail("true, false and null go with eq or ne")
+		p.fail("true, false and null work only with eq or ne")
 	}
 	return f
 }

@@ -40,20 +40,20 @@ func (t *ResourceType) operations(r *http.Request) (ops []Operation, err error) 
 		return nil, err
 	}
 	if len(body.Operations) == 0 {
-		return nil, badRequest(InvalidValue, "Operations needs at least one operation")
+		return nil, badRequest(InvalidValue, "The list Operations is empty. Send at least one operation.")
 	}
 	for _, o := range body.Operations {
 		op := strings.ToLower(o.Op)
 		changes, isObject := o.Value.(Resource)
 		switch {
 		case op != Add && op != Replace && op != Remove:
-			return nil, badRequest(InvalidSyntax, "op is %.20q; it takes add, replace or remove", o.Op)
+			return nil, badRequest(InvalidSyntax, "The operation %.20q is not supported. Use add, replace or remove.", o.Op)
 		case o.Path != "":
 			changes = Resource{o.Path: o.Value}
 		case op == Remove:
-			return nil, badRequest(NoTarget, "remove needs a path")
+			return nil, badRequest(NoTarget, "The operation remove needs a path.")
 		case !isObject:
-			return nil, badRequest(InvalidValue, "%s without a path needs an object as its value", op)
+			return nil, badRequest(InvalidValue, "The operation %s needs a path, or an object as its value.", op)
 		}
 		for _, key := range slices.Sorted(maps.Keys(changes)) {
 			p, err := ParsePath(key)
@@ -65,7 +65,7 @@ func (t *ResourceType) operations(r *http.Request) (ops []Operation, err error) 
 				continue
 			}
 			if op == Remove && a.Required {
-				return nil, badRequest(Mutability, "%s is required, and cannot be removed", a.Name)
+				return nil, badRequest(Mutability, "The attribute %s is required, so it cannot be removed.", a.Name)
 			}
 			value, err := a.accept(changes[key])
 			if err != nil {

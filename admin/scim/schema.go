@@ -102,7 +102,7 @@ func (t *ResourceType) accept(body Resource) (Resource, error) {
 	}
 	for _, a := range t.Attributes {
 		if a.Required && kept[a.Name] == nil {
-			return nil, badRequest(InvalidValue, "%s is required", a.Name)
+			return nil, badRequest(InvalidValue, "The attribute %s is required.", a.Name)
 		}
 	}
 	return kept, nil
@@ -150,7 +150,7 @@ func (a *Attribute) acceptOne(value any) (any, error) {
 			return a.acceptObject(v)
 		}
 	}
-	return nil, badRequest(InvalidValue, "%s takes a value of type %s", a.Name, kind)
+	return nil, badRequest(InvalidValue, "The attribute %s must have a value of type %s.", a.Name, kind)
 }
 
 func (a *Attribute) acceptObject(object Resource) (kept Resource, err error) {

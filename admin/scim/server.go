@@ -27,7 +27,7 @@ type Server struct {
 func NewServer(origin, prefix string, types ...*ResourceType) *Server {
 	s := &Server{prefix: prefix, base: origin + prefix, types: types, mux: http.NewServeMux()}
 	s.mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		WriteError(w, &Error{Status: http.StatusNotFound, Detail: "no such endpoint; " + s.base + "/ResourceTypes lists them"})
+		WriteError(w, &Error{Status: http.StatusNotFound, Detail: "There is no such endpoint. See " + s.base + "/ResourceTypes for a list."})
 	})
 	s.route("/ServiceProviderConfig", methods{"GET": s.config})
 	s.discover("/ResourceTypes", "ResourceType", describeType)
@@ -54,7 +54,7 @@ func (s *Server) route(path string, m methods) {
 	s.mux.HandleFunc(s.prefix+path, func(w http.ResponseWriter, r *http.Request) {
 		if m[r.Method] == nil {
 			w.Header().Set("Allow", allow)
-			WriteError(w, &Error{Status: http.StatusMethodNotAllowed, Detail: "this endpoint takes " + allow})
+			WriteError(w, &Error{Status: http.StatusMethodNotAllowed, Detail: "This endpoint does not support that method. Use one of " + allow + "."})
 			return
 		}
 		switch body, err := m[r.Method](r); {
@@ -137,10 +137,10 @@ func read(r *http.Request, into any) error {
 		err = json.Unmarshal(b, into)
 	}
 	if wrong := new(json.UnmarshalTypeError); errors.As(err, &wrong) {
-		return badRequest(InvalidSyntax, "the body has a JSON %s in the wrong place %s", wrong.Value, wrong.Field)
+		return badRequest(InvalidSyntax, "The body has a JSON %s where another type is expected. Check the value at %q.", wrong.Value, wrong.Field)
 	}
 	if err != nil {
-		return badRequest(InvalidSyntax, "the body is not valid JSON")
+		return badRequest(InvalidSyntax, "The body is not valid JSON.")
 	}
 	return nil
 }

@@ -31,6 +31,9 @@ const (
 // errNoKeys says that an issuer has never been reached.
 var errNoKeys = errors.New("the signing keys of the token's issuer could not be fetched yet")
 
+// errUnusableKeys says that a stored key set is not one that this release accepts.
+var errUnusableKeys = errors.New("the issuer's key set is not valid")
+
 // errFetchedOften says that a token may have a new key, which this node may not ask for yet.
 var errFetchedOften = errors.New("the token's key id (kid) is not known, and the issuer's keys were fetched too often to fetch them again now")
 
@@ -76,7 +79,7 @@ func (v *Verifier) verify(ctx context.Context, x *trust.Trust, token *jwt.Token)
 	case failed == nil:
 		return err
 	case IsProhibited(failed):
-		return errors.New("the issuer's address is not public: add it to --outbound-allow, or give its keys in jwks")
+		return errors.New("the issuer's address is not public; give the trust the issuer's keys, or ask an operator to allow outbound calls to it")
 	default:
 		return fmt.Errorf("%w; the last fetch from the issuer failed: %v", err, failed)
 	}
@@ -93,7 +96,7 @@ func verifyWith(set []byte, token *jwt.Token) error {
 	}
 	keys, err := jwt.ParseKeys(set)
 	if err != nil {
-		return fmt.Errorf("the key set %w", err)
+		return errUnusableKeys
 	}
 	return keys.Verify(token)
 }

@@ -18,7 +18,7 @@ import (
 const clockSkew = time.Minute
 
 // noMatch is all that a bearer learns of trusts that their token does not match.
-const noMatch = "no trust matches its issuer, audience and claims; an admin finds the cause under Refusals if the issuer is trusted"
+const noMatch = "no trust matches its issuer, audience and claims; if the issuer is trusted, an admin can find the cause under Refusals"
 
 // candidates returns the trusts of a token's issuer and audiences, by account and id.
 func (v *Verifier) candidates(claims jwt.Claims, within string) (found []*trust.Trust, err error) {
@@ -45,7 +45,7 @@ func (v *Verifier) candidates(claims jwt.Claims, within string) (found []*trust.
 		return found, nil
 	}
 	r := refuse(noMatch, others...)
-	r.detail = "it has the trust's issuer and another audience" // which is not named, because the token may be another tenant's
+	r.detail = "it is from the trust's issuer, but for another audience" // which is not named, because the token may be another tenant's
 	return nil, r
 }
 
@@ -58,7 +58,7 @@ func (v *Verifier) match(ctx context.Context, token *jwt.Token, trusts []*trust.
 	// Whatever their claims say: otherwise an account could take calls that another refuses, with their
 	// prompts, by trusting a second audience of its tokens.
 	if len(accountsOf(signed)) > 1 {
-		return nil, refuse("several accounts trust its audiences; have it issued for one audience", signed...)
+		return nil, refuse("several accounts trust its audiences; request a token for only one audience", signed...)
 	}
 	claims := token.Claims
 	if r := v.checkTimes(claims); r != nil {
@@ -72,7 +72,7 @@ func (v *Verifier) match(ctx context.Context, token *jwt.Token, trusts []*trust.
 		return matching[at], nil
 	}
 	if len(matching) > 0 {
-		return nil, refuse(noMatch, matching[0]).about(claims, "the trust is unsafe: its claims %s", matching[0].Unsafe())
+		return nil, refuse(noMatch, matching[0]).about(claims, "the trust is unsafe, because anybody can get a token with its claims; add a claim that only your own tokens have")
 	}
 	c := mismatch(signed[0], claims)
 	if unverifiedEmail(signed[0], c, claims) {

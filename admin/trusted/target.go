@@ -126,12 +126,12 @@ func placeOf(w *fsm.View, x *trust.Trust, claims jwt.Claims) (member, entity str
 		var isFormer bool
 		m, isFormer = s.Identify(x.Account, name)
 		if isFormer {
-			refusal := refuse("its email "+people.FormerAddressAdvice, x)
-			return "", "", refusal.about(claims, "its claim %s is %.200q, which %s", x.MemberClaim, name, people.FormerAddressAdvice)
+			refusal := refuse("its email is a member's former address; use the member's current address", x)
+			return "", "", refusal.about(claims, "its claim %s is %.200q, which is a member's former address; use the member's current address", x.MemberClaim, name)
 		}
 	}
 	if m == nil {
-		return "", "", refuse("it names no member", x).about(claims, "its claim %s is %.200q, which is no member's email", x.MemberClaim, name)
+		return "", "", refuse("it does not name a member", x).about(claims, "its claim %s is %.200q, which is no member's email", x.MemberClaim, name)
 	}
 	rights := s.VouchedRights(w, m)
 	if rights == nil {
@@ -145,7 +145,7 @@ func placeOf(w *fsm.View, x *trust.Trust, claims jwt.Claims) (member, entity str
 	}
 	places := access.Of(w).SpendingPlaces(w, rights)
 	if len(places) == 0 {
-		return "", "", refuse("its member has no role that makes AI calls", x).about(claims, "member %s has no role with %s; give them one, or set the trust's entity", s.Email(x.Account, m.ID), people.KeyOwn)
+		return "", "", refuse("its member has no role that allows AI calls", x).about(claims, "member %s has no role that allows personal keys; give them one, or choose a team for the trust", s.Email(x.Account, m.ID))
 	}
 	return m.ID, places[0], nil
 }

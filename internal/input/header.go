@@ -1,10 +1,11 @@
 package input
 
 import (
-	"errors"
 	"net/textproto"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Headers that every client sends, or that carry secrets or Bursar's own settings, in canonical form.
@@ -23,7 +24,7 @@ func MayNameUser(name string) bool {
 func CheckUserHeader(name string) error {
 	const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
 	if name == "" || strings.Trim(name, letters) != "" || !MayNameUser(textproto.CanonicalMIMEHeaderKey(name)) {
-		return errors.New("must be a header that has a user's id and no secret, such as X-OpenWebUI-User-Email")
+		return message.New("The header must be one that carries a user's ID and no secret, such as X-OpenWebUI-User-Email.")
 	}
 	return nil
 }

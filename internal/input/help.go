@@ -1,11 +1,11 @@
 package input
 
 import (
-	"errors"
-	"fmt"
 	"net/url"
 	"strings"
 	"unicode"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // An account's help text and link end up in terminals and in pages, so they must not move a cursor, reverse the text
@@ -15,7 +15,7 @@ import (
 func CheckHelpText(text string) error {
 	for _, r := range text {
 		if unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp, unicode.Bidi_Control) {
-			return fmt.Errorf("has the control character %U; write one line of plain text", r)
+			return message.New("The help text has the control character %U. Write one line of plain text.", r)
 		}
 	}
 	return nil
@@ -30,11 +30,11 @@ func CheckHelpURL(link string) error {
 	isWeb := err == nil && (u.Scheme == "https" || u.Scheme == "http")
 	switch {
 	case !isWeb || u.Hostname() == "":
-		return errors.New("must be an http or https link, such as https://wiki.example/ai")
+		return message.New("The help link must be an http or https URL, such as https://wiki.example/ai.")
 	case u.User != nil:
-		return errors.New("has a user name or password, which every caller would see; remove it")
+		return message.New("The help link has a user name or password, which every caller would see. Remove it.")
 	case strings.ContainsFunc(link, unicode.IsSpace):
-		return errors.New("has a space; write it as %20")
+		return message.New("The help link has a space. Write it as %%20.")
 	}
 	return CheckHelpText(link)
 }

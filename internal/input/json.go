@@ -52,7 +52,7 @@ func JSON(text []byte, v any) error {
 		}
 		if err == nil {
 			if _, err := d.Token(); !errors.Is(err, io.EOF) {
-				return errors.New("unexpected data after the object")
+				return errors.New("there is more data after the JSON object: remove it")
 			}
 			return refuseNulls(text, reflect.TypeOf(v))
 		}

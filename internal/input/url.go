@@ -1,9 +1,10 @@
 package input
 
 import (
-	"errors"
 	"net/netip"
 	"net/url"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // PricesURL checks the address of a price map. Whoever can change the file on its way decides
@@ -12,11 +13,11 @@ import (
 func PricesURL(text string) (*url.URL, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
-		return nil, errors.New("give the address of a price map, such as https://example.com/prices.json")
+		return nil, message.New("The URL is not valid. Enter the address of a price list, such as https://example.com/prices.json.")
 	}
 	address, _ := netip.ParseAddr(u.Hostname()) // a name is no loopback address
 	if u.Scheme == "http" && u.Hostname() != "localhost" && !address.IsLoopback() {
-		return nil, errors.New("use https; plain http is for loopback")
+		return nil, message.New("The URL must begin with https://, unless it is on localhost.")
 	}
 	return u, nil
 }

@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Fetcher fetches the keys that issuers publish. A tenant has chosen each address, so its clients must judge
@@ -16,10 +18,10 @@ type Fetcher struct {
 	HTTPS, HTTP *http.Client // by the scheme of an address
 }
 
-// CheckURL returns why keys cannot be fetched from an address. The error continues the name of a field.
+// CheckURL returns why keys cannot be fetched from an address.
 func CheckURL(address string) error {
 	if u, err := url.Parse(address); err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.User != nil {
-		return errors.New("is not an https URL")
+		return message.New("The issuer is not an https URL.")
 	}
 	return nil
 }
@@ -51,7 +53,7 @@ func (f Fetcher) Keys(ctx context.Context, keysURL string) (KeySet, error) {
 	}
 	keys, err := ParseKeys(text)
 	if err != nil {
-		return nil, fmt.Errorf("its key set %w", err)
+		return nil, fmt.Errorf("its key set: %w", err)
 	}
 	return keys, nil
 }

@@ -6,10 +6,11 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/go-jose/go-jose/v4"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 var encoding = base64.RawURLEncoding
@@ -32,13 +33,13 @@ func ParseKeys(text []byte) (keys KeySet, err error) {
 	}
 	const maxValues = 20_000 // a key has about ten
 	if bytes.Count(text, []byte(",")) > maxValues || json.Unmarshal(text, &set) != nil {
-		return nil, errors.New(`is not a key set, which has the form {"keys":[…]}`)
+		return nil, message.New("The key set is not valid. It must have the form {\"keys\":[…]}.")
 	}
 	for _, raw := range set.Keys {
 		var k jose.JSONWebKey
 		var secret struct{ D, K string }
 		if json.Unmarshal(raw, &secret) == nil && secret.D+secret.K != "" {
-			return nil, errors.New("has a private or symmetric key; give public keys only")
+			return nil, message.New("The key set has a private or symmetric key. Give public keys only.")
 		}
 		if k.UnmarshalJSON(raw) != nil || !k.Valid() || !k.IsPublic() || k.Use != "" && k.Use != "sig" {
 			continue
@@ -50,9 +51,9 @@ func ParseKeys(text []byte) (keys KeySet, err error) {
 	}
 	switch {
 	case len(keys) == 0:
-		return nil, fmt.Errorf("has no public key for signatures: RSA of %d to %d bits, EC or Ed25519", minRSABits, maxRSABits)
+		return nil, message.New("The key set has no public key for signatures. Give an RSA key of %d to %d bits, an EC key or an Ed25519 key.", minRSABits, maxRSABits)
 	case len(keys) > MaxKeys:
-		return nil, fmt.Errorf("has %d keys, and the limit is %d", len(keys), MaxKeys)
+		return nil, message.New("The key set has %d keys, and the limit is %d. Remove those that are not in use.", len(keys), MaxKeys)
 	}
 	return keys, nil
 }

@@ -24,7 +24,7 @@ const (
 )
 
 // ErrNoServer is the error of a cluster that has no mail server.
-var ErrNoServer = errors.New("no mail can be sent: start the nodes with --smtp-url and --mail-from")
+var ErrNoServer = errors.New("no email can be sent until an operator configures a mail server")
 
 // Message is a mail to one person.
 type Message struct {

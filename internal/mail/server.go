@@ -28,7 +28,7 @@ const urlForm = "give it as smtp://user:password@mail.example.com:587, or smtps:
 func parse(text string) (server, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "smtp" && u.Scheme != "smtps" || u.Hostname() == "" || u.Path != "" && u.Path != "/" || u.Fragment != "" {
-		return server{}, errors.New("is not a mail server URL: " + urlForm)
+		return server{}, errors.New("it is not a mail server URL: " + urlForm)
 	}
 	s := server{host: u.Hostname(), port: 587, implicit: u.Scheme == "smtps", policy: mail.TLSMandatory}
 	if s.implicit {
@@ -36,7 +36,7 @@ func parse(text string) (server, error) {
 	}
 	if u.Port() != "" {
 		if s.port, err = strconv.Atoi(u.Port()); err != nil || s.port < 1 || s.port > 65535 {
-			return server{}, fmt.Errorf("has port %s: choose 1 to 65535", u.Port())
+			return server{}, fmt.Errorf("it has the port %s: choose one from 1 to 65535", u.Port())
 		}
 	}
 	if ip := net.ParseIP(s.host); s.host == "localhost" || ip != nil && ip.IsLoopback() {
@@ -44,7 +44,7 @@ func parse(text string) (server, error) {
 	}
 	for key, values := range u.Query() {
 		if key != "starttls" || len(values) != 1 || values[0] != "off" || s.implicit {
-			return server{}, errors.New("has unknown options; the only one is ?starttls=off, for a relay in your own network")
+			return server{}, errors.New("it has unknown options; the only one is ?starttls=off, for a relay in your own network")
 		}
 		s.policy = mail.NoTLS
 	}
@@ -52,10 +52,10 @@ func parse(text string) (server, error) {
 		s.user = u.User.Username()
 		s.password, _ = u.User.Password()
 		if s.user == "" || s.password == "" {
-			return server{}, errors.New("needs both a user and a password, or neither: " + urlForm)
+			return server{}, errors.New("it needs both a user and a password, or neither: " + urlForm)
 		}
 		if s.policy == mail.NoTLS {
-			return server{}, errors.New("has a password and ?starttls=off: it would be sent unencrypted")
+			return server{}, errors.New("it has a password, which ?starttls=off would send unencrypted: remove one of them")
 		}
 	}
 	return s, nil

@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // An import has no command of its own. Each row becomes the commands of its single requests, so it needs their authority
@@ -53,11 +54,11 @@ func (h *Handlers) importMembers(ctx context.Context, in *importInput) (*api.Res
 	deadline := time.Now().Add(importTime)
 	defer h.imports.Add(-1)
 	if h.imports.Add(1) > maxImports {
-		return nil, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "this node is already running %d imports", maxImports)
+		return nil, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "Bursar is already running %d imports. Retry when one has finished.", maxImports)
 	}
 	if !in.Body.DryRun { // two at once would invite the same people twice
 		if _, isRunning := h.importing.LoadOrStore(in.Account, true); isRunning {
-			return nil, api.Conflict("another import into this account is in progress; repeat this one afterwards")
+			return nil, api.Conflict("Another import into this account is in progress. Retry when it has finished.")
 		}
 		defer h.importing.Delete(in.Account)
 	}
@@ -89,7 +90,7 @@ func (h *Handlers) importMembers(ctx context.Context, in *importInput) (*api.Res
 
 // planImport compares a request's rows with the account.
 func (h *Handlers) planImport(ctx context.Context, in *importInput) (p *importPlan, err error) {
-	p = &importPlan{account: in.Account, asked: &in.Body, listed: map[string]sheetRow{}, wrong: map[int]string{}}
+	p = &importPlan{account: in.Account, asked: &in.Body, listed: map[string]sheetRow{}, wrong: map[int]*message.Text{}}
 	p.centers = costCenters{}
 	if err := h.Barrier(ctx); err != nil {
 		return nil, err
@@ -169,7 +170,7 @@ func (h *Handlers) rehearse(ctx context.Context, p *importPlan) error {
 		return err
 	}
 	if err := p.createTeams(ctx, try); err != nil {
-		return api.InvalidField("team", "names new teams, such as %q, that cannot be created: %s", p.teams.created[0].Name, reasonOf(err))
+		return api.InvalidField("team", "The import names new teams, such as %q, that cannot be created. %s", p.teams.created[0].Name, textOf(err))
 	}
 	var given []people.Grant
 	for _, c := range changes {
@@ -210,18 +211,18 @@ func dollarLimits(ctx context.Context, box *fsm.Sandbox, account, member, place 
 
 // problem names the rows that are wrong, or returns nil.
 func (p *importPlan) problem() error {
-	var fields []client.FieldError
+	var faults fsm.Faults
 	for _, line := range slices.Sorted(maps.Keys(p.wrong)) {
 		field := p.sheet.field(line)
 		if line == 0 {
 			field = "remove_missing"
 		}
-		fields = append(fields, client.FieldError{Field: field, Message: p.wrong[line]})
+		faults.Add(field, "%s", p.wrong[line])
 	}
-	if len(fields) == 0 {
-		return nil
+	if err := faults.Err(); err != nil {
+		return api.ProblemOf(err)
 	}
-	return api.InvalidFields(fields)
+	return nil
 }
 
 // writing returns the changes that write something. The caller's own goes last, since it may change their rights.
@@ -261,12 +262,12 @@ func (h *Handlers) writeImport(ctx context.Context, p *importPlan, deadline time
 		writers.SetLimit(importWriters)
 		for _, c := range changes {
 			writers.Go(func() error {
-				var err error = api.Conflict("the import ran out of time")
+				var err error = api.Conflict("The import ran out of time before this row. Repeat the import.")
 				if time.Now().Before(deadline) {
 					err = h.writeChange(ctx, h.Machine(), h.Propose, p.account, c)
 				}
 				if err != nil {
-					c.Action, c.Note = actionFailed, api.ProblemOf(err).Detail
+					c.Action, c.Note = actionFailed, h.Words(ctx, p.account, textOf(err))
 					failed.Add(1)
 				}
 				return nil
@@ -275,7 +276,7 @@ func (h *Handlers) writeImport(ctx context.Context, p *importPlan, deadline time
 		_ = writers.Wait() // each row has its own error
 	}
 	if n := failed.Load(); n > 0 {
-		p.sheet.notes = append(p.sheet.notes, fmt.Sprintf("rows that failed: %d; repeat the import to write them", n))
+		p.sheet.notes = append(p.sheet.notes, fmt.Sprintf("Some rows failed (%d in all). Repeat the import to write them.", n))
 	}
 	return nil
 }

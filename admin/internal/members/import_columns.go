@@ -203,18 +203,18 @@ func addressColumn(t *bill.Table) (int, error) {
 	if len(found) == 1 {
 		return found[0], nil
 	}
-	why := `there is no column "email", and no other has people's own work addresses`
 	if len(t.Rows) == 0 {
-		return -1, &bill.FormatError{Line: t.Line, Why: "no row follows the header: add one for each person"}
+		return -1, api.InvalidField("file", "The file has no rows below its headings in line %d. Add one for each person.", t.Line)
 	}
-	if len(found) > 1 {
-		var names []string
-		for _, i := range found {
-			names = append(names, strconv.Quote(t.Headings[i]))
-		}
-		why = "several columns have addresses, " + api.Shown(strings.Join(names, " and "))
+	if len(found) == 0 {
+		return -1, api.InvalidField("file", `The file has no column of work email addresses. Give that column the heading "email".`)
 	}
-	return -1, &bill.FormatError{Line: t.Line, Why: why + `: head the right one "email"`}
+	var names []string
+	for _, i := range found {
+		names = append(names, strconv.Quote(t.Headings[i]))
+	}
+	const format = `Several columns have email addresses: %s. Give the right one the heading "email".`
+	return -1, api.InvalidField("file", format, api.Shown(strings.Join(names, " and ")))
 }
 
 // sampledCells is how many filled cells say what a column has.

@@ -53,17 +53,17 @@ func (h *Handlers) settleCostCenters(ctx context.Context, p *importPlan) {
 			}
 		}
 		if len(names) > 0 {
-			p.sheet.notes = append(p.sheet.notes, fmt.Sprintf("the sheet's cost center is not used for %s, because %s", change.Some(names), why))
+			p.sheet.notes = append(p.sheet.notes, fmt.Sprintf("The sheet's cost center is not used for %s, because %s.", change.Some(names), why))
 		}
 	}
-	skip("another one is set, which stays", func(x *teamCenter) bool { return x.team.Metadata[api.CostCenterKey] != "" })
+	skip("another one is already set", func(x *teamCenter) bool { return x.team.Metadata[api.CostCenterKey] != "" })
 	skip("the rows have different ones", func(x *teamCenter) bool { return x.isMixed })
 	skip("the cell is too long or not plain text", func(x *teamCenter) bool {
 		var faults fsm.Faults
 		faults.Name("cost center", "cost center", x.center)
 		return faults.Err() != nil
 	})
-	skip("you may not set one there", func(x *teamCenter) bool {
+	skip("you do not have the permission to set one there", func(x *teamCenter) bool {
 		return h.AllowLabels(ctx, api.WithCostCenter(*x.team, x.center), x.team.Parent) != nil
 	})
 }
@@ -97,7 +97,7 @@ func (h *Handlers) writeCostCenters(ctx context.Context, p *importPlan) {
 			continue
 		}
 		if err := h.Propose(ctx, put); err != nil {
-			p.sheet.notes = append(p.sheet.notes, "cost centers were not set: "+reasonOf(err))
+			p.sheet.notes = append(p.sheet.notes, "The cost centers were not set. "+h.Words(ctx, p.account, textOf(err)))
 			for _, x := range some {
 				delete(p.centers, x.team.ID)
 			}

@@ -21,7 +21,7 @@ const (
 // checkMailQueue refuses an import whose invitations would not fit beside those that earlier ones are still sending.
 func (h *Handlers) checkMailQueue(more int) error {
 	if queued := h.queuedMails.Load(); queued+int64(more) > maxQueuedMails {
-		return api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "this node is still mailing %d invitations; retry when they are sent", queued)
+		return api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "Bursar is still mailing %d invitations. Retry when they are sent.", queued)
 	}
 	return nil
 }
@@ -61,7 +61,7 @@ func (h *Handlers) mailInvitations(ctx context.Context, p *importPlan) {
 				m.of.Note = "the mail failed"
 			}
 		case <-timeout:
-			const note = "invitations that are still being mailed: %d; the list of members shows those that are not mailed yet"
+			const note = "Some invitations are still being mailed (%d in all). The list of members shows which."
 			p.sheet.notes = append(p.sheet.notes, fmt.Sprintf(note, waiting))
 			return
 		}

@@ -3,7 +3,6 @@ package members
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // The values of client.ImportedMember.Action.
@@ -49,25 +49,33 @@ type importPlan struct {
 	sheet   *sheet
 	teams   *teamIndex
 	changes []*memberChange
-	listed  map[string]sheetRow // by email
-	wrong   map[int]string      // by line; 0: of no row
-	former  []string            // the emails of the rows that skipFormerAddress has skipped
-	stopped []string            // the own keys that lose their role, each with its owner
+	listed  map[string]sheetRow   // by email
+	wrong   map[int]*message.Text // by line; 0: of no row
+	former  []string              // the emails of the rows that skipFormerAddress has skipped
+	stopped []string              // the own keys that lose their role, each with its owner
 	centers costCenters
 }
 
 // refuse notes what is wrong with a row.
 func (p *importPlan) refuse(line int, email string, err error) {
-	p.wrong[line] = strings.TrimPrefix(email+": "+reasonOf(err), ": ")
+	switch why := textOf(err); {
+	case line == 0:
+		p.wrong[line] = message.New("The member %s cannot be removed. %s", email, why)
+	case email == "":
+		p.wrong[line] = message.New("Row %d cannot be imported. %s", line, why)
+	case p.sheet.isFile:
+		p.wrong[line] = message.New("Row %d (%s) cannot be imported. %s", line, email, why)
+	default:
+		p.wrong[line] = message.New("The row for %s cannot be imported. %s", email, why)
+	}
 }
 
-// reasonOf returns an error's words for a person.
-func reasonOf(err error) string {
-	_, isProblem := errors.AsType[*api.Problem](err)
-	if _, isRejection := errors.AsType[*fsm.Error](err); isProblem || isRejection {
-		return api.ProblemOf(err).Detail
+// textOf returns an error's message for a person.
+func textOf(err error) *message.Text {
+	if text, ok := err.(*message.Text); ok {
+		return text
 	}
-	return err.Error()
+	return api.ProblemOf(err).Text()
 }
 
 // compare notes the change of one row.
@@ -80,15 +88,15 @@ func (p *importPlan) compare(ctx context.Context, v *fsm.View, row sheetRow) err
 	first, isRepeated := p.listed[row.Email]
 	switch {
 	case row.Email == "":
-		return errors.New("has no email; add it, or delete the row")
+		return message.New("It has no email address. Add one, or delete the row.")
 	case slices.ContainsFunc([]string{row.Name, row.Team, row.Role}, bill.LacksValue):
-		return errors.New("has a formula without a value; fix it, and save the file from a spreadsheet program")
+		return message.New("It has a formula without a value. Fix the formula, and save the file from a spreadsheet program.")
 	case m == nil && !people.IsAddress(row.Email):
-		return errors.New("is no address; write it as ada@example.com")
+		return message.New("The email address is not valid. Write it as ada@example.com.")
 	case isRepeated && strings.EqualFold(first.Team, row.Team) && strings.EqualFold(first.Role, row.Role):
 		return nil
 	case isRepeated:
-		return fmt.Errorf("is also in %s, with another team or role; keep one row", p.sheet.field(first.line))
+		return message.New("The same address is in %s, with another team or role. Keep only one of the rows.", p.sheet.field(first.line))
 	}
 	p.listed[row.Email] = row
 	role, err := roleNamed(v, p.account, row.Role)
@@ -104,7 +112,7 @@ func (p *importPlan) compare(ctx context.Context, v *fsm.View, row sheetRow) err
 	case m.Removed:
 		if who := api.Caller(ctx); who.Token() == nil {
 			if refusal := people.Of(v).MayEndRemoval(v, who.In(p.account), m); refusal != nil {
-				return errors.New(refusal.Message)
+				return refusal
 			}
 		}
 		c.Note = "was removed earlier"
@@ -135,10 +143,12 @@ func (p *importPlan) skipFormerAddress(row sheetRow) {
 func (p *importPlan) notes() []string {
 	notes := slices.Clone(p.sheet.notes)
 	if len(p.former) > 0 {
-		notes = append(notes, fmt.Sprintf("Skipped %s. Each %s.", change.Some(p.former), people.FormerAddressAdvice))
+		const note = "Skipped %s. Each is a member's former address, so use their current one. " +
+			"To give the address to somebody else, an owner must first remove and erase that member."
+		notes = append(notes, fmt.Sprintf(note, change.Some(p.former)))
 	}
 	if len(p.stopped) > 0 {
-		notes = append(notes, "These keys are refused at once, because their owners have no role there any more: "+change.Some(p.stopped)+".")
+		notes = append(notes, "These keys stop working at once, because their owners lose the role that allows them: "+change.Some(p.stopped)+".")
 	}
 	return notes
 }
@@ -182,7 +192,7 @@ func roleNamed(v *fsm.View, account, cell string) (*people.Role, error) {
 	if len(named) > 0 {
 		return named[0], nil
 	}
-	return nil, fmt.Errorf("%q is not a role, such as member or team_lead; if the column has job titles, give it another heading", cell)
+	return nil, message.New("There is no role %q. Use one such as member or team_lead. If the column has job titles, give it another heading.", cell)
 }
 
 // grantNear returns a role at a team, which may be nil, or at the nearest entity above it where that role is held.
@@ -198,9 +208,9 @@ func (p *importPlan) grantNear(v *fsm.View, role *people.Role, team *fsm.Entity)
 		return people.Grant{Role: role.ID, Entity: team.ID}, nil
 	}
 	if team == nil || team.ID == p.account {
-		return people.Grant{}, fmt.Errorf("the role %s needs a team; name one", role.ID)
+		return people.Grant{}, message.New("The role %s needs a team. Add one to the row.", message.Role(role.ID))
 	}
-	return people.Grant{}, fmt.Errorf("the role %s cannot be held at the %s %q; name another team or role", role.ID, team.Type, nameOf(team))
+	return people.Grant{}, message.New("The role %s cannot be held in the %s %q. Choose another team or role.", message.Role(role.ID), change.Noun(team.Type), nameOf(team))
 }
 
 func nameOf(e *fsm.Entity) string { return cmp.Or(e.Name, e.ID) }
@@ -233,7 +243,7 @@ func (p *importPlan) update(ctx context.Context, v *fsm.View, c *memberChange, m
 	may := api.Sees(ctx, v, p.account, "member:read")
 	seesTeam := may == nil || may(present.ID)
 	if !isSeen || !seesTeam {
-		return errors.New("belongs to a team that you do not manage; ask an owner to move them")
+		return message.New("This member belongs to a team that you do not manage. Ask an owner to move them.")
 	}
 	c.member, c.Name = m.ID, cmp.Or(seen.Name, c.Name)
 	awaitsTeam := team != nil && team.ID == present.ID && m.Team() != present.ID
@@ -343,7 +353,7 @@ func (p *importPlan) noteMissing(ctx context.Context, v *fsm.View, m *people.Mem
 	case m.Status == people.Suspended && strings.HasSuffix(lettersOf(c.Note), string(people.Suspended)): // as during a leave
 		c.Note = "stays suspended"
 	case slices.ContainsFunc(m.Grants, func(g people.Grant) bool { return g.Role != people.Ordinary }):
-		c.Note = "stays: has another role than member"
+		c.Note = "stays: has a role other than member"
 	case m.EndsAt != 0: // contractors are not on HR's list
 		c.Note = "stays: has an end date"
 	case s.InDirectory(m):
@@ -380,7 +390,7 @@ func (p *importPlan) noteNamesakes() {
 	}
 	for _, c := range p.changes {
 		if former := missing[c.Name]; former != "" && c.member == "" {
-			c.Note = "has the name of " + former + "; to keep their keys, have them change their address under Profile first"
+			c.Note = "has the same name as " + former + "; if this is the same person, have them change their address under Profile first, so that they keep their keys"
 		}
 	}
 }

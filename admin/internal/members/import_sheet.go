@@ -2,9 +2,9 @@ package members
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
 
@@ -51,26 +51,34 @@ func (s *sheet) field(line int) string {
 func sheetOf(x *client.MemberImport) (*sheet, error) {
 	s := &sheet{isFile: x.File != "", gone: map[string]string{}}
 	if s.isFile && len(x.Members) > 0 {
-		return nil, api.InvalidField("file", "cannot be given together with members")
+		return nil, api.InvalidField("file", "An import takes either a file or a list of members. Send only one of them.")
 	}
 	for i, row := range x.Members {
 		s.add(i+1, row)
 	}
 	if s.isFile {
 		if err := s.read(x.File); err != nil {
-			return nil, api.InvalidField("file", "cannot be read: %v", err)
+			return nil, unreadable(err)
 		}
 	}
 	if s.isFile && !x.RemoveMissing { // otherwise such a row is refused, since it may be a member's
 		s.skipRowsWithoutAddress()
 	}
 	if len(s.rows) == 0 && len(s.gone) > 0 {
-		return nil, api.InvalidField("file", "marks everybody as gone; export those who still work here, too")
+		return nil, api.InvalidField("file", "The file marks everybody as having left. Export your current staff, too.")
 	}
 	if len(s.rows) == 0 { // or remove_missing would remove everybody
-		return nil, api.InvalidField("file", "lists nobody; give a spreadsheet with a column email and a row for each person")
+		return nil, api.InvalidField("file", "The file lists nobody. Use a spreadsheet with a column \"email\" and a row for each person.")
 	}
 	return s, nil
+}
+
+// unreadable returns the problem of a file that read has refused.
+func unreadable(err error) error {
+	if p, ok := errors.AsType[*api.Problem](err); ok {
+		return p
+	}
+	return api.InvalidField("file", "The file cannot be read. %v", err)
 }
 
 func (s *sheet) read(file string) error {
@@ -88,7 +96,7 @@ func (s *sheet) read(file string) error {
 	s.notes = table.Notes
 	for i, row := range table.Rows {
 		if i == len(table.Rows)-1 && isTotalRow(row) {
-			s.notes = append(s.notes, fmt.Sprintf("skipped the total in line %d", row.Line))
+			s.notes = append(s.notes, fmt.Sprintf("Skipped the total in line %d.", row.Line))
 			break
 		}
 		if err := checkCellLengths(table, row, at[:columnCostCenter]); err != nil {
@@ -109,7 +117,7 @@ func (s *sheet) read(file string) error {
 		})
 		s.rows[len(s.rows)-1].costCenter = costCenterIn(cell(columnCostCenter))
 	}
-	s.noteLines("rows that are marked as gone, and count as missing", goneLines)
+	s.noteLines("Rows of people who have left count as missing", goneLines)
 	s.noteOtherStatuses(table, statuses)
 	return nil
 }
@@ -146,12 +154,12 @@ func (s *sheet) skipRowsWithoutAddress() {
 		}
 		return row.Email == ""
 	})
-	s.noteLines("rows without an address, which are skipped", skipped)
+	s.noteLines("Rows without an email address are skipped", skipped)
 }
 
 func (s *sheet) noteLines(what string, lines []int) {
 	if len(lines) > 0 {
-		s.notes = append(s.notes, fmt.Sprintf("%s: %d (the first in line %d)", what, len(lines), lines[0]))
+		s.notes = append(s.notes, fmt.Sprintf("%s (%d in all, the first in line %d).", what, len(lines), lines[0]))
 	}
 }
 
@@ -159,8 +167,8 @@ func (s *sheet) noteLines(what string, lines []int) {
 func checkCellLengths(table *bill.Table, row bill.TableRow, columns []int) error {
 	for _, column := range columns {
 		if len(row.Cell(column)) > maxCellBytes {
-			why := fmt.Sprintf("has more than %d bytes: shorten it", maxCellBytes)
-			return &bill.FormatError{Line: row.Line, Column: strconv.Quote(api.Shown(table.Headings[column])), Why: why}
+			const format = "The cell in line %d, column %q, has more than %d bytes. Shorten it."
+			return api.InvalidField("file", format, row.Line, api.Shown(table.Headings[column]), maxCellBytes)
 		}
 	}
 	return nil

@@ -82,7 +82,7 @@ func (s *sheet) noteOtherStatuses(t *bill.Table, columns []statusColumn) {
 		}
 	}
 	if len(others) > 0 {
-		s.notes = append(s.notes, "statuses that count as still here: "+strings.Join(others, ", "))
+		s.notes = append(s.notes, "People with these statuses count as current staff: "+strings.Join(others, ", ")+".")
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // FirstProject is the project that the setup creates, for members who have no team.
@@ -105,9 +106,9 @@ func (x *teamIndex) find(v *fsm.View, cell string) (*fsm.Entity, error) {
 	case len(active) == 1:
 		return active[0], nil
 	case len(active) > 1:
-		return nil, fmt.Errorf("team %q may be %s or %s; write the ID of one", cell, active[0].ID, active[1].ID)
+		return nil, message.New("Several teams are named %q. Write the ID of the one you mean, such as %s or %s.", cell, active[0].ID, active[1].ID)
 	case len(all) > 0:
-		return nil, fmt.Errorf("team %q is archived; unarchive it, or name another", cell)
+		return nil, message.New("The team %q is archived. Restore it, or choose another team.", cell)
 	}
 	return x.create(v, cell)
 }
@@ -122,11 +123,11 @@ func (x *teamIndex) create(v *fsm.View, name string) (*fsm.Entity, error) {
 	case faults.Err() != nil:
 		return nil, faults.Err()
 	case slices.Contains(placeholders, teamKey(name)):
-		return nil, fmt.Errorf("team %q is no name; leave the cell empty to change nothing", name)
+		return nil, message.New("The cell %q is not a team's name. To leave the team unchanged, leave the cell empty.", name)
 	case x.parent == "", x.hidden[teamKey(name)]:
-		return nil, fmt.Errorf("team %q is not one that you manage, and you may not create it here; ask an owner", name)
+		return nil, message.New("You do not manage a team %q, and cannot create it here. Ask an owner.", name)
 	case len(x.created) == maxNewTeams:
-		return nil, fmt.Errorf("team %q is new, and one import creates at most %d teams; split the file", name, maxNewTeams)
+		return nil, message.New("The team %q is new, and one import can create at most %d teams. Split the file.", name, maxNewTeams)
 	}
 	e := fsm.Entity{Account: x.account, ID: teamID(name), Type: people.TypeTeam, Parent: x.parent, Name: name}
 	for n := 2; v.Entity(x.account, e.ID) != nil || x.byName[e.ID] != nil; n++ {

@@ -55,7 +55,7 @@ type inviteMemberInput struct {
 
 func (h *Handlers) inviteMember(ctx context.Context, in *inviteMemberInput) (*api.Response[client.Member], error) {
 	if in.Body.Email == "" {
-		return nil, api.InvalidField("email", "is required: the email address to invite")
+		return nil, api.InvalidField("email", "Enter the email address of the person to invite.")
 	}
 	invite, secret := h.newInvite(ctx, in.Account, in.Body.Email, in.Body.Name, domainGrants(in.Body.Roles))
 	h.Machine().View(func(v *fsm.View) {
@@ -152,7 +152,7 @@ func (h *Handlers) readMember(ctx context.Context, account, id string) (*api.Res
 			out.Body, ok = MemberSeen(ctx, v, m)
 		}
 		if !ok {
-			return api.NotFound("no member %q in account %q", id, account)
+			return api.NotFound("There is no member %q.", id)
 		}
 		return nil
 	})
@@ -271,7 +271,7 @@ func (h *Handlers) removeMember(ctx context.Context, in *api.ObjectInput) (*remo
 	})
 	if err := h.Propose(ctx, people.Body(remove)); err != nil {
 		if api.ProblemOf(err).Status == http.StatusNotFound && remove.Member != in.ID {
-			err = api.NotFound("account %q has no member %q", in.Account, in.ID)
+			err = api.NotFound("There is no member %q.", in.ID)
 		}
 		return nil, err
 	}

@@ -60,9 +60,9 @@ func (h *Handlers) explain(ctx context.Context, in *explainInput) (*api.Response
 	q := &in.Body
 	switch {
 	case (q.Member == "") == (q.Token == ""):
-		return nil, api.InvalidField("member", "or token is required, and one of them only: the id of a member (mem_…) or a token (tok_…), not its secret")
+		return nil, api.InvalidField("member", "Name either a member or an access token, but not both. Use its ID, not its secret.")
 	case q.Action != string(people.PersonErase) && !people.Permission(q.Action).Valid():
-		return nil, api.InvalidField("action", "is %q; use a resource and what is done to it, such as key:write or ledger:read", q.Action)
+		return nil, api.InvalidField("action", "There is no permission %q. Write a resource and an action, such as key:write or ledger:read.", q.Action)
 	case q.Member != "":
 		return h.explainMember(ctx, in.Account, q, nil)
 	}
@@ -117,7 +117,7 @@ func (h *Handlers) explainMember(ctx context.Context, account string, q *client.
 		s := people.Of(v)
 		m := s.Member(account, q.Member)
 		if v.Account(account) == nil || m == nil || m.Removed {
-			return api.NotFound("no member %q in account %q", q.Member, account)
+			return api.NotFound("There is no member %q.", q.Member)
 		}
 		j := s.Judge(v, &people.Rights{Account: account, ID: m.ID, Grants: m.Grants}, people.Permission(q.Action), q.Entity)
 		if j.Path == nil {

@@ -64,7 +64,7 @@ func readSCIMBody(w http.ResponseWriter, r *http.Request, account string) ([]byt
 	}
 	body, err := api.ReadBody(w, r, account, maxGroupBodyBytes)
 	if values := jsonbound.Values(body); values > maxGroupBodyValues {
-		const format = "the request body has %d values, and may have at most %d"
+		const format = "The request body has %d values, and the limit is %d. Send the group's members in several requests."
 		return nil, api.NewProblem(http.StatusRequestEntityTooLarge, "too_large", format, values, maxGroupBodyValues)
 	}
 	return body, err
@@ -127,4 +127,4 @@ func scimError(err error) error {
 	return e
 }
 
-var errDirectoryToken = api.NewProblem(http.StatusUnauthorized, api.CodeUnauthorized, "the token is not that of a connected directory; bursar scim connect gives one")
+var errDirectoryToken = api.NewProblem(http.StatusUnauthorized, api.CodeUnauthorized, "The SCIM token is missing or not valid. Use the one that Bursar showed when SCIM was set up, or rotate it to get a new one.")

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 func (h *Handlers) directoryRoutes() {
@@ -79,7 +80,7 @@ func (h *Handlers) getDirectory(_ context.Context, in *api.AccountInput) (*api.R
 		s := people.Of(v)
 		d := s.Directory(in.Account)
 		if d == nil {
-			return api.NotFound("account %q has no directory; PUT one to connect it", in.Account)
+			return api.NotFound("SCIM is not set up for %s. Connect a directory first.", message.Account(in.Account))
 		}
 		for _, r := range d.Roles {
 			out.Body.Roles = append(out.Body.Roles, client.GroupRole(r))

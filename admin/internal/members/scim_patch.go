@@ -146,7 +146,7 @@ func changeMembers(c *people.PutGroup, op scim.Operation, cancelled map[string]i
 	if op.Path.Filter != nil { // Okta's way to name one
 		p, id, ok := op.Path.Filter.Equality()
 		if !ok || !strings.EqualFold(p.Name, "value") {
-			return api.InvalidField("path", "has a filter that is not supported; members are named as members[value eq \"mem_…\"]")
+			return api.InvalidField("path", "The path has a filter that is not supported. Name a member as members[value eq \"ID\"].")
 		}
 		ids = []string{id}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 func (h *Handlers) tokenRoutes() {
@@ -52,9 +53,9 @@ func (h *Handlers) createToken(ctx context.Context, in *createTokenInput) (*api.
 	token := fsm.Token{ID: "tok_" + ulid.Make().String(), Name: x.Name, Role: fsm.Role(x.Role), Account: api.OrEmpty(x.Account)}
 	switch {
 	case x.Account != nil && *x.Account == "":
-		return nil, api.InvalidField("account", "must be an account's id, or null for all accounts")
+		return nil, api.InvalidField("account", "The account is empty. Give an account's ID, or null for all accounts.")
 	case x.ExpiresAt != nil && !x.ExpiresAt.After(time.Now()):
-		return nil, api.InvalidField("expires_at", "is in the past")
+		return nil, api.InvalidField("expires_at", "The expiry date is in the past. Choose a later one.")
 	}
 	if err := h.mayHandOut(ctx, &token); err != nil {
 		return nil, err
@@ -65,7 +66,7 @@ func (h *Handlers) createToken(ctx context.Context, in *createTokenInput) (*api.
 	if token.Account != "" {
 		_, err := h.View(func(v *fsm.View) error {
 			if v.Account(token.Account) == nil {
-				return api.InvalidField("account", "there is no account %q", token.Account)
+				return api.InvalidField("account", "There is no account %q.", token.Account)
 			}
 			return nil
 		})
@@ -101,18 +102,18 @@ func (h *Handlers) createToken(ctx context.Context, in *createTokenInput) (*api.
 func (h *Handlers) mayHandOut(ctx context.Context, t *fsm.Token) error {
 	who := api.Caller(ctx)
 	if who.Token() != nil && api.TokenPower(t.Role) > api.TokenPower(who.Token().Role) {
-		return api.Forbidden("role %s may not grant or revoke role %s", who.Token().Role, t.Role)
+		return api.Forbidden("An access token with the role %s cannot create or revoke one with the role %s. Use a token with a higher role.", who.Token().Role, t.Role)
 	}
 	rights := who.In(t.Account)
 	switch {
 	case t.Account != "" && rights == nil:
 		return who.NoAccess(t.Account)
 	case who.Token() != nil && t.Account == "" && who.Bound() != "":
-		return api.Forbidden("a token of account %q handles tokens of that account only", who.Bound())
+		return api.Forbidden("This access token can manage only the tokens of %s. Use a token for all accounts.", message.Account(who.Bound()))
 	case who.Token() != nil:
 		return nil
 	case t.Account == "":
-		return api.InvalidField("account", "is required: you can create access tokens only for your own accounts")
+		return api.InvalidField("account", "Choose an account for the access token. You can create tokens only for your own accounts.")
 	}
 	if err := h.Allow(ctx, t.Account, "token:write", t.Account); err != nil || t.Role == fsm.RoleService {
 		return err
@@ -120,7 +121,7 @@ func (h *Handlers) mayHandOut(ctx context.Context, t *fsm.Token) error {
 	ok := false
 	h.Machine().View(func(v *fsm.View) { ok = people.Of(v).MayHandOut(v, rights, t.Role) })
 	if !ok {
-		return api.Forbidden("a token with role %s may do more in the account than you may give", t.Role)
+		return api.Forbidden("An access token with the role %s has permissions that you cannot give. Ask an owner.", t.Role)
 	}
 	return nil
 }
@@ -154,7 +155,7 @@ func (h *Handlers) tokenSeen(ctx context.Context, id string) (*fsm.Token, error)
 			return t, nil
 		}
 	}
-	return nil, api.NotFound("no token %q", id)
+	return nil, api.NotFound("There is no access token %q.", id)
 }
 
 // findToken returns a token by id among those of an account (empty: all).
@@ -170,7 +171,7 @@ func (h *Handlers) findToken(account, id string) (*fsm.Token, error) {
 			}
 		}
 		if next == "" {
-			return nil, api.NotFound("no token %q", id)
+			return nil, api.NotFound("There is no access token %q.", id)
 		}
 		after = next
 	}

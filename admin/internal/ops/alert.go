@@ -35,7 +35,7 @@ type listAlertsInput struct {
 
 func (h *Handlers) listAlerts(ctx context.Context, in *listAlertsInput) (*api.Response[client.List[client.Alert]], error) {
 	if in.Event != "" && !fsm.ValidEventPattern(in.Event) {
-		return nil, api.InvalidField("event", "is %q, which is not an alert event; use events such as %s, or groups such as budget.*", in.Event, fsm.EventThreshold)
+		return nil, api.InvalidField("event", "There is no alert event %q. Use an event such as %s, or a group such as budget.*.", in.Event, fsm.EventThreshold)
 	}
 	if _, err := api.SeqAfter(in.After); err != nil {
 		return nil, err

@@ -107,7 +107,7 @@ func (h *Handlers) channel(ctx context.Context, account, id string, needs people
 			return err
 		}
 		if c = notice.Of(v).Channel(account, id); c == nil {
-			return api.NotFound("account %q has no channel %q", account, id)
+			return api.NotFound("There is no alert channel %q.", id)
 		}
 		return nil
 	})
@@ -206,22 +206,22 @@ func (h *Handlers) checkReceiver(c *notice.Channel) error {
 	if c.Type == notice.Email {
 		for _, to := range c.To {
 			if parsed, err := mail.ParseAddress(to); err != nil || parsed.Address != to {
-				return api.InvalidField("to", "has %q, which is not an email address; write it as ada@example.com", to)
+				return api.InvalidField("to", "The recipient %q is not a valid email address. Write it as ada@example.com.", to)
 			}
 		}
 		return nil
 	}
 	u, err := url.Parse(c.URL)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" {
-		return api.InvalidField("url", "is not a URL; write it as https://example.com/alerts")
+		return api.InvalidField("url", "The URL is not valid. Write it as https://example.com/alerts.")
 	}
 	if u.User != nil {
-		return api.InvalidField("url", "has a user name or a password; leave them out, because webhooks are signed instead")
+		return api.InvalidField("url", "The URL must not contain a user name or password. Remove them, and verify the webhook's signature instead.")
 	}
 	if u.Scheme == "http" {
 		ip, err := netip.ParseAddr(u.Hostname())
 		if len(h.Outside().Allow) == 0 || err == nil && !h.Outside().Allow.Includes(ip) {
-			return api.InvalidField("url", "is plain http, which is only for addresses that --outbound-allow names; use https")
+			return api.InvalidField("url", "The URL must begin with https://. Plain http works only for addresses that an operator has allowed.")
 		}
 	}
 	return nil
@@ -318,7 +318,7 @@ func (h *Handlers) delivery(account, channel string, id ulid.ULID) (*api.Respons
 	index := h.Applied()
 	d, err := notice.Read(h.Machine(), account, channel, id)
 	if err == nil && d == nil {
-		err = api.NotFound("channel %q has no delivery %q", channel, notice.IDPrefix+id.String())
+		err = api.NotFound("The alert channel %q has no delivery %q.", channel, notice.IDPrefix+id.String())
 	}
 	if err != nil {
 		return nil, err
@@ -339,7 +339,7 @@ func (h *Handlers) listDeliveries(ctx context.Context, in *listDeliveriesInput) 
 		return nil, err
 	}
 	if _, ok := notice.ParseID(in.After); !ok && in.After != "" {
-		return nil, api.InvalidField("after", "is not a cursor of this list")
+		return nil, api.InvalidField("after", "The cursor is not from this list. Start again from the first page.")
 	}
 	deliveries, next, err := notice.List(h.Machine(), in.Account, in.ID, in.After, in.Limit)
 	if err != nil {
@@ -367,7 +367,7 @@ func (h *Handlers) replayDelivery(ctx context.Context, in *deliveryInput) (*api.
 	id, _ := notice.ParseID(in.Delivery)
 	d, err := notice.Read(h.Machine(), in.Account, in.ID, id)
 	if err == nil && d == nil {
-		err = api.NotFound("channel %q has no delivery %q", in.ID, in.Delivery)
+		err = api.NotFound("The alert channel %q has no delivery %q.", in.ID, in.Delivery)
 	}
 	if err == nil {
 		err = h.Propose(ctx, notice.Body(notice.Command{Replay: d}))

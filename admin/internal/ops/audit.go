@@ -111,7 +111,7 @@ func (h *Handlers) answerAudit(ctx context.Context, account string, in *auditFil
 		return nil, err
 	}
 	if in.SignIns && account == "" {
-		return nil, api.InvalidField("with_sign_ins", "needs an account; name one, or ask for the member and for the person in turn")
+		return nil, api.InvalidField("with_sign_ins", "Sign-ins can be included only for one account. Choose an account.")
 	}
 	filter := fsm.AuditFilter{Account: account, Action: in.Action, Actor: in.Actor, Target: in.Target, Outcome: in.Outcome, From: from, To: to, OldestFirst: in.Order == "asc"}
 	who := api.Caller(ctx)
@@ -173,7 +173,7 @@ func (h *Handlers) streamAudit(ctx context.Context, filter fsm.AuditFilter, afte
 	case profileOCSF:
 		contentType += "; profile=" + profileOCSF
 	default:
-		return nil, api.InvalidField("Accept", "has the profile %q; there is ocsf, or omit it for plain entries", profile)
+		return nil, api.InvalidField("Accept", "The Accept header has the unknown profile %q. Use ocsf, or leave the profile out for plain entries.", profile)
 	}
 	if err := h.NoteExport(ctx, "audit.export", filter.Account, contentType); err != nil {
 		return nil, err

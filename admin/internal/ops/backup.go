@@ -63,11 +63,11 @@ func (h *Handlers) backupSegment(ctx context.Context, in *backupSegmentInput) (*
 		return nil, err
 	}
 	if len(found) == 0 || found[0].File.Through != in.Through {
-		return nil, api.NotFound("no segment ends with line %d; retention may have dropped it", in.Through)
+		return nil, api.NotFound("No segment ends with ledger line %d. Retention may have dropped it, so start the backup again.", in.Through)
 	}
 	files, f := h.Machine().SegmentFiles(), &found[0].File
 	if err := files.Check(ctx, f); errors.Is(err, segment.ErrLost) { // while there can still be a status
-		return nil, &fsm.Error{Code: fsm.CodeConflict, Message: "segment " + f.Name() + " is lost: no sound copy exists"}
+		return nil, fsm.Refusal(fsm.CodeConflict, "The ledger segment %s is lost, because no intact copy of it exists.", f.Name())
 	} else if err != nil {
 		return nil, err
 	}
@@ -87,12 +87,12 @@ func (h *Handlers) backup(ctx context.Context, write func(context.Context, io.Wr
 		return nil, err
 	}
 	if h.Machine().IsDrill() { // it would pass for the newest backup of the cluster that it copies
-		return nil, api.Conflict("this cluster is a drill, and is not backed up")
+		return nil, api.Conflict("This cluster is a restore drill, so it cannot be backed up. Back up the real cluster instead.")
 	}
 	select {
 	case h.backups <- struct{}{}:
 	default:
-		return nil, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "this node is already sending a backup")
+		return nil, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "This node is already sending a backup. Retry when it has finished.")
 	}
 	if err := h.Propose(ctx, fsm.Backup{}); err != nil {
 		<-h.backups

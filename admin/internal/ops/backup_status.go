@@ -22,7 +22,7 @@ func (h *Handlers) backupStatusRoutes() {
 // mayBackUp refuses all but root and backup tokens.
 func mayBackUp(ctx context.Context) error {
 	if t := api.Caller(ctx).Token(); t == nil || t.Role != fsm.RoleRoot && t.Role != fsm.RoleBackup {
-		return api.Forbidden("a backup needs a root token, or one with the role backup")
+		return api.Forbidden("Backups need an access token with the role backup or root.")
 	}
 	return nil
 }

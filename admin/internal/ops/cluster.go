@@ -77,7 +77,7 @@ func (h *Handlers) transferLeadership(ctx context.Context, in *transferInput) (*
 	if to != "" {
 		known := slices.ContainsFunc(h.nodeStates(), func(m client.ClusterNode) bool { return m.ID == to && m.Voter })
 		if !known {
-			return nil, api.InvalidField("to", "there is no voter %q", to)
+			return nil, api.InvalidField("to", "There is no voting node %q. Choose one of the cluster's voters.", to)
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, api.WriteWait)
@@ -93,7 +93,7 @@ type resetTimeInput struct{ Body client.ResetTime }
 // resetTime asks for the caller's clock as a witness: the nodes' own may all be behind.
 func (h *Handlers) resetTime(ctx context.Context, in *resetTimeInput) (*api.Response[client.Cluster], error) {
 	if here := time.UnixMilli(api.Now()); here.Sub(in.Body.Now).Abs() > time.Minute {
-		return nil, api.InvalidField("now", "is %s, and this node's clock says %s; they may differ by a minute: synchronize the one that is wrong with NTP",
+		return nil, api.InvalidField("now", "Your clock says %s, but this node's says %s. They must agree within a minute. Synchronize the wrong one with NTP.",
 			in.Body.Now.UTC().Format(time.RFC3339), here.UTC().Format(time.RFC3339))
 	}
 	if err := h.Propose(ctx, fsm.ResetTime{}); err != nil {
@@ -112,7 +112,7 @@ func (h *Handlers) resumePeriods(ctx context.Context, _ *api.Nothing) (*api.Resp
 func (h *Handlers) mustHaveNode(name string) error {
 	_, err := h.View(func(v *fsm.View) error {
 		if !slices.ContainsFunc(v.Nodes(), func(n *fsm.Node) bool { return n.Name == name }) {
-			return api.NotFound("no node %q", name)
+			return api.NotFound("There is no node %q.", name)
 		}
 		return nil
 	})

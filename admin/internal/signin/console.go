@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/embed"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // sessionPath signs an access token in to the console. Its session is as a person's: the same cookie, good
@@ -77,12 +78,12 @@ func (h *Handlers) signInToken(w http.ResponseWriter, r *http.Request) error {
 	case who.Confined() != nil:
 		return who.Confined()
 	case who.Token() == nil || r.Header.Get("Authorization") == "":
-		return api.Forbidden("this is for access tokens of the cluster; a person signs in with POST /v1/session")
+		return api.Forbidden("This sign-in needs an access token. To sign in as a member, use your email and password.")
 	}
 	opens := false
 	h.Machine().View(func(v *fsm.View) { opens = people.Of(v).OpensConsole(who.Token()) })
 	if !opens {
-		return api.Forbidden("account %q requires 2FA or SSO, so a token that a member has created does not open the console; sign in as that member", who.Token().Account)
+		return api.Forbidden("This access token cannot open the console, because a member created it and %s requires 2FA or SSO. Sign in as that member instead.", message.Account(who.Token().Account))
 	}
 	ctx := h.InBrowser(w, r)
 	b := api.BrowserOf(ctx)

@@ -42,6 +42,17 @@ type oauthError struct {
 
 func (e *oauthError) Error() string { return e.Code + ": " + e.Description }
 
+// inDescription maps a character to one that an error_description may hold.
+func inDescription(r rune) rune {
+	switch {
+	case r == '"':
+		return '\''
+	case r < ' ', r > '~', r == '\\':
+		return '?'
+	}
+	return r
+}
+
 func badGrant(status int, why string) error { return &oauthError{status, "invalid_grant", why} }
 
 // RegisterOAuth adds the routes of OAuth alone, as gateways reach them. Register adds them, too.
@@ -70,7 +81,8 @@ func (h *Handlers) oauth(f func(context.Context, *oauthRequest) (any, error)) ht
 				h.LogProblem(r.Context(), p, w.Header().Get(api.HeaderRequestID))
 				e = &oauthError{http.StatusServiceUnavailable, "temporarily_unavailable", p.Detail}
 			}
-			if body, status = e, e.status; status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
+			body, status = &oauthError{e.status, e.Code, strings.Map(inDescription, e.Description)}, e.status
+			if status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
 				w.Header().Set("Retry-After", "5")
 			}
 		}
@@ -95,7 +107,7 @@ func readOAuthParams(w http.ResponseWriter, r *http.Request) (params url.Values,
 		params, err = url.ParseQuery(text)
 	}
 	if err != nil {
-		return nil, &oauthError{http.StatusBadRequest, "invalid_request", "the body must be a form or a JSON object of at most 26 KiB"}
+		return nil, &oauthError{http.StatusBadRequest, "invalid_request", "The body must be a form or a JSON object of at most 26 KiB."}
 	}
 	for name, value := range object {
 		if text, ok := value.(string); ok {
@@ -154,7 +166,7 @@ func (h *Handlers) grant(ctx context.Context, r *oauthRequest) (any, error) {
 	case grantJWT:
 		return h.exchangeToken(ctx, r)
 	}
-	return nil, &oauthError{http.StatusBadRequest, "unsupported_grant_type", "grant_type must be " + grantDevice + ", " + grantRefresh + " or " + grantJWT}
+	return nil, &oauthError{http.StatusBadRequest, "unsupported_grant_type", "The grant_type must be " + grantDevice + ", " + grantRefresh + " or " + grantJWT + "."}
 }
 
 // exchangeToken answers the JWT bearer grant (RFC 7523) with the trusted token itself. Gateways accept that, so
@@ -166,7 +178,7 @@ func (h *Handlers) exchangeToken(ctx context.Context, r *oauthRequest) (any, err
 		return nil, err
 	}
 	if id.Code != client.CodeOK {
-		return nil, badGrant(http.StatusUnauthorized, "the token is refused: "+id.Detail)
+		return nil, badGrant(http.StatusUnauthorized, "This token is refused: "+id.Detail+".")
 	}
 	return tokenResponse{AccessToken: token, TokenType: "Bearer", ExpiresIn: max(1, int64(time.Until(id.ExpiresAt)/time.Second))}, nil
 }

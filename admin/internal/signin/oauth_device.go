@@ -82,7 +82,7 @@ func (h *Handlers) requestLogin(ctx context.Context, r *oauthRequest) (any, erro
 	}}
 	room := false
 	if h.Machine().View(func(v *fsm.View) { room = access.Of(v).RoomForLoginRequest(request.Host, api.Now()) }); !room {
-		return nil, &oauthError{http.StatusTooManyRequests, "slow_down", "too many logins are waiting for approval; retry in a few minutes"}
+		return nil, &oauthError{http.StatusTooManyRequests, "slow_down", "Too many logins are waiting for approval. Retry in a few minutes."}
 	}
 	if err := h.proposeFor(ctx, r, fsm.Actor{Type: fsm.ActorNode, ID: "logins"}, access.Body(access.RequestLogin{Request: request})); err != nil {
 		return nil, err
@@ -110,13 +110,13 @@ func (h *Handlers) beginLogin(ctx context.Context, r *oauthRequest) (any, error)
 	})
 	switch {
 	case request == nil || r.within != "" && r.within != request.Within:
-		return nil, badGrant(http.StatusBadRequest, "the device code is not known, or has been used")
+		return nil, badGrant(http.StatusBadRequest, "The device code is unknown, or was already used. Start the login again.")
 	case api.Now() >= request.ExpiresAt():
-		return nil, &oauthError{http.StatusBadRequest, "expired_token", "the code has expired; start the login again"}
+		return nil, &oauthError{http.StatusBadRequest, "expired_token", "The code has expired. Start the login again."}
 	case request.Denied:
-		return nil, &oauthError{http.StatusBadRequest, "access_denied", "the login was denied"}
+		return nil, &oauthError{http.StatusBadRequest, "access_denied", "The login was denied."}
 	case request.Approval == nil:
-		return nil, &oauthError{http.StatusBadRequest, "authorization_pending", "the login is not approved yet"}
+		return nil, &oauthError{http.StatusBadRequest, "authorization_pending", "The login is not approved yet."}
 	case wrong != nil:
 		return nil, &oauthError{http.StatusBadRequest, "access_denied", wrong.Message}
 	}
@@ -165,10 +165,10 @@ func (h *Handlers) refreshLogin(ctx context.Context, r *oauthRequest) (any, erro
 		return nil, err
 	}
 	if l == nil {
-		return nil, badGrant(http.StatusUnauthorized, "this login has ended")
+		return nil, badGrant(http.StatusUnauthorized, "This login has ended. Log in again.")
 	}
 	if isReplaced { // two programs have the login, and either may be a thief's (RFC 9700, 4.14.2)
-		ended := badGrant(http.StatusUnauthorized, "this login has ended, because a copy of it was used elsewhere; log in again")
+		ended := badGrant(http.StatusUnauthorized, "This login has ended, because a copy of it was used elsewhere. Log in again.")
 		return nil, cmp.Or(h.endLogin(ctx, r, actor, l), ended)
 	}
 	var wrong *fsm.Error
@@ -176,7 +176,7 @@ func (h *Handlers) refreshLogin(ctx context.Context, r *oauthRequest) (any, erro
 	case wrong != nil:
 		return nil, badGrant(http.StatusUnauthorized, wrong.Message)
 	case l.TooQuick(api.Now()):
-		return nil, &oauthError{http.StatusTooManyRequests, "slow_down", "this login is refreshed too often; keep each token until it expires"}
+		return nil, &oauthError{http.StatusTooManyRequests, "slow_down", "This login is refreshed too often. Keep each token until it expires."}
 	}
 	return h.issueTokens(ctx, r, actor, familyOf(token), http.StatusUnauthorized, func(t access.LoginTokens) access.Command {
 		return access.RefreshLogin{Refresh: api.TokenDigest(token), Tokens: t}
@@ -205,7 +205,7 @@ func (h *Handlers) issueTokens(ctx context.Context, r *oauthRequest, actor fsm.A
 	_, err = h.View(func(v *fsm.View) error {
 		l := access.Of(v).LoginByRefresh(t.Refresh, api.Now())
 		if l == nil {
-			return api.Conflict("the login has just ended or been refreshed again")
+			return api.Conflict("The login has just ended, or was refreshed by another request. Log in again.")
 		}
 		out.Account, out.Email = l.Account, cmp.Or(api.WireOwner(v, l.Account, l.Member), new(client.Owner)).Email
 		out.ExpiresIn = min(access.LoginTokenTTL.Milliseconds(), l.ExpiresAt-l.RefreshedAt) / 1000

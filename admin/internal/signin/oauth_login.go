@@ -51,7 +51,7 @@ func (h *Handlers) undecided(ctx context.Context, code string) (r *access.LoginR
 	h.Machine().View(func(v *fsm.View) { r = access.Of(v).Undecided(normalUserCode(code), api.Now()) })
 	if r == nil {
 		h.report(ctx, key, guess.Wrong)
-		return nil, api.NotFound("no login is waiting for this code; check it, or start the login again")
+		return nil, api.NotFound("No login is waiting for this code. Check the code, or start the login again.")
 	}
 	h.report(ctx, key, guess.Void) // a right code forgives nothing, because anybody can make one
 	return r, nil
@@ -102,7 +102,7 @@ func (h *Handlers) approveLogin(ctx context.Context, in *approveLoginInput) (*ap
 	case account == "" && len(who.Rights()) == 0:
 		return nil, who.NoAccess("")
 	case account == "":
-		return nil, api.InvalidField("account", "is required, because you belong to several accounts")
+		return nil, api.InvalidField("account", "You belong to several accounts. Choose the one that this login is for.")
 	case rights == nil:
 		return nil, who.NoAccess(account)
 	}
@@ -156,7 +156,7 @@ func (h *Handlers) denyLogin(ctx context.Context, in *loginRequestInput) (*api.D
 // myLogins returns the caller's logins in the accounts that the caller reaches, newest first.
 func myLogins(v *fsm.View, who *api.Identity) (all []*access.Login, err error) {
 	if who.Person() == nil || who.Session() == nil && who.Login() == nil {
-		return nil, api.Forbidden("this needs a session or a login, not a token: run bursar login")
+		return nil, api.Forbidden("An access token has no logins. Sign in as a member, in the console or with bursar login.")
 	}
 	for _, r := range who.Rights() {
 		all = append(all, access.Of(v).Logins(r.Account, r.ID, api.Now())...)
@@ -191,7 +191,7 @@ func (h *Handlers) deleteLogin(ctx context.Context, in *mineInput) (*api.Done, e
 		return nil, err
 	}
 	if !found {
-		return nil, api.NotFound("you have no such login; it may have ended")
+		return nil, api.NotFound("You have no such login. It may have already ended.")
 	}
 	return &api.Done{Index: h.Applied()}, nil
 }

@@ -76,7 +76,7 @@ type forgotInput struct{ Body client.ForgotPassword }
 
 func (h *Handlers) forgotPassword(ctx context.Context, in *forgotInput, requests chan struct{}) (*api.Done, error) {
 	if h.Outside().Mail == nil || h.Outside().PublicURL == "" {
-		return nil, api.Conflict("reset mails need --smtp-url and --public-url on the nodes; ask an operator to run: bursar member reset EMAIL")
+		return nil, api.Conflict("Bursar is not set up to send password reset emails. Ask the person who operates Bursar to reset your sign-in.")
 	}
 	email := strings.ToLower(strings.TrimSpace(in.Body.Email))
 	if err := h.countReset(ctx, requests, guess.KeyOf("reset-from", api.BrowserOf(ctx).IP()), guess.KeyOf("reset", email)); err != nil {
@@ -140,7 +140,7 @@ func (h *Handlers) countReset(ctx context.Context, requests chan struct{}, keys 
 }
 
 func tooManyResets(wait time.Duration) error {
-	p := api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "too many requests for a link; check your inbox, or retry in %v", wait.Truncate(time.Second)+time.Second)
+	p := api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "A reset link was requested too often. Check your inbox, or retry in %v.", wait.Truncate(time.Second)+time.Second)
 	return p.WithRetryAfter(wait)
 }
 
@@ -182,10 +182,10 @@ func (h *Handlers) ticketHolder(secret string) (p *people.Person) {
 	return p
 }
 
-var errResetLink = api.NotFound("the reset link is invalid, was used, or has expired; request another")
+var errResetLink = api.NotFound("The reset link is invalid, was already used, or has expired. Request a new one.")
 
-var errResetNeedsPasskey = api.Forbidden("a reset would remove your passkey, and your account requires 2FA; " +
-	"sign in with the passkey and choose a new password under Profile, or ask an operator to reset your sign-in")
+var errResetNeedsPasskey = api.Forbidden("A reset would remove your passkey, and your account requires 2FA. " +
+	"Sign in with the passkey and choose a new password under Profile, or ask an operator to reset your sign-in.")
 
 type resetPasswordInput struct{ Body client.PasswordReset }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // SetupTTL is how long a setup link works.
@@ -78,7 +79,7 @@ func (h *Handlers) completeSetup(ctx context.Context, in *setupInput) (*api.Resp
 			return nil, err
 		}
 		if who.Token() == nil {
-			return nil, api.Forbidden("setup needs its link, or a root or admin token for all accounts")
+			return nil, api.Forbidden("Open the setup link to set up Bursar, or use a root or admin token for all accounts.")
 		}
 		first.Token, actor = who.Token().ID, who.Actor()
 	}
@@ -123,8 +124,8 @@ func (h *Handlers) beforeFirstOwner(ctx context.Context, first *people.FirstOwne
 		if err := first.Check(people.Of(v), v); err != nil {
 			return err
 		}
-		if heir != "" {
-			return api.Conflict("the owners of account %q would operate the cluster, and %s could become one; choose another account id, or remove that first", x.Account, heir)
+		if heir != nil {
+			return api.Conflict("The owners of the account %q would operate the cluster, and %s could become one. Remove that access first, or choose another account ID.", x.Account, heir)
 		}
 		var f fsm.Faults
 		if f.Name("account_name", "account's name", x.AccountName); f.Err() != nil {
@@ -162,7 +163,7 @@ func accountOfSetup(x *client.Setup, old *fsm.Account, hasLines bool) (fsm.PutAc
 		if x.Timezone == old.Zone() {
 			put.Timezone = old.Timezone // UTC may be stored as empty
 		} else if x.Timezone != "" && hasLines {
-			return put, api.InvalidField("timezone", "is %q, but account %q has usage that is summed in %s; enter that zone", x.Timezone, x.Account, old.Zone())
+			return put, api.InvalidField("timezone", "The time zone cannot be %q, because the account %q already has usage that is summed in %s. Choose that time zone.", x.Timezone, x.Account, old.Zone())
 		}
 	}
 	wantsPseudonyms := old == nil
@@ -178,7 +179,7 @@ func accountOfSetup(x *client.Setup, old *fsm.Account, hasLines bool) (fsm.PutAc
 		return put, nil
 	}
 	if hasLines {
-		return put, api.InvalidField("pseudonyms", "cannot cover the calls that account %q has already recorded; finish the setup without them, then turn them on for new calls under Settings", x.Account)
+		return put, api.InvalidField("pseudonyms", "Pseudonyms cannot cover the calls that the account %q has already recorded. Finish the setup without them, then turn them on for new calls under Settings.", x.Account)
 	}
 	put.Pseudonymize = &fsm.Pseudonymize{Subjects: slices.Concat(covered, missing)}
 	return put, nil
@@ -195,28 +196,28 @@ func (h *Handlers) hasLedgerLines(ctx context.Context, account string) (bool, er
 	return len(lines) > 0, err
 }
 
-// otherHeir names something that already leads to the role owner in the account of a setup, or returns "". On an
+// otherHeir names something that already leads to the role owner in the account of a setup, or returns nil. On an
 // upgraded cluster the id may be a tenant's, who would gain the cluster by it.
-func (h *Handlers) otherHeir(x *client.Setup) (heir string, err error) {
+func (h *Handlers) otherHeir(x *client.Setup) (heir *message.Text, err error) {
 	for after, more := "", x.Account != ""; more; more = after != "" {
 		var tokens []fsm.Token
 		if tokens, after, err = h.Machine().ListTokens(x.Account, after, fsm.MaxPage); err != nil {
-			return "", err
+			return nil, err
 		}
 		if i := slices.IndexFunc(tokens, func(t fsm.Token) bool { return api.TokenPower(t.Role) > 0 }); i >= 0 {
-			return "its admin token " + tokens[i].ID, nil
+			return message.New("its admin token %s", message.Token(tokens[i].ID)), nil
 		}
 	}
-	for after, more := "", true; more && heir == ""; more = after != "" {
+	for after, more := "", true; more && heir == nil; more = after != "" {
 		var members []people.Member
 		if members, after, err = people.ListMembers(h.Machine(), x.Account, after, fsm.MaxPage); err != nil {
-			return "", err
+			return nil, err
 		}
 		h.Machine().View(func(v *fsm.View) {
 			for _, m := range members {
 				s := people.Of(v)
 				if s.Rules(v, &people.Rights{Account: m.Account, ID: m.ID, Grants: m.Grants}) && !strings.EqualFold(s.Email(m.Account, m.ID), x.Email) {
-					heir = "its member " + m.ID
+					heir = message.New("%s", message.Member(m.ID))
 				}
 			}
 		})

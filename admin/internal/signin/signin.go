@@ -33,9 +33,11 @@ func (h *Handlers) signInRoutes() {
 }
 
 // The same for an unknown email, a wrong password, a wrong code and a person who is suspended.
-var errBadCredentials = api.NewProblem(http.StatusUnauthorized, api.CodeBadCredentials, "email, password or code is wrong")
+var errBadCredentials = api.NewProblem(http.StatusUnauthorized, api.CodeBadCredentials, "The email, password or code is wrong.")
 
-var errSecondFactor = api.NewProblem(http.StatusUnauthorized, api.CodeSecondFactor, "the password is right; now send the code of your authenticator app, or a recovery code, as well")
+var errBusy = api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "Too many people are signing in right now. Retry in a moment.")
+
+var errSecondFactor = api.NewProblem(http.StatusUnauthorized, api.CodeSecondFactor, "Enter the code from your authenticator app, or a recovery code.")
 
 type signInInput struct{ Body client.SignIn }
 
@@ -168,7 +170,7 @@ func (h *Handlers) signedInAs(p *people.Person, ends int64) *api.Response[client
 func (h *Handlers) getSession(ctx context.Context, _ *api.Nothing) (*api.Response[client.SignedIn], error) {
 	who := api.Caller(ctx)
 	if who.Session() == nil || who.Person() == nil {
-		return nil, api.NotFound("the request has a token and no session; GET /v1/me says whose it is")
+		return nil, api.NotFound("This request uses a token, so it has no session. GET /v1/me shows whose token it is.")
 	}
 	return h.signedInAs(who.Person(), who.Session().ExpiresAt), nil
 }
@@ -209,7 +211,7 @@ func (h *Handlers) acceptInvitation(ctx context.Context, in *acceptInvitationInp
 	accept := people.AcceptInvitation{Invitation: api.TokenDigest(x.Token), Name: x.Name}
 	p, account := h.invited(accept.Invitation)
 	if p == nil {
-		return nil, api.NotFound("the invitation is unknown, was already used, or has expired; ask for another")
+		return nil, api.NotFound("The invitation is invalid, was already used, or has expired. Ask for a new one.")
 	}
 	b := api.BrowserOf(ctx)
 	if session, owner := h.SessionOf(b); owner != nil && owner.ID == p.ID && people.Himself(session.Factors) {
@@ -249,7 +251,7 @@ func (h *Handlers) acceptInvitation(ctx context.Context, in *acceptInvitationInp
 // proveInvited has somebody who has signed in before show his password.
 func (h *Handlers) proveInvited(ctx context.Context, p *people.Person, x *client.Acceptance, then func(*people.Person, people.Proof) error) error {
 	if x.Password == "" {
-		return api.NewProblem(http.StatusUnauthorized, api.CodeBadCredentials, "you have signed in before: sign in as %s and accept then, or send your password", p.Email)
+		return api.NewProblem(http.StatusUnauthorized, api.CodeBadCredentials, "You already have a Bursar sign-in. Enter your password, or sign in as %s and then accept the invitation.", p.Email)
 	}
 	return h.prove(ctx, attempt{p.Email, x.Password, x.Code, true}, then)
 }
@@ -271,7 +273,7 @@ func (h *Handlers) invited(digest [32]byte) (p *people.Person, account string) {
 func (h *Handlers) hash(ctx context.Context, q *password.Queue, f func()) error {
 	err := q.Do(ctx, func() bool { f(); return true })
 	if errors.Is(err, password.ErrBusy) {
-		return api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "%v; retry in a moment", err)
+		return errBusy
 	}
 	return err
 }
@@ -289,7 +291,7 @@ func (h *Handlers) inspectInvitation(_ context.Context, in *inspectInvitationInp
 		}
 		m := s.Invited(digest)
 		if m == nil || m.Invitation.ExpiresAt <= api.Now() {
-			return api.NotFound("the invitation has expired, was already used, or does not exist; ask for another")
+			return api.NotFound("The invitation is invalid, was already used, or has expired. Ask for a new one.")
 		}
 		p := s.Person(m.Person)
 		out.Body = client.InvitationDetails{

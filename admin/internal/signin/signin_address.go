@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/internal/mail"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // The hazard: whoever reads a person's mail can reset their password. So a change of address takes a fresh sign-in, and its
@@ -79,7 +80,7 @@ func (h *Handlers) changeEmail(ctx context.Context, in *changeEmailInput, reques
 	message := mail.Message{To: email, Subject: "Confirm your new address for Bursar", Text: fmt.Sprintf(confirmMail, link)}
 	isOnItsWay := h.members.MailLink(ctx, message, "the link to a new address could not be mailed", "person", p.ID)
 	if !isOnItsWay && h.Outside().Mail.Delivers() {
-		return nil, api.Conflict("the mail server did not take the mail to %s; check the address, or ask an operator", email)
+		return nil, api.Conflict("The mail server did not accept the email to %s. Check the address, or ask an operator.", email)
 	}
 	return &api.Done{Index: h.Applied()}, nil
 }
@@ -89,11 +90,11 @@ func (h *Handlers) changeEmail(ctx context.Context, in *changeEmailInput, reques
 func (h *Handlers) checkNewAddress(p *people.Person, email string) (account string, err error) {
 	switch {
 	case !people.IsAddress(email):
-		return "", api.InvalidField("email", "is %q, which is no address; write it as ada@example.com", email)
+		return "", api.InvalidField("email", "The email address %q is not valid. Write it as ada@example.com.", email)
 	case email == p.Email:
-		return "", api.InvalidField("email", "is your address already; give the new one")
+		return "", api.InvalidField("email", "This is already your email address. Enter the new one.")
 	case h.Outside().Mail == nil || h.Outside().PublicURL == "":
-		return "", api.Conflict("a new address is proven by mail; ask an operator to start the nodes with --smtp-url and --public-url")
+		return "", api.Conflict("Bursar is not set up to send the email that confirms a new address. Ask an operator to configure a mail server and the public URL.")
 	}
 	_, err = h.View(func(v *fsm.View) error {
 		for _, m := range people.Of(v).Memberships(p.ID, api.Now()) {
@@ -102,7 +103,7 @@ func (h *Handlers) checkNewAddress(p *people.Person, email string) (account stri
 			}
 			account = m.Account
 			if other := people.Of(v).MemberByAnyAddress(account, email); other != nil && other.ID != m.ID {
-				return api.Conflict("%s already names somebody in %s; choose another, or have an owner remove and erase that member", email, account)
+				return api.Conflict("The address %s already belongs to a member of %s. Choose another, or ask an owner to remove and erase that member.", email, message.Account(account))
 			}
 		}
 		return nil
@@ -119,7 +120,7 @@ func (h *Handlers) confirmEmail(ctx context.Context, in *confirmEmailInput) (*ap
 	}
 	var t addressTicket
 	if !h.openLink(in.Body.Token, addressPrefix, addressField, &t) || t.EndsAt <= api.Now() || t.Person != p.ID {
-		return nil, api.NotFound("the link is invalid, is somebody else's, or has expired; request another")
+		return nil, api.NotFound("The link is invalid, has expired, or is for somebody else. Request a new one.")
 	}
 	if err := h.Propose(api.AsPerson(ctx, p), people.Body(t.ChangeAddress)); err != nil {
 		return nil, err

@@ -28,7 +28,7 @@ func (h *Handlers) changingSignIn(ctx context.Context, inRequest ...string) (*pe
 		}
 	}
 	if lack != people.LacksNothing {
-		return nil, nil, api.Lacking(lack, "changing how you sign in")
+		return nil, nil, api.Lacking(lack, "Changing how you sign in")
 	}
 	return session, p, nil
 }
@@ -42,7 +42,7 @@ func (h *Handlers) lacksToChange(p *people.Person, shown people.Shown) (lack peo
 func ownSession(ctx context.Context) (*people.Session, *people.Person, error) {
 	session, p, err := mySession(ctx)
 	if err == nil && !people.Himself(session.Factors) {
-		return nil, nil, api.Lacking(people.LacksOwnSignIn, "this")
+		return nil, nil, api.Lacking(people.LacksOwnSignIn, "This action")
 	}
 	return session, p, err
 }

@@ -60,7 +60,7 @@ func (l *locks) news(key guess.Key) bool {
 
 // errLocked is the same for an email that nobody has.
 func errLocked(wait time.Duration) error {
-	p := api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "too many failed attempts; retry in %v", wait.Round(time.Second)+time.Second)
+	p := api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "There were too many failed attempts. Retry in %v.", wait.Round(time.Second)+time.Second)
 	return p.WithRetryAfter(wait)
 }
 
@@ -79,7 +79,7 @@ func (h *Handlers) guess(ctx context.Context, q *password.Queue, key guess.Key, 
 		return true
 	})
 	if err == password.ErrBusy {
-		return api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "%v; retry in a moment", err)
+		return errBusy
 	}
 	if err == nil {
 		err = failed
@@ -100,7 +100,7 @@ func (h *Handlers) takeGuess(ctx context.Context, key guess.Key) error {
 		case answer.Wait == 0:
 			return nil
 		case time.Now().After(end):
-			return api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "other sign-ins for this person are in progress; retry in a moment")
+			return api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "Another sign-in with this email is in progress. Retry in a moment.")
 		}
 		select {
 		case <-time.After(answer.Wait):

@@ -39,7 +39,7 @@ func (h *Handlers) myRoutes() {
 func mySession(ctx context.Context) (*people.Session, *people.Person, error) {
 	who := api.Caller(ctx)
 	if who.Person() == nil || who.Session() == nil {
-		return nil, nil, api.Forbidden("this needs a session, not a token: sign in with POST /v1/session")
+		return nil, nil, api.Forbidden("A token cannot do this. Sign in to the console as a member.")
 	}
 	return who.Session(), who.Person(), nil
 }
@@ -93,7 +93,7 @@ func (h *Handlers) checkOld(ctx context.Context, p *people.Person, old string) e
 	if !matches {
 		h.report(ctx, key, guess.Wrong)
 		h.failed(p.ID, api.BrowserOf(ctx).IP())
-		return api.NewProblem(http.StatusUnauthorized, api.CodeBadCredentials, "the current password is wrong")
+		return api.NewProblem(http.StatusUnauthorized, api.CodeBadCredentials, "The current password is wrong.")
 	}
 	h.report(ctx, key, guess.Right)
 	return nil
@@ -101,7 +101,7 @@ func (h *Handlers) checkOld(ctx context.Context, p *people.Person, old string) e
 
 // passwordRule returns which passwords are good for a person who is to belong to an account, too.
 func (h *Handlers) passwordRule(p *people.Person, account string) password.Rule {
-	r := password.Rule{Min: people.MinPassword, Taken: []string{p.Email, p.Name, account}, Advice: "; with 2FA, 8 are enough"}
+	r := password.Rule{Min: people.MinPassword, Taken: []string{p.Email, p.Name, account}, Advice: " With 2FA, 8 are enough."}
 	if p.HasApp() {
 		r.Min, r.Advice = people.MinSecondPassword, ""
 	}
@@ -171,7 +171,7 @@ type createMyTokenInput struct{ Body client.PersonalToken }
 func (h *Handlers) createMyToken(ctx context.Context, in *createMyTokenInput) (*api.Response[client.PersonalToken], error) {
 	who, x := api.Caller(ctx), &in.Body
 	if who.Person() == nil || who.Session() == nil {
-		return nil, api.Forbidden("this needs a session, not a token: sign in with POST /v1/session")
+		return nil, api.Forbidden("A token cannot create a personal token. Sign in to the console as a member.")
 	}
 	if who.In(x.Account) == nil {
 		return nil, who.NoAccess(x.Account)

@@ -42,10 +42,10 @@ type webAuthn map[string]any
 func (h *Handlers) passkeys() (*webauthn.WebAuthn, error) {
 	u, err := url.Parse(h.Outside().PublicURL)
 	if err != nil || u.Host == "" {
-		return nil, api.StartedWithout("public-url", "passkeys need the console's public URL: start the nodes with --public-url")
+		return nil, api.StartedWithout("public-url", "Passkeys need the console's public URL. Ask an operator to configure it.")
 	}
 	if _, err := netip.ParseAddr(u.Hostname()); err == nil {
-		return nil, api.Conflict("passkeys need a host name, and --public-url has the IP address %s: start the nodes with a name there, such as localhost", u.Hostname())
+		return nil, api.Conflict("Passkeys need a host name, but the console's public URL has the IP address %s. Ask an operator to use a host name there, such as localhost.", u.Hostname())
 	}
 	return webauthn.New(&webauthn.Config{RPID: u.Hostname(), RPDisplayName: "Bursar", RPOrigins: []string{u.Scheme + "://" + u.Host}})
 }
@@ -152,7 +152,7 @@ func wrongPasskey(err error) error {
 	if e, ok := errors.AsType[*protocol.Error](err); ok && e.DevInfo != "" {
 		detail += ": " + e.DevInfo
 	}
-	return api.NewProblem(http.StatusBadRequest, api.CodeInvalid, "the passkey's response is invalid: %s", detail)
+	return api.NewProblem(http.StatusBadRequest, api.CodeInvalid, "The passkey could not be verified (%s). Retry, or use another passkey.", detail)
 }
 
 func wirePasskey(p *people.Passkey) client.Passkey {
@@ -178,7 +178,7 @@ func (h *Handlers) deletePasskey(ctx context.Context, in *mineInput) (*api.Done,
 	}
 	id, err := base64.RawURLEncoding.DecodeString(in.ID)
 	if err != nil {
-		return nil, api.NotFound("you have no passkey %q", in.ID)
+		return nil, api.NotFound("You have no passkey %q.", in.ID)
 	}
 	if err := h.Propose(api.AsPerson(ctx, p), people.Body(people.DropPasskey{Person: p.ID, Epoch: p.Epoch, ID: id})); err != nil {
 		return nil, err
@@ -218,7 +218,7 @@ func (h *Handlers) finishPasskey(ctx context.Context, in *webAuthnInput) (*api.R
 		if p != nil {
 			h.failed(p.ID, api.BrowserOf(ctx).IP())
 		}
-		return nil, api.NewProblem(http.StatusUnauthorized, api.CodeBadCredentials, "the passkey is not known here, or was removed")
+		return nil, api.NewProblem(http.StatusUnauthorized, api.CodeBadCredentials, "This passkey is unknown, or was removed. Sign in another way.")
 	}
 	proof := people.Proof{Person: p.ID, Epoch: p.Epoch, Factors: []string{people.FactorPasskey}, Ceremony: spent, Passkey: &people.Passkey{ID: credential.ID}}
 	if proof.Passkey.Credential, err = json.Marshal(credential); err != nil {

@@ -71,14 +71,14 @@ func (h *Handlers) confirmTOTP(ctx context.Context, in *codeInput) (*api.Respons
 		return nil, err
 	}
 	if p.TOTP == nil || p.TOTP.Confirmed {
-		return nil, api.Conflict("there is no 2FA setup to confirm; begin with POST /v1/me/totp")
+		return nil, api.Conflict("There is no 2FA setup to confirm. Start the setup again.")
 	}
 	step, err := h.stepOf(p, in.Body.Code)
 	if err != nil {
 		return nil, err
 	}
 	if step == 0 {
-		return nil, api.InvalidField("code", "is not what the app shows now; check that the clock of your device is right")
+		return nil, api.InvalidField("code", "The code is wrong. Enter the one that your authenticator app shows now, and check your device's clock.")
 	}
 	confirm := people.ConfirmTOTP{Person: p.ID, Epoch: p.Epoch, Sealed: p.TOTP.Sealed, Step: step, Session: session.Digest}
 	out := client.RecoveryCodes{}
@@ -101,7 +101,7 @@ func (h *Handlers) deleteTOTP(ctx context.Context, in *codeInput) (*api.Done, er
 		return nil, err
 	}
 	if p.TOTP == nil {
-		return nil, api.NotFound("2FA is not enabled")
+		return nil, api.NotFound("2FA is already off.")
 	}
 	drop := people.DropTOTP{Proof: people.Proof{Person: p.ID, Epoch: p.Epoch}}
 	if in.Body.Code != "" && p.HasApp() {
@@ -140,7 +140,7 @@ func (h *Handlers) guessCode(ctx context.Context, p *people.Person, code string,
 	return err
 }
 
-var errAppDiscarded = api.Conflict("your authenticator app's secret was discarded when the cluster was restored: use a recovery code, or ask an operator to reset your sign-in")
+var errAppDiscarded = api.Conflict("Your authenticator app no longer works, because its secret was discarded when the cluster was restored. Use a recovery code, or ask an operator to reset your sign-in.")
 
 // proveCode adds to a proof what a code shows, if the person has turned codes on.
 func (h *Handlers) proveCode(p *people.Person, code string, proof *people.Proof) error {

@@ -69,7 +69,7 @@ func (c *claims) checkHostedDomain(p *people.Provider) error {
 	if hd != "" && slices.Contains(p.Domains, hd) || strings.HasSuffix(c.email(), "@"+cmp.Or(hd, "gmail.com")) {
 		return nil
 	}
-	return api.Forbidden("this Google account is not managed by your organization; sign in with your Google Workspace account")
+	return api.Forbidden("This Google account is not managed by your organization. Sign in with your Google Workspace account.")
 }
 
 // flexBool is true for true, "true", 1 and "1": providers differ.

@@ -138,7 +138,7 @@ func (h *Handlers) returnTo(given string) (string, error) {
 	}
 	to, err := base.Parse(given)
 	if err != nil || len(given) > maxReturnBytes || to.Scheme != base.Scheme || to.Host != base.Host || to.User != nil || strings.ContainsAny(given, "\\\r\n\t") {
-		return "", api.InvalidField("return", "leads elsewhere; give a path of this site, such as /console/")
+		return "", api.InvalidField("return", "The page to return to after the sign-in is not on this site. Use a path such as /console/.")
 	}
 	return to.String(), nil
 }
@@ -182,10 +182,10 @@ func (h *Handlers) issuer(ctx context.Context, address string) (*oidc.Provider, 
 // relyingParty returns an identity provider, and what speaks to it in our name.
 func (h *Handlers) relyingParty(ctx context.Context, account, id string) (p *people.Provider, c *oauth2.Config, i *oidc.Provider, err error) {
 	if p = h.identityProvider(account, id); p == nil {
-		return nil, nil, nil, api.NotFound("there is no such identity provider")
+		return nil, nil, nil, api.NotFound("There is no such identity provider. Check the sign-in link, or ask your admin.")
 	}
 	if h.Outside().PublicURL == "" {
-		return nil, nil, nil, api.StartedWithout("public-url", "SSO needs the console's public URL: start the nodes with --public-url")
+		return nil, nil, nil, api.StartedWithout("public-url", "SSO needs the console's public URL. Ask an operator to configure it.")
 	}
 	if i, err = h.issuer(h.outsideContext(ctx), p.Issuer); err != nil {
 		return nil, nil, nil, noIssuer(err)
@@ -201,7 +201,7 @@ func (h *Handlers) relyingParty(ctx context.Context, account, id string) (p *peo
 
 // noIssuer is the problem of an identity provider that does not answer as it should.
 func noIssuer(err error) error {
-	p := api.NewProblem(http.StatusServiceUnavailable, api.CodeUnavailable, "the identity provider's response is invalid; retry, or contact your account's administrator")
+	p := api.NewProblem(http.StatusServiceUnavailable, api.CodeUnavailable, "The identity provider did not respond, or its response was invalid. Retry, or contact your admin.")
 	return p.WithCause(err)
 }
 
@@ -258,7 +258,7 @@ func (h *Handlers) finishOIDC(ctx context.Context, b *api.Browser) (string, erro
 		return "", errCeremony
 	}
 	if q.Get("error") != "" || q.Get("code") == "" {
-		return "", api.Forbidden("the identity provider has not signed you in: %s %s", q.Get("error"), q.Get("error_description"))
+		return "", api.Forbidden("The identity provider did not sign you in. Retry, or contact your admin. It responded with %q.", strings.TrimSpace(q.Get("error")+" "+q.Get("error_description")))
 	}
 	p, config, issuer, err := h.relyingParty(ctx, v.Account, v.Provider)
 	if err != nil {
@@ -283,7 +283,7 @@ func (h *Handlers) finishOIDC(ctx context.Context, b *api.Browser) (string, erro
 	err = h.Propose(api.AsActor(ctx, actor), people.Body(c))
 	switch {
 	case overage && err != nil && api.ProblemOf(err).Status == http.StatusForbidden:
-		return "", api.Forbidden("%s (%s)", overageAdvice, api.ProblemOf(err).Detail)
+		return "", api.Forbidden("%s %s", api.ProblemOf(err).Text(), overageAdvice)
 	case err != nil:
 		return "", err
 	case overage:

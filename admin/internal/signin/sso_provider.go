@@ -79,7 +79,7 @@ func (h *Handlers) putIdentityProvider(ctx context.Context, in *putIdentityProvi
 	for i, d := range x.Domains {
 		d = strings.ToLower(d)
 		if d == "" || len(d) > maxDomainBytes || strings.ContainsAny(d, "@*/: ") {
-			return nil, api.InvalidField("domains", "has %q in place %d, which is not a domain; write the part of the emails after the @, such as acme.test", d, i+1)
+			return nil, api.InvalidField("domains", "Domain %[2]d in the list, %[1]q, is not valid. Enter the part of an email address after the @, such as acme.test.", d, i+1)
 		}
 		p.Domains = append(p.Domains, d)
 	}
@@ -98,7 +98,7 @@ func (h *Handlers) putIdentityProvider(ctx context.Context, in *putIdentityProvi
 	case old != nil && old.Issuer == p.Issuer && old.ClientID == p.ClientID: // else the secret would be told to another
 		p.Sealed = old.Sealed
 	default:
-		return nil, api.InvalidField("client_secret", "is required for a new issuer or client")
+		return nil, api.InvalidField("client_secret", "Enter the client secret. A new issuer or client ID needs one.")
 	}
 	if old == nil || old.Issuer != p.Issuer || x.ClientSecret != "" { // roles can be changed while the provider is down
 		if err := h.checkIssuer(ctx, in.Account, p.Issuer); err != nil {
@@ -117,14 +117,14 @@ func wrongIssuer(issuer string) string {
 	u, err := url.Parse(issuer)
 	switch {
 	case err != nil || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" || len(issuer) > maxIssuerBytes:
-		return "is not an issuer URL; write it as the provider does, such as https://login.acme.test"
+		return "The issuer is not a valid URL. Copy it from your identity provider, such as https://login.acme.test."
 	case u.Scheme == "https":
 		return ""
 	}
 	if ip := net.ParseIP(u.Hostname()); u.Scheme == "http" && (u.Hostname() == "localhost" || ip != nil && ip.IsLoopback()) {
 		return ""
 	}
-	return "must begin with https://, except on this machine"
+	return "The issuer must begin with https://, unless it is on localhost."
 }
 
 // checkIssuer reads an issuer's discovery document, so that a mistake shows now and not at every sign-in. Of
@@ -137,13 +137,13 @@ func (h *Handlers) checkIssuer(ctx context.Context, account, issuer string) erro
 	defer cancel()
 	found, err := oidc.NewProvider(h.outsideContext(ctx), issuer)
 	if e, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok && e.Discovered != "" {
-		return api.InvalidField("issuer", "does not match the provider's own, which is %.*q; the two must be equal, to the last slash", maxIssuerBytes, e.Discovered)
+		return api.InvalidField("issuer", "The identity provider gives its issuer as %.*q. Enter exactly that, including any trailing slash.", maxIssuerBytes, e.Discovered)
 	}
 	if e, ok := errors.AsType[*url.Error](err); ok {
-		return api.InvalidField("issuer", "cannot be reached (%v); check the address, and --outbound-allow on the nodes if it is private", e.Err)
+		return api.InvalidField("issuer", "The issuer cannot be reached (%v). Check the URL. If it is a private address, ask an operator to allow outbound calls to it.", e.Err)
 	}
 	if err != nil || found.Endpoint().AuthURL == "" || found.Endpoint().TokenURL == "" {
-		return api.InvalidField("issuer", "has no OpenID Connect discovery document at %s/.well-known/openid-configuration; copy the issuer from the provider's settings", strings.TrimSuffix(issuer, "/"))
+		return api.InvalidField("issuer", "There is no OpenID Connect discovery document at %s/.well-known/openid-configuration. Copy the issuer from your identity provider's settings.", strings.TrimSuffix(issuer, "/"))
 	}
 	return nil
 }
@@ -169,7 +169,7 @@ func (h *Handlers) readIdentityProvider(account, id string) (*api.Response[clien
 	out.Index, err = h.View(func(v *fsm.View) error {
 		p := people.Of(v).Provider(account, id)
 		if p == nil {
-			return api.NotFound("account %q has no identity provider %q", account, id)
+			return api.NotFound("There is no identity provider %q.", id)
 		}
 		out.Body = h.wireIdentityProvider(p)
 		return nil
