@@ -201,7 +201,7 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 func (e *Enforcer) read(cat *catalog, c *Call, sc *scratch) (*accountPlans, error) {
 	ttlInRange := c.ReserveTTL >= fsm.MinReserveTTL.Milliseconds() && c.ReserveTTL <= fsm.MaxReserveTTL.Milliseconds()
 	if c.ReserveTTL != 0 && !ttlInRange {
-		return nil, &RequestError{Field: "reserve_ttl_ms", Message: fmt.Sprintf("must be 0 or between %d and %d",
+		return nil, &RequestError{Field: "reserve_ttl_ms", Message: fmt.Sprintf("The field reserve_ttl_ms must be from %d to %d, or 0 to reserve nothing.",
 			fsm.MinReserveTTL.Milliseconds(), fsm.MaxReserveTTL.Milliseconds())}
 	}
 	ap := e.account(cat, c.Account)
@@ -210,14 +210,14 @@ func (e *Enforcer) read(cat *catalog, c *Call, sc *scratch) (*accountPlans, erro
 	}
 	namesNobody := len(c.Entities) == 0 && len(c.key) == 0
 	if namesNobody || len(c.Entities) > fsm.MaxCallEntities {
-		return nil, &RequestError{Field: "entities", Message: fmt.Sprintf("must name 1 to %d entities", fsm.MaxCallEntities)}
+		return nil, &RequestError{Field: "entities", Message: fmt.Sprintf("A call must name 1 to %d entities.", fsm.MaxCallEntities)}
 	}
 	if err := e.readUsage(c, sc); err != nil {
 		return nil, err
 	}
 	for _, id := range c.Entities {
 		if len(id) == 0 || len(id) > fsm.MaxIDBytes {
-			return nil, &RequestError{Field: "entities", Message: fmt.Sprintf("an id is 1 to %d bytes", fsm.MaxIDBytes)}
+			return nil, &RequestError{Field: "entities", Message: fmt.Sprintf("An entity's ID must have 1 to %d bytes.", fsm.MaxIDBytes)}
 		}
 	}
 	sc.addCaller(e, cat, ap, c)

@@ -108,7 +108,7 @@ func (e *Enforcer) IdentifyEvents(items []IngestItem, within string) error {
 				if d := e.tombstone(it.Event.Account); d != nil { // a gateway reports a call that was under way
 					it.Reject(RejectNoAccount, "%s", d.Gone())
 				}
-				it.Reject(RejectKeyUnknown, "key is not known")
+				it.Reject(RejectKeyUnknown, "The event's key is unknown. Send a key of this account, or its ID.")
 			}
 			continue
 		}
@@ -122,7 +122,7 @@ func (e *Enforcer) IdentifyEvents(items []IngestItem, within string) error {
 			}
 		}
 		if ref == nil || within != "" && within != string(ref.account) || it.Event.Account != "" && it.Event.Account != string(ref.account) {
-			it.Reject(RejectKeyUnknown, "key is not known")
+			it.Reject(RejectKeyUnknown, "The event's key is unknown. Send a key of this account, or its ID.")
 			continue
 		}
 		it.Event.Account, it.Event.Key = string(ref.account), string(ref.id)

@@ -209,7 +209,7 @@ func putScratch(sc *scratch) {
 // addUsage adds one amount of a call.
 func (sc *scratch) addUsage(e *Enforcer, capability []byte, amount int64) error {
 	if amount < 0 || amount > fsm.MaxAmount {
-		return &RequestError{Field: "usage." + string(capability), Message: fmt.Sprintf("must be between 0 and %d", fsm.MaxAmount)}
+		return &RequestError{Field: "usage." + string(capability), Message: fmt.Sprintf("The amount of %q must be from 0 to %d.", string(capability), fsm.MaxAmount)}
 	}
 	u, ok := e.unit(capability)
 	if !ok && price.UsageOf(capability).Extended() {
@@ -217,7 +217,7 @@ func (sc *scratch) addUsage(e *Enforcer, capability []byte, amount int64) error 
 		return nil
 	}
 	if !ok {
-		return &RequestError{Field: "usage." + string(capability), Message: "is not a defined capability"}
+		return &RequestError{Field: "usage." + string(capability), Message: fmt.Sprintf("There is no metric %q. Check its ID, or create it first.", string(capability))}
 	}
 	sc.usage = append(sc.usage, unitAmount{unit: u, amount: amount})
 	return nil
@@ -237,7 +237,7 @@ func (sc *scratch) deriveTokens() error {
 		}
 	}
 	if sum > fsm.MaxAmount {
-		message := fmt.Sprintf("which is input_tokens + output_tokens, must be between 0 and %d", fsm.MaxAmount)
+		message := fmt.Sprintf("The sum of input_tokens and output_tokens must be from 0 to %d.", fsm.MaxAmount)
 		return &RequestError{Field: fieldTokens, Message: message}
 	}
 	if derive {
@@ -345,7 +345,7 @@ func (sc *scratch) match(e *Enforcer) (err error) {
 				}
 
 				if len(sc.targets) == fsm.MaxCallAssignments {
-					return &RequestError{Field: "entities", Message: fmt.Sprintf("more than %d budgets apply", fsm.MaxCallAssignments)}
+					return &RequestError{Field: "entities", Message: fmt.Sprintf("More than %d budgets apply to this call. Name fewer entities, or delete some of their budgets.", fsm.MaxCallAssignments)}
 				}
 				// The target is filled in place: to build it on the stack and copy it stalls the processor.
 				sc.targets = append(sc.targets, target{})

@@ -271,5 +271,5 @@ func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // tooManyLimits returns the error of a call to which too many rate limits apply.
 func tooManyLimits() error {
-	return &RequestError{Field: "entities", Message: fmt.Sprintf("more than %d rate limits apply", maxCallLimits)}
+	return &RequestError{Field: "entities", Message: fmt.Sprintf("More than %d rate limits apply to this call. Name fewer entities, or remove some of their rate limits.", maxCallLimits)}
 }

@@ -81,7 +81,7 @@ func (sc *scratch) misspeltDetail(e *Enforcer, cat *catalog, ap *accountPlans, u
 		sc.path = sc.path[:sc.named[last]]
 		sc.named = sc.named[:last]
 		if !isForeign {
-			return fmt.Sprintf("the entity %q does not exist, but %q does; ids are case-sensitive", name, id)
+			return fmt.Sprintf("the entity %q does not exist, but %q does; IDs are case-sensitive", name, id)
 		}
 	}
 	return ""

@@ -18,6 +18,10 @@ import (
 // answer for an event. After that, this node accepts the event itself.
 const forwardSlack = 500 * time.Millisecond
 
+// timeClosedDetail rejects an event that cannot be told from a duplicate.
+const timeClosedDetail = "The event's time is in a period whose ledger lines were dropped by retention, or are lost. " +
+	"It cannot be recorded, because it may already have been charged."
+
 // errOriginBusy keeps an event from being accepted by a node that cannot know what its reservation holds.
 var errOriginBusy = fmt.Errorf("%w: the node that made the reservation has too many events waiting; retry", ErrUnavailable)
 
@@ -210,15 +214,15 @@ func (it *IngestItem) rejectResolve(err error) {
 	bad, isBad := errors.AsType[*RequestError](err)
 	switch {
 	case errors.Is(err, ErrAccountNotFound):
-		it.Reject(RejectNoAccount, "account %s does not exist", it.Event.Account)
+		it.Reject(RejectNoAccount, "There is no account %q.", it.Event.Account)
 	case isBad && bad.Field == "entities":
-		it.Reject(RejectEntities, "%s %s", bad.Field, bad.Message)
+		it.Reject(RejectEntities, "%s", bad.Message)
 	case isBad && bad.Field == fieldAt:
-		it.Reject(RejectTime, "%s %s", bad.Field, bad.Message)
+		it.Reject(RejectTime, "%s", bad.Message)
 	case isBad && bad.Field == fieldTokens, isBad && bad.Field == fieldUSD:
-		it.Reject(RejectAmount, "%s %s", bad.Field, bad.Message)
+		it.Reject(RejectAmount, "%s", bad.Message)
 	case isBad:
-		it.Reject(RejectCapability, "%s %s", bad.Field, bad.Message)
+		it.Reject(RejectCapability, "%s", bad.Message)
 	default:
 		it.Reject(RejectEntities, "%v", err)
 	}
@@ -301,12 +305,11 @@ func (it *IngestItem) settle(outcome fsm.EventOutcome, quorum bool) {
 func refusal(ev *fsm.Event, outcome fsm.EventOutcome) (code, detail string) {
 	switch outcome {
 	case fsm.IDConflict:
-		return RejectConflict, fmt.Sprintf("id %s was already used for a different event", ev.ID)
+		return RejectConflict, fmt.Sprintf("The ID %q was already used for a different event. Give each event its own ID.", ev.ID)
 	case fsm.TooOld:
-		return RejectTime, "at is in a period that retention has dropped, or whose ledger lines are lost: " +
-			"the event may already have been charged"
+		return RejectTime, timeClosedDetail
 	case fsm.Dropped:
-		return RejectNoAccount, fmt.Sprintf("account %s does not exist, or was deleted", ev.Account)
+		return RejectNoAccount, fmt.Sprintf("There is no account %q. It may have been deleted.", ev.Account)
 	}
 	return "", ""
 }

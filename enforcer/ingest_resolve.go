@@ -41,10 +41,10 @@ func (e *Enforcer) resolveCall(sc *scratch, ev *fsm.Event, call *Call, admitted 
 	}
 	e.spellEventsEndUser(ap, ev)
 	if ev.At < ev.ReceivedAt-minRetention && e.timeClosed(ev) {
-		return &RequestError{Field: fieldAt, Message: "is in a period that retention has dropped, or whose ledger lines are lost: the event may already have been charged"}
+		return &RequestError{Field: fieldAt, Message: timeClosedDetail}
 	}
 	if len(ev.Entities) > fsm.MaxCallEntities {
-		return &RequestError{Field: "entities", Message: "names too many entities"}
+		return &RequestError{Field: "entities", Message: "The event names too many entities. Name fewer."}
 	}
 	if err := sc.addEventUsage(e, ev); err != nil {
 		return err

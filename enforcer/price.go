@@ -155,5 +155,5 @@ func (e *Enforcer) decimals(capability []byte) (n uint8) {
 }
 
 func errCost() error {
-	return &RequestError{Field: fieldUSD, Message: fmt.Sprintf("which is derived from the price book, must be between 0 and %d", fsm.MaxAmount)}
+	return &RequestError{Field: fieldUSD, Message: fmt.Sprintf("The call's cost, calculated from its model's price, is more than %d nano-dollars. Check the amounts in its usage.", fsm.MaxAmount)}
 }

@@ -175,7 +175,7 @@ func (e *Enforcer) addParts(c *Call, sc *scratch) error {
 				u.amount = saturate.Add(u.amount, sc.usage[at].amount)
 			}
 			if u.amount > fsm.MaxAmount {
-				return &RequestError{Field: "parts", Message: fmt.Sprintf("must add up to at most %d of each capability", fsm.MaxAmount)}
+				return &RequestError{Field: "parts", Message: fmt.Sprintf("The call's parts must add up to at most %d of each metric.", fsm.MaxAmount)}
 			}
 			sc.set(u.unit, u.amount)
 		}

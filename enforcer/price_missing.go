@@ -131,17 +131,17 @@ func (e *Enforcer) refuseUnpriced(c *Call, d *Decision, sc *scratch, p *CallPart
 // whyUnpriced explains that refusal, with its remedies.
 func whyUnpriced(c *Call, d *Decision, p *CallPart, cost price.Cost, counted bool) string {
 	why := fmt.Sprintf("the model %q has no price%s, so a hard budget cannot count the call. "+
-		"Use another model, or have an operator add the price with `bursar prices set`", p.Model, missingPrice(p, cost))
+		"Use another model, or ask an operator to add its price", p.Model, missingPrice(p, cost))
 	if !counted && !d.Strict {
-		why += ". An owner can allow such calls by a policy with --allow-unpriced"
+		why += ". An owner can allow unpriced models in a policy"
 	}
 	switch {
 	case counted && cost.MakersPrice:
-		why += ". A strict policy takes the model vendor's price at a cloud only where a published rule gives the cloud's"
+		why += ". A strict policy needs the cloud's own price, and does not fall back to the model vendor's"
 	case counted:
-		why += ". A strict policy ignores the provider's stand_in_prices"
+		why += ". A strict policy does not use the provider's fallback prices"
 	case cost.Model == "" && len(c.Provider) > 0:
-		why += ". A hosted provider with stand_in_prices charges a new model as its nearest relative, if it has one"
+		why += ". With fallback prices turned on, a hosted provider charges a new model at the price of the most similar one, if there is one"
 	}
 	return why
 }

@@ -52,7 +52,7 @@ func (e *Enforcer) growCall(c *Call, g *growth, req *ExtendRequest) error {
 		return errExtension("as", n)
 	}
 	if len(c.Usage) > maxHeldUsage {
-		return &RequestError{Field: "add", Message: "would make the reservation hold too many capabilities"}
+		return &RequestError{Field: "add", Message: "The reservation would hold too many metrics. Add fewer, or reserve them with a new check."}
 	}
 	return nil
 }

@@ -282,7 +282,7 @@ func (e *Enforcer) grow(ctx context.Context, g *growth, req *ExtendRequest, ttl 
 		return nil, errFixed
 	}
 	if len(g.rec.Caller) == 0 { // the first release did not keep whose budgets it holds
-		return &ExtendReply{Field: "add", Message: "this reservation is from before the upgrade and cannot grow; reserve the rest with a new check"}, nil
+		return &ExtendReply{Field: "add", Message: "This reservation was made before the upgrade, so it cannot grow. Reserve the rest with a new check."}, nil
 	}
 	c := &Call{Account: []byte(g.rec.Account), ReserveTTL: ttl, Wait: g.wait, growth: g}
 	d := &Decision{Code: CodeOK, Index: e.applied.Load()}

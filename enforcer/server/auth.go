@@ -14,7 +14,7 @@ var bearer = []byte("bearer ")
 func (s *server) token(h *fasthttp.RequestHeader) (fsm.Token, *problem) {
 	header := h.Peek(fasthttp.HeaderAuthorization)
 	if len(header) <= len(bearer) || !bytes.EqualFold(header[:len(bearer)], bearer) {
-		return fsm.Token{}, newProblem(codeNoToken, "send Authorization: Bearer and a service token")
+		return fsm.Token{}, newProblem(codeNoToken, "The request has no token. Send a service token in the header Authorization, after the word Bearer.")
 	}
 	return s.tokenOf(header[len(bearer):])
 }
@@ -27,7 +27,7 @@ func (s *server) tokenOf(secret []byte) (fsm.Token, *problem) {
 		if err := s.e.Ready(); err != nil {
 			return fsm.Token{}, problemOf(err, "")
 		}
-		return fsm.Token{}, newProblem(codeNoToken, "the token is not known")
+		return fsm.Token{}, newProblem(codeNoToken, "The token is unknown. Check it, or create a new service token.")
 	}
 	return t, nil
 }
@@ -53,10 +53,10 @@ func (s *server) authenticateSecret(secret []byte, now int64) (account string, p
 // dataPlane returns the account that a token covers, if the data plane is open to it.
 func dataPlane(t *fsm.Token, now int64) (account string, p *problem) {
 	if t.ExpiresAt != 0 && now >= t.ExpiresAt {
-		return "", newProblem(codeNoToken, "the token has expired")
+		return "", newProblem(codeNoToken, "The token has expired. Create a new service token.")
 	}
 	if t.Role != fsm.RoleService && t.Role != fsm.RoleRoot {
-		return "", newProblem(codeForbidden, "a token of role "+string(t.Role)+" cannot call the data plane: use one of role service")
+		return "", newProblem(codeForbidden, "A token with the role "+string(t.Role)+" cannot call the data plane. Use a service token.")
 	}
 	return t.Account, nil
 }

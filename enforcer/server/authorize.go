@@ -96,7 +96,7 @@ func (s *server) authorized(r *request) *problem {
 	h := &r.ctx.Request.Header
 	secret := h.Peek(headerToken)
 	if len(secret) == 0 {
-		return newProblem(codeNoToken, "the proxy has to send "+headerToken+" with a service token")
+		return newProblem(codeNoToken, "The proxy must send a service token in the header "+headerToken+".")
 	}
 	account, p := s.authenticateSecret(secret, s.e.Wall(r.at))
 	if p != nil {
@@ -108,7 +108,7 @@ func (s *server) authorized(r *request) *problem {
 	if text := h.Peek(headerIP); len(text) > 0 {
 		var ok bool
 		if c.IP, ok = parseIP(text); !ok || len(text) > maxIPBytes {
-			r.parser.problem(headerIP, "must be an IPv4 or IPv6 address")
+			r.parser.problem(headerIP, "The header %s must be an IPv4 or IPv6 address.")
 		}
 	}
 	event := r.parser.chargeHeader(h.Peek(headerCharge))
@@ -167,7 +167,7 @@ func (p *requestParser) header(h *fasthttp.RequestHeader, name string, limit int
 		return nil
 	}
 	if wrong := textProblem(text, limit); wrong != "" {
-		p.problem(name, "%s", wrong)
+		p.problem(name, wrong)
 	}
 	return text
 }
@@ -184,13 +184,13 @@ func (p *requestParser) usageHeader(text []byte) []enforcer.Usage {
 		name, amount, ok := bytes.Cut(bytes.TrimSpace(item), []byte("="))
 		n, err := strconv.ParseInt(string(amount), 10, 64)
 		if !ok || err != nil || n < 0 || n > fsm.MaxAmount || textProblem(name, fsm.MaxIDBytes) != "" || len(p.amounts) == fsm.MaxCallUsage {
-			p.problem(headerUsage, "must be amounts by capability, such as requests=1,tokens=1200")
+			p.problem(headerUsage, "The header %s must list amounts by metric, such as requests=1,tokens=1200.")
 			return nil
 		}
 		u := enforcer.Usage{Capability: name, Amount: n}
 		at, again := slices.BinarySearchFunc(p.amounts, u, enforcer.CompareUsage)
 		if again {
-			p.problem(headerUsage, "has %s twice", printable(name))
+			p.problem(headerUsage, "The header %s has the metric %q twice. Keep only one.", printable(name))
 			return nil
 		}
 		p.amounts = slices.Insert(p.amounts, at, u)

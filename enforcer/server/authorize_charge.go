@@ -30,7 +30,7 @@ func (p *requestParser) chargeHeader(text []byte) string {
 	case string(text) == "true":
 		return "authorize_" + ulid.Make().String()
 	case len(text) < minChargeIDBytes || textProblem(text, maxChargeIDBytes) != "":
-		p.problem(headerCharge, "must be true, false, or an id of %d to %d bytes that the proxy makes for each request", minChargeIDBytes, maxChargeIDBytes)
+		p.problem(headerCharge, "The header %s must be true, false, or an ID of %d to %d bytes that the proxy generates for each request.", minChargeIDBytes, maxChargeIDBytes)
 	}
 	return "authorize_" + string(text)
 }
@@ -63,7 +63,7 @@ func (s *server) charge(r *request, c *enforcer.Call, id string) *problem {
 	case err != nil:
 		return s.problem(err, "")
 	case it.Code != "" && it.Code != enforcer.RejectConflict: // a conflict: the first time of asking has charged it
-		return invalidFields([]fsm.FieldError{{Field: headerUsage, Message: "cannot be charged: " + it.Detail}})
+		return invalidFields([]fsm.FieldError{{Field: headerUsage, Message: "The amounts in the header " + headerUsage + " cannot be charged. " + it.Detail}})
 	}
 	s.metrics.ingested(items)
 	return nil

@@ -32,7 +32,7 @@ const (
 
 func (s *server) setup(r *request) *problem {
 	if r.account != "" {
-		return newProblem(codeForbidden, "listing providers needs a token for all accounts")
+		return newProblem(codeForbidden, "Listing providers needs a token for all accounts.")
 	}
 	return s.query(r, func(v *fsm.View, q nodeapi.Query) any { return GatewaySetup(v, q.Account) })
 }
@@ -66,7 +66,7 @@ func (s *server) query(r *request, read func(*fsm.View, nodeapi.Query) any) *pro
 
 func (s *server) answerFor(r *request, account string, ids []string, read func(*fsm.View) any) *problem {
 	if len(ids) > maxQueryIDs {
-		return invalidFields([]fsm.FieldError{{Field: "ids", Message: fmt.Sprintf("has more than %d items", maxQueryIDs)}})
+		return invalidFields([]fsm.FieldError{{Field: "ids", Message: fmt.Sprintf("The field ids must have at most %d items.", maxQueryIDs)}})
 	}
 	if err := s.e.Ready(); err != nil {
 		return s.problem(err, "")
@@ -106,14 +106,14 @@ func (s *server) putResponses(r *request) *problem {
 
 func (s *server) failing(r *request) *problem {
 	if r.account != "" { // the cluster remembers each name for a while, so a tenant must not choose them
-		return newProblem(codeForbidden, "a provider is reported only with a token for all accounts")
+		return newProblem(codeForbidden, "Reporting a provider needs a token for all accounts.")
 	}
 	var q nodeapi.Query
 	if p := r.readJSON(&q); p != nil {
 		return p
 	}
 	if len(q.IDs) != 1 || len(q.IDs[0]) > fsm.MaxIDBytes {
-		return invalidFields([]fsm.FieldError{{Field: "ids", Message: fmt.Sprintf("must name one provider, in at most %d bytes", fsm.MaxIDBytes)}})
+		return invalidFields([]fsm.FieldError{{Field: "ids", Message: fmt.Sprintf("The field ids must name one provider, in at most %d bytes.", fsm.MaxIDBytes)}})
 	}
 	alert := fsm.Alert{Event: fsm.EventProvider, Account: q.Account, Target: q.IDs[0]}
 	return s.commit(r, alerts.Body(alerts.Command{Report: &alerts.Report{Alert: alert}}))
@@ -126,7 +126,7 @@ func (s *server) commit(r *request, body fsm.Body) *problem {
 		return errNotCovered
 	}
 	if err != nil {
-		return newProblem(codeUnavailable, err.Error())
+		return newProblem(codeUnavailable, sentence(err))
 	}
 	return r.sendJSON(struct{}{})
 }

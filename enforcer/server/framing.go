@@ -21,7 +21,7 @@ const (
 	framedAmbiguously
 )
 
-var errAmbiguousLength = invalidFraming("Transfer-Encoding", "must be chunked, in HTTP/1.1, and without a Content-Length: send only one of the two")
+var errAmbiguousLength = invalidFraming("Transfer-Encoding", "The header Transfer-Encoding must be chunked, and needs HTTP/1.1. Send either it or Content-Length, but not both.")
 
 // framingOf reads the raw headers, because fasthttp drops "identity", and a Content-Length beside "chunked".
 func framingOf(h *fasthttp.RequestHeader) framing {

@@ -50,7 +50,7 @@ func (s *server) refused(r *request) *problem {
 	}
 	var wrong []fsm.FieldError
 	if !slices.Contains(gatewayCodes, x.Code) {
-		wrong = append(wrong, fsm.FieldError{Field: "code", Message: fmt.Sprintf("must be one of %v", gatewayCodes)})
+		wrong = append(wrong, fsm.FieldError{Field: "code", Message: fmt.Sprintf("The field code must be one of %v.", gatewayCodes)})
 	}
 	for _, f := range []struct {
 		name, text string
@@ -58,14 +58,14 @@ func (s *server) refused(r *request) *problem {
 	}{{"key", x.Key, fsm.MaxIDBytes}, {"model", x.Model, maxModelBytes}, {"detail", x.Detail, nodeapi.MaxRefusalDetailBytes},
 		{"request_id", cmp.Or(x.RequestID, "-"), fsm.MaxIDBytes}, {"provider", cmp.Or(x.Provider, "-"), fsm.MaxIDBytes}} { // those may be left out
 		if fault := textProblem([]byte(f.text), f.limit); fault != "" {
-			wrong = append(wrong, fsm.FieldError{Field: f.name, Message: fault})
+			wrong = append(wrong, fsm.FieldError{Field: f.name, Message: fmt.Sprintf(fault, f.name)})
 		}
 	}
 	if len(wrong) > 0 {
 		return invalidFields(wrong)
 	}
 	if !r.covers([]byte(x.Account)) || !s.e.ListRefusal(x.Account, reportedRefusal(&x)) {
-		return newProblem(codeNotFound, "there is no such key in such an account")
+		return newProblem(codeNotFound, "There is no such key in this account.")
 	}
 	return r.sendJSON(struct{}{})
 }
@@ -103,7 +103,7 @@ func (s *server) refusalSent(r *request, x *nodeapi.Refusal) *problem {
 		{"bound_to", cmp.Or(x.BoundTo, "-"), fsm.MaxIDBytes},
 	} {
 		if fault := textProblem([]byte(f.text), f.limit); fault != "" {
-			return invalidFields([]fsm.FieldError{{Field: f.name, Message: fault}})
+			return invalidFields([]fsm.FieldError{{Field: f.name, Message: fmt.Sprintf(fault, f.name)}})
 		}
 	}
 	sent := reportedRefusal(x)
@@ -116,7 +116,7 @@ func (s *server) refusalSent(r *request, x *nodeapi.Refusal) *problem {
 		sent.Requested = []fsm.Quantity{{Capability: by.Assignment.Capability, Amount: by.Requested}}
 	}
 	if !r.covers([]byte(x.Account)) || !s.e.KeepSentRefusal(x.Account, sent) {
-		return newProblem(codeNotFound, "there is no such key in such an account")
+		return newProblem(codeNotFound, "There is no such key in this account.")
 	}
 	return r.sendJSON(struct{}{})
 }

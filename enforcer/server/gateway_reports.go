@@ -84,7 +84,7 @@ func (s *server) exposed(r *request) *problem {
 	}
 	digest, err := hex.DecodeString(in.Digest)
 	if err != nil || len(digest) != sha256.Size {
-		return invalidFields([]fsm.FieldError{{Field: "digest", Message: "must be a SHA-256 in hex"}})
+		return invalidFields([]fsm.FieldError{{Field: "digest", Message: "The field digest must be a SHA-256 hash in hex."}})
 	}
 	if err := s.e.Ready(); err != nil {
 		return s.problem(err, "")
@@ -122,7 +122,7 @@ func (s *server) providerHealth(r *request) *problem {
 	for i := 0; r.account != "" && i < len(in.Items); i++ {
 		x := &in.Items[i]
 		if x.Service != client.ServiceSink { // the operator's page sums up all accounts
-			return newProblem(codeForbidden, "providers are reported only with a token for all accounts")
+			return newProblem(codeForbidden, "Reporting a provider needs a token for all accounts.")
 		}
 		x.Account = r.account // the sinks of an account's gateway are that account's
 		x.Own = true
@@ -132,13 +132,13 @@ func (s *server) providerHealth(r *request) *problem {
 			x.Errors < 0 || x.Errors > x.Requests || x.Requests > maxReportRequests
 	}) {
 		return invalidFields([]fsm.FieldError{{Field: "items", Message: fmt.Sprintf(
-			"send at most %d, each with ids of at most %d bytes, a cause of at most %d, at most %d latencies, and no more errors than requests",
+			"Send at most %d items. Each may have IDs of up to %d bytes, a cause of up to %d bytes, up to %d latencies, and no more errors than requests.",
 			maxReports, fsm.MaxIDBytes, maxReportCause, maxReportSamples)}})
 	}
 	if slices.ContainsFunc(in.Items, func(x nodeapi.ProviderReport) bool {
 		return !slices.Contains([]string{"", client.ServiceMCPServer, client.ServiceGuardrail, client.ServiceSink}, x.Service)
 	}) {
-		return invalidFields([]fsm.FieldError{{Field: "items", Message: "service must be mcp_server, guardrail or sink, or be left out"}})
+		return invalidFields([]fsm.FieldError{{Field: "items", Message: "An item's service must be mcp_server, guardrail or sink, or be left out."}})
 	}
 	now := s.e.Wall(time.Now())
 	for _, x := range in.Items {

@@ -20,7 +20,7 @@ func WithHolders(h Holders) Option { return func(s *server) { s.holders = h } }
 
 func (s *server) holder(r *request) *problem {
 	if s.holders == nil {
-		return newProblem(codeNotFound, "there is no such path")
+		return newProblem(codeNotFound, noSuchPath)
 	}
 	var in nodeapi.HolderRequest
 	if p := r.readJSON(&in); p != nil {
@@ -31,7 +31,7 @@ func (s *server) holder(r *request) *problem {
 	}
 	out := s.holders(context.Background(), r.account, in)
 	if out.Status == fasthttp.StatusServiceUnavailable && in.Method != fasthttp.MethodPost { // the gateway tries another node
-		return newProblem(codeUnavailable, "this node cannot reach the cluster")
+		return newProblem(codeUnavailable, "This node cannot reach the cluster. Retry on another node.")
 	}
 	return r.sendJSON(out)
 }

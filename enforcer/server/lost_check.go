@@ -13,9 +13,10 @@ import (
 )
 
 var (
-	checkIDForm      = fmt.Sprintf("must be %s and %d to %d letters, digits, - or _", checkid.Prefix, checkid.MinBytes-len(checkid.Prefix), checkid.MaxBytes-len(checkid.Prefix))
+	checkIDForm = fmt.Sprintf("The header %s must be %s followed by %d to %d letters, digits, hyphens or underscores.",
+		client.HeaderCheck, checkid.Prefix, checkid.MinBytes-len(checkid.Prefix), checkid.MaxBytes-len(checkid.Prefix))
 	errCheckID       = invalidFraming(client.HeaderCheck, checkIDForm)
-	errCheckReleased = newProblem(enforcer.CodeReservationExpired, "this check has been released: retry with a new "+client.HeaderCheck)
+	errCheckReleased = newProblem(enforcer.CodeReservationExpired, "This check was released. Retry with a new ID in the header "+client.HeaderCheck+".")
 )
 
 // checkKey returns the key of a check's id for the request's token, which has been authenticated.

@@ -70,7 +70,7 @@ var (
 )
 
 // errMalformed is returned for a body that is not a document in its encoding.
-var errMalformed = errors.New("malformed body")
+var errMalformed = errors.New("the body is malformed")
 
 var parserPool = sync.Pool{New: func() any { return new(requestParser) }}
 
@@ -116,17 +116,19 @@ func (p *requestParser) parseList(body []byte, msgpack bool, list itemList) (val
 		v, err = p.parseJSON(body, list)
 	}
 	if err == nil && v.kind() != kindObject {
-		err = fmt.Errorf("%w: the body must be an object", errMalformed)
+		err = fmt.Errorf("%w: it must be an object", errMalformed)
 	}
 	return v, err
 }
 
-// problem notes an error in a field of the present place.
+// problem notes an error in a field of the present place. The format's first verb gets the field's whole name.
 func (p *requestParser) problem(field, format string, args ...any) {
 	if len(p.problems) >= maxProblems {
 		return
 	}
-	p.problems = append(p.problems, fsm.FieldError{Field: p.place.of(p.inner.of(field)), Message: fmt.Sprintf(format, args...)})
+	name := p.place.of(p.inner.of(field))
+	text := fmt.Sprintf(format, append([]any{name}, args...)...)
+	p.problems = append(p.problems, fsm.FieldError{Field: name, Message: text})
 }
 
 // of returns the whole name of a field at the place.
@@ -147,14 +149,17 @@ type fieldSet uint32
 // once returns true for the first occurrence of a field, and notes a problem for a repeated one.
 func (p *requestParser) once(seen *fieldSet, bit fieldSet, name []byte) bool {
 	if *seen&bit != 0 {
-		p.problem(printable(name), "is given twice")
+		p.problem(printable(name), "The field %s is given twice. Send it only once.")
 		return false
 	}
 	*seen |= bit
 	return true
 }
 
-func (p *requestParser) unknown(name []byte) { p.problem(printable(name), "is not a known field") }
+// unknown notes a field that the schema lacks. Clients of 0.11.0 match "is not a known field".
+func (p *requestParser) unknown(name []byte) {
+	p.problem(printable(name), "The name %s is not a known field. Check its spelling, or remove it.")
+}
 
 func indexed(list string, i int) string { return list + "[" + strconv.Itoa(i) + "]" }
 
@@ -175,10 +180,10 @@ func printable(text []byte) string {
 }
 
 // text reads a string of 1 to limit bytes without control characters. wrong says what is wrong with
-// the value; it is empty if nothing is.
+// the value, as a format that takes the field's name; it is empty if nothing is.
 func (v value) text(limit int) (s []byte, wrong string) {
 	if v.kind() != kindString {
-		return nil, "must be a string"
+		return nil, "The value of %s must be a string."
 	}
 	s = v.bytes()
 	return s, textProblem(s, limit)
@@ -186,14 +191,14 @@ func (v value) text(limit int) (s []byte, wrong string) {
 
 func textProblem(s []byte, limit int) string {
 	if len(s) == 0 {
-		return "must not be empty"
+		return "The value of %s must not be empty."
 	}
 	if len(s) > limit {
-		return fmt.Sprintf("is longer than %d bytes", limit)
+		return fmt.Sprintf("The value of %%s must have at most %d bytes.", limit)
 	}
 	for _, c := range s {
 		if c < 0x20 || c == 0x7f {
-			return "must not contain control characters"
+			return "The value of %s must not contain control characters."
 		}
 	}
 	return ""
@@ -204,13 +209,13 @@ func (v value) amount(scratch *[]byte) (n int64, wrong string) {
 	n, whole := v.integer(scratch)
 	switch {
 	case v.kind() != kindNumber:
-		return 0, "must be an integer"
+		return 0, "The value of %s must be an integer."
 	case !whole:
-		return 0, "must be an integer without fraction or exponent, at most 10^18"
+		return 0, "The value of %s must be an integer of at most 10^18, without a fraction or an exponent."
 	case n < 0:
-		return 0, "must not be negative"
+		return 0, "The value of %s must not be negative."
 	case n > fsm.MaxAmount:
-		return 0, "must be at most 10^18"
+		return 0, "The value of %s must be at most 10^18."
 	}
 	return n, ""
 }

@@ -27,7 +27,7 @@ func (p *requestParser) rejecting(it *enforcer.IngestItem, code string, read fun
 	p.problems, p.place = nil, place{}
 	read()
 	if len(p.problems) > 0 {
-		it.Reject(code, "%s %s", p.problems[0].Field, p.problems[0].Message)
+		it.Reject(code, "%s", p.problems[0].Message)
 	}
 	p.problems, p.place = problems, at
 }
@@ -43,7 +43,7 @@ func (p *requestParser) billingField(it *enforcer.IngestItem, b *sentBilling, bi
 			b.served = p.text("served_model", f, maxModelBytes)
 		case eventStated:
 			if f.kind() != kindBool {
-				p.problem("cost_stated", "must be true or false")
+				p.problem("cost_stated", "The field %s must be true or false.")
 			} else {
 				b.Stated = f.bool()
 			}
@@ -68,12 +68,12 @@ func (p *requestParser) join(it *enforcer.IngestItem, b *sentBilling) {
 		return slices.ContainsFunc(usage, func(q fsm.Quantity) bool { return q.Capability == fsm.CapUSD })
 	}
 	if b.Stated && !hasUSD(ev.Usage) {
-		it.Reject(enforcer.RejectBilling, "cost_stated needs usage.usd: the cost that the provider stated")
+		it.Reject(enforcer.RejectBilling, "The field cost_stated needs usage.usd. Send the cost that the provider stated.")
 	}
 	for i := range b.parts {
 		billing.Parts = append(billing.Parts, b.parts[i].Stored())
 		if b.Stated && hasUSD(billing.Parts[i].Usage) {
-			it.Reject(enforcer.RejectParts, "parts[%d].usage.usd does not go with cost_stated, which is the cost of the whole call", i)
+			it.Reject(enforcer.RejectParts, "The field parts[%d].usage.usd cannot be combined with cost_stated, which covers the whole call. Remove one of them.", i)
 		}
 	}
 	ev.Billing = &billing
@@ -85,7 +85,7 @@ func (p *requestParser) join(it *enforcer.IngestItem, b *sentBilling) {
 // uncertain reads the reasons why a cost may be wrong, and sorts them.
 func (p *requestParser) uncertain(f value) (reasons []string) {
 	if f.kind() != kindArray || f.len() > client.MaxUncertain {
-		p.problem("uncertain", "must be a list of at most %d reasons", client.MaxUncertain)
+		p.problem("uncertain", "The field %s must be a list of at most %d reasons.", client.MaxUncertain)
 		return nil
 	}
 	f.items(func(i int, item value) {
@@ -98,23 +98,23 @@ func (p *requestParser) uncertain(f value) (reasons []string) {
 // reported reads a provider's usage object, and sorts it.
 func (p *requestParser) reported(f value) (numbers []fsm.ReportedNumber) {
 	if f.kind() != kindObject || f.len() > client.MaxProviderUsage {
-		p.problem("provider_usage", "must be an object of at most %d numbers", client.MaxProviderUsage)
+		p.problem("provider_usage", "The field %s must be an object of at most %d numbers.", client.MaxProviderUsage)
 		return nil
 	}
 	numbers = make([]fsm.ReportedNumber, 0, f.len())
 	f.fields(func(name []byte, v value) {
 		text := v.numberText()
-		if wrong := textProblem(name, client.MaxProviderNameBytes); wrong != "" {
-			p.problem("provider_usage."+printable(name), "has a name that %s", wrong)
+		if textProblem(name, client.MaxProviderNameBytes) != "" {
+			p.problem("provider_usage."+printable(name), "The name in %s must have 1 to %d bytes, without control characters.", client.MaxProviderNameBytes)
 		} else if text == "" {
-			p.problem("provider_usage."+printable(name), `must be a number of at most %d characters; name a nested one by its path, as "details.cached_tokens"`, client.MaxNumberBytes)
+			p.problem("provider_usage."+printable(name), "The field %s must be a number of at most %d characters. Name a nested number by its path, such as \"details.cached_tokens\".", client.MaxNumberBytes)
 		}
 		numbers = append(numbers, fsm.ReportedNumber{Name: string(name), Value: text})
 	})
 	slices.SortFunc(numbers, func(a, b fsm.ReportedNumber) int { return cmp.Compare(a.Name, b.Name) })
 	for i := 1; i < len(numbers); i++ {
 		if numbers[i].Name == numbers[i-1].Name {
-			p.problem("provider_usage."+printable([]byte(numbers[i].Name)), "is given twice")
+			p.problem("provider_usage."+printable([]byte(numbers[i].Name)), "The field %s is given twice. Send it only once.")
 		}
 	}
 	return numbers

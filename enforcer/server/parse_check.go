@@ -95,7 +95,7 @@ func checkField(name []byte) fieldSet {
 func (p *requestParser) call(v value, c *enforcer.Call) {
 	*c = enforcer.Call{}
 	if v.kind() != kindObject {
-		p.problem("", "must be an object")
+		p.problem("", "The value of %s must be an object.")
 		return
 	}
 	var seen fieldSet
@@ -116,23 +116,23 @@ func (p *requestParser) call(v value, c *enforcer.Call) {
 		return
 	}
 	if len(c.OnExpiry) > 0 && c.ReserveTTL == 0 {
-		p.problem("on_expiry", "needs reserve_ttl_ms: nothing expires without a reservation")
+		p.problem("on_expiry", "The field %s needs reserve_ttl_ms, because only a reservation can expire.")
 	}
 	if len(c.Standing) > 0 && c.ReserveTTL == 0 {
-		p.problem("standing", "needs reserve_ttl_ms: only a reservation can stand")
+		p.problem("standing", "The field %s needs reserve_ttl_ms, because it applies only to a reservation.")
 	}
 	if c.Quiet && c.ReserveTTL != 0 {
-		p.problem("quiet", "cannot be combined with reserve_ttl_ms: a quiet check only asks, and reserves nothing")
+		p.problem("quiet", "The field %s cannot be combined with reserve_ttl_ms, because a quiet check reserves nothing.")
 	}
 	if c.OutputLimit > 0 && !c.EstimatesOutput() {
-		p.problem("output_limit", "needs an estimate as usage.output_tokens from which usd and tokens follow")
+		p.problem("output_limit", "The field %s needs an estimate in usage.output_tokens, from which Bursar derives usd and tokens.")
 	}
 	switch {
 	case len(c.Key) > 0: // a key has an account and an entity
 	case len(c.Account) == 0:
-		p.problem("account", "is required unless key is set")
+		p.problem("account", "The field %s is required, unless key is set.")
 	case len(c.Entities) == 0:
-		p.problem("entities", "is required unless key is set: name 1 to %d", fsm.MaxCallEntities)
+		p.problem("entities", "The field %s is required, unless key is set. Name 1 to %d entities.", fsm.MaxCallEntities)
 	}
 }
 
@@ -193,7 +193,7 @@ func (p *requestParser) callField(c *enforcer.Call, bit fieldSet, f value) {
 
 func (p *requestParser) flag(field string, f value) bool {
 	if f.kind() != kindBool {
-		p.problem(field, "must be true or false")
+		p.problem(field, "The field %s must be true or false.")
 		return false
 	}
 	return f.bool()
@@ -202,7 +202,7 @@ func (p *requestParser) flag(field string, f value) bool {
 // onExpiry reads what is to be recorded when a reservation expires, and returns the event's id.
 func (p *requestParser) onExpiry(f value) (event, probable []byte) {
 	if f.kind() != kindObject {
-		p.problem("on_expiry", "must be an object with an event_id")
+		p.problem("on_expiry", "The field %s must be an object with an event_id.")
 		return nil, nil
 	}
 	f.fields(func(name []byte, id value) {
@@ -211,13 +211,13 @@ func (p *requestParser) onExpiry(f value) (event, probable []byte) {
 			return
 		}
 		if string(name) != "event_id" || event != nil {
-			p.problem("on_expiry."+printable(name), "is not a known field, or is given twice")
+			p.problem("on_expiry."+printable(name), "The name %s is not a known field, or is given twice.")
 			return
 		}
 		event = p.text("on_expiry.event_id", id, fsm.MaxIDBytes)
 	})
 	if event == nil && len(p.problems) == 0 {
-		p.problem("on_expiry.event_id", "is required")
+		p.problem("on_expiry.event_id", "The field %s is required.")
 	}
 	return event, probable
 }
@@ -226,7 +226,7 @@ func (p *requestParser) onExpiry(f value) (event, probable []byte) {
 func (p *requestParser) estimate(field string, f value) []byte {
 	text := p.text(field, f, fsm.MaxEstimateBytes)
 	if text != nil && !fsm.ValidEstimate(unsafe.String(unsafe.SliceData(text), len(text))) {
-		p.problem(field, "must name at least two amounts, as input_tokens=1200,output_tokens=300")
+		p.problem(field, "The field %s must name at least two amounts, such as input_tokens=1200,output_tokens=300.")
 	}
 	return text
 }
@@ -235,7 +235,7 @@ func (p *requestParser) estimate(field string, f value) []byte {
 func (p *requestParser) outputLimit(f value) int64 {
 	n, whole := f.integer(&p.number)
 	if !whole || n < 0 || n > enforcer.MaxOutputLimit {
-		p.problem("output_limit", "must be an integer from 0 to %d", enforcer.MaxOutputLimit)
+		p.problem("output_limit", "The field %s must be an integer from 0 to %d.", enforcer.MaxOutputLimit)
 	}
 	return n
 }
@@ -245,7 +245,7 @@ func (p *requestParser) wait(f value) int64 {
 	n, whole := f.integer(&p.number)
 	wait, ok := waitOf(n)
 	if !ok || !whole {
-		p.problem("wait_ms", "must be an integer from 0 to %d", enforcer.MaxWait.Milliseconds())
+		p.problem("wait_ms", "The field %s must be an integer from 0 to %d.", enforcer.MaxWait.Milliseconds())
 	}
 	return wait
 }
@@ -262,7 +262,7 @@ func waitOf(ms int64) (wait int64, ok bool) {
 func (p *requestParser) text(field string, f value, limit int) []byte {
 	s, wrong := f.text(limit)
 	if wrong != "" {
-		p.problem(field, "%s", wrong)
+		p.problem(field, wrong)
 		return nil
 	}
 	return s
@@ -274,11 +274,11 @@ func (p *requestParser) ip(f value) (a netip.Addr, forwarded []byte) {
 	if wrong == "" {
 		var ok bool
 		if a, forwarded, ok = parseIPList(s); !ok {
-			wrong = "must be an IPv4 or IPv6 address"
+			wrong = "The field %s must be an IPv4 or IPv6 address."
 		}
 	}
 	if wrong != "" {
-		p.problem("ip", "%s", wrong)
+		p.problem("ip", wrong)
 	}
 	return a, forwarded
 }
@@ -317,9 +317,9 @@ func (p *requestParser) ttl(field string, f value, zero bool) int64 {
 	case whole && (n >= lowest && n <= highest || zero && n == 0):
 		return n
 	case zero:
-		p.problem(field, "must be an integer from %d to %d, or 0 to reserve nothing", lowest, highest)
+		p.problem(field, "The field %s must be an integer from %d to %d, or 0 to reserve nothing.", lowest, highest)
 	default:
-		p.problem(field, "must be an integer from %d to %d", lowest, highest)
+		p.problem(field, "The field %s must be an integer from %d to %d.", lowest, highest)
 	}
 	return 0
 }
@@ -327,11 +327,11 @@ func (p *requestParser) ttl(field string, f value, zero bool) int64 {
 // entities reads the list of 1 to fsm.MaxCallEntities ids.
 func (p *requestParser) entities(f value) [][]byte {
 	if f.kind() != kindArray {
-		p.problem("entities", "must be a list of ids")
+		p.problem("entities", "The field %s must be a list of IDs.")
 		return nil
 	}
 	if n := f.len(); n == 0 || n > fsm.MaxCallEntities {
-		p.problem("entities", "has %d ids: name 1 to %d", n, fsm.MaxCallEntities)
+		p.problem("entities", "The field %s has %d IDs. Name 1 to %d entities.", n, fsm.MaxCallEntities)
 		return nil
 	}
 	start := len(p.ids)
@@ -341,7 +341,7 @@ func (p *requestParser) entities(f value) [][]byte {
 			wrong = secretAsEntity
 		}
 		if wrong != "" {
-			p.problem(indexed("entities", i), "%s", wrong)
+			p.problem(indexed("entities", i), wrong)
 			return
 		}
 		p.ids = append(p.ids, id)
@@ -351,27 +351,27 @@ func (p *requestParser) entities(f value) [][]byte {
 
 // secretAsEntity refuses the secret of an API key among the ids of entities. Otherwise the call would
 // pass without the key's budgets, and the secret would be kept as a name.
-const secretAsEntity = "is the secret of an API key: send it as key"
+const secretAsEntity = "The value of %s is the secret of an API key. Send it in the field key instead."
 
 // usage reads a field that is an object of amounts by capability, and sorts them.
 func (p *requestParser) usage(field string, f value) []enforcer.Usage {
 	if f.kind() != kindObject {
-		p.problem(field, "must be an object of amounts by capability")
+		p.problem(field, "The field %s must be an object of amounts by metric.")
 		return nil
 	}
 	if n := f.len(); n > fsm.MaxCallUsage {
-		p.problem(field, "has %d capabilities: at most %d", n, fsm.MaxCallUsage)
+		p.problem(field, "The field %s has %d metrics. Send at most %d.", n, fsm.MaxCallUsage)
 		return nil
 	}
 	start := len(p.amounts)
 	f.fields(func(name []byte, amount value) {
-		if wrong := textProblem(name, fsm.MaxIDBytes); wrong != "" {
-			p.problem(field+"."+printable(name), "a capability's id %s", wrong)
+		if textProblem(name, fsm.MaxIDBytes) != "" {
+			p.problem(field+"."+printable(name), "The metric's ID in %s must have 1 to %d bytes, without control characters.", fsm.MaxIDBytes)
 			return
 		}
 		n, wrong := amount.amount(&p.number)
 		if wrong != "" {
-			p.problem(field+"."+printable(name), "%s", wrong)
+			p.problem(field+"."+printable(name), wrong)
 			return
 		}
 		p.amounts = append(p.amounts, enforcer.Usage{Capability: name, Amount: n})
@@ -380,7 +380,7 @@ func (p *requestParser) usage(field string, f value) []enforcer.Usage {
 	slices.SortFunc(us, enforcer.CompareUsage)
 	for i := 1; i < len(us); i++ {
 		if bytes.Equal(us[i].Capability, us[i-1].Capability) {
-			p.problem(field+"."+printable(us[i].Capability), "is given twice")
+			p.problem(field+"."+printable(us[i].Capability), "The field %s is given twice. Send it only once.")
 			return nil
 		}
 	}
@@ -436,13 +436,13 @@ func (p *requestParser) list(v value, of itemList, f func(item value)) {
 	})
 	switch {
 	case seen == 0 || list.kind() == kindNull:
-		p.problem(name, "is required")
+		p.problem(name, "The field %s is required.")
 		return
 	case list.kind() != kindArray:
-		p.problem(name, "must be a list")
+		p.problem(name, "The field %s must be a list.")
 		return
 	case list.len() == 0 || list.len() > of.limit:
-		p.problem(name, "%s", of.wrongLength(list.len()))
+		p.problem(name, wrongLength, list.len(), of.limit)
 		return
 	}
 	list.items(func(i int, item value) {

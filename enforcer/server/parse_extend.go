@@ -68,7 +68,7 @@ func (p *requestParser) extend(body []byte, msgpack bool) (*enforcer.ExtendReque
 		case extendStep:
 			n, whole := f.integer(&p.number)
 			if !whole || n < 1 || n > maxStep {
-				p.problem("step", "must be an integer from 1 to %d", maxStep)
+				p.problem("step", "The field %s must be an integer from 1 to %d.", maxStep)
 			}
 			req.Step = uint32(n)
 		}
@@ -76,19 +76,19 @@ func (p *requestParser) extend(body []byte, msgpack bool) (*enforcer.ExtendReque
 	switch {
 	case len(p.problems) > 0:
 	case seen&extendTTL == 0:
-		p.problem("ttl_ms", "is required")
+		p.problem("ttl_ms", "The field %s is required.")
 	case seen&extendAdd != 0 && len(req.Add) == 0:
-		p.problem("add", "must name at least one amount")
+		p.problem("add", "The field %s must name at least one amount.")
 	case seen&extendRemove != 0 && len(req.Remove) == 0:
-		p.problem("remove", "must name at least one amount")
+		p.problem("remove", "The field %s must name at least one amount.")
 	case seen&extendRemove != 0 && req.Grows():
-		p.problem("remove", "does not go with add, as, parts or begun; send two requests")
+		p.problem("remove", "The field %s cannot be combined with add, as, parts or begun. Send two requests.")
 	case seen&extendRemove != 0 && seen&extendStep == 0:
-		p.problem("step", "is required with remove, so that a repeated request removes nothing more")
+		p.problem("step", "The field %s is required with remove, so that a repeated request removes nothing more.")
 	case seen&extendEstimate != 0 && !req.Grows():
-		p.problem("estimate", "is allowed only with add, as or parts")
+		p.problem("estimate", "The field %s is allowed only with add, as or parts.")
 	case seen&extendStep != 0 && seen&extendRemove == 0 && !req.Grows():
-		p.problem("step", "is allowed only with add")
+		p.problem("step", "The field %s is allowed only with add.")
 	}
 	return req, nil
 }

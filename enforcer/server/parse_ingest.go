@@ -124,7 +124,7 @@ func (p *requestParser) event(v value, now int64) enforcer.IngestItem {
 	ev := &fsm.Event{ReceivedAt: now}
 	it := enforcer.IngestItem{Event: ev}
 	if v.kind() != kindObject {
-		p.problem("", "must be an object")
+		p.problem("", "The value of %s must be an object.")
 		return it
 	}
 	var seen fieldSet
@@ -142,12 +142,12 @@ func (p *requestParser) event(v value, now int64) enforcer.IngestItem {
 	})
 	switch {
 	case ev.ID == "":
-		it.Reject(enforcer.RejectID, "id is required: a string of 1 to %d bytes", fsm.MaxIDBytes)
+		it.Reject(enforcer.RejectID, "The field id is required. Send a string of 1 to %d bytes.", fsm.MaxIDBytes)
 	case it.Keyed: // a key has an account and an entity
 	case ev.Account == "":
-		it.Reject(enforcer.RejectAccount, "account is required unless key is set")
+		it.Reject(enforcer.RejectAccount, "The field account is required, unless key is set.")
 	case len(ev.Entities) == 0 && ev.Key == "":
-		it.Reject(enforcer.RejectEntities, "entities is required unless key is set: name 1 to %d", fsm.MaxCallEntities)
+		it.Reject(enforcer.RejectEntities, "The field entities is required, unless key is set. Name 1 to %d entities.", fsm.MaxCallEntities)
 	}
 	if len(ev.Usage) == 0 && !billing.countsRequests() {
 		ev.Usage = []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 1}}
@@ -181,7 +181,7 @@ func (p *requestParser) eventField(it *enforcer.IngestItem, bit fieldSet, f valu
 			return
 		}
 		if !bytes.HasPrefix(text, []byte(access.IDPrefix)) {
-			it.Reject(enforcer.RejectKeyUnknown, "key is neither an API key, which is bk_ and 49 letters and digits, nor the id of one")
+			it.Reject(enforcer.RejectKeyUnknown, "The field key must be an API key (bk_ and 49 letters and digits) or a key's ID.")
 			return
 		}
 		ev.Key = string(text)
@@ -203,7 +203,7 @@ func (p *requestParser) eventField(it *enforcer.IngestItem, bit fieldSet, f valu
 		var ok bool
 		s, wrong := f.text(maxTierBytes)
 		if it.Event.Basis, ok = fsm.BasisOf(string(s)); !ok || wrong != "" {
-			it.Reject(enforcer.RejectBasis, "basis must be told, counted or held")
+			it.Reject(enforcer.RejectBasis, "The field basis must be told, counted or held.")
 		}
 	case eventTier:
 		readTier(it, f)
@@ -214,7 +214,7 @@ func (p *requestParser) eventField(it *enforcer.IngestItem, bit fieldSet, f valu
 func readText(it *enforcer.IngestItem, code, field string, f value, limit int) string {
 	s, wrong := f.text(limit)
 	if wrong != "" {
-		it.Reject(code, "%s %s", field, wrong)
+		it.Reject(code, wrong, field)
 		return ""
 	}
 	return string(s)
@@ -222,17 +222,17 @@ func readText(it *enforcer.IngestItem, code, field string, f value, limit int) s
 
 func readEntities(it *enforcer.IngestItem, f value) {
 	if f.kind() != kindArray {
-		it.Reject(enforcer.RejectEntities, "entities must be a list of ids")
+		it.Reject(enforcer.RejectEntities, "The field entities must be a list of IDs.")
 		return
 	}
 	if n := f.len(); n == 0 || n > fsm.MaxCallEntities {
-		it.Reject(enforcer.RejectEntities, "entities has %d ids: name 1 to %d", n, fsm.MaxCallEntities)
+		it.Reject(enforcer.RejectEntities, "The field entities has %d IDs. Name 1 to %d entities.", n, fsm.MaxCallEntities)
 		return
 	}
 	f.items(func(i int, item value) {
 		id := readText(it, enforcer.RejectEntities, indexed("entities", i), item, fsm.MaxIDBytes)
 		if _, secret := access.Digest([]byte(id)); secret {
-			it.Reject(enforcer.RejectEntities, "%s %s", indexed("entities", i), secretAsEntity)
+			it.Reject(enforcer.RejectEntities, secretAsEntity, indexed("entities", i))
 		} else if id != "" {
 			it.Event.Entities = append(it.Event.Entities, id)
 		}
@@ -242,22 +242,22 @@ func readEntities(it *enforcer.IngestItem, f value) {
 // eventUsage reads the amounts, ascending by capability.
 func (p *requestParser) eventUsage(it *enforcer.IngestItem, f value) {
 	if f.kind() != kindObject {
-		it.Reject(enforcer.RejectUsage, "usage must be an object of amounts by capability")
+		it.Reject(enforcer.RejectUsage, "The field usage must be an object of amounts by metric.")
 		return
 	}
 	if n := f.len(); n > fsm.MaxCallUsage {
-		it.Reject(enforcer.RejectUsage, "usage has %d capabilities: at most %d", n, fsm.MaxCallUsage)
+		it.Reject(enforcer.RejectUsage, "The field usage has %d metrics. Send at most %d.", n, fsm.MaxCallUsage)
 		return
 	}
 	it.Event.Usage = slices.Grow(it.Event.Usage, f.len())
 	f.fields(func(name []byte, amount value) {
-		if wrong := textProblem(name, fsm.MaxIDBytes); wrong != "" {
-			it.Reject(enforcer.RejectUsage, "usage: a capability's id %s", wrong)
+		if textProblem(name, fsm.MaxIDBytes) != "" {
+			it.Reject(enforcer.RejectUsage, "Each metric's ID in usage must have 1 to %d bytes, without control characters.", fsm.MaxIDBytes)
 			return
 		}
 		n, wrong := amount.amount(&p.number)
 		if wrong != "" {
-			it.Reject(enforcer.RejectAmount, "usage.%s %s", printable(name), wrong)
+			it.Reject(enforcer.RejectAmount, wrong, "usage."+printable(name))
 			return
 		}
 		i := 0
@@ -265,7 +265,7 @@ func (p *requestParser) eventUsage(it *enforcer.IngestItem, f value) {
 			i++
 		}
 		if i < len(it.Event.Usage) && it.Event.Usage[i].Capability == string(name) {
-			p.problem("usage."+printable(name), "is given twice")
+			p.problem("usage."+printable(name), "The field %s is given twice. Send it only once.")
 			return
 		}
 		it.Event.Usage = append(it.Event.Usage, fsm.Quantity{})
@@ -279,19 +279,19 @@ func readTime(it *enforcer.IngestItem, f value) {
 	s, wrong := f.text(maxTimeBytes)
 	var t time.Time
 	if wrong == "" && t.UnmarshalText(s) != nil {
-		wrong = "must be an RFC 3339 time, such as 2026-11-22T10:00:00Z"
+		wrong = "The field %s must be an RFC 3339 time, such as 2026-11-22T10:00:00Z."
 	}
 	ms := t.UnixMilli()
 	now := it.Event.ReceivedAt
 	switch {
 	case wrong != "":
 	case ms > now+fsm.MaxFuture.Milliseconds():
-		wrong = fmt.Sprintf("is more than %v ahead of this node's clock", fsm.MaxFuture)
+		wrong = fmt.Sprintf("The time in the field %%s is more than %v ahead of this node's clock. Check the sender's clock.", fsm.MaxFuture)
 	case ms < now-fsm.MaxPast.Milliseconds():
-		wrong = fmt.Sprintf("is more than %d days in the past", int(fsm.MaxPast.Hours()/24))
+		wrong = fmt.Sprintf("The time in the field %%s is more than %d days in the past, which is too old to record.", int(fsm.MaxPast.Hours()/24))
 	}
 	if wrong != "" {
-		it.Reject(enforcer.RejectTime, "at %s", wrong)
+		it.Reject(enforcer.RejectTime, wrong, "at")
 		return
 	}
 	it.Event.At = ms
@@ -302,7 +302,7 @@ func readTier(it *enforcer.IngestItem, f value) {
 	var ok bool
 	s, wrong := f.text(maxTierBytes)
 	if it.Event.Tier, ok = price.TierOf(s); !ok || wrong != "" {
-		it.Reject(enforcer.RejectTier, "service_tier must be %s", tierNames)
+		it.Reject(enforcer.RejectTier, "The field service_tier must be %s.", tierNames)
 	}
 }
 
@@ -311,26 +311,26 @@ const maxTimeBytes = 64
 
 func (p *requestParser) eventMetadata(it *enforcer.IngestItem, f value) {
 	if f.kind() != kindObject {
-		it.Reject(enforcer.RejectMetadata, "metadata must be an object of strings")
+		it.Reject(enforcer.RejectMetadata, "The field metadata must be an object of strings.")
 		return
 	}
 	if n := f.len(); n > fsm.MaxMetadataPairs {
-		it.Reject(enforcer.RejectMetadata, "metadata has %d pairs: at most %d", n, fsm.MaxMetadataPairs)
+		it.Reject(enforcer.RejectMetadata, "The field metadata has %d pairs. Send at most %d.", n, fsm.MaxMetadataPairs)
 		return
 	}
 	size := 0
 	m := make(map[string]string, f.len())
 	f.fields(func(name []byte, v value) {
-		if wrong := textProblem(name, fsm.MaxIDBytes); wrong != "" {
-			it.Reject(enforcer.RejectMetadata, "metadata: a key %s", wrong)
+		if textProblem(name, fsm.MaxIDBytes) != "" {
+			it.Reject(enforcer.RejectMetadata, "Each key in metadata must have 1 to %d bytes, without control characters.", fsm.MaxIDBytes)
 			return
 		}
 		if v.kind() != kindString {
-			it.Reject(enforcer.RejectMetadata, "metadata.%s must be a string", printable(name))
+			it.Reject(enforcer.RejectMetadata, "The value of metadata.%s must be a string.", printable(name))
 			return
 		}
 		if _, twice := m[string(name)]; twice {
-			p.problem("metadata."+printable(name), "is given twice")
+			p.problem("metadata."+printable(name), "The field %s is given twice. Send it only once.")
 			return
 		}
 		if bytes.HasPrefix(name, []byte(fsm.MetadataRate)) {
@@ -340,7 +340,7 @@ func (p *requestParser) eventMetadata(it *enforcer.IngestItem, f value) {
 		size += len(name) + len(v.bytes())
 	})
 	if size > fsm.MaxMetadataBytes {
-		it.Reject(enforcer.RejectMetadata, "metadata has %d bytes: at most %d", size, fsm.MaxMetadataBytes)
+		it.Reject(enforcer.RejectMetadata, "The field metadata has %d bytes. Send at most %d.", size, fsm.MaxMetadataBytes)
 	}
 	it.Event.Metadata = m
 }

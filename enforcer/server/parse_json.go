@@ -52,7 +52,7 @@ func (p *requestParser) parseJSON(body []byte, list itemList) (value, error) {
 		return value{}, malformedJSON(body)
 	}
 	if list.isExceededBy(body, shape.Longest) {
-		return value{}, invalidFields([]fsm.FieldError{{Field: list.name, Message: list.wrongLength(shape.Longest.Items)}})
+		return value{}, invalidFields([]fsm.FieldError{{Field: list.name, Message: fmt.Sprintf(wrongLength, list.name, shape.Longest.Items, list.limit)}})
 	}
 	if err := p.admitValues(shape.Values); err != nil {
 		return value{}, err
@@ -78,14 +78,13 @@ func (l itemList) isExceededBy(body []byte, found jsonbound.List) bool {
 	return bytes.HasSuffix(before, []byte(`"`+l.name+`"`))
 }
 
-func (l itemList) wrongLength(items int) string {
-	return fmt.Sprintf("has %d items: send 1 to %d", items, l.limit)
-}
+// wrongLength takes a list's name, its length and its limit.
+const wrongLength = "The field %s has %d items. Send 1 to %d."
 
 // admitValues takes the memory that the values of a body become, until dropTree. The error is a *problem.
 func (p *requestParser) admitValues(values int) error {
 	if values > maxBodyValues {
-		return newProblem(codeTooLarge, fmt.Sprintf("the body has %d values, and may have at most %d", values, maxBodyValues))
+		return newProblem(codeTooLarge, fmt.Sprintf("The body has %d values, and the limit is %d. Split it into smaller requests.", values, maxBodyValues))
 	}
 	p.values = values
 	if values <= maxSmallValues || p.trees == nil {

@@ -47,7 +47,7 @@ func parseMsgpack(body []byte) (value, error) {
 func checkMsgpack(b []byte, depth int) (rest []byte, err error) {
 	head := msgpackHead(b)
 	if head == 0 || len(b) < head {
-		return nil, fmt.Errorf("%w: it ends within a value, or has a type that no field is", errMalformed)
+		return nil, fmt.Errorf("%w: it ends within a value, or has a MessagePack type that no field uses", errMalformed)
 	}
 	switch msgpackKind(b) {
 	case kindString:

@@ -56,22 +56,22 @@ func (p *requestParser) condition(c *enforcer.Conditions, bit fieldSet, f value)
 		s, wrong := f.text(client.MaxNumberBytes)
 		var err error
 		if c.Factor, err = price.ParseFactor(s); wrong != "" {
-			p.problem("price_factor", `%s, such as "0.85"`, wrong)
+			p.problem("price_factor", `The field %s must be a decimal number in a string, such as "0.85".`)
 		} else if err != nil {
-			p.problem("price_factor", "%v", err)
+			p.problem("price_factor", `The field %s must be above 0 and at most 1000, with at most 9 decimal places, such as "0.85".`)
 		}
 	}
 }
 
 func (p *requestParser) priceNames(f value) [][]byte {
 	if f.kind() != kindArray || f.len() > client.MaxPriceNames {
-		p.problem("price_as", "must be a list of at most %d names", client.MaxPriceNames)
+		p.problem("price_as", "The field %s must be a list of at most %d names.", client.MaxPriceNames)
 		return nil
 	}
 	start := len(p.ids)
 	f.items(func(i int, item value) {
 		if name, wrong := item.text(maxModelBytes); wrong != "" {
-			p.problem(indexed("price_as", i), "%s", wrong)
+			p.problem(indexed("price_as", i), wrong)
 		} else {
 			p.ids = append(p.ids, name)
 		}
@@ -87,7 +87,7 @@ func (p *requestParser) tier(f value) price.Tier {
 	case wrong == "" && !ok && p.quoting:
 		p.oddTier = s
 	case wrong != "" || !ok:
-		p.problem("service_tier", "must be %s", tierNames)
+		p.problem("service_tier", "The field %s must be %s.", tierNames)
 	}
 	return tier
 }
@@ -95,7 +95,7 @@ func (p *requestParser) tier(f value) price.Tier {
 // callParts reads a list of parts. Alternatives have no usage.
 func (p *requestParser) callParts(list string, f value, usage bool) []enforcer.CallPart {
 	if f.kind() != kindArray || f.len() > client.MaxParts {
-		p.problem(list, "must be a list of at most %d objects", client.MaxParts)
+		p.problem(list, "The field %s must be a list of at most %d objects.", client.MaxParts)
 		return nil
 	}
 	start := len(p.parts)
@@ -110,7 +110,7 @@ func (p *requestParser) callParts(list string, f value, usage bool) []enforcer.C
 // callPart reads the part at p.inner.
 func (p *requestParser) callPart(v value, usage bool) (part enforcer.CallPart) {
 	if v.kind() != kindObject {
-		p.problem("", "must be an object")
+		p.problem("", "The value of %s must be an object.")
 		return part
 	}
 	known, before := checkModel|checkTier|conditionFields, len(p.problems)
@@ -136,7 +136,7 @@ func (p *requestParser) callPart(v value, usage bool) (part enforcer.CallPart) {
 		}
 	})
 	if usage && len(part.Usage) == 0 && len(p.problems) == before {
-		p.problem("usage", "is required: name at least one amount")
+		p.problem("usage", "The field %s is required. Name at least one amount.")
 	}
 	p.noteOddTier(part.Model)
 	p.oddTier = outer
@@ -163,11 +163,11 @@ func (p *requestParser) needModel(model []byte, c *enforcer.Conditions, parts []
 		return
 	}
 	if len(c.PriceAs) > 0 {
-		p.problem("model", "is required with price_as")
+		p.problem("model", "The field %s is required with price_as.")
 	}
 	for i := range parts {
 		if len(parts[i].Model) == 0 {
-			p.problem(indexed("parts", i)+".model", "is required, or a model of the call")
+			p.problem(indexed("parts", i)+".model", "The field %s is required, unless the call has a model.")
 		}
 	}
 }

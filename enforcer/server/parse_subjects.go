@@ -11,25 +11,28 @@ import (
 
 const fieldSubjects = "subjects"
 
-// readSubjects reads an object of values by name into p.subject. field and wrong describe the first
-// error; they are empty if there is none.
-func (p *requestParser) readSubjects(f value) (field, wrong string) {
+// readSubjects reads an object of values by name into p.subject. It notes only the first error.
+func (p *requestParser) readSubjects(f value) (ok bool) {
 	p.subject = p.subject[:0]
 	if f.kind() != kindObject {
-		return fieldSubjects, `must be an object of strings, such as {"end_user":"u-17"}`
+		p.problem(fieldSubjects, `The field %s must be an object of strings, such as {"end_user":"u-17"}.`)
+		return false
 	}
+	ok = true
 	f.fields(func(name []byte, v value) {
-		if wrong != "" || v.kind() == kindNull {
+		if !ok || v.kind() == kindNull {
 			return
 		}
 		var err error
 		if v.kind() != kindString {
-			field, wrong = fieldSubjects+"."+printable(name), "must be a string"
+			p.problem(fieldSubjects+"."+printable(name), "The value of %s must be a string.")
+			ok = false
 		} else if p.subject, err = p.subject.With(name, v.bytes()); err != nil {
-			field, wrong = fieldSubjects+"."+printable(name), err.Error()
+			p.problem(fieldSubjects+"."+printable(name), "The field %s is invalid. %v", err)
+			ok = false
 		}
 	})
-	return field, wrong
+	return ok
 }
 
 // keepSubjects returns a copy of p.subject that lasts as long as the request.
@@ -43,19 +46,18 @@ func (p *requestParser) keepSubjects() fsm.Subjects {
 }
 
 func (p *requestParser) callSubjects(f value) fsm.Subjects {
-	if field, wrong := p.readSubjects(f); wrong != "" {
-		p.problem(field, "%s", wrong)
+	if !p.readSubjects(f) {
 		return nil
 	}
 	return p.keepSubjects()
 }
 
 func (p *requestParser) eventSubjects(it *enforcer.IngestItem, f value) {
-	if field, wrong := p.readSubjects(f); wrong != "" {
-		it.Reject(enforcer.RejectSubjects, "%s %s", field, wrong)
-	} else if len(p.subject) > 0 {
-		it.Event.Subjects = slices.Clone(p.subject)
-	}
+	p.rejecting(it, enforcer.RejectSubjects, func() {
+		if p.readSubjects(f) && len(p.subject) > 0 {
+			it.Event.Subjects = slices.Clone(p.subject)
+		}
+	})
 }
 
 // plainSubjects reads the subjects of a plain check.
@@ -87,7 +89,7 @@ func (p *requestParser) subjectsHeader(text []byte) fsm.Subjects {
 		name, encoded, named := bytes.Cut(item, []byte("="))
 		var decoded bool
 		if p.number, decoded = appendUnescaped(p.number[:0], encoded); !named || !decoded {
-			p.problem(headerSubjects, "must be names with percent-encoded values, such as end_user=u-17,task=42")
+			p.problem(headerSubjects, "The header %s must list names with percent-encoded values, such as end_user=u-17,task=42.")
 			return nil
 		}
 		if len(encoded) == 0 {
@@ -95,7 +97,7 @@ func (p *requestParser) subjectsHeader(text []byte) fsm.Subjects {
 		}
 		var err error
 		if p.subject, err = p.subject.With(name, p.number); err != nil {
-			p.problem(headerSubjects, "%q %v", printable(name), err)
+			p.problem(headerSubjects, "The header %s has an invalid tag %q. %v", printable(name), err)
 			return nil
 		}
 	}

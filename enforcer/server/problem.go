@@ -2,8 +2,11 @@ package server
 
 import (
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/valyala/fasthttp"
 
@@ -59,26 +62,31 @@ func newProblem(code, detail string, fields ...fsm.FieldError) *problem {
 	return &problem{status: problemStatus[code], code: code, detail: detail, fields: fields}
 }
 
-// invalidFields is the problem of a request with wrong fields.
+// invalidFields is the problem of a request with wrong fields. There is at least one.
 func invalidFields(fields []fsm.FieldError) *problem {
-	var detail strings.Builder
-	for i, f := range fields {
-		if i > 0 {
-			detail.WriteString("; ")
-		}
-		if f.Field != "" {
-			detail.WriteString(f.Field + " ")
-		}
-		detail.WriteString(f.Message)
-	}
-	return newProblem(codeInvalid, detail.String(), fields...)
+	return newProblem(codeInvalid, fields[0].Message, fields...)
 }
 
 // invalidBody is the problem of a body that cannot be parsed.
 func invalidBody(err error) *problem {
-	detail := strings.TrimPrefix(err.Error(), errMalformed.Error()+": ")
-	return newProblem(codeInvalid, errMalformed.Error()+": "+detail, fsm.FieldError{Field: "body", Message: detail})
+	if !errors.Is(err, errMalformed) {
+		err = fmt.Errorf("%w: %w", errMalformed, err)
+	}
+	return invalidFields([]fsm.FieldError{{Field: "body", Message: sentence(err)}})
 }
+
+// sentence returns an error of Go's style as a detail.
+func sentence(err error) string {
+	text := strings.TrimSuffix(err.Error(), ".")
+	first, size := utf8.DecodeRuneInString(text)
+	return string(unicode.ToUpper(first)) + text[size:] + "."
+}
+
+// Details that several endpoints give.
+const (
+	unexpectedError = "An unexpected error occurred. The node's log has the cause."
+	noSuchPath      = "there is no such path" // the CLI of 0.11.0 knows the data plane's port by exactly these words
+)
 
 // problemOf maps an error of the enforcer to its problem. If the error names a field, field is put
 // in front of that. An error that is not one of the known ones becomes an internal error, whose
@@ -90,17 +98,21 @@ func problemOf(err error, field string) *problem {
 	case errors.As(err, &p):
 		return p
 	case errors.As(err, &bad):
-		return invalidFields([]fsm.FieldError{{Field: field + bad.Field, Message: bad.Message}})
+		wrong := fsm.FieldError{Field: field + bad.Field, Message: bad.Message}
+		if field != "" { // the message does not say which item of the list it is about
+			wrong.Message += " See " + wrong.Field + "."
+		}
+		return invalidFields([]fsm.FieldError{wrong})
 	case errors.Is(err, enforcer.ErrAccountNotFound):
 		return noSuchAccount()
 	case errors.Is(err, enforcer.ErrOverloaded):
-		return newProblem(codeOverloaded, "this node is overloaded: retry, or use another node")
+		return newProblem(codeOverloaded, "This node is overloaded. Retry, or use another node.")
 	case errors.Is(err, enforcer.ErrUnavailable):
-		p = newProblem(codeUnavailable, err.Error())
+		p = newProblem(codeUnavailable, sentence(err))
 		p.reason = enforcer.UnavailableReason(err)
 		return p
 	default:
-		return newProblem(codeInternal, "an unexpected error; the node's log has it")
+		return newProblem(codeInternal, unexpectedError)
 	}
 }
 
@@ -143,7 +155,7 @@ func (p *problem) write(ctx *fasthttp.RequestCtx) {
 
 // noSuchAccount is also the problem of an account that the token does not cover.
 func noSuchAccount() *problem {
-	p := newProblem(codeNotFound, "there is no such account")
+	p := newProblem(codeNotFound, "There is no such account.")
 	p.reason = "account_unknown"
 	return p
 }

@@ -45,7 +45,7 @@ func (s *server) quotes(r *request) (failed *problem) {
 	w.begin(false)
 	p.list(v, quoteList, func(item value) {
 		if item.kind() != kindObject {
-			p.problem("", "must be an object")
+			p.problem("", "The value of %s must be an object.")
 		} else if c := p.quoted(item); failed == nil && len(p.problems) == 0 {
 			w.item()
 			failed = s.writeQuote(r, c)
@@ -136,7 +136,7 @@ func (p *requestParser) quoted(v value) *enforcer.Call {
 		absent bool
 	}{{"model", len(c.Model) == 0}, {"usage", len(c.Usage)+len(c.Parts) == 0}} {
 		if needed.absent && len(p.problems) == 0 {
-			p.problem(needed.field, "is required")
+			p.problem(needed.field, "The field %s is required.")
 		}
 	}
 	return c
