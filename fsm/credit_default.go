@@ -5,6 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // The hazard: credits belong to one budget, and a call needs room in every budget that it meets. If an edit of a default
@@ -128,8 +129,8 @@ func (t *txn) checkStrandsNoCredits(tn *tenant, d *Default) *Error {
 		}
 		if oldest != nil {
 			a := t.s.assignment(oldest)
-			return conflict("this would give a new budget of %s to those who have credits or an overdraft in another, such as budget %q at %q. Their balance would stay behind, and the new budget would refuse their calls; "+
-				"keep that budget's cadence, under, subject or type, and models. A further cap needs a default of its own, with a limit above 0", b.Capability, a.ID, a.Entity)
+			return conflict("This default would add a budget beside ones that have credits or an overdraft, such as %s, and would refuse their calls. "+
+				"Keep that budget's period, models and who it applies to. For an extra cap, add a separate default with a limit above 0.", message.Budget(a.ID))
 		}
 	}
 	return nil

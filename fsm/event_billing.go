@@ -2,11 +2,11 @@ package fsm
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelname"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
@@ -149,7 +149,7 @@ func (e *Event) JoinParts() error {
 		}
 		for _, q := range p.Usage {
 			if e.Usage = plus(e.Usage, q.Capability, q.Amount); amountOf(e.Usage, q.Capability) > MaxAmount {
-				return fmt.Errorf("usage.%s, summed over the parts, must be at most 10^18", q.Capability)
+				return message.New("The usage of %s, summed over the parts, must be at most 10^18.", q.Capability)
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -98,7 +99,7 @@ func (t *txn) applyForgetEvents(c ForgetEvents) *Error {
 		return err
 	}
 	if c.After != max(tn.mark.Forgotten, tn.mark.Dropped) || c.Through <= c.After || c.Through > tn.mark.Evicted {
-		return conflict("the event ids of lines %d to %d of account %q are not the next to forget", c.After+1, c.Through, tn.ID)
+		return conflict("The event IDs of ledger lines %d to %d of %s are not the next to be forgotten.", c.After+1, c.Through, message.Account(tn.ID))
 	}
 	for _, id := range c.IDs {
 		t.del(eventKey(tn.ID, id))

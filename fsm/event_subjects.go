@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"iter"
 	"maps"
@@ -11,6 +10,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 	"unsafe"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Limits of a call's subjects.
@@ -32,13 +33,13 @@ const SubjectMember = "member"
 // nothing. Only With changes the bytes.
 type Subjects []byte
 
-// What may be wrong with a subject. Each text continues the name of a field.
+// What may be wrong with a subject. Each is a *message.Text, which callers nest as a whole sentence.
 var (
-	errSubjectName   = fmt.Errorf("must have a name of 1 to %d characters from a-z, 0-9 and _", MaxSubjectNameBytes)
-	errSubjectMember = errors.New("is built in: send it as member")
-	errSubjectValue  = fmt.Errorf("must have a value of 1 to %d bytes of UTF-8 without control characters", MaxSubjectValueBytes)
-	errSubjectTwice  = errors.New("is given twice")
-	errSubjectCount  = fmt.Errorf("is one too many: a call has at most %d subjects", MaxSubjects)
+	errSubjectName   = message.New("The name of a subject or tag must have 1 to %d characters, using only a to z, digits and underscores.", MaxSubjectNameBytes)
+	errSubjectMember = message.New("The name \"member\" is reserved. Send the member in its own field, not as a subject.")
+	errSubjectValue  = message.New("The value of a subject or tag must be 1 to %d bytes of UTF-8 text, without control characters.", MaxSubjectValueBytes)
+	errSubjectTwice  = message.New("The same subject is given twice. Send it only once.")
+	errSubjectCount  = message.New("A call can have at most %d subjects. Remove one.", MaxSubjects)
 )
 
 // CheckSubjectName returns what is wrong with the name of a subject, or nil. It accepts SubjectMember.
@@ -199,10 +200,10 @@ func CheckSubjectFilter(pair string) error {
 		return nil
 	}
 	if !whole {
-		return invalid("subject", "must be a name and a value, such as end_user:u-17")
+		return invalid("subject", "The subject filter needs a name and a value, such as end_user:u-17.")
 	}
 	if name == SubjectMember {
-		return invalid("subject", "names the built-in subject member: use the filter member")
+		return invalid("subject", "Members cannot be filtered as a subject. Use the member filter.")
 	}
 	if err := checkSubject([]byte(name), []byte(value)); err != nil {
 		return invalid("subject", "%v", err)

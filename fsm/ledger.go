@@ -47,7 +47,7 @@ type LedgerPosition struct {
 // Position fails with ErrNotFound if the account does not exist.
 func (l *Ledger) Position() (p LedgerPosition, err error) {
 	if !l.known {
-		return p, notFound("no account is called %q", l.h.account)
+		return p, notFound("There is no account %q.", l.h.account)
 	}
 	var s state
 	if err = s.loadAppliedMark(l.h.r); err == nil {

@@ -113,20 +113,20 @@ func bookingLine(id string) uint64 {
 func (v *View) CheckBookable(account string, d Days) *Error {
 	tn := v.s.liveAccount(account)
 	if tn == nil {
-		return notFound("no account is called %q", account)
+		return notFound("There is no account %q.", account)
 	}
 	zone := v.s.zone(account)
 	first, last := d.Noons(zone)
 	if first <= 0 || last < first {
-		return invalid("days", "are %q to %q; give dates from 1970 on, in order", d.First, d.Last)
+		return invalid("days", "The dates %q to %q are not a valid range. Use dates from 1970 on, the earlier one first.", d.First, d.Last)
 	}
 	start, _ := zone.Day(first)
 	kept := int64(tn.mark.Retention.Days)
 	if kept > 0 && first < v.s.now-kept*msPerDay {
-		return conflict("%s is beyond the account's retention of %d days; book later days only", d.First, kept)
+		return conflict("Nothing can be booked on %s, because the account keeps its ledger for only %d days. Book later days only.", d.First, kept)
 	}
 	if tn.refusesNew(start) {
-		return conflict("retention or a write-off has removed ledger lines of %s; book later days only", d.First)
+		return conflict("Nothing can be booked on %s, because ledger lines of that day were removed by retention or written off. Book later days only.", d.First)
 	}
 	return nil
 }
@@ -138,7 +138,7 @@ func (t *txn) book(account string, all []Booking) *Error {
 		return err
 	}
 	if len(all) > MaxBookings {
-		return invalid("lines", "has %d items; list at most %d", len(all), MaxBookings)
+		return invalid("lines", "The booking has %d lines. Send at most %d at a time.", len(all), MaxBookings)
 	}
 	for i := range all {
 		if err := t.checkBooking(tn, &all[i]); err != nil {
@@ -159,17 +159,17 @@ func (t *txn) checkBooking(tn *tenant, b *Booking) *Error {
 	f.id("provider", "provider's ID", b.Provider)
 	f.check("reason", nameFault("reason", b.Reason))
 	if b.USD < -MaxAmount || b.USD > MaxAmount {
-		f.add("amount", "is %d; use at most %d either way", b.USD, MaxAmount)
+		f.add("amount", "The amount must be within %s of zero.", t.s.amounts(CapUSD).text(MaxAmount, ""))
 	}
 	if len(b.Chain) == 0 {
-		f.add("entity", "is required")
+		f.add("entity", "The booking does not say who spent the amount. Choose a team or customer.")
 	}
 	if err := f.err(); err != nil {
 		return err
 	}
 	if b.Key != "" {
 		if known, _ := t.get(correctionIDKey(tn.ID, b.Key), &corrected{}); known { // t has the error
-			return conflict("%q is booked already", b.Key)
+			return conflict("An entry with the ID %q is already booked.", b.Key)
 		}
 	}
 	return (&View{s: t.s}).CheckBookable(tn.ID, b.Days)

@@ -54,12 +54,12 @@ func (x *correction) divide() *Error {
 		return nil
 	}
 	if x.c.Kind != KindReprice || len(repriced) != len(e.parts) || len(x.c.Usage) != 1 || x.c.Usage[0].Capability != CapUSD {
-		return invalid("parts", "go with a repricing, one for each of the event's %d parts", len(e.parts))
+		return invalid("parts", "Costs by part are only for a repricing, and it needs one for each of the call's %d parts.", len(e.parts))
 	}
 	sum := e.unparted(CapUSD)
 	for i, p := range repriced {
 		if p.USD < 0 || p.USD > MaxAmount {
-			return invalid("parts", "has a cost of %d; a part costs 0 to %d", p.USD, MaxAmount)
+			return invalid("parts", "A part of the call has a cost of %d nano-dollars. Each cost must be from 0 to %d.", p.USD, MaxAmount)
 		}
 		sum, x.parts[i].Pricing = saturate.Add(sum, p.USD), p.Pricing
 		if d := p.USD - amountOf(e.parts[i].Usage, CapUSD); d != 0 {
@@ -67,7 +67,7 @@ func (x *correction) divide() *Error {
 		}
 	}
 	if sum != x.c.Usage[0].Amount {
-		return conflict("event %q was corrected while it was being priced; price it again", x.c.Event)
+		return conflict("The call %q was corrected while it was being repriced. Reprice it again.", x.c.Event)
 	}
 	return nil
 }

@@ -68,13 +68,13 @@ func (e *Event) callers() []string {
 func (t *txn) replace(tn *tenant, todo []correction, e *Event) *Error {
 	switch x := &todo[0]; {
 	case len(todo) > 1 || x.c.Kind != KindVoid || e.Account != tn.ID:
-		return invalid("replacement", "goes with one void in the same account")
+		return invalid("replacement", "A replacement needs exactly one correction, which voids a call of the same account.")
 	case x.event.times > 0: // an operator's word stands
-		return conflict("event %q has been corrected", x.c.Event)
+		return conflict("The call %q has been corrected, so it cannot be replaced.", x.c.Event)
 	case !e.Replaces(&x.event.line.Event):
-		return conflict("event %q is no expired reservation of this caller", x.c.Event)
+		return conflict("The call %q is not an expired reservation of this caller, so it cannot be replaced.", x.c.Event)
 	case t.screenEvent(e) != 0:
-		return conflict("event %q cannot be recorded", e.ID)
+		return conflict("The call %q cannot be recorded, so it replaces nothing.", e.ID)
 	}
 	t.correct(tn, &todo[0])
 	t.settleEvent(e, settlement{replaces: todo[0].event.line.Seq})

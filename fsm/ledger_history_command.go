@@ -19,7 +19,7 @@ type History struct {
 const numberSealed = "sealed_through"
 
 func staleHistory(tn *tenant) *Error {
-	err := conflict("ledger lines were sealed while the request was under way; send it again")
+	err := conflict("Old ledger lines were being archived during the request, so nothing was changed. Retry it.")
 	err.Numbers = map[string]int64{numberSealed: int64(tn.mark.Sealed)}
 	return err
 }

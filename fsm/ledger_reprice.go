@@ -97,9 +97,9 @@ func (x *Repricer) Line(account, event string, seq, version uint64) (*Repricing,
 	r.Pricing = e.Pricing
 	switch found := err == nil && r.take(was, &e); {
 	case err != nil || r.To > MaxAmount:
-		return nil, conflict("event %q would cost more than an event may", event)
+		return nil, conflict("At these prices, the call %q would cost more than the ledger can record. Check the model's prices.", event)
 	case !found:
-		r.Why = "its model has no price"
+		r.Why = "Its model has no price. Set one first."
 	}
 	return r, nil
 }
@@ -107,15 +107,15 @@ func (x *Repricer) Line(account, event string, seq, version uint64) (*Repricing,
 func (e *correctedEvent) whyNotRepriced() string {
 	switch event := &e.line.Event; {
 	case e.void:
-		return "it is void"
+		return "It has been voided."
 	case event.Billing != nil && event.Billing.Stated:
-		return "its cost was stated by the provider"
+		return "Its cost was reported by the provider. Adjust its amount instead."
 	case event.Pricing != nil:
 		return ""
 	case event.Model == "":
-		return "it names no model"
+		return "It names no model. Adjust its amount instead."
 	}
-	return "its usd was given by the caller"
+	return "Its cost was reported by the caller. Adjust its amount instead."
 }
 
 // take notes the costs of an event that has been priced again. found is false if the price book has none
@@ -177,7 +177,7 @@ func (m *Machine) pricerAt(at int64, version uint64) (*Pricer, error) {
 		}
 	})
 	if !found {
-		return nil, notFound("the price book has no version %d", version)
+		return nil, notFound("There is no version %d of the prices.", version)
 	}
 	book, err := m.Book(edition)
 	decimals := func(id string) (n uint8) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // SealedDrop is what retention needs to know of lines that have left the store. A segment leaves the list
@@ -21,7 +22,7 @@ type SealedDrop struct {
 func (t *txn) dropSealed(tn *tenant, d *retiring, c *DropLines) *Error {
 	s := c.Sealed
 	if s == nil || s.After != tn.mark.Dropped || c.Through > min(d.limit, tn.mark.Evicted) || !d.isDue(s.LastSettled, s.LastAt) {
-		return conflict("lines up to %d of account %q may not be dropped yet", c.Through, tn.ID)
+		return conflict("Ledger lines up to %d of %s must still be kept, so they cannot be removed yet.", c.Through, message.Account(tn.ID))
 	}
 	for _, id := range s.Events {
 		var row dedup

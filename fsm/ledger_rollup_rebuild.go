@@ -57,11 +57,11 @@ func (t *txn) applyBreakDownLines(c BreakDownLines) *Error {
 		return refusal
 	}
 	if c.Through != tn.mark.notBrokenDown(tn.ledgerSeq) || c.From == 0 || c.From > c.Through {
-		return conflict("lines %d to %d are not the next to be summed", c.From, c.Through)
+		return conflict("Ledger lines %d to %d are not the next to be summed.", c.From, c.Through)
 	}
 	sums, doubtful, err := c.decode(tn)
 	if err != nil {
-		return invalid("sums", "cannot be read: %v", err)
+		return invalid("sums", "The sums cannot be decoded: %v.", err)
 	}
 	tn.mark.BrokenDown = c.From
 	tn.mark.noteGap(c.From, c.Through)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Sealing moves an account's lines out of the replicated state into segment files, in two steps:
@@ -93,14 +94,14 @@ func (t *txn) applySealLines(c SealLines) *Error {
 		return err
 	}
 	if f.From != tn.mark.unsealedAfter()+1 || f.Through < f.From || f.Through > tn.ledgerSeq || f.Bytes <= 0 {
-		return conflict("lines %d to %d of account %q are not the next to seal: those up to %d are sealed or dropped", f.From, f.Through, tn.ID, tn.mark.unsealedAfter())
+		return conflict("Ledger lines %d to %d of %s are not the next to be sealed. Lines up to %d are already sealed or removed.", f.From, f.Through, message.Account(tn.ID), tn.mark.unsealedAfter())
 	}
 	var last Line
 	if _, bad := t.get(ledgerKey(tn.ID, f.Through), &last); bad != nil {
 		return nil // the whole Apply call fails
 	}
 	if last.Hash != c.Segment.LastHash {
-		return conflict("line %d of account %q has another hash: the segment is not of this ledger", f.Through, tn.ID)
+		return conflict("The segment is not from the ledger of %s, because the hash of line %d differs.", message.Account(tn.ID), f.Through)
 	}
 	t.put(segmentKey(tn.ID, f.Through), &c.Segment)
 	tn.mark.Sealed = f.Through
@@ -115,7 +116,7 @@ func (t *txn) applyEvictLines(c EvictLines) *Error {
 	}
 	from := tn.mark.storedAfter()
 	if c.Through&(blockLines-1) != 0 || c.Through <= from || c.Through > tn.evictable() {
-		return conflict("lines up to %d of account %q cannot leave the store now: those up to %d have left, and those up to %d are sealed", c.Through, tn.ID, from, tn.mark.Sealed)
+		return conflict("Ledger lines up to %d of %s cannot leave the store now. Lines up to %d have left it, and lines up to %d are sealed.", c.Through, message.Account(tn.ID), from, tn.mark.Sealed)
 	}
 	if unfiltered := min(c.Through, tn.mark.Filtered-1); unfiltered > from && t.deleteIndexRows(tn, from, unfiltered) != nil { // 0 wraps around
 		return nil // the whole Apply call fails
@@ -165,7 +166,7 @@ func (t *txn) applyMarkArchived(c MarkArchived) *Error {
 	case err != nil:
 		return nil // the whole Apply call fails
 	case !ok || s.File != c.File:
-		return notFound("there is no segment %s", c.File.Name())
+		return notFound("There is no segment %s.", c.File.Name())
 	}
 	s.Archive = c.Archive
 	t.put(key, &s)

@@ -159,7 +159,7 @@ func (ReplaceStandIns) kind() kind { return kindReplaceStandIns }
 
 func (t *txn) applyReplaceStandIns(c ReplaceStandIns) *Error {
 	if max(len(c.Lines), len(c.Items), len(c.AtMakersPrice)) > MaxBulk {
-		return invalid("lines", "has more than %d items", MaxBulk)
+		return invalid("lines", "The list has too many lines. Send at most %d at a time.", MaxBulk)
 	}
 	tn, refusal := t.account(c.Account)
 	if refusal != nil {

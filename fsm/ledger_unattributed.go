@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // UnattributedPage is the sum of some of an account's unattributed events, with their corrections.
@@ -102,7 +104,7 @@ func unattributedSum(id string, r *rollup) (UnattributedSum, error) {
 	for _, c := range r.sums {
 		amount, fits := c.amount()
 		if !fits {
-			return s, conflict("the sum of %s is beyond the largest integer; ask for a shorter time", c.capability)
+			return s, conflict("The total of %s is too large to report. Choose a shorter time range.", message.Metric(c.capability))
 		}
 		s.Usage = append(s.Usage, Quantity{c.capability, amount})
 	}

@@ -4,11 +4,11 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"path"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // A write-off accepts that a segment is lost for good. Its entry stays in the list, but nothing looks for its file
@@ -41,12 +41,13 @@ func writeOffOf(s *Segment) WriteOff {
 	return WriteOff{s.File.From, s.File.Through, s.FirstAt, s.LastAt}
 }
 
-func (w WriteOff) String() string {
-	return fmt.Sprintf("ledger lines %d to %d, of events from %s to %s", w.From, w.Through, timestamp(w.FirstAt), timestamp(w.LastAt))
+// text names the lines within a sentence.
+func (w WriteOff) text() *message.Text {
+	return message.New("lines %d to %d, of calls from %s to %s", w.From, w.Through, message.Time(w.FirstAt), message.Time(w.LastAt))
 }
 
 func (w WriteOff) refusal() *Error {
-	return conflict("this needs %s, which were lost and written off; ask for other times, or for usage by whole hours, which still includes them", w)
+	return conflict("This needs ledger %s, which were lost and written off. Choose another time range, or view usage by whole hours, which still includes them.", w.text())
 }
 
 type writeOffDocument struct {
@@ -60,7 +61,7 @@ type writeOffDocument struct {
 func (t *txn) applyWriteOffSegment(c WriteOffSegment) *Error {
 	var f faults
 	if f.check("reason", nameFault("reason", c.Reason)); c.Reason == "" {
-		f.add("reason", "is missing: say how the segment was lost")
+		f.add("reason", "The reason is missing. Say how the segment was lost.")
 	}
 	if err := f.err(); err != nil {
 		return err
@@ -71,7 +72,7 @@ func (t *txn) applyWriteOffSegment(c WriteOffSegment) *Error {
 	case err != nil:
 		return nil // the whole Apply call fails
 	case !ok || s.File != c.File:
-		return notFound("there is no segment %s", c.File.Name())
+		return notFound("There is no segment %s.", c.File.Name())
 	case s.WrittenOff:
 		return nil
 	}
@@ -154,7 +155,7 @@ func (m *Machine) SegmentNamed(account, name string) (*Segment, error) {
 	s := new(Segment)
 	ok, err := m.get(segmentKey(account, through), s)
 	if err == nil && (!ok || s.File.Name() != name) {
-		return nil, notFound("there is no segment %.200q; `bursar ledger segments` lists their names", name)
+		return nil, notFound("There is no segment %.200q. Check its name in the list of the ledger's segments.", name)
 	}
 	return s, err
 }
@@ -164,9 +165,9 @@ func (m *Machine) SegmentNamed(account, name string) (*Segment, error) {
 func (m *Machine) ConfirmLost(ctx context.Context, f *segment.File) error {
 	switch err := m.segments.Check(ctx, f); {
 	case err == nil:
-		return conflict("segment %s is not lost: a sound copy exists", f.Name())
+		return conflict("The segment %s cannot be written off, because an intact copy of it exists.", f.Name())
 	case errors.Is(err, segment.ErrArchiveAbsent):
-		return conflict("segment %s may not be lost: %v; bring it back, or give --archive a new location if it is gone", f.Name(), segment.ErrArchiveAbsent)
+		return conflict("The segment %s may not be lost, because %v. An operator must reconnect the archive, or configure a new one if it is gone.", f.Name(), segment.ErrArchiveAbsent)
 	case !errors.Is(err, segment.ErrLost):
 		return err
 	}

@@ -73,7 +73,7 @@ func (ClosePeriods) kind() kind { return kindClosePeriods }
 
 func (t *txn) applyClosePeriods(c ClosePeriods) *Error {
 	if len(c.Assignments) > MaxRenewed {
-		return invalid("assignments", "has %d items; list at most %d", len(c.Assignments), MaxRenewed)
+		return invalid("assignments", "The list has %d budgets. Send at most %d at a time.", len(c.Assignments), MaxRenewed)
 	}
 	if c.OnlyReplays {
 		if s := t.s.settings; s.BackupAt < c.SeriesSince && c.SeriesSince < s.SeriesSince {

@@ -71,7 +71,7 @@ type CustomerPeriod struct {
 func (m *Machine) checkListsPeriods() (refusal *Error) {
 	m.View(func(v *View) {
 		if v.s.settings.UnlistedFrom != "" {
-			refusal = conflict("the periods from before the upgrade are still being listed; try again in a minute")
+			refusal = conflict("Billing periods from before the upgrade are still being indexed. Retry in a minute.")
 		}
 	})
 	return refusal
@@ -89,7 +89,7 @@ func (m *Machine) ListAccountPeriods(
 	if cursor != "" {
 		place, err := hex.DecodeString(cursor)
 		if err != nil || len(place) != closingOrderBytes {
-			return nil, "", invalid("after", "is no cursor of this list; use the next of the previous page")
+			return nil, "", invalid("after", "The cursor is not from this list. Pass the \"next\" value of the previous page.")
 		}
 		lower = slices.Concat(prefix, place)
 	}

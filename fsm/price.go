@@ -113,7 +113,7 @@ func PriceDigest(entries []price.Entry) ([32]byte, error) {
 func (m *Machine) PriceMap(version uint64) (entries []price.Entry, err error) {
 	ok, err := m.get(priceMapKey(version), &entries)
 	if err == nil && !ok {
-		return nil, notFound("the price book has no version %d", version)
+		return nil, notFound("There is no version %d of the prices.", version)
 	}
 	return entries, err
 }
@@ -192,7 +192,7 @@ func (t *txn) applyPutPrices(c PutPrices) *Error {
 
 func (t *txn) checkEffective(at int64) *Error {
 	if reach := MaxPast.Milliseconds(); at != 0 && (at < t.s.now-reach || at > t.s.now+reach) {
-		return invalid("effective_at", "lies more than %d days from now", int(MaxPast.Hours()/24))
+		return invalid("effective_at", "The prices must take effect within %d days before or after today. Choose a nearer date.", int(MaxPast.Hours()/24))
 	}
 	return nil
 }
@@ -203,16 +203,16 @@ func (t *txn) checkPrices(c *PutPrices) *Error {
 		return err
 	}
 	if len(c.Entries) == 0 {
-		return invalid("prices", "has no models")
+		return invalid("prices", "The price map has no models. Add at least one.")
 	}
 	if _, err := price.NewBook(c.Entries); err != nil {
 		return priceError(err)
 	}
 	if !slices.IsSortedFunc(c.Entries, func(a, b price.Entry) int { return cmp.Compare(a.Name, b.Name) }) {
-		return invalid("prices", "is not in order of the models' names")
+		return invalid("prices", "The price map's models are out of order. Sort them by name.")
 	}
 	if len(t.s.prices) >= MaxPriceVersions {
-		err := conflict("the price book has %d versions, and a cluster keeps at most %d", len(t.s.prices), MaxPriceVersions)
+		err := conflict("Prices have been imported %d times, and the limit is %d. Set the prices of single models instead.", len(t.s.prices), MaxPriceVersions)
 		err.Numbers = map[string]int64{"limit": MaxPriceVersions, "have": int64(len(t.s.prices))}
 		return err
 	}
@@ -224,11 +224,13 @@ func (t *txn) checkPrices(c *PutPrices) *Error {
 func priceError(err error) *Error {
 	faults, ok := errors.AsType[price.Faults](err)
 	if !ok {
-		return invalid("prices", "%v", err)
+		return invalid("prices", "The price catalog cannot be read: %v.", err)
 	}
-	e := &Error{Code: CodeInvalid, Message: err.Error()}
+	all := faults.Text()
+	e := &Error{Code: CodeInvalid, Message: all.Error(), Text: all}
 	for _, f := range faults {
-		field := FieldError{Field: f.Model, Message: f.Message}
+		text := f.Text()
+		field := FieldError{Field: f.Model, Message: text.Error(), Text: text}
 		switch {
 		case f.Syntax:
 			field.Field = "body"

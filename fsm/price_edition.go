@@ -123,9 +123,9 @@ func (m *Machine) Book(e PriceEdition) (*price.Book, error) {
 	n := max(e.Revision, firstRevision) - firstRevision
 	switch {
 	case version.Version != e.Version:
-		return nil, notFound("the price book has no version %d", e.Version)
+		return nil, notFound("There is no version %d of the prices.", e.Version)
 	case n > uint64(len(revisions)):
-		return nil, notFound("the price book has no revision %d", e.Revision)
+		return nil, notFound("There is no revision %d of the prices.", e.Revision)
 	}
 	return m.books.edition(m.getFixed, version, revisions[:n], e.From)
 }
@@ -183,7 +183,7 @@ func (k *books) imported(get getter, version PriceVersion) (*price.Book, error) 
 		if ok, err := get(priceMapKey(version.Version), &entries); err != nil {
 			return nil, err
 		} else if !ok {
-			return nil, notFound("the price book has no version %d", version.Version)
+			return nil, notFound("There is no version %d of the prices.", version.Version)
 		}
 		return price.NewImports(entries)
 	})
@@ -198,7 +198,7 @@ func (k *books) catalog(get getter, r *PriceRevision) (*price.Book, error) {
 		if ok, err := get(priceCatalogKey(r.Revision), &text); err != nil {
 			return nil, err
 		} else if !ok {
-			return nil, notFound("the price book has no catalog of revision %d", r.Revision)
+			return nil, notFound("Revision %d of the prices has no built-in catalog.", r.Revision)
 		}
 		entries, err := price.ParseCompact(text)
 		if err != nil {

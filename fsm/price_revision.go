@@ -112,7 +112,7 @@ func (t *txn) checkOverrides(r *PriceRevision) *Error {
 		return priceError(err)
 	}
 	if len(r.Override.Aliases) > 0 { // two overrides could claim one
-		return invalid("aliases", "is not for an override: give each further name an override with alias_of")
+		return invalid("aliases", "A price override cannot list aliases. Give each alias an override of its own that uses this model's prices.")
 	}
 	globs := map[string]bool{}
 	for _, other := range append(slices.Clip(t.s.revisions), *r) {
@@ -121,7 +121,7 @@ func (t *txn) checkOverrides(r *PriceRevision) *Error {
 		}
 	}
 	if len(globs) > price.MaxGlobs {
-		return conflict("overrides have had %d names with a star, which is the limit: import this one instead", price.MaxGlobs)
+		return conflict("Price overrides have used %d model patterns, which is the limit. Import this pattern in a price map instead.", price.MaxGlobs)
 	}
 	return nil
 }
@@ -129,7 +129,7 @@ func (t *txn) checkOverrides(r *PriceRevision) *Error {
 func (t *txn) applyDeletePriceOverride(c DeletePriceOverride) *Error {
 	before := t.s.revisions.latestOverride(c.Model)
 	if before == nil || before.Override == nil {
-		return notFound("model %q has no price override", c.Model)
+		return notFound("The model %q has no price override.", c.Model)
 	}
 	return t.revise(&PriceRevision{EffectiveAt: t.s.now, Model: c.Model}, actionOverrideDelete, c.Model, before)
 }
@@ -152,7 +152,7 @@ func (t *txn) applyPutPriceCatalog(c PutPriceCatalog) *Error {
 			return priceError(err)
 		}
 		if r.Catalog.Models = len(entries); len(entries) == 0 {
-			return invalid("catalog", "has no models")
+			return invalid("catalog", "The price catalog has no models.")
 		}
 	}
 	if err := t.revise(&r, actionCatalogPut, "builtin", before); err != nil {
@@ -166,7 +166,7 @@ func (t *txn) applyPutPriceCatalog(c PutPriceCatalog) *Error {
 func (t *txn) revise(r *PriceRevision, action, target string, before *PriceRevision) *Error {
 	n := len(t.s.revisions)
 	if n >= MaxPriceRevisions {
-		err := conflict("overrides and catalog were changed %d times, which is the limit: import prices instead", n)
+		err := conflict("Price overrides and the catalog have been changed %d times, which is the limit. Import a price map instead.", n)
 		err.Numbers = map[string]int64{"limit": MaxPriceRevisions, "have": int64(n)}
 		return err
 	}

@@ -75,11 +75,11 @@ func (t *txn) applyPutPriceSetting(c PutPriceSetting) *Error {
 	revisions, r := t.s.revisions, PriceRevision{EffectiveAt: t.s.now, Setting: &c}
 	switch {
 	case (c.Discount == nil) == (c.RefreshURL == nil):
-		return invalid("setting", "must be either a discount or an address")
+		return invalid("setting", "A price setting needs either a discount or a refresh URL. Send exactly one.")
 	case c.Discount != nil:
 		return t.putDiscount(&r)
 	case len(*c.RefreshURL) > MaxRefreshURLBytes:
-		return invalid("url", "has more than %d bytes", MaxRefreshURLBytes)
+		return invalid("url", "The URL is too long. Shorten it to at most %d bytes.", MaxRefreshURLBytes)
 	case *c.RefreshURL == revisions.refreshURL() && !c.Now:
 		return nil
 	}
@@ -94,13 +94,13 @@ func (t *txn) putDiscount(r *PriceRevision) *Error {
 	action, exists := actionDiscountPut, slices.ContainsFunc(all, func(o price.Discount) bool { return o.Name == d.Name })
 	switch ends := d.Percent.Coef == 0; {
 	case ends && !exists:
-		return notFound("there is no discount %q", d.Name)
+		return notFound("There is no discount %q.", d.Name)
 	case ends:
 		action = actionDiscountDelete
 	case slices.Contains(all, d):
 		return nil
 	case !exists && len(all) >= MaxDiscounts:
-		return conflict("there are %d discounts, which is the limit: use patterns such as anthropic/claude-opus-*", MaxDiscounts)
+		return conflict("There are %d discounts, which is the limit. Combine some with a pattern such as anthropic/claude-opus-*.", MaxDiscounts)
 	}
 	return t.revise(r, action, d.Name, t.s.revisions.latestSetting(*r.Setting))
 }

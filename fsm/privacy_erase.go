@@ -195,7 +195,7 @@ func (s *state) planErasure(store reader, c Erase) (*Erasure, *Error) {
 	subject, value, _ := strings.Cut(c.Subject, ":")
 	for _, err := range []error{CheckSubjectName(subject), CheckSubjectValue([]byte(value))} {
 		if err != nil {
-			return nil, invalid("subject", "%v, as in end_user:u-17 or member:ada@example.com", err)
+			return nil, invalid("subject", "%s Name the person as in end_user:u-17 or member:ada@example.com.", err)
 		}
 	}
 	x := &Erasure{Account: tn.ID, Subject: subject, Value: normalValue(subject, value), s: s, store: store, renamed: map[string]bool{}}
@@ -230,7 +230,7 @@ func (s *state) planErasure(store reader, c Erase) (*Erasure, *Error) {
 }
 
 // ErrCallsUnderWay refuses an erasure, because the events of those calls would bring the name back.
-var ErrCallsUnderWay = conflict("the person has open reservations; stop their calls, wait until those are settled or have expired, and erase again")
+var ErrCallsUnderWay = conflict("This person still has calls in progress. Stop their calls, wait until those have finished or expired, and retry.")
 
 func (x *Erasure) planBudgets(tn *tenant, value string) *Error {
 	held, pair := x.s.heldAssignments(), x.Subject+":"+value
@@ -264,7 +264,7 @@ func (x *Erasure) planBudgets(tn *tenant, value string) *Error {
 func (x *Erasure) planEntities(tn *tenant) {
 	tn.walk(tn.ID, func(e *Entity, _ int) bool {
 		if x.Is(e.ID) || x.Mentions(e.ID) {
-			x.Keep("entity %s: an id never changes, and ledger lines have it", e.ID)
+			x.Keep("the ID %s of a team, customer or key: IDs never change, and ledger lines have it", e.ID)
 		}
 		next, changed := *e, false
 		if next.Name = x.Redact(e.Name); x.renamed[e.ID] {
@@ -419,7 +419,7 @@ func (t *txn) forgetRefusals(x *Erasure) {
 			continue
 		}
 		*r = *r.withoutWords()
-		r.Message = "the request was refused; send it again to learn why"
+		r.Message = "The request was refused. Send it again to see why."
 		stored, err := encodeValue(r)
 		t.fail(err)
 		t.fail(t.tail.batch.Set(memoryKey(uint16(r.Seq%memorySize)), stored, nil))

@@ -93,10 +93,10 @@ func (x *Erasure) findInCreditGrants() {
 		return true, nil
 	})
 	if x.err = cmp.Or(x.err, err); grants > 0 {
-		x.Keep("credit grants with the name in their id or reason: %d", grants)
+		x.Keep("credit grants with the name in their ID or reason: %d", grants)
 	}
 	if debits > 0 {
-		x.Keep("credit debits with the name in their id or reason: %d", debits)
+		x.Keep("credit debits with the name in their ID or reason: %d", debits)
 	}
 }
 

@@ -88,12 +88,12 @@ func (c *Pseudonymize) check(f *faults) {
 		return
 	}
 	if len(c.Subjects) > MaxPseudonymized {
-		f.add("pseudonymize", "has %d subjects; keep at most %d", len(c.Subjects), MaxPseudonymized)
+		f.add("pseudonymize", "The list of subjects to pseudonymize has %d entries. Keep at most %d.", len(c.Subjects), MaxPseudonymized)
 		return
 	}
 	for i, name := range c.Subjects {
 		if err := CheckSubjectName(name); err != nil {
-			f.add(item("pseudonymize", i), "%v, such as member or end_user", err)
+			f.add(item("pseudonymize", i), "%s Use a name such as member or end_user.", err)
 		}
 	}
 }

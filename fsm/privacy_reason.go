@@ -97,7 +97,7 @@ func (m *Machine) findInReasons(ctx context.Context, x *Erasure) error {
 		return nil
 	})
 	if found > 0 {
-		x.Keep("ledger lines of corrections, refunds and manual entries with the name in their id or reason: %d", found)
+		x.Keep("ledger lines of corrections, refunds and manual entries with the name in their ID or reason: %d", found)
 	}
 	if err != nil || len(seqs) > maxReasonsSearched {
 		x.Keep("any reasons with the name in the corrections that were not searched; search an export of the ledger")

@@ -144,31 +144,31 @@ func (t *txn) checkInvoice(s *InvoiceSettings) *Error {
 	checkParty(&f, "seller", &s.Seller)
 	checkParty(&f, "buyer", &s.Buyer)
 	if len(s.TaxNote) > MaxTaxNoteBytes {
-		f.add("tax_note", "is %d bytes long; shorten it to at most %d", len(s.TaxNote), MaxTaxNoteBytes)
+		f.add("tax_note", "The tax note has %d bytes. Shorten it to at most %d.", len(s.TaxNote), MaxTaxNoteBytes)
 	}
 	f.check("tax_note", textFault("tax note", s.TaxNote))
 	if len(s.Currency) != 3 || strings.Trim(s.Currency, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != "" {
-		f.add("currency", "is %q; use the three capital letters of ISO 4217, as USD", s.Currency)
+		f.add("currency", "%q is not a currency code. Use three capital letters, such as USD.", s.Currency)
 	}
 	if t.capability(s.Capability) == nil {
-		f.add("capability", "is %q, which is no capability that is defined", s.Capability)
+		f.add("capability", "There is no metric %q. Choose the metric that invoices bill.", s.Capability)
 	}
 	if s.DueDays < 0 || s.DueDays > MaxDueDays {
-		f.add("due_days", "is %d; use 0 to %d", s.DueDays, MaxDueDays)
+		f.add("due_days", "The number of days until an invoice is due must be from 0 to %[2]d.", s.DueDays, MaxDueDays)
 	}
 	n := &s.Numbers
 	f.check("numbers.prefix", textFault("prefix of invoice numbers", n.Prefix))
 	if len(n.Prefix) > MaxNumberBytes-20 { // a uint64 has at most 20 digits
-		f.add("numbers.prefix", "is %d bytes long; shorten it to at most %d", len(n.Prefix), MaxNumberBytes-20)
+		f.add("numbers.prefix", "The invoice number prefix has %d bytes. Shorten it to at most %d.", len(n.Prefix), MaxNumberBytes-20)
 	}
 	if n.Digits < 0 || n.Digits > MaxNumberDigits {
-		f.add("numbers.digits", "is %d; use 0 to %d", n.Digits, MaxNumberDigits)
+		f.add("numbers.digits", "The number of digits in an invoice number must be from 0 to %[2]d.", n.Digits, MaxNumberDigits)
 	}
 	if n.Next > 1<<53 { // JSON readers are exact for whole numbers up to there
-		f.add("numbers.next", "is %d; use 1 to %d", n.Next, uint64(1<<53))
+		f.add("numbers.next", "The next invoice number must be from 1 to %[2]d.", n.Next, uint64(1<<53))
 	}
 	if s.CloseLagMS < 0 || s.CloseLagMS > MaxCloseLag.Milliseconds() {
-		f.add("close_lag_hours", "is %d; use 0 to %d", s.CloseLagMS/hourMS, int64(MaxCloseLag/time.Hour))
+		f.add("close_lag_hours", "The wait before a month can be finalized must be from 0 to %[2]d hours.", s.CloseLagMS/hourMS, int64(MaxCloseLag/time.Hour))
 	}
 	t.checkLayout(&f, "layout", s.Layout)
 	checkRates(&f, s)
@@ -181,11 +181,11 @@ func (t *txn) checkLayout(f *faults, field string, y StatementLayout) {
 	}
 	switch {
 	case y.EntityType != "" && y.EntityType != TypeAccount && t.s.types[y.EntityType] == nil:
-		f.add(below(field, "entity_type"), "is %q, which is no entity type that is defined", y.EntityType)
+		f.add(below(field, "entity_type"), "There is no entity type %q. Choose one such as team or project.", y.EntityType)
 	case y.EntityType != "" && y.Depth != 0:
-		f.add(below(field, "depth"), "does not go with entity_type; give one of them")
+		f.add(below(field, "depth"), "A statement's rows go by entity type or by depth. Choose only one of them.")
 	case y.Depth < 0 || y.Depth >= MaxDepth:
-		f.add(below(field, "depth"), "is %d; use 0 to %d", y.Depth, MaxDepth-1)
+		f.add(below(field, "depth"), "The depth of a statement's rows must be from 0 to %[2]d.", y.Depth, MaxDepth-1)
 	}
 }
 
@@ -194,11 +194,11 @@ func checkParty(f *faults, field string, p *Party) {
 	f.name(below(field, "tax_id"), "tax ID", p.TaxID)
 	f.name(below(field, "contact"), "contact", p.Contact)
 	if len(p.Address) > MaxAddressLines {
-		f.add(below(field, "address"), "has %d lines; use at most %d", len(p.Address), MaxAddressLines)
+		f.add(below(field, "address"), "The address has %d lines. Use at most %d.", len(p.Address), MaxAddressLines)
 		return
 	}
 	for i, line := range p.Address {
-		f.name(item(below(field, "address"), i), "address's line", line)
+		f.name(item(below(field, "address"), i), "address line", line)
 	}
 }
 
@@ -269,7 +269,7 @@ func (t *txn) taken(account, number string) (found bool) {
 func (t *txn) number(account, asked string, s *InvoiceSettings) (string, *Error) {
 	if asked != "" {
 		if t.taken(account, asked) {
-			return "", conflict("invoice number %q is another statement's", asked)
+			return "", conflict("Another statement already has the invoice number %q. Choose another number.", asked)
 		}
 		return asked, nil
 	}

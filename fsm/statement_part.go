@@ -106,11 +106,11 @@ func (t *txn) applyPutBuyer(c PutBuyer) *Error {
 	var f faults
 	switch e := tn.entities[id]; {
 	case e == nil:
-		return notFound("account %q has no entity %q", tn.ID, id)
+		return notFound("There is no team or customer %[2]q.", tn.ID, id)
 	case id == tn.ID:
-		f.add("id", "is the account, whose buyer is in its invoice settings; name an entity below it")
+		f.add("id", "The account's own billing details are in its invoice settings. Change them there, or choose a team or customer.")
 	case e.Type == TypeKey:
-		f.add("id", "is an API key, which is not billed; name an entity above it")
+		f.add("id", "A key is not billed, so it cannot have billing details. Choose its team or customer.")
 	}
 	if checkParty(&f, "", &party); f.err() != nil {
 		return f.err()
@@ -130,7 +130,7 @@ func (t *txn) applyPutBuyer(c PutBuyer) *Error {
 	case before == nil && after == nil:
 		return nil
 	case len(settings.Buyers) > MaxBuyers:
-		return conflict("account %q has %d entities with a buyer, which is as many as it can have; clear one first", tn.ID, MaxBuyers)
+		return conflict("%d teams or customers have their own billing details, which is the limit. Clear those of one first.", MaxBuyers)
 	}
 	t.put(invoiceKey(tn.ID), &settings)
 	t.audit(actionBuyerPut, tn.ID, id, before, after)

@@ -65,16 +65,16 @@ type Payable struct {
 
 func checkRates(f *faults, s *InvoiceSettings) {
 	if s.ExchangeRate < 0 || s.ExchangeRate > MaxExchangeRate {
-		f.add("exchange_rate", "is out of range; use at most %d", MaxExchangeRate/WholeRate)
+		f.add("exchange_rate", "The exchange rate must be more than 0 and at most %d.", MaxExchangeRate/WholeRate)
 	}
 	if t := s.Tax; t != nil {
 		f.name("tax.name", "tax's name", t.Name)
 		if t.Rate < 0 || t.Rate > WholeRate {
-			f.add("tax.percent", "is out of range; use 0 to 100")
+			f.add("tax.percent", "The tax rate must be from 0 to 100 percent.")
 		}
 	}
 	if len(s.Markups) > MaxMarkups {
-		f.add("markups", "has %d rules; use at most %d", len(s.Markups), MaxMarkups)
+		f.add("markups", "There are %d markups. Keep at most %d.", len(s.Markups), MaxMarkups)
 		return
 	}
 	seen := map[Markup]int{}
@@ -83,11 +83,11 @@ func checkRates(f *faults, s *InvoiceSettings) {
 		f.name(below(field, "entity"), "team or customer", m.Entity)
 		f.name(below(field, "model"), "model", m.Model)
 		if m.Rate < -WholeRate || m.Rate > MaxMarkup {
-			f.add(below(field, "percent"), "is out of range; use -100 to %d", MaxMarkup/WholeRate*100)
+			f.add(below(field, "percent"), "A markup must be from -100 to %d percent.", MaxMarkup/WholeRate*100)
 		}
 		m.Rate = 0
 		if j, twice := seen[m]; twice {
-			f.add(field, "has the entity and the model of markups[%d]; keep one of them", j)
+			f.add(field, "Markup %[2]d is already for the same team or customer and model. Keep only one of them.", j, j+1)
 		}
 		seen[m] = i
 	}
@@ -168,7 +168,7 @@ func (s *Statement) Price() error {
 	}
 	if !fits || !markup.IsInt64() || !lines.IsInt64() || !new(big.Int).Add(net, tax).IsInt64() {
 		if p.ExchangeRate > WholeRate {
-			return conflict("the amount in %s is beyond the largest integer; check the exchange rate, or invoice in another currency", s.Invoice.Currency)
+			return conflict("The amount in %s is too large for an invoice. Check the exchange rate, or invoice in another currency.", s.Invoice.Currency)
 		}
 		return SumTooLarge(s.Invoice.Capability)
 	}

@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/bursar-dev/bursar/internal/message"
+
 // StatementQuery asks for a draft of a statement. Give Month, or From and To, or nothing: then it
 // is the month to be finalized next.
 type StatementQuery struct {
@@ -47,7 +49,7 @@ func (m *Machine) ListStatements(account, after string, limit int) (items []Stat
 	if after != "" {
 		from, err := m.monthOf(account, after)
 		if err != nil {
-			return nil, "", invalid("after", "is not a cursor of this list")
+			return nil, "", invalid("after", "The cursor is not from this list. Pass the \"next\" value of the previous page.")
 		}
 		upper = statementKey(account, from)
 	}
@@ -73,14 +75,14 @@ func (m *Machine) Statement(account, id string) (*Statement, error) {
 	s := new(Statement)
 	from, err := m.monthOf(account, id)
 	if err != nil {
-		return nil, notFound("account %q has no statement %q; ids are months, as 2026-10", account, id)
+		return nil, notFound("There is no statement %q. A statement's ID is its month, such as 2026-10.", id)
 	}
 	ok, err := m.get(statementKey(account, from), &s.StatementHead)
 	if ok && err == nil {
 		ok, err = m.get(statementRowsKey(account, from), &s.StatementRows)
 	}
 	if err == nil && !ok {
-		return nil, notFound("account %q has no statement %q", account, id)
+		return nil, notFound("There is no finalized statement for %s.", message.Month(id))
 	}
 	return s, err
 }

@@ -70,7 +70,7 @@ func (s *State) importStep(v fsm.ModuleView, x *ImportStep) (fsm.Plan, *fsm.Erro
 		return fsm.Plan{}, err
 	}
 	if s.Bill(name).Step != x.After {
-		return fsm.Plan{}, conflict("another import of %s has run meanwhile; import this file again", name.ID)
+		return fsm.Plan{}, conflict("Another import into the report %q ran at the same time. Import this file again.", name.ID)
 	}
 	return fsm.Plan{Account: name.Account, Bookings: x.Lines, Do: func(t *fsm.Txn) {
 		next.ImportedAt = t.Now()
@@ -98,15 +98,15 @@ func (s *State) CheckImport(v fsm.ModuleView, b *Bill, logins map[string]string)
 	}
 	switch {
 	case v.Account(account) == nil:
-		return &fsm.Error{Code: fsm.CodeNotFound, Message: "there is no account " + account}
+		return fsm.Refusal(fsm.CodeNotFound, "There is no account %q.", account)
 	case s.reports[b.Name] != nil:
-		return conflict("cost report %s is compared with calls that the ledger has, so it would count twice", b.Name.ID)
+		return conflict("The cost report %q is compared with calls that are already in the ledger, so this bill would count twice. If it is for other spend, choose another report name.", b.Name.ID)
 	case old != nil && old.Vendor != b.Vendor:
-		return conflict("report %s has the files of %s; choose another report for %s", b.Name.ID, old.Vendor, b.Vendor)
+		return conflict("The report %q holds bills from %s. Choose another report name for %s.", b.Name.ID, old.Vendor, b.Vendor)
 	case old == nil && len(s.Bills(account)) >= MaxBills:
-		return conflict("the account books %d reports, the most that it can; use one report for all months of a bill", MaxBills)
+		return conflict("The account has %d reports of imported bills, which is the limit. Use one report for all months of a bill.", MaxBills)
 	case count > MaxLogins:
-		f.Add("logins", "would be %d, and an account keeps %d; forget some by giving them no email", count, MaxLogins)
+		f.Add("logins", "The account would have %d vendor logins, and the limit is %d. Remove some by leaving their email empty.", count, MaxLogins)
 	}
 	return f.Err()
 }

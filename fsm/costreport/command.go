@@ -2,7 +2,6 @@ package costreport
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -58,7 +57,7 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 	old := s.reports[*name]
 	switch {
 	case old == nil:
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeNotFound, Message: "there is no cost report " + name.ID}
+		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no cost report %q.", name.ID)
 	case c.Record != nil:
 		return s.record(v, *old, c.Record)
 	case c.Request != nil:
@@ -83,12 +82,12 @@ func (s *State) store(t *fsm.Txn, r *Report) {
 
 func (s *State) put(v fsm.ModuleView, x Settings) (fsm.Plan, *fsm.Error) {
 	if x.Account != "" && v.Account(x.Account) == nil {
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeNotFound, Message: "there is no account " + x.Account}
+		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no account %q to add the cost report to.", x.Account)
 	}
 	var f fsm.Faults
-	f.ID("id", "ID", x.ID)
+	f.ID("id", "cost report's ID", x.ID)
 	if s.bills[Name{x.Account, x.ID}] != nil {
-		f.Add("id", "is that of a report whose files are booked; choose another")
+		f.Add("id", "A report of imported bills already has this ID. Choose another ID.")
 	}
 	for _, id := range x.Providers {
 		f.ID("providers", "provider's ID", id)
@@ -101,17 +100,15 @@ func (s *State) put(v fsm.ModuleView, x Settings) (fsm.Plan, *fsm.Error) {
 	if old != nil {
 		next = *old
 	} else if len(s.Reports(x.Account)) >= MaxReports {
-		return fsm.Plan{}, &fsm.Error{
-			Code: fsm.CodeConflict, Message: fmt.Sprintf("there are %d cost reports already; delete one first", MaxReports),
-			Numbers: map[string]int64{"limit": MaxReports},
-		}
+		refusal := conflict("There are %d cost reports, which is the limit. Delete one first.", MaxReports)
+		return fsm.Plan{}, refusal.WithNumbers(map[string]int64{"limit": MaxReports})
 	}
 	switch {
 	case len(x.Sealed) > 0:
 	case old == nil:
-		f.Add("admin_key", "is required")
+		f.Add("admin_key", "The admin key is missing. Enter the provider's admin key.")
 	case x.Kind != old.Settings.Kind || x.BaseURL != old.Settings.BaseURL:
-		f.Add("admin_key", "is required: the stored one is not sent to another URL or kind")
+		f.Add("admin_key", "The stored admin key is never sent to another URL or provider. Enter the admin key again.")
 	default:
 		x.Sealed = old.Settings.Sealed
 	}
@@ -136,7 +133,7 @@ func (r *Report) document() any {
 
 func (s *State) record(v fsm.ModuleView, r Report, result *Result) (fsm.Plan, *fsm.Error) {
 	if result.Revision != r.Revision {
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeConflict, Message: "the cost report has changed during the run"}
+		return fsm.Plan{}, conflict("The cost report was changed during the run. Run it again.")
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		run := &result.Run

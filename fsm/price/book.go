@@ -2,11 +2,11 @@ package price
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
 
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -130,7 +130,7 @@ func NewBook(entries []Entry) (*Book, error) { return NewLayer(Imported, entries
 func NewLayer(kind Layer, entries []Entry) (*Book, error) {
 	var faults Faults
 	if len(entries) > MaxModels {
-		return nil, Faults{{Message: fmt.Sprintf("has %d models, at most %d are allowed", len(entries), MaxModels)}}
+		return nil, Faults{{Message: message.New("It has %d models, and the limit is %d. Remove some.", len(entries), MaxModels)}}
 	}
 	b := &layer{
 		models: make([]Model, len(entries)), names: make(map[string]*Model, 2*len(entries)),
@@ -149,18 +149,18 @@ func NewLayer(kind Layer, entries []Entry) (*Book, error) {
 		if strings.Contains(e.Name, "*") {
 			b.globs = append(b.globs, m)
 		} else if b.names[e.Name] != nil {
-			faults.add(e.Name, "", "stands in the map twice")
+			faults.add(e.Name, "", "It is in the price map twice. Keep only one entry.")
 		} else {
 			b.names[e.Name] = m
 		}
 	}
 	if len(b.globs) > MaxGlobs {
-		faults.add(b.globs[MaxGlobs].Name, "", "is one of %d names with a star, at most %d are allowed", len(b.globs), MaxGlobs)
+		faults.add(b.globs[MaxGlobs].Name, "", "It is one of %d names with a star, and the limit is %d. Remove some.", len(b.globs), MaxGlobs)
 	}
 	for i := range entries {
 		for _, alias := range entries[i].Aliases {
 			if other := b.names[alias]; other != nil {
-				faults.add(entries[i].Name, "aliases", "%q is a name of model %q already", alias, other.Name)
+				faults.add(entries[i].Name, "aliases", "The alias %q is already a name of the model %q. Remove it.", alias, other.Name)
 				continue
 			}
 			b.names[alias] = &b.models[i]

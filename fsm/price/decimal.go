@@ -1,11 +1,11 @@
 package price
 
 import (
-	"errors"
-	"fmt"
 	"math/bits"
 	"strconv"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Bounds of a price. They keep every sum within 256 bits.
@@ -23,14 +23,14 @@ type Decimal struct {
 }
 
 // errNumber is returned for a text that is not a number.
-var errNumber = errors.New("must be a decimal number such as 0.0000025 or 2.5e-06")
+var errNumber = message.New("A price must be a decimal number, such as 0.0000025 or 2.5e-06.")
 
 // ParseDecimal reads a decimal number exactly, in the forms that JSON has: digits with an optional
 // fraction and an optional exponent. It returns an error for a number that is negative, greater
 // than a million, or has more than 18 significant digits or 30 decimal places.
 func ParseDecimal(text string) (Decimal, error) {
 	if strings.HasPrefix(text, "-") {
-		return Decimal{}, errors.New("must not be negative")
+		return Decimal{}, message.New("A price cannot be negative.")
 	}
 	mantissa, exponent, hasExponent := cutExponent(text)
 	whole, fraction, hasPoint := strings.Cut(mantissa, ".")
@@ -52,11 +52,11 @@ func ParseDecimal(text string) (Decimal, error) {
 	case trimmed == "":
 		return Decimal{}, nil
 	case len(trimmed) > maxDigits:
-		return Decimal{}, fmt.Errorf("has more than %d significant digits", maxDigits)
+		return Decimal{}, message.New("A price can have at most %d significant digits.", maxDigits)
 	case scale > maxScale:
-		return Decimal{}, fmt.Errorf("has more than %d decimal places", maxScale)
+		return Decimal{}, message.New("A price can have at most %d decimal places.", maxScale)
 	case len(trimmed)-scale > maxDigits:
-		return Decimal{}, fmt.Errorf("is more than %d USD for one unit", maxPrice)
+		return Decimal{}, message.New("A price can be at most %d dollars for one unit.", maxPrice)
 	}
 	for ; scale < 0; scale++ {
 		trimmed += "0"
@@ -67,7 +67,7 @@ func ParseDecimal(text string) (Decimal, error) {
 	}
 	d := Decimal{Coef: coef, Scale: uint8(scale)}
 	if !d.valid() {
-		return Decimal{}, fmt.Errorf("is more than %d USD for one unit", maxPrice)
+		return Decimal{}, message.New("A price can be at most %d dollars for one unit.", maxPrice)
 	}
 	return d, nil
 }
@@ -91,7 +91,7 @@ func parseExponent(text string) (int, error) {
 		return 0, errNumber
 	}
 	if digits = strings.TrimLeft(digits, "0"); len(digits) > 2 {
-		return 0, errors.New("has an exponent of more than two digits")
+		return 0, message.New("A price's exponent can have at most two digits.")
 	}
 	n, _ := strconv.Atoi("0" + digits)
 	return sign * n, nil
@@ -137,7 +137,7 @@ func (d Decimal) Append(dst []byte) []byte {
 // maxFactor bounds the factor of a call.
 const maxFactor = 1_000
 
-var errFactor = errors.New(`must be a decimal number above 0 and at most 1000, with at most 9 decimal places, such as "0.85"`)
+var errFactor = message.New("The price factor must be more than 0 and at most 1000, with at most 9 decimal places, such as \"0.85\".")
 
 // ParseFactor reads the factor of a call: digits with an optional fraction. It allocates nothing.
 func ParseFactor[T Text](text T) (Decimal, error) {

@@ -2,10 +2,10 @@ package price
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -22,7 +22,7 @@ const percentPlaces = 4
 func ParsePercent(text string) (Decimal, error) {
 	d, err := ParseDecimal(text)
 	if err != nil || d.Coef == 0 || !isPercent(d) {
-		return Decimal{}, errors.New("must be above 0 and below 100, with at most 4 decimals, such as 12.5")
+		return Decimal{}, message.New("The discount must be more than 0 and less than 100 percent, with at most 4 decimal places, such as 12.5.")
 	}
 	return d, nil
 }
@@ -33,10 +33,10 @@ func isPercent(d Decimal) bool { return d.Scale <= percentPlaces && d.Coef < 100
 func (d Discount) Check() error {
 	seller, model, hasModel := strings.Cut(d.Name, "/")
 	switch {
-	case nameProblem(d.Name) != "", d.Name != modelname.Fold(d.Name), seller == "", strings.Contains(seller, "*"), hasModel && model == "":
-		return errors.New("must be a seller such as anthropic, or a seller's models such as anthropic/claude-opus-*")
+	case nameProblem(d.Name) != nil, d.Name != modelname.Fold(d.Name), seller == "", strings.Contains(seller, "*"), hasModel && model == "":
+		return message.New("A discount must name a provider, such as anthropic, or some of its models, such as anthropic/claude-opus-*.")
 	case !isPercent(d.Percent):
-		return errors.New("has a percentage that is out of range")
+		return message.New("The discount must be less than 100 percent, with at most 4 decimal places.")
 	}
 	return nil
 }

@@ -1,9 +1,10 @@
 package price
 
 import (
-	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Price is one price of a model.
@@ -49,21 +50,21 @@ func (e *Entry) Equal(o *Entry) bool {
 
 // check adds the errors of one entry by itself.
 func (e *Entry) check(f *Faults) {
-	if problem := nameProblem(e.Name); problem != "" {
+	if problem := nameProblem(e.Name); problem != nil {
 		f.add(e.Name, "", "%s", problem)
 	}
 	if len(e.Aliases) > MaxAliases {
-		f.add(e.Name, "aliases", "has %d names, at most %d are allowed", len(e.Aliases), MaxAliases)
+		f.add(e.Name, "aliases", "It has %d aliases. Keep at most %d.", len(e.Aliases), MaxAliases)
 	}
 	for _, a := range e.Aliases {
-		if problem := nameProblem(a); problem != "" {
-			f.add(e.Name, "aliases", "a name %s", problem)
+		if problem := nameProblem(a); problem != nil {
+			f.add(e.Name, "aliases", "One of its aliases is wrong. %s", problem)
 		} else if strings.Contains(a, "*") {
-			f.add(e.Name, "aliases", "%q has a star: only the name of an entry may have one", a)
+			f.add(e.Name, "aliases", "The alias %q has a star, which only a model's own name may have. Write the alias in full.", a)
 		}
 	}
 	if len(e.Provider) > MaxNameBytes {
-		f.add(e.Name, "litellm_provider", "has %d bytes, at most %d are allowed", len(e.Provider), MaxNameBytes)
+		f.add(e.Name, "litellm_provider", "The provider's name has %d bytes. Shorten it to at most %d.", len(e.Provider), MaxNameBytes)
 	}
 	e.checkPrices(f)
 	e.checkExtended(f)
@@ -72,47 +73,47 @@ func (e *Entry) check(f *Faults) {
 
 func (e *Entry) checkPrices(f *Faults) {
 	if len(e.Prices) > maxPrices {
-		f.add(e.Name, "", "has %d prices, at most %d are allowed", len(e.Prices), maxPrices)
+		f.add(e.Name, "", "It has %d prices. Keep at most %d.", len(e.Prices), maxPrices)
 	}
 	for i, p := range e.Prices {
 		switch {
 		case !p.Field.valid():
-			f.add(e.Name, "", "has a price in an unknown field")
+			f.add(e.Name, "", "One of its prices is in an unknown field. Remove that price.")
 		case i > 0 && e.Prices[i-1].Field >= p.Field:
-			f.add(e.Name, p.Field.String(), "is given twice, or out of order")
+			f.add(e.Name, p.Field.String(), "The price is given twice or out of order. List each price once, in order.")
 		case !p.Value.valid():
-			f.add(e.Name, p.Field.String(), "is out of range")
+			f.add(e.Name, p.Field.String(), "The price is too large or has too many digits. Correct it.")
 		}
 	}
 }
 
 func (e *Entry) checkExtended(f *Faults) {
 	if e.OffPeak != nil && !e.OffPeak.valid() {
-		f.add(e.Name, fieldOffPeak, "has hours or prices that are out of range or out of order")
+		f.add(e.Name, fieldOffPeak, "The off-peak hours or prices are out of range or out of order. Correct them.")
 	}
-	if problem := nameProblem(e.AliasOf); e.AliasOf != "" && problem != "" {
+	if problem := nameProblem(e.AliasOf); e.AliasOf != "" && problem != nil {
 		f.add(e.Name, fieldAliasOf, "%s", problem)
 	}
 	if e.SearchUnit != "" && e.SearchUnit != perQuery && e.SearchUnit != perPrompt {
-		f.add(e.Name, fieldSearchUnit, "must be %s or %s", perQuery, perPrompt)
+		f.add(e.Name, fieldSearchUnit, "The billing unit of searches must be %s or %s.", perQuery, perPrompt)
 	}
 	if len(e.Gaps) > maxGaps || slices.ContainsFunc(e.Gaps, func(key string) bool { return key != markText(key) }) {
-		f.add(e.Name, fieldGaps, "must be at most %d names of keys", maxGaps)
+		f.add(e.Name, fieldGaps, "The list of unimplemented keys must have at most %d valid key names.", maxGaps)
 	}
 }
 
-// nameProblem returns what is wrong with a model's name, or "".
-func nameProblem(name string) string {
+// nameProblem returns what is wrong with a model's name, or nil.
+func nameProblem(name string) *message.Text {
 	if name == "" {
-		return "is empty: a model's name has 1 to 256 bytes"
+		return message.New("A model's name cannot be empty. Enter 1 to 256 bytes.")
 	}
 	if len(name) > MaxNameBytes {
-		return fmt.Sprintf("has %d bytes: a model's name has 1 to %d", len(name), MaxNameBytes)
+		return message.New("A model's name has %d bytes. Shorten it to at most %d.", len(name), MaxNameBytes)
 	}
 	for i := range len(name) {
 		if name[i] < ' ' || name[i] == 0x7f {
-			return "has a control character"
+			return message.New("A model's name cannot contain a control character. Remove it.")
 		}
 	}
-	return ""
+	return nil
 }

@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/bursar-dev/bursar/internal/jsonescape"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // MaxMapBytes bounds the text of a price map.
@@ -17,15 +17,15 @@ const MaxMapBytes = 32 << 20
 // Document returns the text of a price map, if it is one JSON object in UTF-8. The error is of type Faults.
 func Document(data []byte) ([]byte, error) {
 	fault := func(at int, format string, args ...any) ([]byte, error) {
-		return nil, Faults{{Line: lineAt(data, at), Syntax: true, Message: fmt.Sprintf(format, args...)}}
+		return nil, Faults{{Line: lineAt(data, at), Syntax: true, Message: message.New(format, args...)}}
 	}
 	if len(data) > MaxMapBytes {
-		return nil, Faults{{Message: fmt.Sprintf("has more than %d MiB: split it and merge the pieces", MaxMapBytes>>20)}}
+		return nil, Faults{{Message: message.New("It is larger than %d MiB. Split it, and merge the pieces one by one.", MaxMapBytes>>20)}}
 	}
 	for at := 0; at < len(data); {
 		r, size := utf8.DecodeRune(data[at:])
 		if r == utf8.RuneError && size == 1 {
-			return fault(at, "is not valid UTF-8: save it in that encoding")
+			return fault(at, "It is not valid UTF-8. Save it in that encoding.")
 		}
 		at += size
 	}
@@ -35,15 +35,15 @@ func Document(data []byte) ([]byte, error) {
 			at = max(0, int(s.Offset)-1)
 		}
 		if strings.Contains(err.Error(), "after top-level value") {
-			return fault(at, "is followed by something else")
+			return fault(at, "More text follows the closing brace. Remove it.")
 		}
-		return fault(at, "is not valid JSON: %v", err)
+		return fault(at, "It is not valid JSON: %v.", err)
 	}
 	if rest := bytes.TrimSpace(data); rest[0] != '{' {
-		return fault(bytes.IndexByte(data, rest[0]), `must be an object of models, as {"gpt-4o": {"input_cost_per_token": 2.5e-06}}`)
+		return fault(bytes.IndexByte(data, rest[0]), "It must be an object of models, such as {\"gpt-4o\": {\"input_cost_per_token\": 2.5e-06}}.")
 	}
 	if !jsonescape.Whole(data) {
-		return nil, Faults{{Syntax: true, Message: "has an escape that is half of a surrogate pair"}}
+		return nil, Faults{{Syntax: true, Message: message.New("A Unicode escape in it is half of a surrogate pair. Complete or remove it.")}}
 	}
 	return data, nil
 }

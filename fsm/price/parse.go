@@ -9,6 +9,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // maxFaults bounds the faults that are reported for one map.
@@ -16,42 +18,49 @@ const maxFaults = 20
 
 // Fault is one error in a price map.
 type Fault struct {
-	Model   string // empty: the map as a whole
-	Field   string // empty: the model as a whole
-	Message string
-	Line    int  // of the text; 0: not known
-	Syntax  bool // the text is not a JSON object
+	Model   string        // empty: the map as a whole
+	Field   string        // empty: the model as a whole
+	Message *message.Text // what is wrong there; Text says where, too
+	Line    int           // of the text; 0: not known
+	Syntax  bool          // the text is not a JSON object
 }
 
-func (f Fault) String() string {
-	line := ""
+// where is the sentence that names the fault's model, field and line.
+func (f Fault) where() *message.Text {
+	onLine := ""
 	if f.Line > 0 {
-		line = fmt.Sprintf("line %d: ", f.Line)
+		onLine = fmt.Sprintf(" on line %d", f.Line)
 	}
 	switch {
 	case f.Model == "":
-		return line + "the price map " + f.Message
+		return message.New("The price map has an error%s.", onLine)
 	case f.Field == "":
-		return line + fmt.Sprintf("model %.300q %s", f.Model, f.Message)
+		return message.New("The model %.300q has an error%s.", f.Model, onLine)
 	}
-	return line + fmt.Sprintf("model %.300q, field %.100q %s", f.Model, f.Field, f.Message)
+	return message.New("The model %.300q has an error in %.100q%s.", f.Model, f.Field, onLine)
 }
 
-// Faults are the errors in a price map, at most 20.
+// Text says where the fault is, and what is wrong. Its format differs from that in Faults.Text, because its former
+// words have only the message.
+func (f Fault) Text() *message.Text { return message.New("%[2]v %[1]v", f.Message, f.where()) }
+
+// Faults are the errors in a price map, 1 to 20.
 type Faults []Fault
 
-// Error names each fault's model and field.
-func (f Faults) Error() string {
-	parts := make([]string, len(f))
-	for i := range f {
-		parts[i] = f[i].String()
+// Text has all faults, each with its model and field.
+func (f Faults) Text() *message.Text {
+	first := message.New("%v %v", f[0].where(), f[0].Message)
+	if len(f) == 1 {
+		return first
 	}
-	return strings.Join(parts, "; ")
+	return message.New("%[1]v %[2]v", first, f[1:].Text())
 }
+
+func (f Faults) Error() string { return f.Text().Error() }
 
 func (f *Faults) add(model, field, format string, args ...any) {
 	if len(*f) < maxFaults {
-		*f = append(*f, Fault{Model: model, Field: field, Message: fmt.Sprintf(format, args...)})
+		*f = append(*f, Fault{Model: model, Field: field, Message: message.New(format, args...)})
 	}
 }
 
@@ -101,7 +110,7 @@ func ParseMap(data []byte) (*Map, error) {
 		return nil, r.faults
 	}
 	if len(list) == 0 {
-		return nil, Faults{{Message: "has no models"}}
+		return nil, Faults{{Message: message.New("It has no models. Add at least one.")}}
 	}
 	if _, err := NewBook(list); err != nil {
 		faults, _ := errors.AsType[Faults](err)
@@ -126,15 +135,15 @@ func ParseEntry(name string, data []byte) (Entry, error) {
 	r := reader{data: data, ignored: map[string]int{}}
 	e := r.entry(name, value{text: data})
 	if field := nullTokenPrice(value{text: data}); field != "" {
-		r.faults.add(name, field, "is null, which is no price: give a number, which may be 0")
+		r.faults.add(name, field, "A price cannot be null. Give a number, which may be 0.")
 	}
 	for _, key := range slices.Sorted(maps.Keys(r.ignored)) {
 		if !KnownGap(key) {
-			r.faults.add(name, key, "is not a known price; the common ones are input_cost_per_token and output_cost_per_token")
+			r.faults.add(name, key, "Bursar knows no price of that name. The common ones are input_cost_per_token and output_cost_per_token.")
 		}
 	}
 	if len(r.faults) == 0 && !e.Priced() {
-		r.faults.add(name, "", "has no price: give one, such as input_cost_per_token, or %s", fieldAliasOf)
+		r.faults.add(name, "", "It has no price. Give one, such as input_cost_per_token, or name another model in %s.", fieldAliasOf)
 	}
 	if e.check(&r.faults); len(r.faults) > 0 {
 		return Entry{}, r.faults
@@ -158,9 +167,9 @@ type reader struct {
 	inSchedule bool // it reads one announced change
 }
 
-func (r *reader) fault(e *Entry, field string, v value, message string) {
+func (r *reader) fault(e *Entry, field string, v value, format string, args ...any) {
 	if len(r.faults) < maxFaults {
-		r.faults = append(r.faults, Fault{Model: e.Name, Field: field, Message: message, Line: lineAt(r.data, v.at)})
+		r.faults = append(r.faults, Fault{Model: e.Name, Field: field, Message: message.New(format, args...), Line: lineAt(r.data, v.at)})
 	}
 }
 
@@ -173,14 +182,14 @@ func (r *reader) object(e *Entry, outer string, v value, f func(e *Entry, name s
 		}
 		switch {
 		case seen[name]:
-			r.fault(e, name, member, "is given twice")
+			r.fault(e, name, member, "The field is given twice. Keep only one.")
 		case !member.null():
 			f(e, name, member)
 		}
 		seen[name] = true
 	})
 	if !ok {
-		r.fault(e, outer, v, "must be an object")
+		r.fault(e, outer, v, "The value must be a JSON object.")
 	}
 }
 
@@ -247,7 +256,7 @@ func (e *Entry) searchesByPrompt() bool {
 func (r *reader) field(e *Entry, name string, v value) {
 	into := func(target any, want string) {
 		if json.Unmarshal(v.text, target) != nil {
-			r.fault(e, name, v, "must be "+want)
+			r.fault(e, name, v, "The value must be %s.", want)
 		}
 	}
 	switch name {
@@ -298,11 +307,11 @@ func (r *reader) price(e *Entry, name string, v value) {
 	d, err := ParseDecimal(string(v.text))
 	switch {
 	case !v.number():
-		r.fault(e, name, v, "must be a number")
+		r.fault(e, name, v, "The price must be a number, without quotes.")
 	case err != nil:
-		r.fault(e, name, v, err.Error())
+		r.fault(e, name, v, "%s", err)
 	case f.base().multiplier() && d.Coef == 0:
-		r.fault(e, name, v, "is a multiplier and must be more than 0")
+		r.fault(e, name, v, "A multiplier must be more than 0.")
 	default:
 		e.Prices = append(e.Prices, Price{Field: f, Value: d})
 	}

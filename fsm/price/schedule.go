@@ -68,13 +68,13 @@ func (e *Entry) lastChange() int64 {
 
 func (e *Entry) checkSchedule(f *Faults) {
 	if len(e.Schedule) > maxChanges {
-		f.add(e.Name, fieldSchedule, "has %d changes, at most %d are allowed: leave out the oldest", len(e.Schedule), maxChanges)
+		f.add(e.Name, fieldSchedule, "The schedule has %d price changes, and the limit is %d. Remove the oldest.", len(e.Schedule), maxChanges)
 		return
 	}
 	var previous int64
 	for _, c := range e.Schedule {
 		if c.At <= previous {
-			f.add(e.Name, fieldSchedule, "has %s twice, or out of order: give each time one change", c.timestamp())
+			f.add(e.Name, fieldSchedule, "The price change at %s is listed twice or out of order. List each time once, the earliest first.", c.timestamp())
 		}
 		previous = c.At
 		e.At(c.At).checkPrices(f)

@@ -16,7 +16,7 @@ const (
 )
 
 // ErrTooManyGroups is the error of a query with more groups than that.
-var ErrTooManyGroups = conflict("there are too many groups: ask for a shorter time, one entity, or an entity type with fewer")
+var ErrTooManyGroups = conflict("The report has too many groups. Choose a shorter time range, one team or customer, or a broader grouping.")
 
 // sumsByKey are sums that are being added up.
 type sumsByKey map[fsm.SumKey]*fsm.Sum

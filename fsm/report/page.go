@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // maxPageSums bounds the sums that one page reads.
@@ -38,7 +38,7 @@ func start(q *fsm.UsageQuery) (fsm.SumKey, error) {
 	}
 	last, ok := fsm.ParseSumCursor(q.After)
 	if !ok || last.Start < period.MinTime || last.Start > period.MaxTime {
-		return last, invalid("after", "is not the next of a page of this query")
+		return last, invalid("after", "The cursor is not from this query. Pass the \"next\" value of the previous page.")
 	}
 	return last, nil
 }
@@ -152,8 +152,7 @@ func (p *page) endGroup() error {
 		switch {
 		case p.q.Capability != "" && p.q.Capability != a.Capability:
 		case a.TooLarge:
-			return conflict("the sum of %s in the %s that begins at %s is beyond the largest integer; ask for shorter buckets or smaller groups",
-				a.Capability, p.q.Bucket, timestamp(p.at.Start))
+			return conflict("The total of %s for the %s from %s is too large to report. Choose a shorter interval or smaller groups.", message.Metric(a.Capability), p.q.Bucket, message.Time(p.at.Start))
 		case byCapability:
 			row := group
 			row.Capability, row.Events, row.Usage = a.Capability, a.Events, []fsm.Quantity{a.Quantity}
@@ -167,5 +166,3 @@ func (p *page) endGroup() error {
 	}
 	return nil
 }
-
-func timestamp(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano) }

@@ -7,6 +7,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Pass is one reading of an account's sums, which keeps a share of the groups. Groups by model alone, and totals, are
@@ -90,7 +91,7 @@ func (p *Pass) Tally(ctx context.Context, places []string, spans []Span, queries
 	}
 	for _, t := range tallies {
 		if t.tooLarge != "" {
-			return nil, conflict("the sum of %s is beyond the largest integer; ask for a shorter span or smaller groups", t.tooLarge)
+			return nil, conflict("The total of %s is too large to report. Choose a shorter time range or smaller groups.", message.Metric(t.tooLarge))
 		}
 	}
 	return tallies, nil

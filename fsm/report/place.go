@@ -36,7 +36,7 @@ func (r *Reader) WithPlacement() (*Reader, *Placement) {
 // warn notes that the present tree stands in. p may be nil.
 func (p *Placement) warn(because string) {
 	if p != nil {
-		p.Warning = "Entities that were moved or created in this time may be listed with usage that was charged elsewhere, because " +
+		p.Warning = "Teams, customers and keys that were moved or created in this time may be listed with usage that was charged elsewhere, because " +
 			because + ". The total is exact."
 	}
 }
@@ -48,7 +48,7 @@ func (p *Placement) useLines() {
 	}
 }
 
-const linesAreDropped = "retention has dropped the ledger lines"
+const linesAreDropped = "retention has removed the ledger lines"
 
 // canDoWithout reports whether the present tree stands in for lines whose reading has ended with an error, and warns if so.
 func (r *Reader) canDoWithout(err error) bool {
@@ -62,7 +62,7 @@ func (r *Reader) canDoWithout(err error) bool {
 	case errors.Is(err, fsm.ErrConflict):
 		r.placement.warn(linesAreDropped)
 	case errors.Is(err, fsm.ErrInvalid):
-		r.placement.warn("there are too many ledger lines to read; a shorter time has fewer")
+		r.placement.warn("the time range has too many ledger lines to read")
 	default:
 		return false
 	}

@@ -102,7 +102,7 @@ func newPlan(account string, q *fsm.UsageQuery) (*plan, error) {
 		return nil, err
 	}
 	if q.From >= q.To {
-		return nil, invalid("to", "is not after from")
+		return nil, invalid("to", "The end date must be after the start date.")
 	}
 	return p, nil
 }
@@ -126,9 +126,9 @@ func (p *plan) group() error {
 		case d == fsm.BySpender:
 			p.dimension = bySpender
 		case name == fsm.SubjectMember && bySubject:
-			return invalid("group_by", "is %q, which is built in; choose member", d)
+			return invalid("group_by", "Members are not a tag, so %q cannot be used. Group by member instead.", d)
 		case !bySubject && !byMetadata:
-			return invalid("group_by", "is %q; choose entity, entity_type, key, member, spender, provider, priced_feature, subject:NAME, metadata:KEY, model or capability", d)
+			return invalid("group_by", "Usage cannot be grouped by %q. Choose entity, entity_type, key, member, spender, provider, priced_feature, subject:NAME, metadata:KEY, model or capability.", d)
 		case d.GroupFault() != nil:
 			return invalid("group_by", "%s", d.GroupFault())
 		case bySubject:
@@ -137,7 +137,7 @@ func (p *plan) group() error {
 			p.dimension, p.metadata = byCenter, key
 		}
 		if p.byValue {
-			return invalid("group_by", "can have only one of entity, entity_type, key, member, spender, provider, priced_feature, subject:NAME and metadata:KEY; drill down with the ledger")
+			return invalid("group_by", "These groupings cannot be combined. Choose one, and add only the model or the metric to it.")
 		}
 		p.value, p.byValue = "", true
 	}
@@ -151,31 +151,31 @@ func (p *plan) filter() error {
 	}
 	switch {
 	case p.dimension == byCenter && q.EntityType != "":
-		return invalid("entity_type", "does not go with sums by metadata")
+		return invalid("entity_type", "Usage by metadata cannot be filtered by entity type. Remove that filter.")
 	case p.dimension == byProvider && q.EntityType != "":
-		return invalid("entity_type", "does not go with sums by provider")
+		return invalid("entity_type", "Usage by provider cannot be filtered by entity type. Remove that filter.")
 	case p.dimension == byProvider && q.Provider != "":
 		p.value = q.Provider
 	case p.dimension == byFeature && q.EntityType != "":
-		return invalid("entity_type", "does not go with sums by feature")
+		return invalid("entity_type", "Usage by feature cannot be filtered by entity type. Remove that filter.")
 	case p.dimension == byFeature && q.Feature != "":
 		p.value = q.Feature
 	case p.dimension == bySpender && q.EntityType != "":
-		return invalid("entity_type", "does not go with sums by spender")
+		return invalid("entity_type", "Usage by spender cannot be filtered by entity type. Remove that filter.")
 	case p.dimension == bySpender && q.Spender.IsKey:
 		p.value = keySpender + q.Spender.ID
 	case p.dimension == bySpender && q.Spender.ID != "":
 		p.value = memberSpender + modelname.Fold(q.Spender.ID)
 	case p.dimension == fsm.SumBySubject || q.Subject != "":
 		if q.Entity != "" || q.EntityType != "" || q.Member != "" || p.byValue && p.dimension != fsm.SumBySubject || q.Subject != "" && !strings.HasPrefix(q.Subject, p.stem) {
-			return invalid("subject", "does not go with an entity type in sums; drill down with the ledger")
+			return invalid("subject", "Usage by tag cannot be combined with this filter or grouping. Remove one of them, or look at the calls in the ledger.")
 		}
 		p.dimension = fsm.SumBySubject
 		p.value = fsm.FoldedSubject(q.Subject)
 	case p.dimension == fsm.SumByMember:
 		p.value = modelname.Fold(q.Member)
 	case q.Member != "" && (p.byValue || q.Entity != ""):
-		return invalid("member", "has no stored sums by entity or entity type")
+		return invalid("member", "One member's usage cannot be divided or filtered by team or entity type here. Remove one of the two.")
 	case q.Member != "":
 		p.dimension, p.value = fsm.SumByMember, modelname.Fold(q.Member)
 	case p.dimension == fsm.SumByType || q.EntityType != "" && !p.byValue:
@@ -187,9 +187,9 @@ func (p *plan) filter() error {
 	}
 	switch {
 	case q.Entity != "" && p.dimension != fsm.SumByEntity:
-		return invalid("entity", "has no stored sums by entity type or member")
+		return invalid("entity", "The usage of one team or customer cannot be grouped by entity type or member here. Remove the filter or the grouping.")
 	case q.EntityType != "" && p.dimension == fsm.SumByMember:
-		return invalid("entity_type", "does not go with sums by member; drill down with the ledger")
+		return invalid("entity_type", "Usage by member cannot be filtered by entity type. Remove that filter, or look at the calls in the ledger.")
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 const (
@@ -57,7 +58,7 @@ func Stored(ctx context.Context, m *fsm.Machine, account string) Source {
 			return nil, "", err
 		}
 		if !isStored(p.dimension) {
-			return nil, "", invalid("group_by", "is metadata, provider or spender, which has no sums of the whole account")
+			return nil, "", invalid("group_by", "Usage cannot be grouped by metadata, provider or spender here. Choose another grouping.")
 		}
 		from, err := start(&q)
 		if err != nil {
@@ -169,10 +170,10 @@ func check(q *fsm.UsageQuery) error {
 	case fsm.BucketHour, fsm.BucketDay, fsm.BucketMonth, edge:
 	case fsm.BucketMinute:
 		if q.From <= 0 || q.To > q.From+(maxMinuteHours*time.Hour).Milliseconds() {
-			return invalid("from", "must be given, and at most %d hours before to, for sums by minute", maxMinuteHours)
+			return invalid("from", "Usage by minute needs a start time, and covers at most %d hours. Choose a shorter time range.", maxMinuteHours)
 		}
 	default:
-		return invalid("bucket", "is %q; choose minute, hour, day or month", q.Bucket)
+		return invalid("bucket", "Usage cannot be summed by %q. Choose minute, hour, day or month.", q.Bucket)
 	}
 	return fsm.CheckSubjectFilter(q.Subject)
 }
@@ -218,13 +219,13 @@ func (r *Reader) fill(ctx context.Context, t *table) error {
 		return err
 	})
 	if errors.Is(err, fsm.ErrTooManyLines) {
-		advice := "or have the nodes run such queries in ClickHouse, with --archive and --clickhouse-url"
+		advice := "Choose a shorter time range, or ask an operator to set up ClickHouse for such reports."
 		if t.needsMetadata() {
-			advice = "such as one month or one week; after an upgrade, wait until earlier lines have been summed"
+			advice = "Choose a shorter time range, such as a month or a week. After an upgrade, wait until older lines have been summed."
 		} else if r.engine != nil {
-			advice = "or wait until the archive has them"
+			advice = "Choose a shorter time range, or wait until the lines have been archived."
 		}
-		return invalid("from", "is too early: this query would read more than %d sealed lines one by one; choose a shorter time, %s", r.MaxLines, advice)
+		return invalid("from", "This report would have to read more than %d old ledger lines. %s", r.MaxLines, advice)
 	}
 	for i := 0; i < len(t.filters) && err == nil && len(archived) > 0; i++ {
 		err = r.engine.Subtotals(ctx, t.request(t.filters[i], archived), t.visit)
@@ -238,7 +239,7 @@ func (r *Reader) fill(ctx context.Context, t *table) error {
 // read adds up the lines of one of a table's filters, except for the segments that it returns for the engine.
 func (r *Reader) read(l *fsm.Ledger, t *table, f *fsm.LedgerFilter) (archived []fsm.Segment, err error) {
 	if until, dropped := l.DroppedUntil(); dropped && f.From <= until {
-		return nil, conflict("this query is added up from lines, and retention has dropped lines until %s; ask for a later time, or for whole hours by one of entity, member and subject", timestamp(until))
+		return nil, conflict("This report needs ledger lines that retention has removed, up to %s. Choose a later start, or report whole hours by only one of team, member and tag.", message.Time(until))
 	}
 	if t.fitsSubtotals() {
 		return nil, l.Totals(f, t.visit)

@@ -20,7 +20,7 @@ func StatementDays(ctx context.Context, m *fsm.Machine, s *fsm.Statement) (rows 
 		return nil, err
 	}
 	if sum.lines.Count != s.Lines.Count {
-		return nil, conflict("the statement has %d lines and retention or a write-off has left %d of them, so its days are not known; choose another format", s.Lines.Count, sum.lines.Count)
+		return nil, conflict("This format needs usage by day, but only %d of the statement's %d ledger lines remain after retention or a write-off. Choose another format.", sum.lines.Count, s.Lines.Count)
 	}
 	for k, each := range sum.rows {
 		row, err := each.row(k)

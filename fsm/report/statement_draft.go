@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // DraftStatement adds up an account's lines as a statement that is not finalized. The month that is
@@ -125,7 +126,7 @@ func (d *draft) draft(q *fsm.StatementQuery) (*fsm.Statement, error) {
 // continues the chain, because only lines in a finalized statement are dropped.
 func (d *draft) kept(head *fsm.StatementHead) error {
 	if until, dropped := d.ledger.DroppedUntil(); head.Loose && dropped && head.From <= until {
-		return conflict("lines of events until %s were dropped by retention, so nothing before can be drafted any more; finalized statements and sums of usage have it", timestamp(until))
+		return conflict("Retention has removed the ledger lines up to %s, so earlier times cannot be previewed. Choose a later start, or open a finalized statement.", message.Time(until))
 	}
 	return nil
 }
@@ -139,7 +140,7 @@ func (d *draft) span(head *fsm.StatementHead, q *fsm.StatementQuery, latest *fsm
 		return err
 	case q.From != 0 || q.To != 0:
 		if q.From >= q.To {
-			return invalid("to", "is not after from")
+			return invalid("to", "The end date must be after the start date.")
 		}
 		head.From, head.To = q.From, q.To
 		if id, from, to := period.MonthAt(d.timezone, q.From); from == q.From && to == q.To {
@@ -152,7 +153,7 @@ func (d *draft) span(head *fsm.StatementHead, q *fsm.StatementQuery, latest *fsm
 	}
 	first, ok, err := d.firstMonth()
 	if err == nil && !ok {
-		err = conflict("account %q has no ledger lines yet; there is nothing to state", d.account)
+		err = conflict("%s has no usage yet, so there is nothing to put on a statement.", message.Account(d.account))
 	}
 	if err == nil {
 		head.ID, head.From, head.To = period.MonthAt(d.timezone, first)
@@ -167,15 +168,15 @@ func (d *draft) mayFinalize(head, latest *fsm.StatementHead, settings *fsm.Invoi
 		return err
 	}
 	if settings.LacksExchangeRate() {
-		return conflict("The invoice is in %s and has no exchange rate. In the invoice settings, set exchange_rate to the %[1]s that 1 USD is worth, "+
-			"or to 1 if your prices are in %[1]s.", settings.Currency)
+		return conflict("The invoice is in %s and has no exchange rate. In the invoice settings, enter what 1 USD is worth in %[1]s, "+
+			"or 1 if your prices are already in %[1]s.", settings.Currency)
 	}
 	if latest != nil {
 		return nil
 	}
 	first, ok, err := d.firstMonth()
 	if err == nil && (!ok || head.To <= first) {
-		err = conflict("account %q has no ledger lines before the end of %s; there is nothing to state", d.account, head.ID)
+		err = conflict("%s had no usage by the end of %s, so there is nothing to finalize. Choose a later month.", message.Account(d.account), message.Month(head.ID))
 	}
 	return err
 }
@@ -190,8 +191,8 @@ func (d *draft) checkSkipsNoUsage(head *fsm.StatementHead) error {
 		return err
 	}
 	first, _, _ := period.MonthAt(d.timezone, start)
-	return conflict("Usage from before %s could never be invoiced afterwards. Finalize %s first. "+
-		"To leave earlier months unbilled, as after a trial, give --opening-balance (opening_balance in the API).", head.ID, first)
+	return conflict("There is usage from before %s, which could never be invoiced afterwards. Finalize %s first. "+
+		"To leave earlier months unbilled, as after a trial, finalize with an opening balance.", message.Month(head.ID), message.Month(first))
 }
 
 // firstMonth returns the start of the first month with a line.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // StatementPart returns an entity's part of a final statement. If the statement does not keep it, reading is called
@@ -24,7 +25,7 @@ func StatementPart(ctx context.Context, m *fsm.Machine, whole *fsm.Statement, en
 		return nil, err
 	}
 	if sum.lines.Count != whole.Lines.Count {
-		return nil, conflict("statement %s keeps no part for %q, and retention or a write-off has removed some of its lines; ask for the whole statement", whole.ID, entity)
+		return nil, conflict("The statement for %s has no separate part for %s, and retention or a write-off has removed the ledger lines needed to make one. Open the whole statement instead.", message.Month(whole.ID), message.Entity(entity))
 	}
 	part, err := sum.part(entity)
 	if err != nil {

@@ -198,7 +198,7 @@ func (s *StatementSum) addRow(k rowKey, e *fsm.Event, events, lines int64) {
 		s.amounts += row.Capabilities() - before
 	}
 	if s.amounts > s.maxAmounts && s.tooLarge == nil {
-		s.tooLarge = fsm.StatementTooLarge("the statement would have more than %d amounts in its rows", s.maxAmounts)
+		s.tooLarge = fsm.StatementTooLarge("The statement would have more than %d amounts in its rows.", s.maxAmounts)
 	}
 }
 
@@ -262,7 +262,7 @@ func (s *StatementSum) newRow(k rowKey) *rowSum {
 		row = s.rows[k]
 	}
 	if len(s.rows) > s.maxRows && s.tooLarge == nil {
-		s.tooLarge = fsm.StatementTooLarge("the statement would have more than %d rows", s.maxRows)
+		s.tooLarge = fsm.StatementTooLarge("The statement would have more than %d rows.", s.maxRows)
 	}
 	return row
 }

@@ -138,7 +138,7 @@ func (t *table) add(e *fsm.Event, events int64) error {
 		}
 	}
 	if t.size > maxTableSums {
-		return invalid("from", "is too early: this query has more than %d sums; choose a shorter time, a longer bucket, one entity or one model", maxTableSums)
+		return invalid("from", "The report would have more than %d rows. Choose a shorter time range, a longer interval, one team or customer, or one model.", maxTableSums)
 	}
 	return nil
 }

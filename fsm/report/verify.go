@@ -71,7 +71,7 @@ func compareLists(differs func(string, ...any), list string, got, stored []fsm.S
 
 func compareTotals(differs func(string, ...any), got, stored []fsm.StatementTotal) {
 	if len(got) != len(stored) {
-		differs("it has totals of %d capabilities, and the ledger gives %d", len(stored), len(got))
+		differs("it has totals of %d metrics, and the ledger gives %d", len(stored), len(got))
 		return
 	}
 	for i := range got {
