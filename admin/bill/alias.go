@@ -1,11 +1,11 @@
 package bill
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"unicode"
 
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -19,7 +19,7 @@ type Alias struct {
 func ParseAlias(s string) (Alias, error) {
 	pattern, name, ok := strings.Cut(s, "=")
 	if !ok || pattern == "" || name == "" {
-		return Alias{}, fmt.Errorf("%q is not an alias: write PATTERN=NAME, such as gpt-4o-2024*=gpt-4o", s)
+		return Alias{}, message.New("%q is not a model alias. Write PATTERN=NAME, such as gpt-4o-2024*=gpt-4o.", s)
 	}
 	return Alias{pattern, name}, nil
 }

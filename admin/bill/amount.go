@@ -5,6 +5,8 @@ import (
 	"math/big"
 	"strconv"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // scale is how many decimals an Amount keeps.
@@ -27,7 +29,7 @@ type Amount struct{ n big.Int } // in units of 10^-scale
 // repeat the text.
 func ParseAmount(s string, shift int) (a Amount, err error) {
 	if len(s) > maxNumberBytes {
-		return a, fmt.Errorf("has more than %d characters", maxNumberBytes)
+		return a, message.New("A number can have at most %d characters.", maxNumberBytes)
 	}
 	mantissa, exponent := s, 0
 	if i := strings.IndexAny(s, "eE"); i >= 0 {
@@ -58,9 +60,9 @@ func ParseAmount(s string, shift int) (a Amount, err error) {
 	}
 	switch {
 	case places > scale:
-		return a, fmt.Errorf("has more than %d decimals", scale)
+		return a, message.New("A number can have at most %d decimal places.", scale)
 	case len(digits)-places > maxWhole:
-		return a, fmt.Errorf("has more than %d digits before the point", maxWhole)
+		return a, message.New("A number can have at most %d digits before the decimal point.", maxWhole)
 	}
 	a.n.SetString(digits+strings.Repeat("0", scale-places), 10)
 	if negative {
@@ -69,7 +71,7 @@ func ParseAmount(s string, shift int) (a Amount, err error) {
 	return a, nil
 }
 
-var errNumber = fmt.Errorf("is not a number: digits, with a point and no separators, such as 1234.56")
+var errNumber = message.New("A number is needed here, such as 1234.56.")
 
 // Add adds b.
 func (a *Amount) Add(b *Amount) { a.n.Add(&a.n, &b.n) }

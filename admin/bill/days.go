@@ -2,13 +2,13 @@ package bill
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"math"
 	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Calendar knows the days of a bill.
@@ -47,7 +47,7 @@ var (
 	clockLayouts = []string{"15:04:05Z07:00", "15:04:05", "15:04Z07:00", "15:04", "15:04:05Z0700", "15:04:05Z07", "15:04:05 Z07:00", "15:04:05 Z0700", "3:04:05 PM", "3:04 PM"}
 	utcByName    = strings.NewReplacer(" UTC", "Z", " GMT", "Z", "\u202f", " ")
 
-	errDate = errors.New("is neither a date (2026-01-31), nor a time (2026-01-31T12:00:00Z), nor Unix seconds: use --date-format, such as DD.MM.YYYY")
+	errDate = message.New("A date is needed here, such as 2026-01-31. If the file writes dates another way, set the date format, such as DD.MM.YYYY.")
 )
 
 // when reads a date or a moment. A date is the start of its day. A moment without a zone is in the
@@ -58,7 +58,7 @@ func (c *Calendar) when(s, layout string) (at int64, err error) {
 	case err != nil:
 		return 0, err
 	case y < firstYear || y > lastYear:
-		return 0, fmt.Errorf("is in the year %d", y)
+		return 0, message.New("It would be a date in the year %d. Check the date column and the date format.", y)
 	case moment:
 		return t.UnixMilli(), nil
 	}
@@ -87,7 +87,7 @@ func (c *Calendar) parse(s, layout string) (t time.Time, moment bool, err error)
 	}
 	layouts, wrong := dateLayouts, errDate
 	if layout != "" {
-		layouts, wrong = []string{layout}, errors.New("is not a date in the form of the other dates, or of --date-format")
+		layouts, wrong = []string{layout}, message.New("It does not match the date format, or the other dates in the file. Correct the date or the format.")
 	}
 	if t, err = c.first(layouts, "", parts[1]); err == nil && parts[2] != "" {
 		t, err = c.first(clockLayouts, time.DateOnly+" ", t.Format(time.DateOnly)+" "+utcByName.Replace(strings.ToUpper(parts[2])))
@@ -190,7 +190,7 @@ func (r *reader) when(s string) (at int64, err error) {
 		case len(parts[4]) == 2 && r.short.layout != "":
 			layout = r.short.layout
 		case len(parts[4]) == 2:
-			return 0, errors.New("has a year of two digits: use --date-format, such as MM/DD/YY or DD.MM.YY")
+			return 0, message.New("Its year has two digits, so the order is unclear. Set the date format, such as MM/DD/YY or DD.MM.YY.")
 		case r.order == monthFirst:
 			layout = "1" + sep + "2" + sep + "2006"
 		case sep == ".": // the day is first wherever dates have points
@@ -199,7 +199,7 @@ func (r *reader) when(s string) (at int64, err error) {
 		case r.m.monthFirst && r.usual.settles(sep):
 			layout, r.usual.applied = "1/2/2006", cmp.Or(r.usual.applied, parts[0])
 		default:
-			return 0, fmt.Errorf("may begin with the month or the day: use --date-format MM%[1]sDD%[1]sYYYY or DD%[1]sMM%[1]sYYYY", sep)
+			return 0, message.New("It could begin with the month or the day. Set the date format to MM%[1]sDD%[1]sYYYY or DD%[1]sMM%[1]sYYYY.", sep)
 		}
 	}
 	if at, err = r.o.Days.when(text, layout); err == nil {
@@ -236,7 +236,7 @@ func DateLayout(form string) (string, error) {
 	upper := strings.ToUpper(form)
 	parts := dateForm.FindStringSubmatch(upper)
 	if parts == nil || !strings.Contains(upper, "Y") || !strings.Contains(upper, "M") || !strings.Contains(upper, "D") {
-		return "", fmt.Errorf("%q is not a date format: write YYYY, MM and DD once each, with . / or - between them, such as DD.MM.YYYY", form)
+		return "", message.New("%q is not a date format. Write YYYY, MM and DD once each, separated by dots, slashes or hyphens, such as DD.MM.YYYY.", form)
 	}
 	month, day := "1", "2"
 	if parts[2] == "" || parts[4] == "" {

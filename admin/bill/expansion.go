@@ -26,10 +26,10 @@ type allowance struct {
 // newAllowance returns the allowance of a file, and the reader through which the file must be read.
 func newAllowance(file io.Reader, o *Options) (*allowance, io.Reader) {
 	if o.MaxBytes > 0 {
-		why := fmt.Sprintf("it unpacks to more than %d bytes: %s", o.MaxBytes, o.remedy())
+		why := fmt.Sprintf("It unpacks to more than %d bytes. %s", o.MaxBytes, o.remedy())
 		return &allowance{left: int64(o.MaxBytes), exceeded: &FormatError{Why: why}}, file
 	}
-	why := fmt.Sprintf("it unpacks to more than %d times its size: shorten the long texts that it repeats", maxExpansion)
+	why := fmt.Sprintf("It unpacks to more than %d times its size. Shorten the long texts that it repeats.", maxExpansion)
 	a := &allowance{left: firstAllowanceBytes, exceeded: &FormatError{Why: why}}
 	return a, countingReader{file, func(n int) error {
 		a.left += int64(n) * maxExpansion
@@ -38,7 +38,9 @@ func newAllowance(file io.Reader, o *Options) (*allowance, io.Reader) {
 }
 
 // remedy says what to do with a file that is too large for MaxBytes.
-func (o *Options) remedy() string { return cmp.Or(o.IfTooLarge, "use bursar reconcile") }
+func (o *Options) remedy() string {
+	return cmp.Or(o.IfTooLarge, "Split it, or compare it with the CLI, which reads larger files.")
+}
 
 // spend counts bytes. Errors: *FormatError.
 func (a *allowance) spend(bytes int) error {

@@ -2,10 +2,11 @@ package bill
 
 import (
 	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // The formats that are recognized by their columns. In these, "a|b" is the first of the two that a
@@ -98,7 +99,7 @@ func detect(h *header) (*Mapping, error) {
 	}
 	slices.Sort(names)
 	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "columns" })
-	return nil, fmt.Errorf("the columns %s match %w (%s): export by day and model, or name them with --map date=…,model=…,cost=…",
+	return nil, message.New("The columns %s match %w (%s). Export the bill by day and model, or map its date, model and cost columns.",
 		listed(h.names), ErrUnknownFormat, strings.Join(names, ", "))
 }
 

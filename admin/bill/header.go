@@ -3,12 +3,13 @@ package bill
 import (
 	"bytes"
 	"encoding/csv"
-	"fmt"
 	"io"
 	"regexp"
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // maxTitleRows is how many rows may stand above the header.
@@ -83,7 +84,7 @@ func newCSV(in io.Reader, comma rune) *csv.Reader {
 // delimiter, the preferred one first, and returns the offset of what follows the row.
 func findHeader(head []byte, preferred rune, fits func(*header) error) (h *header, offset int, err error) {
 	var widest *header // the likeliest header, for the error
-	err = &FormatError{Why: "it is empty: its first line must name the columns"}
+	err = &FormatError{Why: "The file is empty. Its first line must name the columns."}
 	for _, comma := range []rune{preferred, ',', ';', '\t', '|'} {
 		if comma == 0 {
 			continue
@@ -100,7 +101,7 @@ func findHeader(head []byte, preferred rune, fits func(*header) error) (h *heade
 			h.currency = currency
 			var wrong error
 			if len(h.names) > maxColumns {
-				wrong = fmt.Errorf("has %d columns; at most %d are read", len(h.names), maxColumns)
+				wrong = message.New("The header has %d columns, and the limit is %d. Delete the columns that are not needed.", len(h.names), maxColumns)
 			} else if wrong = fits(h); wrong == nil {
 				return h, int(rows.InputOffset()), nil
 			}
@@ -130,7 +131,7 @@ func (o *Options) mappingOf(h *header) (*Mapping, error) {
 		if err := checkNotPersonal(h); err != nil && m.Format == "cursor" {
 			return nil, err
 		}
-		return nil, fmt.Errorf("there is no column %q, only %s", name, listed(h.names))
+		return nil, message.New("There is no column %q. The file has %s.", name, listed(h.names))
 	}
 	return m, nil
 }

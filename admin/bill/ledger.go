@@ -6,9 +6,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -89,10 +89,10 @@ func (s *Sheet) AddLedger(ctx context.Context, l Ledger, zone period.Zone) error
 	if err != nil || dropped < starts[0] {
 		return err
 	}
-	const lacksLines = "%s begins in the middle of an hour of the account's time zone, so it needs that hour's ledger lines, " +
-		"and retention has dropped those until %s; compare later days with --from"
+	const lacksLines = "The day %s starts partway through an hour in the account's time zone, so it needs single ledger lines. " +
+		"Retention has removed those up to %s. Compare later days only."
 	_, day := s.Days.Day(starts[0])
-	return LedgerError{fmt.Errorf(lacksLines, s.Days.Label(day), time.UnixMilli(dropped).UTC().Format(time.RFC3339))}
+	return LedgerError{message.New(lacksLines, s.Days.Label(day), message.Time(dropped))}
 }
 
 // addCalls leaves out what was booked, which is on no bill for calls.
@@ -132,8 +132,8 @@ func (s *Sheet) ProviderNotes() (notes []string) {
 	}
 	for _, id := range s.Coverage.Providers {
 		if !slices.Contains(s.providers, id) {
-			note := fmt.Sprintf("on these days the ledger has no call of provider %s, only of %s", shown(id), listed(s.providers))
-			notes = append(notes, strings.TrimSuffix(note, ", only of "))
+			note := fmt.Sprintf("On these days, the ledger has no calls to the provider %s, only to %s", shown(id), listed(s.providers))
+			notes = append(notes, strings.TrimSuffix(note, ", only to ")+".")
 		}
 	}
 	return notes

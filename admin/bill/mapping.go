@@ -2,10 +2,11 @@ package bill
 
 import (
 	"cmp"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Cost is the capability that a bill's cost is compared with.
@@ -68,11 +69,11 @@ func ParseMapping(pairs []string) (*Mapping, error) {
 		key, column, ok := strings.Cut(pair, "=")
 		switch {
 		case !ok || key == "" || column == "":
-			return nil, fmt.Errorf("%q is not a mapping: write KEY=COLUMN, such as cost=amount", pair)
+			return nil, message.New("%q is not a column mapping. Write KEY=COLUMN, such as cost=amount.", pair)
 		case seen[key]:
-			return nil, fmt.Errorf("%s is mapped twice", key)
+			return nil, message.New("The column mapping has %q twice. Keep only one.", key)
 		case strings.Count(column, "+") >= maxTerms:
-			return nil, fmt.Errorf("%s is a sum of more than %d columns: add them up in the file", key, maxTerms)
+			return nil, message.New("The mapping of %q adds up more than %d columns. Add them up in the file instead.", key, maxTerms)
 		}
 		seen[key] = true
 		switch key {
@@ -92,11 +93,11 @@ func ParseMapping(pairs []string) (*Mapping, error) {
 	}
 	switch {
 	case seen[keyCost] && seen[Cost]:
-		return nil, fmt.Errorf("cost and %s are the same", Cost)
+		return nil, message.New("The column mapping has both \"cost\" and %q, which mean the same. Keep only one.", Cost)
 	case m.Date == "":
-		return nil, fmt.Errorf("no column is mapped to date")
+		return nil, message.New("No column is mapped to the date. Add one, such as date=Day.")
 	case len(m.Amounts) == 0:
-		return nil, fmt.Errorf("no column is mapped to an amount: cost, or a capability such as input_tokens")
+		return nil, message.New("No column is mapped to an amount. Map one to cost, or to a metric such as input_tokens.")
 	}
 	return m, nil
 }
@@ -155,7 +156,7 @@ func (m *Mapping) bind(h *header) (p place, err error) {
 	find := func(name string) int {
 		i, twice := h.find(name)
 		if twice && err == nil {
-			err = fmt.Errorf("two columns are called %q", name)
+			err = message.New("Two columns are called %q. Rename one.", name)
 		}
 		return i
 	}

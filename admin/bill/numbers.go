@@ -1,11 +1,11 @@
 package bill
 
 import (
-	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Decimals has Options.Decimal by the names that the command line and the API have for it.
@@ -116,12 +116,12 @@ func (t *notation) plain(n number, counted bool) (string, error) {
 	case comma && t.mark == ',':
 		return asComma, nil
 	case t.mark != 0:
-		return "", fmt.Errorf("does not have the decimal separator %q, as other numbers or --decimal say", t.mark)
+		return "", message.New("The file's numbers are read with the decimal separator %q, but this one has another. Correct the number or the decimal separator.", t.mark)
 	case t.usual && counted == strings.Contains(n.digits, ","):
 		t.mark = '.'
 		return asPoint, nil
 	}
-	return "", errors.New("may have a decimal or a thousands separator: use --decimal point or --decimal comma")
+	return "", message.New("Its separator could mark decimals or thousands. Set the decimal separator to point or comma.")
 }
 
 // Rate is what one unit of a currency is worth in USD.
@@ -137,9 +137,9 @@ func ParseRates(texts []string) (rates []Rate, _ error) {
 		usd, err := ParseAmount(text, 0)
 		switch {
 		case err != nil || usd.Sign() <= 0 || len(currency) != 3 || currency == "USD":
-			return nil, fmt.Errorf("%q is not an exchange rate: write the currency and its value in USD, such as EUR=1.08", s)
+			return nil, message.New("%q is not an exchange rate. Write the currency and its value in USD, such as EUR=1.08.", s)
 		case slices.ContainsFunc(rates, func(r Rate) bool { return r.Currency == currency }):
-			return nil, fmt.Errorf("%s has two rates", currency)
+			return nil, message.New("The currency %s has two exchange rates. Keep only one.", currency)
 		}
 		rates = append(rates, Rate{currency, usd})
 	}

@@ -130,7 +130,7 @@ func (p *pivotPeriods) check() (note string, err error) {
 	case p.hasOthers || len(p.firsts) == 0:
 		return "", nil
 	case len(p.firsts) == 1:
-		return fmt.Sprintf("its only date, %s, is read as a day; if it stands for a month, %s", p.firstLabel, fix), nil
+		return fmt.Sprintf("The file's only date, %s, is read as a day. If it stands for a month, %s.", p.firstLabel, fix), nil
 	}
-	return "", &FormatError{Why: "each of its rows is a month: " + fix}
+	return "", &FormatError{Why: "Each row of the file is a month. To get days, " + fix + "."}
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Bounds of a file.
@@ -60,7 +61,7 @@ type Equal struct{ Column, Value string }
 func ParseEqual(s string) (Equal, error) {
 	column, value, ok := strings.Cut(s, "=")
 	if !ok || column == "" {
-		return Equal{}, fmt.Errorf("%q is not a condition: write COLUMN=VALUE", s)
+		return Equal{}, message.New("%q is not a row filter. Write COLUMN=VALUE.", s)
 	}
 	return Equal{column, value}, nil
 }
@@ -80,7 +81,7 @@ type Row struct {
 type FormatError struct {
 	Line   int    // from 1; 0: the file as a whole
 	Column string // the column's name; empty: the line as a whole
-	Why    string
+	Why    string // whole sentences
 	// Header has the names in the likeliest header, if no header fits.
 	Header []string
 
@@ -94,9 +95,9 @@ func (e *FormatError) Error() string {
 	case e.Line == 0:
 		return e.Why
 	case e.Column == "":
-		return fmt.Sprintf("line %d: %s", e.Line, e.Why)
+		return fmt.Sprintf("Line %d: %s", e.Line, e.Why)
 	}
-	return fmt.Sprintf("line %d, column %s: %s", e.Line, e.Column, e.Why)
+	return fmt.Sprintf("Line %d, column %s: %s", e.Line, e.Column, e.Why)
 }
 
 // Summary says how a bill was read.
@@ -234,7 +235,7 @@ func (r *reader) next() (err error) {
 	r.line = r.above + line
 	// Even the shortest row is work, so an upload has no more of them than a sheet.
 	if r.o.MaxBytes > 0 && r.line > maxSheetRows {
-		return &FormatError{Why: fmt.Sprintf("it has more than %d lines: %s", maxSheetRows, r.o.remedy())}
+		return &FormatError{Why: fmt.Sprintf("It has more than %d lines. %s", maxSheetRows, r.o.remedy())}
 	}
 	return r.allowance.spendColumns(r.rec, r.at.reread)
 }
@@ -249,7 +250,7 @@ func (r *reader) bind() (err error) {
 	for _, w := range r.o.Where {
 		i := r.h.index(w.Column)
 		if i < 0 {
-			return &FormatError{Line: r.h.line, Why: fmt.Sprintf("there is no column %q, only %s", w.Column, listed(r.h.names))}
+			return &FormatError{Line: r.h.line, Why: fmt.Sprintf("There is no column %q to filter by. The file has %s.", w.Column, listed(r.h.names))}
 		}
 		r.where = append(r.where, i)
 	}
@@ -324,7 +325,7 @@ func (r *reader) rows(row func(*Row, []Column) error) (*Summary, error) {
 			continue
 		case skipHeader:
 			if slices.ContainsFunc(tables, table.equal) {
-				return nil, &FormatError{Line: r.line, Why: "the table that ends here is in the file twice: remove one"}
+				return nil, &FormatError{Line: r.line, Why: "The table that ends here is in the file twice. Remove one copy."}
 			}
 			for day, hash := range table {
 				s.days[day] += hash
@@ -361,7 +362,7 @@ func (r *reader) take(table digest, row func(*Row, []Column) error) error {
 	n := len(h.names)
 	isRagged := len(r.rec) < n || h.isExceededBy(r.rec)
 	if r.epoch == 0 && isRagged {
-		return &FormatError{Line: r.line, Why: fmt.Sprintf("has a different number of fields than the header, %d", n)}
+		return &FormatError{Line: r.line, Why: fmt.Sprintf("The row does not have the same number of cells as the header, which has %d. Check its separators and quotes.", n)}
 	}
 	records, err := r.records(r.rec, r.allowance)
 	if err != nil {
@@ -417,12 +418,12 @@ func (r *reader) isSelected() bool {
 func (r *reader) unusedOptions() (all []string) {
 	for _, w := range r.o.Where {
 		if !r.matched[w] {
-			all = append(all, fmt.Sprintf("No row has %s in the column %s. Upper and lower case count.", shown(w.Value), shown(w.Column)))
+			all = append(all, fmt.Sprintf("No row has %s in the column %s. The filter is case-sensitive.", shown(w.Value), shown(w.Column)))
 		}
 	}
 	for _, rate := range r.o.Rates {
 		if !r.converted[rate.Currency] {
-			const format = "The exchange rate of %[1]s converts nothing, because the file names no such amount. If its costs are in %[1]s, add (%[1]s) to their heading."
+			const format = "The exchange rate for %[1]s is not used, because no amount in the file is marked as %[1]s. If its costs are in %[1]s, add (%[1]s) to their heading."
 			all = append(all, fmt.Sprintf(format, rate.Currency))
 		}
 	}
@@ -437,13 +438,13 @@ func (r *reader) notes() (notes []string) {
 		notes = append(notes, s.String())
 	}
 	if r.usual.applied != "" {
-		notes = append(notes, fmt.Sprintf("dates such as %s are read month first, as this provider writes them; if a spreadsheet has changed them, use --date-format DD/MM/YYYY", r.usual.applied))
+		notes = append(notes, fmt.Sprintf("Dates such as %s are read month first, as this provider writes them. If a spreadsheet has changed them, set the date format to DD/MM/YYYY.", r.usual.applied))
 	}
 	if r.unnamed > 0 {
-		notes = append(notes, fmt.Sprintf("rows that name no model: %d; to compare whole days, use --alias '*=all'", r.unnamed))
+		notes = append(notes, fmt.Sprintf("Some rows name no model (%d). To compare whole days, add the model alias *=all.", r.unnamed))
 	}
 	if zone := r.m.zone; zone != "" && zone != r.o.Days.Zone.String() {
-		notes = append(notes, fmt.Sprintf("this provider's days begin in %s: use --timezone %[1]s", zone))
+		notes = append(notes, fmt.Sprintf("This provider's days follow the time zone %s. Set that as the bill's time zone.", zone))
 	}
 	return notes
 }
@@ -454,11 +455,11 @@ func (r *reader) broken(err error) error {
 	var refused *input.Error
 	switch {
 	case errors.Is(err, errTooLong):
-		return &FormatError{Line: r.line + 1, Why: fmt.Sprintf("the record has more than %d bytes; is a quote not closed?", maxRecord)}
+		return &FormatError{Line: r.line + 1, Why: fmt.Sprintf("The row has more than %d bytes. Check for a quote that is not closed.", maxRecord)}
 	case errors.As(err, &refused):
 		return &FormatError{Line: refused.Line, Why: refused.Why}
 	case errors.As(err, &bad):
-		return &FormatError{Line: r.above + bad.Line, Why: fmt.Sprintf("at character %d: %v", bad.Column, bad.Err)}
+		return &FormatError{Line: r.above + bad.Line, Why: fmt.Sprintf("The row is not valid CSV at character %d: %v. Correct its quotes.", bad.Column, bad.Err)}
 	}
 	return err
 }

@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"math/big"
 	"strings"
 	"time"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 const reportDay = 24 * time.Hour
@@ -43,7 +43,7 @@ type anthropicBucket struct {
 const maxReportValues = 500_000
 
 // Errors about a report repeat nothing of it: the server may have echoed the admin key.
-var errNoReport = errors.New("the response is not a cost report: check kind and base_url")
+var errNoReport = message.New("The response is not a cost report. Check the kind of report and its base URL.")
 
 // OpenAIPage adds a page of OpenAI's cost report. next is the cursor of the following page, or "".
 func (s *Sheet) OpenAIPage(page []byte) (next string, err error) {
@@ -101,15 +101,15 @@ func (s *Sheet) reported(start, end time.Time, model string, amount json.Number,
 		return nil
 	}
 	if !start.Truncate(reportDay).Equal(start) || !end.After(start) || end.Sub(start) > reportDay {
-		return errors.New("the report is not by UTC day")
+		return message.New("The provider's report is not by UTC day, so it cannot be compared.")
 	}
 	date := start.UTC().Format(time.DateOnly)
 	cost, err := ParseAmount(rounded(string(amount), scale-shift), shift)
 	switch {
 	case err != nil:
-		return fmt.Errorf("an amount of %s %w", date, err)
+		return message.New("An amount for %s in the provider's report cannot be read. %w", date, err)
 	case currency != "" && !strings.EqualFold(currency, "usd"):
-		return fmt.Errorf("an amount of %s is not in USD", date)
+		return message.New("An amount for %s in the provider's report is not in USD, so it cannot be compared.", date)
 	}
 	model = strings.ToValidUTF8(model[:min(len(model), maxModel)], "")
 	return s.Bill(&Row{Day: start.UnixMilli(), Model: model, Amounts: []Amount{cost}}, []Column{{Capability: Cost}})

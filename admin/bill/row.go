@@ -5,11 +5,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // wrong returns the error for one field.
 func (r *reader) wrong(column int, format string, args ...any) error {
-	return &FormatError{Line: r.line, Column: shown(r.h.names[column]), Why: shown(r.field(column)) + " " + fmt.Sprintf(format, args...)}
+	why := fmt.Sprintf("The value %s cannot be used. %s", shown(r.field(column)), fmt.Sprintf(format, args...))
+	return &FormatError{Line: r.line, Column: shown(r.h.names[column]), Why: why}
 }
 
 // field returns a field without the spaces around it. It returns "" if there is no such column, and
@@ -119,7 +122,7 @@ func (r *reader) model(x *Row) error {
 	case r.m.services != nil: // a cloud's description of a charge
 		x.Model = strings.ToValidUTF8(x.Model[:maxModel], "")
 	default:
-		return r.wrong(r.at.model, "is not a model name: it has more than %d bytes", maxModel)
+		return r.wrong(r.at.model, "A model's name can have at most %d bytes. Check that this is the model column.", maxModel)
 	}
 	// A Sheet keeps these, and a part of a record would keep all of the record in memory.
 	x.Model, x.Series = strings.Clone(x.Model), strings.Clone(x.Series)
@@ -156,9 +159,9 @@ func (r *reader) day() (start int64, long, err error) {
 	case err != nil:
 		return 0, nil, r.wrong(r.at.end, "%v", err)
 	case until < at:
-		return 0, nil, r.wrong(r.at.end, "is before the row's beginning, %s", r.field(r.at.date))
+		return 0, nil, r.wrong(r.at.end, "The row ends before its start, %s. Check its dates.", r.field(r.at.date))
 	case until > end:
-		long = r.wrong(r.at.end, "is after the day of %s, which is %s in %s: export by day, or use --timezone",
+		long = r.wrong(r.at.end, "The row covers more than one day: it starts at %s, which is %s in %s. Export the bill by day, or set its time zone.",
 			r.field(r.at.date), r.o.Days.Label(start), r.o.Days.Zone)
 	}
 	return start, long, nil
@@ -178,11 +181,11 @@ func (r *reader) amount(i int, text string) (a Amount, err error) {
 		return a, r.wrong(column, "%v", err)
 	case capability == Cost:
 	case a.Sign() < 0:
-		return a, r.wrong(column, "is negative")
+		return a, r.wrong(column, "Only a cost can be negative. Correct the amount.")
 	case !a.HasAtMost(r.units[i]) && r.units[i] == 0:
-		return a, r.wrong(column, "is not a whole number, as %s are", capability)
+		return a, r.wrong(column, "An amount of %s must be a whole number.", message.Metric(capability))
 	case !a.HasAtMost(r.units[i]):
-		return a, r.wrong(column, "has more decimals than %s have, %d", capability, r.units[i])
+		return a, r.wrong(column, "An amount of %s can have at most %d decimal places.", message.Metric(capability), r.units[i])
 	}
 	return a, nil
 }
@@ -198,7 +201,7 @@ func (r *reader) inDollars(a *Amount, i int) error {
 	currency := splitNumber(r.field(column)).currency
 	if currency == "" && r.at.currency >= 0 {
 		if currency, column = r.field(r.at.currency), r.at.currency; currency == "" && a.Sign() != 0 {
-			return r.wrong(column, "is not a currency")
+			return r.wrong(column, "The row has a cost but no currency. Fill in the currency.")
 		}
 	}
 	currency = strings.ToUpper(cmp.Or(currency, r.at.named[i], r.field(r.at.anyCurrency), r.h.currency, "USD"))
@@ -213,5 +216,5 @@ func (r *reader) inDollars(a *Amount, i int) error {
 			return nil
 		}
 	}
-	return r.wrong(column, "is in the currency %.10q, and the ledger is in USD: use --exchange-rate %.3s=RATE, or --map a cost in USD", currency, strings.ToUpper(fold(currency)))
+	return r.wrong(column, "The cost is in %.10q, but the ledger is in USD. Add an exchange rate as %.3s=RATE, or map a cost column that is in USD.", currency, strings.ToUpper(fold(currency)))
 }

@@ -2,10 +2,9 @@ package bill
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Settings say how a file is read and compared, as a person has typed them.
@@ -33,12 +32,12 @@ func (s *Settings) Options() (o Options, _ *SettingError) {
 	name := cmp.Or(s.Timezone, "UTC")
 	zone, err := period.Location(name)
 	if err != nil {
-		return o, &SettingError{"timezone", "--timezone", err}
+		return o, &SettingError{"timezone", "--timezone", message.New("There is no time zone %s. Use a name such as Europe/Berlin or UTC.", shown(name))}
 	}
 	o.Days = Calendar{Zone: zone, Day: period.Newest().Zone(name).Day}
 	o.Shift, o.Comma, o.Decimal = Shifts[s.CostUnit], Commas[s.Delimiter], Decimals[s.Decimal]
 	if o.Decimal == 0 && s.Decimal != "" {
-		return o, &SettingError{"decimal", "--decimal", errors.New("must be point or comma")}
+		return o, &SettingError{"decimal", "--decimal", message.New("The decimal separator must be point or comma.")}
 	}
 	if len(s.Map) > 0 {
 		if o.Map, err = ParseMapping(s.Map); err != nil {
@@ -91,9 +90,9 @@ func parseTolerance(text string) (Amount, error) {
 	a, err := ParseAmount(cmp.Or(text, "0"), 0)
 	switch {
 	case err != nil:
-		return a, fmt.Errorf("%s %w", shown(text), err)
+		return a, message.New("%s is not a valid tolerance. %w", shown(text), err)
 	case a.Sign() < 0:
-		return a, errors.New("must not be negative")
+		return a, message.New("The tolerance cannot be negative.")
 	}
 	return a, nil
 }

@@ -2,10 +2,11 @@ package bill
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // maxCells bounds a Sheet: about 100 MB.
@@ -82,7 +83,7 @@ type Total struct {
 }
 
 // errTooMany is returned when a sheet would exceed its bound.
-var errTooMany = fmt.Errorf("more than %d combinations of day, model and capability: compare fewer days (--from, --to) or models (--only)", maxCells)
+var errTooMany = message.New("The comparison has more than %d combinations of day, model and metric. Compare fewer days or fewer models.", maxCells)
 
 // Bill adds a row of a bill whose columns are cols.
 func (s *Sheet) Bill(row *Row, cols []Column) error {

@@ -49,14 +49,14 @@ func (r *reader) skip(why string, line int) *skipped {
 }
 
 func (s *skipped) String() string {
-	text := fmt.Sprintf("skipped %s: line %s", s.why, strings.Join(s.lines, ", "))
+	text := fmt.Sprintf("Skipped %s on line %s", s.why, strings.Join(s.lines, ", "))
 	if more := s.rows - len(s.lines); more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}
 	if s.cost.Sign() != 0 {
 		text += fmt.Sprintf(" (%s USD)", s.cost.Text(2))
 	}
-	return text
+	return text + "."
 }
 
 var (

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // maxTableCells bounds the cells up to the last value of each row, because even an empty cell takes memory.
@@ -47,7 +49,7 @@ func (t *Table) Column(headings ...string) (int, error) {
 	for _, name := range headings {
 		i := slices.Index(folded, fold(name))
 		if i >= 0 && slices.Contains(folded[i+1:], folded[i]) {
-			return -1, &FormatError{Line: t.Line, Why: fmt.Sprintf("two columns are headed %s: rename one", shown(t.Headings[i]))}
+			return -1, &FormatError{Line: t.Line, Why: fmt.Sprintf("Two columns are called %s. Rename one.", shown(t.Headings[i]))}
 		}
 		if i >= 0 {
 			return i, nil
@@ -68,7 +70,7 @@ func LacksValue(cell string) bool { return cell == uncalculated || formulaError.
 // ReadTable reads a file in any form that Read takes. It skips titles, empty rows and repeated headers. Errors:
 // *FormatError, and those of in.
 func ReadTable(in io.Reader, o TableOptions) (*Table, error) {
-	r, notes, err := openFile(in, &Options{MaxBytes: o.MaxBytes, IfTooLarge: "split it"}, func(r *reader, text io.Reader) error {
+	r, notes, err := openFile(in, &Options{MaxBytes: o.MaxBytes, IfTooLarge: "Split it into smaller files."}, func(r *reader, text io.Reader) error {
 		_, err := r.openText(text, o.hasKey)
 		return err
 	})
@@ -88,9 +90,9 @@ func ReadTable(in io.Reader, o TableOptions) (*Table, error) {
 		case r.isEmpty(), r.repeatsHeader():
 			continue
 		case r.epoch == 0 && r.h.isExceededBy(r.rec):
-			return nil, &FormatError{Line: r.line, Why: fmt.Sprintf("has more cells than the header, %d: put a cell with %q in quotes", len(t.Headings), r.h.comma)}
+			return nil, &FormatError{Line: r.line, Why: fmt.Sprintf("The row has more cells than the header, which has %d. Put quotes around any cell that contains %q.", len(t.Headings), r.h.comma)}
 		case len(t.Rows) == o.MaxRows:
-			return nil, &FormatError{Line: r.line, Why: fmt.Sprintf("the table has more than %d rows: split it", o.MaxRows)}
+			return nil, &FormatError{Line: r.line, Why: fmt.Sprintf("The table has more than %d rows. Split it into smaller files.", o.MaxRows)}
 		}
 		row := TableRow{Line: r.line}
 		// From the right, so that the row grows only once.
@@ -111,7 +113,7 @@ func (t *Table) put(row *TableRow, column int, text string) error {
 	missing := max(0, column+1-len(row.Cells))
 	t.cells += missing
 	if t.cells > maxTableCells {
-		return &FormatError{Line: row.Line, Why: fmt.Sprintf("the table has more than %d cells: delete the columns that are not needed", maxTableCells)}
+		return &FormatError{Line: row.Line, Why: fmt.Sprintf("The table has more than %d cells. Delete the columns that are not needed.", maxTableCells)}
 	}
 	row.Cells = append(row.Cells, make([]string, missing)...)
 	row.Cells[column] = text
@@ -146,7 +148,7 @@ func (t *Table) fillDown(cells string, a *allowance) error {
 	text, lastLine := t.Rows[top].Cells[column], lineOf(last)
 	for i := top + 1; i < len(t.Rows) && t.Rows[i].Line <= lastLine; i++ {
 		if err := a.spend(len(text)); err != nil {
-			return &FormatError{Why: fmt.Sprintf("with the merged cells %s in each of their rows, %v, or unmerge them", shown(cells), err)}
+			return &FormatError{Why: fmt.Sprintf("The merged cells %s make the file too large when each of their rows is filled in, so unmerge them. %v", shown(cells), err)}
 		}
 		if err := t.put(&t.Rows[i], column, text); err != nil {
 			return err
@@ -186,7 +188,7 @@ func (o *TableOptions) hasKey(h *header) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("there is no column %q, only %s", o.Key[0], listed(h.names))
+	return message.New("There is no column %q. The file has %s.", o.Key[0], listed(h.names))
 }
 
 // HeadingAbove returns the heading over the first cell near the top of a file that isValue accepts, or "". The header is

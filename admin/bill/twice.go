@@ -2,11 +2,12 @@ package bill
 
 import (
 	"encoding/binary"
-	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // digest has a hash of each day's rows. It depends on what they say, and not on their order or on
@@ -41,7 +42,7 @@ func (s *Summary) CheckOverlap(other *Summary, name string, days *Calendar) erro
 	if len(same) == 0 {
 		return nil
 	}
-	return fmt.Errorf("has the same rows as %s on %d of its days (%s to %s), which would count twice: give each day once, "+
-		"or put the rows in one file if both were billed",
+	return message.New("This file has the same rows as %s on %d of its days (%s to %s), so they would count twice. Give each day only once, "+
+		"or put the rows in one file if both were billed.",
 		name, len(same), days.Label(slices.Min(same)), days.Label(slices.Max(same)))
 }

@@ -2,14 +2,14 @@ package bill
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // vendors bill by person, and their files are booked.
@@ -45,8 +45,8 @@ const creditsColumn = "usage_credits"
 // aiCredits matches GitHub's unit ai-credits, and SKUs such as code_quality_ai_credit.
 var aiCredits = regexp.MustCompile(`(?i)(^|[ _-])ai[ _-]?credits?$`)
 
-var errUnknownVendor = errors.New("only the columns of chatgpt, claude, copilot and cursor are known: " +
-	"name the vendor, and map its columns, as in member=Email,cost=Amount,date=Day")
+var errUnknownVendor = message.New("Bursar recognizes only the exports of ChatGPT, Claude, Copilot and Cursor. " +
+	"For another, enter the vendor and map its columns, as in member=Email,cost=Amount,date=Day.")
 
 // IsVendor reports whether the columns of a vendor's usage are known.
 func IsVendor(name string) bool { return vendors[name].Member != "" }
@@ -59,7 +59,7 @@ func VendorOf(in io.Reader, o *Options) (vendor string, err error) {
 				return nil
 			}
 		}
-		return cmp.Or(checkNotPersonal(h), fmt.Errorf("has %s, and %w", listed(h.names), errUnknownVendor))
+		return cmp.Or[error](checkNotPersonal(h), message.New("The file has the columns %s. %w", listed(h.names), errUnknownVendor))
 	}
 	err = findHeaderIn(in, o, fits)
 	return vendor, err
@@ -80,7 +80,7 @@ func checkNotPersonal(h *header) error {
 	personal := *team
 	personal.Member = ""
 	if team.missing(h) != "" && personal.missing(h) == "" {
-		return errors.New("there is no column User, as in Cursor's export for one person: export the team's usage")
+		return message.New("There is no column \"User\", so this looks like Cursor's export for one person. Export the team's usage instead.")
 	}
 	return nil
 }
@@ -123,13 +123,13 @@ func (m Mapping) with(vendor string, pairs []string) (*Mapping, error) {
 	for _, pair := range pairs {
 		key, column, _ := strings.Cut(pair, "=")
 		if columns[key] == nil || column == "" {
-			return nil, fmt.Errorf("%s is not a mapping: write KEY=COLUMN, once each for member, cost, date, model or currency", shown(pair))
+			return nil, message.New("%s cannot be mapped. Write KEY=COLUMN, once each for member, cost, date, model or currency.", shown(pair))
 		}
 		*columns[key] = column
 		delete(columns, key)
 	}
 	if strings.Count(amount, "+") >= maxTerms {
-		return nil, fmt.Errorf("cost is a sum of more than %d columns: add them up in the file", maxTerms)
+		return nil, message.New("The cost adds up more than %d columns. Add them up in the file instead.", maxTerms)
 	}
 	if amount != "" {
 		m.Amounts = cost(amount)
@@ -159,7 +159,7 @@ func (r *reader) personRow() (_ *Row, err error) {
 		return nil, err
 	}
 	if x.Empty {
-		return nil, r.wrong(r.at.amounts[0], "is no amount: write 0 if nothing was billed")
+		return nil, r.wrong(r.at.amounts[0], "The row has no amount. Write 0 if nothing was billed.")
 	}
 	x.Member, x.Model = r.shownText(r.field(r.at.member)), r.shownText(r.field(r.at.model))
 	return x, cmp.Or(r.checkName(r.at.member), r.checkName(r.at.model))
@@ -169,7 +169,7 @@ func (r *reader) personRow() (_ *Row, err error) {
 func (r *reader) skipUnbilled(x *Row, kind string) error {
 	hasCost := r.amounts(x) == nil && x.Amounts[0].Sign() != 0 // its cost may be a word, such as Included
 	if hasCost && !r.m.unbilled.MatchString(kind) {
-		const unknown = "does not say whether the row is billed: choose the billed rows with --where %s=VALUE"
+		const unknown = "It does not say whether the row is billed. Choose the billed rows with a filter such as %s=VALUE."
 		return r.wrong(r.at.kind, unknown, r.h.names[r.at.kind])
 	}
 	r.skip(skipUnbilled, r.line).cost.Add(&x.Amounts[0])
@@ -179,11 +179,11 @@ func (r *reader) skipUnbilled(x *Row, kind string) error {
 func (r *reader) checkName(column int) error {
 	switch name := r.field(column); {
 	case len(name) > maxModel:
-		return r.wrong(column, "has more than %d bytes", maxModel)
+		return r.wrong(column, "A name can have at most %d bytes. Shorten it.", maxModel)
 	case strings.ContainsFunc(name, unicode.IsControl):
-		return r.wrong(column, "has a line break or another control character")
+		return r.wrong(column, "A name cannot contain a line break or another control character. Remove it.")
 	case LacksValue(name):
-		return r.wrong(column, "is a formula without a value")
+		return r.wrong(column, "The cell is a formula without a value. Open the file in a spreadsheet, and save it again.")
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ type workbook struct {
 type worksheet struct{ name, part string }
 
 func unreadable(err error) error {
-	return &FormatError{Why: fmt.Sprintf("it cannot be read as an .xlsx workbook (%v): unpack it, or save it as CSV", err)}
+	return &FormatError{Why: fmt.Sprintf("It is not a readable .xlsx workbook (%v). Unpack it if it is a ZIP file, or save it as CSV.", err)}
 }
 
 // openSheet returns a reader of the first visible sheet in which open finds a header.
@@ -78,7 +78,7 @@ func openSheet(in io.Reader, o *Options, a *allowance, open func(*reader, io.Rea
 			continue
 		}
 		if len(w.sheets) > 1 {
-			notes = append(notes, fmt.Sprintf("read only the sheet %s, of %d", shown(sheet.name), len(w.sheets)))
+			notes = append(notes, fmt.Sprintf("Only the sheet %s was read, of %d sheets in the file.", shown(sheet.name), len(w.sheets)))
 		}
 		return r, notes, nil
 	}

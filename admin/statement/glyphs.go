@@ -91,7 +91,7 @@ func (g *glyphs) has(r rune) bool {
 type UnprintableError struct{ Name string }
 
 func (e UnprintableError) Error() string {
-	return fmt.Sprintf("The PDF's font cannot print %.80q. Get the statement in the format html, and print that from a browser.", e.Name)
+	return fmt.Sprintf("The PDF's font cannot print %.80q. Download the statement as HTML, and print it from a browser.", e.Name)
 }
 
 // checkNames refuses a statement whose parties, note, entities or groups the font cannot show. Models and reasons are

@@ -63,7 +63,7 @@ func BookedBills(v *fsm.View, account string) (all []client.BookedBill) {
 
 func checkDate(field, text string) error {
 	if day, err := time.Parse(time.DateOnly, text); err != nil || day.Year() < 2000 || day.Year() > 2200 {
-		return api.InvalidField(field, "is %q; write a date from 2000 to 2200, such as 2026-01-31", api.Shown(text))
+		return api.InvalidField(field, "%q is not a valid date. Enter a date in the years 2000 to 2200, such as 2026-01-31.", api.Shown(text))
 	}
 	return nil
 }

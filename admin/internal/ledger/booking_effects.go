@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -100,8 +101,8 @@ func (h *Handlers) checkNoOwnRelief(ctx context.Context, account string, all *bu
 	_, err := h.View(func(v *fsm.View) error {
 		for _, x := range all.of {
 			if x.Used < x.usedBefore && x.isOwnOf(v, caller) {
-				const own = "this would give %s back to your own budget (%s), which needs ledger:correct; ask an owner or another bookkeeper"
-				return api.Forbidden(own, dollarText(x.usedBefore-x.Used), cmp.Or(x.Member, x.Entity))
+				const own = "This would give %s back to your own budget in %s, so you need the permission to correct calls. Ask an owner or another bookkeeper to book it."
+				return api.Forbidden(own, dollarText(x.usedBefore-x.Used), message.Entity(x.Entity))
 			}
 		}
 		return nil

@@ -33,7 +33,7 @@ func (h *Handlers) createEntry(ctx context.Context, in *createEntryInput) (*api.
 	case err != nil:
 		return nil, err
 	case len(lines) > 0 && !repeats(x, &stored):
-		return nil, api.Conflict("entry %q was made before and is another one; give this one an id of its own", x.ID)
+		return nil, api.Conflict("A different manual entry already has the ID %q. Choose another ID.", x.ID)
 	case len(lines) > 0:
 		return &api.Response[client.ManualEntry]{Index: h.Applied(), Body: stored}, nil
 	}
@@ -101,22 +101,22 @@ func checkEntry(v *fsm.View, account string, x *client.ManualEntry) error {
 	f.ID("provider", "provider's ID", x.Provider)
 	f.Name("reason", "reason", x.Reason)
 	if strings.TrimSpace(x.Reason) == "" {
-		f.Add("reason", "is empty; say why it is booked")
+		f.Add("reason", "The reason is missing. Say why this amount is booked.")
 	}
 	if x.Date > today {
-		f.Add("date", "is after today, %s; book it on that day", today)
+		f.Add("date", "The date cannot be in the future. Choose today, %s, or an earlier day.", today)
 	}
 	if x.USD == 0 || x.USD < -fsm.MaxAmount || x.USD > fsm.MaxAmount {
-		f.Add("usd", "is %d; use an amount other than 0, of at most %d either way", x.USD, fsm.MaxAmount)
+		f.Add("usd", "The amount cannot be 0, or more than %s in either direction.", dollarText(fsm.MaxAmount))
 	}
 	x.Entity, x.Member = placeOfEntry(&f, v, account, x.Date, "", x.Entity, x.Member)
 	if isMove(x) {
 		x.FromEntity, x.FromMember = placeOfEntry(&f, v, account, x.Date, "from_", x.FromEntity, x.FromMember)
 		if x.USD < 0 {
-			f.Add("usd", "is negative in a move; swap its two sides")
+			f.Add("usd", "The amount to move cannot be negative. To move spend the other way, swap the two sides.")
 		}
 		if x.Entity == x.FromEntity && x.Member == x.FromMember {
-			f.Add("from_entity", "is where the spend would go; name another team or person")
+			f.Add("from_entity", "The spend would move to where it already is. Choose a different team or person for one side.")
 		}
 	}
 	if err := cmp.Or(f.Err(), v.CheckBookable(account, fsm.Days{First: x.Date, Last: x.Date})); err != nil {
@@ -130,16 +130,16 @@ func placeOfEntry(f *fsm.Faults, v *fsm.View, account, date, prefix, entity, ema
 	if email != "" {
 		m := people.Of(v).MemberByAnyAddress(account, email)
 		if m == nil {
-			f.Add(prefix+"member", "is %q, who is no member; give a member's email", api.Shown(email))
+			f.Add(prefix+"member", "There is no member %q. Enter a member's email address.", api.Shown(email))
 			return entity, email
 		}
 		entity = cmp.Or(entity, teamOn(v.Zone(account), m, date))
 		email = strings.ToLower(people.Of(v).Email(account, m.ID))
 	}
 	if entity == "" {
-		f.Add(prefix+"entity", "or member is required; for the whole account, give its id")
+		f.Add(prefix+"entity", "The entry does not say whose spend it is. Choose a team, a member or the whole account.")
 	} else if e := v.Entity(account, entity); e == nil || e.Type == fsm.TypeKey {
-		f.Add(prefix+"entity", "is %q, which is no team or other entity of the account", api.Shown(entity))
+		f.Add(prefix+"entity", "There is no team or customer %q. Choose a team, a customer or the whole account, but not a key.", api.Shown(entity))
 	}
 	return entity, email
 }
@@ -231,7 +231,7 @@ func (h *Handlers) reverseEntry(ctx context.Context, in *api.ObjectInput) (*api.
 		return nil, err
 	}
 	if len(lines) == 0 {
-		return nil, api.NotFound("no manual entry %q", api.Shown(in.ID))
+		return nil, api.NotFound("There is no manual entry %q.", api.Shown(in.ID))
 	}
 	if !x.Reversed {
 		var effects budgetEffects

@@ -88,7 +88,7 @@ func (x *billImport) check(v *fsm.View) error {
 	x.zone = v.Zone(x.account)
 	x.today = todayIn(x.zone)
 	if in.Clear == (in.File != "") {
-		return api.InvalidField("file", "or clear is required, and only one of them")
+		return api.InvalidField("file", "Choose either a file to import or days to take back, but not both.")
 	}
 	if err := x.readRange(); err != nil {
 		return err
@@ -99,7 +99,7 @@ func (x *billImport) check(v *fsm.View) error {
 	x.bill.Vendor = vendor
 	x.out = client.ImportedBill{Report: report, Exempt: *cmp.Or(in.Exempt, &x.bill.Exempt)}
 	if in.Clear && x.bill.Step == "" {
-		return api.NotFound("no report %q is booked", api.Shown(report))
+		return api.NotFound("There are no imported bills in a report called %q.", api.Shown(report))
 	}
 	if err := cmp.Or(x.checkUnmetered(v), x.checkLogins(v)); err != nil {
 		return err
@@ -112,8 +112,8 @@ func (x *billImport) check(v *fsm.View) error {
 
 // checkUnmetered refuses the bill of a provider whose calls the ledger has.
 func (x *billImport) checkUnmetered(v *fsm.View) error {
-	const metered = "the gateway meters provider %s, so its bill would count twice: compare it with bursar reconcile. " +
-		"If this file is for other spend, such as seats, give it a vendor and a report of its own"
+	const metered = "Calls to %q already go through the gateway, so importing its bill would count them twice. Compare the bill with the ledger instead. " +
+		"If this file is for other spend, such as seats, give it a vendor and a report name of its own."
 	for _, p := range api.ProvidersOf(v, x.account) {
 		isMetered := strings.EqualFold(p.ID, x.bill.Name.ID) || p.Preset == x.bill.Vendor
 		if isMetered && !x.in.Clear {
@@ -127,8 +127,8 @@ func (x *billImport) checkLogins(v *fsm.View) error {
 	var strangers []string
 	for _, typed := range slices.Sorted(maps.Keys(x.in.Logins)) {
 		login, email := strings.ToLower(strings.TrimSpace(typed)), strings.TrimSpace(x.in.Logins[typed])
-		if err := fsm.CheckSubjectValue([]byte(login)); err != nil {
-			return api.InvalidField("logins", "has %q; a login %v", api.Shown(typed), err)
+		if fsm.CheckSubjectValue([]byte(login)) != nil {
+			return api.InvalidField("logins", "The login %q cannot be used. A login must be 1 to %d bytes of text, without control characters.", api.Shown(typed), fsm.MaxSubjectValueBytes)
 		}
 		var id string
 		if m := people.Of(v).MemberByAnyAddress(x.account, email); m != nil {
@@ -142,7 +142,7 @@ func (x *billImport) checkLogins(v *fsm.View) error {
 		}
 	}
 	if len(strangers) > 0 {
-		x.say("These logins are given to people who are no members, and stay unknown or with their earlier member: %s.", change.Some(strangers))
+		x.say("These logins are mapped to people who are not members, so they stay unattributed or with their earlier member: %s.", change.Some(strangers))
 	}
 	return nil
 }
@@ -156,7 +156,7 @@ func (x *billImport) warn(ctx context.Context) error {
 	x.Machine().View(func(v *fsm.View) {
 		for _, b := range costreport.Of(v).Bills(x.account) {
 			if x.digest != 0 && b.Digest == x.digest && x.out.Before == 0 {
-				x.say("The last file of report %s had the same rows. If this is the same bill, it counts twice.", b.Name.ID)
+				x.say("The last file imported into the report %q had the same rows. If this is the same bill, it counts twice.", b.Name.ID)
 			}
 		}
 	})

@@ -39,9 +39,9 @@ func (x *billImport) readRange() error {
 func (x *billImport) checkRange() error {
 	switch {
 	case x.days.Last != "" && x.days.Last < x.days.First:
-		return api.InvalidField("to", "is not after from, %s; give the day after the file's last", x.days.First)
+		return api.InvalidField("to", "The date range ends before its first day, %s. Choose a later end.", x.days.First)
 	case x.days.First > x.today:
-		return api.InvalidField("from", "is after today, %s; give the file's first day", x.today)
+		return api.InvalidField("from", "The first day cannot be after today, %s. Enter the first day that the file covers.", x.today)
 	}
 	return nil
 }
@@ -73,14 +73,14 @@ func (x *billImport) settleDays(rows bill.Span, isLump bool) error {
 	const month = len("2026-01")
 	switch {
 	case x.days.First == "" || x.days.Last == "":
-		return api.InvalidField("from", "and to are required, because neither the file's rows nor its name have dates")
+		return api.InvalidField("from", "Neither the file's rows nor its name have dates. Enter the date range that it covers.")
 	case x.in.From == "" && own.First > x.today:
-		return api.InvalidField("file", "begins on %s, which is after today; check its dates", own.First)
+		return api.InvalidField("file", "The file begins on %s, which is in the future. Check its dates and the date format.", own.First)
 	case isLump && own.First != "" && !x.days.Holds(own):
-		const other = "is named for %s to %s, and the range is %s to %s; leave out from and to, or rename the file if its name is wrong"
+		const other = "The file's name says %s to %s, but you chose %s to %s. Leave the dates empty, or rename the file if its name is wrong."
 		return api.InvalidField("file", other, own.First, own.Last, x.days.First, x.days.Last)
 	case isLump && x.days.First[:month] != x.days.Last[:month]:
-		const long = "is beyond the month of from (%s to %s), and this file's rows have no dates; export one calendar month at a time"
+		const long = "The range %s to %s spans more than one month, and the file's rows have no dates. Export and import one calendar month at a time."
 		return api.InvalidField("to", long, x.days.First, x.days.Last)
 	}
 	x.isPartial = isLump && own.First != "" && own != x.days
@@ -109,13 +109,13 @@ func (x *billImport) checkErasesNothing(billed map[billRow]int64, booked map[bil
 		return nil
 	}
 	if len(billed) == 0 {
-		const empty = "has no billed row, and would take back the %s that are booked for these days; to do that, use clear (bursar cost-report clear). %s"
+		const empty = "The file has no billed rows, so it would remove the %s booked for these days. If you want that, clear these days instead of importing a file. %s"
 		return api.InvalidField("file", empty, dollarText(x.out.Before), strings.Join(x.out.Warnings, " "))
 	}
 	infersDays := x.in.From == "" || x.in.To == ""
 	if doubt := x.mayBeOtherBill(billed, booked); doubt != "" {
 		if infersDays {
-			return api.InvalidField("file", "would replace the %s that are booked; to do that, give from and to. %s", dollarText(x.out.Before), doubt)
+			return api.InvalidField("file", "The file would replace the %s already booked for its days. %s To replace them anyway, enter the date range.", dollarText(x.out.Before), doubt)
 		}
 		x.say("%s", doubt)
 	}
@@ -131,24 +131,24 @@ func (x *billImport) checkErasesNothing(billed map[billRow]int64, booked map[bil
 		before, after := was.on(day), is.on(day)
 		switch {
 		case isInferred && after > before && len(x.logins) == 0 && lacksSomebody(billed, booked, fsm.Days{First: day, Last: day}):
-			const lacks = "lacks people who are booked for %s, so it may lack a part of that day; export whole days, or give from and to to replace them"
+			const lacks = "The file lacks people who are booked for %s, so it may cover only part of that day. Export whole days, or enter the date range to replace them anyway."
 			return api.InvalidField("file", lacks, day)
 		case after >= before || before == 0:
 		case isInferred:
-			const shrinks = "has %s for %s, where %s is booked, so it may lack a part of that day; export whole days, or give from and to to replace them"
+			const shrinks = "The file has %s for %s, but %s is already booked, so it may cover only part of that day. Export whole days, or enter the date range to replace them anyway."
 			return api.InvalidField("file", shrinks, dollarText(after), day, dollarText(before))
 		case i == 0 && x.isPartial:
-			x.say("The file is named for only a part of the range, and replaces all of it: %s falls to %s.", dollarText(before), dollarText(after))
+			x.say("The file's name covers only part of the date range, but the file replaces all of it. The total falls from %s to %s.", dollarText(before), dollarText(after))
 		case i == 0 && was[fsm.Days{First: day, Last: day}] != 0:
-			x.say("The first day, %s, falls from %s to %s. If the export begins within that day, export it whole.", day, dollarText(before), dollarText(after))
+			x.say("The total of the first day, %s, falls from %s to %s. If the export starts partway through that day, export the whole day.", day, dollarText(before), dollarText(after))
 		}
 	}
 	if emptied := was.missingIn(is); emptied > maxEmptiedDays && infersDays {
-		const gap = "runs from %s to %s, and has nothing for %d booked days in between; check its dates, or give from and to to replace them"
+		const gap = "The file runs from %s to %s, but has nothing for %d days in between that are already booked. Check its dates, or enter the date range to replace them anyway."
 		return api.InvalidField("file", gap, x.days.First, x.days.Last, emptied)
 	}
 	if len(x.in.Where) > 0 && lacksSomebody(billed, booked, x.days) {
-		x.say("The filter leaves out people who are booked for these days, so their rows are taken back.")
+		x.say("The filter leaves out people who are booked for these days, so their amounts are removed.")
 	}
 	return nil
 }
@@ -204,9 +204,9 @@ func (x *billImport) mayBeOtherBill(billed map[billRow]int64, booked map[billRow
 	changesKind := bill.IsVendor(x.bill.Vendor) && x.finished().Mapped != x.bill.Mapped
 	switch {
 	case 2*lacks > had && len(x.logins) == 0:
-		return "This file lacks most people that " + x.bill.Name.ID + " had for these days. A second workspace needs a report of its own."
+		return "This file lacks most of the people that the report " + x.bill.Name.ID + " has for these days. If it is for a second workspace, give it another report name."
 	case changesKind:
-		return "Only one of this file and the last is read with map. If one has fees and the other usage, book them under two report names."
+		return "Only one of this file and the previous one has its columns mapped by hand. If one has fees and the other usage, import them under two report names."
 	}
 	return ""
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/costreport"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Bounds of one import.
@@ -23,7 +24,7 @@ const (
 	maxImportedBytes = 128 << 20 // that its file unpacks to
 	maxImportedRows  = 250_000
 
-	ifTooLarge = "import fewer days at a time"
+	ifTooLarge = "Import fewer days at a time."
 )
 
 // billRow identifies what a bill has one line for.
@@ -89,7 +90,7 @@ func (x *billImport) readFile(ctx context.Context) (map[billRow]int64, error) {
 	}
 	read, err := bill.Read(x.file(), &options, func(row *bill.Row, _ []bill.Column) error { return cmp.Or(ctx.Err(), s.add(row)) })
 	if err != nil {
-		return nil, cmp.Or[error](ctx.Err(), api.InvalidField("file", "cannot be read: %v", err))
+		return nil, cmp.Or[error](ctx.Err(), unreadableFile("file", err))
 	}
 	if s.isDated {
 		if err := x.settleDays(read.Dates, false); err != nil {
@@ -117,7 +118,7 @@ func (x *billImport) readOptions() (_ bill.Options, err error) {
 	options.MaxBytes = maxImportedBytes
 	options.IfTooLarge = ifTooLarge
 	if options.Map, err = bill.VendorMapping(x.file(), &options, x.bill.Vendor, in.Map); err != nil {
-		return options, api.InvalidField("map", "is invalid: %v", err)
+		return options, api.InvalidField("map", "The column mapping is wrong. %v", err)
 	}
 	options.Expected = x.expectedDates()
 	options.Units = func(string) (int, error) { return bill.CostDecimals, nil }
@@ -129,17 +130,17 @@ func (x *billImport) readOptions() (_ bill.Options, err error) {
 func (x *billImport) creditPrice(o *bill.Options) (*bill.Amount, error) {
 	switch given := x.in.CreditPrice; {
 	case given == "" && o.Map.CountsCredits() && o.Shift == 0:
-		return nil, api.InvalidField("credit_price", "is required, because this file counts credits; give your contract's dollars for one (--credit-price)")
+		return nil, api.InvalidField("credit_price", "This file counts credits, so it needs the price of a credit. Enter what one credit costs in dollars under your contract.")
 	case given == "":
 		return nil, nil
 	case o.Shift != 0:
-		return nil, api.InvalidField("cost_unit", "does not go with credit_price, which is in dollars; leave it out")
+		return nil, api.InvalidField("cost_unit", "The price of a credit is in dollars, so it cannot be combined with a cost unit. Leave the cost unit out.")
 	case !o.Map.CountsCredits() && len(x.in.Map) == 0:
-		return nil, api.InvalidField("credit_price", "does not go with a file of %s, which has dollars; leave it out", x.bill.Vendor)
+		return nil, api.InvalidField("credit_price", "A file from %s is already in dollars. Leave the price of a credit empty.", x.bill.Vendor)
 	}
 	price, err := bill.ParseAmount(strings.TrimPrefix(x.in.CreditPrice, "$"), 0)
 	if err != nil || price.Sign() <= 0 {
-		return nil, api.InvalidField("credit_price", "is %q; give the dollars for one credit, such as 0.04", x.in.CreditPrice)
+		return nil, api.InvalidField("credit_price", "%q is not a valid price of a credit. Enter dollars above 0, such as 0.04.", x.in.CreditPrice)
 	}
 	return &price, nil
 }
@@ -155,7 +156,7 @@ func (x *billImport) findVendor() (err error) {
 	}
 	x.in.Vendor, err = bill.VendorOf(x.file(), &bill.Options{MaxBytes: maxImportedBytes, IfTooLarge: ifTooLarge})
 	if err != nil {
-		return api.InvalidField("file", "cannot be read: %v", err)
+		return unreadableFile("file", err)
 	}
 	return nil
 }
@@ -163,7 +164,7 @@ func (x *billImport) findVendor() (err error) {
 func (s *billSums) add(row *bill.Row) error {
 	usd, fits := row.NanoUSD(fsm.MaxAmount - s.size)
 	if !fits {
-		return &bill.FormatError{Line: row.Line, Why: "the amounts up to here exceed " + dollarText(fsm.MaxAmount) + ": is this the column of costs?"}
+		return &bill.FormatError{Line: row.Line, Why: "The amounts up to here add up to more than " + dollarText(fsm.MaxAmount) + ". Check that the right column is used for costs."}
 	}
 	if usd == 0 {
 		return nil
@@ -188,7 +189,7 @@ func (s *billSums) add(row *bill.Row) error {
 	s.billed[key] += usd
 	s.out.Total += usd
 	if max(len(s.billed), len(s.persons)) > maxImportedRows {
-		return fmt.Errorf("it has more than %d combinations of day, person and model: import fewer days at a time", maxImportedRows)
+		return message.New("It has more than %d combinations of day, person and model. Import fewer days at a time.", maxImportedRows)
 	}
 	return nil
 }
@@ -199,9 +200,9 @@ func (s *billSums) reportOutside() error {
 	switch {
 	case s.outsideRows == 0:
 	case len(s.billed) == 0:
-		return api.InvalidField("file", "bills only other days than %s, as on line %d; correct from and to", days, s.outsideLine)
+		return api.InvalidField("file", "The file has no billed rows for %s, only for other days, as on line %d. Correct the date range.", days, s.outsideLine)
 	default:
-		const outside = "%s is not booked, because it is dated outside %s. Rows: %d, the first on line %d."
+		const outside = "%s is not booked, because it is dated outside %s. Rows left out: %d, the first on line %d."
 		s.say(outside, dollarText(s.outside), days, s.outsideRows, s.outsideLine)
 	}
 	return nil

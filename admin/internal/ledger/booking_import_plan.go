@@ -38,7 +38,7 @@ func (x *billImport) readLedger(ctx context.Context) (map[billRow][]*bookedRow, 
 			delete(open, b.Corrects)
 		}
 		if len(open) > 2*maxImportedRows {
-			return api.InvalidField("to", "makes a range in which over %d rows are booked; import fewer days at a time", 2*maxImportedRows)
+			return api.InvalidField("to", "More than %d rows are already booked in this date range. Import fewer days at a time.", 2*maxImportedRows)
 		}
 		return nil
 	})
@@ -49,7 +49,7 @@ func (x *billImport) readLedger(ctx context.Context) (map[billRow][]*bookedRow, 
 	for _, seq := range slices.Sorted(maps.Keys(open)) {
 		b := open[seq].lines[0].Booking()
 		if !x.days.Holds(b.Days) {
-			const split = "report %s has booked %s to %s from a file without dates, which cannot be split; give a range with all of those days"
+			const split = "The report %q has %s to %s booked from a file without dates, so those days cannot be split. Choose a date range that includes all of them."
 			return nil, api.Conflict(split, b.Provider, b.Days.First, b.Days.Last)
 		}
 		name := names.Name(fsm.SubjectMember, b.Member)
@@ -88,7 +88,7 @@ func (x *billImport) differences(billed map[billRow]int64, booked map[billRow][]
 		})
 	}
 	if effects.skipped != "" {
-		const skipped = "A budget of %s does not count this, because it resets within these days. Export the days before and after apart."
+		const skipped = "A budget of %s does not count this bill, because it resets within these days. Import the days before and after the reset separately."
 		x.say(skipped, effects.skipped)
 	}
 	stops := effects.stops()

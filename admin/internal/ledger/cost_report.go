@@ -86,7 +86,7 @@ func (h *Handlers) getCostReport(_ context.Context, n costreport.Name) (*api.Res
 	index, err := h.View(func(v *fsm.View) error {
 		r := costreport.Of(v).Report(n)
 		if r == nil {
-			return api.NotFound("no cost report %q", n.ID)
+			return api.NotFound("There is no cost report %q.", n.ID)
 		}
 		out.Body = wireCostReport(r)
 		return nil
@@ -101,19 +101,19 @@ func (h *Handlers) putCostReport(ctx context.Context, n costreport.Name, x *clie
 		Providers: x.Providers, Models: x.Models, Tolerance: cmp.Or(x.Tolerance, defaultTolerance),
 	}
 	if u, err := url.Parse(s.BaseURL); err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || strings.ContainsAny(s.BaseURL, "@?#") {
-		return nil, api.InvalidField("base_url", "must be a URL without a password or query, such as %s", costAPIs[x.Kind].baseURL)
+		return nil, api.InvalidField("base_url", "The base URL must be an HTTP or HTTPS address without a password or query, such as %s.", costAPIs[x.Kind].baseURL)
 	}
 	if tolerance, err := bill.ParseAmount(s.Tolerance, 0); err != nil || tolerance.Sign() < 0 {
-		return nil, api.InvalidField("tolerance", "must be a number of dollars, such as 1.00")
+		return nil, api.InvalidField("tolerance", "The tolerance must be 0 or more dollars, such as 1.00.")
 	}
 	if strings.ContainsFunc(x.AdminKey, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return nil, api.InvalidField("admin_key", "has a space or a character that is not ASCII: give the key alone")
+		return nil, api.InvalidField("admin_key", "The admin key contains a space or a character that is not ASCII. Paste only the key.")
 	}
 	if len(s.Providers)+len(s.Models) == 0 {
 		var namesake *stored.Provider
 		h.Machine().View(func(v *fsm.View) { namesake = stored.Of(v).Provider(n.Account, n.ID) })
 		if namesake == nil {
-			return nil, api.InvalidField("providers", "or models are required, because there is no provider %q: name what the report bills", n.ID)
+			return nil, api.InvalidField("providers", "There is no provider %q, so it is unclear which calls this report bills. Choose its providers or models.", n.ID)
 		}
 		s.Providers = []string{n.ID}
 	}

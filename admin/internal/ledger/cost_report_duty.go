@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/costreport"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -76,7 +77,7 @@ func (c CostReports) compare(ctx context.Context, s *costreport.Settings, now ti
 		return nil, err
 	}
 	if err := c.addLedgers(ctx, s, sheet); err != nil {
-		return nil, fmt.Errorf("reading the ledger: %w", err)
+		return nil, message.New("The ledger cannot be read: %w", err)
 	}
 	cent := bill.Tolerance{}
 	cent.Cost.AddUnits(1, 2)

@@ -3,7 +3,6 @@ package ledger
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/bill"
 	"github.com/bursar-dev/bursar/fsm/costreport"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/outbound"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
@@ -60,7 +60,7 @@ func (c CostReports) addReport(ctx context.Context, s *costreport.Settings, shee
 	}
 	if err != nil {
 		c.Log.Warn("an admin key cannot be decrypted", "account", s.Account, "cost_report", s.ID, "error", err)
-		return errors.New("the leader cannot decrypt the admin key: check its --master-key-file")
+		return message.New("The stored admin key cannot be decrypted. Ask an operator to check the master key of the cluster's leader.")
 	}
 	allow, connect := c.Outside.Allow, outbound.Client
 	if s.Account == "" {
@@ -94,32 +94,32 @@ func (c CostReports) addReport(ctx context.Context, s *costreport.Settings, shee
 		}
 		query.Set("page", next)
 	}
-	return fmt.Errorf("the report has more than %d pages", maxCostPages)
+	return message.New("The provider's report has more than %d pages, which is too many to read.", maxCostPages)
 }
 
 func (c CostReports) page(web *http.Client, req *http.Request, s *costreport.Settings) ([]byte, error) {
 	resp, err := web.Do(req)
 	switch {
 	case errors.Is(err, outbound.ErrPlain), outbound.IsProhibited(err):
-		return nil, errors.New("base_url is not a public https address: change it, or have the operator list it in --outbound-allow")
+		return nil, message.New("The base URL is not a public HTTPS address. Change it, or ask an operator to allow it.")
 	case err != nil:
 		c.Log.Warn("a cost report cannot be reached", "account", s.Account, "cost_report", s.ID, "error", err)
-		return nil, errors.New("the provider cannot be reached; the leader's log has the cause")
+		return nil, message.New("The provider cannot be reached. Check the base URL, or ask an operator to look in the leader's log for the cause.")
 	}
 	defer resp.Body.Close()
 	switch resp.StatusCode {
 	case http.StatusOK:
 	case http.StatusUnauthorized, http.StatusForbidden:
-		return nil, fmt.Errorf("the provider refuses the key (status %d): it must be an admin key, not an API key", resp.StatusCode)
+		return nil, message.New("The provider refused the key with status %d. Check that it is an admin key, not an API key.", resp.StatusCode)
 	default:
-		return nil, fmt.Errorf("the provider responds with status %d", resp.StatusCode)
+		return nil, message.New("The provider responded with status %d. Check the base URL, or retry later.", resp.StatusCode)
 	}
 	page, err := io.ReadAll(io.LimitReader(resp.Body, maxCostPageBytes+1))
 	switch {
 	case err != nil:
-		return nil, errors.New("the provider's response broke off")
+		return nil, message.New("The provider's response was cut off. Retry later.")
 	case len(page) > maxCostPageBytes:
-		return nil, fmt.Errorf("a page of the report has more than %d MiB", maxCostPageBytes>>20)
+		return nil, message.New("A page of the provider's report is larger than %d MiB, which is too large to read.", maxCostPageBytes>>20)
 	}
 	return page, nil
 }

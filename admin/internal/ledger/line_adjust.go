@@ -61,7 +61,6 @@ func withoutPrefix(err error, prefix string) error {
 		return err
 	}
 	e := *rejected
-	e.Message = strings.TrimPrefix(e.Message, prefix)
 	e.Fields = slices.Clone(e.Fields)
 	for i := range e.Fields {
 		e.Fields[i].Field = strings.TrimPrefix(e.Fields[i].Field, prefix)
@@ -85,7 +84,7 @@ func (h *Handlers) correction(account string, x *client.Adjustment) (fsm.Correct
 	c := fsm.Correction{ID: x.ID, Event: x.EventID, Seq: x.EventSeq, Kind: x.Kind, Reason: x.Reason}
 	if x.Kind != fsm.KindReprice {
 		if x.PriceVersion != 0 {
-			return c, api.InvalidField("price_version", "is allowed only with reprice")
+			return c, api.InvalidField("price_version", "A price version applies only to a repricing. Leave it out.")
 		}
 		for capability, amount := range x.Usage {
 			c.Usage = append(c.Usage, fsm.Quantity{Capability: capability, Amount: amount})
@@ -94,14 +93,14 @@ func (h *Handlers) correction(account string, x *client.Adjustment) (fsm.Correct
 		return c, nil
 	}
 	if len(x.Usage) > 0 {
-		return c, api.InvalidField("usage", "is not allowed with reprice, which computes usd")
+		return c, api.InvalidField("usage", "A repricing works out the cost by itself. Leave the amounts out, or adjust the call instead.")
 	}
 	r, err := h.Machine().RepriceLine(account, x.EventID, x.EventSeq, x.PriceVersion)
 	if err != nil {
 		return c, err
 	}
 	if r.Why != "" {
-		return c, &fsm.Error{Code: fsm.CodeConflict, Message: "event " + x.EventID + " cannot be repriced: " + r.Why}
+		return c, fsm.Refusal(fsm.CodeConflict, "The call %q cannot be repriced. %s", x.EventID, r.Why)
 	}
 	return r.Correction(x.ID, x.Reason), nil
 }
@@ -129,7 +128,7 @@ func (h *Handlers) adjusted(account string, x *client.Adjustment, c fsm.Correcti
 		return out, nil
 	}
 	if void {
-		return nil, &fsm.Error{Code: fsm.CodeConflict, Message: "event " + x.EventID + " is void"}
+		return nil, fsm.Refusal(fsm.CodeConflict, "The call %q has been voided, so it cannot be corrected.", x.EventID)
 	}
 	for _, q := range c.Usage {
 		after[q.Capability] = q.Amount

@@ -53,10 +53,10 @@ func (h *Handlers) refund(ctx context.Context, in *refundInput) (*api.Response[c
 		x.Lapsed = event.LapsedSince(before)
 	case len(event.Refunded) > 0:
 	case event.Void:
-		return nil, api.Conflict("event %q is void, so its credits are back already", api.Shown(x.EventID))
+		return nil, api.Conflict("The call %q has been voided, so its credits were already returned.", api.Shown(x.EventID))
 	default:
-		const noCredits = "event %q has no credits to refund. If a balance in usd or in input or output tokens has paid, " +
-			"grant it that amount, because a refund would erase the cost"
+		const noCredits = "The call %q used no credits that can be refunded. If it was paid from a balance in dollars or tokens, " +
+			"grant that amount instead, because a refund would erase the call's cost."
 		return nil, api.Conflict(noCredits, api.Shown(x.EventID))
 	}
 	x.EventSeq, x.Refunded = c.Seq, map[string]int64{}
@@ -70,7 +70,7 @@ func (h *Handlers) refund(ctx context.Context, in *refundInput) (*api.Response[c
 // a project's admin could reset the project's own limit.
 func (h *Handlers) refundable(ctx context.Context, account string, x *client.Refund) (*fsm.Refundable, error) {
 	if api.Caller(ctx).IsView() {
-		return nil, api.Forbidden("only your vendor refunds credits")
+		return nil, api.Forbidden("Credits cannot be refunded from this view. Ask your vendor for a refund.")
 	}
 	event, err := h.Machine().Refundable(account, x.EventID, x.EventSeq)
 	if h.Allow(ctx, account, people.LedgerCorrect, account) == nil {
@@ -81,7 +81,7 @@ func (h *Handlers) refundable(ctx context.Context, account string, x *client.Ref
 	}
 	mayGrant := func(entity string) bool { return h.Allow(ctx, account, people.CreditGrant, entity) == nil }
 	if err != nil || !slices.ContainsFunc(event.Line.Event.Chain, mayGrant) {
-		return nil, api.NotFound("no event %q where you have credit:grant; the ledger lists the ids", api.Shown(x.EventID))
+		return nil, api.NotFound("There is no call %q that you can refund. Check its ID in the ledger, and that you have the permission to give and refund credits there.", api.Shown(x.EventID))
 	}
 	if err := h.Allow(ctx, account, people.CreditGrant, event.Budgets...); err != nil {
 		return nil, err
@@ -105,7 +105,7 @@ func (h *Handlers) checkNotOwnCall(ctx context.Context, account string, e fsm.Ev
 		isOnTheirEntity = slices.ContainsFunc(fsm.MemberEntities(v, account, caller), isCharged)
 	})
 	if isInTheirName || isOnTheirEntity {
-		return api.Forbidden("event %q is your own call, and credit:grant refunds nothing to yourself; ask an owner", api.Shown(e.ID))
+		return api.Forbidden("The call %q is your own, so you cannot refund it. Ask an owner to do it.", api.Shown(e.ID))
 	}
 	return names.Err()
 }

@@ -55,7 +55,7 @@ func (h *Handlers) reconcile(ctx context.Context, in *reconcileInput) (*api.Resp
 	field, file := "csv", io.Reader(strings.NewReader(in.Body.CSV))
 	if in.Body.File != "" {
 		if in.Body.CSV != "" {
-			return nil, api.InvalidField("file", "cannot be given together with csv")
+			return nil, api.InvalidField("file", "The bill was sent both as \"csv\" and as \"file\". Send only one of them.")
 		}
 		field, file = "file", base64.NewDecoder(base64.StdEncoding, strings.NewReader(in.Body.File))
 	}
@@ -66,7 +66,7 @@ func (h *Handlers) reconcile(ctx context.Context, in *reconcileInput) (*api.Resp
 		return nil, ctx.Err()
 	}
 	if err != nil {
-		unreadable := api.InvalidField(field, "cannot be read: %v", err)
+		unreadable := unreadableFile(field, err)
 		if wrong, ok := errors.AsType[*bill.FormatError](err); ok && errors.Is(err, bill.ErrUnknownFormat) {
 			unreadable.Reason = "format_unknown"
 			unreadable.Columns = wrong.Header
@@ -74,17 +74,25 @@ func (h *Handlers) reconcile(ctx context.Context, in *reconcileInput) (*api.Resp
 		return nil, unreadable
 	}
 	if _, _, hasRows := c.Sheet.Span(); !hasRows {
-		return nil, api.InvalidField("csv", "has no rows")
+		return nil, api.InvalidField("csv", "The bill has no rows to compare. Check that it is the right file.")
 	}
 	err = c.Sheet.AddLedger(ctx, ours, zone)
 	if errors.As(err, &bill.LedgerError{}) {
-		return nil, api.InvalidField("csv", "cannot be compared: %v", err)
+		return nil, api.InvalidField("csv", "The bill cannot be compared with the ledger. %v", err)
 	}
 	return &api.Response[client.Reconciliation]{Index: index, Body: wireComparison(c, read)}, err
 }
 
+// unreadableFile is the problem of a bill's file. Package bill's errors are sentences, and those of base64 are not.
+func unreadableFile(field string, err error) *api.Problem {
+	if _, isEncoding := errors.AsType[base64.CorruptInputError](err); isEncoding {
+		return api.InvalidField(field, "The file is not valid base64. Send it in standard base64, with padding.")
+	}
+	return api.InvalidField(field, "The file cannot be read. %v", err)
+}
+
 func invalidSetting(wrong *bill.SettingError) error {
-	return api.InvalidField(wrong.Field, "is invalid: %v", wrong.Err)
+	return api.InvalidField(wrong.Field, "%v", wrong.Err)
 }
 
 func wireComparison(c *bill.Comparison, read *bill.Summary) client.Reconciliation {

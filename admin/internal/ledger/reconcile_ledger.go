@@ -3,11 +3,11 @@ package ledger
 import (
 	"cmp"
 	"context"
-	"fmt"
 
 	"github.com/bursar-dev/bursar/admin/bill"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // maxSplitHours bounds the hours of one bill that are summed from ledger lines.
@@ -40,7 +40,7 @@ func (l *storedLedger) Hours(ctx context.Context, from, to int64, byProvider boo
 // Lines has a correction with the time and metadata of its event, so it counts where the event does.
 func (l *storedLedger) Lines(ctx context.Context, from, to int64, visit func(bill.Usage) error) error {
 	if l.reads++; l.reads > maxSplitHours {
-		return api.InvalidField("csv", "has more than %d days that begin within an hour of the account; send a month at a time", maxSplitHours)
+		return api.InvalidField("csv", "The bill has more than %d days that start partway through an hour in the account's time zone. Compare one month at a time.", maxSplitHours)
 	}
 	return eachLine(ctx, l.machine, l.account, fsm.LedgerFilter{From: from, To: to}, func(line *fsm.Line) (err error) {
 		line.Event.EachShare(line.Counts(), func(e *fsm.Event, events int64) {
@@ -63,7 +63,7 @@ func (l *storedLedger) Decimals(_ context.Context, id string) (int, error) {
 		var c *fsm.Capability
 		l.machine.View(func(v *fsm.View) { c = v.Capability(id) })
 		if c == nil {
-			return 0, fmt.Errorf("%q is not a capability", id)
+			return 0, message.New("There is no metric %q. Map the column to a metric such as input_tokens.", id)
 		}
 		l.decimals[id] = int(c.Decimals)
 	}

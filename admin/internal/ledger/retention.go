@@ -37,7 +37,7 @@ func (h *Handlers) putRetention(ctx context.Context, in *putRetentionInput) (*ap
 	r := fsm.Retention{RequireExport: in.Body.RequireExport}
 	if in.Body.Days != nil {
 		if r.Days = *in.Body.Days; r.Days == 0 {
-			return nil, api.InvalidField("days", "must be null to keep lines forever, or %d to %d", fsm.MinRetentionDays, fsm.MaxRetentionDays)
+			return nil, api.InvalidField("days", "The retention must be from %d to %d days. To keep ledger lines forever, leave it empty.", fsm.MinRetentionDays, fsm.MaxRetentionDays)
 		}
 	}
 	if err := h.Propose(ctx, fsm.SetRetention{Account: in.Account, Retention: r}); err != nil {
@@ -56,7 +56,7 @@ func (h *Handlers) markExported(ctx context.Context, in *markExportedInput) (*ap
 	if in.Body.Hash != nil {
 		hash, err := hex.DecodeString(*in.Body.Hash)
 		if err != nil || len(hash) != len(c.Hash) {
-			return nil, api.InvalidField("hash", "must be the %d hex digits of the line's hash", 2*len(c.Hash))
+			return nil, api.InvalidField("hash", "The hash must be the %d hexadecimal digits of the ledger line's hash.", 2*len(c.Hash))
 		}
 		copy(c.Hash[:], hash)
 	}

@@ -61,7 +61,7 @@ type revenueReport struct {
 
 func (h *Handlers) revenue(ctx context.Context, in *RevenueInput) (*revenueReport, error) {
 	if api.Caller(ctx).Actor().Type == fsm.ActorEmbed {
-		return nil, api.Forbidden("revenue and margin are the vendor's, so no embedded view reads them")
+		return nil, api.Forbidden("Revenue and margin cannot be read from an embedded view.")
 	}
 	books, index, err := h.newRevenueBooks(ctx, in)
 	if err != nil {
@@ -86,7 +86,7 @@ func (h *Handlers) revenue(ctx context.Context, in *RevenueInput) (*revenueRepor
 		dollar = settings.ExchangeRate
 	}
 	if r.hasCost = dollar != 0; !r.hasCost {
-		const noRate = "Costs are in USD and prices in %s, so there is no margin. Give the invoice settings an exchange_rate for usd."
+		const noRate = "The margin cannot be shown, because costs are in USD and prices are in %s. Add an exchange rate in the invoice settings."
 		r.Warnings = []string{fmt.Sprintf(noRate, r.Currency)}
 	}
 	customers, err := books.read(ctx, dollar)
@@ -94,7 +94,7 @@ func (h *Handlers) revenue(ctx context.Context, in *RevenueInput) (*revenueRepor
 		return nil, err
 	}
 	if slices.ContainsFunc(customers, (*revenue.Customer).HasPlan) {
-		r.Notes = []string{"A plan's period counts at its list price, unless you have stated what was paid. A prepaid year is sold period by period."}
+		r.Notes = []string{"A plan's period counts at its list price, unless you have recorded what was paid. A prepaid year counts as sold one period at a time."}
 	}
 	var total *revenue.Row
 	r.rows, total = revenue.Group(customers, in.By)

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -49,7 +50,7 @@ func (h *Handlers) newRevenueBooks(ctx context.Context, in *RevenueInput) (*reve
 	present, _, _ := period.MonthAt(zone, api.Now())
 	b := &revenueBooks{Handlers: h, RevenueInput: in, month: cmp.Or(in.Month, present), customers: map[fsm.Spender]*creditHolder{}}
 	if b.from, b.to, err = fsm.MonthOf(zone, b.month); err != nil || b.month > present {
-		return nil, 0, api.InvalidField("month", "is %q; name a month that has begun, such as %s", api.Shown(b.month), present)
+		return nil, 0, api.InvalidField("month", "There is no revenue report for %q. Choose this month or an earlier one, such as %s.", api.Shown(b.month), present)
 	}
 	if in.Capability != "" {
 		_, err = h.capabilityOf(ctx, in.Capability)
@@ -72,7 +73,7 @@ func (h *Handlers) newRevenueBooks(ctx context.Context, in *RevenueInput) (*reve
 	case kind == "metadata" && name != "":
 		b.feature = func(e *fsm.Event) string { return e.Metadata[name] }
 	default:
-		err = api.InvalidField("by", "is %q; use customer, plan, grant, feature, model, subject:NAME or metadata:KEY", api.Shown(in.By))
+		err = api.InvalidField("by", "Revenue cannot be grouped by %q. Choose customer, plan, grant, feature, model, subject:NAME or metadata:KEY.", api.Shown(in.By))
 	}
 	return b, index, err
 }
@@ -100,7 +101,7 @@ func (b *revenueBooks) read(ctx context.Context, dollar fsm.Rate) (all []*revenu
 
 func (b *revenueBooks) count(parts int) error {
 	if b.parts += parts; b.parts > maxRevenueParts {
-		return api.Conflict("the report has more than %d parts; ask for one entity or one capability at a time", maxRevenueParts)
+		return api.Conflict("The report has more than %d parts. Choose one customer or one metric at a time.", maxRevenueParts)
 	}
 	return nil
 }
@@ -222,7 +223,7 @@ func (b *revenueBooks) readFeatures(ctx context.Context) error {
 	names := b.Machine().Names(b.Account)
 	return b.Machine().ReadLedger(ctx, b.Account, func(l *fsm.Ledger) error {
 		if until, dropped := l.DroppedUntil(); dropped && until >= b.from {
-			return api.Conflict("retention has dropped lines of %s; ask for that month by customer, plan or grant", b.month)
+			return api.Conflict("Retention has removed ledger lines of %s, which this grouping needs. Group that month by customer, plan or grant.", message.Month(b.month))
 		}
 		filter := &fsm.LedgerFilter{Entity: b.Entity, From: b.from, To: b.to}
 		return l.Lines(filter, func(*fsm.Segment) bool { return false }, func(stored *fsm.Event, _ int64) error {

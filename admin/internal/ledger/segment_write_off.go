@@ -53,7 +53,7 @@ type writeOffInput struct {
 func (h *Handlers) writeOffSegment(ctx context.Context, in *writeOffInput) (*api.Done, error) {
 	_, err := h.View(func(v *fsm.View) error {
 		if who := api.Caller(ctx); who.Token() == nil && !people.Of(v).Rules(v, who.In(in.Account)) { // the guard has judged a token's role
-			return api.Forbidden("a write-off cannot be undone, so it needs an owner's permissions")
+			return api.Forbidden("Only an owner can write off a segment, because it cannot be undone. Ask an owner to do it.")
 		}
 		return api.MustHaveAccount(v, in.Account)
 	})
@@ -85,7 +85,7 @@ func (h *Handlers) confirmLost(ctx context.Context, f *segment.File) error {
 	_, err := h.View(func(v *fsm.View) error {
 		for _, n := range v.Nodes() {
 			if n.RemovedAt == 0 && (n.Dead || n.Drained) {
-				return &fsm.Error{Code: fsm.CodeConflict, Message: "a node is down, and may have the segment: an operator must start it or remove it first"}
+				return fsm.Refusal(fsm.CodeConflict, "A node is down, and it may have a copy of the segment. Ask an operator to start or remove that node first.")
 			}
 		}
 		return nil

@@ -21,6 +21,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/safeheader"
 )
 
@@ -123,7 +124,7 @@ func (h *Handlers) state(ctx context.Context, w http.ResponseWriter, places chan
 	case h.statements <- struct{}{}:
 		defer func() { <-h.statements }()
 	default:
-		return api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "this node is already generating or sending %d statements", MaxStatements)
+		return api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "This server is already busy with %d statements. Retry in a moment.", MaxStatements)
 	}
 	rc := http.NewResponseController(w)
 	s, err := h.made(ctx, rc, places, f)
@@ -273,13 +274,13 @@ func (in *previewStatementInput) query() (q fsm.StatementQuery, err error) {
 	}
 	switch {
 	case in.Month != "" && (!in.From.IsZero() || !in.To.IsZero()):
-		return q, api.InvalidField("month", "cannot be combined with from and to")
+		return q, api.InvalidField("month", "Choose either a month or a date range, but not both.")
 	case in.From.IsZero() != in.To.IsZero():
 		missing := "to"
 		if in.From.IsZero() {
 			missing = "from"
 		}
-		return q, api.InvalidField(missing, "is required with the other end of the range")
+		return q, api.InvalidField(missing, "A date range needs both a start and an end. Enter the missing date.")
 	}
 	if in.EntityType == "" && !in.Depth.given && !in.MergeModels && in.GroupBy == "" {
 		return q, nil
@@ -363,9 +364,9 @@ func (h *Handlers) finalizeStatement(ctx context.Context, in *finalizeStatementI
 func (h *Handlers) finalized(s *fsm.Statement, number string, layout *fsm.StatementLayout) (*stated, error) {
 	switch {
 	case number != "" && number != s.Invoice.Number:
-		return nil, api.Conflict("statement %s is finalized, and its invoice number is %q", s.ID, s.Invoice.Number)
+		return nil, api.Conflict("The statement for %s is already finalized with the invoice number %q, which cannot be changed.", message.Month(s.ID), s.Invoice.Number)
 	case layout != nil && *layout != s.Layout:
-		return nil, api.Conflict("statement %s is finalized, with a different layout; it never changes: preview the month for other rows", s.ID)
+		return nil, api.Conflict("The statement for %s is already finalized with a different layout, which cannot be changed. To see other rows, preview the month.", message.Month(s.ID))
 	}
 	return &stated{Statement: s, format: "json", index: h.Applied()}, nil
 }
@@ -377,7 +378,7 @@ func domainLayout(field string, x *client.StatementLayout) (fsm.StatementLayout,
 	case x.EntityType == "" && x.Depth == nil:
 		y.Depth = fsm.DefaultLayout().Depth
 	case x.EntityType != "" && x.Depth != nil:
-		return y, api.InvalidField(api.JoinPath(field, "depth"), "cannot be combined with entity_type; give one of them")
+		return y, api.InvalidField(api.JoinPath(field, "depth"), "A statement's rows go by entity type or by depth. Choose only one of them.")
 	case x.Depth != nil:
 		y.Depth = *x.Depth
 	}

@@ -56,7 +56,7 @@ func (h *Handlers) putInvoice(ctx context.Context, in *putInvoiceInput) (*api.Re
 		return nil, err
 	}
 	if _, err := currency.ParseISO(s.Currency); err != nil {
-		return nil, api.InvalidField("currency", "is %q, which is not an ISO 4217 currency; use a code like USD", s.Currency)
+		return nil, api.InvalidField("currency", "%q is not a known currency. Use its three-letter code, such as USD.", s.Currency)
 	}
 	if s.ExchangeRate, err = domainExchangeRate(in.Body.ExchangeRate, &s); err != nil {
 		return nil, err
@@ -83,11 +83,11 @@ func domainExchangeRate(text string, s *fsm.InvoiceSettings) (fsm.Rate, error) {
 	}
 	rate, ok := parseRate(text, 6)
 	if !ok || rate <= 0 {
-		return 0, api.InvalidField("exchange_rate", "is %.32q; write a number above 0 with at most six decimal places, such as 1.52", text)
+		return 0, api.InvalidField("exchange_rate", "%.32q is not a valid exchange rate. Enter a number above 0 with at most six decimal places, such as 1.52.", text)
 	}
 	dollarsToDollars := s.Capability == fsm.CapUSD && s.Currency == "USD"
 	if dollarsToDollars && rate != fsm.WholeRate {
-		return 0, api.InvalidField("exchange_rate", "is %s, and the currency is USD; name another currency, or clear the rate", text)
+		return 0, api.InvalidField("exchange_rate", "An invoice in USD cannot have the exchange rate %s. Choose another currency, or clear the rate.", text)
 	}
 	return rate, nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 func (h *Handlers) buyerRoutes() {
@@ -53,7 +54,7 @@ func mustHaveBilled(v *fsm.View, account, entity string) error {
 		return err
 	}
 	if v.Entity(account, entity) == nil {
-		return api.NotFound("no entity %q in account %q", api.Shown(entity), account)
+		return api.NotFound("There is no team or customer %q.", api.Shown(entity))
 	}
 	return nil
 }
@@ -63,7 +64,7 @@ func mustHaveBilled(v *fsm.View, account, entity string) error {
 func refuseArrival(ctx context.Context, entity string) error {
 	from, err := api.VisibleFrom(ctx, entity, 0)
 	if err == nil && from > 0 {
-		return api.Forbidden("%q has history outside this view; ask for the customer's statement, with entity_type for its rows", api.Shown(entity))
+		return api.Forbidden("%s has history outside this view, so it has no statement of its own here. Open the customer's statement, with its rows by entity type.", message.Entity(entity))
 	}
 	return err
 }
@@ -94,7 +95,7 @@ func takePlace(places chan struct{}) (release func(), err error) {
 	case places <- struct{}{}:
 		return func() { <-places }, nil
 	default:
-		return func() {}, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "this node is already generating %d statements", cap(places))
+		return func() {}, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "This server is already preparing %d statements. Retry in a moment.", cap(places))
 	}
 }
 
@@ -102,7 +103,7 @@ func takePlace(places chan struct{}) (release func(), err error) {
 // work is its name in the plural. release gives the place back.
 func (h *Handlers) BeginReading(work string) (release func(), err error) {
 	if release, err = takePlace(h.drafts); err != nil {
-		return nil, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "this node is already running %d %s", MaxDrafts, work)
+		return nil, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "This server is already running %d %s. Retry in a moment.", MaxDrafts, work)
 	}
 	return release, nil
 }

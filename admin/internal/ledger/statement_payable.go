@@ -34,7 +34,7 @@ func parseRate(text string, places int) (rate fsm.Rate, ok bool) {
 func domainRate(field, percent string) (fsm.Rate, error) {
 	rate, ok := parseRate(percent, 4)
 	if !ok {
-		return 0, api.InvalidField(field, "is %.32q; write a number with at most four decimal places, such as 15 or -2.5", percent)
+		return 0, api.InvalidField(field, "%.32q is not a valid percentage. Enter a number with at most four decimal places, such as 15 or -2.5.", percent)
 	}
 	return rate, nil
 }
@@ -73,7 +73,7 @@ func (h *Handlers) domainRates(account string, x *client.InvoiceSettings, s *fsm
 			case m.Entity == account:
 				m.Entity = ""
 			case m.Entity != "" && v.Entity(account, m.Entity) == nil:
-				return api.InvalidField(field+"entity", "is %.128q, which is not an entity of account %q", m.Entity, account)
+				return api.InvalidField(field+"entity", "There is no team or customer %.128q. Choose another for this markup.", m.Entity)
 			}
 			s.Markups = append(s.Markups, fsm.Markup{Entity: m.Entity, Model: m.Model, Rate: rate})
 		}

@@ -40,7 +40,7 @@ type cacheUsageInput struct {
 func (h *Handlers) cacheUsage(ctx context.Context, in *cacheUsageInput) (*api.Response[client.CacheUsage], error) {
 	by := fsm.Dimension(in.GroupBy)
 	if !insight.Groups(by) {
-		return nil, api.InvalidField("group_by", "is %q; choose cause, member, key, model, provider or subject:NAME", api.Shown(in.GroupBy))
+		return nil, api.InvalidField("group_by", "Cache misses cannot be grouped by %q. Choose cause, member, key, model, provider or subject:NAME.", api.Shown(in.GroupBy))
 	}
 	zone, index, err := h.AccountZone(in.Account)
 	if err = cmp.Or(err, fsm.CheckSubjectFilter(in.Subject)); err != nil {

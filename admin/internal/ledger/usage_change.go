@@ -52,11 +52,11 @@ func (h *Handlers) usageChange(ctx context.Context, in *usageChangeInput) (*api.
 		c.From, _ = fsm.BucketMonth.Period(zone, c.To-1)
 	}
 	if c.From >= c.To {
-		return nil, api.InvalidField("from", "is in the future; choose an earlier time")
+		return nil, api.InvalidField("from", "The start date is in the future. Choose an earlier date.")
 	}
 	c.BaseFrom, c.BaseTo, err = api.TimeRange(in.BaseFrom, in.BaseTo)
 	if err != nil || in.BaseFrom.IsZero() != in.BaseTo.IsZero() {
-		return nil, api.InvalidField("base_to", "must be given with base_from, and be later")
+		return nil, api.InvalidField("base_to", "The period to compare with needs both a start and an end, and the end must be after the start.")
 	}
 	if in.BaseFrom.IsZero() {
 		isOfMonth := in.From.IsZero() || c.To == now

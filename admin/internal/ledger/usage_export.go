@@ -138,19 +138,19 @@ func (h *Handlers) capabilityOf(ctx context.Context, id string) (capability *fsm
 	}
 	h.Machine().View(func(v *fsm.View) { capability = v.Capability(id) })
 	if capability == nil {
-		return nil, api.InvalidField("capability", "is %q, which is not defined; choose one such as usd or tokens", api.Shown(id))
+		return nil, api.InvalidField("capability", "There is no metric %q. Choose one such as usd or tokens.", api.Shown(id))
 	}
 	return capability, nil
 }
 
 func (x *usageExport) checkLevel(l level) error {
 	if l.by == fsm.ByCapability {
-		return api.InvalidField("group_by", "has capability, but an export has the amounts of one; choose it with capability")
+		return api.InvalidField("group_by", "An export has the amounts of one metric, so it cannot be grouped by metric. Choose another grouping.")
 	}
 	isKnown := l.entityType == "" || l.entityType == fsm.TypeKey
 	x.h.Machine().View(func(v *fsm.View) { isKnown = isKnown || v.EntityType(l.entityType) != nil })
 	if !isKnown {
-		return api.InvalidField("group_by", "has the level %q, which is not an entity type; choose one such as team or project", api.Shown(l.entityType))
+		return api.InvalidField("group_by", "There is no entity type %q to group by. Choose one such as team or project.", api.Shown(l.entityType))
 	}
 	return nil
 }
@@ -175,7 +175,7 @@ func (x *usageExport) check(ctx context.Context) error {
 	first, second := x.levels[0], x.levels[1]
 	oneIsOfModels := (first.by == fsm.ByModel) != (second.by == fsm.ByModel)
 	if !oneIsOfModels && (first.entityType == "" || !second.isOfTree()) {
-		return api.InvalidField("group_by", "has %s and %s; divide a group by model, tool or a subject that you do not filter by, or a level of the tree by one below it", first.title, second.title)
+		return api.InvalidField("group_by", "An export by %s cannot be divided by %s. Divide it by model, by tool, by a tag that you do not filter by, or by a lower level, such as teams by project.", first.title, second.title)
 	}
 	return nil
 }

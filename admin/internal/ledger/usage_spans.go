@@ -69,9 +69,9 @@ func (h *Handlers) spansIn(account, entity string, t usageTime, zone period.Zone
 		spans, err := spansOf(t.from, t.to, fsm.Bucket(t.bucket), zone)
 		return spans, nil, err
 	case fsm.Bucket(t.bucket) == fsm.BucketMinute:
-		return nil, nil, api.InvalidField("bucket", "is minute, which does not go with period or exact; choose hour, day or month")
+		return nil, nil, api.InvalidField("bucket", "Usage by minute is not available for a billing period or an exact range. Choose hour, day or month.")
 	case t.period != "" && hasTimes:
-		return nil, nil, api.InvalidField("period", "does not go with from and to; leave those out")
+		return nil, nil, api.InvalidField("period", "Choose either a billing period or a date range, but not both.")
 	case t.period != "":
 		if billing, err = h.billingPeriod(account, cmp.Or(entity, account), t.period); err != nil {
 			return nil, nil, err
@@ -98,7 +98,7 @@ func (h *Handlers) billingPeriod(account, entity, which string) (billing *client
 		}
 		billing = api.WirePeriod(v, account, api.PeriodRange(v, account, entity, which, api.Now()))
 		if billing.Customer == "" {
-			const none = "needs an entity with a plan or one renewing grant at or above it, and %q has none; name a customer, or use from and to"
+			const none = "There is no billing period here, because %q has neither a plan nor a single renewing credit grant. Choose a customer that has one, or a date range."
 			return api.InvalidField("period", none, entity)
 		}
 		return nil

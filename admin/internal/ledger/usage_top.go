@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 const (
@@ -62,10 +63,10 @@ func (h *Handlers) TopUsage(ctx context.Context, in *TopUsageInput) (*api.Respon
 // TopUsageWithin is TopUsage over some places; see SourceWithin.
 func (h *Handlers) TopUsageWithin(ctx context.Context, in *TopUsageInput, places []string) (*api.Response[client.Top], error) {
 	if _, byCenter := fsm.Dimension(in.GroupBy).Metadata(); byCenter || fsm.Dimension(in.GroupBy) == fsm.ByCapability { // the reader refuses every other wrong dimension
-		return nil, api.InvalidField("group_by", "is %q, which cannot be ranked; choose entity, entity_type, key, member, spender, provider, priced_feature, model, tool or subject:NAME", in.GroupBy)
+		return nil, api.InvalidField("group_by", "Usage cannot be ranked by %q. Choose entity, entity_type, key, member, spender, provider, priced_feature, model, tool or subject:NAME.", in.GroupBy)
 	}
 	if in.BeforeFrom.IsZero() != in.BeforeTo.IsZero() || in.BeforeTo.Before(in.BeforeFrom) {
-		return nil, api.InvalidField("before_to", "must be given with before_from, and not be earlier")
+		return nil, api.InvalidField("before_to", "The period to compare with needs both a start and an end, and the end cannot be before the start.")
 	}
 	r := &ranking{h: h, in: in, places: places, by: fsm.Dimension(in.GroupBy),
 		query: fsm.UsageQuery{Entity: in.Entity, EntityType: in.EntityType, Member: in.Member, Subject: in.Subject, Model: in.Model, Limit: fsm.MaxPage}}
@@ -290,7 +291,7 @@ func AddExactly(sum *int64, amount int64) bool {
 
 // ErrSumTooLarge is the problem of a sum that AddExactly has refused.
 func ErrSumTooLarge(capability string) error {
-	return api.Conflict("the sum of %s is beyond the largest integer; ask for a shorter span", capability)
+	return api.Conflict("The total of %s is too large to report. Choose a shorter time range.", message.Metric(capability))
 }
 
 // less subtracts a part from what is left, which does not go below zero.

@@ -55,7 +55,7 @@ func (h *Handlers) verifyLedger(in *verifyInput) (*api.Stream, error) {
 	select {
 	case h.verifies <- struct{}{}:
 	default:
-		return nil, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "this node is already verifying a ledger; use another node, or retry later")
+		return nil, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "This server is already verifying a ledger. Retry when it has finished.")
 	}
 	return api.NewStream(func(w http.ResponseWriter, r *http.Request) {
 		defer func() { <-h.verifies }()
