@@ -93,3 +93,9 @@ func SpendMetrics(m *fsm.Machine, log *slog.Logger) prometheus.Collector {
 
 // Verification converts the result of a ledger's verification for the wire.
 func Verification(v *fsm.LedgerVerification) client.LedgerVerification { return ledger.Verification(v) }
+
+// ErrStopping is what Config.Ready returns while a node lets its calls end.
+var ErrStopping = ops.ErrStopping
+
+// UnreadyReason returns the reason of the problem of a node that is not ready, or "".
+func UnreadyReason(why error) string { return ops.UnreadyReason(why) }

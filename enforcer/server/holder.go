@@ -20,7 +20,7 @@ func WithHolders(h Holders) Option { return func(s *server) { s.holders = h } }
 
 func (s *server) holder(r *request) *problem {
 	if s.holders == nil {
-		return newProblem(codeNotFound, noSuchPath)
+		return unknownPath()
 	}
 	var in nodeapi.HolderRequest
 	if p := r.readJSON(&in); p != nil {

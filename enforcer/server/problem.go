@@ -159,3 +159,9 @@ func noSuchAccount() *problem {
 	p.reason = "account_unknown"
 	return p
 }
+
+func unknownPath() *problem {
+	p := newProblem(codeNotFound, noSuchPath)
+	p.reason = "path_unknown"
+	return p
+}

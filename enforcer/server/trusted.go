@@ -45,7 +45,7 @@ func WithTokens(t Tokens) Option { return func(s *server) { s.tokens = t } }
 
 func (s *server) identifyToken(r *request) *problem {
 	if s.tokens == nil {
-		return newProblem(codeNotFound, noSuchPath)
+		return unknownPath()
 	}
 	var in struct {
 		Token string `json:"token"`

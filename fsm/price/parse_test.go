@@ -50,7 +50,7 @@ func TestMalformedMapNamesModelAndField(t *testing.T) {
 			if !ok || m != nil || len(faults) == 0 || len(faults) > maxFaults {
 				t.Fatalf("ParseMap = %v, %v", m, err)
 			}
-			if f := faults[0]; f.Model != tc.model || f.Field != tc.field || !strings.Contains(f.Message, tc.message) {
+			if f := faults[0]; f.Model != tc.model || f.Field != tc.field || !strings.Contains(f.Message.Error(), tc.message) {
 				t.Fatalf("fault %+v; want %q of %q of model %q", f, tc.message, tc.field, tc.model)
 			}
 			if !strings.Contains(err.Error(), tc.message) || !strings.Contains(err.Error(), tc.field) {

@@ -217,6 +217,8 @@ func ProblemOf(err error) *Problem {
 	switch lost, sealed := errors.AsType[*segment.UnavailableError](err); {
 	case sealed: // the cause names nodes and locations, which are not the account's to know
 		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "This node cannot read %s, because the ledger segment %s is unavailable. Retry, or ask your operator to check the node's log.", lost.File.Content(), lost.File.Name())
+		p.Reason = "segment_unavailable"
+		p.Segment = lost.File.Name()
 	case errors.As(err, new(*report.EngineError)):
 		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "This report needs ClickHouse, which did not respond. Retry, or ask your operator to check the node's log.")
 	case errors.Is(err, vault.ErrDiscarded):

@@ -135,9 +135,7 @@ func wireTrust(v *fsm.View, x *trust.Trust) client.Trust {
 		ID: x.ID, Issuer: x.Issuer, Audience: x.Audience, Claims: trust.Map(x.Claims), Key: x.Key, MemberClaim: x.MemberClaim, Entity: x.Entity,
 		Subjects: trust.Map(x.Subjects), CreatedAt: api.MomentOrNull(x.CreatedAt), UpdatedAt: api.MomentOrNull(x.UpdatedAt),
 	}
-	if why := x.Unsafe(); why != "" {
-		out.Unsafe = "claims " + why
-	}
+	out.Unsafe = x.Unsafe()
 	set := x.JWKS
 	if len(set) > 0 {
 		_ = json.Unmarshal(set, &out.JWKS) // KeySet.JSON wrote it

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"errors"
 	"net/http"
 	"time"
 
@@ -19,7 +20,7 @@ func (h *Handlers) probeRoutes(mux *http.ServeMux, g prometheus.Gatherer) {
 	h.DescribePlain("/readyz", "get-readyz", "200 while this node can serve checks; otherwise 503 with the reason", api.TypeJSON)
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
 		if err := h.Ready(); err != nil {
-			api.NewProblem(http.StatusServiceUnavailable, api.CodeUnavailable, "%v", err).Write(w)
+			api.NewProblem(http.StatusServiceUnavailable, api.CodeUnavailable, "%v", err).WithReason(UnreadyReason(err)).Write(w)
 			return
 		}
 		ok(w)
@@ -72,4 +73,15 @@ const tokenPatience = 2 * time.Second
 func ok(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", api.TypeJSON)
 	w.Write([]byte(`{"status":"ok"}` + "\n"))
+}
+
+// ErrStopping says that a node is not ready only because it lets its calls end.
+var ErrStopping = errors.New("the node is stopping")
+
+// UnreadyReason returns the reason of the problem of a node that is not ready, or "".
+func UnreadyReason(why error) string {
+	if errors.Is(why, ErrStopping) {
+		return "stopping"
+	}
+	return ""
 }

@@ -204,7 +204,8 @@ func (r syncRig) randomSync(dice *rand.Rand) {
 		later, _ := r.Machine.Applied()
 		return later - index
 	}
-	if repeat() > 0 && repeat() > 0 { // the audit entry of an earlier refusal is written in the background
+	first := repeat() // it may count the audit entry of an earlier refusal, which is written in the background
+	if first > 0 && repeat() > 0 {
 		r.t.Fatalf("%s writes to the log each time", body)
 	}
 }

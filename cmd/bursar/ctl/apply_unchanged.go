@@ -166,7 +166,7 @@ type batchPart struct {
 	positions []int
 }
 
-var itemInText = regexp.MustCompile(`(\w+)\[(\d+)\]`)
+var itemInField = regexp.MustCompile(`(\w+)\[(\d+)\]`)
 
 // renumber has a refusal name items by their positions in the batch, where their author finds them.
 func (p *batchPart) renumber(refusal *client.Problem) {
@@ -174,18 +174,16 @@ func (p *batchPart) renumber(refusal *client.Problem) {
 		return
 	}
 	inBatch := func(item string) string {
-		match := itemInText.FindStringSubmatch(item)
+		match := itemInField.FindStringSubmatch(item)
 		i, err := strconv.Atoi(match[2])
 		if match[1] != p.list || err != nil || i >= len(p.positions) {
 			return item
 		}
 		return fmt.Sprintf("%s[%d]", p.list, p.positions[i])
 	}
-	refusal.Detail = itemInText.ReplaceAllStringFunc(refusal.Detail, inBatch)
 	for i := range refusal.Errors {
 		e := &refusal.Errors[i]
-		e.Field = itemInText.ReplaceAllStringFunc(e.Field, inBatch)
-		e.Message = itemInText.ReplaceAllStringFunc(e.Message, inBatch)
+		e.Field = itemInField.ReplaceAllStringFunc(e.Field, inBatch)
 	}
 }
 

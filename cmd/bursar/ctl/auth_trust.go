@@ -94,7 +94,7 @@ func readKeySet(path string) (*client.KeySet, error) {
 func parseKeySet(text []byte) (set *client.KeySet, err error) {
 	keys, err := jwt.ParseKeys(text)
 	if err != nil {
-		return nil, fmt.Errorf("it %w", err)
+		return nil, err
 	}
 	return set, json.Unmarshal(keys.JSON(), &set)
 }

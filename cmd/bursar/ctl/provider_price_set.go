@@ -177,7 +177,7 @@ func (c *pricesSetCmd) prices() (map[string]any, error) {
 			d, err = price.ParseDecimal(d.String() + exponent)
 		}
 		if err != nil {
-			errs = append(errs, fmt.Errorf("%s %q %w", flag, text, err))
+			errs = append(errs, fmt.Errorf("%s %q: %w", flag, text, err))
 		}
 		given[key] = json.Number(d.String())
 	}

@@ -160,7 +160,7 @@ func (rc *comparison) bill(ctx context.Context, name string) error {
 	}
 	for _, earlier := range rc.bills {
 		if err := read.CheckOverlap(earlier.summary, earlier.File, &rc.Sheet.Days); err != nil {
-			return UsageError{fmt.Errorf("%s %w", name, err)}
+			return UsageError{fmt.Errorf("%s: %w", name, err)}
 		}
 	}
 	rc.bills = append(rc.bills, readBill{File: name, Format: read.Format, Rows: rows, Notes: read.Notes, summary: read})

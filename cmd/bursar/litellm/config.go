@@ -235,7 +235,7 @@ func (p *planner) readUserHeaders() {
 		switch err := input.CheckUserHeader(name); {
 		case name == "" || strings.EqualFold(name, p.EndUserHeader):
 		case err != nil:
-			p.note(Unlimited, p.config.file, "the header %.60q names no end user: it %v", name, err)
+			p.note(Unlimited, p.config.file, "the header %.60q names no end user: %v", name, err)
 		case p.EndUserHeader != "":
 			p.note(Unlimited, p.config.file, "the header %.60q names no end user: an account has one such header, which is %s", name, p.EndUserHeader)
 		default:

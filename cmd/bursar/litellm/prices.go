@@ -22,7 +22,7 @@ func (p *planner) readOwnPrices(d *deployment) {
 		}
 		value, err := price.ParseDecimal(p.text(s))
 		if err != nil {
-			p.wrong(s, " %v", err)
+			p.wrong(s, ": %v", err)
 		}
 		if stated[s.name] == "" || s.parent != d.info { // litellm_params win
 			stated[s.name] = json.Number(value.String())

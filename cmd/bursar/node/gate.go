@@ -10,6 +10,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/bursar-dev/bursar/admin"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/server"
 )
@@ -61,7 +62,7 @@ func (r refusal) covers(path string) bool {
 
 var (
 	errStarting  = errors.New("the node is starting: it waits to be admitted to the cluster")
-	errStopping  = errors.New("the node is stopping")
+	errStopping  = admin.ErrStopping
 	errFailed    = errors.New("the node has failed and is exiting")
 	errNoToken   = errors.New("the cluster has no root token yet")
 	errUncounted = errors.New("the node is catching up with the cluster, and has not counted the ledger's segments yet")
@@ -154,6 +155,7 @@ func unavailable(why error) []byte {
 		Status: http.StatusServiceUnavailable,
 		Code:   "unavailable",
 		Detail: why.Error(),
+		Reason: admin.UnreadyReason(why),
 	})
 	return body
 }

@@ -59,7 +59,7 @@ func TestPresetsServeTheirOwnModelsFromLaunchDayOn(t *testing.T) {
 		event, body := g.post("acme", gateway+"/v1/chat/completions", `{"messages":[],"model":"`+model+`"}`, status)
 		return event, string(body)
 	}
-	if _, answer := call(g.inside, "deepseek-r1:70b", http.StatusForbidden); !strings.Contains(answer, "stand_in_prices") {
+	if _, answer := call(g.inside, "deepseek-r1:70b", http.StatusForbidden); !strings.Contains(answer, "fallback prices") {
 		t.Errorf("the refusal does not name the setting: %s", answer)
 	}
 	g.MustBursar(0, "prices", "set", "ollama/*", "--in", "0", "--out", "0")

@@ -155,7 +155,7 @@ func TestWithoutTheMasterKeyOnlyItsSecretsAreLostAndNothingFailsOpen(t *testing.
 	r.says(string(audit), `"provider":1`)
 
 	status, body := r.chat()
-	r.says(body, "a restore has discarded the secrets of provider openai, which")
+	r.says(body, "A restore from backup has discarded the secrets of provider openai.")
 	r.awaitAttempt("hook", "discarded")
 	if status != http.StatusServiceUnavailable || r.calls.Load()+r.others.Load() != 0 {
 		t.Errorf("the call gets %d; the provider has had %d requests, and the receivers %d", status, r.calls.Load(), r.others.Load())

@@ -33,7 +33,7 @@ export function WrittenOffBetween({ from, to, enabled }: { from: Date; to?: Date
 export function WriteOffOffer({ error }: { error?: Problem | null }) {
   const me = useMe();
   const [chosen, choose] = useState<string>();
-  const segment = error?.status === 503 ? /segment (\S+\.parquet)/.exec(error.detail)?.[1] : undefined;
+  const segment = error?.segment;
   return (
     <>
       {segment && me.holds("ledger:write") && <div className="chips"><SmallButton color="red" onClick={() => choose(segment)}>Write off the missing segment…</SmallButton></div>}
