@@ -36,7 +36,7 @@ func explainRefusal(why *CheckResponse) string {
 	case why.Detail == stillReservedAhead:
 		return stillReservedAhead
 	case why.Foreign: // the key's holder may not read that entity
-		return "This request names somebody else, whose budget or policy refuses it."
+		return "This request is also charged to somebody else, and their budget or policy refuses it."
 	case d != nil && why.AboveCustomer:
 		return serviceLimitReached
 	case why.Code == CodeProviderBlocked && len(why.Derived) > 0: // who pays in credits does not learn the provider
@@ -70,11 +70,11 @@ func explainRefusal(why *CheckResponse) string {
 // reasons are refusals without numbers, in a sentence for the one who called.
 var reasons = map[Code]string{
 	CodeKeyUnknown:     "Bursar does not know this API key. Use a Bursar key, which begins with bk_.",
-	CodeKeyRevoked:     "This API key has been revoked.",
-	CodeKeyExpired:     "This API key has expired.",
+	CodeKeyRevoked:     "This API key has been revoked. Use another key.",
+	CodeKeyExpired:     "This API key has expired. Use another key.",
 	CodeKeyDisabled:    "This API key is disabled.",
 	CodeAccountFrozen:  "The account is frozen.",
-	CodeEntityArchived: "This call is refused, because it is charged to something that is archived.",
+	CodeEntityArchived: "This call is refused, because it is charged to an archived team, project or customer.",
 	CodeEntityUnknown:  "This request names an entity that does not exist.",
 	CodeModelBlocked:   "This API key may not use this model.",
 	CodeTierBlocked:    "This API key may not use this service tier.",

@@ -60,7 +60,7 @@ func (t *Transport) judgeUnpricedTool(ctx context.Context, c CheckRequest) error
 	case !d.Allowed:
 		return &DeniedError{Decision: d}
 	case !d.AllowUnpriced && d.hasHardCostBudget():
-		return unpriced(d, "The tool %q has no price, so the hard budget that applies cannot tell what this call costs. "+
+		return unpriced(d, "The tool %q has no price, so this call cannot be checked against a hard budget. "+
 			"An operator can add a price to its MCP server, or declare it free with the price 0.", c.Tool)
 	}
 	return nil

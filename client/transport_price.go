@@ -97,9 +97,9 @@ func (g *Governed) unboundedCost(ctx context.Context, q Quote) (refusal func(bud
 			}
 			remedy := "An operator can add a price with `bursar prices set`, or allow such calls in a policy."
 			if q.Unpriced == UnpricedModel {
-				remedy += " A hosted provider with stand_in_prices charges a new model as its nearest relative, if it has one."
+				remedy += " With fallback prices turned on, a hosted provider charges a new model like the most similar one that has a price."
 			}
-			return unpriced(d, "%s, so the hard dollar budget that applies cannot tell what this call costs. %s", what, remedy)
+			return unpriced(d, "%s, so this call cannot be checked against a hard dollar budget. %s", what, remedy)
 		}, nil
 	}
 	if g.decision.Holds != HoldsFull {

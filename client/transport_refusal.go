@@ -16,7 +16,7 @@ const (
 	// longestRetryAfter is the longest wait that an SDK is left to sit out. Anthropic's would sleep for any, past its own timeout.
 	longestRetryAfter = time.Minute
 
-	setLowerLimit = " The response was cut off, and is lost. Set a lower output limit, such as max_tokens, that the budget can pay in full."
+	setLowerLimit = " The response was stopped and cannot be returned. Set a lower output limit, such as max_tokens, that the remaining budget covers."
 )
 
 // refusedBy makes the answer to a call that was denied. wasCut: the call was running, without a stream.

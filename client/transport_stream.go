@@ -215,7 +215,7 @@ func (s *governedStream) breakEvent(why error) []byte {
 
 // refusal returns the provider's own form of an error, which says why the stream was stopped.
 func (s *governedStream) refusal() []byte {
-	kind, message := provider.NoDecision, "Bursar could not decide in time whether this response may continue."
+	kind, message := provider.NoDecision, "Bursar could not decide in time whether this response may continue. Retry the request."
 	if denied, ok := errors.AsType[*DeniedError](s.g.stopped); ok {
 		kind, message = kindOf(denied.Decision.Code), "The response ends here. "+RefusalMessage(denied.Decision)
 	}

@@ -29,7 +29,7 @@ const (
 	maxToolWait = 30 * time.Second
 )
 
-var errStoppedWaiting = &gatewayError{message: "This gateway is stopping. Retry the request: it goes on waiting for the same approval."}
+var errStoppedWaiting = &gatewayError{message: "This gateway is stopping. Retry the request to keep waiting for the same approval."}
 
 // withApproval runs try, which takes a model call or a tool call from its start, and runs it again after each wait.
 // The waits take at most longest. It returns try's last error, or why the wait has ended.
@@ -74,7 +74,7 @@ func (g *Gateway) awaitApproval(c *received, q nodeapi.ApprovalQuery, longest ti
 	}
 	bytes := max(int64(len(c.sent)), minWaitingBytes)
 	if !g.waiting.Take(q.Account, bytes, g.maxWaitingBytes()) {
-		d.Detail = "A request for more has been made, but too many of your account's calls are waiting. Send this one again when it is approved."
+		d.Detail = "More budget has been requested, but too many of your account's calls are already waiting for approval. Retry this call once it is approved."
 		return refusal
 	}
 	defer g.waiting.Give(q.Account, bytes)
@@ -133,11 +133,11 @@ func explainApproval(s nodeapi.ApprovalState) string {
 	case s.Request == "":
 		return ""
 	case s.Answer != "":
-		return "The request for more was denied: " + oneLine(s.Answer, nodeapi.MaxRefusalDetailBytes)
+		return "The request for more budget was denied: " + oneLine(s.Answer, nodeapi.MaxRefusalDetailBytes)
 	case ended(s):
-		return "The request for more was " + s.State + "."
+		return "The request for more budget was " + s.State + "."
 	}
-	return "A request for more is waiting for approval. Send this call again to go on waiting."
+	return "A request for more budget is waiting for approval. Retry this call to keep waiting."
 }
 
 // maxWaitingBytes bounds the waiting calls' bodies, so that they leave most of the memory for bodies to calls that run.

@@ -233,7 +233,7 @@ func TestAToolCallStopsWaitingBeforeItsClientGivesUp(t *testing.T) {
 	t.Parallel()
 	waitingTools(t, func(r *mcpRig, _ *approver, _ *changing) {
 		began := time.Now()
-		if _, _, body := r.send(toolCall); time.Since(began) > 35*time.Second || !strings.Contains(body, "Send this call again") {
+		if _, _, body := r.send(toolCall); time.Since(began) > 35*time.Second || !strings.Contains(body, "Retry this call to keep waiting") {
 			r.Errorf("after %v: %s", time.Since(began), body)
 		}
 	})

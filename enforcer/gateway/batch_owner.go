@@ -140,7 +140,7 @@ func (g *Gateway) removeResults(c *objectCall) error {
 		case batch == nil || !batch.Unsettled || time.Now().Unix() > batch.Tokens:
 			return g.remove(c)
 		case time.Now().After(end):
-			return badBody("The results of the batch are not charged yet, and their usage would be lost. Retry a minute after the batch has ended.")
+			return badBody("This batch's results have not been charged yet, and deleting them would lose their usage. Retry a minute after the batch has ended.")
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 const batchRequestBytes = 1 << 10
 
 func batchTooLarge(place string) error {
-	return provider.InBatch(place, &provider.BodyError{TooLarge: true, Message: fmt.Sprintf("The batch passes %d MiB. Split it.", maxUpload>>20)})
+	return provider.InBatch(place, &provider.BodyError{TooLarge: true, Message: fmt.Sprintf("The batch is larger than %d MiB. Split it.", maxUpload>>20)})
 }
 
 // withPlace makes the refusal of a body that is too large name the request that passes the limit, if the body is a

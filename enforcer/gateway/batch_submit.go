@@ -29,7 +29,7 @@ func (g *Gateway) submitMessages(c *objectCall) error {
 	}
 	to := slices.DeleteFunc(c.to, func(t route) bool { return t.Kind != KindAnthropic })
 	if len(to) == 0 {
-		return &noProviderError{"", "No provider of the kind anthropic is configured."}
+		return &noProviderError{"", "Message batches need an Anthropic provider, and none is configured. Ask an admin to add one."}
 	}
 	return g.submit(c, all, to, func(string) []byte { return provider.MessageBatchBody(c.body, all) })
 }
@@ -50,7 +50,7 @@ func (g *Gateway) submitFile(c *objectCall) error {
 		return notFound(ref)
 	}
 	if at.Kind != KindOpenAI {
-		return &noProviderError{"input_file_id", "The provider that stores this file takes no batches: they need one of the kind openai."}
+		return &noProviderError{"input_file_id", "The provider that stores this file does not support batches. Use a provider of the kind openai."}
 	}
 	resp, err := g.exchange(c.r.Context(), c.r, at, objectRequest{method: http.MethodGet, path: "/v1/files/" + order.File + "/content"})
 	if err != nil {
@@ -106,7 +106,7 @@ func (g *Gateway) placeBatch(c *objectCall, all []provider.BatchRequest, to []ro
 			if to = slices.DeleteFunc(to, func(t route) bool {
 				return !slices.ContainsFunc(serving, func(s route) bool { return s.is(t.ID, t.scope()) })
 			}); len(to) == 0 {
-				return nil, inBatch(r, &noProviderError{"model", "No provider has both the model " + r.Model + " and the rest of the batch."})
+				return nil, inBatch(r, &noProviderError{"model", "No provider has both the model " + r.Model + " and the rest of the batch. Split the batch by provider."})
 			}
 		}
 		refs, err := r.References()
@@ -139,7 +139,7 @@ func (g *Gateway) draftBatch(
 			return nil, inBatch(r, noRoute(only, r.Endpoint, r.Model))
 		}
 		if found[0].model != r.Model && at.Kind == KindOpenAI {
-			return nil, inBatch(r, &provider.BodyError{Param: "model", Message: fmt.Sprintf("The provider reads the file as it is, and %s is an alias. Write %s.", r.Model, found[0].model)})
+			return nil, inBatch(r, &provider.BodyError{Param: "model", Message: fmt.Sprintf("The model %s is an alias, which the provider cannot read in a batch file. Write %s instead.", r.Model, found[0].model)})
 		}
 		subjects, err := g.subjectsWith(c.r, r.Request, &c.who)
 		if err != nil {

@@ -235,9 +235,9 @@ func TestABatchIsRefusedWithItsLine(t *testing.T) {
 		}{
 			{r.entry("b", "opus"), 403, "the model is blocked"},
 			{r.entry("b", "unheard-of"), 404, "No provider"},
-			{r.entry("a", "m"), 400, "is also that of"},
+			{r.entry("a", "m"), 400, "is already used in"},
 			{`[]`, 400, "not a JSON object"},
-			{strings.Replace(good, `"model"`, `"model":"opus","model"`, 1), 400, "parsers differ"},
+			{strings.Replace(good, `"model"`, `"model":"opus","model"`, 1), 400, "which is ambiguous"},
 			{strings.Replace(good, `"model"`, `"stream":true,"model"`, 1), 400, "stream"},
 			{strings.Replace(good, `"model"`, `"models":["opus"],"model"`, 1), 403, "the model is blocked"},
 			{strings.Replace(good, `"role"`, `"file_id":"file-theirs","role"`, 1), 404, "file-theirs"},
@@ -274,7 +274,7 @@ func TestABatchThatIsTooLargeIsRefusedWithItsLine(t *testing.T) {
 		q.ContentLength = int64(len(before) + maxUpload)
 		q.Header.Set("Authorization", "Bearer acme")
 		q.Header.Set("Content-Type", kind)
-		if r.gateway.ServeHTTP(w, q); w.Code != http.StatusRequestEntityTooLarge || !strings.Contains(w.Body.String(), "In "+place+" of the batch: The batch passes 256 MiB") {
+		if r.gateway.ServeHTTP(w, q); w.Code != http.StatusRequestEntityTooLarge || !strings.Contains(w.Body.String(), "In "+place+" of the batch: The batch is larger than 256 MiB") {
 			t.Errorf("%d %s", w.Code, w.Body)
 		}
 	})

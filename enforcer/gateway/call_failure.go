@@ -112,7 +112,7 @@ func (k *keptFailure) replaces(last *providerAttempt, err error) bool {
 	return last.reading.Cause != vendorerror.Blocked
 }
 
-var errBrokenError = &badProviderError{message: "A provider has failed, and its error has broken off. Retry the request."}
+var errBrokenError = &badProviderError{message: "A provider has failed, and its error response was incomplete. Retry the request."}
 
 // settle returns what the client gets, as tryModel does. Without an error, last is still open.
 func (k *keptFailure) settle(g *Gateway, c *call, last *providerAttempt, err error) (*providerAttempt, error) {

@@ -23,7 +23,7 @@ const maxCause = 256
 
 var (
 	errRedirect   = errors.New("it responds with a redirect, which is not followed")
-	errInResponse = errors.New("its response began with success and ended in an error")
+	errInResponse = errors.New("it reported an error after its response had begun")
 )
 
 // statusError is a provider's response that is of no use.
@@ -129,7 +129,7 @@ func faultOf(err error) connectionFault {
 	fault := func(cause, words string) connectionFault { return connectionFault{cause: cause, words: words} }
 	switch {
 	case refusal == http.StatusProxyAuthRequired:
-		return fault(client.CauseUnreachable, "the proxy wants a password (HTTP 407); give it in HTTPS_PROXY and HTTP_PROXY, as http://USER:PASSWORD@HOST:PORT")
+		return fault(client.CauseUnreachable, "the proxy requires a password (HTTP 407); give it in HTTPS_PROXY and HTTP_PROXY, as http://USER:PASSWORD@HOST:PORT")
 	case proxyRefuses:
 		return fault(client.CauseUnreachable, fmt.Sprintf("the proxy does not connect to it (HTTP %d); check the address, and that the proxy allows it", int(refusal)))
 	case operation == "proxyconnect" && tlsFault(err) != "":

@@ -56,7 +56,7 @@ func TestAProxyThatWantsAPasswordIsNamed(t *testing.T) {
 	probe := Probe{Allow: outbound.Addresses{netip.MustParsePrefix("198.51.100.7/32")}}
 	for _, scheme := range []string{"http", "https"} {
 		result := probe.Test(t.Context(), &Provider{ID: "p", Kind: KindOpenAI, BaseURL: scheme + "://198.51.100.7/v1"})
-		if !strings.Contains(result.Message, "the proxy wants a password") {
+		if !strings.Contains(result.Message, "the proxy requires a password") {
 			t.Errorf("%s: %+v", scheme, result)
 		}
 	}

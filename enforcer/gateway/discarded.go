@@ -6,7 +6,7 @@ package gateway
 
 // discardedError refuses a request that needs a secret which a restore has discarded.
 func discardedError(kind, id string) error {
-	return &gatewayError{message: "Bursar cannot make this call: a restore has discarded the secrets of " + kind + " " + id + ", which an administrator must enter again."}
+	return &gatewayError{message: "A restore from backup has discarded the secrets of " + kind + " " + id + ". Ask an admin to enter them again."}
 }
 
 // missingSecrets returns the refusal of a request that has got to this provider, or nil. A proxy has credentials of its own.

@@ -164,7 +164,7 @@ func (e *envoyCall) pass(who client.CheckRequest, dialect provider.Dialect) erro
 		err = &client.DeniedError{Decision: d}
 	}
 	if n, _ := e.r.Body.Read(make([]byte, 1)); err == nil && n > 0 {
-		err = badBody("A GET request has no body.")
+		err = badBody("A GET request must not have a body. Leave it out.")
 	}
 	if err == nil {
 		err = e.refuseRead(who, d)
@@ -256,7 +256,7 @@ func (e *envoyCall) provider(account string, endpoint *provider.Endpoint) (*Prov
 			return &p, nil
 		}
 	}
-	return nil, &noProviderError{"", "Envoy's metadata bursar-provider names " + oneLine(e.providerID, maxModelBytes) + ", which is no provider of your account. Its operator must correct that."}
+	return nil, &noProviderError{"", "Envoy's metadata bursar-provider names " + oneLine(e.providerID, maxModelBytes) + ", which is not one of your account's providers. Envoy's operator must correct that."}
 }
 
 func (e *envoyCall) base(route) http.RoundTripper { return e }

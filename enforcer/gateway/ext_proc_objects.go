@@ -19,7 +19,7 @@ import (
 // So a request that names another project's object is refused, as at the gateway. A list is the provider's own, which the
 // gateway cannot narrow, so it is refused while any object may be hidden from the caller. So is a path that it does not know.
 
-var errConfined = &unhonoredError{message: "Stored objects are private to their projects, and Bursar cannot keep other projects' objects out of this response through Envoy. Ask for an object by its id, use Bursar's gateway, or have an owner bind a policy with --no-confine-objects to the key."}
+var errConfined = &unhonoredError{message: "Stored objects are private to their projects, and Bursar cannot keep other projects' objects out of this response through Envoy. Request an object by its ID, use Bursar's gateway, or ask an owner for a policy that lets this key use other projects' objects."}
 
 // lookUpObjects refuses a call that names a hidden object, and sets request.Past.
 func (e *envoyCall) lookUpObjects(c *call) error {

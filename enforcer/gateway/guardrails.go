@@ -89,9 +89,9 @@ func (g *Gateway) screenFor(d *client.CheckResponse, who client.CheckRequest, mo
 		if i < 0 && observed {
 			continue
 		} else if _, able := g.opts.Providers.(Guardrails); !able {
-			return nil, &guardrail.Error{Code: client.CodeGuardrailUnavailable, Message: fmt.Sprintf("The guardrail %q applies, and this gateway knows no guardrails. Its operator must start it with --master-key-file.", id)}
+			return nil, &guardrail.Error{Code: client.CodeGuardrailUnavailable, Message: fmt.Sprintf("The guardrail %q applies, but this gateway cannot load guardrails. Its operator must start it with --master-key-file.", id)}
 		} else if i < 0 {
-			return nil, &guardrail.Error{Code: client.CodeGuardrailUnavailable, Message: fmt.Sprintf("The guardrail %q applies, and this gateway does not know it yet. Retry the request.", id)}
+			return nil, &guardrail.Error{Code: client.CodeGuardrailUnavailable, Message: fmt.Sprintf("The guardrail %q applies, but this gateway has not loaded it yet. Retry the request.", id)}
 		}
 		if !g.guardsAny(who.Account, known[i], to) {
 			continue
@@ -170,7 +170,7 @@ func (g *Gateway) screenRequest(c *call, reserved route) (masked bool, err error
 		return false, err
 	}
 	if len(list(c.r.Header.Get(headerMetadata))) == maxMetadataPairs { // the line needs one for metadataGuardrails
-		return false, badBody("%s has %d pairs. Under a guardrail, send fewer.", headerMetadata, maxMetadataPairs)
+		return false, badBody("The header %s has %d pairs, and a guardrail needs to add one. Send fewer.", headerMetadata, maxMetadataPairs)
 	}
 	if size := c.asked.MediaBytes(); size > mostScanned(c.screen) {
 		if err := refuseUnscannable(c.screen, size); err != nil {
@@ -224,7 +224,7 @@ func mostScanned(s *guardrail.Screen) int64 { return s.Memory.Largest() / (1 + g
 // refuseUnscannable returns the refusal of a response over mostScanned, or nil if its guardrails only observe.
 func refuseUnscannable(s *guardrail.Screen, size int64) error {
 	return s.Unsupported(guardrail.Response, fmt.Sprintf(
-		"it can have %d MiB, and this gateway scans at most %d MiB; ask for fewer images or choices, or set a lower output limit",
+		"it may be as large as %d MiB, and this gateway scans at most %d MiB; ask for fewer images or choices, or set a lower output limit",
 		size>>20, mostScanned(s)>>20))
 }
 

@@ -25,7 +25,7 @@ func (g *Gateway) holder(w http.ResponseWriter, r *http.Request) {
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(holderBodyWithin)) // only recorders cannot
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxHolderBody))
 	if err != nil {
-		writeProblem(w, http.StatusRequestEntityTooLarge, "too_large", fmt.Sprintf("the body must be complete and have at most %d bytes", maxHolderBody))
+		writeProblem(w, http.StatusRequestEntityTooLarge, "too_large", fmt.Sprintf("The request body is incomplete or too large. Send at most %d bytes.", maxHolderBody))
 		return
 	}
 	_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // a write may wait for a node that has died
@@ -43,7 +43,7 @@ func (g *Gateway) holder(w http.ResponseWriter, r *http.Request) {
 			g.log.Warn("a key's request could not be served", "error", err)
 		}
 		w.Header().Set("Retry-After", "1")
-		writeProblem(w, http.StatusServiceUnavailable, "unavailable", "the gateway cannot reach Bursar; retry")
+		writeProblem(w, http.StatusServiceUnavailable, "unavailable", "The gateway cannot reach the Bursar cluster. Retry the request.")
 	default:
 		maps.Copy(w.Header(), out.Header)
 		w.WriteHeader(out.Status)

@@ -86,7 +86,7 @@ func readBody(r *http.Request, declared int64, limit int, memory *bodies.Lease) 
 	}
 	switch {
 	case errors.Is(err, bodies.ErrTooLarge):
-		return body, &provider.BodyError{TooLarge: true, Message: fmt.Sprintf("The request is over %d MiB.", limit>>20)}
+		return body, &provider.BodyError{TooLarge: true, Message: fmt.Sprintf("The request is over %d MiB. Send a smaller one.", limit>>20)}
 	case err != nil && !errors.Is(err, bodies.ErrFull):
 		return nil, badBody("The body cannot be read: %v.", err)
 	}
@@ -104,16 +104,16 @@ const (
 func metadata(r *http.Request) (map[string]string, error) {
 	pairs := list(r.Header.Get(headerMetadata))
 	if len(pairs) > maxMetadataPairs || len(r.Header.Get(headerMetadata)) > maxMetadataBytes {
-		return nil, badBody("%s has more than %d pairs or %d bytes.", headerMetadata, maxMetadataPairs, maxMetadataBytes)
+		return nil, badBody("The header %s has more than %d pairs or %d bytes. Send less.", headerMetadata, maxMetadataPairs, maxMetadataBytes)
 	}
 	m := make(map[string]string, len(pairs))
 	for _, pair := range pairs {
 		name, value, ok := strings.Cut(pair, "=")
 		if !ok || name == "" {
-			return nil, badBody("%s: %q is not name=value.", headerMetadata, pair)
+			return nil, badBody("In the header %s, %q is not name=value. Send pairs such as feature=search.", headerMetadata, pair)
 		}
 		if name == "answer" || name == metadataThread { // who may read a stored response
-			return nil, badBody("%s: the name %s is reserved. Choose another.", headerMetadata, name)
+			return nil, badBody("In the header %s, the name %s is reserved. Choose another.", headerMetadata, name)
 		}
 		m[name] = value
 	}

@@ -457,7 +457,7 @@ func TestConnectionTestSignsInToACloud(t *testing.T) {
 	c := &cloud{refuse: map[string]int{"/v1/models": 404, "/bad/": 401}}
 	url := ports{}.serve(t, c)
 	for want, p := range map[string]Provider{
-		"Connected. This cloud lists no models":       {Kind: KindBedrock, BaseURL: url, Region: "r", Credential: awsKeys},
+		"Connected. This provider does not list":      {Kind: KindBedrock, BaseURL: url, Region: "r", Credential: awsKeys},
 		"cannot sign in to the provider: the token s": {Kind: KindAzure, BaseURL: url, Credential: entraAt(url + "/bad")},
 	} {
 		if got := (Probe{Allow: loopback}).Test(t.Context(), &p); !strings.Contains(got.Message, want) || got.OK != (p.Kind == KindBedrock) {

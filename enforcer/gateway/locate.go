@@ -28,7 +28,7 @@ type noObjectError struct{ param, message string }
 func (m *noObjectError) Error() string { return m.message }
 
 // objectsArePrivate follows every refusal for an object, so it reveals nothing of this one.
-const objectsArePrivate = " A key uses only its own project's objects, unless an owner binds a policy with --no-confine-objects to it."
+const objectsArePrivate = " A key can use only the files and other stored objects of its own project, unless an owner allows more in a policy."
 
 func notFound(ref provider.Reference) error {
 	switch {
@@ -100,7 +100,7 @@ func onlyAt(to []route, object *nodeapi.StoredResponse, ref provider.Reference, 
 	if i := slices.IndexFunc(to, func(t route) bool { return t.is(object.Provider, object.Scope) }); i >= 0 {
 		return to[i : i+1], nil
 	}
-	return nil, &noProviderError{ref.Param, "'" + ref.ID + "' is stored at a provider that " + otherwise + "."}
+	return nil, &noProviderError{ref.Param, "'" + ref.ID + "' is stored at a provider that " + otherwise + ". Use a model of that provider, or send the content itself."}
 }
 
 // locate returns those of the providers that may get a request with these references.

@@ -25,7 +25,7 @@ const (
 )
 
 // secretInHeader refuses a request that would give a secret away.
-const secretInHeader = "A request header holds a Bursar key or token, which must not go to a provider. Remove it, and rotate it: it may have been seen."
+const secretInHeader = "A request header holds a Bursar key or token, which must not go to a provider. Remove it from the header, and rotate it, because it may have been exposed."
 
 // headersHaveSecret reports whether a header that goes out contains a secret.
 func headersHaveSecret(h http.Header) bool {

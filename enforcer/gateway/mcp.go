@@ -122,10 +122,10 @@ func (x *mcpExchange) read() (err error) {
 	id := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, mcpPrefix), "/")
 	known, ok := g.opts.Providers.(MCPServers)
 	if !ok {
-		return mcpError(http.StatusNotFound, "This gateway knows no MCP servers. Its operator must start it with --master-key-file.")
+		return mcpError(http.StatusNotFound, "This gateway cannot load MCP servers. Its operator must start it with --master-key-file.")
 	}
 	if x.server = findMCPServer(known.MCPServers(x.who.Account), id); x.server == nil {
-		return mcpError(http.StatusNotFound, "There is no MCP server %.64q. An administrator can add it with `bursar mcp-server set`.", id)
+		return mcpError(http.StatusNotFound, "There is no MCP server %.64q. Check the URL, or ask an admin to add the server.", id)
 	}
 	if x.server.Discarded {
 		return discardedError("MCP server", id)
@@ -151,7 +151,7 @@ func (x *mcpExchange) read() (err error) {
 // checkMCPRequest refuses what its method and headers rule out.
 func (g *Gateway) checkMCPRequest(r *http.Request) error {
 	if r.Method != http.MethodPost && r.Method != http.MethodGet && r.Method != http.MethodDelete {
-		return mcpError(http.StatusMethodNotAllowed, "An MCP server takes POST, GET and DELETE.")
+		return mcpError(http.StatusMethodNotAllowed, "An MCP server accepts only POST, GET and DELETE requests.")
 	}
 	// The protocol requires this against DNS rebinding. crossOrigin has judged the origins that are listed.
 	if origin := r.Header.Get("Origin"); origin != "" && len(g.opts.Origins) == 0 && !isLoopbackOrigin(origin) {
@@ -273,7 +273,7 @@ func (x *mcpExchange) screenMessage() (err error) {
 		return err
 	}
 	if again, bad := mcp.Read(masked, x.r.Header); bad != nil || again.Permission("") != x.message.Permission("") || !slices.Equal(again.ID, x.message.ID) {
-		return cmp.Or(x.screen.Unsupported(guardrail.Request, "a mask would change what it asks for"), badBody("A guardrail has masked this message, and it is no longer valid."))
+		return cmp.Or(x.screen.Unsupported(guardrail.Request, "masking it would change what it calls or reads"), badBody("A guardrail has masked this message, and it is no longer valid."))
 	}
 	x.body = masked
 	return x.memory.Grow(int64(len(masked)))
@@ -287,7 +287,7 @@ func (x *mcpExchange) screenMirrors() error {
 	}
 	masked, err := x.screen.Body(x.r.Context(), guardrail.Request, "", mirrors)
 	if masked != nil {
-		return x.screen.Unsupported(guardrail.Request, "an argument that needs a mask is also in a header")
+		return x.screen.Unsupported(guardrail.Request, "an argument that must be masked is also sent in a header")
 	}
 	return err
 }

@@ -34,7 +34,7 @@ const (
 )
 
 var (
-	errSilent    = errors.New("it was silent for longer than its timeout_ms")
+	errSilent    = errors.New("it sent nothing for longer than its timeout")
 	errUnending  = errors.New("it did not finish within an hour")
 	errNoReply   = errors.New("its response ended without a reply to the request")
 	errListeners = &gatewayError{message: "Your account has too many open MCP streams at this gateway. Close some, and retry the request."}

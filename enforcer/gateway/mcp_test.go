@@ -287,7 +287,7 @@ func TestGuardrailsScanToolArgumentsAndResults(t *testing.T) {
 				{"Found", "", nil, `"isError":true`, "PROMPT"},
 				{"", "PROMPT", nil, "Found 4111", "[…]"},
 				{"", "4111", nil, "Found […]", "PROMPT"},
-				{"", "PROMPT", []string{"Mcp-Param-Q", "=?base64?UFJPTVBU?="}, "also in a header", ""},
+				{"", "PROMPT", []string{"Mcp-Param-Q", "=?base64?UFJPTVBU?="}, "also sent in a header", ""},
 			} {
 				service.set(c.blocks, c.masks, false)
 				r.guardrails = []client.Guardrail{{ID: "pii", URL: r.on.serve(r.T, service), Scan: "both", UpdatedAt: new(time.Now())}}

@@ -51,7 +51,7 @@ func (g *Gateway) listFiles(c *objectCall) error {
 	ask := c.r.URL.Query()
 	limit, err := strconv.Atoi(cmp.Or(ask.Get("limit"), strconv.Itoa(maxFilePage)))
 	if err != nil || limit < 1 {
-		return &provider.BodyError{Param: "limit", Message: "limit must be a whole number from 1."}
+		return &provider.BodyError{Param: "limit", Message: "The parameter limit must be a whole number of at least 1."}
 	}
 	if ask.Has("before_id") {
 		return &provider.BodyError{Param: "before_id", Message: "The gateway pages only forwards. Use after_id or page."}
@@ -64,7 +64,7 @@ func (g *Gateway) listFiles(c *objectCall) error {
 	page := filePage{Object: "list", Data: []json.RawMessage{}, HasMore: true}
 	for seen := 0; page.HasMore && len(page.Data) == 0; { // SDKs stop at an empty page
 		if seen > maxFilesSkipped {
-			return badBody("More than %d objects in a row do not match. List them without a filter.", maxFilesSkipped)
+			return badBody("More than %d objects in a row do not match the filter. List them without a filter.", maxFilesSkipped)
 		}
 		found, err := g.cluster.Objects(c.r.Context(), q)
 		if err != nil {

@@ -122,7 +122,7 @@ func (g *Gateway) deleteResponse(c *objectCall) error {
 	_ = json.Unmarshal(peek(resp), &state) // without a status it is waited for
 	resp.Body.Close()
 	if state.Status == "queued" || state.Status == "in_progress" {
-		return badBody("The response is still running, and its usage would be lost. Cancel it or wait for its end, then delete it.")
+		return badBody("The response is still running, and deleting it would lose its usage. Cancel it or wait for its end, then delete it.")
 	}
 	for end := time.Now().Add(settleWait); c.object != nil && c.object.Unsettled && time.Now().Before(end) && ctx.Err() == nil; {
 		time.Sleep(settleLook)
@@ -168,7 +168,7 @@ func (g *Gateway) create(c *objectCall) error {
 		g.relayFrom(at, c.w, c.r, resp)
 		return nil
 	}
-	return &noProviderError{"", "No provider is configured that stores " + string(c.kind) + "s."}
+	return &noProviderError{"", "No provider is configured that stores " + string(c.kind) + "s. Ask an admin to add one."}
 }
 
 // keep tells the cluster of an object at once, so that the client's next list has it.

@@ -64,7 +64,7 @@ func (t Probe) Test(ctx context.Context, p *Provider) client.ProviderTest {
 		result.Models = models[:min(len(models), maxProbeModels)]
 		result.Message = fmt.Sprintf("Connected. Models listed: %d.", len(models))
 	} else if status == http.StatusNotFound && (p.Kind == KindBedrock || p.Kind == KindVertex) {
-		result.OK, result.Message = true, "Connected. This cloud lists no models here, so the first request will show whether it accepts the credential."
+		result.OK, result.Message = true, "Connected. This provider does not list its models, so the first request will show whether it accepts the credential."
 	} else {
 		result.Cause, result.Message = causeOfResponse(p, status, body)
 	}

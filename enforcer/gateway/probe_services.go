@@ -63,7 +63,7 @@ func (t Probe) TestGuardrail(ctx context.Context, account string, x client.Guard
 	}
 	result := t.testService(ctx, service)
 	if result.OK {
-		result.Message = "Connected. The service has judged a test text."
+		result.Message = "Connected. The service has scanned a test message."
 	}
 	return result
 }

@@ -258,12 +258,12 @@ func noRoute(all []Provider, e *provider.Endpoint, model string) *noProviderErro
 	case e.Path == "/interactions":
 		text += " in the Interactions API, which is not translated. Name a model of a provider of the kind " + e.Cloud + ", or use the model's own API"
 	case len(others) == 0 && slices.ContainsFunc(all, followsBook):
-		text += ". If a preset's seller has it, an operator can list it there with `bursar prices set SELLER/MODEL`"
+		text += ". Check the name. If one of your providers does offer it, an operator can enable it with `bursar prices set PROVIDER/MODEL`"
 	case e.Cloud != "" || len(others) == 0:
 	case clientAPI(e) != "" && slices.ContainsFunc(others, func(r route) bool { return !r.Translate && r.providerAPI(clientAPI(e)) != clientAPI(e) }):
-		text += " at " + e.Path + ". A provider with another API matches it. An administrator can set translate on that provider"
+		text += " at " + e.Path + ". A provider offers it in another API. Ask an admin to turn on translation for that provider"
 	default:
-		text += " at " + e.Path + ". A provider with another API matches it, but this call cannot be translated"
+		text += " at " + e.Path + ". A provider offers it in another API, but this call cannot be translated. Use that provider's own API"
 	}
 	return &noProviderError{"model", text + "."}
 }

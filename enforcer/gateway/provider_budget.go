@@ -115,12 +115,12 @@ func hasRoomBefore(a, b error) bool {
 // noProviderLeft adds to the refusal by a provider's budget that no other provider takes over.
 func noProviderLeft(refusal error) error {
 	if d := decisionOf(refusal); d.Detail == "" {
-		d.Detail = "No other provider that can serve this request has room in its budget."
+		d.Detail = "No other provider that can serve this request has enough budget left."
 	}
 	return refusal
 }
 
-var errNoPlaceForProvider = badBody("Providers have budgets in this account, which takes one of a call's %d subjects. Send at most %d.",
+var errNoPlaceForProvider = badBody("This call has too many subjects: a call can have %d, and this account's provider budgets use one. Send at most %d.",
 	client.MaxSubjects, client.MaxSubjects-1)
 
 // limitsProviders reports whether an account's providers had budgets when it last called. It asks nobody.

@@ -160,7 +160,7 @@ func (s *session) open(w http.ResponseWriter) bool {
 func (s *session) checkURL() error {
 	switch {
 	case s.calls.URL.Query().Get("intent") == "transcription":
-		return &provider.BodyError{Param: "intent", Message: "Bursar's gateway serves no sessions for transcription alone. Use /v1/audio/transcriptions, or a session with a model."}
+		return &provider.BodyError{Param: "intent", Message: "Bursar's gateway does not support transcription-only sessions. Use /v1/audio/transcriptions, or a session with a model."}
 	case s.model == "":
 		return &provider.BodyError{Param: "model", Message: "Missing required parameter: 'model'. Connect to /v1/realtime?model=NAME."}
 	}
@@ -266,7 +266,7 @@ type clientMessage struct {
 	memory *bodies.Lease
 }
 
-var errTooMuchHeld = &gatewayError{message: "This session has sent too much while it waited for its budget. Open another."}
+var errTooMuchHeld = &gatewayError{message: "This session sent too much data while it waited for a budget check. Open a new session."}
 
 // receive queues a client's message.
 func (s *session) receive(m provider.Message, frame []byte, memory *bodies.Lease) {
@@ -398,7 +398,7 @@ func (s *session) providerGone(err error) {
 	case closed && (status == socket.Normal || status == socket.GoingAway || status == socket.Refused || status >= firstOfApplications):
 		s.end(status, nil)
 	default:
-		s.end(socket.Failed, &badProviderError{message: "The provider's connection has ended."})
+		s.end(socket.Failed, &badProviderError{message: "The provider's connection has ended. Open a new session."})
 	}
 }
 

@@ -171,7 +171,7 @@ func (s *session) takeStanding(want realtime.Want) (*reserved, error) {
 // lasting returns a context for what must be done although the client has left.
 func (s *session) lasting() context.Context { return context.WithoutCancel(s.calls.Context()) }
 
-var errUnreserved = &gatewayError{message: "The provider began a response that Bursar could not reserve in time, so it was canceled."}
+var errUnreserved = &gatewayError{message: "The provider began a response before Bursar could reserve budget for it, so it was canceled. Request the response again."}
 
 // run meters the call to its end. lacking is why it has no reservation. It returns why the gateway has canceled it, or nil.
 func (c *sessionCall) run(r *reserved, lacking error) (canceled error) {
@@ -245,7 +245,7 @@ func (c *sessionCall) cancel() {
 
 func (c *sessionCall) transport() string { return transportWebSocket }
 
-var errStrictSession = &provider.BodyError{Message: "A strict policy applies, and it cannot bound a Realtime session, whose responses the provider begins by itself. Use a key without one."}
+var errStrictSession = &provider.BodyError{Message: "A strict policy applies, so Realtime sessions are not allowed: their cost cannot be limited in advance. Use a key without a strict policy."}
 
 func (c *sessionCall) gaps() gaps {
 	return gaps{strict: errStrictSession, guardrails: "Realtime sessions are not scanned", fallbacks: c.session.provider != nil}

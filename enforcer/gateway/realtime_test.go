@@ -136,7 +136,7 @@ func TestASessionHasTheSettingsThatItsClientKnowsOf(t *testing.T) {
 		{members: `"audio":{"input":{"transcription":{"model":"unknown"}}}`, refusal: "not configured"},
 		{members: `"input_audio_transcription":{"model":"scribe"}`, refusal: "blocked"},
 		{members: `"prompt":{"id":"pmpt_of_another_tenant"}`, refusal: "was not found", ends: true},
-		{members: `"tools":[]},"Session":{"tools":[]`, refusal: "parsers differ", ends: true},
+		{members: `"tools":[]},"Session":{"tools":[]`, refusal: "which is ambiguous", ends: true},
 	} {
 		withSockets(t, 100_000, func(t *testing.T, r *socketRig) {
 			r.node.blocks = "scribe"

@@ -28,7 +28,7 @@ const (
 	realtimeProtocol = "realtime"
 )
 
-var errTooManySockets = &gatewayError{"websockets", "Your account's share of this gateway's WebSockets is in use. Close some, or use HTTP."}
+var errTooManySockets = &gatewayError{"websockets", "Your account has too many WebSockets open at this gateway. Close some, or use HTTP."}
 
 // sockets is what a gateway's WebSockets share.
 type sockets struct {
@@ -62,7 +62,7 @@ func (p *Provider) hasSocket(e *provider.Endpoint) bool {
 func (g *Gateway) socketRoutes(account string, e *provider.Endpoint, model string) ([]route, error) {
 	to := slices.DeleteFunc(routes(g.providers(account), e, model), func(r route) bool { return !r.hasSocket(e) })
 	if len(to) == 0 {
-		return nil, &noProviderError{"model", "No provider serves the model " + model + " over a WebSocket. Use HTTP, or have an administrator set websockets on its provider."}
+		return nil, &noProviderError{"model", "No provider serves the model " + model + " over a WebSocket. Use HTTP, or ask an admin to turn on WebSockets for its provider."}
 	}
 	return to, nil
 }
@@ -91,7 +91,7 @@ func (g *Gateway) serveSocket(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		g.deny(w, r, e.Dialect, err)
 	case !slices.ContainsFunc(g.opts.Providers.Providers(who.Account), func(p Provider) bool { return p.hasSocket(e) }):
-		g.refuseWebSocket(w, r, "No provider of your account serves "+e.Path+" over a WebSocket. Use HTTP, or have an administrator set websockets on a provider.")
+		g.refuseWebSocket(w, r, "No provider of your account serves "+e.Path+" over a WebSocket. Use HTTP, or ask an admin to turn on WebSockets for a provider.")
 	case g.sockets.draining.Err() != nil:
 		g.deny(w, r, e.Dialect, &gatewayError{message: "This gateway is stopping. Connect again."})
 	case !g.sockets.open.Take(who.Account, 1, maxSockets):
@@ -173,7 +173,7 @@ func (s *clientSocket) read(take func(m provider.Message, frame []byte, memory *
 		case errors.Is(err, bodies.ErrFull):
 		case errors.Is(err, bodies.ErrTooLarge):
 			memory.Release()
-			return &provider.BodyError{TooLarge: true, Message: fmt.Sprintf("The message is over %d MiB.", socket.MaxMessage>>20)}
+			return &provider.BodyError{TooLarge: true, Message: fmt.Sprintf("The message is over %d MiB. Send a smaller one.", socket.MaxMessage>>20)}
 		default:
 			memory.Release()
 			return nil

@@ -66,7 +66,7 @@ func TestAzuresPathsOpenSockets(t *testing.T) {
 				r.Errorf("%s reaches the provider as %s with %v", path, got.RequestURI, got.Header)
 			}
 		}
-		r.refusesHandshake(400, "transcription alone", "/v1/realtime?intent=transcription")
+		r.refusesHandshake(400, "transcription-only", "/v1/realtime?intent=transcription")
 	})
 }
 

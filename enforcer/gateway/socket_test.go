@@ -374,7 +374,7 @@ func TestSocketsAreBounded(t *testing.T) {
 		for range maxLaneTurns + 2 {
 			busy.turn(`"model":"m","input":"[[out=100]]"`)
 		}
-		busy.expectError(503, "Too many turns")
+		busy.expectError(503, "Too many requests are waiting")
 		busy.conn.CloseNow()
 
 		large := r.dial("/v1/responses")
@@ -385,7 +385,7 @@ func TestSocketsAreBounded(t *testing.T) {
 		time.Sleep(time.Minute) // until those have given their shares back
 		for r.gateway.sockets.open.Take("acme", 1, maxSockets) {
 		}
-		r.refusesHandshake(503, "share of this gateway's WebSockets", "/v1/responses")
+		r.refusesHandshake(503, "too many WebSockets open", "/v1/responses")
 		r.dial("/v1/responses", "Authorization", "Bearer globex")
 	})
 }
@@ -451,7 +451,7 @@ func TestHandshakesThatAreRefused(t *testing.T) {
 		providers[0].Credential = companyKey + "-old"
 		r.refusesHandshake(502, "has rejected the credential", "/v1/realtime?model=voice")
 		providers[0].WebSockets = []string{APIRealtime}
-		r.refusesHandshake(426, "set websockets", "/v1/responses")
+		r.refusesHandshake(426, "turn on WebSockets", "/v1/responses")
 		r.node.lines(t, 0)
 	})
 }

@@ -30,7 +30,7 @@ const (
 	paramParent = "previous_response_id"
 )
 
-var errTooManyTurns = &gatewayError{message: fmt.Sprintf("Too many turns are waiting: at most %d in one lane, within your account's share of memory. Send this one when others have ended.", maxLaneTurns)}
+var errTooManyTurns = &gatewayError{message: fmt.Sprintf("Too many requests are waiting on this WebSocket. At most %d can wait per stream_id, or fewer if they are large. Retry when others have ended.", maxLaneTurns)}
 
 // turns is a client's socket of the Responses API.
 type turns struct {
@@ -142,7 +142,7 @@ func (s *turns) laneOf(m provider.Message) (*lane, error) {
 		return l, nil
 	}
 	if len(s.lanes) == maxLanes {
-		return nil, &provider.BodyError{Param: "stream_id", Message: fmt.Sprintf("This WebSocket has %d lanes. Use one of their stream_id, or open another.", maxLanes)}
+		return nil, &provider.BodyError{Param: "stream_id", Message: fmt.Sprintf("This WebSocket already has %d streams, which is the limit. Reuse a stream_id, or open another WebSocket.", maxLanes)}
 	}
 	share := min(1, int64(len(s.lanes)))
 	if !s.g.sockets.open.Take(s.account, share, maxSockets) {
@@ -223,7 +223,7 @@ func (l *lane) run(t turn) {
 	var m errorMessage
 	switch {
 	case !whole:
-		m = l.refusal(&badProviderError{message: "The provider's connection has ended in the middle of this response."})
+		m = l.refusal(&badProviderError{message: "The provider's connection has ended in the middle of this response. Retry the request."})
 	case w.streams():
 		return
 	default:

@@ -46,7 +46,7 @@ func (g *Gateway) subjectsOf(r *http.Request, request *provider.Request, account
 		subjects = client.Subjects{}
 	}
 	if subjects[client.SubjectEndUser] = asSubjectValue(user); len(subjects) > client.MaxSubjects {
-		return nil, badBody("%s and %s are more than %d subjects together. Send fewer.", headerSubjects, settings.EndUserHeader, client.MaxSubjects)
+		return nil, badBody("The headers %s and %s name more than %d subjects together. Send fewer.", headerSubjects, settings.EndUserHeader, client.MaxSubjects)
 	}
 	return subjects, nil
 }
@@ -90,7 +90,7 @@ func withLimitedSubjects(stated client.Subjects, r *http.Request, request *provi
 		}
 	}
 	if len(stated) > client.MaxSubjects {
-		return nil, badBody("%s and the request's end user and session are more than %d subjects together. Send fewer.", headerSubjects, client.MaxSubjects)
+		return nil, badBody("The header %s and the request's end user and session make more than %d subjects together. Send fewer.", headerSubjects, client.MaxSubjects)
 	}
 	return stated, nil
 }
@@ -122,17 +122,17 @@ func statedSubjects(h http.Header) (subjects client.Subjects, err error) {
 		value, undecoded := url.PathUnescape(encoded)
 		switch _, twice := subjects[name]; {
 		case secretscan.Contains([]byte(pair)) || secretscan.Contains([]byte(value)):
-			return nil, badBody("%s contains a Bursar key or token, which must not go into the ledger. Use another value.", headerSubjects)
+			return nil, badBody("The header %s contains a Bursar key or token, which must not go into the ledger. Use another value.", headerSubjects)
 		case !named || !isSubjectName(name):
-			return nil, badBody("%s: %.64q is not name=value with a name of 1 to %d characters from a-z, 0-9 and _.", headerSubjects, pair, client.MaxSubjectNameBytes)
+			return nil, badBody("In the header %s, %.64q is not name=value with a name of 1 to %d characters from a-z, 0-9 and _.", headerSubjects, pair, client.MaxSubjectNameBytes)
 		case name == "member":
-			return nil, badBody("%s: the subject member is built in. Send it in %s.", headerSubjects, headerMember)
+			return nil, badBody("The header %s cannot name a member. Send the member in %s.", headerSubjects, headerMember)
 		case twice:
-			return nil, badBody("%s has %s twice. Send it once.", headerSubjects, name)
+			return nil, badBody("The header %s has %s twice. Send it once.", headerSubjects, name)
 		case undecoded != nil || !isSubjectValue(value):
-			return nil, badBody("%s: the value of %s must be 1 to %d bytes of UTF-8 without control characters, with %%25 for %% and %%2C for a comma.", headerSubjects, name, client.MaxSubjectValueBytes)
+			return nil, badBody("In the header %s, the value of %s must be 1 to %d bytes of UTF-8 without control characters, with %%25 for %% and %%2C for a comma.", headerSubjects, name, client.MaxSubjectValueBytes)
 		case len(subjects) == client.MaxSubjects:
-			return nil, badBody("%s has more than %d subjects. Send fewer.", headerSubjects, client.MaxSubjects)
+			return nil, badBody("The header %s has more than %d subjects. Send fewer.", headerSubjects, client.MaxSubjects)
 		case subjects == nil:
 			subjects = client.Subjects{}
 		}

@@ -47,7 +47,7 @@ func (g *Gateway) embedInParts(whole *call, e *provider.Endpoint, size int) erro
 			return nil
 		}
 		if err := batch.Add(part.body); err != nil {
-			return &badProviderError{message: "The batch cannot be used: " + err.Error() + "."}
+			return &badProviderError{message: "Bursar split this request into several, and cannot join their results: " + err.Error() + ". Send fewer texts in a request."}
 		}
 		if err := g.refuseUnjoinable(texts, batch.BytesPerVector()); err != nil { // before more parts are billed
 			return err

@@ -190,7 +190,7 @@ func TestNativeCallsArePreferredAndStayByteForByte(t *testing.T) {
 			t.Errorf("%d %v; the provider got %+v", status, h, r.cloud.heard())
 		}
 		status, _, text := r.post("/v1/messages", `{"model":"gpt-9","max_tokens":9,`+hello+`}`)
-		if status/100 != 4 || !strings.Contains(text, "translate") || len(r.cloud.heard()) > 1 {
+		if status/100 != 4 || !strings.Contains(text, "turn on translation") || len(r.cloud.heard()) > 1 {
 			t.Errorf("a provider without translate: %d %s", status, text)
 		}
 		r.post("/v1/chat/completions", `{"model":"smart","messages":[{"role":"assistant","tool_calls":[{"id":"c_bursar1_AA"}]},{"role":"tool","tool_call_id":"c_bursar1_AA"}]}`)

@@ -124,7 +124,7 @@ func strictly(text []byte, into any, fields ...string) error {
 	d := json.NewDecoder(strings.NewReader(string(text)))
 	d.DisallowUnknownFields()
 	if d.Decode(into) != nil {
-		return fmt.Errorf("its fields are the strings %s", strings.Join(fields, ", "))
+		return fmt.Errorf("it may have only these fields, each a string: %s", strings.Join(fields, ", "))
 	}
 	return nil
 }

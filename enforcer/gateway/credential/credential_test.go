@@ -165,7 +165,7 @@ func TestCredentialCannotPointAtTheServersFilesOrNetwork(t *testing.T) {
 		{"vertex", `{"type":"external_account","credential_source":{"executable":{"command":"program"}}}`, false, "must be service_account or workload_identity"},
 		{"vertex", keyFile("http://internal.test/token"), true, "an account's token_uri must be"},
 		{"azure", strings.Replace(entraSecret, "{", `{"authority":"https://login.microsoftonline.com.internal.test",`, 1), true, "an account's authority must be"},
-		{"azure", strings.Replace(entraSecret, "client_id", "invented-secret", 1), false, "its fields are"},
+		{"azure", strings.Replace(entraSecret, "client_id", "invented-secret", 1), false, "only these fields"},
 		{"azure", `{"type":"entra"}`, false, "give tenant_id"},
 		{"vertex", `{"type":"service_account","client_email":"e","private_key":"invented-secret"}`, false, "RSA private_key"},
 		{"bedrock", `{"type":"aws_keys","secret_access_key":"invented-secret`, false, "not valid JSON"},

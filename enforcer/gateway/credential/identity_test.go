@@ -100,7 +100,7 @@ func TestEachIdentitySignsInOrNamesTheCause(t *testing.T) {
 		{"bedrock", withRole(workload, "acme"), nil, "/eu-west-1/bedrock/"},
 		{"bedrock_mantle", withRole(ownKeys, "acme"), nil, "Credential=ROLE1/"},
 		{"bedrock", withRole(workload, "other"), nil, "STS responded with 403 (AccessDenied); check role_arn, external_id"},
-		{"bedrock", withRole(instance, "acme"), []string{"AWS_EC2_METADATA_DISABLED", "TRUE"}, "AWS_EC2_METADATA_DISABLED keeps"},
+		{"bedrock", withRole(instance, "acme"), []string{"AWS_EC2_METADATA_DISABLED", "TRUE"}, "AWS_EC2_METADATA_DISABLED is set"},
 		{"bedrock", withRole(instance, "acme"), []string{"AWS_EC2_METADATA_SERVICE_ENDPOINT", "http://v1.test"}, "EC2's metadata service responded with 401"},
 		{"bedrock", workload, []string{"AWS_CONTAINER_CREDENTIALS_FULL_URI", ""}, "on a VM, use the type instance_identity"},
 		{"azure", instance, nil, "Bearer https://cognitiveservices.azure.com,"},

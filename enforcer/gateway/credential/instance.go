@@ -27,7 +27,7 @@ const (
 // https://docs.aws.amazon.com/AWSEC2/latest/UserGuide/instance-metadata-security-credentials.html
 func instanceKeys(x *exchange, o Options) (k aws.Credentials, err error) {
 	if strings.EqualFold(o.Getenv("AWS_EC2_METADATA_DISABLED"), "true") {
-		return k, &Error{Reason: "AWS_EC2_METADATA_DISABLED keeps the server from its instance's role"}
+		return k, &Error{Reason: "the server cannot use its instance's role while AWS_EC2_METADATA_DISABLED is set"}
 	}
 	deadline, cancel := context.WithTimeout(x.deadline, instanceTimeout)
 	defer cancel()

@@ -107,7 +107,7 @@ type batchReader struct {
 // add reads one entry, whose member of the name bodyName is the request.
 func (b *batchReader) add(place string, entry []byte, bodyName string) error {
 	if len(b.all) == b.most {
-		return &BodyError{TooLarge: true, Message: fmt.Sprintf("A batch may have %d requests. Split it.", b.most)}
+		return &BodyError{TooLarge: true, Message: fmt.Sprintf("A batch may have at most %d requests. Split it.", b.most)}
 	}
 	fields, err := batchFields(entry, "custom_id", "method", "url", bodyName)
 	if err != nil {
@@ -118,7 +118,7 @@ func (b *batchReader) add(place string, entry []byte, bodyName string) error {
 	case id == "" || len(id) > maxCustomID:
 		return refuse("custom_id", "custom_id must be a string of 1 to %d bytes.", maxCustomID)
 	case b.places[id] != "":
-		return refuse("custom_id", "The custom_id is also that of %s. Give each request its own.", b.places[id])
+		return refuse("custom_id", "This custom_id is already used in %s. Give each request its own.", b.places[id])
 	case b.endpoint.Dialect == OpenAI && unquote(fields["method"]) != "POST":
 		return refuse("method", "method must be POST.")
 	case b.endpoint.Dialect == OpenAI && unquote(fields["url"]) != b.endpoint.Path:
@@ -157,7 +157,7 @@ func ReadBatchFile(e *Endpoint, file []byte) ([]BatchRequest, error) {
 		}
 	}
 	if len(b.all) == 0 {
-		return nil, refuse("input_file_id", "The file has no requests. Give it one JSON object a line.")
+		return nil, refuse("input_file_id", "The file has no requests. Put one JSON object on each line.")
 	}
 	return b.all, nil
 }

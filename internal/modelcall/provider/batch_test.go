@@ -19,7 +19,7 @@ func TestAMalformedBatchFileIsRefusedWithItsLine(t *testing.T) {
 	first := fmt.Sprintf(batchLine, "a") + "\r\n"
 	changed := func(old, new string) string { return first + strings.Replace(fmt.Sprintf(batchLine, "b"), old, new, 1) }
 	for _, c := range [][2]string{
-		{many.String(), "In line 50001 of the batch: A batch may have 50000 requests"},
+		{many.String(), "In line 50001 of the batch: A batch may have at most 50000 requests"},
 		{changed("}}", "}"), "In line 3 of the batch: This is not a JSON object"},
 		{changed("POST", "GET"), "In line 3 of the batch: method"},
 		{changed("embeddings", "responses"), "In line 3 of the batch: url"},

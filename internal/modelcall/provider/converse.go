@@ -50,7 +50,7 @@ func (r *Request) readModelFields(object []byte) error {
 	return eachField(object, decisive, func(name string, value []byte) error {
 		switch name {
 		case "model", "stream", "stream_options":
-			return refuse("additionalModelRequestFields", "additionalModelRequestFields has %q, which the path decides. Leave it out.", name)
+			return refuse("additionalModelRequestFields", "additionalModelRequestFields has %q, which the URL already determines. Leave it out.", name)
 		case "service_tier", "speed":
 			if isEmpty(value) { // it must not take back what serviceTier or performanceConfig says
 				return nil

@@ -61,18 +61,18 @@ func (r *Request) readForm() error {
 		part, after, closed := bytes.Cut(rest, mark)
 		name, file, value, ok := readPart(part)
 		if !opened || !closed || !ok {
-			return refuse("", "The form is cut short, or has a part with more than a name, a file name and a type.")
+			return refuse("", "The multipart form is incomplete, or one of its parts has unsupported headers. Give each part only a name, a file name and a content type.")
 		}
 		stem, _, list := strings.Cut(strings.ToLower(name), "[")
 		if slices.Contains(decisive, stem) && (name != stem || file) || stem == "file" && name != stem || seen[stem] && !list && stem != "image" {
-			return refuse(name, "The form has %q twice or in another spelling, and parsers differ in which they read. Send it once.", stem)
+			return refuse(name, "The form has %q twice or in another spelling, which is ambiguous. Send it once.", stem)
 		}
 		seen[stem], rest = true, after
 		if err := r.readFormField(name, file, value); err != nil {
 			return err
 		}
 	}
-	return refuse("", "The form has %d parts or more.", maxNames)
+	return refuse("", "The form has %d parts or more. Send fewer.", maxNames)
 }
 
 // readPart reads what stands between two boundaries. The value is a part of b's memory.

@@ -17,7 +17,7 @@ func eachProtoField(object []byte, read func(name string, value []byte) error) e
 	return eachField(object, nil, func(name string, value []byte) error {
 		camel := camelCase(name)
 		if slices.Contains(names, camel) {
-			return refuse(name, "The body has %q in two spellings, and parsers differ in which they read. Send one.", camel)
+			return refuse(name, "The body has %q in two spellings, which is ambiguous. Send one.", camel)
 		}
 		names = append(names, camel)
 		if isNull(value) {
@@ -59,7 +59,7 @@ func (g gemini) readObject(r *Request, object []byte, top bool) error {
 			if r.Endpoint.Cloud == CloudGemini {
 				r.modelNames = append(r.modelNames, r.where(value))
 			} else if named := unquote(value); !strings.HasSuffix("/"+named, "/"+r.Endpoint.Model) {
-				return refuse(name, "The body names another model than the path. Leave it out.")
+				return refuse(name, "The body and the URL name different models. Leave the model out of the body.")
 			}
 		case "contents", "content", "systemInstruction", "instances":
 			r.Input += r.prompt.read(value, name == "contents")
@@ -97,7 +97,7 @@ func (r *Request) readGenerationConfig(name string, value []byte) error {
 			return nil
 		})
 	case "routingConfig":
-		return refuse("generationConfig.routingConfig", "generationConfig.routingConfig may choose another model than the path names. Leave it out.")
+		return refuse("generationConfig.routingConfig", "generationConfig.routingConfig may choose a different model from the one in the URL. Leave it out.")
 	case "thinkingLevel": // of an interaction
 		r.readReasoning("on")
 	case "thinkingConfig":

@@ -42,17 +42,17 @@ func (f interactions) readRequest(r *Request) error {
 		case "agent", "agentConfig":
 			return refuseMode("agent", "an agent chooses its own models and tools. Name a model instead")
 		case "environment":
-			return refuseMode(name, "no usage reports what its sandbox costs. Leave it out")
+			return refuseMode(name, "the provider does not report what its sandbox costs. Leave it out")
 		case "webhookConfig":
-			return refuseMode("webhook_config", "its result would not pass the gateway. Use stream instead")
+			return refuseMode("webhook_config", "its result would bypass the gateway. Use stream instead")
 		case "background":
 			if string(value) != "false" {
-				return refuseMode(name, "it would run on where no limit can stop it. Use stream instead")
+				return refuseMode(name, "it would keep running where no budget can stop it. Use stream instead")
 			}
 		case "serviceTier":
 			r.Tier = strings.ToLower(unquote(value))
 			if r.Tier == "deferred" {
-				return refuseMode("service_tier", "a deferred one reports its usage later. Use flex instead")
+				return refuseMode("service_tier", "the deferred tier reports its usage later. Use flex instead")
 			}
 		case "model":
 			r.Model, r.modelValue = unquote(value), r.where(value)

@@ -33,7 +33,7 @@ func (r *Request) LimitToAdd(most int64) (int64, error) {
 	case !e.takesLimit():
 		return 0, nil
 	case ownFormat:
-		return 0, refuse("", "A strict policy needs an output limit, and the gateway does not know this model's name for it. Set it in the request, or use the Converse API.")
+		return 0, refuse("", "A strict policy needs an output limit, and the gateway does not know which parameter sets it for this model. Set the limit in the request, or use the Converse API.")
 	case e.kind == completions:
 		return completionsLimit, nil
 	}

@@ -249,10 +249,10 @@ type fieldNames []string
 func (names *fieldNames) add(raw []byte, decisive []string) (string, error) {
 	name := string(unescaped(raw))
 	if i := slices.IndexFunc(*names, func(other string) bool { return strings.EqualFold(other, name) }); i >= 0 {
-		return "", refuse(name, "The body has both %q and %q at its top level, and parsers differ in which they read. Send one.", (*names)[i], name)
+		return "", refuse(name, "The body has both %q and %q at its top level, which is ambiguous. Send one.", (*names)[i], name)
 	}
 	if *names = append(*names, name); len(*names) > maxNames {
-		return "", refuse("", "The body has more than %d parameters.", maxNames)
+		return "", refuse("", "The body has more than %d parameters. Send fewer.", maxNames)
 	}
 	if i := slices.IndexFunc(decisive, func(known string) bool { return known != name && strings.EqualFold(known, name) }); i >= 0 {
 		return "", refuse(name, "The body has %q at its top level, which some parsers read as %q and others ignore. Send it as %[2]q.", name, decisive[i])

@@ -146,7 +146,7 @@ func pick(param string, object []byte, names ...string) (values [4][]byte, err e
 				continue
 			}
 			if values[i] != nil || string(name) != want {
-				err = refuse(param, "%s has %q twice or with capital letters, and parsers differ in which they read. Send it once.", param, want)
+				err = refuse(param, "%s has %q twice or with capital letters, which is ambiguous. Send it once.", param, want)
 			}
 			values[i] = value
 		}

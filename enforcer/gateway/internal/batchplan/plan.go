@@ -101,7 +101,7 @@ func (d *Draft) Add(ctx context.Context, r provider.BatchRequest, to client.Rout
 	} else {
 		if n = len(d.Kinds); n == maxBatchKinds {
 			return &provider.BodyError{TooLarge: true, Message: fmt.Sprintf(
-				"A batch may have %d combinations of model, tools, reasoning and end user. Split it, or name its subjects in Bursar-client.Subjects.", maxBatchKinds)}
+				"A batch may have at most %d combinations of model, tools, reasoning and end user. Split it, or name its end user in the header Bursar-Subjects.", maxBatchKinds)}
 		}
 	}
 	checks, usual, err := d.t.BatchNeeds(ctx, r.Request, who, to, known, &measures)

@@ -23,10 +23,10 @@ type responseError string
 func (e responseError) Error() string { return string(e) }
 
 const (
-	errMalformed responseError = "its service's response is not a verdict"
-	errTextCount responseError = "its service wants to change the texts, but has not returned one for each"
+	errMalformed responseError = "its service's response is not in the expected format; check the guardrail's URL"
+	errTextCount responseError = "its service has masked the texts, but returned the wrong number of them"
 	errOversized responseError = "its service's response is too large"
-	errThrottled responseError = "its service has responded with HTTP 429 for longer than its timeout_ms; raise that, or the service's quota"
+	errThrottled responseError = "its service has responded with HTTP 429 until the guardrail timed out; raise the timeout, or the service's quota"
 )
 
 // Bounds of asking a service.

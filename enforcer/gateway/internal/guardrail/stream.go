@@ -31,7 +31,7 @@ const (
 // endsHere begins the gateway's message about a stream that it cannot read on.
 const endsHere = "The response ends here: "
 
-var errHeldTooMuch = errors.New("more than 64 MiB of its stream would be held")
+var errHeldTooMuch = errors.New("scanning its stream would need a buffer of more than 64 MiB")
 
 // Stream is the body of a streamed response as the client gets it. It is not safe for concurrent use.
 type Stream struct {

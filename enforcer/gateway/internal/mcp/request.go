@@ -70,7 +70,7 @@ func Read(body []byte, h http.Header) (r Request, _ *Error) {
 	case isResponse == (method != nil) || method != nil && (!isName(r.Method) || id != nil && r.ID == nil):
 		return r, badRequest(codeInvalidRequest, "The body is not a JSON-RPC message. Send a method, with an id that is a string or a number, or a response.")
 	case strings.EqualFold(r.Method, methodCall) && (r.Method != methodCall || r.ID == nil):
-		return r, badRequest(codeInvalidRequest, "A tool is called by the method tools/call, with an id.")
+		return r, badRequest(codeInvalidRequest, "This is not a valid tool call. Send the method tools/call in lower case, with an id.")
 	}
 	if r.Method == methodCancel {
 		if named, _ := pick(params, "requestId"); isID(named[0]) { // whatever else it has is the server's business
@@ -104,7 +104,7 @@ func pick(object []byte, names ...string) (values [5][]byte, err *Error) {
 }
 
 func ambiguous(name string) *Error {
-	return badRequest(codeInvalidRequest, "The message has %.64q twice or with capital letters, and parsers differ in which they read. Send it once.", name)
+	return badRequest(codeInvalidRequest, "The message has %.64q twice or with capital letters, which is ambiguous. Send it once.", name)
 }
 
 func isID(value []byte) bool {

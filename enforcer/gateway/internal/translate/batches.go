@@ -68,12 +68,12 @@ func (b *Batch) Add(response []byte) error {
 	v, _ := parse(response) // then it has no data
 	switch model := v.get("model").str(); {
 	case v.get("data").empty():
-		return errors.New("a part has no embeddings")
+		return errors.New("one of the provider's responses has no embeddings")
 	case b.vectors == 0:
 		b.model = model
 		b.w.put(`{"object":"list","model":%,"data":[`, model)
 	case model != b.model: // after a failover or a fallback
-		return errors.New("its parts were embedded by different models, whose vectors cannot be compared")
+		return errors.New("its texts were embedded by different models, whose vectors cannot be compared")
 	}
 	before := b.vectors
 	for item := range v.get("data").elements() {

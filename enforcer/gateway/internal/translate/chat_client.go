@@ -48,7 +48,7 @@ func (c chatClient) readRequest(r *request, body value) {
 			}
 		case "modalities":
 			if string(compact(v)) != `["text"]` {
-				r.refuse(field, "can be translated only as text")
+				r.refuse(field, "asks for output other than text; ask for text only")
 			}
 		case "web_search_options": // also an empty one makes the model search
 			r.unsupported(field)

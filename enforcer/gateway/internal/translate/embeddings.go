@@ -40,7 +40,7 @@ func (r *request) translateEmbeddings(w *writer, body value) {
 		most = 1
 	}
 	if len(inputs) > most && r.err == nil { // one call is one request to the provider, with one line in the ledger
-		r.refuse("input", "has %d texts, and this model takes %d in a request, of which the gateway makes at most %d; lower the client's batch size (in LangChain, chunk_size)",
+		r.refuse("input", "has %d texts, while this model takes %d in a request and the gateway splits a call into at most %d requests; lower the client's batch size (in LangChain, chunk_size)",
 			len(inputs), most, maxBatchParts)
 		if len(inputs) <= most*maxBatchParts {
 			r.err.Batch = most
@@ -97,7 +97,7 @@ func (r *request) writeBedrockEmbeddings(w *writer, inputs []value, dimensions v
 		w.put(`{"inputText":%`, inputs[0])
 		w.optional("dimensions", dimensions)
 	default:
-		r.refuse("model", "is not one of Titan Text, Nova and Cohere, whose embeddings are translated; use InvokeModel")
+		r.refuse("model", "must name a Titan Text, Nova or Cohere model; for other embeddings, use InvokeModel")
 	}
 	w.put(`}`)
 }
@@ -113,7 +113,7 @@ func (r *Reply) writeEmbeddings(body value) {
 		vectors, tokens = append(vectors, v.get("values").or(v.get("embedding")).or(v)), tokens+v.get("statistics", "token_count").count()
 	}
 	if len(vectors) != r.embedding.inputs {
-		r.malformed("it has not one embedding for each input")
+		r.malformed("it does not have exactly one embedding for each input")
 		return
 	}
 	w := &r.out

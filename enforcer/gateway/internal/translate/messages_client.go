@@ -97,7 +97,7 @@ func (messagesClient) readTools(r *request, tools value) {
 		r.dropOthers(t, "tools", "type", "name", "description", "input_schema", "strict", "cache_control", "eager_input_streaming")
 	}
 	if r.hostedTools && len(r.tools) == 0 { // Claude Code searches by such a request, and would take an invented result for a real one
-		r.refuse("tools", "has only tools that Anthropic runs, which another provider lacks")
+		r.refuse("tools", "has only tools that Anthropic itself runs, such as web search; use a model at Anthropic")
 	}
 }
 

@@ -56,7 +56,7 @@ func (r *request) prepare() {
 	}
 	r.placeResults(len(open))
 	if len(r.turns) == 0 {
-		r.refuse(r.history, "has no message of the user")
+		r.refuse(r.history, "has no user message; add one")
 	}
 }
 
@@ -199,7 +199,7 @@ func (r *request) endsWithAssistant() bool {
 }
 
 func (r *request) refusePrefill() {
-	r.refuse(r.history, "ends with a message of the assistant, which this model cannot continue; end it with the user's")
+	r.refuse(r.history, "ends with an assistant message, which this model cannot continue; end it with a user message")
 }
 
 // outputLimit returns the client's limit, or the model's if that is lower; 0: the client has set none.

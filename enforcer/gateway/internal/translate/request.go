@@ -102,7 +102,7 @@ type outputFormat struct {
 // refuse ends the translation. why goes on after the field's name.
 func (r *request) refuse(field, why string, args ...any) {
 	if r.err == nil {
-		r.err = &Error{Field: field, Message: fmt.Sprintf("%s %s. The model %s is called by translation to the %s API.", field, fmt.Sprintf(why, args...), r.model, r.To)}
+		r.err = &Error{Field: field, Message: fmt.Sprintf("Bursar must translate this request to the %s API for the model %s, but the parameter %s %s.", r.To, r.model, field, fmt.Sprintf(why, args...))}
 	}
 }
 
@@ -210,7 +210,7 @@ func (r *request) object(field string, v value) value {
 // text returns the content of a value that must be a string.
 func (r *request) text(field string, v value) text {
 	if !v.isString() {
-		r.refuse(field, "lacks a string where its API requires one")
+		r.refuse(field, "has a missing or non-string value where a string is required")
 	}
 	return v.text()
 }

@@ -81,7 +81,7 @@ func (r *Reply) readWhole(v value) {
 func (r *Reply) writeCount(v value) {
 	count := v.get("input_tokens").or(v.get("totalTokens")).or(v.get("inputTokens"))
 	if !count.isNumber() {
-		r.malformed("it has no number of tokens")
+		r.malformed("it has no token count")
 		return
 	}
 	codecs[r.From].client.writeCount(&r.out, count.count())

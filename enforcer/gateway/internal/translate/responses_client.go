@@ -62,7 +62,7 @@ func (c responsesClient) readRequest(r *request, body value) {
 			}
 		case "previous_response_id", "conversation":
 			if !v.empty() {
-				r.refuse(field, "names what OpenAI stores, which another API cannot read; send the whole conversation in input")
+				r.refuse(field, "refers to a conversation stored at OpenAI, which another API cannot read; send the whole conversation in input")
 			}
 		default:
 			r.readOpenAIField(name, v, "max_tool_calls", "context_management", "client_metadata")

@@ -259,7 +259,7 @@ func (r *request) quotedArguments(c *toolCall) text {
 
 func (r *request) checkResult(blocks []block) {
 	if slices.ContainsFunc(blocks, func(b block) bool { return b.kind != textBlock && b.kind != mediaBlock }) {
-		r.refuse(r.history, "has a tool result with a block that is no text, image or document")
+		r.refuse(r.history, "has a tool result with a block that is not text, an image or a document")
 	}
 }
 
