@@ -276,7 +276,7 @@ func (m *Machine) PlanStandIns(g StandInGroup, job string) (plan ReplaceStandIns
 			return plan, true, nil
 		case r.Changes:
 			id := fmt.Sprintf("rpr_%s_%d", job, seq)
-			plan.Items = append(plan.Items, r.Correction(id, "the model's real price replaces a fallback price"))
+			plan.Items = append(plan.Items, r.Correction(id, "the model's real price replaces a stand-in"))
 		}
 		plan.Lines = append(plan.Lines, seq)
 		if err == nil && r.atMakersPrice {

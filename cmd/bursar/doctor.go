@@ -14,9 +14,9 @@ import (
 
 // doctorCmd is `bursar doctor`.
 type doctorCmd struct {
-	Settings  []string      `arg:"" optional:"" help:"--config files of nodes or gateways to check, in place of a running cluster." type:"path"`
+	Settings  []string      `arg:"" optional:"" help:"Config files of nodes or gateways to check, instead of a running cluster." type:"path"`
 	Account   []string      `help:"Also test this account's own providers; repeatable." placeholder:"ID"`
-	BackupAge time.Duration `help:"How old the last backup may be." default:"25h"`
+	BackupAge time.Duration `help:"Maximum acceptable age of the last backup." default:"25h"`
 	Strict    bool          `help:"Exit with 1 for warnings too."`
 	ctl.AdminFlags
 }

@@ -27,15 +27,15 @@ const (
 // edgeFlags say how a node or a gateway meets its callers, and what happens to them when it stops or the cluster fails.
 type edgeFlags struct {
 	HTTPSCert      string   `name:"https-cert" help:"Certificate chain for TLS on every public port. Reloaded when it changes. Default: plain HTTP." placeholder:"FILE" type:"path"`
-	HTTPSKey       string   `name:"https-key" help:"Key of --https-cert." placeholder:"FILE" type:"path"`
-	TrustedProxies []string `help:"Network of load balancers whose X-Forwarded-For and X-Forwarded-Proto are believed, such as 10.0.0.0/24; repeatable." placeholder:"CIDR"`
+	HTTPSKey       string   `name:"https-key" help:"Private key of --https-cert." placeholder:"FILE" type:"path"`
+	TrustedProxies []string `help:"Network of load balancers whose X-Forwarded-For and X-Forwarded-Proto headers are trusted, such as 10.0.0.0/24; repeatable." placeholder:"CIDR"`
 
-	SpendMetrics string `help:"Show spend at /metrics without a token: by models, or by accounts as well. off hides it even from tokens. Default: only nodes show it, to a token for all accounts." enum:",off,models,accounts" default:""`
+	SpendMetrics string `help:"Publish spend at /metrics without a token: models (by model) or accounts (by account too). off hides spend even with a token. Default: only nodes show it, and only to a token for all accounts." enum:",off,models,accounts" default:""`
 
 	DrainTimeout time.Duration `help:"At shutdown, how long the gateway's running responses may take to finish. Streams that take longer get an error event." default:"10m"`
 
-	FailOpenFor time.Duration `help:"While no node can decide, let the gateway go on allowing requests of recently allowed keys for this long. Needs --fail-open-usd. Default: refuse them." placeholder:"DURATION"`
-	FailOpenUSD string        `name:"fail-open-usd" help:"Maximum cost of those requests in one outage, at this gateway." placeholder:"DOLLARS"`
+	FailOpenFor time.Duration `help:"If the cluster is unavailable, keep allowing calls from recently allowed keys for this long. Needs --fail-open-usd. Default: refuse them." placeholder:"DURATION"`
+	FailOpenUSD string        `name:"fail-open-usd" help:"Maximum that this gateway may spend under --fail-open-for in one outage, in dollars." placeholder:"DOLLARS"`
 }
 
 // checkEdge reports all that is wrong with the flags and the proxy variables. It reads no file.

@@ -38,10 +38,10 @@ type gatewayCmd struct {
 	GatewayAddr   string        `help:"Address that the gateway listens on." default:"127.0.0.1:7060"`
 	ExtProcAddr   string        `help:"Address that serves Envoy's ext_proc filter, with the gateway's TLS settings. Default: off." placeholder:"HOST:PORT"`
 	MetricsAddr   string        `help:"Address to serve /metrics on. Default: off." placeholder:"HOST:PORT"`
-	PprofAddr     string        `help:"Serve the runtime's profiles below /debug/pprof/; only on loopback. Default: off." name:"gateway-pprof-addr" placeholder:"HOST:PORT"`
+	PprofAddr     string        `help:"Serve Go's pprof profiles at /debug/pprof/ on this loopback address. Default: off." name:"gateway-pprof-addr" placeholder:"HOST:PORT"`
 	DataDir       string        `help:"Required. Directory for the journal of calls in progress, so that a crash neither loses nor doubles one. Each gateway needs its own." placeholder:"DIR" type:"path"`
 	StopDelay     time.Duration `help:"At shutdown, how long to keep serving while /readyz fails, so that load balancers stop sending traffic." default:"0s"`
-	MasterKeyFile string        `help:"The nodes' master key. With it the gateway also uses the providers, sinks, MCP servers and guardrails that the cluster keeps; its token must be for all accounts." placeholder:"FILE" type:"path"`
+	MasterKeyFile string        `help:"File with the nodes' master key. It lets the gateway use the providers, log exports, MCP servers and guardrails stored in the cluster. The gateway's token must cover all accounts." placeholder:"FILE" type:"path"`
 	edgeFlags
 	providerFlags
 	ctl.TokenFlags
@@ -49,9 +49,9 @@ type gatewayCmd struct {
 
 // providerFlags choose the AI companies that a gateway calls.
 type providerFlags struct {
-	Providers     string   `help:"YAML file of the providers that the gateway calls. Default: those whose OPENAI_API_KEY or ANTHROPIC_API_KEY is set, and a demo." placeholder:"FILE" type:"path"`
-	OutboundAllow []string `help:"Network that may be called although it is not public, such as 10.0.0.0/8; repeatable. The word unresolved allows names that only HTTPS_PROXY can resolve." placeholder:"CIDR"`
-	ProviderAllow []string `help:"Like --outbound-allow, but only for the providers of the whole cluster: accounts' own providers, webhooks and sinks do not reach it." placeholder:"CIDR"`
+	Providers     string   `help:"YAML file of the providers that the gateway calls. Default: a demo provider, plus OpenAI and Anthropic if OPENAI_API_KEY or ANTHROPIC_API_KEY is set." placeholder:"FILE" type:"path"`
+	OutboundAllow []string `help:"Allow outbound requests to this private network, such as 10.0.0.0/8; repeatable. The value unresolved allows host names that only HTTPS_PROXY can resolve." placeholder:"CIDR"`
+	ProviderAllow []string `help:"Like --outbound-allow, but only for cluster-wide providers. Accounts' own providers, webhooks and log exports cannot reach this network." placeholder:"CIDR"`
 	callerFlags
 }
 
@@ -77,12 +77,12 @@ func (f *providerFlags) open(own string, log *slog.Logger) (gateway.Providers, e
 
 // Help implements kong's HelpProvider.
 func (*gatewayCmd) Help() string {
-	return `Any OpenAI or Anthropic client whose base URL is the gateway's, with a Bursar API key, is governed:
+	return `Point any OpenAI or Anthropic client at the gateway, with a Bursar API key, and its budgets and policies apply:
 
   OPENAI_BASE_URL=http://127.0.0.1:7060/v1 OPENAI_API_KEY=bk_…
   ANTHROPIC_BASE_URL=http://127.0.0.1:7060 ANTHROPIC_API_KEY=bk_…
 
-Some coding agents need more: Codex a config file, the OpenAI Agents SDK OPENAI_AGENTS_DISABLE_TRACING=1.`
+Some coding agents need more setup: Codex needs a config file, and the OpenAI Agents SDK needs OPENAI_AGENTS_DISABLE_TRACING=1.`
 }
 
 // Validate implements kong's hook.

@@ -10,7 +10,7 @@ import (
 // callerFlags say what a gateway's callers may reach.
 type callerFlags struct {
 	GatewayOrigins []string `help:"Web origin whose pages may call the gateway, such as https://app.example.com; repeatable. Default: all, but only localhost for MCP." placeholder:"ORIGIN"`
-	GatewayObjects []string `help:"Lets an account use a file, vector store or other object that was made at a shared provider without the gateway, such as acme=vs_123. The account may be *, and the id may end with *; repeatable." placeholder:"ACCOUNT=ID"`
+	GatewayObjects []string `help:"Let an account use a file, vector store or other object that was created directly at a shared provider, such as acme=vs_123. The account may be *, and the ID may end with *; repeatable." placeholder:"ACCOUNT=ID"`
 }
 
 func (f *callerFlags) check() (all error) {

@@ -12,11 +12,11 @@ import (
 
 // outsideFlags say how people reach the cluster, and how mail reaches them.
 type outsideFlags struct {
-	PublicURL string `name:"public-url" help:"Where people open the console, such as https://bursar.example.com. Links in mails, passkeys and identity providers need it; the same on all nodes." placeholder:"URL"`
+	PublicURL string `name:"public-url" help:"URL of the console, such as https://bursar.example.com. Needed for links in emails, passkeys and SSO. Use the same value on all nodes." placeholder:"URL"`
 	SMTPURL   string `name:"smtp-url" help:"Mail server for invitations and alerts; better given as BURSAR_SMTP_URL, because it may have a password." placeholder:"smtp://USER:PASSWORD@HOST:PORT"`
-	MailFrom  string `help:"Address that mails come from." placeholder:"ADDRESS"`
+	MailFrom  string `help:"Sender address for emails." placeholder:"ADDRESS"`
 
-	GatewayURL string `name:"gateway-url" help:"Where AI clients reach the gateway, if it is behind a load balancer or runs beside the nodes. The console shows it. Default: --gateway-addr." placeholder:"URL"`
+	GatewayURL string `name:"gateway-url" help:"URL at which AI clients reach the gateway, if it is behind a load balancer or runs separately from the nodes. The console shows it. Default: --gateway-addr." placeholder:"URL"`
 }
 
 // open returns what the flags say. Its errors name the flag and the fix.

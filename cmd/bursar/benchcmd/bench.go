@@ -24,14 +24,14 @@ type Cmd struct {
 	Replay benchReplayCmd `cmd:"" help:"Replay a trace of model calls and verify that ledger, balances and trace agree."`
 	Load   benchLoadCmd   `cmd:"" help:"Load-test a cluster and compare its latencies with an objective."`
 	Diff   benchDiffCmd   `cmd:"" help:"Compare two load reports."`
-	Bare   benchFloorCmd  `cmd:"" hidden:"" help:"Serve the bare handler that bench load starts."`
+	Bare   benchFloorCmd  `cmd:"" hidden:"" help:"Serve the minimal HTTP handler that bench load uses as a baseline."`
 
 	Gateway   benchGatewayCmd   `cmd:"" help:"Measure what the gateway adds to the calls of a company's coding agents."`
-	Proxy     benchProxyCmd     `cmd:"" hidden:"" help:"Serve the bare proxy that bench gateway starts."`
+	Proxy     benchProxyCmd     `cmd:"" hidden:"" help:"Serve the plain reverse proxy that bench gateway uses as a baseline."`
 	Scale     benchScaleCmd     `cmd:"" help:"Measure a node with a million entities, compared with ten thousand."`
 	Ledger    benchLedgerCmd    `cmd:"" help:"Measure three nodes while their ledger grows to 20 million lines."`
 	Console   benchConsoleCmd   `cmd:"" help:"Measure the CPU time of the console's requests for a company of 2,000 people."`
-	Customers benchCustomersCmd `cmd:"" help:"Measure a vendor of credits with 2,000 to 200,000 customers."`
+	Customers benchCustomersCmd `cmd:"" help:"Measure a company that sells credits to 2,000 to 200,000 customers."`
 	Overload  benchOverloadCmd  `cmd:"" help:"Measure how nodes behave under overload."`
 	Idle      benchIdleCmd      `cmd:"" help:"Measure the CPU time and wake-ups of idle nodes."`
 }
@@ -41,7 +41,7 @@ type benchTarget struct {
 	Endpoint []string `help:"Data plane base URLs." default:"http://127.0.0.1:7070" sep:","`
 	Admin    []string `help:"Control plane base URLs of all nodes." default:"http://127.0.0.1:7080" sep:","`
 	ctl.TokenFlags
-	Account  string `help:"Account to create for this run, and to keep. Default: a new one, which is purged afterwards." placeholder:"ID"`
+	Account  string `help:"Account to create for this run and keep afterwards. Default: a temporary account, which is purged." placeholder:"ID"`
 	InFlight int    `help:"Maximum concurrent calls." default:"256"`
 
 	temporary bool // connect has chosen Account
@@ -108,7 +108,7 @@ type textReport interface {
 
 // textOutput says how a report that makes no page is written.
 type textOutput struct {
-	Output string `short:"o" help:"text or json." enum:"text,json" default:"text"`
+	Output string `short:"o" help:"Output format: text or json." enum:"text,json" default:"text"`
 }
 
 func (o *textOutput) write(w io.Writer, r textReport) error { return writeText(w, o.Output, r) }
@@ -128,7 +128,7 @@ type benchReport interface {
 
 // benchOutput says how a report is written.
 type benchOutput struct {
-	Output string   `short:"o" help:"text, json or html, to standard output." enum:"text,json,html" default:"text"`
+	Output string   `short:"o" help:"Format of the report on standard output: text, json or html." enum:"text,json,html" default:"text"`
 	Save   []string `help:"Also write the report to a file; the extension (.txt, .json or .html) sets the format. Repeatable." placeholder:"FILE" type:"path"`
 }
 

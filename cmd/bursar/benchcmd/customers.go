@@ -17,9 +17,9 @@ import (
 
 // benchCustomersCmd is `bursar bench customers`.
 type benchCustomersCmd struct {
-	Customers []int `help:"Sizes of the generated vendor. Each gets a new cluster." default:"2000,20000,200000" sep:","`
-	Nodes     int   `help:"Nodes of a cluster." default:"3"`
-	Events    int   `help:"Events of each measurement." default:"100000"`
+	Customers []int `help:"Numbers of customers to generate. Each number is measured on a new cluster." default:"2000,20000,200000" sep:","`
+	Nodes     int   `help:"Number of nodes in each cluster." default:"3"`
+	Events    int   `help:"Number of events in each measurement." default:"100000"`
 	textOutput
 }
 

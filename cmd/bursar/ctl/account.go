@@ -22,14 +22,14 @@ type accountCmd struct {
 	Summary  accountSummaryCmd  `cmd:"" help:"List accounts with this month's spend, balance and utilization; search and sort them."`
 	Get      accountGetCmd      `cmd:"" help:"Show an account."`
 	SignIn   accountSignInCmd   `cmd:"" help:"Set an account's sign-in requirement: SSO or 2FA."`
-	Set      accountSetCmd      `cmd:"" help:"Change an account's gateway settings, its help text, or its pseudonyms."`
+	Set      accountSetCmd      `cmd:"" help:"Change an account's gateway settings, support message or pseudonyms."`
 	Freeze   accountFreezeCmd   `cmd:"" help:"Freeze an account: refuse all its checks. Usage is still recorded."`
 	Unfreeze accountUnfreezeCmd `cmd:"" help:"Unfreeze an account."`
 
 	Export    accountExportCmd    `cmd:"" help:"Write an account's ledger, statements, audit trail and configuration into a directory."`
 	Delete    accountDeleteCmd    `cmd:"" help:"Delete a frozen account. It is purged after a grace period."`
 	Undelete  accountUndeleteCmd  `cmd:"" help:"Cancel a deletion whose purge has not begun."`
-	Deletions accountDeletionsCmd `cmd:"" help:"List deleted accounts, and how far their purge has come."`
+	Deletions accountDeletionsCmd `cmd:"" help:"List deleted accounts and the progress of their purge."`
 }
 
 var accountColumns = []column[client.Account]{
@@ -51,7 +51,7 @@ type accountCreateCmd struct {
 	Name     string `arg:"" optional:"" help:"Display name. Default: the ID."`
 	Timezone string `help:"IANA time zone for usage totals, such as Europe/Berlin. It cannot be changed once the ledger has lines." placeholder:"ZONE"`
 
-	Pseudonymize []string `env:"-" help:"Subjects that get pseudonyms in the ledger and the audit trail, so that people can be erased; or none. Default: member,end_user." placeholder:"SUBJECT"`
+	Pseudonymize []string `env:"-" help:"Whose names are replaced by pseudonyms in the ledger and the audit trail, so that they can be erased later; or none. Default: member,end_user." placeholder:"SUBJECT"`
 	AdminFlags
 }
 
@@ -106,8 +106,8 @@ func (c *accountArg) do(ctx context.Context, k *kong.Context, call func(*client.
 
 type accountSignInCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	Require string `required:"" enum:"oidc,second-factor,nothing" help:"oidc: SSO only; second-factor: 2FA, a passkey or SSO; nothing: no requirement." placeholder:"HOW"`
-	Yes     bool   `short:"y" env:"-" help:"At a terminal, do not ask if the requirement stops anybody."`
+	Require string `required:"" enum:"oidc,second-factor,nothing" help:"What sign-in requires: oidc (SSO only), second-factor (2FA, a passkey or SSO), or nothing." placeholder:"HOW"`
+	Yes     bool   `short:"y" env:"-" help:"Do not ask for confirmation at a terminal, even if the requirement locks members out."`
 	AdminFlags
 }
 
@@ -126,19 +126,19 @@ func (c *accountSignInCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type accountSetCmd struct {
 	Account        string `arg:"" help:"ID of the account."`
-	DetectSubjects *bool  `negatable:"" env:"-" help:"Take end_user from request bodies and session from the headers of coding agents, with their threads. Beside Bursar-Subjects, end_user is taken only if it has budgets. On for a new account."`
+	DetectSubjects *bool  `negatable:"" env:"-" help:"Detect the end user (end_user) in request bodies, and the session and thread in coding agents' headers. If a request sends Bursar-Subjects, a detected end user is used only if it has budgets. On for new accounts."`
 
-	EndUserHeader *string `env:"-" help:"Take end_user from this request header, such as X-OpenWebUI-User-Email; '' for none." placeholder:"HEADER"`
-	MemberHeader  *string `env:"-" help:"Read this request header like Bursar-Member; '' for none." placeholder:"HEADER"`
+	EndUserHeader *string `env:"-" help:"Request header that names the end user (end_user), such as X-OpenWebUI-User-Email; '' for none." placeholder:"HEADER"`
+	MemberHeader  *string `env:"-" help:"Request header that names the member who makes a call, as Bursar-Member does; '' for none." placeholder:"HEADER"`
 
-	HelpText *string `env:"-" help:"Where to get help, in one line. Refusals end with it, and Home shows it; '' for none." placeholder:"TEXT"`
+	HelpText *string `env:"-" help:"One line that tells people where to get help. It is added to refusals and shown on the console's Home page; '' for none." placeholder:"TEXT"`
 	HelpURL  *string `env:"-" help:"A link that follows the help text; '' for none." placeholder:"URL"`
 
-	AlignBudgets *bool `negatable:"" env:"-" help:"Always on: a new budget takes the account's time zone, and counts its period so far."`
+	AlignBudgets *bool `negatable:"" env:"-" help:"Cannot be turned off: a new budget always uses the account's time zone and counts usage so far in its period."`
 
-	RefuseUnknownEntities *bool `negatable:"" env:"-" help:"Refuse a check without a key that names no existing entity. Otherwise it is allowed with a warning."`
+	RefuseUnknownEntities *bool `negatable:"" env:"-" help:"Refuse a check that has no API key and names no existing entity. Otherwise such a check is allowed with a warning."`
 
-	Pseudonymize []string `list:"adds" env:"-" help:"Subjects that get pseudonyms in new ledger lines and audit entries, so that people can be erased, such as member,end_user; or none." placeholder:"SUBJECT"`
+	Pseudonymize []string `list:"adds" env:"-" help:"Whose names are replaced by pseudonyms in new ledger lines and audit entries, so that they can be erased later, such as member,end_user; or none." placeholder:"SUBJECT"`
 	AdminFlags
 	changeFlags[client.Account]
 }

@@ -42,7 +42,7 @@ type accountExportCmd struct {
 // Help is shown below the flags' summary.
 func (*accountExportCmd) Help() string {
 	return `Writes the ledger, the finalized statements, the audit trail, and account.yaml, which bursar apply loads into another
-cluster. It writes no secrets. Freeze the account first, or calls go on after the export.`
+cluster. It writes no secrets. Freeze the account first, or later calls will be missing from the export.`
 }
 
 // accountExport is an export under way, and its manifest in the end.

@@ -17,14 +17,14 @@ import (
 
 // summaryFlags select and order a list of customers.
 type summaryFlags struct {
-	Search     string `help:"Only those with this in their ID, their name or an entity's metadata." placeholder:"TEXT"`
-	Capability string `help:"Metric of the amounts." default:"usd" env:"-" placeholder:"METRIC"`
-	SortBy     string `help:"id, name, spend, balance or utilization." enum:"id,name,spend,balance,utilization" default:"spend" placeholder:"FIELD"`
-	Order      string `help:"asc or desc. Default: desc for spend and utilization, otherwise asc." enum:"asc,desc," default:"" placeholder:"ORDER"`
+	Search     string `help:"Only rows with this text in the ID, the name or an entity's metadata." placeholder:"TEXT"`
+	Capability string `help:"Metric to show amounts in, such as usd or tokens." default:"usd" env:"-" placeholder:"METRIC"`
+	SortBy     string `help:"Sort by id, name, spend, balance or utilization." enum:"id,name,spend,balance,utilization" default:"spend" placeholder:"FIELD"`
+	Order      string `help:"Sort order: asc or desc. Default: desc for spend and utilization, otherwise asc." enum:"asc,desc," default:"" placeholder:"ORDER"`
 	Limit      int    `help:"Maximum rows; 0 for all." default:"100" placeholder:"N"`
 
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
-	Output string   `short:"o" help:"table, json, or csv: all rows by ID, with plans and metadata, whatever --limit and --sort-by say." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
+	Output string   `short:"o" help:"Output format: table, json or csv. CSV has all rows in order of ID, with plans and metadata, and ignores --limit and --sort-by." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
 	TokenFlags
 }
 
@@ -105,7 +105,7 @@ type entitySummaryCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Type    string `help:"Entities of this type, at any depth. Default: those directly below --subtree." env:"-" placeholder:"TYPE"`
 	Subtree string `help:"Only this entity and its descendants." placeholder:"ENTITY"`
-	Period  string `help:"current or previous: spend in that billing period of each. Default: this month." enum:"current,previous," default:"" env:"-" placeholder:"PERIOD"`
+	Period  string `help:"Show spend in each customer's current or previous billing period. Default: this calendar month." enum:"current,previous," default:"" env:"-" placeholder:"PERIOD"`
 	Plan    string `help:"Only customers on this plan." env:"-" placeholder:"POLICY"`
 	summaryFlags
 }

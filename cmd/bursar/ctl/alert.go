@@ -104,7 +104,7 @@ var alertColumns = []column[alertRow]{
 type alertListCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Entity  string `help:"Only for this entity and its descendants."`
-	Event   string `help:"Only this event, or a group such as budget.*" placeholder:"EVENT"`
+	Event   string `help:"Only alerts of this type, or of a group of types such as budget.*" placeholder:"EVENT"`
 	Limit   int    `help:"Maximum rows; 0 for all." default:"100" placeholder:"N"`
 	AdminFlags
 }

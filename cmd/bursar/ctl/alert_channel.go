@@ -18,11 +18,11 @@ import (
 type channelCmd struct {
 	Set        channelSetCmd        `cmd:"" help:"Send alerts to a webhook, Slack or email. A new webhook's secret is printed only once."`
 	List       channelListCmd       `cmd:"" help:"List alert channels."`
-	Delete     channelDeleteCmd     `cmd:"" help:"Delete a channel with its deliveries."`
+	Delete     channelDeleteCmd     `cmd:"" help:"Delete a channel and its delivery history."`
 	Test       channelTestCmd       `cmd:"" help:"Send a test alert and show the result."`
 	Rotate     channelRotateCmd     `cmd:"" help:"Rotate a webhook's secret. The new one is printed only once."`
 	Deliveries channelDeliveriesCmd `cmd:"" help:"List deliveries and their results, newest first."`
-	Replay     channelReplayCmd     `cmd:"" help:"Retry a finished delivery."`
+	Replay     channelReplayCmd     `cmd:"" help:"Send an earlier delivery again."`
 }
 
 var channelColumns = []column[client.Channel]{
@@ -73,12 +73,12 @@ type channelSetCmd struct {
 	Webhook string   `names:"type to to_concerned url" xor:"type" help:"Webhook URL. Requests to it are signed." placeholder:"URL"`
 	Slack   string   `names:"type to to_concerned url" xor:"type" help:"Slack incoming webhook URL." placeholder:"URL"`
 	Email   []string `names:"type url to" xor:"type" help:"Email recipients. Each gets at most one email a minute." placeholder:"ADDRESS"`
-	Events  []string `list:"selects" help:"Only these events, or groups such as budget.*. Default: all but summary.weekly." placeholder:"EVENT"`
+	Events  []string `list:"selects" help:"Send only these alert types, or groups such as budget.*. Default: all except summary.weekly." placeholder:"EVENT"`
 	Entity  string   `help:"Only alerts for this entity and its descendants."`
 	Disable bool     `names:"status" xor:"status" help:"Disable the channel."`
 	Enable  bool     `names:"status" xor:"status" env:"-" help:"Enable the channel again."`
 
-	EmailConcerned bool `names:"to_concerned" help:"Email the member or the leads whose budget or spike an alert is about, those who may decide a request, and its requester when it is decided."`
+	EmailConcerned bool `names:"to_concerned" help:"Email the people concerned: the member or team leads for a budget or spike alert, the approvers for a new request, and the requester for a decision."`
 
 	AdminFlags
 	changeFlags[client.Channel]
@@ -132,7 +132,7 @@ func (c *channelDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type channelRotateCmd struct {
 	channelRef
-	Overlap time.Duration `help:"How long the current secret also signs, such as 24h. Default: no overlap." placeholder:"DURATION"`
+	Overlap time.Duration `help:"How long requests are also signed with the old secret, such as 24h. Default: no overlap." placeholder:"DURATION"`
 	AdminFlags
 }
 

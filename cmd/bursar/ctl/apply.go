@@ -26,16 +26,16 @@ type applyCmd struct {
 	File     string    `short:"f" required:"" help:"YAML or JSON with entity_types, capabilities, providers and accounts, or NDJSON (.ndjson, .jsonl) of any size; - reads standard input." placeholder:"FILE"`
 	Lines    bool      `help:"Read the file as NDJSON, whatever its name."`
 	DryRun   bool      `help:"Print what would be created or changed, and write nothing."`
-	Prune    pruneFlag `env:"-" help:"Also remove the budgets, shared keys, defaults and bindings that the file's entities have and its lists lack. Name further kinds with commas, as in --prune=channels."`
+	Prune    pruneFlag `env:"-" help:"Also remove budgets, shared keys, defaults and policy bindings of the file's entities that are missing from the file's lists. Add other kinds with commas, as in --prune=channels."`
 	Yes      bool      `short:"y" env:"-" help:"Do not ask for confirmation."`
 	ExitCode bool      `env:"-" help:"With --dry-run: exit with 4 if there is anything to create, change or prune."`
-	FromLine int       `help:"Resume an NDJSON file at this line, as an interrupted run printed it." default:"1" placeholder:"N"`
+	FromLine int       `help:"Resume an NDJSON file at this line. An interrupted run prints the number." default:"1" placeholder:"N"`
 	AdminFlags
 }
 
 // Help is shown below the flags' summary.
 func (*applyCmd) Help() string {
-	return `Creates or updates what the file lists, and names what else exists. An entry has the fields of the API,
+	return `Creates or updates what the file lists, and reports what exists but is not in the file. An entry has the fields of the API,
 and amounts are decimals:
 
   entity_types:

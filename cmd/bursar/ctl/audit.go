@@ -56,8 +56,8 @@ func outcome(e client.AuditEntry) string {
 type auditListCmd struct {
 	Account string `help:"Only for this account."`
 	Action  string `help:"Only this action or action prefix, such as assignment.put or entity."`
-	Actor   string `help:"Only by this token, member, key, provider or node." placeholder:"ID"`
-	Target  string `help:"Only this target. With --account, a member's email works, too." placeholder:"ID"`
+	Actor   string `help:"Only actions by this token, member, key, provider or node." placeholder:"ID"`
+	Target  string `help:"Only actions on the object with this ID. With --account, a member's email also works." placeholder:"ID"`
 	Outcome string `help:"Only this outcome: ok or refused." enum:"ok,refused," default:""`
 	rangeFlags
 	AdminFlags

@@ -21,8 +21,8 @@ import (
 type auditExportCmd struct {
 	File    string `arg:"" help:"File to write; - is standard output." placeholder:"FILE"`
 	Account string `help:"Only the trail of this account."`
-	Format  string `help:"ndjson: the entries, which audit verify --trail reads. ocsf: events for a SIEM." enum:"ndjson,ocsf" default:"ndjson"`
-	From    moment `help:"Only at or after this time. A trail without its beginning cannot be verified." placeholder:"TIME"`
+	Format  string `help:"File format: ndjson, which audit verify --trail reads, or ocsf, for a SIEM." enum:"ndjson,ocsf" default:"ndjson"`
+	From    moment `help:"Only entries at or after this time. An export that omits the start of the trail cannot be verified." placeholder:"TIME"`
 	Force   bool   `help:"Overwrite the file if it exists." env:"-"`
 	AdminFlags
 }
@@ -67,16 +67,16 @@ func (c *auditKeyCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type auditVerifyCmd struct {
 	Account    string `help:"Only the trail of this account."`
-	Checkpoint string `help:"Also compare the account's trail with this file from audit checkpoint." placeholder:"FILE" type:"existingfile" env:"-"`
-	Trail      string `help:"Verify this file from audit export --account, instead of asking a node." placeholder:"FILE" type:"existingfile" env:"-"`
-	Key        string `help:"The output of audit key, or a file that holds it. Default: ask a node." placeholder:"KEY" env:"-"`
+	Checkpoint string `help:"Also compare the account's trail with this file, written by bursar audit checkpoint." placeholder:"FILE" type:"existingfile" env:"-"`
+	Trail      string `help:"Verify this file, written by bursar audit export --account, instead of asking a node." placeholder:"FILE" type:"existingfile" env:"-"`
+	Key        string `help:"The key that bursar audit key prints, or a file that holds it. Default: ask a node." placeholder:"KEY" env:"-"`
 	AdminFlags
 }
 
 // Help implements kong's HelpProvider.
 func (*auditVerifyCmd) Help() string {
-	return `Without --checkpoint and --trail, the node recomputes the hashes of its trail. Otherwise this program does: the node
-only hands out the entries.
+	return `Without --checkpoint and --trail, the node recomputes the hashes of its trail. With either flag, this command
+recomputes them locally, and the node only supplies the entries.
 
 Without any node:
   bursar audit verify --checkpoint FILE --trail FILE --key KEY`

@@ -30,9 +30,9 @@ type idpSetCmd struct {
 	Issuer      string   `needed:"" help:"Issuer URL, such as https://login.acme.test." placeholder:"URL"`
 	ClientID    string   `name:"client-id" needed:"" help:"OAuth client ID." placeholder:"ID"`
 	SecretFile  string   `names:"client_secret" help:"File with the client's secret; - reads standard input. Omit it to keep the stored one." placeholder:"FILE"`
-	Domain      []string `names:"domains" help:"Email domain that it may sign in, such as acme.test; repeatable." placeholder:"DOMAIN"`
+	Domain      []string `names:"domains" help:"Email domain whose users may sign in through this provider, such as acme.test; repeatable." placeholder:"DOMAIN"`
 	GroupsClaim string   `help:"Claim that lists a person's groups." default:"groups"`
-	Group       []string `names:"roles" help:"Role granted to a group, such as eng=project_admin=chatbot; repeatable." sep:"none" placeholder:"GROUP=ROLE=ENTITY"`
+	Group       []string `names:"roles" help:"Give a group a role on an entity, such as eng=project_admin=chatbot; repeatable." sep:"none" placeholder:"GROUP=ROLE=ENTITY"`
 	MoveKeys    bool     `names:"-" help:"When a member's groups change, move their own keys and logins to their new team or project."`
 	AdminFlags
 	changeFlags[client.IdentityProvider]

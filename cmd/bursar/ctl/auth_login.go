@@ -19,16 +19,16 @@ import (
 )
 
 type loginCmd struct {
-	URL         string `arg:"" optional:"" help:"Address of a gateway or of the console. Default: that of the current context."`
-	Account     string `env:"-" help:"The account to offer on the approval page, and to sign in to by SSO." placeholder:"ID"`
-	GatewayOnly bool   `env:"-" help:"Make AI calls only; the login does not open the control plane."`
+	URL         string `arg:"" optional:"" help:"URL of a gateway or the console. Default: the current context's URL."`
+	Account     string `env:"-" help:"Account to suggest on the approval page, and to use for SSO." placeholder:"ID"`
+	GatewayOnly bool   `env:"-" help:"Limit the login to AI calls, with no access to the control plane."`
 	NoBrowser   bool   `help:"Print the link without opening it."`
 }
 
 // Help is shown below the flags' summary.
 func (*loginCmd) Help() string {
-	return `Signs you in through the browser, by your account's own rules. The login lasts 30 days, and becomes the current context.
-It is named ACCOUNT@HOST, or as --context says. Afterwards:
+	return `Signs you in through the browser, with your account's usual sign-in. The login lasts 30 days, and becomes the current context.
+The context is named ACCOUNT@HOST, unless you give --context. Afterwards:
 
   bursar run -- claude    starts an agent without any key
   bursar print-token      prints a token for a program's own settings
@@ -95,7 +95,7 @@ func chargedText(l *login.Login) string {
 var errNoLogin = UsageError{message.New("You are not logged in. Run bursar login URL.")}
 
 type logoutCmd struct {
-	Force bool `env:"-" help:"Forget the login even if the cluster cannot be told. It then stays valid until it expires."`
+	Force bool `env:"-" help:"Remove the local login even if the cluster is unreachable. The login then stays valid until it expires."`
 }
 
 func (c *logoutCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -122,13 +122,13 @@ func (c *logoutCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type printTokenCmd struct {
-	Control bool `env:"-" help:"Print the token for the control plane instead. Give that one to no agent." xor:"token"`
-	OfRun   bool `env:"-" help:"Inside bursar run, print the key of that run instead." xor:"token"`
+	Control bool `env:"-" help:"Print the control plane token instead. Never give it to an agent." xor:"token"`
+	OfRun   bool `env:"-" help:"Inside bursar run, print the run's API key instead." xor:"token"`
 }
 
 // Help is shown below the flags' summary.
 func (*printTokenCmd) Help() string {
-	return `The token makes AI calls for up to an hour, and is refreshed when 15 minutes are left. The command never opens a browser.
+	return `The token is valid for AI calls for up to an hour, and is refreshed when 15 minutes are left. The command never opens a browser.
 
   Claude Code   "apiKeyHelper": "bursar print-token"
   Codex         auth = { command = "bursar", args = ["print-token"] }
@@ -226,7 +226,7 @@ func writeFacts(k *kong.Context, rows [][2]string) (err error) {
 
 type myLoginCmd struct {
 	List myLoginListCmd `cmd:"" help:"List the programs that are logged in as you."`
-	End  myLoginEndCmd  `cmd:"" help:"End a login, with the keys that it has made."`
+	End  myLoginEndCmd  `cmd:"" help:"End a login and the keys that it created."`
 }
 
 var loginColumns = []column[client.Login]{
@@ -258,7 +258,7 @@ func (c *myLoginEndCmd) Run(ctx context.Context, k *kong.Context) error {
 type contextCmd struct {
 	List   contextListCmd   `cmd:"" help:"List contexts."`
 	Use    contextUseCmd    `cmd:"" help:"Make a context the current one."`
-	Set    contextSetCmd    `cmd:"" help:"Create or change a context that uses an access token. bursar login makes the others."`
+	Set    contextSetCmd    `cmd:"" help:"Create or change a context that uses an access token. For a browser login, use bursar login."`
 	Delete contextDeleteCmd `cmd:"" help:"Delete a context, and end its login."`
 }
 
@@ -282,7 +282,7 @@ var contextColumns = []column[contextRow]{
 }
 
 type contextListCmd struct {
-	Output string `short:"o" help:"table or json." env:"BURSAR_OUTPUT" enum:"table,json" default:"table"`
+	Output string `short:"o" help:"Output format: table or json." env:"BURSAR_OUTPUT" enum:"table,json" default:"table"`
 }
 
 func (c *contextListCmd) Run(k *kong.Context) error {
@@ -310,11 +310,11 @@ func (c *contextUseCmd) Run(ctx context.Context) error {
 }
 
 type contextSetCmd struct {
-	Name       string  `arg:"" name:"context" help:"Name of the context. The first one becomes the current one."`
+	Name       string  `arg:"" name:"context" help:"Name of the context. The first context you create becomes the current one."`
 	Admin      string  `env:"-" help:"Control plane URL; required for a new context." placeholder:"URL"`
 	GatewayURL string  `env:"-" help:"Address of the gateway." placeholder:"URL"`
-	Account    *string `env:"-" help:"The account of commands that name none." placeholder:"ID"`
-	TokenFile  string  `env:"-" type:"path" help:"File that holds the access token. Default: BURSAR_TOKEN, when a command runs." placeholder:"FILE"`
+	Account    *string `env:"-" help:"Default account for commands." placeholder:"ID"`
+	TokenFile  string  `env:"-" type:"path" help:"File that holds the access token. Default: each command reads BURSAR_TOKEN." placeholder:"FILE"`
 }
 
 func (c *contextSetCmd) Run(ctx context.Context) error {

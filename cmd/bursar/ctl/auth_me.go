@@ -27,7 +27,7 @@ type meCmd struct {
 	Session  mySessionCmd  `cmd:"" help:"Your browser sessions."`
 	Login    myLoginCmd    `cmd:"" help:"Your logins from terminals and agents."`
 	Password myPasswordCmd `cmd:"" help:"Change your password. All your sessions, logins and personal tokens end."`
-	Email    myEmailCmd    `cmd:"" help:"Change your address. Your keys, limits and history stay yours."`
+	Email    myEmailCmd    `cmd:"" help:"Change your email address. You keep your keys, limits and history."`
 	Name     myNameCmd     `cmd:"" help:"Change your name."`
 	Codes    myCodesCmd    `cmd:"" help:"Two-factor authentication (2FA) with an authenticator app."`
 }
@@ -37,7 +37,7 @@ type personFlags struct {
 	Email  string   `required:"" env:"BURSAR_EMAIL" help:"Email that you sign in with." placeholder:"EMAIL"`
 	Code   string   `env:"-" help:"2FA or recovery code, if 2FA is enabled. Prompted for if omitted." placeholder:"CODE"`
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
-	Output string   `short:"o" help:"table or json." env:"BURSAR_OUTPUT" enum:"table,json" default:"table"`
+	Output string   `short:"o" help:"Output format: table or json." env:"BURSAR_OUTPUT" enum:"table,json" default:"table"`
 }
 
 // as signs in, calls do, and signs out.
@@ -112,10 +112,10 @@ var myTokenColumns = []column[client.PersonalToken]{
 }
 
 type myTokenCreateCmd struct {
-	Name      string        `arg:"" help:"What it is for."`
-	Account   string        `required:"" help:"The account that it can access." placeholder:"ID"`
+	Name      string        `arg:"" help:"Name that says what the token is for."`
+	Account   string        `required:"" help:"Account that the token can access." placeholder:"ID"`
 	May       []string      `help:"Permission, such as ledger:read; repeatable. Default: all of yours." placeholder:"PERMISSION"`
-	ExpiresIn time.Duration `help:"How long it lasts." default:"720h"`
+	ExpiresIn time.Duration `help:"How long until it expires, such as 720h." default:"720h"`
 	personFlags
 }
 
@@ -196,8 +196,8 @@ func (c *mySessionEndCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type myEmailCmd struct {
-	To      string `xor:"step" required:"" env:"-" help:"Your new address, which gets a link." placeholder:"EMAIL"`
-	Confirm string `xor:"step" required:"" env:"-" help:"That link, to finish without a browser." placeholder:"LINK"`
+	To      string `xor:"step" required:"" env:"-" help:"Your new email address. A confirmation link is sent to it." placeholder:"EMAIL"`
+	Confirm string `xor:"step" required:"" env:"-" help:"The confirmation link from the email, to finish without a browser." placeholder:"LINK"`
 	personFlags
 }
 

@@ -47,10 +47,10 @@ var tokenColumns = []column[client.Token]{
 var secretColumn = column[client.Token]{title: "SECRET (shown once)", cell: func(t client.Token) string { return t.Token }}
 
 type tokenCreateCmd struct {
-	Name        string        `arg:"" help:"What it is for."`
-	Role        string        `required:"" enum:"root,admin,auditor,service,backup" help:"root: everything; admin: the control plane; auditor: the same, read-only; service: the data plane; backup: backups only." placeholder:"ROLE"`
-	Account     string        `xor:"scope" help:"The one account it covers."`
-	AllAccounts bool          `xor:"scope" env:"-" help:"It covers all accounts. In a context, this or --account is required, except for the role backup."`
+	Name        string        `arg:"" help:"Name that says what the token is for."`
+	Role        string        `required:"" enum:"root,admin,auditor,service,backup" help:"What the token may do: root (everything), admin (the control plane), auditor (the control plane, read-only), service (the data plane) or backup (backups only)." placeholder:"ROLE"`
+	Account     string        `xor:"scope" help:"Limit the token to this account."`
+	AllAccounts bool          `xor:"scope" env:"-" help:"Give the token access to all accounts. If you use a context, this flag or --account is required, except for the role backup."`
 	ExpiresAt   moment        `xor:"expiry" help:"Expiry time. Default: never." placeholder:"TIME"`
 	ExpiresIn   time.Duration `xor:"expiry" help:"How long it lasts, such as 720h." placeholder:"DURATION"`
 	AdminFlags

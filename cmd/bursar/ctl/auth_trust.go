@@ -21,9 +21,9 @@ import (
 
 type trustCmd struct {
 	Set    trustSetCmd    `cmd:"" help:"Accept an issuer's JWTs in place of an API key."`
-	List   trustListCmd   `cmd:"" help:"List an account's trusts."`
-	Get    trustGetCmd    `cmd:"" help:"Show a trust."`
-	Delete trustDeleteCmd `cmd:"" help:"Delete a trust. Its tokens are refused at once."`
+	List   trustListCmd   `cmd:"" help:"List an account's trusted issuers."`
+	Get    trustGetCmd    `cmd:"" help:"Show a trusted issuer."`
+	Delete trustDeleteCmd `cmd:"" help:"Delete a trusted issuer. Its tokens are refused immediately."`
 }
 
 var trustColumns = []column[client.Trust]{
@@ -48,18 +48,18 @@ func pairsText(m map[string]string) string {
 // trustRef names a trust in a command.
 type trustRef struct {
 	Account string `arg:"" help:"ID of the account."`
-	ID      string `arg:"" name:"trust" help:"ID of the trust, of your choice."`
+	ID      string `arg:"" name:"trust" help:"ID of the trusted issuer, of your choice."`
 }
 
 type trustSetCmd struct {
 	trustRef
-	Issuer      string            `needed:"" env:"-" help:"The claim iss, exactly." placeholder:"URL"`
-	Audience    string            `needed:"" env:"-" help:"A value of the claim aud." placeholder:"TEXT"`
+	Issuer      string            `needed:"" env:"-" help:"Issuer URL, exactly as in the token's iss claim." placeholder:"URL"`
+	Audience    string            `needed:"" env:"-" help:"Audience that the token's aud claim must include." placeholder:"TEXT"`
 	Claim       map[string]string `sets:"claims" env:"-" mapsep:"none" help:"A claim that must match, such as repository_owner_id=123456; repeatable." placeholder:"NAME=PATTERN"`
-	Key         string            `names:"member_claim key" env:"-" xor:"target" needed:"or --member-claim" help:"ID of the key that a token acts as." placeholder:"key_…"`
-	MemberClaim string            `names:"key member_claim" env:"-" xor:"target" help:"The claim with the email of the member that a token acts as." placeholder:"NAME"`
-	Entity      string            `env:"-" help:"With --member-claim: where all members spend. Default: where each holds their role." placeholder:"ID"`
-	Subject     map[string]string `sets:"subjects" env:"-" mapsep:"none" help:"A subject that a claim sets, such as job=run_id; repeatable." placeholder:"NAME=CLAIM"`
+	Key         string            `names:"member_claim key" env:"-" xor:"target" needed:"or --member-claim" help:"ID of the API key that the issuer's tokens act as." placeholder:"key_…"`
+	MemberClaim string            `names:"key member_claim" env:"-" xor:"target" help:"Claim that holds a member's email, such as email. The token then acts as that member." placeholder:"NAME"`
+	Entity      string            `env:"-" help:"With --member-claim: the team or project that all calls are charged to. Default: the one in which each member has their role." placeholder:"ID"`
+	Subject     map[string]string `sets:"subjects" env:"-" mapsep:"none" help:"Tag calls with the value of a claim, such as job=run_id; repeatable." placeholder:"NAME=CLAIM"`
 	JWKSFile    string            `names:"jwks" name:"jwks-file" env:"-" help:"File with the issuer's public keys, if the nodes cannot fetch them; - reads standard input." placeholder:"FILE"`
 	AdminFlags
 	changeFlags[client.Trust]

@@ -106,14 +106,14 @@ type assignmentSetCmd struct {
 	Capability string `arg:"" help:"Metric to limit: usd, tokens, requests, …"`
 	Limit      string `names:"limit" arg:"" help:"Amount per period, such as 250.00 or 1_000_000, or unlimited."`
 
-	Every    periodFlag `names:"-" required:"" enum:"minute,hour,day,week,month,quarter,year,never" help:"How often the budget resets: ${enum}, or several as 15m, 5h, 3d, 2w or 6mo." placeholder:"PERIOD"`
-	Mode     string     `enum:"cap,allocated" default:"cap" help:"cap: an independent limit; allocated: set aside from the nearest ancestor's budget or credits."`
+	Every    periodFlag `names:"-" required:"" enum:"minute,hour,day,week,month,quarter,year,never" help:"How often the budget resets: ${enum}, or a length such as 15m, 5h, 3d, 2w or 6mo." placeholder:"PERIOD"`
+	Mode     string     `enum:"cap,allocated" default:"cap" help:"Kind of budget: cap (an independent limit) or allocated (set aside from the budget or credits of the nearest ancestor)."`
 	Scope    []string   `names:"-" help:"Apply only to calls that are charged to all of these entities." placeholder:"ENTITY"`
 	Models   []string   `names:"-" help:"Count only these models, such as claude-opus-*." placeholder:"PATTERN"`
-	Subject  subject    `names:"-" help:"Only for one member or value of a subject, such as member:ada@example.com." placeholder:"NAME:VALUE"`
+	Subject  subject    `names:"-" help:"Apply only to one member, end user, session or tag, such as member:ada@example.com." placeholder:"NAME:VALUE"`
 	Backfill bool       `negatable:"" help:"Count usage so far this period. Only for a new budget. Default: on, unless it never resets."`
 
-	GuaranteeAllocations *bool `negatable:"" help:"Keep what is allocated from this budget for those allocations. Other calls share only the rest. If it was never set, the first allocation turns it on."`
+	GuaranteeAllocations *bool `negatable:"" help:"Keep amounts allocated from this budget for the budgets that received them; other calls share only the rest. If never set, the first allocation turns it on."`
 
 	Options budgetOptions `embed:"" envprefix:"BURSAR_"`
 	AdminFlags
@@ -186,7 +186,7 @@ type assignmentListCmd struct {
 type assignmentFilterFlags struct {
 	Entity     string  `help:"Only for this entity."`
 	Capability string  `aliases:"metric" help:"Only for this metric."`
-	Subject    subject `help:"Only for this member or value of a subject." placeholder:"NAME:VALUE"`
+	Subject    subject `help:"Only for this member, end user, session or tag, such as end_user:u-17." placeholder:"NAME:VALUE"`
 }
 
 func (f assignmentFilterFlags) filter() client.AssignmentFilter {

@@ -44,7 +44,7 @@ type capabilitySetCmd struct {
 	Unit       string `help:"Name of its unit, such as image or second."`
 	Decimals   int    `help:"Decimal places that amounts may have." default:"0"`
 	rateFlags
-	FeatureRate []string `names:"feature_rates" sep:"none" placeholder:"FEATURE=RATE" help:"The price of one unit of another metric, such as images=10. Repeatable."`
+	FeatureRate []string `names:"feature_rates" sep:"none" placeholder:"FEATURE=RATE" help:"What one unit of another metric costs in this metric, such as images=10. Repeatable."`
 	AdminFlags
 	changeFlags[client.Capability]
 }
@@ -83,9 +83,9 @@ func (c *capabilityListCmd) Run(ctx context.Context, k *kong.Context) error {
 
 // rateFlags derive a capability from cost.
 type rateFlags struct {
-	PerUSD     string   `names:"from_cost.rate" name:"per-usd" placeholder:"RATE" xor:"derived" help:"Derive it from cost at this many units per dollar, rounded up."`
-	ModelRate  []string `names:"from_cost.exceptions" list:"adds" sep:"none" placeholder:"MODELS=RATE" help:"Another rate for some models, such as 'claude-opus-*=150'. Repeatable; the first match counts."`
-	NotDerived bool     `names:"from_cost" xor:"derived" help:"Stop deriving it from cost."`
+	PerUSD     string   `names:"from_cost.rate" name:"per-usd" placeholder:"RATE" xor:"derived" help:"Calculate this metric from a call's cost, at this many units per dollar, rounded up."`
+	ModelRate  []string `names:"from_cost.exceptions" list:"adds" sep:"none" placeholder:"MODELS=RATE" help:"A different rate per dollar for some models, such as 'claude-opus-*=150'. Repeatable; the first match applies."`
+	NotDerived bool     `names:"from_cost" xor:"derived" help:"Stop calculating this metric from cost."`
 }
 
 var errNoUsualRate = message.New("--model-rate needs --per-usd, which sets the rate of all other models.")

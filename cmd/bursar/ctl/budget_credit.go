@@ -16,14 +16,14 @@ import (
 )
 
 type creditCmd struct {
-	Grant     creditGrantCmd     `cmd:"" help:"Grant credits to a budget that never resets. They count on every node at once."`
+	Grant     creditGrantCmd     `cmd:"" help:"Grant credits to a budget that never resets. They are available on every node immediately."`
 	List      creditListCmd      `cmd:"" help:"List a budget's credit grants, newest first."`
 	Void      creditVoidCmd      `cmd:"" help:"Take away what remains of a grant, and end its renewals."`
-	End       creditEndCmd       `cmd:"" help:"End a grant's renewals. What remains of it lasts until its next boundary."`
-	Debit     creditDebitCmd     `cmd:"" help:"Take credits back, also spent ones, as after a chargeback. The balance may go below zero."`
+	End       creditEndCmd       `cmd:"" help:"Stop renewing a grant. Its remaining credits last until the end of its current period."`
+	Debit     creditDebitCmd     `cmd:"" help:"Take credits back, even if already spent, such as after a chargeback. The balance may go below zero."`
 	Debits    creditDebitsCmd    `cmd:"" help:"List a budget's debits, newest first."`
 	Refund    creditRefundCmd    `cmd:"" help:"Give a call's credits back. The provider's cost stays in the ledger. Safe to repeat."`
-	Statement creditStatementCmd `cmd:"" help:"Account for a month's credits: opening balance, granted, used, expired, voided, debited and closing balance. With --by: revenue and margin."`
+	Statement creditStatementCmd `cmd:"" help:"Show a month's credit statement: opening balance, granted, used, expired, voided, debited and closing balance. With --by: revenue and margin."`
 }
 
 // creditRow is a grant, with the capability that says how to write its amounts.
@@ -59,15 +59,15 @@ type creditGrantCmd struct {
 	budgetRef
 	Amount string `arg:"" help:"How much is granted, such as 1000 or 25.00."`
 
-	ID       string        `required:"" env:"-" help:"An ID of your choice, such as a payment's. The same grant again changes nothing." placeholder:"ID"`
-	Priority int           `default:"50" help:"0 to 100. The lowest is spent first, then what expires first, then the oldest."`
+	ID       string        `required:"" env:"-" help:"An ID of your choice, such as a payment ID. Repeating the grant with the same ID changes nothing." placeholder:"ID"`
+	Priority int           `default:"50" help:"Spending order, from 0 to 100. The lowest priority is spent first, then the earliest to expire, then the oldest."`
 	Until    moment        `xor:"until" help:"When the credits expire; if omitted, never." placeholder:"TIME"`
 	For      time.Duration `xor:"until" help:"How long the credits last from now or from --as-of, such as 8760h." placeholder:"DURATION"`
-	Renews   string        `help:"Make it an allowance: each period, such as month or 30d, the rest expires, and the amount is granted again." placeholder:"PERIOD"`
-	Anchor   moment        `help:"With --renews: a time at which it renews. Default: calendar boundaries." placeholder:"TIME"`
-	Timezone string        `help:"With --renews: the IANA time zone of those times. Default: UTC." placeholder:"ZONE"`
+	Renews   string        `help:"Renew the grant each period, such as month or 30d: unused credits expire, and the amount is granted again." placeholder:"PERIOD"`
+	Anchor   moment        `help:"With --renews: any one renewal time; the others follow from it. Default: the start of each calendar period." placeholder:"TIME"`
+	Timezone string        `help:"With --renews: the IANA time zone of the renewals. Default: UTC." placeholder:"ZONE"`
 	Price    priceFlag     `help:"What the credits were sold for, in the account's invoice currency. 0: they are free. Default: unknown." placeholder:"PRICE"`
-	AsOf     moment        `env:"-" help:"To repeat a grant after a restore: when it was first made." placeholder:"TIME"`
+	AsOf     moment        `env:"-" help:"When the grant was first made, if you are repeating it after a restore." placeholder:"TIME"`
 	Reason   string        `help:"Reason, which the customer sees." placeholder:"TEXT"`
 	AdminFlags
 }
@@ -196,8 +196,8 @@ type creditDebitCmd struct {
 	budgetRef
 	Amount string `arg:"" help:"How much is taken, such as 1000 or 25.00."`
 
-	ID     string `required:"" env:"-" help:"An ID of your choice, such as a dispute's. The same debit again changes nothing." placeholder:"ID"`
-	Grant  string `env:"-" help:"The grant to take from first. Default: those that would be spent last." placeholder:"ID"`
+	ID     string `required:"" env:"-" help:"An ID of your choice, such as a dispute ID. Repeating the debit with the same ID changes nothing." placeholder:"ID"`
+	Grant  string `env:"-" help:"The grant to debit first. Default: the grants that would be spent last." placeholder:"ID"`
 	Reason string `help:"Reason, which the customer sees." placeholder:"TEXT"`
 	AdminFlags
 }
@@ -254,12 +254,12 @@ var creditStatementColumns = []column[creditStatementRow]{
 
 type creditStatementCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	Month   string `arg:"" optional:"" help:"Such as 2026-12; if omitted, the present month."`
+	Month   string `arg:"" optional:"" help:"The month, such as 2026-12. Default: this month."`
 	By      string `help:"Show revenue, model cost and margin, with losses first: by customer, plan, grant, feature, model, subject:NAME or metadata:KEY." placeholder:"GROUP"`
 	assignmentFilterFlags
 
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
-	Output string   `short:"o" help:"table, json, or csv: all rows in money and in credits, by customer unless --by is given." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
+	Output string   `short:"o" help:"Output format: table, json or csv. CSV has all rows, in money and in credits, by customer unless --by is given." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
 	TokenFlags
 }
 
@@ -283,8 +283,8 @@ func (c *creditStatementCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type defaultAdmitCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	ID      string `arg:"" help:"ID of the default."`
-	Value   string `arg:"" help:"The value, such as u-17."`
+	ID      string `arg:"" help:"ID of the default budget."`
+	Value   string `arg:"" help:"The end user, session or tag value, such as u-17."`
 	AdminFlags
 }
 

@@ -16,16 +16,16 @@ import (
 )
 
 type defaultCmd struct {
-	Set    defaultSetCmd    `cmd:"" help:"Give each member, key, entity of a type or value of a subject its own budgets."`
-	Team   defaultTeamCmd   `cmd:"" help:"Give each member of one team another limit than the default's."`
-	List   defaultListCmd   `cmd:"" help:"List an account's defaults."`
-	Get    defaultGetCmd    `cmd:"" help:"Show a default."`
+	Set    defaultSetCmd    `cmd:"" help:"Give each member, key, end user, session, tag value or entity of a type its own budgets."`
+	Team   defaultTeamCmd   `cmd:"" help:"Override a default budget's limit for each member of one team."`
+	List   defaultListCmd   `cmd:"" help:"List an account's default budgets."`
+	Get    defaultGetCmd    `cmd:"" help:"Show a default budget."`
 	Delete defaultDeleteCmd `cmd:"" help:"Delete a default and the budgets that it created. Exceptions and the ledger are kept."`
-	Values defaultValuesCmd `cmd:"" help:"List the values of a default's subject with what they have used."`
-	Admit  defaultAdmitCmd  `cmd:"" help:"Give a value of a default's subject its budgets before its first call, so that it can be granted credits."`
-	Forget defaultForgetCmd `cmd:"" help:"Forget a value of a default's subject, with its budgets and exceptions."`
+	Values defaultValuesCmd `cmd:"" help:"List the end users, sessions or tag values that a default covers, with their usage."`
+	Admit  defaultAdmitCmd  `cmd:"" help:"Give an end user, session or tag value its default budgets before its first call, so that you can grant it credits."`
+	Forget defaultForgetCmd `cmd:"" help:"Remove an end user, session or tag value from a default, with its budgets and exceptions."`
 
-	Simulate defaultSimulateCmd `cmd:"" help:"Find a limit: show the median and 95th percentile of past usage, and whom a default would have stopped."`
+	Simulate defaultSimulateCmd `cmd:"" help:"Help choose a limit: show the median and 95th percentile of past usage, and who would have reached a default budget."`
 }
 
 func defaultColumns(ctx context.Context, s *Conn) []column[client.Default] {
@@ -139,19 +139,19 @@ func (s *Conn) putDefault(ctx context.Context, account string, d client.Default)
 
 type defaultSetCmd struct {
 	Account  string        `arg:"" help:"ID of the account."`
-	ID       string        `arg:"" help:"ID of the default."`
-	Type     string        `names:"type subject" xor:"each" help:"For each entity of this type; key: for each API key."`
-	Subject  string        `names:"type subject" xor:"each" help:"For each value of this subject: member, end_user, session, or a tag's name." placeholder:"NAME"`
-	Under    string        `help:"Only below this entity." placeholder:"ENTITY"`
+	ID       string        `arg:"" help:"ID of the default budget."`
+	Type     string        `names:"type subject" xor:"each" help:"Apply to each entity of this type, such as team. Use key for each API key."`
+	Subject  string        `names:"type subject" xor:"each" help:"Apply to each member, end_user or session, or to each value of the tag with this name." placeholder:"NAME"`
+	Under    string        `help:"Apply only below this entity, such as a team." placeholder:"ENTITY"`
 	Budget   []string      `names:"budgets" sep:"none" needed:"" help:"A budget, such as usd=20/day or usd=5/day@claude-opus-*; repeatable." placeholder:"METRIC=LIMIT/PERIOD"`
 	Options  budgetOptions `embed:"" envprefix:"BURSAR_"`
-	Max      int           `help:"How many values the subject may have; 100,000 if omitted." placeholder:"N"`
-	IdleDays int           `help:"Days without spend after which a value is forgotten; 35 if omitted." placeholder:"N"`
+	Max      int           `help:"Maximum number of end users, sessions or tag values. Default: 100,000." placeholder:"N"`
+	IdleDays int           `help:"Forget an end user, session or tag value after this many days without spend. Default: 35." placeholder:"N"`
 
-	ApprovalLimit map[string]string `names:"approval_limits" help:"With --type or --subject member: how much leads may add to each one's budget in a period, such as usd=50; repeatable." placeholder:"METRIC=AMOUNT"`
+	ApprovalLimit map[string]string `names:"approval_limits" help:"With --type or --subject member: the most that team leads may add to each budget per period, such as usd=50; repeatable." placeholder:"METRIC=AMOUNT"`
 
-	CustomerManaged bool  `negatable:"" help:"Let embedded views change it, and go beyond it. Otherwise it is their ceiling."`
-	Backfill        *bool `negatable:"" env:"-" help:"Each new budget counts usage so far this period. Default for a new default: on."`
+	CustomerManaged bool  `negatable:"" help:"Let customers change or exceed this default in embedded views. Otherwise it is the most that they can set."`
+	Backfill        *bool `negatable:"" env:"-" help:"Count usage so far this period in each new budget. On unless turned off when the default is created."`
 	AdminFlags
 	changeFlags[client.Default]
 }
@@ -162,7 +162,7 @@ func (*defaultSetCmd) Help() string {
 
   bursar default set acme everybody --subject member --budget usd=20/day
 
-An exception is a budget of the same capability, period and models:
+To make an exception for one member, give them a budget with the same metric, period and models:
 
   bursar budget set acme acme usd 100 --every day --subject member:ada@example.com
 `
@@ -194,7 +194,7 @@ func (c *defaultListCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type defaultArgs struct {
 	Account string `arg:"" help:"ID of the account."`
-	ID      string `arg:"" help:"ID of the default."`
+	ID      string `arg:"" help:"ID of the default budget."`
 }
 
 type defaultGetCmd struct {
@@ -246,7 +246,7 @@ func (c *defaultValuesCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type defaultForgetCmd struct {
 	defaultArgs
-	Value string `arg:"" help:"The value, such as u-17."`
+	Value string `arg:"" help:"The end user, session or tag value, such as u-17."`
 	Yes   bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
 }

@@ -17,8 +17,8 @@ import (
 type defaultTeamCmd struct {
 	defaultArgs
 	Team   string   `arg:"" help:"ID of the team, or of a project with the teams in it."`
-	Limits []string `arg:"" optional:"" sep:"none" help:"What each of its members gets of one of the default's budgets, such as usd=50/day."`
-	Remove bool     `env:"-" help:"Give its members the default's limits again."`
+	Limits []string `arg:"" optional:"" sep:"none" help:"Each member's new limit for one of the default's budgets, such as usd=50/day."`
+	Remove bool     `env:"-" help:"Return the team's members to the default's limits."`
 	AdminFlags
 }
 

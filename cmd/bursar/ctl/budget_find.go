@@ -15,10 +15,10 @@ import (
 // budgetRef names a budget in a command: by its id, or by who has it.
 type budgetRef struct {
 	Account    string `arg:"" help:"ID of the account."`
-	Assignment string `arg:"" help:"Whose budget: an entity, a key's ID, a member's email, or a value such as end_user:u-17. Or the budget's ID, from bursar budget list."`
+	Assignment string `arg:"" help:"The budget's owner: an entity such as a team, a key ID, a member's email, or a subject such as end_user:u-17. A budget ID from bursar budget list also works."`
 
-	Metric string `env:"-" help:"Of several budgets, the one of this metric, such as usd." placeholder:"METRIC"`
-	Period string `env:"-" help:"Of several budgets, the one with this period, such as day." placeholder:"PERIOD"`
+	Metric string `env:"-" help:"If the owner has several budgets, choose the one with this metric, such as usd." placeholder:"METRIC"`
+	Period string `env:"-" help:"If the owner has several budgets, choose the one with this period, such as day." placeholder:"PERIOD"`
 }
 
 // budgetUse says what a command does with a budget.

@@ -14,8 +14,8 @@ import (
 // budgetOptions are the flags of a budget wherever it is written: for an entity, a key, a policy or a default. They
 // are for the budgets of the same command. Each command embeds them with a prefix for their variables.
 type budgetOptions struct {
-	Timezone        string `option:"cadence.timezone" env:"TIMEZONE" help:"IANA time zone that periods begin in. If omitted: that of the budget which it changes or replaces, or else the account's if it aligns its budgets, or else UTC." placeholder:"ZONE"`
-	Anchor          moment `option:"cadence.anchor" env:"ANCHOR" help:"A time at which a period begins; a date is read in the budget's time zone. If omitted: that of the budget which it changes, or else calendar boundaries." placeholder:"TIME"`
+	Timezone        string `option:"cadence.timezone" env:"TIMEZONE" help:"IANA time zone in which the budget resets, such as Europe/Berlin. Default: the time zone of the budget being changed or replaced, or else the account's." placeholder:"ZONE"`
+	Anchor          moment `option:"cadence.anchor" env:"ANCHOR" help:"Any one time at which the budget resets; a date is read in the budget's time zone. Default: unchanged for an existing budget, or else the start of each calendar period." placeholder:"TIME"`
 	Hard            bool   `option:"enforcement" env:"HARD" xor:"enforcement" help:"Hard limit: refuse calls at the limit (the default)."`
 	Soft            bool   `option:"enforcement" env:"SOFT" xor:"enforcement" help:"Soft limit: allow calls past the limit, and mark the overage."`
 	AlertThresholds []int  `option:"alert_thresholds" list:"whole" env:"ALERT_THRESHOLDS" help:"Percentages of the limit at which to alert." placeholder:"PERCENT"`

@@ -14,7 +14,7 @@ import (
 )
 
 type raiseCmd struct {
-	Create raiseCreateCmd `cmd:"" help:"Raise a limit temporarily. It takes effect on every node at once. It is not for selling credits: use bursar credit grant."`
+	Create raiseCreateCmd `cmd:"" help:"Raise a limit temporarily. It takes effect on every node immediately. To sell credits, use bursar credit grant instead."`
 	List   raiseListCmd   `cmd:"" help:"List a budget's active raises."`
 	End    raiseEndCmd    `cmd:"" help:"End a raise early."`
 }
@@ -61,7 +61,7 @@ type raiseCreateCmd struct {
 	Amount  string `arg:"" help:"How much is added to the limit, such as 250.00."`
 	Tighten bool   `help:"Lower the limit by the amount instead."`
 	Reason  string `help:"Reason, shown with the budget." placeholder:"TEXT"`
-	ID      string `env:"-" help:"An ID of your choice, such as a ticket's. Repeating the command with it raises once." placeholder:"ID"`
+	ID      string `env:"-" help:"An ID of your choice, such as a ticket number. Repeating the command with the same ID raises the limit only once." placeholder:"ID"`
 	endFlags
 	AdminFlags
 }

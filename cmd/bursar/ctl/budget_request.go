@@ -18,7 +18,7 @@ import (
 type requestCmd struct {
 	Create   requestCreateCmd   `cmd:"" help:"Request a temporary raise of a budget."`
 	List     requestListCmd     `cmd:"" help:"List the requests that you made or can approve."`
-	Spend    requestSpendCmd    `cmd:"" help:"Show what the holder of a request's budget has spent today and this month, by model."`
+	Spend    requestSpendCmd    `cmd:"" help:"Show what the owner of the budget in a request has spent today and this month, by model."`
 	Approve  requestApproveCmd  `cmd:"" help:"Approve a request, for the requested amount or another. It takes effect on every node at once."`
 	Deny     requestDenyCmd     `cmd:"" help:"Deny a request."`
 	Withdraw requestWithdrawCmd `cmd:"" help:"Withdraw your own request."`
@@ -84,9 +84,9 @@ func requestTable(ctx context.Context, s *Conn) printer[client.Request, requestR
 type requestCreateCmd struct {
 	Account    string `arg:"" help:"ID of the account."`
 	Assignment string `arg:"" optional:"" help:"ID of the budget, from bursar member home or bursar key balance. Default: your own budget with the least remaining."`
-	Amount     string `arg:"" optional:"" help:"How much more, such as 250.00."`
-	More       string `name:"amount" help:"How much more, in place of the argument." env:"-" placeholder:"AMOUNT"`
-	Capability string `help:"Metric of your own budget, or of one that you cannot read." default:"usd" env:"-"`
+	Amount     string `arg:"" optional:"" help:"Extra amount to request, such as 250.00."`
+	More       string `name:"amount" help:"Extra amount to request, as an alternative to the argument." env:"-" placeholder:"AMOUNT"`
+	Capability string `help:"The budget's metric, such as usd. Used to choose among your own budgets, or for a budget that you cannot view." default:"usd" env:"-"`
 	Reason     string `help:"Reason, shown to the approver." placeholder:"TEXT"`
 	endFlags
 	AdminFlags
@@ -145,7 +145,7 @@ func (c *requestCreateCmd) budget(ctx context.Context, s *Conn) (client.Capabili
 
 type requestListCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	State   string `enum:"pending,approved,denied,withdrawn,expired,all" default:"pending" help:"Only those in this state: ${enum}."`
+	State   string `enum:"pending,approved,denied,withdrawn,expired,all" default:"pending" help:"Only requests in this state: ${enum}."`
 	AdminFlags
 }
 

@@ -25,7 +25,7 @@ type callFlags struct {
 
 	Key    string            `help:"The caller's API key, instead of account and entities." placeholder:"bk_…"`
 	Usage  map[string]string `short:"u" mapsep:"," help:"Amounts, such as tokens=1200 or usd=0.25; if omitted, one request of unknown cost." placeholder:"METRIC=AMOUNT"`
-	Raw    bool              `help:"Amounts are integers in the smallest unit."`
+	Raw    bool              `help:"Read amounts as integers in the metric's smallest unit, such as nano-dollars for usd."`
 	Model  string            `help:"Model that is called."`
 	Member string            `help:"Member that the call is made for."`
 
@@ -221,7 +221,7 @@ func (c *reservationReleaseCmd) Run(ctx context.Context, k *kong.Context) error 
 
 type reservationExtendCmd struct {
 	Reservation string        `arg:"" help:"ID of the reservation."`
-	TTL         time.Duration `arg:"" name:"ttl" help:"How long from now (1s to 48h)."`
+	TTL         time.Duration `arg:"" name:"ttl" help:"New lifetime of the reservation, counted from now (1s to 48h)."`
 	dataFlags
 }
 

@@ -12,7 +12,7 @@ import (
 // completionCmd prints a small script for a shell. The script asks the binary itself (completeCmd)
 // what may come next, so it always fits the commands.
 type completionCmd struct {
-	Shell string `arg:"" enum:"bash,zsh,fish" help:"${enum}."`
+	Shell string `arg:"" enum:"bash,zsh,fish" help:"Your shell: ${enum}."`
 }
 
 // Help is shown below the flags' summary.

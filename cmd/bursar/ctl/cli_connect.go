@@ -48,7 +48,7 @@ func (f *TokenFlags) Secret() (string, error) {
 // AdminFlags reach the control plane. Commands embed it.
 type AdminFlags struct {
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
-	Output string   `short:"o" help:"table or json." env:"BURSAR_OUTPUT" enum:"table,json" default:"table"`
+	Output string   `short:"o" help:"Output format: table or json." env:"BURSAR_OUTPUT" enum:"table,json" default:"table"`
 	TokenFlags
 }
 
@@ -145,7 +145,7 @@ func (s *Conn) absolute(i *client.Invitation) {
 type dataFlags struct {
 	Endpoint []string `help:"Data plane URL of a node; repeatable." env:"BURSAR_ENDPOINT" default:"http://127.0.0.1:7070" placeholder:"URL"`
 	Admin    []string `help:"Control plane URL of a node, to look up the decimals of custom metrics." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
-	Output   string   `short:"o" help:"table or json." env:"BURSAR_OUTPUT" enum:"table,json" default:"table"`
+	Output   string   `short:"o" help:"Output format: table or json." env:"BURSAR_OUTPUT" enum:"table,json" default:"table"`
 	TokenFlags
 }
 

@@ -19,9 +19,9 @@ import (
 
 // changeFlags are the flags of each command that sets a resource of the wire type T.
 type changeFlags[T any] struct {
-	Keep    bool          `env:"-" xor:"keep" help:"Change only what the command names. This is the default."`
-	Replace bool          `env:"-" xor:"keep,remove" help:"Clear what the command does not name."`
-	Remove  removeFlag[T] `env:"-" xor:"remove" sep:"none" help:"Take out what a flag has set, or one item of it, such as budget=usd/day; repeatable." placeholder:"FIELD[=ITEM]"`
+	Keep    bool          `env:"-" xor:"keep" help:"Change only the settings that you give, and keep the rest. This is the default."`
+	Replace bool          `env:"-" xor:"keep,remove" help:"Clear every setting that you do not give."`
+	Remove  removeFlag[T] `env:"-" xor:"remove" sep:"none" help:"Clear a setting, or remove one item from it, such as budget=usd/day; repeatable." placeholder:"FIELD[=ITEM]"`
 }
 
 // removeFlag has the values of --remove, and knows the resource that they are about.

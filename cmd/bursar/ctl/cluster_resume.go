@@ -18,8 +18,8 @@ import (
 const positionsAtOnce = 100
 
 type clusterResumePeriodsCmd struct {
-	Balances []string `env:"-" sep:"none" help:"The output of bursar balance list ACCOUNT -o json from before the restore. Customers get back what they are short of. Repeat it for each account." placeholder:"FILE"`
-	DryRun   bool     `env:"-" help:"Only compare: grant nothing, and let no period close."`
+	Balances []string `env:"-" sep:"none" help:"File with the output of bursar balance list ACCOUNT -o json from before the restore. Customers are granted any credits that they lost. Repeat for each account." placeholder:"FILE"`
+	DryRun   bool     `env:"-" help:"Only compare balances: grant no credits and close no periods."`
 	AdminFlags
 }
 

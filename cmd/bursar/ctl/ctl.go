@@ -6,16 +6,16 @@ package ctl
 // kong.BindTo(ctx, (*context.Context)(nil)).
 type Commands struct {
 	Account    accountCmd    `cmd:"" group:"Configure:" help:"Accounts: the tenants."`
-	EntityType entityTypeCmd `cmd:"" group:"Configure:" help:"Entity types: the kinds of nodes in a tree."`
+	EntityType entityTypeCmd `cmd:"" group:"Configure:" help:"Entity types, such as org, team or project."`
 	Capability capabilityCmd `cmd:"" aliases:"metric" group:"Configure:" help:"Metrics: what budgets count, such as dollars or tokens."`
-	Entity     entityCmd     `cmd:"" group:"Configure:" help:"Entities: the nodes of an account's tree."`
+	Entity     entityCmd     `cmd:"" group:"Configure:" help:"Entities: an account's teams, projects and customers."`
 	Assignment assignmentCmd `cmd:"" name:"budget" aliases:"assignment" group:"Configure:" help:"Budgets: limits on the spend or usage of entities."`
 	Default    defaultCmd    `cmd:"" group:"Configure:" help:"Default budgets: for each member, key, entity of a type or end user."`
 	Credit     creditCmd     `cmd:"" group:"Configure:" help:"Prepaid credits: packs, trials and allowances."`
 	Raise      raiseCmd      `cmd:"" group:"Configure:" help:"Temporary raises of a limit."`
 	Request    requestCmd    `cmd:"" group:"Configure:" help:"Requests for more budget, and their approval."`
 	Key        keyCmd        `cmd:"" group:"Configure:" help:"API keys, with their expiry and budgets."`
-	Trust      trustCmd      `cmd:"" group:"Configure:" help:"Trusted issuers, whose tokens act as a key or a member."`
+	Trust      trustCmd      `cmd:"" group:"Configure:" help:"Trusted issuers, whose JWTs are accepted in place of API keys."`
 	Member     memberCmd     `cmd:"" group:"Configure:" help:"Members: the people of an account."`
 	Role       roleCmd       `cmd:"" group:"Configure:" help:"Roles: what members may do, and where."`
 	SCIM       scimCmd       `cmd:"" name:"scim" group:"Configure:" help:"SCIM provisioning of members from a directory such as Okta or Entra ID."`
@@ -24,7 +24,7 @@ type Commands struct {
 	MCPServer  mcpServerCmd  `cmd:"" name:"mcp-server" group:"Configure:" help:"MCP servers: the tools that gateways serve, and their prices."`
 	Guardrail  guardrailCmd  `cmd:"" group:"Configure:" help:"Guardrails: services that scan prompts and responses."`
 	Sink       sinkCmd       `cmd:"" group:"Configure:" help:"Log export: where copies of AI calls are sent."`
-	CostReport costReportCmd `cmd:"" group:"Configure:" help:"Book vendors' bills, and reconcile daily with OpenAI and Anthropic."`
+	CostReport costReportCmd `cmd:"" group:"Configure:" help:"Import vendors' bills, and reconcile daily with OpenAI and Anthropic."`
 	Channel    channelCmd    `cmd:"" group:"Configure:" help:"Alert channels: webhooks, Slack and email."`
 	Prices     pricesCmd     `cmd:"" group:"Configure:" help:"The price book: what models cost."`
 	Retention  retentionCmd  `cmd:"" group:"Configure:" help:"How long ledger lines are kept."`
@@ -35,15 +35,15 @@ type Commands struct {
 	Token      tokenCmd      `cmd:"" group:"Configure:" help:"Access tokens."`
 
 	Balance   balanceCmd   `cmd:"" group:"Report and operate:" help:"Used and remaining amounts of budgets."`
-	Tree      treeCmd      `cmd:"" group:"Report and operate:" help:"Entities with their budgets."`
-	Ledger    ledgerCmd    `cmd:"" group:"Report and operate:" help:"Every event that was recorded."`
+	Tree      treeCmd      `cmd:"" group:"Report and operate:" help:"Show the tree of teams and other entities, with their budgets."`
+	Ledger    ledgerCmd    `cmd:"" group:"Report and operate:" help:"The ledger: every recorded usage event."`
 	Usage     usageCmd     `cmd:"" group:"Report and operate:" help:"Usage totals by time and group."`
 	Statement statementCmd `cmd:"" group:"Report and operate:" help:"Monthly statements and invoices."`
 	Reconcile reconcileCmd `cmd:"" group:"Report and operate:" help:"Compare the ledger with a provider's bill."`
 	Alert     alertCmd     `cmd:"" group:"Report and operate:" help:"Alerts: thresholds, exhausted budgets, keys, statements."`
 	Refusals  refusalsCmd  `cmd:"" group:"Report and operate:" help:"The latest refused checks, and why."`
 	Audit     auditCmd     `cmd:"" group:"Report and operate:" help:"The audit trail: who changed what."`
-	Erase     eraseCmd     `cmd:"" group:"Report and operate:" help:"Erase a member or an end user. Amounts and hashes stay."`
+	Erase     eraseCmd     `cmd:"" group:"Report and operate:" help:"Erase a member's or end user's personal data. Amounts and ledger hashes are kept."`
 	Cluster   clusterCmd   `cmd:"" group:"Report and operate:" help:"Nodes and their leases."`
 
 	Run         runCmd         `cmd:"" group:"Call:" help:"Run a command through the gateway with a budget of its own, and print what it cost."`
@@ -53,9 +53,9 @@ type Commands struct {
 
 	Login      loginCmd      `cmd:"" group:"Sign in:" help:"Log in through the browser, for AI calls and these commands."`
 	Logout     logoutCmd     `cmd:"" group:"Sign in:" help:"End your login."`
-	Whoami     whoamiCmd     `cmd:"" group:"Sign in:" help:"Show as whom commands run, and where."`
+	Whoami     whoamiCmd     `cmd:"" group:"Sign in:" help:"Show who you are signed in as, and on which cluster."`
 	PrintToken printTokenCmd `cmd:"" group:"Sign in:" help:"Print a short-lived token of your login, for an agent or an SDK."`
-	Contexts   contextCmd    `cmd:"" name:"context" group:"Sign in:" help:"Contexts: clusters, each with a login or a token and a default account."`
+	Contexts   contextCmd    `cmd:"" name:"context" group:"Sign in:" help:"Contexts: saved clusters, each with a login or token and a default account."`
 
 	Completion completionCmd `cmd:"" help:"Print a shell completion script."`
 	Complete   completeCmd   `cmd:"" name:"__complete" hidden:"" passthrough:""`

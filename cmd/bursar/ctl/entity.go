@@ -10,15 +10,15 @@ import (
 )
 
 type entityCmd struct {
-	Set       entitySetCmd       `cmd:"" help:"Create an entity, or change its name, its metadata or whether its limits only observe."`
+	Set       entitySetCmd       `cmd:"" help:"Create an entity, or change its name, its metadata or whether its limits are enforced."`
 	List      entityListCmd      `cmd:"" help:"List an account's entities."`
 	Summary   entitySummaryCmd   `cmd:"" help:"List entities, such as customers, with this month's spend, balance and utilization; search and sort them."`
 	Get       entityGetCmd       `cmd:"" help:"Show an entity."`
 	Move      entityMoveCmd      `cmd:"" help:"Move an entity and its descendants to another parent."`
 	Plan      entityPlanCmd      `cmd:"" help:"Show a customer's plan, or set, change, pause or cancel it."`
-	Periods   entityPeriodsCmd   `cmd:"" help:"List the closed billing periods of a customer or of all, with their overage."`
-	Paid      entityPaidCmd      `cmd:"" help:"State or list what a customer has paid for its periods."`
-	Policies  entityPoliciesCmd  `cmd:"" help:"Show an entity's policies, or change them in one step. Alike budgets keep their usage."`
+	Periods   entityPeriodsCmd   `cmd:"" help:"List the closed billing periods of one customer or all customers, with their overage."`
+	Paid      entityPaidCmd      `cmd:"" help:"Record or list what a customer paid for each billing period."`
+	Policies  entityPoliciesCmd  `cmd:"" help:"Show an entity's policies, or replace them in one step. Budgets that match the old ones keep their usage."`
 	Archive   entityArchiveCmd   `cmd:"" help:"Archive an entity and its descendants: their checks are refused."`
 	Unarchive entityUnarchiveCmd `cmd:"" help:"Restore an archived entity."`
 }
@@ -40,8 +40,8 @@ type entitySetCmd struct {
 	Parent   string            `help:"Parent entity. Default: the account's root."`
 	Name     string            `help:"Display name."`
 	Metadata map[string]string `help:"Your own metadata." placeholder:"KEY=VALUE"`
-	Observe  bool              `names:"observe" xor:"observe" env:"-" help:"Have the limits at and below it refuse nothing, and record what they would have refused."`
-	Enforce  bool              `names:"observe" xor:"observe" env:"-" help:"Have them refuse calls, also below an entity that observes."`
+	Observe  bool              `names:"observe" xor:"observe" env:"-" help:"Do not enforce the limits of this entity and its descendants; only record what they would have refused."`
+	Enforce  bool              `names:"observe" xor:"observe" env:"-" help:"Enforce the limits of this entity and its descendants, even if a parent only observes."`
 	AdminFlags
 	changeFlags[client.Entity]
 }

@@ -14,12 +14,12 @@ import (
 )
 
 type guardrailCmd struct {
-	Set    guardrailSetCmd    `cmd:"" help:"Create or change a guardrail. It applies once a policy names it."`
+	Set    guardrailSetCmd    `cmd:"" help:"Create or change a guardrail. It takes effect when you add it to a policy."`
 	List   guardrailListCmd   `cmd:"" help:"List an account's guardrails, without their credentials."`
 	Get    guardrailGetCmd    `cmd:"" help:"Show a guardrail."`
-	Test   guardrailTestCmd   `cmd:"" help:"Have a node ask a guardrail's service about one harmless text."`
+	Test   guardrailTestCmd   `cmd:"" help:"Test a guardrail by sending its service a harmless text from a node."`
 	Health guardrailHealthCmd `cmd:"" help:"Show the errors and latency of an account's guardrails in the last hour."`
-	Delete guardrailDeleteCmd `cmd:"" help:"Delete a guardrail that no policy names."`
+	Delete guardrailDeleteCmd `cmd:"" help:"Delete a guardrail that no policy uses."`
 }
 
 var guardrailColumns = []column[client.Guardrail]{
@@ -44,16 +44,16 @@ type guardrailRef struct {
 
 type guardrailSetCmd struct {
 	guardrailRef
-	Type             string `enum:"http,bedrock" default:"http" help:"http for LiteLLM's generic guardrail contract, bedrock for ApplyGuardrail." placeholder:"TYPE"`
-	URL              string `name:"url" help:"http: the URL, called as it is. bedrock: an endpoint in place of the region's." placeholder:"URL"`
-	Region           string `help:"bedrock: the AWS region." placeholder:"NAME"`
-	GuardrailID      string `name:"guardrail-id" help:"bedrock: the guardrail's id or ARN." placeholder:"ID"`
-	GuardrailVersion string `help:"bedrock: a number, or DRAFT." placeholder:"VERSION"`
+	Type             string `enum:"http,bedrock" default:"http" help:"The service's API: http (LiteLLM's generic guardrail API) or bedrock (ApplyGuardrail)." placeholder:"TYPE"`
+	URL              string `name:"url" help:"For http: the exact URL to call. For bedrock: an endpoint to use instead of the region's." placeholder:"URL"`
+	Region           string `help:"For bedrock: the AWS region." placeholder:"NAME"`
+	GuardrailID      string `name:"guardrail-id" help:"For bedrock: the guardrail's ID or ARN." placeholder:"ID"`
+	GuardrailVersion string `help:"For bedrock: the guardrail's version number, or DRAFT." placeholder:"VERSION"`
 	Scan             string `enum:"requests,responses,both" default:"requests" help:"What it scans: requests, responses or both." placeholder:"WHAT"`
-	Mode             string `enum:"enforce,redact,observe" default:"enforce" help:"enforce: block or mask as the service says. redact: replace a blocked text by a notice, and go on. observe: change nothing." placeholder:"MODE"`
-	FailOpen         bool   `help:"Let calls go on unscanned while the service fails."`
-	TimeoutMS        int64  `name:"timeout-ms" help:"Milliseconds that the service has for a verdict. Default: 5000." placeholder:"MS"`
-	Params           string `names:"params" help:"http: a JSON object, sent as additional_provider_specific_params." placeholder:"JSON"`
+	Mode             string `enum:"enforce,redact,observe" default:"enforce" help:"What to do with flagged text: enforce (block or mask it as the service says), redact (replace blocked text with a notice and continue) or observe (change nothing)." placeholder:"MODE"`
+	FailOpen         bool   `help:"Allow calls unscanned while the service is failing."`
+	TimeoutMS        int64  `name:"timeout-ms" help:"How long to wait for the service, in milliseconds. Default: 5000." placeholder:"MS"`
+	Params           string `names:"params" help:"For http: a JSON object to send as additional_provider_specific_params." placeholder:"JSON"`
 
 	Providers []string `sets:"providers" list:"selects" name:"provider" help:"Scan only the calls that may go to this provider. Repeatable. Default: all calls." placeholder:"ID"`
 	secretFlags

@@ -17,7 +17,7 @@ type mcpServerCmd struct {
 	Set    mcpServerSetCmd    `cmd:"" help:"Create or change an MCP server, which gateways serve at /mcp/ID."`
 	List   mcpServerListCmd   `cmd:"" help:"List MCP servers, without their credentials."`
 	Get    mcpServerGetCmd    `cmd:"" help:"Show an MCP server."`
-	Test   mcpServerTestCmd   `cmd:"" help:"Have a node connect to an MCP server, and list its tools with their prices."`
+	Test   mcpServerTestCmd   `cmd:"" help:"Test the connection from a node to an MCP server, and list its tools with their prices."`
 	Health mcpServerHealthCmd `cmd:"" help:"Show the errors and latency of MCP servers in the last hour."`
 	Delete mcpServerDeleteCmd `cmd:"" help:"Delete an MCP server."`
 }
@@ -65,7 +65,7 @@ type mcpServerSetCmd struct {
 	mcpServerRef
 	URL        string            `name:"url" needed:"" help:"Its Streamable HTTP endpoint." placeholder:"URL"`
 	Price      map[string]string `names:"prices" mapsep:"none" help:"Dollars for each call of a tool, such as search=0.005; repeatable. '*=0' declares the other tools free." placeholder:"TOOL=DOLLARS"`
-	FreeErrors bool              `help:"Charge nothing for results with isError."`
+	FreeErrors bool              `help:"Do not charge for tool calls that return an error (isError)."`
 	TimeoutMS  int64             `name:"timeout-ms" help:"Milliseconds that the server may be silent during a request. Default: 120000." placeholder:"MS"`
 	secretFlags
 	AdminFlags

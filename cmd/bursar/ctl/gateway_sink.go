@@ -31,15 +31,15 @@ var sinkColumns = []column[client.Sink]{
 
 type sinkSetCmd struct {
 	Account string            `arg:"" help:"ID of the account."`
-	ID      string            `arg:"" help:"ID of the sink, of your choice."`
-	Type    string            `needed:"" enum:",http,otlp" default:"" help:"http for JSON, otlp for OpenTelemetry spans." placeholder:"TYPE"`
+	ID      string            `arg:"" help:"ID of the log export, of your choice."`
+	Type    string            `needed:"" enum:",http,otlp" default:"" help:"Export format: http (JSON) or otlp (OpenTelemetry spans)." placeholder:"TYPE"`
 	URL     string            `name:"url" needed:"" help:"Destination URL; for OTLP it ends with /v1/traces." placeholder:"URL"`
 	Header  map[string]string `names:"headers" help:"Header to send, such as X-Key=VALUE; repeatable. Omit it to keep the stored ones." placeholder:"NAME=VALUE"`
 	Entity  string            `help:"Only calls of this entity and its descendants." placeholder:"ID"`
 	Sample  float64           `help:"Sample rate, from 0 (no calls) to 1 (all)." default:"1"`
-	Content bool              `names:"privacy" negatable:"" help:"Include prompts and responses, and the names for which the ledger has pseudonyms."`
+	Content bool              `names:"privacy" negatable:"" help:"Include prompts and responses, and real names where the ledger has pseudonyms."`
 
-	Encoding string `enum:"protobuf,json," default:"" help:"Of an otlp sink: protobuf or json. Default: the stored one, or else protobuf." placeholder:"NAME"`
+	Encoding string `enum:"protobuf,json," default:"" help:"For otlp: protobuf or json. Default: the stored encoding, or else protobuf." placeholder:"NAME"`
 	AdminFlags
 	changeFlags[client.Sink]
 }
@@ -64,7 +64,7 @@ func (c *sinkListCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type sinkHealthCmd struct {
-	Account string `arg:"" optional:"" help:"ID of the account. Default: the sinks that providers files have for all accounts."`
+	Account string `arg:"" optional:"" help:"ID of the account. If omitted, shows the log exports that --providers files define for all accounts."`
 	AdminFlags
 }
 
@@ -78,7 +78,7 @@ func (c *sinkHealthCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type sinkDeleteCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	ID      string `arg:"" help:"ID of the sink."`
+	ID      string `arg:"" help:"ID of the log export."`
 	AdminFlags
 }
 

@@ -24,11 +24,11 @@ type keyCmd struct {
 	Rotate   keyRotateCmd   `cmd:"" help:"Rotate a key's secret. The new one is printed only once."`
 	Disable  keyDisableCmd  `cmd:"" help:"Disable a key until it is enabled again."`
 	Enable   keyEnableCmd   `cmd:"" help:"Enable a disabled key."`
-	HandOver keyHandOverCmd `cmd:"" help:"Make a member's own key a shared key of its entity, so that it works without them."`
+	HandOver keyHandOverCmd `cmd:"" help:"Turn a member's personal key into a shared key of its team or project, so that it keeps working after they leave."`
 	Move     keyMoveCmd     `cmd:"" help:"Charge a shared key to another team or project from now on."`
 	Revoke   keyRevokeCmd   `cmd:"" help:"Revoke a key permanently, on every node."`
 	Balance  keyBalanceCmd  `cmd:"" help:"Show the remaining budgets of the key in BURSAR_KEY."`
-	Child    keyChildCmd    `cmd:"" help:"Child keys of the key in BURSAR_KEY."`
+	Child    keyChildCmd    `cmd:"" help:"Child keys: temporary keys created from the key in BURSAR_KEY."`
 }
 
 var keyColumns = []column[client.Key]{
@@ -104,10 +104,10 @@ func (f *expiryFlags) time() (*time.Time, error) {
 
 type keyCreateCmd struct {
 	Account string   `arg:"" help:"ID of the account."`
-	Entity  string   `arg:"" help:"Who or what the key is for."`
+	Entity  string   `arg:"" help:"Team, project or other entity that the key's calls are charged to."`
 	Name    string   `arg:"" help:"Name of the key."`
-	Policy  []string `help:"Policies that are bound to it." placeholder:"POLICY"`
-	Own     bool     `help:"Make it your personal key, whose calls count toward your budgets. Always on if you have only key:own."`
+	Policy  []string `help:"Policies to bind to the key." placeholder:"POLICY"`
+	Own     bool     `help:"Make it your personal key, whose calls count toward your budgets. Always on if your role allows only personal keys (key:own)."`
 
 	LeadsMayRotate bool `env:"-" help:"Let the leads of its team rotate it, which shows them the new secret."`
 
@@ -147,7 +147,7 @@ type keyListCmd struct {
 	Entity  string `help:"Only keys of this entity."`
 
 	Outliving bool   `env:"-" help:"Only keys that are valid for longer than a policy's --max-key-days allows."`
-	IdleDays  uint16 `env:"-" help:"Only active keys that are older than so many days, and have made no call in them." placeholder:"DAYS"`
+	IdleDays  uint16 `env:"-" help:"Only active keys that are older than this many days and were not used in that time." placeholder:"DAYS"`
 	AdminFlags
 }
 
@@ -187,9 +187,9 @@ type keySetCmd struct {
 	Name         string   `help:"New name."`
 	Policy       []string `names:"policies" list:"adds" xor:"policy" help:"Policies to bind to it." placeholder:"POLICY"`
 	NoPolicy     bool     `names:"policies" xor:"policy" help:"Unbind all its policies."`
-	NeverExpires bool     `names:"expires_at" xor:"expiry" help:"Remove its expiry. One from a policy's --max-key-days stays."`
+	NeverExpires bool     `names:"expires_at" xor:"expiry" help:"Remove the key's expiry date, unless a policy's --max-key-days set it."`
 
-	LeadsMayRotate bool `env:"-" help:"Let the leads of its team rotate it, which shows them the new secret. End that with --leads-may-rotate=false."`
+	LeadsMayRotate bool `env:"-" help:"Let the leads of the key's team rotate it, which shows them the new secret. Turn off with --leads-may-rotate=false."`
 
 	expiryFlags
 	budgetFlags

@@ -100,7 +100,7 @@ func (f *holderFlags) explain(err error) error {
 // keyHolderFlags are holderFlags of a command that prints.
 type keyHolderFlags struct {
 	holderFlags
-	Output string `short:"o" help:"table or json." env:"BURSAR_OUTPUT" enum:"table,json" default:"table"`
+	Output string `short:"o" help:"Output format: table or json." env:"BURSAR_OUTPUT" enum:"table,json" default:"table"`
 }
 
 func (f *keyHolderFlags) with(k *kong.Context, do func(s *Conn, h *client.Holder) error) error {
@@ -148,8 +148,8 @@ func allowanceTable(ctx context.Context, s *Conn) printer[client.Allowance, allo
 }
 
 type keyBalanceCmd struct {
-	Line  bool   `help:"Print the tightest dollar budget as one line, for a status line." env:"-"`
-	Model string `help:"With --line: only budgets that count this model. Default: the one in Claude Code's JSON on standard input." env:"-" placeholder:"MODEL"`
+	Line  bool   `help:"Print only the dollar budget with the least remaining, on one line, for a status bar." env:"-"`
+	Model string `help:"With --line: only budgets that apply to this model. Default: the model in Claude Code's JSON on standard input." env:"-" placeholder:"MODEL"`
 	InRun bool   `help:"With --line: also show what this run has cost. bursar run sets it." env:"BURSAR_IN_RUN"`
 	keyHolderFlags
 }

@@ -19,16 +19,16 @@ type ledgerCmd struct {
 	List         ledgerListCmd         `cmd:"" help:"List an account's ledger, newest first."`
 	Export       ledgerExportCmd       `cmd:"" help:"Write a ledger to a file: Parquet, CSV or NDJSON."`
 	Rejected     ledgerRejectedCmd     `cmd:"" help:"List rejected events, which are not in the ledger."`
-	Unattributed ledgerUnattributedCmd `cmd:"" help:"Sum unattributed events by the unknown entities that they named."`
+	Unattributed ledgerUnattributedCmd `cmd:"" help:"Total the unattributed events, grouped by the unknown entities that they named."`
 	Void         ledgerVoidCmd         `cmd:"" help:"Void an event with a correcting ledger line."`
 	Adjust       ledgerAdjustCmd       `cmd:"" help:"Change an event's amounts with a correcting ledger line."`
 	Reprice      ledgerRepriceCmd      `cmd:"" help:"Reprice events with correcting ledger lines."`
 	Book         ledgerBookCmd         `cmd:"" help:"Make a manual entry: a fee, a refund, or a move of spend between teams or people."`
 	Entries      ledgerEntriesCmd      `cmd:"" help:"List manual entries, newest first."`
-	Reverse      ledgerReverseCmd      `cmd:"" help:"Take a manual entry back."`
-	Segments     ledgerSegmentsCmd     `cmd:"" help:"List the files that hold an account's sealed lines."`
-	WriteOff     ledgerWriteOffCmd     `cmd:"" help:"Accept that a segment is permanently lost."`
-	SQL          LedgerSQLCmd          `cmd:"" name:"sql" help:"Print views of the ledger's archive for ClickHouse and DuckDB."`
+	Reverse      ledgerReverseCmd      `cmd:"" help:"Reverse a manual entry."`
+	Segments     ledgerSegmentsCmd     `cmd:"" help:"List the segment files that hold an account's older ledger lines."`
+	WriteOff     ledgerWriteOffCmd     `cmd:"" help:"Write off a segment file that is permanently lost."`
+	SQL          LedgerSQLCmd          `cmd:"" name:"sql" help:"Print SQL views for querying the ledger's archive in ClickHouse or DuckDB."`
 	Verify       LedgerVerifyCmd       `cmd:"" help:"Recompute balances, totals, statements and hashes from the ledger, and report differences."`
 }
 
@@ -41,18 +41,18 @@ type ledgerListCmd struct {
 	Member       string  `help:"Only for this member."`
 	Subject      subject `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
 	Capability   string  `help:"Only lines that used this metric."`
-	EventID      string  `aliases:"request-id" help:"Only this event. The Bursar-Request-Id of a served call is its event's ID." placeholder:"ID"`
+	EventID      string  `aliases:"request-id" help:"Only this event. For a gateway call, the event ID is its Bursar-Request-Id header." placeholder:"ID"`
 	Unattributed bool    `help:"Only unattributed events: none of their entities exists."`
 	Unpriced     bool    `help:"Only events whose model, or some of whose usage, had no price."`
 	Uncertain    bool    `help:"Only events whose cost may be wrong."`
-	Basis        string  `help:"Only events with this basis: told (reported by the provider), counted (estimated) or held (the reserved amount)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
+	Basis        string  `help:"Only events whose usage was determined this way: told (reported by the provider), counted (estimated) or held (the reserved amount)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
 	OldestFirst  bool    `help:"Oldest first."`
-	ExactText    bool    `env:"-" help:"In CSV, keep every text exact. Otherwise one that a spreadsheet would run as a formula gets an apostrophe before it."`
-	Parts        bool    `help:"In a table, show the usage of each part of a call after the sum."`
+	ExactText    bool    `env:"-" help:"In CSV, write text unchanged. By default, text that a spreadsheet would run as a formula is prefixed with an apostrophe."`
+	Parts        bool    `help:"In a table, show the usage of each part of a call below its total."`
 	rangeFlags
 
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
-	Output string   `short:"o" help:"table or json (--limit lines), csv or ndjson (all lines, streamed)." env:"BURSAR_OUTPUT" enum:"table,json,csv,ndjson" default:"table"`
+	Output string   `short:"o" help:"Output format: table or json (up to --limit lines), or csv or ndjson (all lines, streamed)." env:"BURSAR_OUTPUT" enum:"table,json,csv,ndjson" default:"table"`
 	TokenFlags
 }
 
@@ -161,7 +161,7 @@ func (c *ledgerListCmd) Run(ctx context.Context, k *kong.Context) error {
 
 // ledgerRejectedCmd lists rejected events, which are in no ledger.
 type ledgerRejectedCmd struct {
-	Account string `arg:"" optional:"" help:"ID of the account. If omitted: events that name an unknown account."`
+	Account string `arg:"" optional:"" help:"ID of the account. If omitted, lists events that named an unknown account."`
 	Code    string `help:"Only events rejected with this code." placeholder:"CODE"`
 	Limit   int    `help:"Maximum rows." default:"100" placeholder:"N"`
 	AdminFlags

@@ -30,33 +30,33 @@ const (
 // billRange is the flags that say what an import replaces.
 type billRange struct {
 	Account string `required:"" help:"ID of the account." placeholder:"ID"`
-	From    moment `help:"The first day. An import's default: the file's." env:"-" placeholder:"DATE"`
-	To      moment `help:"The day after the last, likewise." env:"-" placeholder:"DATE"`
-	Report  string `help:"Tells two workspaces of one vendor apart. Default: the vendor." env:"-" placeholder:"ID"`
-	DryRun  bool   `help:"Show the total, unknown people, rows that vanish and whom it would stop, and write nothing."`
+	From    moment `help:"First day of the range. For an import, the default is the file's first day." env:"-" placeholder:"DATE"`
+	To      moment `help:"Day after the last day of the range. For an import, the default is the day after the file's last." env:"-" placeholder:"DATE"`
+	Report  string `help:"ID of the report, to keep two workspaces of one vendor separate. Default: the vendor's name." env:"-" placeholder:"ID"`
+	DryRun  bool   `help:"Write nothing; show the total, unknown people, earlier rows that would be removed, and who would be blocked by a budget."`
 	AdminFlags
 }
 
 type billImportCmd struct {
-	Vendor string `arg:"" help:"Any name with --map. It can be left out for chatgpt, claude, copilot and cursor."`
+	Vendor string `arg:"" help:"The vendor. Optional for chatgpt, claude, copilot and cursor; with --map, any name works."`
 	File   string `arg:"" optional:"" help:"The vendor's export, CSV or .xlsx; - reads standard input."`
 	billRange
 
-	Login        map[string]string `mapsep:"," env:"-" help:"Whose a login or another address is. The account remembers it; an empty EMAIL forgets it." placeholder:"LOGIN=EMAIL"`
-	Logins       string            `env:"-" help:"The same from a sheet with the columns login and email." placeholder:"FILE"`
-	Map          []string          `help:"Which columns hold what: member, cost, and optionally date, model and currency." placeholder:"KEY=COLUMN"`
-	Where        []string          `sep:"none" help:"Book only rows with this value in the column." placeholder:"COLUMN=VALUE"`
+	Login        map[string]string `mapsep:"," env:"-" help:"Match a vendor login or another address to a member, such as ada-gh=ada@example.com. The account remembers the match; an empty EMAIL removes it." placeholder:"LOGIN=EMAIL"`
+	Logins       string            `env:"-" help:"Read --login matches from a spreadsheet with the columns login and email." placeholder:"FILE"`
+	Map          []string          `help:"Map a field to a column of the file, such as cost=Amount. Fields: member, cost, and optionally date, model and currency." placeholder:"KEY=COLUMN"`
+	Where        []string          `sep:"none" help:"Import only rows with this value in the column." placeholder:"COLUMN=VALUE"`
 	DateFormat   string            `help:"Form of dates that are not ISO 8601, such as DD.MM.YYYY." placeholder:"FORM"`
-	Decimal      string            `help:"Decimal separator, if the numbers leave it open: point or comma." placeholder:"point|comma"`
+	Decimal      string            `help:"Decimal separator, if the file's numbers are ambiguous: point or comma." placeholder:"point|comma"`
 	ExchangeRate []string          `help:"What one unit of the file's currency is worth in USD, such as EUR=1.08." placeholder:"CURRENCY=USD"`
-	CostUnit     string            `help:"What a cost of 1 in the file is: ${enum}." enum:"usd,cent,micro,nano" default:"usd"`
-	CreditPrice  string            `env:"-" help:"Dollars for one credit, for ChatGPT's file." placeholder:"USD"`
-	Exempt       bool              `env:"-" negatable:"" help:"Count it in reports and against no budget, as for seat fees. The report remembers this."`
+	CostUnit     string            `help:"Unit of the costs in the file: ${enum}." enum:"usd,cent,micro,nano" default:"usd"`
+	CreditPrice  string            `env:"-" help:"Price of one credit in dollars, for a ChatGPT export." placeholder:"USD"`
+	Exempt       bool              `env:"-" negatable:"" help:"Show these costs in reports, but charge them to no budget, such as for seat fees. Later imports of the report keep this setting."`
 }
 
 // Help is shown below the flags' summary.
 func (*billImportCmd) Help() string {
-	return "The file replaces what its report has booked for these days. If a row is wrong, nothing is written."
+	return "The file replaces earlier imports of the same report for the same days. If any row is invalid, nothing is written."
 }
 
 func (c *billImportCmd) Run(ctx context.Context, k *kong.Context) (err error) {

@@ -38,13 +38,13 @@ func (d *signedDollars) Decode(k *kong.DecodeContext) error {
 type ledgerBookCmd struct {
 	Account    string        `arg:"" help:"ID of the account."`
 	Amount     signedDollars `required:"" env:"-" help:"Dollars; negative for a refund." placeholder:"USD"`
-	Provider   string        `required:"" env:"-" help:"Who has billed or refunded it." placeholder:"ID"`
+	Provider   string        `required:"" env:"-" help:"Provider or vendor that billed or refunded the amount." placeholder:"ID"`
 	Reason     string        `required:"" env:"-" help:"Reason, recorded on the ledger's lines." placeholder:"TEXT"`
-	Entity     string        `aliases:"team" env:"-" help:"The team or other entity that it is for. Default: the member's team." placeholder:"ID"`
-	Member     string        `env:"-" help:"The person whom it is for." placeholder:"EMAIL"`
+	Entity     string        `aliases:"team" env:"-" help:"Team or other entity to charge. Default: the member's team." placeholder:"ID"`
+	Member     string        `env:"-" help:"Member to charge." placeholder:"EMAIL"`
 	FromEntity string        `aliases:"from-team" env:"-" help:"Move the amount away from this entity." placeholder:"ID"`
-	FromMember string        `env:"-" help:"Move it away from this person." placeholder:"EMAIL"`
-	Date       string        `env:"-" help:"The day on which it counts. Default: today." placeholder:"DATE"`
+	FromMember string        `env:"-" help:"Move the amount away from this member." placeholder:"EMAIL"`
+	Date       string        `env:"-" help:"Date of the entry. Default: today." placeholder:"DATE"`
 	ID         string        `env:"-" help:"Idempotency key: an entry with the same ID is booked only once." placeholder:"ID"`
 	DryRun     bool          `help:"Show the result without changing anything."`
 	AdminFlags

@@ -38,10 +38,10 @@ type ledgerExportCmd struct {
 	Unattributed bool    `help:"Only unattributed events: none of their entities exists."`
 	Unpriced     bool    `help:"Only events whose model, or some of whose usage, had no price."`
 	Uncertain    bool    `help:"Only events whose cost may be wrong."`
-	Basis        string  `help:"Only events with this basis: told (reported by the provider), counted (estimated) or held (the reserved amount)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
+	Basis        string  `help:"Only events whose usage was determined this way: told (reported by the provider), counted (estimated) or held (the reserved amount)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
 	From         moment  `help:"Only at or after this time." placeholder:"TIME"`
 	To           moment  `help:"Only before this time." placeholder:"TIME"`
-	ExactText    bool    `env:"-" help:"In CSV, keep every text exact. Otherwise one that a spreadsheet would run as a formula gets an apostrophe before it."`
+	ExactText    bool    `env:"-" help:"In CSV, write text unchanged. By default, text that a spreadsheet would run as a formula is prefixed with an apostrophe."`
 	Force        bool    `env:"-" help:"Overwrite the file if it exists."`
 	AdminFlags
 }

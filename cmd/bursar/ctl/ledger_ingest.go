@@ -31,7 +31,7 @@ type ingestCmd struct {
 	At          moment            `help:"When it happened; now if omitted." placeholder:"TIME"`
 	Reservation string            `help:"Reservation that it settles." placeholder:"ID"`
 	Metadata    map[string]string `help:"Your own metadata." placeholder:"KEY=VALUE"`
-	Part        []string          `sep:"none" help:"Usage of a further model, on top of --usage, as claude-opus-4-8:input_tokens=900,output_tokens=40; repeatable." placeholder:"MODEL:METRIC=AMOUNT,…"`
+	Part        []string          `sep:"none" help:"Usage of another model in the same call, in addition to --usage, such as claude-opus-4-8:input_tokens=900,output_tokens=40; repeatable." placeholder:"MODEL:METRIC=AMOUNT,…"`
 	dataFlags
 }
 

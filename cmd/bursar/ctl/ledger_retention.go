@@ -58,9 +58,9 @@ func (c *retentionShowCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type retentionSetCmd struct {
 	accountArg
-	Days          int  `help:"Days since a line was settled, 30 to 36500." xor:"days" env:"-" placeholder:"N"`
+	Days          int  `help:"Days to keep a line after it is settled, from 30 to 36500." xor:"days" env:"-" placeholder:"N"`
 	ForEver       bool `names:"days" help:"Keep all lines." xor:"days" env:"-"`
-	RequireExport bool `help:"Drop only what retention exported has acknowledged." env:"-"`
+	RequireExport bool `help:"Drop lines only after bursar retention exported has confirmed their export." env:"-"`
 	changeFlags[client.Retention]
 }
 
@@ -81,7 +81,7 @@ func (c *retentionSetCmd) Run(ctx context.Context, k *kong.Context) error {
 // retentionExportedCmd verifies a whole file before it acknowledges the file's lines.
 type retentionExportedCmd struct {
 	accountArg
-	File string `arg:"" help:"NDJSON file from ledger export, beginning at or before the first unacknowledged line." placeholder:"FILE" type:"existingfile"`
+	File string `arg:"" help:"NDJSON file from bursar ledger export. It must start at or before the first line whose export is not yet confirmed." placeholder:"FILE" type:"existingfile"`
 }
 
 func (c *retentionExportedCmd) Run(ctx context.Context, k *kong.Context) error {

@@ -49,7 +49,7 @@ func (c *ledgerSegmentsCmd) Run(ctx context.Context, k *kong.Context) error {
 // LedgerSQLCmd is `bursar ledger sql`.
 type LedgerSQLCmd struct {
 	Engine     string `help:"clickhouse, duckdb, or both." enum:"clickhouse,duckdb,both" default:"both" env:"-"`
-	Archive    string `help:"The nodes' --archive. Default: a placeholder." env:"BURSAR_ARCHIVE" placeholder:"URL"`
+	Archive    string `help:"The archive's location, as in the nodes' --archive. Default: a placeholder." env:"BURSAR_ARCHIVE" placeholder:"URL"`
 	S3Endpoint string `name:"s3-endpoint" help:"URL of an S3-compatible server. Default: Amazon S3." env:"BURSAR_S3_ENDPOINT,AWS_ENDPOINT_URL_S3" placeholder:"URL"`
 	S3Region   string `name:"s3-region" help:"Region of the bucket." env:"BURSAR_S3_REGION,AWS_REGION" default:"us-east-1" placeholder:"REGION"`
 }

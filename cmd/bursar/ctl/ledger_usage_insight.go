@@ -16,11 +16,11 @@ import (
 
 // insightFlags choose a report in place of the sums.
 type insightFlags struct {
-	Cache    bool   `xor:"report" env:"-" help:"Show what misses of prompt caches cost, by cause, member, key, model, provider or subject:session."`
-	Misses   int    `env:"-" help:"With --cache: also list so many of the latest misses, with their ledger lines." placeholder:"N"`
-	Why      bool   `xor:"report" env:"-" help:"Show why spend changed. Default: this month so far, against the same part of the last."`
+	Cache    bool   `xor:"report" env:"-" help:"Show the cost of prompt cache misses, by cause, member, key, model, provider or subject:session."`
+	Misses   int    `env:"-" help:"With --cache: also list this many of the latest misses, with their ledger lines." placeholder:"N"`
+	Why      bool   `xor:"report" env:"-" help:"Show why spend changed. Default: this month so far, compared with the same part of last month."`
 	BaseFrom moment `env:"-" help:"With --why: the start of the period to compare with." placeholder:"TIME"`
-	BaseTo   moment `env:"-" help:"With --why: its end." placeholder:"TIME"`
+	BaseTo   moment `env:"-" help:"With --why: the end of the period to compare with." placeholder:"TIME"`
 }
 
 // checkReport refuses flags that the chosen report would ignore.

@@ -21,7 +21,7 @@ const rowsFolder = "state.rows"
 type ledgerWriteOffCmd struct {
 	Segment string `arg:"" help:"Name of the lost segment, as 'bursar ledger segments' lists it."`
 	Reason  string `required:"" env:"-" help:"How it was lost, for the audit trail." placeholder:"TEXT"`
-	Account string `env:"-" help:"ID of its account. Default: the segment's folder." placeholder:"ID"`
+	Account string `env:"-" help:"ID of the segment's account. Default: taken from the segment's folder name." placeholder:"ID"`
 	Yes     bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
 }
@@ -30,7 +30,7 @@ type ledgerWriteOffCmd struct {
 func (*ledgerWriteOffCmd) Help() string {
 	return `First try to recover the file from a backup, with bursar restore --segments-only. A write-off cannot be undone.
 Statements that are not finalized then lack the segment's lines, and say so. Balances and usage sums keep them.
-It needs an owner's permissions, and is refused while a sound copy exists or a node is down.`
+It needs an owner's permissions, and is refused while an intact copy exists or a node is down.`
 }
 
 // Run implements kong's command.

@@ -28,7 +28,7 @@ type memberCmd struct {
 	EndDate memberEndDateCmd `cmd:"" help:"Set or clear the date on which a member is suspended."`
 	SignOut memberSignOutCmd `cmd:"" help:"End a member's sessions, logins and personal tokens, on every node."`
 
-	RevokeKeys memberRevokeKeysCmd `cmd:"" help:"Revoke all of a member's own keys and access tokens and sign them out, as for a stolen laptop. They stay a member."`
+	RevokeKeys memberRevokeKeysCmd `cmd:"" help:"Revoke all of a member's own keys and access tokens and sign them out, such as after a laptop is stolen. They stay a member."`
 
 	Reset  memberResetCmd  `cmd:"" help:"Reset a person's password and 2FA. For cluster operators."`
 	Remove memberRemoveCmd `cmd:"" help:"Remove a member and all their access, their own API keys included, on every node."`
@@ -79,7 +79,7 @@ func heldText(roles []client.HeldRole) string {
 
 // roleFlags are roles as a person writes them.
 type roleFlags struct {
-	Role []string `names:"roles" sep:"none" help:"A role and where it is held, such as project_admin=chatbot; repeatable. Without an entity: at the account." placeholder:"ROLE=ENTITY"`
+	Role []string `names:"roles" sep:"none" help:"A role and the entity it applies to, such as project_admin=chatbot; repeatable. Without an entity, it applies to the whole account." placeholder:"ROLE=ENTITY"`
 }
 
 func (f *roleFlags) held(account string) (roles []client.HeldRole) {
@@ -97,7 +97,7 @@ type memberInviteCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Email   string `arg:"" help:"Email address to invite."`
 	Name    string `help:"Their name." placeholder:"NAME"`
-	EndsAt  moment `env:"-" help:"When the membership ends; for a further role, when that role ends. A date means its beginning, in the account's time zone." placeholder:"TIME"`
+	EndsAt  moment `env:"-" help:"When the membership ends or, for an existing member, when the added role ends. A date means the start of that day in the account's time zone." placeholder:"TIME"`
 	roleFlags
 	AdminFlags
 }
@@ -222,7 +222,7 @@ func (c *memberResumeCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type memberEndDateCmd struct {
 	memberRef
-	At    moment `xor:"end" required:"" env:"-" help:"When the member is suspended. A date means its beginning, in the account's time zone." placeholder:"TIME"`
+	At    moment `xor:"end" required:"" env:"-" help:"When the member is suspended. A date means the start of that day in the account's time zone." placeholder:"TIME"`
 	Never bool   `xor:"end" required:"" env:"-" help:"Remove the end date."`
 	AdminFlags
 }

@@ -14,7 +14,7 @@ import (
 
 type eraseCmd struct {
 	Account string  `arg:"" help:"ID of the account."`
-	Subject subject `arg:"" help:"The person, such as end_user:u-17 or member:ada@example.com. Remove a member first."`
+	Subject subject `arg:"" help:"The person to erase, such as end_user:u-17 or member:ada@example.com. A member must be removed from the account first."`
 	DryRun  bool    `env:"-" help:"Only show what would be removed and what would remain."`
 	Yes     bool    `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags

@@ -23,18 +23,18 @@ type memberImportCmd struct {
 	Account       string `arg:"" help:"ID of the account."`
 	File          string `arg:"" help:"CSV or an .xlsx workbook; - reads standard input."`
 	DryRun        bool   `help:"Print who would be invited, moved, unchanged and missing, and write nothing."`
-	RemoveMissing bool   `env:"-" help:"Remove those who are not in the file, if they have no end date and no role but member, and SCIM does not manage them."`
-	Reinvite      bool   `env:"-" help:"Give a new link to those in the file who have not accepted their invitation."`
+	RemoveMissing bool   `env:"-" help:"Remove members who are not in the file, unless they have an end date, have a role other than member, or are managed by SCIM."`
+	Reinvite      bool   `env:"-" help:"Create a new invitation link for people in the file who have not accepted yet."`
 	AdminFlags
 }
 
 // Help is shown below the flags' summary.
 func (*memberImportCmd) Help() string {
 	return `The columns are found by their headings: email, name, team or department, role and cost center. Every row needs an email.
-A new person also needs a team, unless the account has the project general or you manage only one team.
+A new person also needs a team, unless the account has a project named general or you manage only one team.
 An empty cell changes nothing, and a team that does not exist is created. If a row is wrong, nothing is written.
 
-A directory's export is read as it is. A row that it marks as gone counts as missing.
+You can import an export from your user directory unchanged. People it marks as inactive count as missing.
 `
 }
 

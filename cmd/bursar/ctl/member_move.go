@@ -17,7 +17,7 @@ type memberMoveCmd struct {
 	memberRef
 	From   string `arg:"" help:"ID of the team or project that they leave."`
 	To     string `arg:"" help:"ID of the team or project that they join."`
-	DryRun bool   `env:"-" help:"Print their limits and models before and after, and move nobody."`
+	DryRun bool   `env:"-" help:"Only show the member's limits and models before and after the move."`
 	AdminFlags
 }
 

@@ -16,7 +16,7 @@ type memberSpendCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Search  string `help:"Part of a name or an email." placeholder:"TEXT" env:"-"`
 	SortBy  string `enum:"name,today,month,limit,last_call" default:"month" help:"Order of the rows: ${enum}." env:"-"`
-	Order   string `enum:",asc,desc" default:"" help:"asc or desc. Default: the highest first, and names from A." env:"-"`
+	Order   string `enum:",asc,desc" default:"" help:"Sort order: asc or desc. Default: highest amounts first, and names from A to Z." env:"-"`
 	AdminFlags
 }
 

@@ -31,8 +31,8 @@ func (p *priceFlag) UnmarshalText(text []byte) error {
 
 // allowanceFlags make a policy a plan.
 type allowanceFlags struct {
-	Allowance         string    `names:"allowance.capability allowance.amount allowance.cadence.every allowance.cadence.count" help:"Make it a plan that gives each seat these credits, such as credits=1000/month. See bursar entity plan." placeholder:"METRIC=AMOUNT/PERIOD"`
-	RollOver          string    `names:"allowance.roll_over" help:"The most unused credits that a seat keeps for the next period." placeholder:"AMOUNT"`
+	Allowance         string    `names:"allowance.capability allowance.amount allowance.cadence.every allowance.cadence.count" help:"Make the policy a plan that gives each seat these credits, such as credits=1000/month. See bursar entity plan." placeholder:"METRIC=AMOUNT/PERIOD"`
+	RollOver          string    `names:"allowance.roll_over" help:"Maximum unused credits per seat that roll over to the next period." placeholder:"AMOUNT"`
 	Price             priceFlag `names:"allowance.price" help:"What a seat costs in each period, in the account's invoice currency." placeholder:"PRICE"`
 	OveragePrice      priceFlag `names:"allowance.overage_price" help:"What one credit of overage costs." placeholder:"PRICE"`
 	AllowanceTimezone string    `names:"allowance.cadence.timezone" help:"The IANA time zone of the customers' billing days. Default: UTC." placeholder:"ZONE"`
@@ -82,29 +82,29 @@ const periodEnd = "period-end"
 type entityPlanCmd struct {
 	Account          string    `arg:"" help:"ID of the account."`
 	Entity           string    `arg:"" help:"ID of the customer."`
-	Plan             *string   `arg:"" optional:"" help:"ID of a policy with an allowance. Without it and without flags, the plan is shown."`
-	Cancel           bool      `names:"plan" help:"Have no plan: no further allowance comes. What remains lasts until the period ends, and packs stay."`
-	Quantity         *int64    `names:"quantity" help:"Seats. Default: 1." placeholder:"N"`
-	Anchor           string    `names:"anchor" help:"Any boundary of the customer's periods. A new one starts a full period. Default: the stored one, or now." placeholder:"TIME"`
-	ExtendTo         moment    `names:"extend_to" help:"Move the end of the present period, such as a trial's, and of its pending change. It grants no credits." placeholder:"TIME"`
-	Then             *string   `names:"then" xor:"then" help:"The plan that follows at --at." placeholder:"PLAN"`
-	ThenCancel       bool      `names:"then" xor:"then" help:"Cancel at --at."`
-	NoThen           bool      `names:"then" xor:"then" help:"Drop the pending change."`
-	ThenQuantity     int64     `names:"then" help:"Seats from --at on. Default: 1, or --quantity for a later start." placeholder:"N"`
-	ThenOverageLimit string    `names:"then" help:"The overage limit from --at on. Default: as before, or 0 if overage loses its price." placeholder:"AMOUNT"`
-	At               string    `names:"then" help:"When the pending change happens: a time, or period-end, which is the default." placeholder:"TIME"`
-	Paused           bool      `negatable:"" help:"Withhold the allowance, renewals and overage. Packs can still be spent."`
+	Plan             *string   `arg:"" optional:"" help:"ID of the plan: a policy with an allowance. With no plan and no flags, the current plan is shown."`
+	Cancel           bool      `names:"plan" help:"Cancel the plan, so that its allowance no longer renews. Remaining credits last until the period ends, and credit packs are kept."`
+	Quantity         *int64    `names:"quantity" help:"Number of seats. Default: 1." placeholder:"N"`
+	Anchor           string    `names:"anchor" help:"The start of any one of the customer's billing periods. Changing it starts a full new period. Default: unchanged, or else now." placeholder:"TIME"`
+	ExtendTo         moment    `names:"extend_to" help:"Move the end of the current period, and any scheduled change, to this time, such as to extend a trial. No credits are granted." placeholder:"TIME"`
+	Then             *string   `names:"then" xor:"then" help:"Schedule a change to this plan at the time in --at." placeholder:"PLAN"`
+	ThenCancel       bool      `names:"then" xor:"then" help:"Schedule a cancellation at the time in --at."`
+	NoThen           bool      `names:"then" xor:"then" help:"Remove the scheduled change."`
+	ThenQuantity     int64     `names:"then" help:"Number of seats after the scheduled change. Default: 1, or --quantity for a plan that starts later." placeholder:"N"`
+	ThenOverageLimit string    `names:"then" help:"Overage limit after the scheduled change. Default: unchanged, or 0 if overage then has no price." placeholder:"AMOUNT"`
+	At               string    `names:"then" help:"When the scheduled change happens: a time, or period-end (the default)." placeholder:"TIME"`
+	Paused           bool      `negatable:"" help:"Pause the plan: no allowance, renewals or overage. Credit packs can still be spent."`
 	OverageLimit     string    `names:"overage_limit" help:"How far the balance may go below zero in each period." placeholder:"AMOUNT"`
-	Price            priceFlag `help:"This customer's price of a seat, in place of the plan's." placeholder:"PRICE"`
-	Used             string    `names:"used" help:"What the customer has used so far in its period. It counts once, with the first plan." placeholder:"AMOUNT"`
-	AsOf             moment    `names:"as_of" help:"The time of your event. An older one than the latest changes nothing." placeholder:"TIME"`
+	Price            priceFlag `help:"Price per seat for this customer, instead of the plan's price." placeholder:"PRICE"`
+	Used             string    `names:"used" help:"Credits that the customer has already used in the current period. Counted only once, with the customer's first plan." placeholder:"AMOUNT"`
+	AsOf             moment    `names:"as_of" help:"When this change happened in your billing system. A change older than the last one is ignored." placeholder:"TIME"`
 	AdminFlags
 	changeFlags[client.EntityPlan]
 }
 
 // Help is shown below the flags' summary.
 func (*entityPlanCmd) Help() string {
-	return "Seats, a pause and overage stay unless you name them. Another plan drops the pending change and the customer's own price."
+	return "Seats, a pause and the overage limit are kept unless you change them. Switching plans removes any scheduled change and the customer's own price."
 }
 
 func (c *entityPlanCmd) Run(ctx context.Context, k *kong.Context) error {

@@ -14,8 +14,8 @@ import (
 
 type entityPeriodsCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	Entity  string `arg:"" optional:"" help:"ID of the customer. Without it: all customers, in the order of closing."`
-	Since   moment `help:"Of all customers, only the periods that have closed from then on." placeholder:"TIME"`
+	Entity  string `arg:"" optional:"" help:"ID of the customer. If omitted, lists all customers' periods in the order they closed."`
+	Since   moment `help:"When listing all customers: only periods that closed at or after this time." placeholder:"TIME"`
 	AdminFlags
 }
 
@@ -59,7 +59,7 @@ func (s *Conn) periodColumns(ctx context.Context) []column[client.PlanPeriod] {
 type entityPaidCmd struct {
 	Account      string    `arg:"" help:"ID of the account."`
 	Entity       string    `arg:"" help:"ID of the customer."`
-	Total        priceFlag `help:"What was paid for the period in all, after discounts and refunds, without tax and overage." placeholder:"PRICE"`
+	Total        priceFlag `help:"Total paid for the period, after discounts and refunds, excluding tax and overage." placeholder:"PRICE"`
 	OverageTotal priceFlag `help:"What was paid for a closed period's overage." placeholder:"PRICE"`
 	At           moment    `help:"Any time within the period. Default: now." placeholder:"TIME"`
 	AdminFlags

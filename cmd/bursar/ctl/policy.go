@@ -113,37 +113,37 @@ type policySetCmd struct {
 	AllowModel    []string `sets:"models.allow" help:"Allow only these models, such as openai/* or gpt-4o." placeholder:"MODEL"`
 	BlockModel    []string `sets:"models.block" help:"Block these models." placeholder:"MODEL"`
 	ModelsExcept  []string `help:"Exempt these teams or projects from --allow-model and --block-model." placeholder:"TEAM"`
-	AllowProvider []string `sets:"providers.allow" help:"Send calls only to these providers, by id, such as azure-eu." placeholder:"ID"`
+	AllowProvider []string `sets:"providers.allow" help:"Send calls only to the providers with these IDs, such as azure-eu." placeholder:"ID"`
 	BlockProvider []string `sets:"providers.block" help:"Send no calls to these providers." placeholder:"ID"`
 	AllowTool     []string `sets:"tools.allow" help:"Allow only these MCP tools, such as exa/search or exa/*." placeholder:"SERVER/TOOL"`
 	BlockTool     []string `sets:"tools.block" help:"Block these MCP tools, such as '*/delete_*'. hosted:mcp blocks the MCP servers that providers call by themselves." placeholder:"SERVER/TOOL"`
-	Guardrail     []string `sets:"guardrails" list:"adds" help:"Have gateways ask this guardrail about the texts of calls; repeatable." placeholder:"ID"`
+	Guardrail     []string `sets:"guardrails" list:"adds" help:"Scan calls with this guardrail; repeatable." placeholder:"ID"`
 	AllowIP       []string `sets:"ips.allow" name:"allow-ip" help:"Allow only these IP addresses, such as 10.0.0.0/8." placeholder:"RANGE"`
 	BlockIP       []string `sets:"ips.block" name:"block-ip" help:"Block these IP addresses." placeholder:"RANGE"`
 	AllowMember   []string `sets:"members.allow" help:"Allow only these members, such as *@acme.test." placeholder:"MEMBER"`
 	DenyMember    []string `sets:"members.deny" help:"Block these members." placeholder:"MEMBER"`
 	Rate          []string `names:"rate_limits" sep:"none" help:"A rate limit, such as requests=60/minute; repeatable. The burst defaults to the limit: write requests=60/minute,10 for a burst of 10." placeholder:"METRIC=LIMIT/PERIOD"`
-	Fallback      []string `names:"fallbacks" help:"A model for the gateway to try when a budget for some models refuses a call, such as 'claude-opus-*=claude-sonnet-5'; repeatable." placeholder:"FROM=TO"`
-	Concurrent    int64    `help:"Concurrency limit: the most open reservations." placeholder:"N"`
-	Observe       bool     `sets:"mode=observe" xor:"mode" help:"Refuse nothing, and list what would have been refused."`
-	Enforce       bool     `sets:"mode=enforce" xor:"mode" env:"-" help:"Refuse calls, which is the default. It ends --observe."`
-	Strict        bool     `help:"Have the provider enforce hard limits: the gateway reserves each call's whole output limit, lowers it to what the budgets can pay, and refuses what has no price."`
-	FullHolds     bool     `sets:"holds=full" help:"Reserve the maximum cost of AI calls, streams included: the whole output limit and all input at the uncached price, instead of their usual cost."`
-	Default       bool     `help:"Make it the account's default policy, which applies to every call after all other policies. The whole account shares its budgets; for a budget each, see bursar default."`
+	Fallback      []string `names:"fallbacks" help:"Model to fall back to when a model's budget refuses a call, such as 'claude-opus-*=claude-sonnet-5'; repeatable." placeholder:"FROM=TO"`
+	Concurrent    int64    `help:"Concurrency limit: the maximum number of calls in progress (open reservations)." placeholder:"N"`
+	Observe       bool     `sets:"mode=observe" xor:"mode" help:"Do not enforce the policy; only record what it would have refused."`
+	Enforce       bool     `sets:"mode=enforce" xor:"mode" env:"-" help:"Enforce the policy, which is the default. Undoes --observe."`
+	Strict        bool     `help:"Have the provider enforce hard limits: the gateway reserves each call's full output limit, lowers that limit to what the budgets can pay for, and refuses anything without a price."`
+	FullHolds     bool     `sets:"holds=full" help:"Reserve the maximum cost of each AI call, streams included, instead of its typical cost: the full output limit, and all input at the uncached price."`
+	Default       bool     `help:"Make it the account's default policy, which applies to every call after all other policies. Its budgets are shared by the whole account; for a budget per member or key, see bursar default."`
 
 	AllowUnpriced       bool `undoes:"refuse_unpriced" help:"Allow calls whose model, tier or speed has no price, even under a hard dollar budget."`
-	RefuseUnpriced      bool `undoes:"allow_unpriced" help:"Refuse such calls, which is the default. It undoes --allow-unpriced."`
+	RefuseUnpriced      bool `undoes:"allow_unpriced" help:"Refuse calls without a price under a hard dollar budget, which is the default. Undoes --allow-unpriced."`
 	RefuseUnpricedTools bool `help:"Have the gateway refuse requests that offer a hosted tool without a price."`
 	ForbidPremiumTiers  bool `help:"Refuse calls that ask for an expensive service tier: priority, ultrafast or fast mode."`
 	ForbidChildKeys     bool `help:"Forbid child keys, and refuse existing ones."`
-	ConfineObjects      bool `undoes:"share_objects" help:"Keep files, batches and stored responses private to their project, as by default, even where another policy shares them."`
+	ConfineObjects      bool `undoes:"share_objects" help:"Keep files, batches and stored responses private to their project (the default), even if another policy shares them."`
 	NoConfineObjects    bool `sets:"share_objects" undoes:"confine_objects" help:"Let keys use the files, batches and stored responses of other projects."`
 
-	NamedEntities string `help:"For a name outside a key's own part of the tree: own refuses the call, and any charges that entity. By default the call is served, and the entity is not charged." placeholder:"own|any"`
+	NamedEntities string `help:"What happens when a call names an entity outside its key's branch of the tree: own refuses the call, and any charges that entity. By default the call is allowed, and that entity is not charged." placeholder:"own|any"`
 
-	MaxKeyDays int `help:"New keys and rotated secrets expire after at most so many days. To find older keys: bursar key list --outliving." placeholder:"DAYS"`
+	MaxKeyDays int `help:"Maximum lifetime of new keys and rotated secrets, in days. To find existing keys that last longer, run bursar key list --outliving." placeholder:"DAYS"`
 
-	WaitForApproval time.Duration `names:"wait_for_approval_ms" help:"Have a gateway call that a budget refuses request more, and wait this long for the decision, such as 9m." placeholder:"DURATION"`
+	WaitForApproval time.Duration `names:"wait_for_approval_ms" help:"When a budget refuses a gateway call, request more budget automatically and wait this long for approval, such as 9m." placeholder:"DURATION"`
 	WaitOwnKeysOnly bool          `help:"Only members' own keys and logins wait for approval; shared keys are refused at once."`
 
 	allowanceFlags
@@ -155,7 +155,7 @@ type policySetCmd struct {
 
 // Help is shown below the flags' summary.
 func (*policySetCmd) Help() string {
-	return "Blocklists, guardrails, rates and budgets are added to. A flag for an allowlist must repeat its stored items, or --remove them."
+	return "New blocklist items, guardrails, rate limits and budgets are added to the existing ones. To change an allowlist, repeat the items to keep, and drop the others with --remove."
 }
 
 func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -280,8 +280,8 @@ var bindingColumns = []column[client.Bindings]{
 
 type policyBindCmd struct {
 	policyRef
-	Entities []string `names:"entities" arg:"" optional:"" name:"entity" help:"Entities, each with its descendants."`
-	Key      []string `names:"keys" help:"Keys, by id." placeholder:"key_…"`
+	Entities []string `names:"entities" arg:"" optional:"" name:"entity" help:"Entities to bind the policy to. It also applies to their descendants."`
+	Key      []string `names:"keys" help:"IDs of keys to bind the policy to." placeholder:"key_…"`
 	AdminFlags
 	changeFlags[client.Bindings]
 }
@@ -355,8 +355,8 @@ func (c *policyEffectiveCmd) Run(ctx context.Context, k *kong.Context) error {
 type refusalsCmd struct {
 	Account   string  `arg:"" help:"ID of the account."`
 	Entity    string  `help:"Only for this entity and all below it."`
-	Key       string  `help:"Only for this key, by id." placeholder:"key_…"`
-	Code      string  `help:"Only with this code, as budget_exhausted."`
+	Key       string  `help:"Only for the key with this ID." placeholder:"key_…"`
+	Code      string  `help:"Only refusals with this code, such as budget_exhausted."`
 	RequestID string  `name:"request-id" help:"Only the check with this request_id, or the gateway's call with this Bursar-Request-Id." placeholder:"ID"`
 	Member    string  `help:"Only for this member."`
 	Subject   subject `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
@@ -428,7 +428,7 @@ var entityPolicyColumns = []column[client.EntityPolicies]{
 type entityPoliciesCmd struct {
 	Account  string   `arg:"" help:"ID of the account."`
 	Entity   string   `arg:"" help:"ID of the entity."`
-	Policies []string `names:"policies" arg:"" optional:"" name:"policy" help:"Policies to bind to it. Without any, its policies are shown."`
+	Policies []string `names:"policies" arg:"" optional:"" name:"policy" help:"Policies to bind to the entity. If omitted, its current policies are shown."`
 	None     bool     `names:"policies" env:"-" help:"Unbind all its policies, and delete the budgets that came with them."`
 	AdminFlags
 	changeFlags[client.EntityPolicies]

@@ -19,8 +19,8 @@ import (
 type policyRestrictCmd struct {
 	Account string   `arg:"" help:"ID of the account."`
 	Model   string   `arg:"" help:"A model or a pattern, such as 'claude-opus-*'."`
-	To      []string `required:"" env:"-" help:"ID of a team or a project that may call it; repeatable. Teams that could before still can." placeholder:"TEAM"`
-	ID      string   `env:"-" help:"ID of the policy; by default restricted- and the model." placeholder:"POLICY"`
+	To      []string `required:"" env:"-" help:"ID of a team or project that may use the model; repeatable. Teams that were already allowed stay allowed." placeholder:"TEAM"`
+	ID      string   `env:"-" help:"ID of the policy. Default: restricted- followed by the model's name." placeholder:"POLICY"`
 	AdminFlags
 }
 

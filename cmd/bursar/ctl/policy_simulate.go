@@ -15,7 +15,7 @@ import (
 type policySimulateCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	File    string `arg:"" help:"JSON with budgets (as assignments) and policies, in the API's format; - reads standard input."`
-	From    moment `help:"Only calls from this time on; 30 days if omitted." placeholder:"TIME"`
+	From    moment `help:"Only calls from this time on. Default: the last 30 days." placeholder:"TIME"`
 	To      moment `help:"Only calls before this time." placeholder:"TIME"`
 	AdminFlags
 }

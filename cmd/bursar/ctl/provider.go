@@ -63,30 +63,30 @@ func Vars() kong.Vars {
 
 type providerSetCmd struct {
 	ID                 string            `arg:"" help:"ID of the provider, of your choice."`
-	Account            string            `help:"Only for this account, where it is tried first. Default: all accounts." placeholder:"ID"`
-	Kind               string            `needed:"or --preset" enum:",${provider_kinds}" default:"" help:"Its API: ${provider_kinds}. Not needed with --preset." placeholder:"KIND"`
-	Preset             string            `names:"preset" env:"-" help:"Fill in the kind, address, models and prices of a well-known provider: ${provider_presets}. Other flags win." placeholder:"NAME"`
+	Account            string            `help:"Add the provider only to this account, where it is tried before shared providers. Default: all accounts." placeholder:"ID"`
+	Kind               string            `needed:"or --preset" enum:",${provider_kinds}" default:"" help:"The provider's API: ${provider_kinds}. Not needed with --preset." placeholder:"KIND"`
+	Preset             string            `names:"preset" env:"-" help:"Fill in the kind, address, models and prices of a well-known provider: ${provider_presets}. Other flags override the preset." placeholder:"NAME"`
 	BaseURL            string            `name:"base-url" help:"Base URL: with /v1 for OpenAI, without for Anthropic. Optional for cloud providers." placeholder:"URL"`
-	Region             string            `help:"bedrock and bedrock_mantle: the AWS region. vertex: the location. azure: the data zone whose prices apply (global, us, eu, us-gov)." placeholder:"NAME"`
-	Project            string            `help:"vertex: the Google Cloud project. azure: the resource's name, in place of --base-url." placeholder:"NAME"`
+	Region             string            `help:"For bedrock and bedrock_mantle: the AWS region. For vertex: the location. For azure: the data zone whose prices apply (global, us, eu, us-gov)." placeholder:"NAME"`
+	Project            string            `help:"For vertex: the Google Cloud project. For azure: the resource name, instead of --base-url." placeholder:"NAME"`
 	CredentialFile     string            `names:"credential" help:"File with the API key, or a cloud's credential as JSON; - reads standard input. Omit it to keep the stored one, if kind and base URL are unchanged." placeholder:"FILE"`
 	Models             []string          `list:"selects" help:"Models that it serves, such as gpt-*. Default: those of its preset, or else all." placeholder:"PATTERN"`
 	Alias              map[string]string `sets:"aliases" help:"Model alias, such as fast=gpt-4o-mini; repeatable." placeholder:"NAME=MODEL"`
-	AliasesOnly        bool              `help:"Serve only the aliases, which may end with a star, as in groq/*=*. Those names then reach only the providers that match them most closely."`
-	Translate          bool              `help:"Also serve clients of Chat Completions, Responses and Messages whose API it does not speak."`
-	APIs               []string          `name:"apis" list:"selects" help:"openai, azure and bedrock_mantle: which of chat and responses the server speaks. Default: both." placeholder:"API"`
-	GPTAPI             string            `name:"gpt-api" enum:",openai,converse" default:"" help:"bedrock with --translate: openai forwards GPT's calls to Bedrock's OpenAI API, and converse translates them. Omit it to keep the stored one; a new provider gets openai." placeholder:"API"`
-	WebSockets         []string          `name:"websockets" help:"openai and azure: which of responses and realtime it also serves over a WebSocket. Default: none." placeholder:"API"`
-	Quirk              map[string]string `sets:"quirks" mapsep:"none" help:"What the server needs of a translated call, such as family=kimi-k2 or supports_user_after_tool=false; repeatable." placeholder:"NAME=VALUE"`
-	Priority           int               `help:"The lowest priority is tried first."`
-	Weight             int               `help:"Its share of the requests among providers of equal priority, 1 to 1000. Default: 1, or tried in order if none has a weight." placeholder:"N"`
+	AliasesOnly        bool              `help:"Serve only the aliases, which may end with a star, as in groq/*=*. Calls for those names then go only to the providers that match them most closely."`
+	Translate          bool              `help:"Translate Chat Completions, Responses and Messages calls if the provider does not support that API."`
+	APIs               []string          `name:"apis" list:"selects" help:"For openai, azure and bedrock_mantle: which APIs the server supports, chat or responses. Default: both." placeholder:"API"`
+	GPTAPI             string            `name:"gpt-api" enum:",openai,converse" default:"" help:"For bedrock with --translate: how GPT models are called, openai (Bedrock's OpenAI API) or converse (translated). Default: unchanged, or openai for a new provider." placeholder:"API"`
+	WebSockets         []string          `name:"websockets" help:"For openai and azure: which APIs are also served over WebSocket, responses or realtime. Default: none." placeholder:"API"`
+	Quirk              map[string]string `sets:"quirks" mapsep:"none" help:"Adapt translated calls to this server, such as family=kimi-k2 or supports_user_after_tool=false; repeatable." placeholder:"NAME=VALUE"`
+	Priority           int               `help:"Routing order: providers with a lower number are tried first."`
+	Weight             int               `help:"Share of requests among providers with the same priority, from 1 to 1000. Default: 1. If none has a weight, they are tried in order." placeholder:"N"`
 	OnHangup           string            `enum:",cancel,drain,finish" default:"" help:"When a client disconnects: cancel the stream, drain it while the budgets allow, or finish it. Default: drain for bedrock, bedrock_mantle, vertex and gemini, else cancel." placeholder:"MODE"`
 	FirstByteTimeoutMS int64             `name:"first-byte-timeout-ms" help:"Milliseconds without a response after which an attempt has failed, and the next provider is tried. Default: 900000 (15 minutes)." placeholder:"MS"`
-	PricePrefix        string            `help:"Look for PREFIX/MODEL in the price book before MODEL. Default: the provider's id, then its kind." placeholder:"PREFIX"`
-	PriceAs            map[string]string `help:"The price book's entry for a model, such as prod-chat=azure/eu/gpt-4o; repeatable." placeholder:"MODEL=ENTRY"`
+	PricePrefix        string            `help:"Look up PREFIX/MODEL in the price book before MODEL. Default: the provider's ID, then its kind." placeholder:"PREFIX"`
+	PriceAs            map[string]string `help:"Charge a model at the prices of this price book entry, such as prod-chat=azure/eu/gpt-4o; repeatable." placeholder:"MODEL=ENTRY"`
 	PriceFactor        string            `help:"Multiply its prices, such as 0.85 for a discount of 15 percent." placeholder:"DECIMAL"`
-	StandInPrices      *bool             `negatable:"" help:"Charge a model without a price as its nearest relative, and correct that when its price arrives. Default: on with a hosted preset."`
-	OwnPrices          *bool             `negatable:"" help:"Never charge a model as a vendor's model of the same name. Omit it to keep the stored setting; a new self-hosted provider gets it."`
+	StandInPrices      *bool             `negatable:"" help:"Charge a model without a price at the most similar model's price, and correct the charges when its own price arrives. Default: on with a hosted preset."`
+	OwnPrices          *bool             `negatable:"" help:"Never use a vendor's prices for a model just because the name is the same. Default: unchanged, or on for a new self-hosted provider."`
 	Header             map[string]string `names:"headers" xor:"headers" mapsep:"none" help:"Header to send with each request; repeatable. A VALUE of $NAME is read from the environment. Omit it to keep the stored ones." placeholder:"NAME=VALUE"`
 	NoHeaders          bool              `names:"headers" xor:"headers" help:"Remove the stored headers."`
 	providerBudgetFlags
@@ -205,7 +205,7 @@ var providerHealthColumns = []column[client.ProviderHealth]{
 }
 
 type providerHealthCmd struct {
-	Account string `help:"This account's requests, to any provider. Default: all accounts' requests to the cluster's providers." placeholder:"ID"`
+	Account string `help:"Show this account's requests to any provider. Default: all accounts' requests to the cluster's providers." placeholder:"ID"`
 	AdminFlags
 }
 

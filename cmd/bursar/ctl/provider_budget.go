@@ -15,7 +15,7 @@ import (
 
 // A provider's budget is an account's own budget for one value of client.SubjectProvider.
 type providerBudgetFlags struct {
-	Budget string `names:"-" env:"-" help:"What one account may spend there, such as usd=500/month, or none. At the limit, the next provider takes over. Omit it to keep the stored one." placeholder:"METRIC=LIMIT/PERIOD"`
+	Budget string `names:"-" env:"-" help:"What one account may spend with this provider, such as usd=500/month, or none. At the limit, calls go to the next provider. Omit it to keep the stored budget." placeholder:"METRIC=LIMIT/PERIOD"`
 
 	BudgetAccount string `names:"-" env:"-" help:"Account that gets the budget. Default: --account, or the only account." placeholder:"ID"`
 }

@@ -27,14 +27,14 @@ type pricesCmd struct {
 	Unset    pricesUnsetCmd    `cmd:"" help:"Remove a model's price override."`
 	Import   pricesImportCmd   `cmd:"" help:"Merge a price map in LiteLLM's format into the imported prices."`
 	Discount pricesDiscountCmd `cmd:"" help:"Take a percentage off one seller's prices, or list the discounts."`
-	Refresh  pricesRefreshCmd  `cmd:"" help:"Have the cluster get newer prices daily, or show where it gets them."`
+	Refresh  pricesRefreshCmd  `cmd:"" help:"Turn on daily price updates, or show their source."`
 	Versions pricesVersionsCmd `cmd:"" help:"List the versions of the imported prices, newest first."`
 }
 
 type pricesImportCmd struct {
 	File        string `arg:"" help:"Price map, as LiteLLM's model_prices_and_context_window.json; - reads standard input."`
-	Replace     bool   `help:"Drop the imported models that the file does not have, and say how many lose their price."`
-	EffectiveAt moment `help:"Time of the first event it prices; now if omitted." placeholder:"TIME"`
+	Replace     bool   `help:"Remove imported models that are not in the file, and report how many lose their price."`
+	EffectiveAt moment `help:"Apply the prices to events from this time on. Default: now." placeholder:"TIME"`
 	AdminFlags
 }
 

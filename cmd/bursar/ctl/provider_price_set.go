@@ -27,14 +27,14 @@ type pricesSetCmd struct {
 	Price       map[string]string `help:"Any other key of a price map, in USD for one unit, such as output_cost_per_image=0.04; repeatable." placeholder:"KEY=USD"`
 	Fact        map[string]string `help:"A fact that translation between APIs needs, such as max_output_tokens=8192 or supports_reasoning=true; repeatable." placeholder:"KEY=VALUE"`
 	AliasOf     string            `help:"Use the prices of this model instead." placeholder:"MODEL"`
-	EffectiveAt moment            `help:"Time of the first event it prices; now if omitted, and always for a model that never had a price." placeholder:"TIME"`
+	EffectiveAt moment            `help:"Apply the prices to events from this time on. Default: now, or all past events too if the model never had a price." placeholder:"TIME"`
 	AdminFlags
 	changeFlags[struct{}]
 }
 
 // Help is shown below the flags' summary.
 func (*pricesSetCmd) Help() string {
-	return "The model's other prices stay. For a discount on all of them, see bursar prices discount."
+	return "Prices that you do not give are unchanged. To discount all of a model's prices, see bursar prices discount."
 }
 
 var overrideColumns = []column[client.PriceOverride]{
@@ -226,7 +226,7 @@ func setKey(entry map[string]any, key string, value any) {
 }
 
 type pricesUnsetCmd struct {
-	Model string `arg:"" help:"Model, as its override names it."`
+	Model string `arg:"" help:"Model, written as in its override."`
 	AdminFlags
 }
 

@@ -44,12 +44,12 @@ func (c *pricesDiscountCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type pricesRefreshCmd struct {
-	Public bool   `xor:"source" env:"-" help:"From LiteLLM's public price map on GitHub."`
-	From   string `xor:"source" env:"-" help:"From the price map at this address." placeholder:"URL"`
+	Public bool   `xor:"source" env:"-" help:"Refresh from LiteLLM's public price map on GitHub."`
+	From   string `xor:"source" env:"-" help:"Refresh from the price map at this URL." placeholder:"URL"`
 	Off    bool   `xor:"source,now,take" env:"-" help:"Stop the refresh. The prices stay as they are."`
 
 	Now      bool   `xor:"now" env:"-" help:"Refresh at once. If the daily refresh is off, turn it on from the public price map."`
-	TakeOver string `xor:"take" env:"-" help:"As --now, and let the refresh replace imported prices: unknown for those from before cluster version 8, or all." placeholder:"WHICH"`
+	TakeOver string `xor:"take" env:"-" help:"Like --now, but also replace imported prices: all, or unknown (only those imported before cluster version 8)." placeholder:"WHICH"`
 	AdminFlags
 }
 
@@ -60,7 +60,7 @@ var refreshColumns = []column[client.PriceRefresh]{
 
 // Help is shown below the flags' summary.
 func (*pricesRefreshCmd) Help() string {
-	return "Without a flag, it shows the setting. The first refresh begins at once; each is in the audit trail as prices.refresh."
+	return "Without a flag, it shows the current setting. The first refresh starts immediately. Each refresh appears in the audit trail as prices.refresh."
 }
 
 func (c *pricesRefreshCmd) Run(ctx context.Context, k *kong.Context) error {

@@ -17,34 +17,34 @@ type reconcileCmd struct {
 	ProviderCSV []string `name:"provider-csv" required:"" sep:"none" help:"The provider's bill, CSV or .xlsx; several files add up; - reads standard input." placeholder:"FILE"`
 
 	Provider     []string `help:"Compare only the calls of this provider; repeatable. Default: all calls." env:"-" placeholder:"ID"`
-	Map          []string `help:"Which columns hold what: date, model, cost, currency, end, or the id of a metric. Not needed for the exports of OpenAI, Anthropic, OpenRouter, Azure, AWS, Google and FOCUS." placeholder:"KEY=COLUMN"`
-	Delimiter    string   `help:"Delimiter to try first: ${enum}. The header decides." enum:"comma,semicolon,tab" default:"comma"`
+	Map          []string `help:"Map a field to a column of the bill, such as cost=Amount. Fields: date, model, cost, currency, end, or a metric's ID. Not needed for exports of OpenAI, Anthropic, OpenRouter, Azure, AWS, Google and FOCUS." placeholder:"KEY=COLUMN"`
+	Delimiter    string   `help:"CSV delimiter to try first: ${enum}. The header row decides which is used." enum:"comma,semicolon,tab" default:"comma"`
 	DateFormat   string   `help:"Form of dates that are not ISO 8601, such as DD.MM.YYYY." placeholder:"FORM"`
-	Decimal      string   `help:"Decimal separator, if the numbers leave it open: point or comma." placeholder:"point|comma"`
+	Decimal      string   `help:"Decimal separator, if the file's numbers are ambiguous: point or comma." placeholder:"point|comma"`
 	ExchangeRate []string `help:"What one unit of the bill's currency is worth in USD, such as EUR=1.08." placeholder:"CURRENCY=USD"`
-	CostUnit     string   `help:"What a cost of 1 in the bill is: ${enum}." enum:"usd,cent,micro,nano" default:"usd"`
-	Timezone     string   `help:"Time zone of the provider's days." default:"UTC" placeholder:"ZONE"`
+	CostUnit     string   `help:"Unit of the costs in the bill: ${enum}." enum:"usd,cent,micro,nano" default:"usd"`
+	Timezone     string   `help:"Time zone of the dates in the provider's bill." default:"UTC" placeholder:"ZONE"`
 
 	Alias  []string `sep:"none" help:"Compare models that match PATTERN, in the bill and the ledger, under NAME. The first match applies." placeholder:"PATTERN=NAME"`
-	Only   []string `help:"Compare only models that match one of these." placeholder:"PATTERN"`
+	Only   []string `help:"Compare only models that match one of these patterns, such as gpt-*." placeholder:"PATTERN"`
 	Where  []string `sep:"none" help:"Read only rows of the bill with this value in the column." placeholder:"COLUMN=VALUE"`
 	Entity string   `help:"Compare only what was charged to this entity and its descendants." placeholder:"ID"`
 	From   date     `help:"Only from this day on, in the provider's time zone." placeholder:"DATE"`
 	To     date     `help:"Only before this day." placeholder:"DATE"`
 
-	Tolerance       string `help:"USD by which a day's model may differ." default:"0" placeholder:"USD"`
-	AmountTolerance string `help:"The same for amounts other than cost, in the metric's unit." default:"0" placeholder:"N"`
-	Differences     bool   `help:"Show only what differs by more than that."`
+	Tolerance       string `help:"Allowed difference in cost per model and day, in dollars." default:"0" placeholder:"USD"`
+	AmountTolerance string `help:"Allowed difference per model and day for other metrics, in the metric's unit." default:"0" placeholder:"N"`
+	Differences     bool   `help:"Show only differences that exceed the tolerance."`
 	Lines           int    `help:"Show up to N ledger lines behind each difference." placeholder:"N"`
 
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
-	Output string   `short:"o" help:"table, json or csv." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
+	Output string   `short:"o" help:"Output format: table, json or csv." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
 	TokenFlags
 }
 
 // Help is shown below the flags' summary.
 func (*reconcileCmd) Help() string {
-	return "The exit code is 1 if a day's model differs by more than the tolerance, 2 if the bill cannot be read."
+	return "The exit code is 1 if any model differs by more than the tolerance on any day, and 2 if the bill cannot be read."
 }
 
 // date is a day without a time zone.

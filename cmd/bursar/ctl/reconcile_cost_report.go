@@ -20,13 +20,13 @@ type costReportCmd struct {
 	Set     costReportSetCmd     `cmd:"" help:"Reconcile the ledger daily with OpenAI's or Anthropic's cost report."`
 	List    costReportListCmd    `cmd:"" help:"List cost reports and their status."`
 	Run     costReportRunCmd     `cmd:"" help:"Reconcile now and show the result. Exits with 1 if a day differs or the run fails."`
-	Show    costReportShowCmd    `cmd:"" help:"Show a run by day and model."`
+	Show    costReportShowCmd    `cmd:"" help:"Show a reconciliation run by day and model."`
 	History costReportHistoryCmd `cmd:"" help:"List the last 30 runs."`
 	Delete  costReportDeleteCmd  `cmd:"" help:"Delete a cost report with its admin key and runs."`
 
-	Import billImportCmd `cmd:"" help:"Book a vendor's bill by person and team: ChatGPT's, Claude's, Cursor's, Copilot's or any other."`
-	Booked billListCmd   `cmd:"" help:"List the booked bills, and the day up to which each is known."`
-	Clear  billClearCmd  `cmd:"" help:"Take back what was booked of a vendor's bill for some days."`
+	Import billImportCmd `cmd:"" help:"Import a vendor's bill into the ledger, by person and team: ChatGPT, Claude, Cursor, Copilot or any other."`
+	Booked billListCmd   `cmd:"" help:"List imported bills, and the last day that each covers."`
+	Clear  billClearCmd  `cmd:"" help:"Reverse the imported costs of a vendor's bill for a range of days."`
 }
 
 var costReportColumns = []column[client.CostReport]{
@@ -50,7 +50,7 @@ type costReportSetCmd struct {
 	Kind         string         `needed:"" enum:",openai,anthropic" default:"" help:"Provider of the report: openai or anthropic." placeholder:"KIND"`
 	AdminKeyFile string         `names:"admin_key" help:"File with the organization's admin key; - reads standard input. Omit it to keep the stored one." placeholder:"FILE"`
 	BaseURL      string         `name:"base-url" help:"Base URL: with /v1 for OpenAI, without for Anthropic. Default: the provider's public API." placeholder:"URL"`
-	Providers    []string       `help:"Providers whose requests the report covers. Default without --models: the one with the report's id." placeholder:"ID"`
+	Providers    []string       `help:"Providers whose requests the report covers. Default, unless --models is given: the provider with the same ID as the report." placeholder:"ID"`
 	Models       []string       `help:"Also cover events of these models that did not go through a gateway, such as gpt-*." placeholder:"PATTERN"`
 	Tolerance    string         `help:"Allowed difference between a day's totals. Default: 1.00." placeholder:"USD"`
 	AdminFlags

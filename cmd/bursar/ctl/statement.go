@@ -29,8 +29,8 @@ type statementCmd struct {
 	Show     statementShowCmd     `cmd:"" help:"Show a finalized statement, or write it as PDF, HTML, CSV or JSON."`
 	Preview  statementPreviewCmd  `cmd:"" help:"Preview a statement without finalizing it."`
 	Finalize statementFinalizeCmd `cmd:"" help:"Finalize a month. It never changes again; later events go into the next statement."`
-	Settings statementSettingsCmd `cmd:"" help:"Show or set an account's invoice settings: parties, numbers, currency and exchange rate, markups, tax, close lag, layout."`
-	Buyer    statementBuyerCmd    `cmd:"" help:"Show or set whom an org's part of each statement is addressed to."`
+	Settings statementSettingsCmd `cmd:"" help:"Show or set an account's invoice settings: seller and buyer, numbering, currency and exchange rate, markups, tax, delay before a month closes, and layout."`
+	Buyer    statementBuyerCmd    `cmd:"" help:"Show or set the billing name and address for an org's part of each statement."`
 }
 
 var statementColumns = []column[client.StatementHead]{
@@ -54,7 +54,7 @@ func (c *statementListCmd) Run(ctx context.Context, k *kong.Context) error {
 
 // documentFlags choose the format of a statement and where to write it.
 type documentFlags struct {
-	Format string   `help:"table, json, csv, html, pdf or focus." enum:"table,json,csv,html,pdf,focus" default:"table"`
+	Format string   `help:"Output format: table, json, csv, html, pdf or focus." enum:"table,json,csv,html,pdf,focus" default:"table"`
 	Out    string   `short:"o" help:"File to write; standard output if omitted." placeholder:"FILE"`
 	Force  bool     `env:"-" help:"Overwrite the file if it exists."`
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
@@ -239,7 +239,7 @@ func (c *statementShowCmd) Run(ctx context.Context, k *kong.Context) error {
 type layoutFlags struct {
 	EntityType  string  `help:"Group rows by entities of this type." xor:"rows" placeholder:"TYPE"`
 	Depth       *int    `help:"Group rows by entities at this depth below the account's root; 0: the whole account." xor:"rows" placeholder:"N"`
-	MergeModels *bool   `negatable:"" help:"One row for all models."`
+	MergeModels *bool   `negatable:"" help:"Combine all models into one row."`
 	GroupBy     *string `help:"Group the rows by cost center (metadata:KEY) or by a tag (subject:NAME); '' for neither." placeholder:"GROUP"`
 }
 
@@ -274,9 +274,9 @@ func (s *Conn) savedLayout(ctx context.Context, account string, part client.Stat
 
 type statementPreviewCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	Month   string `arg:"" optional:"" help:"The month, such as 2026-10; the next if omitted."`
-	From    moment `help:"Instead of a month: from this time on." placeholder:"TIME"`
-	To      moment `help:"Before this time." placeholder:"TIME"`
+	Month   string `arg:"" optional:"" help:"The month, such as 2026-10. Default: the next month to be finalized."`
+	From    moment `help:"Preview from this time on, instead of a month." placeholder:"TIME"`
+	To      moment `help:"With --from: preview up to this time, exclusive." placeholder:"TIME"`
 	Entity  string `help:"Only what is charged to this entity: an organization's or a project's part." placeholder:"ENTITY"`
 	layoutFlags
 	documentFlags
@@ -305,8 +305,8 @@ func (s *Conn) warnOfInvoiceSettings(ctx context.Context, account string) {
 
 type statementFinalizeCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	Month   string `arg:"" optional:"" help:"The month, such as 2026-10; the next if omitted."`
-	Number  string `help:"Invoice number; the next of the account's sequence if omitted." placeholder:"NUMBER"`
+	Month   string `arg:"" optional:"" help:"The month, such as 2026-10. Default: the next month to be finalized."`
+	Number  string `help:"Invoice number. Default: the account's next number." placeholder:"NUMBER"`
 
 	OpeningBalance bool `help:"Let the first statement skip earlier months with usage, such as a trial. They are never invoiced." env:"-"`
 
@@ -342,7 +342,7 @@ func (c *statementFinalizeCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type statementSettingsCmd struct {
 	Account string   `arg:"" help:"ID of the account."`
-	File    string   `arg:"" optional:"" help:"YAML or JSON with the settings to change, as the command shows them; - reads standard input. If omitted: they are shown." placeholder:"FILE"`
+	File    string   `arg:"" optional:"" help:"YAML or JSON file with the settings to change, in the format that this command prints; - reads standard input. If omitted, the settings are shown." placeholder:"FILE"`
 	Admin   []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
 	TokenFlags
 	changeFlags[client.InvoiceSettings]

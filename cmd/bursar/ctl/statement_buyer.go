@@ -16,7 +16,7 @@ type statementBuyerCmd struct {
 	Address []string `list:"whole" help:"A line of the address; repeatable." sep:"none" placeholder:"LINE" env:"-" xor:"address"`
 	TaxID   string   `help:"Tax number." placeholder:"ID" env:"-" xor:"tax"`
 	Contact string   `help:"An email address, a telephone number or a department." env:"-" xor:"contact"`
-	Clear   bool     `names:"name address tax_id contact" help:"Address it to the account's buyer again." env:"-" xor:"name,address,tax,contact"`
+	Clear   bool     `names:"name address tax_id contact" help:"Remove these details, so that the account's buyer is used again." env:"-" xor:"name,address,tax,contact"`
 	AdminFlags
 	changeFlags[client.Party]
 }

@@ -86,7 +86,7 @@ func (p *planner) budgets(r *row) (all []Budget) {
 		if at < 0 {
 			at, all = len(all), append(all, b)
 		} else {
-			p.note(Changed, r.where, "%s has the period of another of its budgets; the lower limit counts", field)
+			p.note(Changed, r.where, "%s has the same period as another of its budgets; the lower limit applies", field)
 			all[at].Limit, all[at].Enforcement = new(min(*all[at].Limit, *b.Limit)), ""
 		}
 		return &all[at]

@@ -80,7 +80,7 @@ func (p *planner) parseConfigs() {
 		top := &setting{where: c.name}
 		replaced, err := input.YAMLLastWins(c.text, top)
 		if err != nil {
-			p.problem(c.name, "is no LiteLLM config.yaml: the name of a setting is not text")
+			p.problem(c.name, "is not a LiteLLM config.yaml: the name of a setting is not text")
 			continue
 		}
 		for _, line := range replaced {
@@ -150,7 +150,7 @@ func (p *planner) mergeConfig() {
 		}
 	}
 	if i := slices.IndexFunc(c.files, func(f *configFile) bool { return !merged[f] }); i >= 0 {
-		p.problem(c.files[i].name, "is in a circle of includes; take the main file out of every include")
+		p.problem(c.files[i].name, "is part of an include cycle; remove the main file from every include list")
 	}
 }
 
@@ -235,9 +235,9 @@ func (p *planner) readUserHeaders() {
 		switch err := input.CheckUserHeader(name); {
 		case name == "" || strings.EqualFold(name, p.EndUserHeader):
 		case err != nil:
-			p.note(Unlimited, p.config.file, "the header %.60q names no end user: %v", name, err)
+			p.note(Unlimited, p.config.file, "the header %.60q cannot be used to identify end users: %v", name, err)
 		case p.EndUserHeader != "":
-			p.note(Unlimited, p.config.file, "the header %.60q names no end user: an account has one such header, which is %s", name, p.EndUserHeader)
+			p.note(Unlimited, p.config.file, "the header %.60q cannot be used to identify end users: an account can have only one such header, and it is %s", name, p.EndUserHeader)
 		default:
 			p.EndUserHeader = name
 		}

@@ -175,7 +175,7 @@ func (p *planner) checkService(where string, faults *fsm.Faults, headers map[str
 // guardrailMode sets what a guardrail scans from LiteLLM's mode: a hook, a list of hooks, or hooks by tags.
 func (p *planner) guardrailMode(where string, mode *setting, g *client.Guardrail) {
 	if mode == nil || mode.is(yaml.MappingNode) {
-		p.note(Changed, where, "no counterpart for a mode by tags, or for none: it scans the requests and responses of all calls")
+		p.note(Changed, where, "no counterpart for a tag-based or missing mode, so it scans the requests and responses of all calls")
 		dismiss(mode)
 		g.Scan = "both"
 		return
@@ -204,7 +204,7 @@ func (p *planner) guardrailMode(where string, mode *setting, g *client.Guardrail
 		g.Scan = "responses"
 	}
 	if logs && g.Scan != "both" {
-		p.note(Changed, where, "no counterpart for logging_only beside another mode: it only enforces")
+		p.note(Changed, where, "no counterpart for logging_only combined with another mode, so it only enforces")
 	}
 }
 
@@ -245,7 +245,7 @@ func (p *planner) bindGuardrails() {
 				scoped.ID = hashedID(scoped.ID)
 			}
 			p.Guardrails, ofAccount = append(p.Guardrails, scoped), append(ofAccount, scoped.ID)
-			p.note(Unlimited, g.where, "applies to the models, keys and teams that list it, to the models as %s: a request cannot turn a guardrail on", scoped.ID)
+			p.note(Unlimited, g.where, "applies to the models, keys and teams that list it (the models use a copy named %s): a request cannot turn a guardrail on", scoped.ID)
 		default:
 			p.note(Unlimited, g.where, "applies only to the keys and teams that list it: a request cannot turn a guardrail on")
 		}

@@ -65,7 +65,7 @@ func (e *Export) readConfigMap(file string, m *manifest) (found bool) {
 			e.readConfig(name, text)
 			found = true
 		} else {
-			e.note(Ignored, file, "%.60q of the ConfigMap %.60q is not read, because it is no config.yaml; if it is an environment variable, give it to the import", key, m.Metadata.Name)
+			e.note(Ignored, file, "%.60q of the ConfigMap %.60q is not read, because it is not a config.yaml; if it is an environment variable, give it to the import", key, m.Metadata.Name)
 		}
 	}
 	return found

@@ -273,7 +273,7 @@ func (p *planner) toolLists(key *row) *client.ToolLists {
 	access.CheckTools(&faults, access.Lists{Allow: lists.Allow, Block: lists.Block})
 	isTooLong := func(tool string) bool { return len(tool) > access.MaxPatternBytes }
 	if every := slices.Concat(lists.Allow, lists.Block); faults.Err() != nil || len(every) > access.MaxListed || slices.ContainsFunc(every, isTooLong) {
-		p.problem(key.where, "its MCP tools must come to at most %d names of 1 to %d bytes", access.MaxListed, access.MaxPatternBytes)
+		p.problem(key.where, "its MCP tools must expand to at most %d names of 1 to %d bytes", access.MaxListed, access.MaxPatternBytes)
 	}
 	return &lists
 }

@@ -135,7 +135,7 @@ func (p *planner) checkPatterns() {
 		}
 		for _, other := range slices.Sorted(maps.Keys(p.routes)) {
 			if isPattern(other) && (covers(other, prefix) || covers(prefix+"*", other)) {
-				p.problem(d.where, "has a star before its end, which has no counterpart, so its calls would go to %.60q; give it one star, at its end", other)
+				p.problem(d.where, "has a * in the middle of its name, which has no counterpart, so its calls would go to %.60q; use a single * at the end", other)
 				break
 			}
 		}

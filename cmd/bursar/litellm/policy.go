@@ -117,7 +117,7 @@ func (p *planner) lists(r *row) client.ModelLists {
 		p.note(Refused, where, "may not use %.60q, which LiteLLM allows only by the access group of another model_name that matches it; list it in its models", name)
 	}
 	if all := slices.Concat(lists.Allow, lists.Block); len(all) > access.MaxListed || slices.ContainsFunc(all, func(m string) bool { return len(m) > access.MaxPatternBytes }) {
-		p.problem(where, "models must come to at most %d names of up to %d bytes; use patterns or access groups", access.MaxListed, access.MaxPatternBytes)
+		p.problem(where, "models must expand to at most %d names of up to %d bytes; use patterns or access groups", access.MaxListed, access.MaxPatternBytes)
 	}
 	return lists
 }

@@ -132,7 +132,7 @@ func (p *planner) leftOut(d *deployment) string {
 	case d.forTeam:
 		return "it is for one team, and a provider serves the whole account"
 	case strings.Contains(d.name, "*") && !isPattern(d.name) || stars > 1 || stars == 1 && !isPattern(d.name):
-		return "no counterpart for a star other than one at the end of model_name, and one in the model"
+		return "no counterpart for these wildcards; use a single * at the end of model_name, and at most one in the model"
 	case d.model == "":
 		return "it names no model"
 	case d.param("api_base") == nil && d.param("base_url") == nil && p.hasDefaultAddress():
@@ -200,7 +200,7 @@ func (p *planner) server(d *deployment) (x client.Provider, ok bool) {
 func (p *planner) noteDifferences(d *deployment) {
 	for _, s := range d.item.unread() {
 		if strings.Contains(s.name, "cost_per_") || strings.HasSuffix(s.name, "_cost") {
-			p.note(Changed, d.where, "its price %.60s is left out: it is of a pattern of models, or has no counterpart; see `bursar prices set`", s.name)
+			p.note(Changed, d.where, "its price %.60s is left out: it is for a model pattern, or has no counterpart; see `bursar prices set`", s.name)
 			dismiss(s)
 		}
 	}

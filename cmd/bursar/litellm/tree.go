@@ -88,7 +88,7 @@ func (p *planner) noteUnused(r *row) {
 	losesGuardrail := slices.Contains(r.unused, "metadata.guardrails") && !imported
 	if !p.NoProviders && (losesGuardrail || slices.Contains(r.unused, "policies")) {
 		p.problem(r.where, "has a guardrail that is not imported, so its calls would pass unscanned. "+
-			"Give config.yaml a guardrail that can be imported, and name only such guardrails in metadata.guardrails, and no policies")
+			"Define an importable guardrail in config.yaml, list only importable guardrails in metadata.guardrails, and remove any policies")
 	}
 	if unused := slices.DeleteFunc(slices.Clone(r.unused), func(name string) bool { return imported && name == "metadata.guardrails" }); len(unused) > 0 {
 		p.note(consequenceOf(unused...), r.where, "no counterpart for %s", printable(strings.Join(unused, ", ")))
@@ -234,7 +234,7 @@ func (p *planner) key(digest string, r *row) {
 	for _, n := range owners {
 		k.Entity, k.Disabled = owners[0].id, k.Disabled || n.blocked
 		if n.limited && !owners[0].below(n) {
-			p.note(Unlimited, r.where, "goes under %s, so the limits of %s do not apply to it", owners[0].id, n.id)
+			p.note(Unlimited, r.where, "is placed under %s, so the limits of %s do not apply to it", owners[0].id, n.id)
 		}
 	}
 	if k.Disabled {
