@@ -87,7 +87,7 @@ test("a key is at its limit when what is left is less than its calls need", asyn
   const body = { name: "nightly", entity: "search", budgets };
   const key = (await ask(`/v1/accounts/${account}/keys`, "POST", body)) as { id: string; secret: string };
   await ingest({ id: "first", account, entities: [key.id], usage: { usd: dollars(4) } });
-  const row = (await open(`/${account}/keys`)).getByRole("row", { name: /^nightly/ });
+  const row = (await open(`/${account}/keys`)).getByRole("row", { name: /^Select nightly/ });
   await expect(row).toContainText("active80%");
   expect(await check({ key: key.secret, usage: { usd: dollars(4) } })).toMatchObject({ code: "budget_exhausted" });
   await expect(row).toContainText("at its limit80%");

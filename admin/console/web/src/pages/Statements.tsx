@@ -33,6 +33,9 @@ type Statement = Schemas["Statement"];
 
 const noReissue = "Credit notes and reissued invoices belong in your accounting system.";
 
+/** An account's first statement also covers the lines before its month, as its opening balance. */
+const hasEarlierLines = (s: Statement) => s.chained && !s.previous && s.totals.some((t) => Number(t.opening) !== 0);
+
 export function Statements() {
   const { query, set } = useAddress();
   const { id: account, zone } = useAccount();
@@ -181,7 +184,7 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
       {adjustments.pager}
       <WrittenOff ranges={s.written_off} />
       <Text size="xs" c="dimmed" mt="sm">
-        {Number(s.lines.count).toLocaleString("en")} ledger lines, up to line {String(s.lines.last_seq ?? 0)}. Days begin at midnight in {s.timezone}. {s.final ? ` It never changes: late events go into the next statement as adjustments. ${noReissue}` : " It changes with every call until it is finalized."}
+        {Number(s.lines.count).toLocaleString("en")} ledger lines, up to line {String(s.lines.last_seq ?? 0)}{hasEarlierLines(s) && ", with those of earlier months, which it does not bill"}. Days begin at midnight in {s.timezone}. {s.final ? ` It never changes: late events go into the next statement as adjustments. ${noReissue}` : " It changes with every call until it is finalized."}
       </Text>
     </section>
   );
@@ -191,14 +194,14 @@ function Finalize({ of: s, settings, month, close }: { of: Statement; settings?:
   const { id: account } = useAccount();
   const { group_by, entity_type, depth, merge_models } = s.layout;
   const [opensWithBalance, setOpensWithBalance] = useState(false);
-  const skipsUsage = s.chained && !s.previous && s.totals.some((t) => Number(t.opening) !== 0);
+  const skipsUsage = hasEarlierLines(s);
   const body = { month, layout: s.layout, opening_balance: opensWithBalance || undefined };
   const rows = entity_type ? `each ${entity_type}` : depth ? `each part of the account at level ${depth}` : "the account";
   const save = useChange((_: void, a) => post("/v1/accounts/{account}/statements", { account: a }, body), close);
   return (
     <Modal opened onClose={close} title={`Finalize ${monthName(month)}?`}>
       <Stack gap="sm">
-        <Text size="sm">It comes to <b><Billed of={s.invoice} /></b>{s.invoice.exchange_rate && ` at ${exchangeRate(s.invoice)},`} from {Number(s.lines.count).toLocaleString("en")} lines, and never changes again. Calls of {monthName(month)} that arrive later, and corrections, are recorded in the next statement as adjustments.</Text>
+        <Text size="sm">It comes to <b><Billed of={s.invoice} /></b>{s.invoice.exchange_rate && ` at ${exchangeRate(s.invoice)}`}, and never changes again. Calls of {monthName(month)} that arrive later, and corrections, are recorded in the next statement as adjustments.</Text>
         <InvoiceFacts of={s.invoice} settings={settings} />
         <Text size="sm">It keeps the layout on screen: <b>{group_by ? `grouped by ${groupName(group_by)}, ` : ""}rows for {rows}{merge_models ? "" : " and model"}</b>. The buyer, number, note, layout, markups and tax cannot be changed afterwards. {noReissue}</Text>
         {skipsUsage && (
