@@ -141,7 +141,7 @@ test("a company's first month", async ({ page, install, playwright }) => {
     await visit("members?new=import");
     const choose = (text: string) => dialog.locator("input[type=file]").setInputFiles({ name: "staff.csv", mimeType: "text/csv", buffer: Buffer.from(text) });
     await choose("Email;Department\ncy@initech.test;Interns\nfay;Interns");
-    await expect(dialog.getByRole("alert")).toContainText("line 3: fay: is no address");
+    await expect(dialog.getByRole("alert")).toContainText("Row 3 (fay) cannot be imported.");
     await choose("Email;Department\ncy@initech.test;Interns\nfay@initech.test;Interns");
     await expect(dialog.getByRole("tab")).toHaveText(["Invited 1", "Moved 1", "Missing 5"]);
     await expectPlainWords(page);

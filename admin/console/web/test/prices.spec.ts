@@ -38,7 +38,7 @@ test("a broken price file is refused with its line, and a good one is merged", a
   const dialog = page.getByRole("dialog");
   const choose = (price: string) => dialog.locator("input[type=file]").setInputFiles({ name: "prices.json", mimeType: "application/json", buffer: Buffer.from(`{\n"${model}": {\n"input_cost_per_token": ${price}}}`) });
   await choose('"cheap"');
-  await expect(dialog.getByRole("alert")).toContainText(/line 3: .*input_cost_per_token/);
+  await expect(dialog.getByRole("alert")).toContainText('has an error in "input_cost_per_token" on line 3.');
   await choose("1e-7");
   await expect(dialog.getByRole("status")).toContainText("prices.json was imported");
   expect(await ask("/v1/prices")).toMatchObject({ prices: { [model]: { input_cost_per_token: 1e-7 }, demo: {} } });

@@ -28,8 +28,7 @@ export function Failure({ error, retry }: { error: TakenProblem | null | undefin
 
 /** What the response to a write has warned of. */
 export function Warnings({ of: warnings }: { of?: string[] | null }) {
-  const sentence = (w: string) => w.replace(/^./, (first) => first.toUpperCase()).replaceAll("`", "");
-  return !!warnings?.length && <Warning>{warnings.map((w) => <p key={w}>{sentence(w)}</p>)}</Warning>;
+  return !!warnings?.length && <Warning>{warnings.map((w) => <p key={w}>{w}</p>)}</Warning>;
 }
 
 /** Stands in for a form whose write has succeeded with warnings. */

@@ -60,7 +60,7 @@ function Form({ done, close }: { done: (result: Result) => void; close: () => vo
   return (
     <Stack gap="sm">
       <Note>
-        A CSV file or an Excel workbook with the columns email, name, team and role, or your directory’s export. Only
+        Choose a CSV or Excel file with the columns email, name, team and role, or an export from your directory. Only
         the email is required, and an empty cell changes nothing. You see the changes before they are made.
       </Note>
       {field}
@@ -69,7 +69,7 @@ function Form({ done, close }: { done: (result: Result) => void; close: () => vo
       {preview.data && <Changes of={preview.data} />}
       <Check
         label="Remove those who are missing"
-        description="Only plain members whom SCIM does not manage. Their personal keys stop permanently."
+        description="Removes members who are not in the file, unless they have another role or SCIM manages them. Their personal keys stop permanently."
         checked={removes}
         onChange={setRemoves}
       />
@@ -101,9 +101,7 @@ function WrongRows({ error }: { error: Problem | null }) {
     <Alert role="alert" color="red" variant="light" p="sm" className="objection">
       <b>Nothing was imported. Fix this, and choose the file again:</b>
       {error.errors.map((e) => (
-        <div key={e.field}>
-          {e.field}: {e.message}
-        </div>
+        <div key={e.field}>{e.message}</div>
       ))}
     </Alert>
   );
@@ -193,7 +191,7 @@ function Imported({ result, close }: { result: Result; close: () => void }) {
   return (
     <Stack gap="sm">
       <Alert role="status" color={hasFailed ? "orange" : "teal"} variant="light" p="sm">
-        {hasFailed ? "Some rows were not written. Import the file again." : "The file is imported."}
+        {hasFailed ? "Some rows were not saved. Import the file again." : "The file is imported."}
         {mailed > 0 && ` ${count(mailed, "invitation is", "invitations are")} on the way by email.`}
         {links.length > 0 &&
           ` No mail was sent to ${count(links.length, "person", "people")}, so pass on their links. You can download them only now.`}

@@ -2,6 +2,7 @@
 import { Alert, Button, Code, FileButton, Group, Modal, Stack, Text } from "@mantine/core";
 import { useRef } from "react";
 import { sendText, type Schemas } from "../../api/client";
+import { explain } from "../../api/problems";
 import { useChange } from "../../api/queries";
 import { count } from "../../api/words";
 import { quote, Same } from "../../parts/Same";
@@ -22,11 +23,11 @@ export function Import({ close }: { close: () => void }) {
     if (chosen) mutate(chosen);
     reset.current?.(); // the same file can be chosen again once it is fixed
   };
-  const faults = error && (error instanceof Error ? [error.message] : (error.detail || error.title).split(/; (?=line \d)/));
+  const faults = error && (error instanceof Error ? [error.message] : explain(error).lines);
   return (
     <Modal opened onClose={close} title="Import prices" size="lg">
       <Stack gap="sm">
-        <Text size="sm">Choose a JSON file in the format of LiteLLM’s <Code>model_prices_and_context_window.json</Code>, at most 32 MiB. Its models are added or updated for all accounts. Other models keep their prices, and overrides still win.</Text>
+        <Text size="sm">Choose a JSON file in the format of LiteLLM’s <Code>model_prices_and_context_window.json</Code>, at most 32 MiB. Its models are added or updated for all accounts. Other models keep their prices, and overrides still take precedence.</Text>
         {faults && (
           <Alert role="alert" color="red" variant="light" p="sm" title={`${file?.name} was not imported`}>
             <ul className="says">{faults.map((fault) => <li key={fault}>{fault}</li>)}</ul>
@@ -35,13 +36,14 @@ export function Import({ close }: { close: () => void }) {
         {data && (
           <Alert role="status" color="teal" variant="light" p="sm" title={`${file.name} was imported`}>
             The imported prices now cover {count(data.models, "model")}.
-            {data.ignored.length > 0 && ` Bursar does not charge ${count(data.ignored.length, "key")} of the file: ${data.ignored.slice(0, maxIgnoredShown).map((i) => i.field).join(", ")}${data.ignored.length > maxIgnoredShown ? ", …" : "."}`}
+            {data.ignored.length > 0 && ` Bursar ignores ${count(data.ignored.length, "price field")} in the file: ${data.ignored.slice(0, maxIgnoredShown).map((i) => i.field).join(", ")}${data.ignored.length > maxIgnoredShown ? ", …" : "."}`}
           </Alert>
         )}
         {data?.without_price && (
-          <Alert color="yellow" variant="light" p="sm" title="Some models of the file have no price">
-            {data.without_price.slice(0, maxIgnoredShown).join(", ")}{data.without_price.length > maxIgnoredShown && ", …"}: such a line hides the built-in price, and
-            gateways refuse the model where a dollar budget can refuse calls.
+          <Alert color="yellow" variant="light" p="sm" title="Some models in the file have no price">
+            {data.without_price.slice(0, maxIgnoredShown).join(", ")}{data.without_price.length > maxIgnoredShown && ", …"}:
+            these entries replace any built-in price, so calls to these models are refused under a dollar budget that
+            refuses calls.
           </Alert>
         )}
         <Group justify="end">
