@@ -61,7 +61,7 @@ test("keys of one name are told apart, and several are bound to a policy at once
   await dialog.getByRole("combobox", { name: "Blocked models" }).fill("gpt-4o");
   await page.keyboard.press("Enter");
   const picker = dialog.getByRole("combobox", { name: "Teams or keys" });
-  for (const [text, problem] of [["prdo", "Nothing is called “prdo”"], ["prod", "Several are called “prod”"]] as const) {
+  for (const [text, problem] of [["prdo", "Nothing is called “prdo”"], ["prod", "“prod” has several matches"]] as const) {
     await picker.fill(text);
     await picker.press("Enter");
     await expect(dialog).toContainText(problem);

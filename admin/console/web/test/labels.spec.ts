@@ -20,7 +20,7 @@ test("an earlier query's figures are dimmed, and a failed refresh says so", asyn
   await page.route("**/usage/top?*", (route) => held.then(() => route.fallback()));
   await page.getByRole("button", { name: /^Time:/ }).click();
   await page.getByRole("menuitem", { name: "Last 90 days" }).click();
-  await expect(page.getByRole("status", { name: "Loading" })).toContainText("from before");
+  await expect(page.getByRole("status", { name: "Loading" })).toContainText("out of date");
   await expect(total).toHaveCSS("opacity", "0.3");
   release();
   await expect(total).toContainText("$43.00");

@@ -37,7 +37,7 @@ test("a team's limit only warns, refuses again, and gets another period", async 
   const { account, path, key } = await withTeam();
   await ingest({ id: "call", key: key.secret, usage: { usd: dollars(40) } });
   const page = await open(`/${account}/teams?team=web`);
-  await changeLimit(page, { choice: "Only warn" }, "Calls go on beyond it");
+  await changeLimit(page, { choice: "Only warn" }, "Calls over the limit are allowed");
   expect(await allows(key, 600)).toBe(true);
   await changeLimit(page, { choice: "Refuse calls" }, "$460.00 can still be spent");
   expect(await allows(key, 600)).toBe(false);

@@ -35,7 +35,7 @@ test("a login waits for a click, and its person ends it", async ({ page }) => {
 
 test("the page of a login offers no sign-in that cannot approve it", async ({ page }) => {
   await page.goto(`${url}/console/#/login?code=BCDF-GHJK&account=acme`);
-  await expect(page.getByRole("main")).toContainText("approve the login");
+  await expect(page.getByRole("main")).toContainText("approve your terminal’s login");
   await expect(page.getByLabel("Token")).toBeHidden();
   await page.getByRole("button", { name: "Use SSO" }).click();
   await expect(page.getByLabel("Account ID")).toHaveValue("acme");
@@ -52,7 +52,7 @@ test("an owner trusts an issuer, and finds why its token was refused", async ({ 
   await dialog.getByLabel("Audience").fill(account);
   await dialog.getByLabel("Issuer").fill(issuer);
   await dialog.getByLabel("Namespace").fill("search*");
-  await expect(dialog.getByText("Give one whole namespace")).toBeVisible();
+  await expect(dialog.getByText("Enter one full namespace")).toBeVisible();
   await dialog.getByLabel("Namespace").fill("search");
   await dialog.getByRole("combobox", { name: "Key", exact: true }).click();
   await page.getByRole("option", { name: "pods (search)" }).click();

@@ -27,11 +27,11 @@ export const events: Record<string, string> = {
 
 const others: Record<string, string> = {
   "request.created": "has a request for more", "request.approved": "had a request approved", "request.denied": "had a request denied", "key.created": "has a new key", "key.revoked": "had a key revoked", "key.exposed": "had a key exposed in a request to a model: rotate it", "member.invited": "has a new member",
-  "key.owner_left": "has keys that stopped at an upgrade, because their owners have left or have no role there",
+  "key.owner_left": "has keys that an upgrade stopped, because their owners have left or no longer have a role there",
   "key.expiring": "has a key that expires soon",
-  "trust.unsafe": "has a trust that stopped at an upgrade, because strangers could spend: give it a claim that names your company",
-  "price.missing": "has calls that are refused for lack of a price: set one on the Prices page", "price.changed": "has prices that the daily refresh changed greatly: see the audit log",
-  "member.locked": "has a member who is locked out", "statement.finalized": "has a final statement", "provider.failing": "has a provider that fails", "backup.failed": "could not back up the cluster",
+  "trust.unsafe": "has a trust that an upgrade stopped, because it accepted tokens from outside your company: give it a claim that names your company",
+  "price.missing": "has calls that are refused for lack of a price: set one on the Prices page", "price.changed": "had large price changes in the daily refresh: see the audit log",
+  "member.locked": "has a member who is locked out", "statement.finalized": "has a final statement", "provider.failing": "has a failing provider", "backup.failed": "could not back up the cluster",
   "reconciliation.differs": "has a provider’s bill that differs from the ledger", "reconciliation.failed": "cannot read a provider’s cost report",
 };
 

@@ -42,7 +42,7 @@ export async function stoppedByDefault(account: string, was: Schemas["Default"],
   if (!stopped.length) return undefined;
   const who = (to.subject || to.type || "").replaceAll("_", " ");
   const n = new Set(stopped.map((row) => row.subject ?? row.entity)).size;
-  return { title: `This stops ${next ? "at least " : ""}${count(n, who)} at once`, says: `They have already used the new limit, so their calls are refused ${untilReset(stopped[0]!)}.` };
+  return { title: `This stops ${next ? "at least " : ""}${count(n, who)} at once`, says: `Their usage has already reached the new limit, so their calls are refused ${untilReset(stopped[0]!)}.` };
 }
 
 /** A move puts an entity under other budgets, of which one may be used up. */
@@ -50,7 +50,7 @@ export async function stoppedByMove(account: string, id: string, parent: string)
   const [now, then] = await Promise.all([chainOf(account, id), chainOf(account, parent).catch(() => [])]); // the move says what is wrong with the parent
   for (const above of then.filter((k) => !now.some((was) => was.id === k.id))) {
     const full = above.budgets.find((b) => limitsAll(b) && b.available === 0);
-    if (full) return { title: "This stops its calls", says: `“${budgetName(full)}” of ${above.name || above.id} is used up, so they are refused ${untilReset(full)}.` };
+    if (full) return { title: "This stops its calls", says: `“${budgetName(full)}” of ${above.name || above.id} is used up, so the calls would be refused ${untilReset(full)}.` };
   }
 }
 
@@ -73,7 +73,7 @@ export async function stoppedByPolicy(account: string, id: string, to: Proposal,
   const names = await post("/v1/accounts/{account}/names", { account }, { ids: ids.slice(0, named + 1) });
   return {
     title: `This stops calls of ${someOf(ids.map((entity) => ownedName(names.items.find((n) => n.id === entity) ?? { name: entity })))}`,
-    says: `It would have refused ${after.refused.toLocaleString("en")} of the last 30 days’ ${count(after.calls, "call")}. To see them first without refusing any, set the policy’s mode to “Only record”.`,
+    says: `It would have refused ${after.refused.toLocaleString("en")} of the last 30 days’ ${count(after.calls, "call")}. To try the policy without refusing calls, set the policy’s mode to “Only record”.`,
   };
 }
 
@@ -104,7 +104,7 @@ export async function stoppedByGuarantee(account: string, pool: Balance): Promis
   if (!allocations) {
     return {
       title: "This may stop calls without an allocation",
-      says: "The account has too many budgets to check here. Those calls are refused once they have used the unallocated amount.",
+      says: "The account has too many budgets to check here. Calls without an allocation are refused once the unallocated amount is used up.",
     };
   }
   const [left, promised] = [BigInt(pool.available ?? 0), allocations.reduce((sum, a) => sum + BigInt(a.available ?? 0), 0n)];

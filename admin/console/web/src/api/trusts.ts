@@ -12,13 +12,13 @@ export interface TrustPreset {
   subject: string;
 }
 
-const number = { example: "123456", form: /^\d+$/, fix: "Give the number, not the name" };
+const number = { example: "123456", form: /^\d+$/, fix: "Enter the numeric ID, not the name" };
 
 export const trustPresets: Record<string, TrustPreset> = {
   github: {
     label: "GitHub Actions",
     issuer: "https://token.actions.githubusercontent.com",
-    owner: { ...number, label: "Organization ID", help: "Only its workflows pass. To find it, run: gh api orgs/YOUR_ORG --jq .id" },
+    owner: { ...number, label: "Organization ID", help: "Only this organization’s workflows are allowed. To find it, run: gh api orgs/YOUR_ORG --jq .id" },
     claim: (id) => `repository_owner_id=${id}`,
     further: "ref=refs/heads/main",
     subject: "job=run_id",
@@ -27,7 +27,7 @@ export const trustPresets: Record<string, TrustPreset> = {
     label: "GitLab CI",
     issuer: "https://gitlab.com",
     issuerHelp: "For a self-managed GitLab, its URL.",
-    owner: { ...number, label: "Group ID", help: "Only the projects directly in this group pass. A job has it in CI_PROJECT_NAMESPACE_ID." },
+    owner: { ...number, label: "Group ID", help: "Only projects directly in this group are allowed. Jobs have the ID in CI_PROJECT_NAMESPACE_ID." },
     claim: (id) => `namespace_id=${id}`,
     further: "ref_protected=true",
     subject: "job=pipeline_id",
@@ -36,7 +36,7 @@ export const trustPresets: Record<string, TrustPreset> = {
     label: "Kubernetes",
     issuer: "https://kubernetes.default.svc.cluster.local",
     issuerHelp: "To find yours, run: kubectl get --raw /.well-known/openid-configuration",
-    owner: { label: "Namespace", help: "Only its service accounts pass.", example: "search", form: /^[a-z0-9-]+$/, fix: "Give one whole namespace, without *" },
+    owner: { label: "Namespace", help: "Only service accounts in this namespace are allowed.", example: "search", form: /^[a-z0-9-]+$/, fix: "Enter one full namespace, without *" },
     claim: (namespace) => `sub=system:serviceaccount:${namespace}:*`,
     further: "kubernetes.io.serviceaccount.name=agent",
     subject: "service=kubernetes.io.serviceaccount.name",

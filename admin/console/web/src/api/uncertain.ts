@@ -6,10 +6,10 @@ import { useAsk } from "./queries";
 /** The reasons of an uncertain line in plain words. The first pattern that matches counts. */
 const reasons: [RegExp, string][] = [
   [/^price\.model$/, "The model has no price"],
-  [/^price\.stand_in$/, "The model had no price, so a relative’s was charged. That is corrected when its own arrives"],
-  [/^price\.approximate$/, "Only a less exact name of the model has a price, such as another region’s"],
+  [/^price\.stand_in$/, "The model had no price, so a similar model’s price was charged. The cost is corrected once the model has a price"],
+  [/^price\.approximate$/, "This exact model name has no price, so a close match was used, such as another region’s"],
   [/^price\.tool$/, "The MCP tool has no price, so nothing was charged"],
-  [/^mcp\.no_result$/, "The gateway saw no result of the MCP tool, which may have run, so its price was charged"],
+  [/^mcp\.no_result$/, "The gateway got no result from the MCP tool. The tool may have run, so the call was charged"],
   [/^price\.service_tier\.(.+)/, "The service tier “$1” has no price, so the standard price was charged"],
   [/^price\.speed\.(.+)/, "The speed “$1” has no price, so the standard price was charged"],
   [/^price\.region\.(.+)/, "The region “$1” has no price, so the standard price was charged"],
@@ -18,7 +18,7 @@ const reasons: [RegExp, string][] = [
   [/^price\.(.+)/, "There is no price for “$1”"],
   [/^usage\.(?:missing|estimated)$/, "The provider reported no usage, so the cost is an estimate"],
   [/^usage\.total_tokens$/, "The provider’s token counts do not add up to its total"],
-  [/^usage\.cached_tokens$/, "The provider’s count of cached tokens does not fit its input tokens"],
+  [/^usage\.cached_tokens$/, "The provider’s count of cached tokens is inconsistent with its count of input tokens"],
   [/^usage\.cost$/, "The provider stated a cost that could not be read as dollars"],
   [/^usage\.(.+)/, "The provider reported usage that Bursar cannot price: “$1”"],
   [/^service_tier\.(.+)/, "The provider used an unknown service tier, “$1”"],

@@ -106,7 +106,7 @@ function AlertPanel({ of: a, close }: { of: Alert; close: () => void }) {
       {a.event === "cache.failing" && <To size="sm" page="explore" q={{ view: "cache", range: "week" }}>View the cache misses</To>}
       {a.event === "price.missing" && <RefreshPrices />}
       <Text size="sm">{a.event.startsWith("price.") ? <To page="prices">View the prices</To> : a.event === "key.owner_left" ? <To page="keys" q={{ owner: "left" }}>View the keys</To> : a.event === "trust.unsafe" ? <To page="settings" q={{ show: "trusts" }}>View the trusts</To> : a.event === "summary.weekly" ? <To page="teams">View the teams</To> : spikeOf(a) ? <To {...placeOfSpike(a)}>View the spend</To> : <To page="budgets" q={placeOf(a)}>View budgets</To>}{a.event.startsWith("request.") && <> · <To page="requests" q={{ request: a.target }}>View request</To></>}</Text>
-      {!!a.also?.length && <Note>It also passed {a.also.join("%, ")}% at that moment. One alert covers them all.</Note>}
+      {!!a.also?.length && <Note>Usage also crossed {a.also.join("%, ")}% at the same time. This alert covers those thresholds too.</Note>}
     </Beside>
   );
 }

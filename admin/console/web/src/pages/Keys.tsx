@@ -52,7 +52,7 @@ export function Keys() {
   }
   return (
     <div className="page fill">
-      <Head title="Keys" note={keys.data?.next && `The first ${mostRead.toLocaleString("en")}. Choose a team to see others.`}>
+      <Head title="Keys" note={keys.data?.next && `Only the first ${mostRead.toLocaleString("en")} keys are shown. Choose a team to see others.`}>
         <EntityFilter />
         {makes && <Button variant={open ? "default" : undefined} leftSection={<IconPlus size={15} />} onClick={() => set({ new: "key" })}>New key</Button>}
       </Head>

@@ -64,7 +64,7 @@ function List() {
             empty={(
               <div className="empty">
                 <b>No members yet</b>
-                <span>Members sign in with their email. Roles decide what they see: admins their part of the account, members their own budgets and keys.</span>
+                <span>Members sign in with their email. Admins see the part of the account that they manage. Other members see their own budgets and keys.</span>
                 {invite}
                 {me.holds("member:write") && <FirstStep to="member" />}
               </div>

@@ -72,7 +72,7 @@ export function Policies() {
   );
 }
 
-const Mode = ({ of: p }: { of: Policy }) => <>{p.mode === "observe" && <Badge size="xs" variant="light" color="gray" ml={6}>only records</Badge>}{p.default && <Badge size="xs" variant="light" ml={6}>default</Badge>}{p.unbound && !p.allowance && <Badge size="xs" variant="light" color="orange" ml={6} title="It applies to no call">not bound</Badge>}</>;
+const Mode = ({ of: p }: { of: Policy }) => <>{p.mode === "observe" && <Badge size="xs" variant="light" color="gray" ml={6}>only records</Badge>}{p.default && <Badge size="xs" variant="light" ml={6}>default</Badge>}{p.unbound && !p.allowance && <Badge size="xs" variant="light" color="orange" ml={6} title="This policy does not apply to any calls yet">not bound</Badge>}</>;
 
 const columns: Column<Policy>[] = [
   { name: "Name", width: "minmax(9rem, 1fr)", cell: (p) => <><b className="who">{p.name || p.id}</b><Mode of={p} /></> },
@@ -114,7 +114,7 @@ export function PolicyPanel({ of: p, close }: { of: Policy; close: () => void })
           />
         ))}
       </dl>
-      {bound.data && !all.length && !p.default && <Note>{me.holds("policy:read") ? `Nothing. It has no effect until ${p.allowance ? "you set it as a customer’s plan" : "it is bound"}.` : "Nothing that you can see."}</Note>}
+      {bound.data && !all.length && !p.default && <Note>{me.holds("policy:read") ? `Nothing. It has no effect until ${p.allowance ? "you set it as a customer’s plan" : "you apply it to a team or a key"}.` : "Nothing that you can see."}</Note>}
       {binds && !p.allowance && <BindTo policy={p} />}
       {bound.data && <Replay id={p.id!} policy={p} bindings={bound.data} />}
       {edits && (
@@ -137,7 +137,7 @@ export function PolicyPanel({ of: p, close }: { of: Policy; close: () => void })
                   <b>{count(entities.length, "place")}</b>, with everything below them.
                 </>
               ) : (
-                "It is not bound to anything."
+                "It does not apply to any team or key."
               )}
             </li>
             {!!p.budgets?.length && <li>The budgets that it created are deleted too.</li>}
@@ -189,7 +189,7 @@ function EffectiveFor({ id }: { id: string }) {
           <thead><tr><th scope="col">Rule</th><th scope="col" className="text">Policy</th><th scope="col" className="text">Bound to</th></tr></thead>
           <tbody>{rows.map((c, i) => (
             <tr key={i} className={c.decides ? "" : "dim"}>
-              <th scope="row">{c.text}{!c.decides && <small> another is stricter, or it only records</small>}</th>
+              <th scope="row">{c.text}{!c.decides && <small> not in effect: another rule is stricter, or this one only records</small>}</th>
               <td className="text">{isKeyRules(c.policy) ? "The key’s own rules" : <To page="policies" q={{ policy: c.policy, entity: id }}>{nameOfPolicy(c.policy)}</To>}</td><td className="text"><Name id={c.bound_to} /></td>
             </tr>
           ))}</tbody>

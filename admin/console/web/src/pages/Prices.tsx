@@ -96,7 +96,7 @@ function Layers() {
   const { data, error } = useAsk(["prices", "layers"], () => get("/v1/prices/layers"), { refetchInterval: 30_000 });
   const { imported, builtin } = data ?? {};
   const layers: [Source, string, number | undefined, string][] = [
-    ["override", "Overrides", data?.overrides, "win over all other prices"],
+    ["override", "Overrides", data?.overrides, "take precedence over all other prices"],
     ["imported", "Imported", imported?.models, imported ? `replace built-in prices of the same name · ${date(imported.created_at, zone)}${data?.refresh_url ? " · refreshed daily" : ""}` : "no price file has been imported"],
     ["builtin", "Built in", builtin?.models, builtin ? `from ${builtin.source}` : "not in use on this cluster"],
   ];
@@ -114,7 +114,7 @@ function Layers() {
         <section className="tile" aria-label="Discounts">
           <h2>Discounts</h2>
           <strong>{data.discounts.map((d) => `${d.name} ${d.percent}%`).join(", ")}</strong>
-          <span className="note">come off the imported and built-in prices below</span>
+          <span className="note">are deducted from the imported and built-in prices below</span>
         </section>
       )}
     </div>

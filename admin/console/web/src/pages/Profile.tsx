@@ -49,7 +49,7 @@ function Password() {
           <PasswordInput label="Current password" autoComplete="current-password" value={old} onChange={(e) => setOld(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show current" }} />
           <PasswordInput label="New password" autoComplete="new-password" value={next} onChange={(e) => setNext(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show new" }} />
         </Group>
-        <Text size="xs" c="dimmed">At least 15 characters, or 8 with 2FA. All other sessions, all logins and all personal tokens end.{me.factors.includes("passkey") && " If you have signed in with a passkey, the current password is not needed."}</Text>
+        <Text size="xs" c="dimmed">At least 15 characters, or 8 with 2FA. Changing it signs out your other browsers and all terminals, and revokes your personal tokens.{me.factors.includes("passkey") && " If you have signed in with a passkey, the current password is not needed."}</Text>
         <Failure error={save.error} />
         {save.isSuccess && <Text size="sm" role="status">Password changed.</Text>}
         <Group><Button type="submit" loading={save.isPending} disabled={!next}>Save</Button></Group>
@@ -83,7 +83,7 @@ function SecondFactor() {
       <EnableApp offer={offer} />
       {has && (
         <Form submit={() => end.mutate()}>
-          {mustReplace && <Note>{requiring} requires 2FA, so the app can only be replaced.</Note>}
+          {mustReplace && <Note>{requiring} requires 2FA, so you can replace the authenticator app but not remove it.</Note>}
           <Field label="Code" description={`Enter a code from the app, or a recovery code${hasPasskey ? ". Leave it empty to use your passkey" : ""}`} autoComplete="one-time-code" value={code} onChange={setCode} />
           <Failure error={end.error} />
           <Group><Button type="submit" variant="light" color="red" disabled={!code.trim() && !hasPasskey} loading={end.isPending}>{mustReplace ? "Replace the app" : "Disable 2FA"}</Button></Group>
@@ -107,7 +107,7 @@ function Passkeys() {
       <Failure error={error ?? remove.error ?? add.error} />
       {add.prompt}{remove.prompt}
       {data?.items.length === 0 && <Note>None yet.</Note>}
-      {isLastFactor && <Note>{requiring} requires 2FA. To remove this passkey, add another or an app first.</Note>}
+      {isLastFactor && <Note>{requiring} requires 2FA. To remove this passkey, first add another passkey or an authenticator app.</Note>}
       <dl className="parts">{data?.items.map((k) => <div key={k.id}><dt>{k.name} <small>{date(k.created_at, zone)}</small></dt><dd><Button size="compact-xs" variant="subtle" color="red" aria-label={`Remove ${k.name}`} disabled={isLastFactor} onClick={() => remove.mutate(k.id)}>Remove</Button></dd></div>)}</dl>
     </Card>
   );
@@ -129,7 +129,7 @@ function Sessions() {
             <td>{!s.current && <Button size="compact-xs" variant="subtle" color="red" aria-label={`Sign out ${browserOf(s)} at ${s.ip}`} onClick={() => end.mutate(s.id)}>Sign out</Button>}</td></tr>
         ))}</tbody>
       </table></div>
-      {all && <Confirm title="Sign out everywhere?" action="Sign out" close={() => setAll(false)} change={endAll} same={{ call: { method: "DELETE", path: "/v1/me/sessions" } }}>{data?.items.length === 1 ? "This browser is signed out," : <><b>{data?.items.length} browsers</b> are signed out, this one too,</>} and your logins end, on every node at once.</Confirm>}
+      {all && <Confirm title="Sign out everywhere?" action="Sign out" close={() => setAll(false)} change={endAll} same={{ call: { method: "DELETE", path: "/v1/me/sessions" } }}>{data?.items.length === 1 ? "This browser is signed out," : <><b>{data?.items.length} browsers</b> are signed out, this one too,</>} and so are your terminals and agents. This takes effect immediately.</Confirm>}
     </Card>
   );
 }

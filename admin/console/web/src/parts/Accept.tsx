@@ -108,7 +108,7 @@ function PasswordForm({ invitation: token, of: invited, then, forgot }: Props & 
       {asksCode && (
         <Field
           label="Code"
-          description="Without the app and its recovery codes, ask an operator to reset your sign-in"
+          description="If you have lost the app and your recovery codes, ask an operator to reset your sign-in"
           autoComplete="one-time-code"
           autoFocus
           value={code}

@@ -22,7 +22,7 @@ export function SpendByModel({ of: { last_30_days: top } }: { of: Activity }) {
   const chart = useMemo(() => toChart(top, span("30d", zone), zone, "usd", byModel), [top, zone]);
   return (
     <Card title="Spend by model" note="last 30 days">
-      {isEmpty(top.total) ? <Note>No calls in this time.</Note> : (
+      {isEmpty(top.total) ? <Note>No calls in this period.</Note> : (
         <>
           <Chart label="Spend by model, last 30 days" height={180} times={chart.times} series={chart.series} format={dollars} />
           <ul className="legend">{top.items.map((item, i) => <li key={item.id ?? ""}><i style={{ background: chart.series[i]!.colour }} />{nameOfItem(item, "No model")}&nbsp;<Amount capability="usd" value={item.usage.usd ?? 0} /></li>)}</ul>

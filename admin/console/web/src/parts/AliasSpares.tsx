@@ -47,7 +47,7 @@ function AddSpare({ of: a, close }: { of: Alias; close: () => void }) {
           <b>
             Prompts for {a.alias} can then go to {spare},
           </b>{" "}
-          as {a.model}. Do not add it if the alias keeps them in one region.
+          as {a.model}. Do not add this provider if those prompts must stay in one region.
         </li>
         <li>Priorities and weights decide which provider is tried first.</li>
         {!a.spare_own && <li>All accounts can call the alias.</li>}

@@ -30,7 +30,7 @@ export function ApproveLogin({ query }: { query: URLSearchParams }) {
       {request.data ? <Decision of={request.data} chosen={chosen} setChosen={setChosen} /> : request.isLoading ? <Waiting rows={5} /> : (
         <Stack gap="sm" component="form" onSubmit={(e) => { e.preventDefault(); setCode(typed.trim()); }}>
           <Title order={1} size="h3">Approve a login</Title>
-          {me && !me.person ? <Text size="sm" role="alert">A login acts as a member. Sign out, then sign in with your email or SSO.</Text> : <Failure error={request.error} />}
+          {me && !me.person ? <Text size="sm" role="alert">Only a member can approve a login. Sign out, then sign in with your email or SSO.</Text> : <Failure error={request.error} />}
           <Field label="Code" description="Your terminal shows it." placeholder="XXXX-XXXX" autoComplete="off" autoFocus value={typed} onChange={setTyped} />
           <Button type="submit" size="sm" disabled={!typed.trim()}>Continue</Button>
         </Stack>
@@ -56,7 +56,7 @@ function Decision({ of: r, chosen, setChosen }: { of: Schemas["LoginRequest"]; c
     return (
       <>
         <Title order={1} size="h3">{decide.variables ? "Login approved" : "Login denied"}</Title>
-        <Text size="sm" role="status">{decide.variables ? "Go back to your terminal. You can end the login at any time, under Profile." : "The program has got nothing."}</Text>
+        <Text size="sm" role="status">{decide.variables ? "Go back to your terminal. You can end the login at any time, under Profile." : "The program was not given access."}</Text>
         <Button component="a" href="." variant="default" size="sm">Open the console</Button>
       </>
     );
@@ -74,7 +74,7 @@ function Decision({ of: r, chosen, setChosen }: { of: Schemas["LoginRequest"]; c
           <Text size="sm">For 30 days it can {[entity && `make AI calls as you, charged to ${entity.name || entity.id}`, r.control && `do all that you can do in ${account.name || account.id}`].filter(Boolean).join(", and ")}.</Text>
           <Alert color="yellow" variant="light" p="xs" role="note">Approve only if you have just started this login yourself, and your terminal shows the same code.</Alert>
         </>
-      ) : <Text size="sm" role="alert">{account ? "None of your roles lets you make AI calls. Ask an admin for one, such as Member." : "This sign-in opens no account that this gateway serves. Sign out, and sign in to that account."}</Text>}
+      ) : <Text size="sm" role="alert">{account ? "None of your roles lets you make AI calls. Ask an admin for one, such as Member." : "You are not signed in to an account that this gateway serves. Sign out, and sign in to one that it does."}</Text>}
       <Failure error={decide.error} />
       <Group grow>
         <Button size="sm" variant="default" disabled={decide.isPending} onClick={() => decide.mutate(false)}>Deny</Button>

@@ -41,7 +41,7 @@ export function Bill() {
           <FileButton key={file?.at} accept=".csv,.tsv,.txt,.gz,.xlsx,text/csv" onChange={(f) => void read(f)}>{(props) => <Button {...props} variant="default" leftSection={<IconFileUpload size={15} />}>Choose a file</Button>}</FileButton>
         </>}>
         {file && (file.bytes === undefined
-          ? <><Text size="sm" role="alert" mb="xs">This file has more than 3 MB. The command takes a bill of any size:</Text><Copyable text={`bursar reconcile ${quote(account)} --provider-csv ${quote(file.name)}`} /></>
+          ? <><Text size="sm" role="alert" mb="xs">This file is larger than 3 MB. Use this command, which accepts any size:</Text><Copyable text={`bursar reconcile ${quote(account)} --provider-csv ${quote(file.name)}`} /></>
           : <Comparison key={file.at} {...file} bytes={file.bytes} />)}
       </Card>
     </div>
@@ -85,7 +85,7 @@ function Comparison({ name, at, bytes }: Required<Dropped>) {
   return (
     <>
       <details open={needsHelp}>
-        <Text component="summary" size="sm" mb="xs">{providers.length ? `Compared with ${providers.join(", ")}` : "Compared with all providers"}. Change that, or how the file is read</Text>
+        <Text component="summary" size="sm" mb="xs">{providers.length ? `Compared with ${providers.join(", ")}` : "Compared with all providers"}. Change the providers or how the file is read</Text>
         <div className="fields">
           <TagsInput size="xs" label="Provider" placeholder={providers.length ? "" : "All"} data={spentAt} value={providers} onChange={setProviders} />
           {Object.keys(map).map((key) => <Select key={key} size="xs" label={`Column of the ${key}`} clearable data={columns} value={map[key]} onChange={(v) => setMap({ ...map, [key]: v })} />)}

@@ -20,7 +20,7 @@ export function Boundary({ name, box, children }: Props) {
   const message = useCallback(({ error, reset }: ErrorComponentProps) => (
     <div className={box}>
       <Alert role="alert" color="red" variant="light" icon={<IconAlertTriangle size={18} />} title={`${name} could not be shown`} p="sm">
-        <Text size="sm">This is a fault of the console. Budgets and calls are not affected.</Text>
+        <Text size="sm">This is an error in the console. Budgets and calls are not affected.</Text>
         <Text size="xs" mt={4}>{String(error)}</Text>
         <Button mt="xs" variant="default" onClick={() => { queries.removeQueries({ type: "inactive" }); reset(); }}>Retry</Button>
       </Alert>

@@ -56,5 +56,5 @@ export function WhatStops({ entity }: { entity: string }) {
 /** What becomes of calls that have begun. */
 export function Held({ budgets }: { budgets: Balance[] }) {
   const held = budgets.filter((b) => Number(b.reserved) > 0).map((b) => show(b.capability, b.reserved) + (b.capability === "usd" ? "" : ` ${b.capability.replaceAll("_", " ")}`));
-  return held.length ? <>Calls in progress, for which {[...new Set(held)].join(" and ")} {held.length === 1 ? "is" : "are"} reserved, still settle.</> : <>Calls in progress still settle.</>;
+  return held.length ? <>Calls in progress, for which {[...new Set(held)].join(" and ")} {held.length === 1 ? "is" : "are"} reserved, are still charged.</> : <>Calls in progress are still charged.</>;
 }

@@ -21,7 +21,7 @@ function Overdraft({ of: b }: { of: Credits & { entity?: string; assignment?: st
   return (
     <>
       {!!period?.overage && <b>{invoiceText(plan!, zone)} </b>}
-      {debt > 0n && `Overdrawn by ${quantity(b.capability, debt)}${plan ? ", which the next grant pays" : ""}. `}
+      {debt > 0n && `Overdrawn by ${quantity(b.capability, debt)}${plan ? ", which the next grant pays off" : ""}. `}
     </>
   );
 }

@@ -47,7 +47,7 @@ async function findMatches(account: string, text: string, type: Types, searches:
 }
 
 function problemOf({ text, options, meant }: Matches): string {
-  if (meant.length > 1) return `Several are called “${text}”. Choose one from the list.`;
+  if (meant.length > 1) return `“${text}” has several matches. Choose one from the list.`;
   if (options.length > 0) return `“${text}” is only part of a name. Choose from the list.`;
   return `Nothing is called “${text}”. Check the spelling.`;
 }
@@ -137,7 +137,7 @@ function Picker({ value, onChange, onChosen, many, type, clearable, ...look }: P
   function finish() {
     if (!text) return;
     if (matches?.text === text) accept(matches);
-    else find(text).then(accept, () => setProblem("The search has failed. Try again."));
+    else find(text).then(accept, () => setProblem("The search failed. Please retry."));
   }
   function onKeyDown(e: KeyboardEvent) {
     const isOnOption = combobox.dropdownOpened && combobox.getSelectedOptionIndex() >= 0;

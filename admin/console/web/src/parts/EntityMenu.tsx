@@ -53,7 +53,7 @@ export function EntityMenu({ of: k }: { of: Kin }) {
       {doing === "move" && <Move of={k} close={close} />}
       {doing === "archive" && (
         <Confirm title={`Archive ${k.name || k.id}?`} action="Archive" close={close} same={{ cli: `entity archive ${quote(account)} ${quote(k.id)}`, call: { method: "POST", path: `/v1/accounts/${account}/entities/${k.id}/archive` } }}>
-          Its calls are refused on every node, and those of {k.children ? <b>everything below it</b> : "its keys"}. It can be restored.<WhatStops entity={k.id} />
+          Its calls are refused, and so are those of {k.children ? <b>everything below it</b> : "its keys"}. It can be restored.<WhatStops entity={k.id} />
         </Confirm>
       )}
     </>

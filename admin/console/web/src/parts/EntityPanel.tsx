@@ -71,7 +71,7 @@ export function EntityPanel({ id, close }: { id: string; close: () => void }) {
           </Group>
           {self.type !== "key" && <PlanCard entity={id} name={self.name || id} offer={!self.period?.of_plan && !self.archived} />}
           <div className="section"><h3>Budgets</h3>{mayBudget && <SmallButton onClick={() => set({ new: "budget" })}>New budget</SmallButton>}</div>
-          {self.budgets.length === 0 && <Note>None of its own.</Note>}
+          {self.budgets.length === 0 && <Note>No budgets of its own.</Note>}
           {self.budgets.map((b) => <BudgetCard key={b.assignment} budget={b} />)}
           <InheritedList chain={data.items} />
           {above.length > 0 && <div className="section"><h3>Budgets above it</h3></div>}

@@ -15,12 +15,12 @@ import { Boundary } from "./Boundary";
 type Props = { entity?: string; model?: string; capability?: string; limit?: number | null };
 
 const method =
-  "This month so far, plus a usual day for each remaining one: the average of the last 14, without the highest’s excess";
+  "This month so far, plus the 14-day average for each remaining day. The highest day is counted as the second highest";
 
 export function ForecastTile({ entity, model, capability = "usd", limit }: Props) {
   const { data } = useForecast({ entity, model, capability });
   const excess = data && limit != null ? BigInt(data.total) - BigInt(limit) : 0n;
-  const pace = Number(data?.daily) ? `at ${brief(capability, data!.daily)}/day` : "Too few days with usage for a rate";
+  const pace = Number(data?.daily) ? `at ${brief(capability, data!.daily)}/day` : "Too few days for a daily average";
   return (
     <Boundary name="The forecast" box="tile">
       <section className="tile" aria-label="Month-end forecast">

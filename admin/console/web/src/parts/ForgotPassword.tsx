@@ -9,7 +9,7 @@ import { Form } from "./Form";
 import { Failure, Note } from "./Say";
 
 /** Without its code a problem gets no promise of an automatic retry, which these forms do not make. */
-const plain = (p: Problem | null) => p && { ...p, code: "", detail: p.detail || "The node does not respond. Is it running?" };
+const plain = (p: Problem | null) => p && { ...p, code: "", detail: p.detail || "The node is not responding. Is it running?" };
 
 function Card({ title, submit, back, backTo = "sign-in", children }: { title: string; submit: () => void; back: () => void; backTo?: string; children: ReactNode }) {
   return (
@@ -27,7 +27,7 @@ export function ForgotPassword({ email: typed, back, backTo }: { email: string; 
   const ask = useMutation<unknown, Problem>({ mutationFn: () => session.forgot(email.trim()) });
   return (
     <Card title={ask.isSuccess ? "Check your inbox" : "Reset your password"} submit={ask.mutate} back={back} backTo={backTo}>
-      {ask.isSuccess ? <Text size="sm" role="status">If {email.trim()} has a Bursar password, a reset link is on its way. It works once, for an hour.</Text> : <>
+      {ask.isSuccess ? <Text size="sm" role="status">If {email.trim()} has a Bursar password, a reset link is on its way. It works once, and expires in an hour.</Text> : <>
         <Note>We will mail you a link. If you sign in with SSO, reset your password at your identity provider.</Note>
         <Failure error={plain(ask.error)} />
         <Field type="email" label="Email" autoComplete="username" autoFocus value={email} onChange={setEmail} />

@@ -40,7 +40,7 @@ export function Freshness() {
   if (isLoading) {
     return (
       <div className="freshness loading" role="status" aria-label="Loading">
-        <Loader size="xs" /> Loading. The dimmed figures are from before.
+        <Loader size="xs" /> Loading. The dimmed figures are out of date.
       </div>
     );
   }

@@ -28,7 +28,7 @@ export function NameAndEmail({ of: person }: { of: Schemas["Person"] }) {
           <Field label="Your name" autoComplete="name" value={name} onChange={setName} />
           <Field label="Your address" type="email" value={email} onChange={setEmail} />
         </Group>
-        <Note size="xs">A new address gets a link first. Your keys, limits and history stay yours.</Note>
+        <Note size="xs">A new address gets a confirmation link first. Your keys, limits and history stay yours.</Note>
         <Failure error={save.error} />
         {save.data && <Result>{save.data}</Result>}
         <Group>
@@ -61,7 +61,7 @@ export function ConfirmEmail() {
   return (
     <Card title="Confirm your new address">
       <Stack gap="sm" align="start">
-        <Text size="sm">From then on, you sign in with the address that got this link.</Text>
+        <Text size="sm">After you confirm, you sign in with the address that received this link.</Text>
         <Failure error={confirm.error} />
         <Button loading={confirm.isPending} onClick={() => confirm.mutate(token)}>
           Confirm

@@ -54,7 +54,7 @@ export function SwitchForm({ of, first, close }: { of: Switched; first?: Positio
         onChange={(chosen) => setPosition(chosen)}
       >
         <Stack gap="xs" mt="xs">
-          <Radio value="observe" label="Only record" description="Calls pass, and leave no debt and no alert." />
+          <Radio value="observe" label="Only record" description="Calls are allowed, with no debt or alert." />
           <Radio value="enforce" label="Refuse calls" />
           {of.id !== account && <Radio value="follow" label="The same as above it" />}
         </Stack>
@@ -114,7 +114,7 @@ export function AllObserving() {
       {all.slice(0, shownOnOverview).map((e) => (
         <Banner key={e.id} of={{ ...e, name: e.name ?? "" }} />
       ))}
-      {others > 0 && <Note>{`${data?.next ? "At least " : ""}${others} more only record.`}</Note>}
+      {others > 0 && <Note>{`${data?.next ? "At least " : ""}${others} more are set to “Only record”.`}</Note>}
     </>
   );
 }

@@ -25,7 +25,7 @@ export function Overspend({ budget: b }: { budget: Balance }) {
   return (
     <dl className="parts" aria-label="Overspend">
       <div>
-        <dt>Over the limit{data.complete ? null : <small> Causes are from the latest calls</small>}</dt>
+        <dt>Over the limit{data.complete ? null : <small> Causes are based on the latest calls only</small>}</dt>
         <dd>
           <Amount capability={b.capability} value={data.passed} />
         </dd>

@@ -86,18 +86,18 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
       <Result>
         {plan && terms && `${allowanceText(terms)}. `}
         {plan && was.plan && "A higher allowance is granted at once, and a lower one from the next renewal."}
-        {!plan && was.plan && "No further allowance comes. What remains lasts until the period ends, and packs stay."}
+        {!plan && was.plan && "The allowance stops renewing. What remains lasts until the period ends. Packs are kept."}
       </Result>
       <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
         <Moment
           label="Billing day"
-          hint={hasPlan(was) ? "Any renewal" : "Empty: when the plan begins"}
+          hint={hasPlan(was) ? "Any renewal date" : "If empty, the day the plan begins"}
           value={anchor}
           onChange={(at) => setAnchor(at || was.anchor)}
         />
         <Field
           label="Overage limit"
-          description="Beyond all credits, in each period"
+          description="Allowed per period once all credits are spent"
           placeholder="None"
           inputMode="decimal"
           value={overage}
@@ -148,7 +148,7 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
       {canExtend && (
         <Check
           label="Extend the present period to that day"
-          description="No new credits, as for a longer trial. The next change waits until then."
+          description="Adds no credits. Use it to extend a trial, for example. The next change waits until that day."
           checked={extend}
           onChange={setExtend}
         />

@@ -76,7 +76,7 @@ export function Guarantee({ pool: b }: { pool: Balance }) {
   const used = hasCredits(b) ? " that are left" : `, and have used ${show(b.capability, b.unallocated_used ?? 0)}`;
   const says = b.guarantee_allocations
     ? `Calls without an allocation share the unallocated ${show(b.capability, b.unallocated)}${used}.`
-    : "Allocations are only ceilings: calls without one can use up the whole budget.";
+    : "Allocations are limits, not guarantees: calls without an allocation can use up the whole budget.";
   if (!may) return <Text size="xs" c="dimmed" my={6}>{says}</Text>;
   return (
     <>

@@ -56,7 +56,7 @@ export function Effects({ of }: { of: Preview }) {
       )}
       {changes.length > shownChanges && <Note>And {changes.length - shownChanges} more changes.</Note>}
       {expected.length > 0 && <Details of={expected} />}
-      {of.sample && <Note>This is from a sample of a large account, so more may be affected.</Note>}
+      {of.sample && <Note>The account is large, so this preview uses a sample, and more may be affected.</Note>}
     </Stack>
   );
 }

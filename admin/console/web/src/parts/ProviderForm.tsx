@@ -162,13 +162,13 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
           {budget.field}
           {!asksModels && modelList}
           <TagsInput label="Model aliases" placeholder={aliases.length ? "" : aliasExamples[kind] ?? "fast = gpt-4o-mini"} value={aliases} onChange={setAliases}
-            error={badAlias && "Write the name that clients send, =, and the provider’s name for it"} />
+            error={badAlias && "Write each alias as: name that clients send = provider’s model name"} />
           <Check label="Serve only these names" checked={aliasesOnly} onChange={setAliasesOnly}
-            description="They then reach no provider that serves all models. A name may end with a star, as in groq/* = *" />
+            description="Calls for these aliases never go to a provider that serves all models. A name may end with *, as in groq/* = *" />
           {isHosted && (
             <Check
               label="Serve new models before their price is known"
-              description="They are charged as their nearest relative, and corrected when their price arrives"
+              description="Calls are charged at the most similar model’s price, and corrected once the real price is known"
               checked={standIns}
               onChange={setStandIns}
             />
@@ -189,9 +189,9 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
             />
           )}
           {translate && (
-            <TagsInput label="Quirks" description="What this server needs of a translated call, if Bursar does not know its models" splitChars={[]}
+            <TagsInput label="Quirks" description="Adjustments that translated calls need for this server, if Bursar does not know its models" splitChars={[]}
               placeholder={quirks.length ? "" : "family = kimi-k2, or supports_user_after_tool = false"} value={quirks} onChange={setQuirks}
-              error={incomplete(quirkPairs) && "Write the quirk, =, and its value"} />
+              error={incomplete(quirkPairs) && "Write each quirk as: name = value"} />
           )}
           {(kind === "openai" || kind === "azure") && (
             <Group grow align="start">
@@ -203,8 +203,8 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
           )}
           <Group grow align="start">
             <NumberInput label="Priority" description="Lowest is tried first" allowDecimal={false} value={priority} onChange={setPriority} />
-            <NumberInput label="Weight" description="Share at equal priority" placeholder="None" min={1} max={1000} allowDecimal={false} value={weight} onChange={setWeight} />
-            <Select label="On disconnect" description="Drain if it is billed anyway" value={finish} onChange={(v) => setFinish(v as typeof finish)}
+            <NumberInput label="Weight" description="Share of calls among providers of equal priority" placeholder="None" min={1} max={1000} allowDecimal={false} value={weight} onChange={setWeight} />
+            <Select label="On disconnect" description="Choose Drain if the provider bills the whole response anyway" value={finish} onChange={(v) => setFinish(v as typeof finish)}
               data={[{ value: "cancel", label: "Cancel the stream" }, { value: "drain", label: "Drain the stream" }, { value: "finish", label: "Finish the stream" }]} />
           </Group>
           <NumberInput label="First byte timeout (ms)" placeholder="900000" min={1} max={7200000} allowDecimal={false} value={timeout} onChange={setFirstByteTimeout} />

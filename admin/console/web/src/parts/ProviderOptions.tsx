@@ -26,8 +26,8 @@ export function useProviderOptions(p?: Provider, usualPrefix?: string) {
   const entries = priceAs.map((text) => pair(text, "=")), sent = headers.map((text) => pair(text, ":"));
   const errors = {
     factor: factor.trim() && (parseDecimal(factor) ?? "0") === "0" && "Enter a number above 0, such as 0.85",
-    priceAs: incomplete(entries) && "Write the model, =, and the name in the price book",
-    headers: incomplete(sent) && "Write the name, a colon and the value",
+    priceAs: incomplete(entries) && "Write each entry as: model = its name on the Prices page",
+    headers: incomplete(sent) && "Write each header as Name: value",
   };
   const body = {
     price_prefix: prefix.trim() || usualPrefix, price_factor: parseDecimal(factor), price_as: entries.length ? Object.fromEntries(entries) : undefined,
@@ -43,7 +43,7 @@ export function useProviderOptions(p?: Provider, usualPrefix?: string) {
       <summary>Pricing and headers</summary>
       <Stack gap="sm" mt={6}>
         <Group grow align="start">
-          <Field label="Price prefix" description="PREFIX/MODEL is looked up first" placeholder={usualPrefix ?? "The provider’s name"} value={prefix} onChange={setPrefix} />
+          <Field label="Price prefix" description="Prices are looked up as PREFIX/MODEL first" placeholder={usualPrefix ?? "The provider’s name"} value={prefix} onChange={setPrefix} />
           {p?.price_factor && (
             <Field
               label="Price factor"
@@ -56,7 +56,7 @@ export function useProviderOptions(p?: Provider, usualPrefix?: string) {
             />
           )}
         </Group>
-        <TagsInput label="Price models as" description="For models that have another name in the price book" placeholder={priceAs.length ? "" : "prod-chat = azure/eu/gpt-4o"} value={priceAs} onChange={setPriceAs} error={errors.priceAs} />
+        <TagsInput label="Price models as" description="For models that have a different name on the Prices page" placeholder={priceAs.length ? "" : "prod-chat = azure/eu/gpt-4o"} value={priceAs} onChange={setPriceAs} error={errors.priceAs} />
         <TagsInput label="Headers" placeholder={headers.length ? "" : "OpenAI-Project: proj_…"} splitChars={[]} value={headers} onChange={setHeaders} error={errors.headers}
           description={`Sent with each request. Encrypted at rest, and never shown again.${stored.length ? ` Stored: ${stored.join(", ")}. They stay unless you enter new ones, which replace them all.` : ""}`} />
         {stored.length > 0 && !headers.length && <Check label="Remove the stored headers" checked={remove} onChange={setRemove} />}

@@ -27,7 +27,7 @@ export function Refund({ line, later, capability }: { line: Line; later: Line[];
   if (line.corrects || capability === "usd") return null;
   const lapsed = change.data?.lapsed?.[capability];
   if (lapsed) {
-    const warning = `${quantity(capability, lapsed)} went to a grant that has ended, and cannot be spent. Grant new credits to make up for that.`;
+    const warning = `${quantity(capability, lapsed)} went back to a grant that has ended, and cannot be spent. Grant new credits to make up for that.`;
     return (
       <Modal opened title="Refunded" onClose={change.reset}>
         <Warnings of={[warning]} />
@@ -53,8 +53,8 @@ export function Refund({ line, later, capability }: { line: Line; later: Line[];
             call: { method: "POST", path: `/v1/accounts/${account}/refunds`, body },
           }}
         >
-          The customer gets <b>{quantity(capability, charged)}</b> back, and the features that the call used. The
-          provider’s cost stays in the ledger.
+          The customer gets <b>{quantity(capability, charged)}</b> back, along with any feature usage. The provider’s
+          cost stays in the ledger.
           <Field mt="sm" label="Reason" placeholder="Ticket 4812" maxLength={200} value={reason} onChange={setReason} />
         </Confirm>
       )}

@@ -27,7 +27,7 @@ export function Roles() {
   const writes = me.holds("role:write");
   return (
     <section className="card" aria-label="Roles">
-      <header><Note>A role is granted at one place, such as a team, and applies there and below.</Note>{writes && <div className="card-tools"><SmallButton onClick={() => setEditing("new")}>New role</SmallButton></div>}</header>
+      <header><Note>A role is granted for one part of the account, such as a team, and applies to everything in it.</Note>{writes && <div className="card-tools"><SmallButton onClick={() => setEditing("new")}>New role</SmallButton></div>}</header>
       <div className="table-scroll" tabIndex={0}><table aria-label="Roles">
         <thead><tr><th scope="col">Role</th><th scope="col" className="text">Held at</th><th scope="col" className="text">Permissions</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
         <tbody>{listed.map((r) => (
@@ -74,7 +74,7 @@ function RoleForm({ of: r, close }: { of?: Role; close: () => void }) {
         <Field label="Name" placeholder="Key manager" value={name} onChange={setName} error={nameError} required data-autofocus />
         <Select label="Held at" value={tier} onChange={(v) => { if (v) { setTier(v); setChosen(chosen.filter((p) => permissionsAt(v).includes(p))); } }} data={[{ value: "account", label: "the account" }, ...types.map((t) => ({ value: t.id, label: oneOf(t.name || t.id) }))]} />
       </Group>
-      <MultiSelect label="Permissions" description="A permission includes seeing what it acts on: who may approve requests also sees them." searchable placeholder={chosen.length ? "" : "Find a permission"} value={chosen} onChange={setChosen}
+      <MultiSelect label="Permissions" description="Each permission includes read access: a member who can approve requests can also see them." searchable placeholder={chosen.length ? "" : "Find a permission"} value={chosen} onChange={setChosen}
         data={[...new Set([...permissionsAt(tier), ...chosen])].map((value) => ({ value, label: permissions[value] ?? value }))} />
       <SaveButtons save={save} label={r ? "Save" : "Create"} disabled={!id || !chosen.length} close={close} />
       <Same cli={`role set ${quote(account)} ${quote(id || "ID")} --name ${quote(name || "NAME")} --tier ${quote(tier)} --allow ${quote(chosen.join(","))}${replacing(form.how)}`} call={{ method: "PUT", path: `/v1/accounts/${account}/roles/${id || "ID"}`, ...form.how, body }} />

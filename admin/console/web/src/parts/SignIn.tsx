@@ -88,7 +88,7 @@ export function SignIn({
   );
   return (
     <Entrance title="Sign in to Bursar">
-      {forLogin && <Text size="sm">Then you can approve the login from your terminal.</Text>}
+      {forLogin && <Text size="sm">After you sign in, you can approve your terminal’s login.</Text>}
       {problem?.code === "second_factor_required" ? (
         <Text size="sm" role="alert">
           Enter the code from your authenticator app, or a recovery code.

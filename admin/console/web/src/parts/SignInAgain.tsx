@@ -91,7 +91,7 @@ export function useSignInChange<I = void, O = unknown>(change: (input: I) => Pro
   const prompt = asks && (
     <Modal opened onClose={mutation.reset} title="Confirm that it is you" size="sm">
       <Text size="sm" mb="sm">
-        Sign in again before you change how you sign in.
+        To change your sign-in settings, sign in again first.
       </Text>
       <SignInAgain then={() => mutation.mutate(mutation.variables!)} />
     </Modal>

@@ -50,7 +50,7 @@ export function SignInRule({ of, leave, children }: Props) {
       {takesSSO && !providers.length && <NoProvider email={me?.person?.email} />}
       {!takesSSO && hasFactor && (
         <>
-          <Text size="sm">This browser has signed in with your password alone. Use your second factor to go on.</Text>
+          <Text size="sm">You signed in with only your password. Use your second factor to continue.</Text>
           <SignInAgain then={enter} />
         </>
       )}

@@ -41,7 +41,7 @@ export function UsableModels({ of: { models, calls }, own }: { of: Activity; own
   const tools = models.items.length > shortList && <Field size="xs" type="search" w={150} aria-label="Find a model" placeholder="Find a model" leftSection={<IconSearch size={14} />} value={search} onChange={setSearch} />;
   return (
     <Card title="Models" places={places} note={models.items.length > 0 && "per 1M tokens"} tools={tools}>
-      {models.items.length === 0 ? <Note>{models.served.length || calls.length ? "The providers’ models are not known here. The gateway lists them at /v1/models." : "No provider is connected yet."}</Note> : (
+      {models.items.length === 0 ? <Note>{models.served.length || calls.length ? "The console cannot list the providers’ models. The gateway lists them at /v1/models." : "No provider is connected yet."}</Note> : (
         <div className="usable-models" tabIndex={0} role="group" aria-label="Models and prices">
           <table aria-label="Models">
             <thead><tr><th scope="col">Model</th><th scope="col">Input</th><th scope="col">Output</th></tr></thead>

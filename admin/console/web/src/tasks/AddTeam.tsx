@@ -50,7 +50,7 @@ function useLeadApproval(team: string, above: Kin[], hasLead: boolean) {
       <>
         <div>{!each.steps.length && <EachMember chain={above} />}{!!limit && <Text size="sm">The lead may add up to <b>{show("usd", limit)}</b> to that.</Text>}</div>
         <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
-          {each.may && each.field("Another amount is for this team alone.")}
+          {each.may && each.field("If you change the amount, it applies to this team only.")}
           {changes && more.field("The lead may add up to", each.unit, "For each member who asks.")}
         </SimpleGrid>
         {offered && <Check label="Let leads approve requests for more" description="This applies to the leads of all teams." checked={delegates} onChange={setDelegates} />}

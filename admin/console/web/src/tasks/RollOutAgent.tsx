@@ -62,7 +62,7 @@ export function RollOutAgent({ close }: { close: () => void }) {
   const steps = [...provider.steps, everybody.step, ...(makesProject ? [entityStep(account, { ...newProject, parent: above })] : [])];
   const next = (
     <>
-      <Text size="sm">Everybody then runs these, and needs no API key:</Text>
+      <Text size="sm">Everybody then runs these commands, and needs no API key:</Text>
       <Copyable text={`bursar login ${quote(gateway ?? "GATEWAY_URL")}\nbursar run -- ${agent}`} label="Commands" />
       {!gateway && <Text size="sm" role="alert">The gateway is off. An operator has to turn it on first, with --gateway-addr.</Text>}
     </>
@@ -79,7 +79,7 @@ export function RollOutAgent({ close }: { close: () => void }) {
           <Select
             {...longPicker}
             label="New people join"
-            description="Their calls are charged there."
+            description="Their calls are charged to this part of the account."
             inputWrapperOrder={["label", "input", "description"]}
             value={place}
             onChange={setPlace}
@@ -87,7 +87,7 @@ export function RollOutAgent({ close }: { close: () => void }) {
           />
         )}
       </SimpleGrid>
-      {people.many("Invite", "Optional. Present members need no invitation.")}
+      {people.many("Invite", "Optional. Existing members need no invitation.")}
       <Text size="xs" c="dimmed">To let a whole company in without invitations, use <To page="settings" q={{ show: "sign-in" }}>SSO or SCIM</To>.</Text>
     </TaskForm>
   );

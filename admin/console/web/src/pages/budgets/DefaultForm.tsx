@@ -102,10 +102,10 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
           ...Object.entries(subjects).map(([value, label]) => ({ value: `subject:${value}`, label })), { value: "tag:", label: "Each value of a tag" }, { value: "type:key", label: "Each key" },
           ...types.map((t) => ({ value: `type:${t.id}`, label: `Each ${(t.name || t.id).toLowerCase()}` })),
         ]} />
-        <EntityField label="Under" placeholder={whole ? "The whole account" : kind.startsWith("type:") ? "Your team, or a part of it" : "A place below your own"} required={!whole} disabled={!!was} value={under} onChange={setUnder} />
+        <EntityField label="Under" placeholder={whole ? "The whole account" : kind.startsWith("type:") ? "Your team, or a part of it" : "A part of your team"} required={!whole} disabled={!!was} value={under} onChange={setUnder} />
       </SimpleGrid>
       {hints[kind] && !place.root && <Text size="xs" c="dimmed" mt={-6}>{hints[kind]}</Text>}
-      {tooHigh && <Text size="sm" role="alert">For all of your team, only an admin above it can set this default. Choose a place inside it, or a default for each key.</Text>}
+      {tooHigh && <Text size="sm" role="alert">Only a higher-level admin can set this default for your whole team. Choose a part of the team, or set a default for each key.</Text>}
       {kind === "tag:" && <Field label="Tag" placeholder="task" required disabled={!!was} value={tag} onChange={setTag} error={tag && wrongTag && "Use up to 32 lowercase letters, digits and underscores"} />}
       {list.fields}
       {!was && <FollowsPeriod entity={under} budgets={budgets} />}
@@ -118,12 +118,12 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
         />
       )}
       {!wrongTag && <DefaultReplay of={body} />}
-      {delegates && <Field label="Leads may approve up to" description={`For each ${name} and period. Leads are the lead of the ${name}’s team, and its team admins.`} placeholder="Only owners approve" unit="usd"
+      {delegates && <Field label="Leads may approve up to" description={`For each ${name} and period. This applies to the lead and the team admins of the ${name}’s team.`} placeholder="Only owners approve" unit="usd"
         value={lead} onChange={setLead} error={wrongLead && "Enter an amount above 0, such as 50"} />}
       {"subject" in who && !place.root && (
         <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
-          <NumberInput label="Maximum count" description="New ones beyond it are refused" placeholder="100,000" min={1} max={10_000_000} thousandSeparator="," allowDecimal={false} hideControls value={max} onChange={setMax} />
-          <NumberInput label="Idle days" description="Forgotten after this long without spend" placeholder="35" min={1} max={3650} allowDecimal={false} hideControls value={idle} onChange={setIdle} />
+          <NumberInput label="Maximum count" description="Once this many have a budget, calls from new ones are refused" placeholder="100,000" min={1} max={10_000_000} thousandSeparator="," allowDecimal={false} hideControls value={max} onChange={setMax} />
+          <NumberInput label="Idle days" description="A budget is removed after this many days without spend" placeholder="35" min={1} max={3650} allowDecimal={false} hideControls value={idle} onChange={setIdle} />
         </SimpleGrid>
       )}
       {!was && !place.root && <Field label="ID" required value={id} onChange={setID} error={nameError} />}

@@ -40,7 +40,7 @@ export function Defaults() {
           empty={(
             <div className="empty">
               <b>{whole || place.root ? "No default budgets yet" : "No default budgets in your part of the account"}</b>
-              <span>A default gives each {place.root ? "user or team a limit of their own" : "member, key, team or end user a budget of their own, such as $20/day"}. New ones get it automatically.{!whole && " Defaults that are set further up apply too, but are not listed here."}</span>
+              <span>A default gives each {place.root ? "user or team a limit of their own" : "member, key, team or end user a budget of their own, such as $20/day"}. New ones get it automatically.{!whole && " Defaults set at a higher level apply too, but are not listed here."}</span>
               {writes && <Button onClick={() => set({ new: "default" })}>New default</Button>}
             </div>
           )} />
@@ -92,7 +92,7 @@ function DefaultPanel({ of: d, close }: { of: Default; close: () => void }) {
       {doing === "edit" && <DefaultForm of={d} close={() => setDoing(undefined)} />}
       {doing === "delete" && (
         <Confirm title={place.root ? "Delete this default?" : `Delete “${d.id}”?`} action="Delete" close={() => setDoing(undefined)} then={close} same={{ cli: `default delete ${quote(account)} ${quote(d.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/defaults/${d.id}` } }}>
-          Exceptions and the ledger stay.
+          Budgets that were set as exceptions are kept, and so is the ledger.
         </Confirm>
       )}
     </Beside>

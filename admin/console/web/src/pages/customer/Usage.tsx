@@ -108,7 +108,7 @@ export function Usage() {
               )
             </>
           )}
-          {isByDay && `. Days are in ${zone}; the first and the last have only their part of the period.`}
+          {isByDay && `. Days are in ${zone}; the first and last days count only usage within the period.`}
         </Text>
       )}
       <Table

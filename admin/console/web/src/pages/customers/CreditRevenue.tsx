@@ -90,13 +90,13 @@ function notesOf(report: Report): string[] {
   const isOfFeatures = report.by === "feature";
   if (!isOfFeatures)
     notes.push(
-      "Total margin is earned, lapsed and open overage, less model cost. Unused credits lapse at their period's end.",
+      "Total margin is earned revenue, lapsed credits and open overage, minus model cost. Unused credits lapse when their period ends.",
     );
   if (report.rows > report.items.length)
-    notes.push(`The total and the export have all ${report.rows.toLocaleString("en")} rows.`);
+    notes.push(`The total and the export include all ${report.rows.toLocaleString("en")} rows.`);
   if (report.total.prices !== "known") notes.push("Credits without a price add cost but no revenue.");
   if (isOfFeatures)
-    notes.push("A call's feature is its tag or metadata of that name. It earns overage when that period ends.");
+    notes.push("A call's feature is its “feature” tag or metadata. Overage is earned when its period ends.");
   return notes;
 }
 

@@ -35,7 +35,7 @@ export function CreditStatements({ month, entity }: { month: string; entity?: st
     placeholderData: undefined,
   });
   return (
-    <Card title="Prepaid credits" note="By when usage was settled. A negative balance is an overdraft." wide>
+    <Card title="Prepaid credits" note="Usage counts on the day it settled. A negative balance is an overdraft." wide>
       <Loading of={data} error={error} rows={4} />
       {data?.items.length === 0 && (
         <Note>

@@ -97,8 +97,8 @@ export function CacheMisses() {
         <section className="card cache-summary" aria-label="Summary">
           <CacheSummary of={data.total} />
           <p className="note">
-            Only coding agents’ calls are analyzed. The excess is what repeated input cost beyond a cache read; a
-            night’s pause cannot be avoided.
+            Only coding agents’ calls are analyzed. The excess is the extra cost of repeated input that was not read
+            from the cache. Misses after an overnight pause cannot be avoided.
             {data.groups > data.items.length && ` These are the first ${count(data.items.length, "row")}.`}
             {data.pending_lines > 0 && ` Still to be analyzed: ${count(data.pending_lines, "ledger line")}.`}
           </p>

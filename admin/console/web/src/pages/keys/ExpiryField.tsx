@@ -17,7 +17,7 @@ export function ExpiryField({ day, onChange, maxDays }: Props) {
     <Field
       type="date"
       label="Expires"
-      description={`When that day begins in ${zone}. If empty, ${ifEmpty}.`}
+      description={`The key expires at the start of that day (${zone}). If empty: ${ifEmpty}.`}
       inputWrapperOrder={["label", "input", "description"]}
       max={maxDays && isoDay(new Date(opened + maxDays * dayMS), zone)}
       value={day}

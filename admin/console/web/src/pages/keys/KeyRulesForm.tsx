@@ -68,7 +68,7 @@ function Fields({ of: k, close, id, stored }: Props & OwnPolicy) {
   const save = useCheckedSave({ of: body, save: write, then: close });
   return (
     <Form submit={save.submit}>
-      <Text size="sm">For this key alone. Policies still apply, and so do rules that were set from above.</Text>
+      <Text size="sm">For this key only. Policies and rules set by a higher-level admin still apply.</Text>
       <TagsInput
         label="Allowed models"
         placeholder={allow.length ? "" : "All, or e.g. openai/*"}

@@ -39,7 +39,7 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
   const expiry = startOfTyped(day, zone);
   const allowed = usePolicies(chooses && me.can("policy:write")).data?.items.filter((p) => !p.default && !(p.read_only && optsOut(p))) ?? [];
   const bindable = allowed.filter((p) => !isKeyRules(p.id!));
-  const list = useBudgetList([], { note: "Optional limits for this key alone. Budgets above it still apply." });
+  const list = useBudgetList([], { note: "Optional limits for this key alone. Team and account budgets still apply." });
   const body = { name, entity, own: own || undefined, policies, budgets: list.budgets, expires_at: expiry };
   const create = useChange((_: void, a) => post("/v1/accounts/{account}/keys", { account: a }, body));
   const made = create.data, budget = budgetOptions(list.budgets);
@@ -78,7 +78,7 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
       />}
       {!chooses && !fixed && (
         <Alert variant="light" p="xs">
-          This key stops at your own limit, whatever its budget. A service needs a shared key, from an owner or an admin.
+          Your own limit also applies to this key, whatever its budget. For a service, ask an owner or an admin for a shared key.
         </Alert>
       )}
       {list.fields}

@@ -16,8 +16,8 @@ export function EndingTokens({ of: member }: { of: Schemas["Member"] }) {
   return (
     <Box mt="sm">
       <Warning role="note">
-        This also ends {count(made.length, "access token")} that they created:{" "}
-        {made.map((t) => `“${t.name}”`).join(", ")}. A backend that uses one stops, so give it a new token.
+        This also revokes {count(made.length, "access token")} that they created:{" "}
+        {made.map((t) => `“${t.name}”`).join(", ")}. Applications that use these tokens will need new ones.
       </Warning>
     </Box>
   );

@@ -52,13 +52,13 @@ function EndDateForm({ of: m, close }: { of: Member; close: () => void }) {
       <Field
         type="date"
         label="First day without access"
-        description="Leave it empty for no end."
+        description="Leave it empty for no end date."
         mb="sm"
         value={day}
         onChange={setDay}
       />
-      When that day begins in {zone}, they are suspended: their sign-in and their personal keys stop. They can be
-      reinstated.
+      The member is suspended at the start of that day ({zone}): they cannot sign in, and their personal keys stop
+      working. You can reinstate them later.
     </Confirm>
   );
 }

@@ -43,7 +43,7 @@ export function OwnLimits({ member, name }: { member: string; name: string }) {
           same={{ cli: step.cli, call: step.write }}
         >
           {hasDefault(ending)
-            ? `${name} gets the default’s limit again, and follows it when it changes. What they have used still counts.`
+            ? `${name} returns to the default limit, including later changes to it. Their usage so far still counts.`
             : `This budget no longer limits the calls of ${name}. Their other budgets still apply.`}
         </Confirm>
       )}

@@ -19,9 +19,9 @@ export function ResetSignIn({ of: member, close }: { of: Schemas["Member"]; clos
         change={{ ...reset, mutate: () => reset.mutate() }} // it stays open, for the link
         same={{ cli: `member reset ${quote(body.email)}`, call: { method: "POST", path: "/v1/persons/reset", body } }}
       >
-        Their password, authenticator app, passkeys, sessions, logins and personal tokens end, in all their accounts.
-        Their roles and API keys stay. The new link signs in as {name}, so first make sure that it is {name} who has
-        asked.
+        This removes their password, authenticator app, passkeys and personal tokens, and signs them out of all their
+        accounts. Their roles and API keys are kept. Anyone with the new link can sign in as {name}, so first make sure
+        that the request came from them.
       </Confirm>
     );
   }
@@ -30,8 +30,8 @@ export function ResetSignIn({ of: member, close }: { of: Schemas["Member"]; clos
     <Modal opened onClose={close} title={`The sign-in of ${name} is reset`} closeOnClickOutside={!link}>
       <Stack gap="sm">
         <Text size="sm">
-          {link ? "No mail was sent, so give them this link yourself." : "A link is on its way by mail."} It sets a new
-          password, and works once, for a day.
+          {link ? "No mail was sent, so give them this link yourself." : "A link is on its way by mail."} It lets them
+          set a new password, works once, and expires in a day.
         </Text>
         {link && <Copyable text={new URL(link, `${node}/`).href} label="Secret" />}
         <Group justify="end">

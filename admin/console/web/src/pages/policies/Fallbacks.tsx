@@ -16,7 +16,7 @@ export function Fallbacks({ value, onChange }: { value?: Fallback[] | null; onCh
         <Text size="sm" fw={500}>Fallbacks</Text>
         <SmallButton disabled={rows.length >= maxFallbacks} onClick={() => onChange([...rows, { from: "", to: "" }])}>Add fallback</SmallButton>
       </Group>
-      {rows.length > 0 && <Text size="xs" c="dimmed">When a budget for some models is exceeded, the gateway tries the other model. The first match applies.</Text>}
+      {rows.length > 0 && <Text size="xs" c="dimmed">When a model’s budget is exceeded, the gateway tries its fallback model. The first matching row applies.</Text>}
       {rows.map((f, i) => (
         <Group key={i} gap={8} mt={6} align="start">
           <Field size="xs" aria-label="Requested model" placeholder="e.g. claude-opus-*" required flex={1} miw={120} value={f.from} onChange={(text) => change(i, { from: text.trim() })} />

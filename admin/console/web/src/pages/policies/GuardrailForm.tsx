@@ -17,8 +17,8 @@ export type Guardrail = Schemas["Guardrail"];
 
 export const scans = { requests: "Requests", responses: "Responses", both: "Requests and responses" };
 export const modes = {
-  enforce: { label: "Block or mask", says: "As the service says. A blocked request costs nothing; a blocked response is charged." },
-  redact: { label: "Redact and continue", says: "A notice replaces a blocked text, so an agent’s session goes on." },
+  enforce: { label: "Block or mask", says: "The scanning service decides what is blocked or masked. A blocked request costs nothing; a blocked response is charged." },
+  redact: { label: "Redact and continue", says: "Blocked text is replaced with a notice, so an agent’s session can continue." },
   observe: { label: "Only record", says: "Nothing is changed. Findings are listed under Refusals." },
 };
 
@@ -58,7 +58,7 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
     check: async (a) => {
       const failed = objectionOf(await testGuardrail(a, id, body));
       const passes = g.fail_open || g.mode === "observe";
-      return failed && { ...failed, says: <>{failed.says} <b>Until it works, calls under this guardrail {passes ? "pass unscanned" : "are refused"}.</b></> };
+      return failed && { ...failed, says: <>{failed.says} <b>Until it works, calls under this guardrail {passes ? "are allowed without a scan" : "are refused"}.</b></> };
     },
     save: (a) => form.save(["accounts", a, "guardrails", id]),
   });
@@ -81,22 +81,22 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
           <TextInput label="Version" placeholder="1, or DRAFT" required {...text("guardrail_version")} />
           <TextInput label="Region" placeholder="us-east-1" required {...text("region")} />
         </SimpleGrid>
-      ) : <TextInput label="URL" description="It gets the texts of calls, in LiteLLM’s generic guardrail API." placeholder="https://scan.example.com/check" required {...text("url")} />}
+      ) : <TextInput label="URL" description="The text of each call is sent here, in the format of LiteLLM’s generic guardrail API." placeholder="https://scan.example.com/check" required {...text("url")} />}
       {credential.fields}
       <SimpleGrid cols={{ base: 1, sm: 2 }} verticalSpacing="sm">
         <Select label="Scans" value={g.scan} onChange={(v) => change({ scan: v as Guardrail["scan"] })} data={Object.entries(scans).map(([value, label]) => ({ value, label }))} />
         <Select label="On a finding" value={g.mode} onChange={(v) => change({ mode: v as Guardrail["mode"] })} data={Object.entries(modes).map(([value, m]) => ({ value, label: m.label }))} />
       </SimpleGrid>
-      <Text size="xs" c="dimmed" mt={-6}>{modes[g.mode ?? "enforce"].says}{g.scan !== "requests" && " Streams arrive in steps of about 1 KB of text."}</Text>
-      {g.mode !== "observe" && <Check label="Fail open" description="While the service fails, calls pass unscanned. Otherwise they are refused." color="orange" checked={!!g.fail_open} onChange={(on) => change({ fail_open: on })} />}
+      <Text size="xs" c="dimmed" mt={-6}>{modes[g.mode ?? "enforce"].says}{g.scan !== "requests" && " Streamed responses arrive in chunks of about 1 KB of text."}</Text>
+      {g.mode !== "observe" && <Check label="Fail open" description="If the service fails, calls are allowed without a scan. Otherwise they are refused." color="orange" checked={!!g.fail_open} onChange={(on) => change({ fail_open: on })} />}
       <details className="proof">
         <summary>More options</summary>
         <Stack gap="sm" mt="xs">
-          <TagsInput label="Only for these providers" description="It scans the calls that may go to one of them, and no MCP calls." placeholder={g.providers ? "" : "All calls"}
+          <TagsInput label="Only for these providers" description="Only calls that may go to these providers are scanned. MCP calls are not." placeholder={g.providers ? "" : "All calls"}
             value={g.providers ?? []} onChange={(ids) => change({ providers: ids.length ? ids : undefined })} />
           <NumberInput label="Timeout" placeholder="5,000 ms" suffix=" ms" thousandSeparator min={100} max={60_000} allowDecimal={false} value={g.timeout_ms ?? ""} onChange={(v) => change({ timeout_ms: Number(v) || undefined })} />
           <TagsInput label="Headers" description="Encrypted at rest, and never shown again." placeholder={headers.length ? "" : was?.header_names?.length ? `Leave empty to keep: ${was.header_names.join(", ")}` : "Authorization: Bearer …"}
-            value={headers} onChange={setHeaders} splitChars={[]} error={!headersValid && "Write a name, a colon and the value"} />
+            value={headers} onChange={setHeaders} splitChars={[]} error={!headersValid && "Write each header as Name: value"} />
           {bedrock ? <TextInput label="Endpoint" placeholder="The region’s" {...text("url")} />
             : <JsonInput label="Parameters for the service" description="Sent as additional_provider_specific_params. Not secret." placeholder='{"language":"en"}' rows={2} value={paramsText} onChange={setParamsText} error={params === null && "Write a JSON object"} />}
         </Stack>

@@ -32,11 +32,11 @@ export function Guardrails() {
   const naming = (g: Guardrail) => policies?.filter((p) => p.guardrails?.includes(g.id!)) ?? [];
   const close = () => { setEditing(undefined); set({ new: undefined }, { replace: true }); };
   return (
-    <Card title="Guardrails" note="each scans the gateway calls of the policies that name it; health covers the last hour">
+    <Card title="Guardrails" note="a guardrail scans calls once you add it to a policy; health covers the last hour">
       <Loading of={data} error={error} rows={2} />
       {data?.items.length === 0 && (
         <Empty title="No guardrails yet">
-          <Note maw="36rem">A guardrail sends prompts and responses to your scanning service or to Amazon Bedrock Guardrails, and blocks or masks what that finds, such as card numbers or secrets.</Note>
+          <Note maw="36rem">A guardrail sends prompts and responses to your scanning service or to Amazon Bedrock Guardrails, and blocks or masks what the scan finds, such as card numbers or secrets.</Note>
           {writes && <Button onClick={() => set({ new: "guardrail" })}>New guardrail</Button>}
         </Empty>
       )}
@@ -53,7 +53,7 @@ export function Guardrails() {
               <td className="text">{g.fail_open || g.mode === "observe" ? "Calls pass" : "Calls are refused"}</td>
               <td className="text">
                 <Group gap={8}>{naming(g).map((p) => <To key={p.id} page="policies" q={{ policy: p.id }} size="sm">{p.name || p.id}</To>)}</Group>
-                {policies && !naming(g).length && <Badge size="xs" variant="light" color="orange" title="Add it to a policy, or it scans no call">in no policy</Badge>}
+                {policies && !naming(g).length && <Badge size="xs" variant="light" color="orange" title="This guardrail scans no calls until you add it to a policy">in no policy</Badge>}
               </td>
               <td>{writes && <EditOrDelete name={g.id} edit={() => setEditing(g)} remove={() => setDeleting(g)} />}</td>
             </tr>
@@ -63,7 +63,7 @@ export function Guardrails() {
       {writes && (editing || query.new === "guardrail") && <GuardrailForm of={editing} taken={data?.items.map((g) => g.id) ?? []} close={close} />}
       {deleting && (
         <Confirm title={`Delete the guardrail “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} same={{ cli: `guardrail delete ${quote(account)} ${quote(deleting.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/guardrails/${deleting.id}` } }}>
-          {naming(deleting).length ? `First remove it from these policies: ${naming(deleting).map((p) => p.name || p.id).join(", ")}.` : "No policy names it. Its stored credential is deleted too."}
+          {naming(deleting).length ? `First remove it from these policies: ${naming(deleting).map((p) => p.name || p.id).join(", ")}.` : "No policy uses this guardrail. Its stored credential is deleted too."}
         </Confirm>
       )}
     </Card>

@@ -50,7 +50,7 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
   const applies = useAppliesTo(id || "ID", { ...p, allowance: plan.allowance }, bindings);
   const isAccountWide = p.default || applies.everybody;
   const rates = useRates(was?.rate_limits, applies.sharing);
-  const note = isAccountWide ? undefined : `Each ${isPlan ? "customer" : "chosen team or key"} gets one, which all its calls share.`;
+  const note = isAccountWide ? undefined : `Each ${isPlan ? "customer" : "chosen team or key"} gets its own budget, shared by all its calls.`;
   const list = useBudgetList(was?.budgets, { note });
   const valid = plan.valid && rates.valid && list.valid && complete(p.fallbacks);
   const body: Policy = { ...p, rate_limits: rates.limits, budgets: list.budgets, allowance: plan.allowance };
@@ -135,13 +135,13 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
           {box("Forbid child keys", "Keys cannot create keys for sub-agents.", p.forbid_child_keys, (on) => ({ forbid_child_keys: on || undefined }))}
           {box(
             "Refuse calls that name other teams",
-            "Otherwise such a call is served, and a place outside its key’s part of the tree is not charged.",
+            "Otherwise the call is allowed, but the other team is not charged.",
             p.named_entities === "own",
             (on) => ({ named_entities: on ? "own" : undefined }),
           )}
           {whole && box(
             "Let keys charge any team that they name",
-            "For a backend that calls for other teams, or names a label.",
+            "For a backend that makes calls on behalf of other teams, or charges them to a label.",
             p.named_entities === "any",
             (on) => ({ named_entities: on ? "any" : undefined }),
           )}
@@ -149,7 +149,7 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
         <RuleGroup id="keys" title="Key expiry" hint="Keys may last forever" of={{ max_key_days: p.max_key_days }}>
           <NumberInput
             label="Longest life of a secret, in days"
-            description="For new keys and rotations. Older keys keep working: the filter “Outlives its policy” under Keys lists them."
+            description="Applies to new and rotated keys. Older keys keep working; find them under Keys with the filter “Outlives its policy”."
             placeholder="Unlimited"
             min={1}
             max={3650}
@@ -166,7 +166,7 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
           <Pair>
             <NumberInput
               label="Concurrency"
-              description={applies.everybody && "Calls in progress, in the whole account together."}
+              description={applies.everybody && "Counts the calls in progress across the whole account."}
               placeholder="Unlimited"
               min={1}
               allowDecimal={false}
@@ -176,7 +176,7 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
           </Pair>
           <Pair>
             {box("Strict limits", STRICT, p.strict, (on) => ({ strict: on || undefined }))}
-            {box("Reserve the maximum cost", "Calls reserve their whole output limit, not their usual cost.", !!p.holds, (on) => ({ holds: on ? "full" : undefined }))}
+            {box("Reserve the maximum cost", "Each call reserves the cost of its longest possible response, instead of a typical one.", !!p.holds, (on) => ({ holds: on ? "full" : undefined }))}
           </Pair>
         </RuleGroup>
         <RuleGroup id="exceeded" title="When a budget is exceeded" hint="The call is refused at once" of={{ wait_for_approval_ms: p.wait_for_approval_ms, fallbacks: p.fallbacks }}>
@@ -198,15 +198,15 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
           )}
           {box(
             "Keep stored objects private",
-            "Even from keys that another policy lets use them.",
+            "Other teams’ keys cannot use them, even if another policy allows it.",
             p.confine_objects,
             (on) => ({ confine_objects: on || undefined, share_objects: undefined }),
           )}
         </RuleGroup>
-        <RuleGroup id="unpriced" title="Calls without a price" hint="Refused where a dollar budget can refuse calls"
+        <RuleGroup id="unpriced" title="Calls without a price" hint="Refused if a dollar budget that refuses calls applies"
           of={{ refuse_unpriced_tools: p.refuse_unpriced_tools, allow_unpriced: p.allow_unpriced }}>
-          {box("Refuse hosted tools without a price", "Otherwise they pass, and the cost is marked uncertain.", p.refuse_unpriced_tools, (on) => ({ refuse_unpriced_tools: on || undefined }))}
-          {whole && box("Allow calls without a price", "They pass even where a dollar budget can refuse calls, marked uncertain.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined, refuse_unpriced: undefined }))}
+          {box("Refuse hosted tools without a price", "Otherwise they are allowed, and the cost is marked uncertain.", p.refuse_unpriced_tools, (on) => ({ refuse_unpriced_tools: on || undefined }))}
+          {whole && box("Allow calls without a price", "They are allowed even under a dollar budget that refuses calls. Their cost is marked uncertain.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined, refuse_unpriced: undefined }))}
         </RuleGroup>
         {mayBecomePlan && (
           <RuleGroup id="plan" title="Plan" hint="No allowance of credits" of={{ allowance: plan.allowance }}>
@@ -231,7 +231,7 @@ function HostedMCP({ tools = {}, onChange }: { tools: Policy["tools"]; onChange:
   const { allow = [], block = [] } = tools, everything = (list: string[]) => list.includes("*");
   const implied = everything(block) || (allow.length > 0 && !everything(allow) && !allow.includes(hostedMCP));
   return (
-    <Check label="Refuse hosted MCP tools" description={implied ? "The lists of tools above refuse them." : "Providers call those servers themselves, past the gateway."} disabled={implied} checked={implied || block.includes(hostedMCP)}
+    <Check label="Refuse hosted MCP tools" description={implied ? "The tool lists above already refuse them." : "Providers call these MCP servers directly, bypassing the gateway."} disabled={implied} checked={implied || block.includes(hostedMCP)}
       onChange={(on) => onChange({ allow, block: on ? [...block, hostedMCP] : block.filter((item) => item !== hostedMCP) })} />
   );
 }

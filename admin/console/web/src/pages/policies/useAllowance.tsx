@@ -61,19 +61,19 @@ export function useAllowance(was?: PlanAllowance) {
         <PeriodField label="Renews" recurring value={every} onChange={setEvery} />
         <Field
           label="Roll-over"
-          description="The most that stays at a renewal"
+          description="The most unused credits kept at renewal"
           placeholder="None"
           {...decimal("rollOver")}
         />
         <Field label="Price" description={`Of a seat, in ${currency}`} placeholder="Unknown" {...decimal("price")} />
         <Field
           label="Overage rate"
-          description={`Of one further credit, in ${currency}`}
+          description={`The price of each extra credit, in ${currency}`}
           placeholder="Unknown"
           {...decimal("overagePrice")}
         />
       </SimpleGrid>
-      <Note size="xs">Amounts are for one seat and period. An edit takes effect at each customer’s next renewal.</Note>
+      <Note size="xs">Amounts are per seat and per period. An edit takes effect at each customer’s next renewal.</Note>
     </>
   );
   return { fields, allowance: isPlan ? allowance : undefined, valid: !Object.values(errors).some(Boolean) };

@@ -29,7 +29,7 @@ export function Account() {
     <Box>
       <Form submit={() => save.mutate()}>
         <Field label="Name" value={text} onChange={setText} readOnly={!me.can("account:write")} required />
-        <TextInput label="Time zone" description="Usage is summed by its days and months. It is fixed once there are calls." value={zone} readOnly />
+        <TextInput label="Time zone" description="Daily and monthly totals use this time zone. It cannot be changed after the first call." value={zone} readOnly />
         <Failure error={save.error} />
         {me.can("account:write") && <Group><Button type="submit" loading={save.isPending} disabled={!text || text === name}>Save</Button></Group>}
       </Form>
@@ -41,7 +41,7 @@ export function Account() {
       {me.can("account:write") && (
         <div className="danger">
           <h3>{frozen ? "The account is frozen" : "Freeze the account"}</h3>
-          <Text size="sm">{frozen ? "All checks are refused. Calls in progress are still recorded." : "All checks are refused, on every node, until you unfreeze it. Calls in progress still settle."}</Text>
+          <Text size="sm">{frozen ? "All new calls are refused. Calls in progress are still recorded." : "Freezing refuses all new calls until you unfreeze the account. Calls in progress are still recorded."}</Text>
           {!asking && <Failure error={freeze.error} />}
           <Button mt="xs" variant="light" color={frozen ? undefined : "red"} disabled={deleted} loading={freeze.isPending} onClick={() => { if (frozen) freeze.mutate(); else setAsking(true); }}>{frozen ? "Unfreeze" : "Freeze"}</Button>
         </div>
@@ -49,7 +49,7 @@ export function Account() {
       <CloseAccount />
       {asking && (
         <Confirm title={`Freeze ${name}?`} action="Freeze" close={() => setAsking(false)} change={freeze} same={{ cli: `account freeze ${quote(id)}`, call: { method: "POST", path: `/v1/accounts/${id}/freeze` } }}>
-          All calls are refused, on every node, until you unfreeze it.<WhatStops entity={id} />
+          All calls are refused until you unfreeze the account.<WhatStops entity={id} />
         </Confirm>
       )}
     </Box>

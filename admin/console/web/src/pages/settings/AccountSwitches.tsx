@@ -20,7 +20,7 @@ export function AccountSwitches() {
     <Stack gap="lg" mt="lg">
       <Switch
         label="Refuse calls for unknown teams or customers"
-        description="A call without a key that names no existing team or customer is charged to none. It is allowed with a warning, unless this is on. Events are always recorded."
+        description="Applies to calls made without a key. When this is off, a call for an unknown team or customer is allowed with a warning, and no team or customer is charged. Reported usage is always recorded."
         {...setting("refuse_unknown_entities")}
       />
       <Failure error={error ?? save.error} />

@@ -21,7 +21,7 @@ export function HelpForm() {
     <Form mt="lg" submit={() => save.mutate()}>
       <Field
         label="Help text"
-        description="Home shows it, and refusals end with it."
+        description="Shown on the Home page, and added to the error message of refused calls."
         placeholder="e.g. Questions? Ask in #ai-help."
         readOnly={!writes}
         value={text}

@@ -33,7 +33,7 @@ export function Invoice() {
   return (
     <Box>
       <Form submit={() => save.mutate()}>
-        <Text size="sm">These settings apply to the next statements. Finalized ones stay as they are.</Text>
+        <Text size="sm">These settings apply to future statements. Finalized ones stay as they are.</Text>
         <SimpleGrid cols={{ base: 1, sm: 2 }}>
           <Party legend="Seller" of={s.seller} may={may} change={(seller) => change({ seller })} />
           <Party legend="Buyer" of={s.buyer} may={may} change={(buyer) => change({ buyer })} />

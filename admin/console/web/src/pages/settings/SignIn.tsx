@@ -83,7 +83,7 @@ function Providers() {
           <Group justify="space-between"><Text fw={600} size="sm">{p.id} <Badge size="xs" variant="light" color="gray">{new URL(p.issuer).host}</Badge></Text>{writes && <Group gap={2}><Button size="compact-xs" variant="subtle" aria-label={`Edit ${p.id}`} onClick={() => setEditing(p)}>Edit</Button><Button size="compact-xs" variant="subtle" color="red" aria-label={`Delete ${p.id}`} onClick={() => setDeleting(p)}>Delete</Button></Group>}</Group>
           {p.domains?.length
             ? <Text size="sm" c="dimmed" mb={6}>Users of {p.domains.join(", ")} sign in with this link:</Text>
-            : <Text size="sm" className="warm" mb={6}>It has no email domain, so nobody can sign in with it for the first time. Edit it to add your domain.</Text>}
+            : <Text size="sm" className="warm" mb={6}>This identity provider has no email domain, so new users cannot sign in with it. Edit it to add your domain.</Text>}
           <Copyable text={`${node}/v1/session/oidc/${account}/${p.id}`} />
         </div>
       ))}</Stack>
@@ -93,7 +93,7 @@ function Providers() {
   );
 }
 
-const follows = "When a group takes somebody to another team, their personal keys and their spend follow at their next sign-in. In several groups, the first one counts.";
+const follows = "When a group moves a member to another team, their personal keys and spend move at their next sign-in. If a member is in several groups, the first one applies.";
 
 function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
   const { id: account } = useAccount();

@@ -27,7 +27,7 @@ export function Tokens() {
   const paged = usePaged("tokens", rows);
   return (
     <Box>
-      <Group justify="space-between" mb="sm"><Note>Access tokens authenticate to the API: applications use them to check and record calls, people and scripts to administer.</Note>{me.can("token:write") && <Button onClick={() => setMaking(true)}>New token</Button>}</Group>
+      <Group justify="space-between" mb="sm"><Note>Access tokens authenticate to the API: applications use them to check and record calls, and people and scripts use them to manage Bursar.</Note>{me.can("token:write") && <Button onClick={() => setMaking(true)}>New token</Button>}</Group>
       <Loading of={rows} error={error} rows={4} />
       {paged.pager}
       {rows && (
@@ -53,7 +53,7 @@ const opens: Record<string, string> = { backup: "Backup jobs that use it", servi
 function Revoke({ of: t, close }: { of: Token; close: () => void }) {
   return (
     <Confirm title={`Revoke “${t.name}”?`} action="Revoke" close={close} same={{ cli: `token delete ${quote(t.id!)}`, call: { method: "DELETE", path: `/v1/tokens/${t.id}` } }}>
-      {opens[t.role] ?? "Clients that use it"} will be refused on every node, {t.account ? `in ${t.account}` : "in every account"}, permanently. {t.role === "service" && "Calls in progress cannot be settled with it: have the application use another one first."}
+      {opens[t.role] ?? "Clients that use it"} will be refused on every node, {t.account ? `in ${t.account}` : "in every account"}, permanently. {t.role === "service" && "Calls in progress can no longer be recorded with this token, so switch the application to another token first."}
     </Confirm>
   );
 }

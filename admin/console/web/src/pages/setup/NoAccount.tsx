@@ -18,7 +18,7 @@ export function NoAccount() {
   const arrived = account === noAccount ? first?.id : undefined;
   useEffect(() => { if (arrived) go(page, {}, arrived); }, [arrived, go, page]);
   if (arrived || !me.known) return null;
-  if (first) return <Empty title={`The account “${account}” does not exist, or you have no access to it`}><Text size="sm"><To account={first.id} page="overview">Go to {first.name}</To></Text>{bySSO && <Note>You signed in with SSO, which opens only {first.name}. For another account, sign out, and sign in the way that it takes.</Note>}</Empty>;
+  if (first) return <Empty title={`The account “${account}” does not exist, or you have no access to it`}><Text size="sm"><To account={first.id} page="overview">Go to {first.name}</To></Text>{bySSO && <Note>You signed in with SSO, which opens only {first.name}. To open another account, sign out, and use that account’s sign-in method.</Note>}</Empty>;
   if (page === "cluster" && me.operator) return <Cluster />;
   if (!me.operates) return <Empty title="There is no account yet"><Note>An operator of the cluster creates the first one.</Note></Empty>;
   return <div className="page"><Owner /><div className="wizard"><FirstStep to="account" /></div></div>;

@@ -71,7 +71,7 @@ export function ProviderStep({ next }: { next: () => void }) {
       {custom && (
         <Check
           label="I host this server"
-          description="As with Ollama or vLLM. Its models are then never charged a vendor’s price"
+          description="For example, with Ollama or vLLM. Its models are never charged at a vendor’s list price"
           checked={selfHosted}
           onChange={setSelfHosted}
         />
@@ -83,11 +83,11 @@ export function ProviderStep({ next }: { next: () => void }) {
       )}
       {me.operates && (
         <Check label="Refresh prices daily" checked={refresh} onChange={setRefresh}
-          description="From LiteLLM’s public price map on GitHub. Otherwise, a new model is charged as its nearest relative until you upgrade or set its price" />
+          description="From LiteLLM’s public price map on GitHub. Otherwise, a new model is charged at the most similar model’s price until you upgrade Bursar or set a price" />
       )}
       {save.data && <TestResult result={save.data} />}
       <Failure error={save.error} />
-      <Text size="xs" c="dimmed">Other providers and settings are on the <To page="providers">Providers</To> page. The Overview leads back here.</Text>
+      <Text size="xs" c="dimmed">Other providers and settings are on the <To page="providers">Providers</To> page. You can return to this setup from the Overview page.</Text>
     </StepForm>
   );
 }

@@ -80,8 +80,8 @@ export function BillImport({ close }: { close: () => void }) {
         }}
       >
         <Note>
-          Drop the export of ChatGPT, Claude, Copilot or Cursor here. It states its vendor and its days, and replaces
-          what is booked for them.
+          Drop an export from ChatGPT, Claude, Copilot or Cursor here. It replaces anything already booked for the same
+          vendor and days.
         </Note>
         {!clear && field}
         {bills.length > 0 && <Check label="Take these days back instead" checked={clear} onChange={setClear} />}
@@ -114,14 +114,14 @@ export function BillImport({ close }: { close: () => void }) {
         )}
         <Check
           label="Count it against no budget"
-          description="For fees that people cannot influence, such as seats. Reports still have it."
+          description="For fees that people cannot influence, such as seats. Reports still include them."
           disabled={clear}
           checked={exempt ?? !!preview.data?.exempt}
           onChange={setExempt}
         />
         <TagsInput
           label="Logins"
-          description="Whose a login or another address is. The account remembers them."
+          description="Match a username or another address in the file to a member’s email. Matches are saved for later imports."
           placeholder="octocat=kim@example.com"
           value={login}
           onChange={setLogin}

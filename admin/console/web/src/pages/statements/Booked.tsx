@@ -45,7 +45,7 @@ export function Booked({ month }: { month: string }) {
     </Group>
   );
   const note = books
-    ? "ChatGPT, Claude, Cursor and Copilot by person; refunds, fees and moves."
+    ? "Per-person bills from ChatGPT, Claude, Cursor and Copilot, plus refunds, fees and moved spend."
     : "To book bills and refunds, ask an owner for the role Finance with bookkeeping.";
   return (
     <div className="sheet" style={{ marginBottom: 16 }}>
@@ -130,8 +130,8 @@ function Reverse({ of: x, close }: { of: Entry; close: () => void }) {
         call: { method: "POST", path: `/v1/accounts/${account}/manual-entries/${x.id}/reverse` },
       }}
     >
-      The <b>{show("usd", x.usd)}</b> for “{x.reason}” leave reports and budgets again. The ledger keeps the booking and
-      its reversal.
+      The <b>{show("usd", x.usd)}</b> for “{x.reason}” is removed from reports and budgets. The ledger keeps the booking
+      and its reversal.
     </Confirm>
   );
 }

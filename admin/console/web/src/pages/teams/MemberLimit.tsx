@@ -20,7 +20,7 @@ export function MemberLimit({ chain, close }: { chain: Kin[]; close: () => void 
     return (
       <Stack gap="sm">
         <EachMember chain={chain} />
-        <Text size="sm">That is set above your part of the account. Ask an owner to change it.</Text>
+        <Text size="sm">This limit is set at a higher level than you manage. Ask an owner to change it.</Text>
       </Stack>
     );
   }
@@ -31,7 +31,7 @@ export function MemberLimit({ chain, close }: { chain: Kin[]; close: () => void 
         <EachMember chain={chain} />
         <SharedLimits chain={chain} />
       </div>
-      {limit.field("Newcomers too. Their usage is kept, and so is a person’s own limit.")}
+      {limit.field("Also applies to new members. Usage so far and individual limits are kept.")}
       {limit.reset && (
         <Button variant="light" loading={reset.isPending} onClick={() => reset.mutate(limit.reset!)}>
           Return to {usual}

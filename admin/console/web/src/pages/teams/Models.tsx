@@ -32,7 +32,7 @@ export function Models({ chain }: { chain: Kin[] }) {
   );
   return (
     <Card title="Restricted models" tools={restrict}>
-      {!restricting.length && <Note>No model is only for some teams.</Note>}
+      {!restricting.length && <Note>No models are restricted to specific teams.</Note>}
       {restricting.map((p) => (
         <Text key={p.id} size="sm">
           <To page="policies" q={{ policy: p.id }}>
@@ -75,8 +75,8 @@ function Restrict({ team, policies, close }: { team: Kin; policies: Policy[]; cl
         data-autofocus
       />
       <Text size="sm">
-        The members and shared keys of <Name id={[team.id, ...others]} /> can call it. Everybody else is refused from
-        now on.
+        The members and shared keys of <Name id={[team.id, ...others]} /> can call this model. Everybody else is refused
+        from now on.
       </Text>
       <WritePreview write={!!model && writeOf(write)} />
       <SaveButtons save={save} label="Restrict" disabled={!model} close={close} />

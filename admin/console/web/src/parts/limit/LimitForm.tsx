@@ -16,7 +16,7 @@ import { useLimitChange, type Limits } from "./useLimitChange";
 type Props = { limit: Limit; limits: Limits; needs?: bigint; close: () => void; children: ReactNode };
 
 const lastsAlways =
-  "Another period has no end. To stop calls on a day, give the member an end date, or the key an expiry.";
+  "A change of period cannot be temporary. To stop calls on a date, give the member an end date or the key an expiry.";
 
 /** Between lines, and between buttons: wide enough that a button stands nearest to its own label. */
 const radioGap = "6px 24px";
@@ -80,7 +80,7 @@ export function LimitForm({ limit, limits, needs, close, children }: Props) {
         <Radio.Group
           label="At the limit"
           disabled={!lasts}
-          description={!lasts && "A temporary change keeps this as it is."}
+          description={!lasts && "A temporary change does not affect this setting."}
           value={change.soft ? "soft" : "hard"}
           onChange={(v) => set({ soft: v === "soft" })}
         >
@@ -94,7 +94,7 @@ export function LimitForm({ limit, limits, needs, close, children }: Props) {
         <Group gap="xs">
           <SmallButton onClick={() => exempt.mutate()}>Exempt from the default</SmallButton>
           <Text size="xs" c="dimmed">
-            Removes this limit. The limits above still apply.
+            Removes this limit. Higher-level limits still apply.
           </Text>
         </Group>
       )}
@@ -112,7 +112,7 @@ export function LimitForm({ limit, limits, needs, close, children }: Props) {
 
 function Now({ limit: l }: { limit: Limit }) {
   const { name } = useNames([l.team ?? l.entity]);
-  if (l.prepaid) return <Text size="sm">Calls may go on for this much after the credits are spent.</Text>;
+  if (l.prepaid) return <Text size="sm">This much more can be spent after the credits run out.</Text>;
   if (l.total === undefined) return <Text size="sm">There is no limit yet.</Text>;
   const source = l.subject ? `, like everybody in ${name(l.team ?? l.entity)}` : ", from a default";
   return (

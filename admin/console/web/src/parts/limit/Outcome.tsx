@@ -35,7 +35,7 @@ export function Outcome({ limit, limits, change }: Props) {
     says.push(`The limit becomes ${limitText({ ...limit, cadence, limit: amount })}.`);
     if (isNew && limit.total !== undefined) says.push(`It replaces ${limitText({ ...limit, limit: limit.total })}.`);
     if (isNew && temporary) says.push("Its temporary changes and carry-over end.");
-    if (limit.default) says.push("Later changes for everybody no longer affect it.");
+    if (limit.default) says.push("Later changes to the default no longer affect this limit.");
     if (total !== amount) says.push(`For now it is ${quantity(capability, total)}, because of a temporary change.`);
   } else {
     const ends = { today: "today", period: `until it resets ${fromNow(limit.resetsAt ?? "")}` };
@@ -43,7 +43,7 @@ export function Outcome({ limit, limits, change }: Props) {
     says.push(`The limit is ${quantity(capability, amount)} ${when}.`);
     says.push(
       temporary
-        ? "Earlier temporary changes keep their own ends."
+        ? "Earlier temporary changes keep their end dates."
         : `Then it is ${limitText({ ...limit, limit: limit.base })} again.`,
     );
   }
@@ -51,7 +51,7 @@ export function Outcome({ limit, limits, change }: Props) {
   else if (isNew && change.period !== "never")
     says.push(`It counts what was spent earlier this ${change.period}, too.`);
   else if (isNew) says.push("It counts calls from now on, and nothing that was spent before.");
-  if (soft) says.push("Calls go on beyond it, with an alert.");
+  if (soft) says.push("Calls over the limit are allowed, and raise an alert.");
   else if (meter && !tighter && remaining > 0n) says.push(`${quantity(capability, remaining)} can still be spent.`);
 
   const writes = change.steps.map((s) => s.write);
