@@ -44,7 +44,7 @@ type EntityPlan struct {
 	Cadence     *Cadence     `json:"cadence,omitempty" readOnly:"true"`
 	Period      *PlanPeriod  `json:"period,omitempty" readOnly:"true" doc:"the present one"`
 	NextRenewal *CreditEvent `json:"next_renewal,omitempty" readOnly:"true" doc:"the allowance that is granted next"`
-	Currency    string       `json:"currency,omitempty" readOnly:"true" doc:"of the period's overage_charge, once there is overage: the account's invoice currency"`
+	Currency    string       `json:"currency,omitempty" readOnly:"true" doc:"of the period's price and overage_charge, if it has a price or overage: the account's invoice currency"`
 	Ignored     bool         `json:"ignored,omitempty" readOnly:"true" doc:"the write has changed nothing, because its as_of is older than the latest"`
 	Warnings    []string     `json:"warnings,omitempty" readOnly:"true"`
 }

@@ -156,7 +156,7 @@ func (h *Handlers) readPlan(account, entity string) (x client.EntityPlan, err er
 	if err != nil {
 		return x, err
 	}
-	if x.Period != nil && x.Period.Overage > 0 {
+	if p := x.Period; p != nil && (p.Overage > 0 || p.Price != "") {
 		settings, err := h.Machine().InvoiceSettings(account)
 		if err != nil {
 			return x, err
