@@ -120,7 +120,7 @@ type Top struct {
 // TopItem is a group with its sums.
 type TopItem struct {
 	ID     *string          `json:"id" doc:"of the entity or key, the entity type, the member, the model or the value of the subject; null: events that name none, or several groups"`
-	Name   string           `json:"name" doc:"of an entity or a member, if it has one"`
+	Name   string           `json:"name" doc:"of an entity or a member, if it has one. A key that shares its name also has its place"`
 	Owner  string           `json:"owner,omitempty" doc:"of a member's own key or login: the member's name, or else their email"`
 	Usage  map[string]int64 `json:"usage"`
 	Events int64            `json:"events"`

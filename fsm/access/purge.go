@@ -35,6 +35,7 @@ func (s *State) PurgeRules() []fsm.PurgeRule {
 }
 
 func (s *State) purgeKey(_ *fsm.Purge, _ string, k *Key) {
+	s.namesakes.add(s.Key(k.Account, k.ID), -1)
 	delete(s.keys, fsm.EntityID{Account: k.Account, ID: k.ID})
 	if s.count[k.Account]--; s.count[k.Account] == 0 {
 		delete(s.count, k.Account)

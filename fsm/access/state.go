@@ -22,6 +22,8 @@ type State struct {
 	families map[fsm.EntityID]family   // by top key
 	owned    map[fsm.EntityID][]string // ids of keys by member, ascending, without child keys
 
+	namesakes namesakes
+
 	requests    map[string]*LoginRequest  // by user code
 	deviceCodes map[[32]byte]string       // user codes by the digest of the device code
 	logins      map[fsm.EntityID][]*Login // by member, ascending by id
@@ -38,7 +40,7 @@ type State struct {
 func New() *State {
 	return &State{
 		keys: map[fsm.EntityID]*Key{}, count: map[string]int{}, secrets: map[[32]byte]fsm.EntityID{},
-		families: map[fsm.EntityID]family{}, owned: map[fsm.EntityID][]string{},
+		families: map[fsm.EntityID]family{}, owned: map[fsm.EntityID][]string{}, namesakes: namesakes{},
 		requests: map[string]*LoginRequest{}, deviceCodes: map[[32]byte]string{}, logins: map[fsm.EntityID][]*Login{}, loginTokens: map[[32]byte]*Login{},
 		policies: map[fsm.EntityID]*Policy{}, policyCount: map[string]int{}, defaults: map[string]string{},
 		bound: map[fsm.EntityID][]Binding{}, bindings: map[fsm.EntityID]map[string]bool{},
@@ -130,6 +132,8 @@ func (s *State) keep(k *Key) {
 			s.owned[of] = slices.Insert(s.owned[of], at, k.ID)
 		}
 	}
+	s.namesakes.add(s.keys[id], -1)
+	s.namesakes.add(k, 1)
 	s.keys[id] = k
 	if k.Parent != "" {
 		s.keepChild(k)

@@ -34,10 +34,37 @@ func MemberOrKeyName(v *fsm.View, account, id string) string {
 	if k == nil {
 		return ""
 	}
-	if owner := WireOwner(v, account, k.Member); owner != nil {
-		return ownerName(owner) + " (" + k.Name + ")"
+	return OwnedKeyName(v, k, k.Name)
+}
+
+// OwnedKeyName puts the name of a key's member, if it has one, before what the key is called.
+func OwnedKeyName(v *fsm.View, k *access.Key, name string) string {
+	if owner := WireOwner(v, k.Account, k.Member); owner != nil {
+		return ownerName(owner) + " (" + name + ")"
 	}
-	return k.Name
+	return name
+}
+
+// DistinctKeyName returns a key's name with what tells it from its namesakes: its place, and then its hint.
+// It is not for an embedded view, which must not learn what other customers call their keys.
+func DistinctKeyName(v *fsm.View, k *access.Key) string {
+	inAccount, atEntity := access.Of(v).HasNamesake(k)
+	name := k.Name
+	if inAccount {
+		name += " · " + EntityName(v, k.Account, k.Entity)
+	}
+	if atEntity {
+		name += " · " + k.Hint
+	}
+	return name
+}
+
+// ListedName returns DistinctKeyName for a key, and the given name for any other id and for an embedded view.
+func ListedName(ctx context.Context, v *fsm.View, account, id, name string) string {
+	if k := access.Of(v).Key(account, id); k != nil && !Caller(ctx).IsView() {
+		return cmp.Or(DistinctKeyName(v, k), name)
+	}
+	return name
 }
 
 // MemberName returns the name of the member with an email, or "". The caller must be that member, or read the members at

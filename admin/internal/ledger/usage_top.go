@@ -153,7 +153,8 @@ func nameGroup(ctx context.Context, v *fsm.View, account string, by fsm.Dimensio
 		if rights := api.Caller(ctx).In(account); rights != nil && !v.Within(account, e.ID, rights.Within) {
 			return // it has moved out of the embedded view, perhaps to another customer
 		}
-		g.Name, g.Owner = e.Name, api.KeyOwnerName(ctx, v, account, e.ID)
+		g.Name = api.ListedName(ctx, v, account, e.ID, e.Name)
+		g.Owner = api.KeyOwnerName(ctx, v, account, e.ID)
 	}
 }
 

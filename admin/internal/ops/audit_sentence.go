@@ -159,6 +159,9 @@ func (s *auditSubject) name(v *fsm.View, id string) string {
 		}
 	}
 	name := cmp.Or(api.MemberOrKeyName(v, s.account, id), api.EntityName(v, s.account, id))
+	if k := access.Of(v).Key(s.account, id); k != nil {
+		name = api.OwnedKeyName(v, k, api.DistinctKeyName(v, k))
+	}
 	if name == id && generatedID.MatchString(id) {
 		return ""
 	}

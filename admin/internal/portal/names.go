@@ -56,8 +56,9 @@ func (h *Handlers) listNames(ctx context.Context, in *listNamesInput) (*api.Resp
 			} else {
 				name = cmp.Or(n.Entity(cmp.Or(tops[id], id)), n.Member(id), n.Token(id))
 			}
-			if name.Kind == "key" && n.ReadsCalls(cmp.Or(tops[id], id)) {
-				name.Owner = api.KeyOwnerName(ctx, v, in.Account, cmp.Or(tops[id], id))
+			if key := cmp.Or(tops[id], id); name.Kind == "key" && n.ReadsCalls(key) {
+				name.Name = api.ListedName(ctx, v, in.Account, key, name.Name)
+				name.Owner = api.KeyOwnerName(ctx, v, in.Account, key)
 			}
 			if name.Kind != "" {
 				name.ID = id

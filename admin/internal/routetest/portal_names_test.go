@@ -46,3 +46,38 @@ func TestEverybodyGetsTheNamesOfTheirPart(t *testing.T) {
 		}
 	}
 }
+
+func TestKeysOfOneNameAreToldApartInNamesRankingsAndTheAuditTrail(t *testing.T) {
+	t.Parallel()
+	w := admintest.NewWalk(t)
+	const base = "/v1/accounts/acme"
+	w.Must("PUT", base+"/entities", `{"entities":[{"id":"web","type":"org","name":"Web"},{"id":"app","type":"org","name":"App"}]}`)
+	create := func(entity string) client.Key {
+		k := admintest.Decoded[client.Key](t, w.Must("POST", base+"/keys", `{"name":"prod","entity":"`+entity+`"}`).Body)
+		w.Event("of "+k.ID, "gpt-4o", k.ID, entity, "acme")
+		return k
+	}
+	first := create("web")
+	expect := func(when, want string) {
+		t.Helper()
+		names := admintest.Decoded[client.List[client.Name]](t, w.Must("POST", base+"/names", `{"ids":["`+first.ID+`"]}`).Body)
+		if got := names.Items[0].Name; got != want {
+			t.Errorf("%s, the key is called %q, want %q", when, got, want)
+		}
+		for path, text := range map[string]string{
+			"/usage/top?capability=tokens&group_by=entity&entity_type=key": `"name":"` + want + `"`,
+			"/audit?action=key.create":                                     "created the key " + want + ".",
+		} {
+			if body := string(w.Must("GET", base+path, "").Body); !strings.Contains(body, text) {
+				t.Errorf("%s, %s lacks %s: %s", when, path, text, body)
+			}
+		}
+	}
+	expect("alone", "prod")
+	second := create("app")
+	expect("with a namesake elsewhere", "prod · Web")
+	w.Must("POST", base+"/keys/"+second.ID+"/move", `{"entity":"web"}`)
+	expect("with a namesake beside it", "prod · Web · "+first.Hint)
+	w.Must("PUT", base+"/keys/"+second.ID, `{"name":"staging"}`)
+	expect("once that is renamed", "prod")
+}

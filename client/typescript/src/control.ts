@@ -2397,6 +2397,7 @@ export type Problem = {
   "missing"?: string;
   "numbers"?: Record<string, Integer>;
   "reason"?: string;
+  "segment"?: string;
   "status": Integer;
   "title": string;
   "type": string;

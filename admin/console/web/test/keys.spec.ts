@@ -71,7 +71,7 @@ test("keys of one name are told apart, and several are bound to a policy at once
   await page.getByRole("option", { name: "Engineering › Search" }).click();
   await picker.fill("Batch");
   await picker.press("Enter");
-  await expect(dialog.locator(".mantine-Pill-label")).toHaveText([/prod/, "batch", "gpt-4o"]);
+  await expect(dialog.locator(".mantine-Pill-label")).toHaveText(["prod · Search", "batch", "gpt-4o"]);
   await dialog.getByRole("button", { name: "Create" }).click();
   await expect(dialog).toBeHidden();
   await expect.poll(() => mayCall("gpt-4o")).toEqual([true, false, false]);

@@ -3001,6 +3001,7 @@ Problem = TypedDict("Problem", {
     "missing": NotRequired[str],
     "numbers": NotRequired[dict[str, int]],
     "reason": NotRequired[str],
+    "segment": NotRequired[str],
     "status": int,
     "title": str,
     "type": str,
