@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"strings"
 )
 
 // A message may begin with a name in quotes, an amount, a number, an address or a flag.
@@ -33,7 +34,7 @@ func Fault(message string) string {
 func HasGeneratedID(message string) bool { return generatedID.MatchString(message) }
 
 // Faults judges each message of a response, if that is a problem. seesAll is whether the caller may see every name:
-// then only a 404 may have a generated id.
+// then only a message about what does not exist may have a generated id.
 func Faults(body []byte, seesAll bool) (faults []string) {
 	var problem struct {
 		Status       int
@@ -49,7 +50,8 @@ func Faults(body []byte, seesAll bool) (faults []string) {
 	}
 	for _, message := range messages {
 		fault := Fault(message)
-		if seesAll && problem.Status != http.StatusNotFound && HasGeneratedID(message) {
+		isOfUnknown := problem.Status == http.StatusNotFound || strings.HasPrefix(message, "There is no ")
+		if seesAll && !isOfUnknown && HasGeneratedID(message) {
 			fault = "it has a generated id"
 		}
 		if fault != "" {
