@@ -130,7 +130,7 @@ func (e *Export) Plan(o Options) *Plan {
 	p.checkComplete()
 	p.timezone = p.text(p.setting("timezone"))
 	fsm.Cadence{Every: "day", Timezone: p.timezone}.Check(func(_, format string, args ...any) {
-		p.problem(p.config.file, "litellm_settings.timezone "+format, args...)
+		p.problem(p.config.file, "litellm_settings.timezone: "+format, args...)
 	})
 	if o.NoProviders {
 		for _, d := range p.deployments { // LiteLLM goes on calling them

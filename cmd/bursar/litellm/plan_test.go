@@ -154,7 +154,7 @@ func TestABadRowIsNamed(t *testing.T) {
 		{"more.json", ``, `{"error":{"message":"sk-provider-secret is no key"}}`, "more.json: is an error response"},
 		{"config.yaml", `PROVIDER_KEY`, `OTHER`, `item 1 ("fast"): api_key: the environment variable "OTHER" is not set`},
 		{"config.yaml", `os.environ/PROVIDER_URL`, `models.example.com`, `item 1 ("fast"): provider openai: base_url`},
-		{"config.yaml", `cache: true`, `timezone: Mars/Olympus`, `litellm_settings.timezone is "Mars/Olympus"`},
+		{"config.yaml", `cache: true`, `timezone: Mars/Olympus`, `litellm_settings.timezone: There is no time zone "Mars/Olympus"`},
 		{"config.yaml", `model_list:`, "include: [more.yaml]\nmodel_list:", "includes other files"},
 		{"key.txt", ``, `sk-provider-secret`, "key.txt: is neither JSON nor a LiteLLM config.yaml"},
 	} {
