@@ -212,7 +212,7 @@ func TestStoppedNodeIsVerifiedOnItsDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := verify(ctl.OutputTable); err == nil || !strings.Contains(err.Error(), "stop the node first") {
+	if _, err := verify(ctl.OutputTable); err == nil || !strings.Contains(err.Error(), "Stop the node first") {
 		t.Errorf("of a running node: %v", err)
 	}
 	lock.Close()

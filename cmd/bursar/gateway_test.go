@@ -22,7 +22,7 @@ func TestAGatewayNeedsADataDirAndNamesItsPresentJournal(t *testing.T) {
 			}
 		}
 		_, err := new(gatewayCmd).options(slog.New(slog.DiscardHandler))
-		if said := fmt.Sprint(err); !strings.Contains(said, "give --data-dir") || strings.Contains(said, journal) != hasJournal {
+		if said := fmt.Sprint(err); !strings.Contains(said, "Give one with --data-dir") || strings.Contains(said, journal) != hasJournal {
 			t.Errorf("with a journal: %v: %s", hasJournal, said)
 		}
 	}

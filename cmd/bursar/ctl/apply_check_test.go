@@ -63,11 +63,11 @@ providers: [{id: x, kind: openai, base_url: "https://example.com/v1"}]
 	s := readOnlyCluster(t)
 	for _, c := range [][3]string{
 		{"", "", "<nil>"},
-		{"1.5", "1.5555", "line 6: \"1.5555\" has 4 decimals"}, {"cadence: day", "cadence: daily", "daily"}, {"soft", "gentle", "use hard or soft"},
-		{"capability: audio", "capability: video", "unknown capability video"}, {"entity: there, cap", "entity: gone, cap", `the entity "gone" is neither`},
-		{"parent: a", "parent: c", `the parent "c"`}, {"{id: a, type: team}", "{id: a, type: tribe}", `the type "tribe"`}, {"Paris", "Parys", "Parys"},
-		{"20/day", "20,5/day", "default d"}, {"60/minute", "60/week", "the period is second"}, {"/8", "/80", "neither an address"},
-		{"p, kept", "p, lost", `the policy "lost"`}, {"5/week", "5/fortnight", "fortnight"}, {"name: New, ", "", "account new: does not exist"},
+		{"1.5", "1.5555", "line 6: \"1.5555\" has 4 decimals"}, {"cadence: day", "cadence: daily", "daily"}, {"soft", "gentle", "must be hard or soft"},
+		{"capability: audio", "capability: video", `There is no metric "video"`}, {"entity: there, cap", "entity: gone, cap", `The entity "gone" is neither`},
+		{"parent: a", "parent: c", `The parent "c"`}, {"{id: a, type: team}", "{id: a, type: tribe}", `The entity type "tribe"`}, {"Paris", "Parys", "Parys"},
+		{"20/day", "20,5/day", "default d"}, {"60/minute", "60/week", "Use second, minute, hour or day"}, {"/8", "/80", "is not an IP address or range"},
+		{"p, kept", "p, lost", `The policy "lost"`}, {"5/week", "5/fortnight", "fortnight"}, {"name: New, ", "", "account new: This account does not exist"},
 		{"https://", "", "base_url"}, {"kind: openai", "kind: openai, credential: $BURSAR_TEST_UNSET", "is not set"},
 	} {
 		file, err := decodeText(t, s, strings.Replace(good, c[0], c[1], 1))

@@ -54,14 +54,14 @@ func TestABudgetHasTheSameOptionsEverywhereInAFile(t *testing.T) {
 
 func TestAFileIsRefusedWithTheLineOfEachMistake(t *testing.T) {
 	for _, c := range [][3]string{
-		{"limit: 1.5, ", "", "account acme: audio budget of web: limit: line 5: is missing"},
-		{"limit: 300", "limit: ~", "default all: limit: line 7: is missing"},
+		{"limit: 1.5, ", "", "account acme: audio budget of web: limit: line 5: The amount is missing"},
+		{"limit: 300", "limit: ~", "default all: limit: line 7: The amount is missing"},
 		{"max: 0.5", "max: unlimited", `max: line 7: "unlimited" is not an amount`},
-		{"align_budgets", "frozen", "line 4: field frozen not found"},
-		{"name: ci", "id: key_1", "line 9: field id not found"},
-		{"metric: audio", "metric: audio, capability: usd", "field metric not found"},
+		{"align_budgets", "frozen", `line 4: There is no field "frozen" here`},
+		{"name: ci", "id: key_1", `line 9: There is no field "id" here`},
+		{"metric: audio", "metric: audio, capability: usd", `There is no field "metric" here`},
 		{"policies: []", "policies: {a: b}", "line 9: expected a list"},
-		{"tools: {block: [a/b]}", "tools: a/b", "policy careful: line 8: expected an object"},
+		{"tools: {block: [a/b]}", "tools: a/b", "policy careful: line 8: This must be an object"},
 		{"&budgets [", "&budgets [*budgets, ", "contains itself"},
 	} {
 		if _, err := decodeText(t, offline(), strings.Replace(everyOption, c[0], c[1], 1)); !strings.Contains(fmt.Sprint(err), c[2]) {

@@ -40,12 +40,12 @@ func TestParseAmountSaysWhatIsWrong(t *testing.T) {
 		decimals int
 		want     string
 	}{
-		{"1.2345", 2, "has 4 decimals, at most 2 are allowed"},
-		{"1.0", 0, "has decimals, and this capability has none"},
-		{"1000000000.000000001", 9, "more than the largest amount, 1000000000.00"},
-		{"1000000000000000001", 0, "more than the largest amount, 1000000000000000000"},
-		{"99999999999999999999999999", 0, "more than the largest amount"},
-		{"9223372036854775808", 0, "more than the largest amount"},
+		{"1.2345", 2, "has 4 decimals. Use at most 2."},
+		{"1.0", 0, "has decimals, but this metric takes only whole numbers"},
+		{"1000000000.000000001", 9, "is too large. The maximum is 1000000000.00"},
+		{"1000000000000000001", 0, "is too large. The maximum is 1000000000000000000"},
+		{"99999999999999999999999999", 0, "is too large"},
+		{"9223372036854775808", 0, "is too large"},
 		{"", 2, "is not an amount"},
 		{"-1", 2, "is not an amount"},
 		{"+1", 2, "is not an amount"},

@@ -20,9 +20,9 @@ func TestNoAdviceForALostNodeChargesAnything(t *testing.T) {
 	}{
 		{client.ClusterNode{Status: "dead", Voter: true}, true, "which takes its place"},
 		{client.ClusterNode{Status: "dead", Voter: true}, false, "`bursar cluster remove n3`"},
-		{client.ClusterNode{Status: "removed", InDoubt: some}, false, "ok    nodes         n3: the removed node's leases stay in doubt until"},
+		{client.ClusterNode{Status: "removed", InDoubt: some}, false, "ok    nodes         n3: the budget that the removed node had leased stays unavailable until"},
 		{client.ClusterNode{Status: "removed", InDoubt: some, InDoubtLasting: some}, false, "Fix: set replace-after"},
-		{client.ClusterNode{Status: "removed", InDoubt: some}, true, "leases will be released"},
+		{client.ClusterNode{Status: "removed", InDoubt: some}, true, "had leased will be released"},
 		{client.ClusterNode{Status: "live", Voter: true, InDoubt: some, InDoubtLasting: some}, true, "0 warnings"},
 	} {
 		var r Report

@@ -10,7 +10,7 @@ import (
 func TestAnEntityThatObservesIsNamedWithItsAge(t *testing.T) {
 	since := time.Now().Add(-12*day - time.Hour).UTC().Format(time.RFC3339)
 	for body, want := range map[string]string{
-		`{"items":[{"id":"pilot","observe":true,"observe_since":"` + since + `"}]}`: "for 12 days",
+		`{"items":[{"id":"pilot","observe":true,"observe_since":"` + since + `"}]}`: "(12 days)",
 		`{"items":[{"id":"of-an-earlier-release"}]}`:                                "",
 		`{"items":[]}`: "",
 	} {

@@ -157,7 +157,7 @@ func TestTheReportNamesWhatStopsWorking(t *testing.T) {
 		"mcp_servers: {hub: {url: 'https://h', auth_type: oauth2}}":        `auth_type "oauth2"`,
 		"mcp_servers: {hub: {url: 'https://h', allowed_params: {a: [b]}}}": "is left out: no counterpart for allowed_params",
 		"mcp_servers: {hub: {url: 'https://h', timeout: 9000}}":            "timeout becomes 3600 seconds",
-		"mcp_servers: {hub: {url: 'https://me:sk-secret@h'}}":              "has a user or a password",
+		"mcp_servers: {hub: {url: 'https://me:sk-secret@h'}}":              "url: The URL contains a user name or password",
 		"apiVersion: v1\nkind: ConfigMap\ndata: {KEY: sk-secret}":          "no ConfigMap with a LiteLLM config.yaml",
 		"apiVersion: v1\nkind: ConfigMap\ndata: {config.yaml: 'a: [b'}":    "config.yaml/config.yaml: is neither",
 	} {
