@@ -247,7 +247,7 @@ func TestAnErasureWithoutPseudonymsSaysWhatRemains(t *testing.T) {
 	f.Must("PUT", "/v1/accounts/other", `{"name":"Other"}`)
 	f.Must("POST", "/v1/accounts/other/members", `{"email":"`+email+`"}`)
 	x := admintest.Decoded[client.Erasure](t, f.Must("POST", erasures, `{"subject":"member:`+email+`"}`).Body)
-	if x.Pseudonym != nil || x.ClearLines != 2 || x.ClearEntries < 10 || !strings.Contains(x.Remaining[2], "entity "+email) {
+	if x.Pseudonym != nil || x.ClearLines != 2 || x.ClearEntries < 10 || !strings.Contains(x.Remaining[2], "the ID "+email+" of a team, customer or key") {
 		t.Errorf("%+v", x)
 	}
 	for _, path := range []string{"alerts", "leavers", "audit?action=person.erase"} {

@@ -63,13 +63,13 @@ func (r syncRig) inert(token, under, body string) admintest.Reply {
 	return reply
 }
 
-// refused checks that a sync and its dry run fail alike, with some words.
+// refused checks that a sync and its dry run fail alike. Each word is in the message, or is the field at fault.
 func (r syncRig) refused(token, under, fields string, status int, words ...string) (detail string) {
 	r.t.Helper()
 	for _, dry := range []string{"true", "false"} {
 		reply := r.inert(token, under, `{"dry_run":`+dry+`,`+fields+`}`)
 		detail, _ = reply.JSON["detail"].(string)
-		lacks := func(word string) bool { return !strings.Contains(detail, word) }
+		lacks := func(word string) bool { return !strings.Contains(detail, word) && word != reply.Field() }
 		if reply.Status != status || slices.ContainsFunc(words, lacks) {
 			r.t.Errorf("%s with dry_run %s: %d %s; want %d with %q", fields, dry, reply.Status, reply.Body, status, words)
 		}
@@ -224,19 +224,19 @@ func TestASyncWithOneBadRowWritesNothing(t *testing.T) {
 		status int
 		words  string
 	}{
-		{`{"id":"bo"}`, 400, "send each once"},
-		{`{"id":"globex"}`, 400, "only what is below"},
-		{`{"id":"acme"}`, 400, "only what is below"},
+		{`{"id":"bo"}`, 400, "is in the list twice"},
+		{`{"id":"globex"}`, 400, `is not under "globex", so this sync cannot change it`},
+		{`{"id":"acme"}`, 400, `is not under "globex", so this sync cannot change it`},
 		{`{"id":"` + key + `"}`, 400, "API key"},
 		{`{"id":"x"}`, 400, "entities[2].type"},
 		{`{"id":"x","type":"robot","parent":"bo"}`, 400, "entities[2].type"},
 		{`{"id":"x y","type":"team","parent":"bo"}`, 400, "entities[2].id"},
 		{`{"id":"x","type":"user","parent":"bo"}`, 400, "entities[2].parent"},
-		{`{"id":"x","type":"user","parent":"lab"}`, 400, "neither in the list nor below"},
+		{`{"id":"x","type":"user","parent":"lab"}`, 400, `neither in the list nor under "globex"`},
 		{`{"id":"x","type":"team","parent":"` + key + `"}`, 400, "API key"},
 		{`{"id":"sales","parent":"ada"}`, 400, "cycle"},
 		{`{"id":"cy","parent":"bo"}`, 409, "cannot be moved under"},
-		{`{"id":"cy","type":"team"}`, 409, "does not change"},
+		{`{"id":"cy","type":"team"}`, 409, "a type cannot be changed"},
 		{`{"id":"cy","archived":true}`, 400, "archived"},
 	} {
 		r.refused(r.Root, "globex", `"entities":[`+good+c.row+`]`, c.status, c.words)
@@ -410,7 +410,7 @@ func TestAWriteRefusesAStopThatItWouldIgnore(t *testing.T) {
 	}
 	defer sdk.Close()
 	stored, err := sdk.PutEntities(t.Context(), "acme", []client.Entity{{ID: "ada", Type: "user", Name: "Ada"}})
-	if err != nil || !stored[0].Archived || !strings.Contains(fmt.Sprint(stored[0].Warnings), "entity unarchive acme sales") {
+	if err != nil || !stored[0].Archived || !strings.Contains(fmt.Sprint(stored[0].Warnings), `To restore it, unarchive "sales"`) {
 		t.Errorf("putting an archived user again from Go: %+v, %v", stored, err)
 	}
 	if _, err := sdk.PutEntities(t.Context(), "acme", []client.Entity{{ID: "cy", Type: "user", Archived: true}}); err == nil {

@@ -102,16 +102,16 @@ func TestARateStaysUntilItIsEnded(t *testing.T) {
 		{`"credits","unit":"credit"`, `"from_cost":{"rate":"0.5"}`},
 		{`"credits","unit":"credit","from_cost":{"rate":"1,5"}`, `capabilities[0].from_cost.rate`},
 		{`"credits","unit":"credit","from_cost":{"rate":"1","exceptions":[{"models":[],"rate":"2"}]}`, `from_cost.exceptions[0].models`},
-		{`"tokens","unit":"token","from_cost":{"rate":"1"}`, `built-in`},
+		{`"tokens","unit":"token","from_cost":{"rate":"1"}`, `is built in, so it cannot be derived from cost`},
 		{`"images","unit":"image"`, `"images"`},
 		{`"credits","unit":"credit","feature_rates":{"images":"2.50"}`, `"feature_rates":{"images":"2.5"}`},
 		{`"credits","unit":"credit"`, `"feature_rates":{"images":"2.5"}`},
 		{`"credits","unit":"credit","feature_rates":{"images":"-1"}`, `capabilities[0].feature_rates`},
-		{`"credits","unit":"credit","feature_rates":{"slides":"1"}`, `not defined`},
-		{`"credits","unit":"credit","feature_rates":{"tokens":"1"}`, `built-in`},
-		{`"credits","unit":"credit","feature_rates":{"credits":"1"}`, `rates of its own`},
-		{`"images","unit":"image","from_cost":{"rate":"1"}`, `rates of its own`},
-		{`"tokens","unit":"token","feature_rates":{"images":"1"}`, `built-in`},
+		{`"credits","unit":"credit","feature_rates":{"slides":"1"}`, `There is no metric \"slides\"`},
+		{`"credits","unit":"credit","feature_rates":{"tokens":"1"}`, `is built in, so it cannot be a feature`},
+		{`"credits","unit":"credit","feature_rates":{"credits":"1"}`, `cannot also be derived from cost or from other features`},
+		{`"images","unit":"image","from_cost":{"rate":"1"}`, `cannot also be derived from cost or from other features`},
+		{`"tokens","unit":"token","feature_rates":{"images":"1"}`, `is built in, so it cannot have feature rates`},
 		{`"credits","unit":"credit","feature_rates":{}`, `"from_cost":{"rate":"0.5"},"warnings":["The price of images`},
 		{`"credits","unit":"credit","from_cost":{}`, `"builtin":false,"warnings":["Capability credits changes its derivation from cost rate per dollar from 0.5 to none."]}`},
 	} {
@@ -177,13 +177,13 @@ func TestATakenIDAdvisesAMoveOnlyWithinItsCustomer(t *testing.T) {
 		`{"id":"ops","type":"team","parent":"two"}`:                                       "two-ops",
 		`{"id":"rnd","type":"team","parent":"new"},{"id":"new","type":"customer"}`:        "new-rnd",
 		`{"id":"rnd","type":"team","parent":"x"},{"id":"x","type":"team","parent":"two"}`: "two-rnd",
-		`{"id":"rnd","type":"team","parent":"eng"}`:                                       "/move",
-		`{"id":"rnd","type":"team","parent":"x"},{"id":"x","type":"team","parent":"one"}`: "/move",
-		`{"id":"one","type":"customer","parent":"ops"}`:                                   "/move",
+		`{"id":"rnd","type":"team","parent":"eng"}`:                                       "Move it",
+		`{"id":"rnd","type":"team","parent":"x"},{"id":"x","type":"team","parent":"one"}`: "Move it",
+		`{"id":"one","type":"customer","parent":"ops"}`:                                   "Move it",
 	} {
 		r := p.Call(p.Root, "PUT", path, `{"entities":[`+entities+`]}`)
 		text := string(r.Body)
-		if r.Status != 409 || !strings.Contains(text, advice) || strings.Contains(text, "move") != (advice == "/move") {
+		if r.Status != 409 || !strings.Contains(text, advice) || strings.Contains(strings.ToLower(text), "move") != (advice == "Move it") {
 			t.Errorf("%s: %d %s, want the advice %s", entities, r.Status, text, advice)
 		}
 	}

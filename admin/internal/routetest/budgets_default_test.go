@@ -168,7 +168,7 @@ func TestAnOmittedCustomerManagedStaysOnlyInPlace(t *testing.T) {
 	} {
 		p.Must("PUT", path, fmt.Sprintf(body, `,"under":"team-a","customer_managed":true`))
 		d := admintest.Decoded[client.Default](t, p.Must("PUT", path, fmt.Sprintf(body, fields)).Body)
-		want := map[bool]string{true: "customer_managed was kept", false: "changes its customer managed from on to off"}[isKept]
+		want := map[bool]string{true: "Customers can still change this default", false: "changes its customer managed from on to off"}[isKept]
 		isStated := strings.Contains(fields, "customer_managed")
 		if d.CustomerManaged != isKept || strings.Contains(strings.Join(d.Warnings, " "), want) == isStated {
 			t.Errorf("with %s it is kept: %t, want %t; warnings %q", fields, d.CustomerManaged, isKept, d.Warnings)

@@ -70,7 +70,7 @@ func TestAPolicyThatIsMetTwiceWarnsOnce(t *testing.T) {
 	p.Must("PUT", "/v1/accounts/acme/policies/shut", `{"models":{"allow":["gpt-4o"],"block":["gpt-4o"]}}`)
 	p.Must("PUT", "/v1/accounts/acme/policies/shut/bindings", `{"entities":["alice","team-a"]}`)
 	r := p.Must("GET", "/v1/accounts/acme/policies/effective?entity=alice", "")
-	if warnings := r.JSON["warnings"].([]any); len(warnings) != 1 || !strings.HasPrefix(warnings[0].(string), "shut: ") {
+	if warnings := r.JSON["warnings"].([]any); len(warnings) != 1 || !strings.HasPrefix(warnings[0].(string), `Policy "shut": `) {
 		t.Errorf("%v", warnings)
 	}
 }
@@ -92,7 +92,7 @@ func TestWrongPoliciesAreRefusedByField(t *testing.T) {
 			t.Errorf("%.60s: %d %s, want 400 on %s", tc.body, r.Status, r.Body, tc.field)
 		}
 	}
-	if r := p.Must("PUT", "/v1/accounts/acme/policies/p", `{"models":{"block":["*"]}}`); !strings.Contains(string(r.Body), "no call passes") {
+	if r := p.Must("PUT", "/v1/accounts/acme/policies/p", `{"models":{"block":["*"]}}`); !strings.Contains(string(r.Body), "Every allowed model is also blocked") {
 		t.Errorf("nobody passes, and nobody is told: %s", r.Body)
 	}
 }

@@ -207,7 +207,7 @@ func TestACostReportThatKeepsFailingAlertsOnceAndKeepsABoundedHistory(t *testing
 		runs = r.run("acme")
 		r.wantAlerts("failed", min(n/3, 1), 0)
 	}
-	if len(runs) != 30 || runs[0].Number != 32 || runs[29].Number != 3 || !strings.Contains(runs[0].Error, "must be an admin key") {
+	if len(runs) != 30 || runs[0].Number != 32 || runs[29].Number != 3 || !strings.Contains(runs[0].Error, "Check that it is an admin key") {
 		t.Errorf("%d runs, the last %+v", len(runs), runs[0])
 	}
 	shown := r.Logs.String()
@@ -247,7 +247,7 @@ func TestACostReportsKeyGoesOnlyWhereItWasMeantTo(t *testing.T) {
 	r.wantDays(r.run("acme")[0], "0.00")
 
 	r.duty.Outside.Allow, r.duty.Outside.ProviderAllow = nil, r.duty.Outside.Allow
-	if run := r.run("acme")[0]; !strings.Contains(run.Error, "--outbound-allow") {
+	if run := r.run("acme")[0]; !strings.Contains(run.Error, "is not a public HTTPS address") {
 		t.Errorf("an account's report reached a network that is for the cluster's providers: %+v", run)
 	}
 }

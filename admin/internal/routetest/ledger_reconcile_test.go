@@ -43,15 +43,15 @@ func TestABillThatCannotBeReadSaysWhy(t *testing.T) {
 	t.Parallel()
 	p := admintest.NewPlane(t)
 	for body, want := range map[string]string{
-		`{"csv":"d,c\n2026-01-01,x\n","map":["date=d","cost=c"]}`:                                          "line 2",
-		`{"csv":"d,c\n2026-01-01,1\n","map":["date=d","beans=c"]}`:                                         "not a capability",
+		`{"csv":"d,c\n2026-01-01,x\n","map":["date=d","cost=c"]}`:                                          "Line 2",
+		`{"csv":"d,c\n2026-01-01,1\n","map":["date=d","beans=c"]}`:                                         `There is no metric \"beans\"`,
 		`{"csv":"d,c\n","map":["date=d","cost=c"]}`:                                                        "no rows",
-		`{"csv":"date;model;cost\n2026-01-01;m;1.250\n"}`:                                                  "thousands separator",
+		`{"csv":"date;model;cost\n2026-01-01;m;1.250\n"}`:                                                  "could mark decimals or thousands",
 		`{"csv":"date;model;cost\n2026-01-01;m;1.250 €\n","decimal":"comma","exchange_rates":["GBP=1.3"]}`: "EUR=RATE",
 		`{"file":"//5hACwA6QA="}`:                                                                          "é", // "a,é" in UTF-16
 		`{"file":"not base64"}`:                                                                            "base64",
-		`{"file":"YQ==","csv":"a"}`:                                                                        "together",
-		`{"file":"JVBERi0x"}`:                                                                              "save it as UTF-8 text",
+		`{"file":"YQ==","csv":"a"}`:                                                                        "Send only one of them",
+		`{"file":"JVBERi0x"}`:                                                                              "is a PDF. Save it as UTF-8 text",
 		`{"csv":"d,c\n","tolerance":"-1"}`:                                                                 "tolerance",
 	} {
 		if r := p.Call(p.Root, "POST", "/v1/accounts/acme/reconciliations", body); r.Status != 400 || !strings.Contains(string(r.Body), want) {

@@ -12,7 +12,7 @@ func TestAnInvoiceWithoutItsRateIsNotFinalized(t *testing.T) {
 	t.Parallel()
 	p := chargedBack(t)
 	p.Must("PUT", invoicePath, `{"currency":"JPY"}`)
-	if a := p.Call(p.Root, "POST", statementsPath, ""); a.Status != 409 || !strings.Contains(string(a.Body), "exchange_rate") {
+	if a := p.Call(p.Root, "POST", statementsPath, ""); a.Status != 409 || !strings.Contains(string(a.Body), "has no exchange rate") {
 		t.Errorf("without a rate: %d %s", a.Status, a.Body)
 	}
 	p.Must("PUT", invoicePath, `{"currency":"JPY","exchange_rate":"150"}`)
@@ -26,7 +26,7 @@ func TestAnInvoiceWithoutItsRateIsNotFinalized(t *testing.T) {
 func TestEarlierUsageIsSkippedOnlyByChoice(t *testing.T) {
 	t.Parallel()
 	p := chargedBack(t)
-	if a := p.Call(p.Root, "POST", statementsPath, `{"month":"2026-03"}`); a.Status != 409 || !strings.Contains(string(a.Body), "Finalize 2026-01 first") {
+	if a := p.Call(p.Root, "POST", statementsPath, `{"month":"2026-03"}`); a.Status != 409 || !strings.Contains(string(a.Body), "Finalize January 2026 first") {
 		t.Errorf("ahead of January: %d %s", a.Status, a.Body)
 	}
 	var s client.Statement

@@ -297,7 +297,7 @@ func TestAReportSaysThatRetentionHasDroppedWhatAMoveNeeds(t *testing.T) {
 	for root, warns := range map[string]bool{"t0": true, "t2": true, "c0": false, "t1": false} {
 		query := "capability=tokens&group_by=entity&entity_type=user&entity=" + root
 		for _, route := range []string{"usage?", "usage/top?"} {
-			if body := string(x.get(route + query)); strings.Contains(body, "retention has dropped") != warns {
+			if body := string(x.get(route + query)); strings.Contains(body, "retention has removed the ledger lines") != warns {
 				t.Errorf("%s%s: %s, want a warning: %v", route, query, body, warns)
 			}
 		}

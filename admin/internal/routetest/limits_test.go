@@ -33,16 +33,16 @@ func TestOneMoreThanALimitIsRefusedByThatLimit(t *testing.T) {
 		want               string
 	}{
 		{d.Root, entities, strings.Repeat(" ", 4<<20+1), 413, "at most 4194304 bytes"},
-		{d.Root, entities, values(1<<20 + 1), 413, "at most 1048576"},
+		{d.Root, entities, values(1<<20 + 1), 413, "the limit is 1048576"},
 		{d.Root, entities, `{"x":` + strings.Repeat("[", 17), 400, "deeper than 16 levels"},
 		{d.Root, entities, `{"entities":[` + numbered(`{"id":"e#","type":"team"}`, 0, 1001) + `]}`, 400, "at most 1000 items"},
 		{d.Root, entities, `{"entities":[{"id":"e","type":"team","metadata":{` + numbered(`"#":""`, 0, 100_001) + `}}]}`, 400, "at most 100000 entries"},
-		{d.Root, "POST /v1/preview", values(2<<20 + 1), 413, "at most 2097152"},
+		{d.Root, "POST /v1/preview", values(2<<20 + 1), 413, "the limit is 2097152"},
 		{"", "POST /v1/session", strings.Repeat(" ", 60<<10+1), 413, "at most 61440 bytes"},
 		{d.Token, "POST /scim/v2/Users", strings.Repeat(" ", scim.MaxBodyBytes+1), 413, fmt.Sprint("at most ", scim.MaxBodyBytes)},
 		{d.Token, "POST /scim/v2/Groups", strings.Repeat(" ", 32<<20+1), 413, fmt.Sprint("at most ", 32<<20)},
-		{d.Token, "POST /scim/v2/Groups", values(1_000_001), 413, "at most 1000000"},
-		{d.Token, "POST /scim/v2/Users", values(scim.MaxBodyBytes/4 + 1), 413, fmt.Sprint("at most ", scim.MaxBodyBytes/4)},
+		{d.Token, "POST /scim/v2/Groups", values(1_000_001), 413, "the limit is 1000000"},
+		{d.Token, "POST /scim/v2/Users", values(scim.MaxBodyBytes/4 + 1), 413, fmt.Sprint("the limit is ", scim.MaxBodyBytes/4)},
 	} {
 		method, path, _ := strings.Cut(c.route, " ")
 		if r := d.Call(c.token, method, path, c.body); r.Status != c.status || !strings.Contains(string(r.Body), c.want) {
@@ -66,7 +66,7 @@ func TestTheBudgetsThatAreWrittenForOneEntityAreBounded(t *testing.T) {
 	p = admintest.NewPlane(t)
 	p.Must("PUT", path, budgets(0, fsm.MaxWrittenBudgets, `"limit":1`))
 	r := p.Call(p.Root, "PUT", path, budgets(999, 2, `"limit":1`))
-	if r.Status != http.StatusConflict || !strings.Contains(string(r.Body), "would have 1001 budgets, and may have at most 1000") {
+	if r.Status != http.StatusConflict || !strings.Contains(string(r.Body), "would have 1001 budgets, and can have at most 1000") {
 		t.Errorf("one more: %d %s", r.Status, r.Body)
 	}
 	p.Must("PUT", path, budgets(1000, 2, `"limit":1,"from_export":true`))

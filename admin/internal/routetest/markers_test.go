@@ -289,7 +289,7 @@ func TestAReasonReadsAsTypedUntilItsPersonIsErased(t *testing.T) {
 	p.Must("POST", planAccount+"/manual-entries/concealed/reverse", "")
 	book("later")
 	report := p.Must("POST", erasures, `{"subject":"member:kim@acme.test"}`).Body
-	if !strings.Contains(string(report), "in their id or reason: 1") {
+	if !strings.Contains(string(report), "in their ID or reason: 1") {
 		t.Errorf("the report does not count the one line from before pseudonyms: %s", report)
 	}
 	wantReason("Seat of [erased], ~1 month, {~2}")

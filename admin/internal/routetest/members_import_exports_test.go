@@ -55,10 +55,10 @@ func TestAnImportNeverGuessesWhoseAddressAColumnHas(t *testing.T) {
 	p.wantActions(p.Root, "bo@acme.test\nCy <cy@acme.test>\n", `"dry_run":true,`, "ada missing, bo invited, cy invited")
 	p.wantActions(p.Root, "Who,Reach\nPrinter,\nBo,bo@acme.test\n", `"dry_run":true,`, "ada missing, bo invited")
 	for sheet, want := range map[string]string{
-		"A,B\nbo@acme.test,cy@acme.test":        "several columns",
-		"Name,Manager\nBo,cy@acme.test":         "own work addresses",
+		"A,B\nbo@acme.test,cy@acme.test":        "Several columns have email addresses",
+		"Name,Manager\nBo,cy@acme.test":         "no column of work email addresses",
 		"Bo,bo@acme.test\nCy,cy@acme.test":      "no column",
-		"Email,Status\nbo@acme.test,Terminated": "everybody as gone",
+		"Email,Status\nbo@acme.test,Terminated": "everybody as having left",
 		"Name,Email\nAda,\nBo,bo@acme.test":     "has no email",
 	} {
 		if r := p.importSheet(p.Root, sheet, `"remove_missing":true,`); r.Status != 400 || !strings.Contains(string(r.Body), want) {

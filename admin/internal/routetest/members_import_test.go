@@ -89,19 +89,19 @@ func TestABadRowIsNamedAndNothingIsWritten(t *testing.T) {
 	p.Must("POST", "/v1/accounts/acme/entities/app/move", `{"parent":"dev"}`)
 	p.Must("PUT", p.ownLimit("web", 0, "never")+"/credit-grants/paid", `{"amount":3}`)
 	for _, c := range []struct{ token, row, want string }{
-		{p.Root, "cy@acme.test.,New,", "is no address"},
-		{p.Root, "'cy@acme.test',New,", "is no address"},
-		{p.Root, "BO@acme.test,web,", "is also in line 2"},
-		{p.Root, "cy@acme.test,New,Engineer", "is not a role"},
+		{p.Root, "cy@acme.test.,New,", "The email address is not valid"},
+		{p.Root, "'cy@acme.test',New,", "The email address is not valid"},
+		{p.Root, "BO@acme.test,web,", "The same address is in line 2"},
+		{p.Root, "cy@acme.test,New,Engineer", `There is no role \"Engineer\"`},
 		{p.Root, "cy@acme.test,dev,team_lead", "cannot be held"},
-		{p.Root, "cy@acme.test,n/a,", "is no name"},
+		{p.Root, "cy@acme.test,n/a,", "is not a team's name"},
 		{p.Root, "cy@acme.test,#DIV/0!,", "a formula without a value"},
-		{admin, "cy@acme.test,web,", "not one that you manage"},
+		{admin, "cy@acme.test,web,", `You do not manage a team \"web\"`},
 		{p.Root, "cy@acme.test,,", "needs a team"},
-		{p.Root, "ada@acme.test,New,", "pays from credits"},
+		{p.Root, "ada@acme.test,New,", `has credits in \"web\"`},
 		{lead, "ada@acme.test,app,", "a team that you do not manage"},
-		{lead, "cy@acme.test,web,", "not one that you manage"},
-		{lead, "cy@acme.test,app,owner", "needs member:write"},
+		{lead, "cy@acme.test,web,", `You do not manage a team \"web\"`},
+		{lead, "cy@acme.test,app,owner", "needs the permission to change members"},
 	} {
 		p.wantNoWrite(c.row, func() {
 			r := p.importSheet(c.token, "email,team,role\nbo@acme.test,app,\n"+c.row, "")
@@ -131,7 +131,7 @@ func TestALongCellIsRefusedOnlyInAColumnThatIsUsed(t *testing.T) {
 		r := p.importSheet(p.Root, strings.Join(columns, ",")+"\n"+strings.Join(cells, ","), `"dry_run":true,`)
 		if column == "notes" {
 			admintest.WantStatus(t, "a long note", r, 200)
-		} else if want := `line 2, column \"` + column + `\": has more than 1024 bytes`; r.Status != 400 || !strings.Contains(string(r.Body), want) {
+		} else if want := `line 2, column \"` + column + `\", has more than 1024 bytes`; r.Status != 400 || !strings.Contains(string(r.Body), want) {
 			t.Errorf("%d %s, want %s", r.Status, r.Body, want)
 		}
 	}
@@ -175,7 +175,7 @@ func TestASheetRespectsRemovalsAndEndDates(t *testing.T) {
 	w.wants(204, w.Root, "DELETE", "/members/"+w.bo.id, "")
 	p.wantNoWrite("a lead's sheet with somebody whom an owner has removed", func() {
 		r := p.importSheet(w.lead.token, "email,team\nnew@acme.test,web\n"+w.bo.email+",web\n", "")
-		if r.Status != 400 || !strings.Contains(string(r.Body), "removed from above") {
+		if r.Status != 400 || !strings.Contains(string(r.Body), "An admin at the account level removed this person") {
 			t.Errorf("%d %s", r.Status, r.Body)
 		}
 	})

@@ -152,7 +152,7 @@ func TestTheLastOwnerStaysWhateverTheDirectorySays(t *testing.T) {
 	if status, roles := d.Member(id); status != "active" || roles != "owner@acme" {
 		t.Errorf("the last owner is %s with %q", status, roles)
 	}
-	if r := d.Must("GET", "/v1/accounts/acme/audit?outcome=refused", ""); !strings.Contains(string(r.Body), "last active owner") {
+	if r := d.Must("GET", "/v1/accounts/acme/audit?outcome=refused", ""); !strings.Contains(string(r.Body), "only active owner") {
 		t.Errorf("nobody is told: %s", r.Body)
 	}
 }

@@ -217,12 +217,12 @@ func TestAMoveBetweenDefaultsLosesNothingOrIsRefused(t *testing.T) {
 			p.use("web", 1)
 			p.Must("POST", p.budgetPath("web")+"/raises", `{"amount":-2}`)
 		}, "web app web app", 2, ""},
-		"a lowered limit, to a place without one": {func(p teams) { p.Must("POST", p.budgetPath("web")+"/raises", `{"amount":-2}`) }, "web dev", 3, "is lowered for now"},
+		"a lowered limit, to a place without one": {func(p teams) { p.Must("POST", p.budgetPath("web")+"/raises", `{"amount":-2}`) }, "web dev", 3, "is temporarily lowered"},
 		"credits that are used up": {func(p teams) {
 			p.Must("DELETE", "/v1/accounts/acme/defaults/web", "")
 			p.Must("PUT", p.ownLimit("web", 0, "never")+"/credit-grants/paid", `{"amount":3}`)
 			p.use("web", 3)
-		}, "web dev", 0, "pays from credits"},
+		}, "web dev", 0, `has credits in \"web\"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newTeams(t)

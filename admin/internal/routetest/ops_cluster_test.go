@@ -68,7 +68,7 @@ func TestReadyzFollowsTheNode(t *testing.T) {
 	p.Mu.Lock()
 	p.Ready = errors.New("no leader heard for 11s")
 	p.Mu.Unlock()
-	if r := p.Call("", "GET", "/readyz", ""); r.Status != 503 || !strings.Contains(string(r.Body), "no leader heard") {
+	if r := p.Call("", "GET", "/readyz", ""); r.Status != 503 || !strings.Contains(string(r.Body), "This node is not ready: no leader heard for 11s.") {
 		t.Errorf("not ready: %d %s, want 503 and why", r.Status, r.Body)
 	}
 	if r := p.Call("", "GET", "/healthz", ""); r.Status != 200 {

@@ -71,10 +71,10 @@ func TestWhatAHolderIsRefused(t *testing.T) {
 	refused(ask("", "GET", "balance", ""), 401, "API key")
 	refused(ask(w.Root, "GET", "balance", ""), 401, "API key")
 	refused(ask(key, "PUT", "balance", ""), 405, "GET")
-	refused(ask(key, "GET", "../../v1/accounts/acme/requests", ""), 404, "nothing")
+	refused(ask(key, "GET", "../../v1/accounts/acme/requests", ""), 404, "The API has no path")
 	refused(admintest.NewHolders(w.Config())(t.Context(), "globex", nodeapi.HolderRequest{Key: key, Method: "GET", Target: client.HolderPrefix + "balance"}), 401, "API key")
 	w.Must("PUT", "/v1/accounts/acme/policies/p", `{"default":true,"forbid_child_keys":true}`)
-	refused(ask(key, "POST", "keys", ""), 403, "forbids child keys")
+	refused(ask(key, "POST", "keys", ""), 403, "does not allow child keys")
 	w.Must("PUT", "/v1/accounts/acme/policies/p", `{"default":true,"ips":{"allow":["10.0.0.0/8"]}}`)
 	refused(ask(key, "GET", "balance", ""), 403, "192.0.2.1")
 }

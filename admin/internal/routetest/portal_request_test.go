@@ -22,7 +22,7 @@ func TestARequestIsApprovedBySomebodyElseAndMakesARaise(t *testing.T) {
 	if made.Status != 200 || !strings.HasPrefix(id, "req_") || made.JSON["state"] != "pending" || made.JSON["limit"] != 10000.0 || made.JSON["until"] == nil {
 		t.Fatalf("POST: %d %s", made.Status, made.Body)
 	}
-	if r := p.Call(lead, "POST", admintest.RequestsPath, fmt.Sprintf(`{"assignment":%q,"amount":1}`, budget)); r.Status != 409 || !strings.Contains(string(r.Body), id) {
+	if r := p.Call(lead, "POST", admintest.RequestsPath, fmt.Sprintf(`{"assignment":%q,"amount":1}`, budget)); r.Status != 409 || !strings.Contains(string(r.Body), "already asked for 5,000 tokens more") {
 		t.Errorf("a second one: %d %s, want a 409 that names the first", r.Status, r.Body)
 	}
 	for _, what := range []string{"approve", "deny"} {

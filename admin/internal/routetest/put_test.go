@@ -293,7 +293,7 @@ func TestABulkWriteThatOnlyCreatesWritesNothingIfOneItemExists(t *testing.T) {
 	t.Parallel()
 	p := newPlane(t)
 	r := p.CallWith(p.Root, "PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"new","type":"team"},{"id":"team-a","type":"team"}]}`, createOnly)
-	if got := admintest.Decoded[client.Problem](t, r.Body); got.Status != http.StatusPreconditionFailed || !strings.HasPrefix(got.Detail, "entity team-a already exists") {
+	if got := admintest.Decoded[client.Problem](t, r.Body); got.Status != http.StatusPreconditionFailed || !strings.HasPrefix(got.Detail, "Nothing was saved, because entity team-a already exists") {
 		t.Errorf("the response is %s", r.Body)
 	}
 	p.Fails(http.StatusNotFound, "GET", "/v1/accounts/acme/entities/new")
