@@ -99,7 +99,7 @@ func (p *syncPlanner) readRows() *Error {
 		old := cmp.Or(p.stored(row.ID), &Entity{})
 		switch {
 		case old.Type == TypeKey:
-			f.add(item("entities", i)+".id", "%q is an API key, which follows the team or customer that it belongs to. Leave it out of the list.", row.ID)
+			f.add(item("entities", i)+".id", "%s is an API key, which follows the team or customer that it belongs to. Leave it out of the list.", message.Entity(row.ID))
 		case p.tn.within(p.Under, old.ID) && old.ID != "":
 			f.add(item("entities", i)+".id", "%q is not under %s, so this sync cannot change it. Leave it out of the list.", row.ID, message.Entity(p.Under))
 		case row.Type == "" && old.ID == "":

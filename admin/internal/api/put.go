@@ -221,6 +221,10 @@ func (p *put) refusal() error {
 	}
 	for _, found := range p.replaced {
 		if found.exists {
+			hasGeneratedID := p.ID == "put-key" || p.ID == "put-guarantee"
+			if hasGeneratedID { // which tells a reader nothing
+				found.name = ""
+			}
 			subject := p.title(change.Scope{}, found) + " already exists"
 			if p.isPlural() {
 				subject = "there are " + p.noun + " already"

@@ -3,6 +3,7 @@ package ops
 import (
 	"errors"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -20,7 +21,8 @@ func (h *Handlers) probeRoutes(mux *http.ServeMux, g prometheus.Gatherer) {
 	h.DescribePlain("/readyz", "get-readyz", "200 while this node can serve checks; otherwise 503 with the reason", api.TypeJSON)
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
 		if err := h.Ready(); err != nil {
-			api.NewProblem(http.StatusServiceUnavailable, api.CodeUnavailable, "%v", err).WithReason(UnreadyReason(err)).Write(w)
+			cause := strings.TrimSuffix(err.Error(), ".")
+			api.NewProblem(http.StatusServiceUnavailable, api.CodeUnavailable, "This node is not ready: %s.", cause).WithReason(UnreadyReason(err)).Write(w)
 			return
 		}
 		ok(w)

@@ -161,7 +161,7 @@ func (n *nodeState) check(r *Report) bool {
 	case n.readyz.isStopping():
 		c.Warn("it is stopping, once its calls in progress have ended", "wait for that, and start it again unless it is being removed")
 	case whyNot != "":
-		c.Fail("not ready: "+whyNot, "fix that cause; the node's log has details")
+		c.Fail(whyNot, "fix that cause; the node's log has details")
 	default:
 		c.OK("ready")
 	}
