@@ -26,10 +26,10 @@ type allowance struct {
 // newAllowance returns the allowance of a file, and the reader through which the file must be read.
 func newAllowance(file io.Reader, o *Options) (*allowance, io.Reader) {
 	if o.MaxBytes > 0 {
-		why := fmt.Sprintf("It unpacks to more than %d bytes. %s", o.MaxBytes, o.remedy())
+		why := fmt.Sprintf("The file unpacks to more than %d bytes. %s", o.MaxBytes, o.remedy())
 		return &allowance{left: int64(o.MaxBytes), exceeded: &FormatError{Why: why}}, file
 	}
-	why := fmt.Sprintf("It unpacks to more than %d times its size. Shorten the long texts that it repeats.", maxExpansion)
+	why := fmt.Sprintf("The file unpacks to more than %d times its size. Shorten the long texts that it repeats.", maxExpansion)
 	a := &allowance{left: firstAllowanceBytes, exceeded: &FormatError{Why: why}}
 	return a, countingReader{file, func(n int) error {
 		a.left += int64(n) * maxExpansion

@@ -235,7 +235,7 @@ func (r *reader) next() (err error) {
 	r.line = r.above + line
 	// Even the shortest row is work, so an upload has no more of them than a sheet.
 	if r.o.MaxBytes > 0 && r.line > maxSheetRows {
-		return &FormatError{Why: fmt.Sprintf("It has more than %d lines. %s", maxSheetRows, r.o.remedy())}
+		return &FormatError{Why: fmt.Sprintf("The file has more than %d lines. %s", maxSheetRows, r.o.remedy())}
 	}
 	return r.allowance.spendColumns(r.rec, r.at.reread)
 }
@@ -457,7 +457,7 @@ func (r *reader) broken(err error) error {
 	case errors.Is(err, errTooLong):
 		return &FormatError{Line: r.line + 1, Why: fmt.Sprintf("The row has more than %d bytes. Check for a quote that is not closed.", maxRecord)}
 	case errors.As(err, &refused):
-		return &FormatError{Line: refused.Line, Why: refused.Why}
+		return &FormatError{Line: refused.Line, Why: refused.Sentences()}
 	case errors.As(err, &bad):
 		return &FormatError{Line: r.above + bad.Line, Why: fmt.Sprintf("The row is not valid CSV at character %d: %v. Correct its quotes.", bad.Column, bad.Err)}
 	}

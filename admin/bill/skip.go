@@ -49,7 +49,11 @@ func (r *reader) skip(why string, line int) *skipped {
 }
 
 func (s *skipped) String() string {
-	text := fmt.Sprintf("Skipped %s on line %s", s.why, strings.Join(s.lines, ", "))
+	noun := "line"
+	if s.rows > 1 {
+		noun = "lines"
+	}
+	text := fmt.Sprintf("Skipped %s on %s %s", s.why, noun, strings.Join(s.lines, ", "))
 	if more := s.rows - len(s.lines); more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}

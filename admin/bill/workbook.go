@@ -52,7 +52,7 @@ type workbook struct {
 type worksheet struct{ name, part string }
 
 func unreadable(err error) error {
-	return &FormatError{Why: fmt.Sprintf("It is not a readable .xlsx workbook (%v). Unpack it if it is a ZIP file, or save it as CSV.", err)}
+	return &FormatError{Why: fmt.Sprintf("The file is not a readable .xlsx workbook (%v). Unpack it if it is a ZIP file, or save it as CSV.", err)}
 }
 
 // openSheet returns a reader of the first visible sheet in which open finds a header.

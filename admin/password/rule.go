@@ -28,7 +28,7 @@ func (r Rule) Check(password string) string {
 	case len(password) > MaxBytes:
 		return fmt.Sprintf("The password is too long: it has %d bytes, and the limit is %d. Choose a shorter one.", len(password), MaxBytes)
 	case n < r.Min:
-		return fmt.Sprintf("The password is too short. Use at least %d characters, such as four unrelated words.%s", r.Min, r.Advice)
+		return fmt.Sprintf("The password is too short. Use at least %d characters (it has %d), such as four unrelated words.%s", r.Min, n, r.Advice)
 	}
 	for _, taken := range r.Taken {
 		if taken != "" && strings.EqualFold(strings.TrimSpace(password), taken) {

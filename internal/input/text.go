@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
@@ -35,6 +36,15 @@ func (e *Error) Error() string {
 		return e.Why
 	}
 	return fmt.Sprintf("line %d %s", e.Line, e.Why)
+}
+
+// Sentences returns Why for a message that stands alone. It leaves the line's number to the caller.
+func (e *Error) Sentences() string {
+	why := strings.Replace(e.Why, ": save ", ". Save ", 1) + "."
+	if e.Line == 0 {
+		return "The file " + strings.TrimPrefix(why, "it ")
+	}
+	return "The line " + why
 }
 
 // ReadAll returns the Text of r. It refuses more than limit bytes of text.

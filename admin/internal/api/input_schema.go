@@ -235,11 +235,14 @@ func (c *checker) required(s *huma.Schema) string {
 	for s.Ref != "" {
 		s = c.registry.SchemaFromRef(s.Ref)
 	}
+	description := strings.TrimSuffix(s.Description, ".")
 	switch {
 	case len(s.Enum) > 0:
 		return "is required, and must be " + choices(s)
-	case s.Description != "":
-		return "is required: " + strings.TrimSuffix(s.Description, ".")
+	case strings.HasPrefix(description, "required "): // it says when
+		return "is " + description
+	case description != "":
+		return "is required (" + description + ")"
 	}
 	return "is required"
 }

@@ -189,7 +189,7 @@ func (s *billSums) add(row *bill.Row) error {
 	s.billed[key] += usd
 	s.out.Total += usd
 	if max(len(s.billed), len(s.persons)) > maxImportedRows {
-		return message.New("It has more than %d combinations of day, person and model. Import fewer days at a time.", maxImportedRows)
+		return message.New("The file has more than %d combinations of day, person and model. Import fewer days at a time.", maxImportedRows)
 	}
 	return nil
 }

@@ -85,10 +85,12 @@ func (h *Handlers) reconcile(ctx context.Context, in *reconcileInput) (*api.Resp
 
 // unreadableFile is the problem of a bill's file. Package bill's errors are sentences, and those of base64 are not.
 func unreadableFile(field string, err error) *api.Problem {
-	if _, isEncoding := errors.AsType[base64.CorruptInputError](err); isEncoding {
+	_, isCorrupt := errors.AsType[base64.CorruptInputError](err)
+	isCutOff := errors.Is(err, io.ErrUnexpectedEOF)
+	if isCorrupt || isCutOff {
 		return api.InvalidField(field, "The file is not valid base64. Send it in standard base64, with padding.")
 	}
-	return api.InvalidField(field, "The file cannot be read. %v", err)
+	return api.InvalidField(field, "%v", err)
 }
 
 func invalidSetting(wrong *bill.SettingError) error {

@@ -2,8 +2,10 @@ package members
 
 import (
 	"cmp"
+	"encoding/base64"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"unicode"
@@ -78,7 +80,12 @@ func unreadable(err error) error {
 	if p, ok := errors.AsType[*api.Problem](err); ok {
 		return p
 	}
-	return api.InvalidField("file", "The file cannot be read. %v", err)
+	_, isCorrupt := errors.AsType[base64.CorruptInputError](err)
+	isCutOff := errors.Is(err, io.ErrUnexpectedEOF)
+	if isCorrupt || isCutOff {
+		return api.InvalidField("file", "The file is not valid base64. Send it in standard base64, with padding.")
+	}
+	return api.InvalidField("file", "%v", err)
 }
 
 func (s *sheet) read(file string) error {
