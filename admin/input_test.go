@@ -279,10 +279,10 @@ func TestARequiredFieldSaysWhatItWants(t *testing.T) {
 	t.Parallel()
 	p := admintest.NewPlane(t)
 	for _, c := range []struct{ path, field, message string }{
-		{"/v1/cluster/nodes/n2/forfeit", "charge", "is required: true counts the lost node's leases as used, since they may have been spent; false releases them, if they are known to be unspent"},
-		{"/v1/tokens", "role", "is required: one of root, admin, auditor, service, backup"},
-		{"/v1/accounts/acme/entities/team-a/move", "parent", "is required: the new parent"},
-		{"/v1/tokens", "name", "is required"},
+		{"/v1/cluster/nodes/n2/forfeit", "charge", `The field "charge" is required (true counts the lost node's leases as used, since they may have been spent; false releases them, if they are known to be unspent).`},
+		{"/v1/tokens", "role", `The field "role" is required, and must be one of root, admin, auditor, service, backup.`},
+		{"/v1/accounts/acme/entities/team-a/move", "parent", `The field "parent" is required (the new parent).`},
+		{"/v1/tokens", "name", `The field "name" is required.`},
 	} {
 		r := p.Call(p.Root, "POST", c.path, `{}`)
 		if want := fmt.Sprintf(`{"field":%q,"message":%q}`, c.field, c.message); r.Status != 400 || !strings.Contains(string(r.Body), want) {
@@ -332,15 +332,15 @@ func TestAConflictSaysItsNumbersAndTheWayOut(t *testing.T) {
 		numbers                  map[string]any
 		todo                     string
 	}{
-		{"more than is left", "PUT", assignments, allocate("alice", 101), map[string]any{"limit": 100.0, "allocated": 0.0, "requested": 101.0, "available": 100.0}, "ask for less"},
-		{"a full parent", "POST", entities + "/bob/unarchive", "", map[string]any{"limit": 100.0, "allocated": 70.0, "requested": 40.0, "available": 30.0}, "ask for less"},
-		{"a cut below the parts", "PUT", assignments, pool("69"), map[string]any{"limit": 100.0, "allocated": 70.0, "requested": 69.0, "available": 30.0}, "lower or delete theirs"},
-		{"no limit to carve from", "PUT", assignments, pool("null"), map[string]any{"allocated": 70.0}, "give that one a limit"},
-		{"nothing to carve from", "PUT", assignments, allocate("carol", 1), map[string]any{"allocated": 1.0}, "make that one first"},
-		{"a move away from it", "POST", entities + "/alice/move", `{"parent":"team-b"}`, map[string]any{"allocated": 70.0}, "make that one first"},
-		{"a cycle", "POST", entities + "/team-a/move", `{"parent":"alice"}`, nil, "choose a parent"},
-		{"backfill too late", "PUT", assignments, strings.Replace(pool("100"), `"month"`, `"month","backfill":true`, 1), nil, "leave backfill out"},
-		{"a built-in", "PUT", "/v1/capabilities", `{"capabilities":[{"id":"usd","unit":"USD","decimals":2}]}`, map[string]any{"decimals": 9.0, "requested": 2.0}, "choose another id"},
+		{"more than is left", "PUT", assignments, allocate("alice", 101), map[string]any{"limit": 100.0, "allocated": 0.0, "requested": 101.0, "available": 100.0}, "Allocate less"},
+		{"a full parent", "POST", entities + "/bob/unarchive", "", map[string]any{"limit": 100.0, "allocated": 70.0, "requested": 40.0, "available": 30.0}, "Allocate less"},
+		{"a cut below the parts", "PUT", assignments, pool("69"), map[string]any{"limit": 100.0, "allocated": 70.0, "requested": 69.0, "available": 30.0}, "Lower or delete the allocations below it"},
+		{"no limit to carve from", "PUT", assignments, pool("null"), map[string]any{"allocated": 70.0}, "Give that budget a limit"},
+		{"nothing to carve from", "PUT", assignments, allocate("carol", 1), map[string]any{"allocated": 1.0}, "Create one there"},
+		{"a move away from it", "POST", entities + "/alice/move", `{"parent":"team-b"}`, map[string]any{"allocated": 70.0}, "Create one there"},
+		{"a cycle", "POST", entities + "/team-a/move", `{"parent":"alice"}`, nil, "Choose a parent other than"},
+		{"backfill too late", "PUT", assignments, strings.Replace(pool("100"), `"month"`, `"month","backfill":true`, 1), nil, "Save it without earlier usage"},
+		{"a built-in", "PUT", "/v1/capabilities", `{"capabilities":[{"id":"usd","unit":"USD","decimals":2}]}`, map[string]any{"decimals": 9.0, "requested": 2.0}, "Choose another ID"},
 		{"a live node", "POST", "/v1/cluster/nodes/n2/forfeit", `{"charge":true}`, nil, "remove it"},
 	} {
 		r := p.Call(p.Root, c.method, c.path, c.body)

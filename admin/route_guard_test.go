@@ -142,7 +142,7 @@ func TestRefusedWritesAreOnTheTrailOfWhomTheyConcern(t *testing.T) {
 	if got := strings.Join(r.Items("account"), " "); got != "globex acme" {
 		t.Errorf("on the trails of %s; the one of another account must not learn who tried", got)
 	}
-	if got := r.Items("reason")[1]; got != "forbidden: role auditor may not change anything" {
+	if got := r.Items("reason")[1]; got != "forbidden: An access token with the role auditor cannot change anything. Use a token with the role admin." {
 		t.Errorf("reason %q", got)
 	}
 	if agent := r.Items("agent")[1]; len(agent) != fsm.MaxAgentBytes || !strings.HasPrefix(agent, "terraform/") {

@@ -61,7 +61,7 @@ func TestOnlyAProposedWriteHasAnUnknownOutcome(t *testing.T) {
 	t.Parallel()
 	p := admintest.NewPlane(t)
 	p.Company()
-	const unknown = "may still take effect"
+	const unknown = "may or may not take effect"
 	p.Cluster.SetFail(fmt.Errorf("%w: node 2 did not answer", enforcer.ErrUnknownOutcome))
 	for method, body := range map[string]string{"GET": "", "PUT": `{"name":"A"}`} {
 		if r := p.Call(p.Root, method, "/v1/accounts/acme", body); r.Status != 503 || strings.Contains(string(r.Body), unknown) {
@@ -69,8 +69,9 @@ func TestOnlyAProposedWriteHasAnUnknownOutcome(t *testing.T) {
 		}
 	}
 	silent := fmt.Errorf("%w: %w: node 2 did not answer", api.ErrNotAllSaid, enforcer.ErrUnknownOutcome)
-	if got := api.ProblemOf(silent); got.Status != 503 || got.Detail != api.ErrNotAllSaid.Error() {
-		t.Errorf("a balance that a node did not answer for: %d %q, want 503 %q", got.Status, got.Detail, api.ErrNotAllSaid)
+	const notReported = "A node has not reported its reservations, so the balances are not known yet. Retry in a few seconds."
+	if got := api.ProblemOf(silent); got.Status != 503 || got.Detail != notReported {
+		t.Errorf("a balance that a node did not answer for: %d %q, want 503 %q", got.Status, got.Detail, notReported)
 	}
 
 	p.Cluster.SetFail(nil)

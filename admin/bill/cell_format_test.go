@@ -17,7 +17,7 @@ func TestACellsFormatHasItsCurrency(t *testing.T) {
 		}
 	}
 	euros, o := workbookOf(strings.Replace(sheetXML, `<c r="E3">`, `<c r="E3" s="1">`, 1)), options()
-	if got := understood(euros, o); !strings.Contains(got, "use --exchange-rate EUR=RATE") {
+	if got := understood(euros, o); !strings.Contains(got, "Add an exchange rate as EUR=RATE") {
 		t.Errorf("without a rate: %s", got)
 	}
 	o.Rates = must(ParseRates([]string{"EUR=2"}))

@@ -31,18 +31,18 @@ func TestProvidersExportsAreKnownByTheirColumns(t *testing.T) {
 			"input_tokens=1 input_tokens=4 input_tokens=2 input_tokens=3 output_tokens=5 cached_tokens=4",
 		"created_at,cost_total,tokens_prompt,model_permaslug\n2026-03-01 09:00:01.250,0.5,7,x/y\n": "openrouter|2026-03-01 x/y usd=0.5 input_tokens=7",
 		"Date,MeterCategory,MeterName,CostInBillingCurrency,BillingCurrencyCode\n03/01/2026,Foundry Models,o3 Inp glbl,2,USD\n03/02/2026,Storage,Hot LRS,7,USD\n": "azure|" +
-			"2026-03-01 o3 Inp glbl usd=2|2026-03-02  usd=0 empty|skipped services other than AI: line 3 (7.00 USD)|" +
-			"dates such as 03/01/2026 are read month first, as this provider writes them; if a spreadsheet has changed them, use --date-format DD/MM/YYYY",
+			"2026-03-01 o3 Inp glbl usd=2|2026-03-02  usd=0 empty|Skipped services other than AI on line 3 (7.00 USD).|" +
+			"Dates such as 03/01/2026 are read month first, as this provider writes them. If a spreadsheet has changed them, set the date format to DD/MM/YYYY.",
 		"date,model_permaslug,usage,byok_usage_inference,requests,prompt_tokens,completion_tokens,model\n2026-03-01 00:00:00,x/y-1,0.75,9,3,10,2,x/y\n": "openrouter|" +
 			"2026-03-01 x/y-1 usd=0.75 input_tokens=10 output_tokens=2 requests=3",
 		"UsageDate,CostUSD,Cost,Currency\n20260301,1.1,1,EUR\n": "azure|2026-03-01  usd=1.1",
 		"line_item_usage_start_date,line_item_usage_end_date,line_item_line_item_type,line_item_usage_type,line_item_unblended_cost,product\n" +
 			"2026-03-01T01:00:00.000Z,2026-03-01T02:00:00.000Z,Usage,USE1-MP:Units,3,\"{\"\"product_name\"\":\"\"Claude Opus 4.1 (Amazon Bedrock Edition)\"\"}\"\n" +
-			"2026-03-01T00:00:00Z,2026-04-01T00:00:00Z,Tax,,0.6,\n": "aws-cur|2026-03-01 Claude Opus 4.1 usd=3|skipped taxes and fees for more than a day: line 3 (0.60 USD)",
+			"2026-03-01T00:00:00Z,2026-04-01T00:00:00Z,Tax,,0.6,\n": "aws-cur|2026-03-01 Claude Opus 4.1 usd=3|Skipped taxes and fees for more than a day on line 3 (0.60 USD).",
 		"BilledCost,BillingCurrency,ChargePeriodStart,ChargePeriodEnd,SkuId\n4,USD,2026-03-01T00:00Z,2026-03-02T00:00Z,NULL\n": "focus|2026-03-01  usd=4",
 		"usage_start_time,sku.description,cost\n2026-03-01 23:00:00 UTC,g,1\n":                                                 "google-bigquery|2026-03-01 g usd=1",
 		"Invoice \"7\",\nDate,SKU description,Cost ($),Unrounded subtotal ($)\n2026-03-01,g,1,\"1,000.5\"\n,,Subtotal,1\n,,Tax,0\n": "google|2026-03-01 g usd=1000.5|" +
-			"skipped title rows: line 1|skipped totals: line 4, 5|this provider's days begin in America/Los_Angeles: use --timezone America/Los_Angeles",
+			"Skipped title rows on line 1.|Skipped totals on lines 4, 5.|This provider's days follow the time zone America/Los_Angeles. Set that as the bill's time zone.",
 	} {
 		if got := understood(in, options()); got != want {
 			t.Errorf("%q:\n got %s\nwant %s", in, got, want)
@@ -56,7 +56,7 @@ func TestSpreadsheetsSayTheSameInManyWays(t *testing.T) {
 		"March 14, 2026;m;-1,2345E+03", "2026/3/14 0:00;m;-$1234.5;;", "1773446400000;m;-1\u00a0234,5",
 	} {
 		if got := understood("sep=;\r\n DATE ;Model;Cost\r\n"+row+"\r\n;;\r\n  \r\n;;"+strings.Split(row, ";")[2]+"\rMade by hand\r", options()); got !=
-			"columns|2026-03-14 m usd=-1234.5|skipped title rows: line 1|skipped empty rows: line 4, 5|skipped totals: line 6|skipped notes: line 7" {
+			"columns|2026-03-14 m usd=-1234.5|Skipped title rows on line 1.|Skipped empty rows on lines 4, 5.|Skipped totals on line 6.|Skipped notes on line 7." {
 			t.Errorf("%s: %s", row, got)
 		}
 	}
@@ -69,23 +69,23 @@ func TestWhatIsAmbiguousIsSettledByTheFileOrAFlag(t *testing.T) {
 	flags.Decimal, flags.Rates = ',', euro
 	flags.Layout, _ = DateLayout("MM/DD/YYYY")
 	for _, c := range []struct{ in, without, with string }{
-		{h + "3/13/2026;m;1.250\n", "use --decimal", "usd=1250"},
+		{h + "3/13/2026;m;1.250\n", "Set the decimal separator", "usd=1250"},
 		{h + "3/13/2026;m;1.250\n3/13/2026;m;0,5\n", "usd=1250", "usd=1250"},
 		{h + "3/13/2026;m;1.250\n3/13/2026;m;0.5\n", "usd=1.25|", "decimal separator"},
 		{"date,model,cost\n3/13/2026,m,1.250\n", "usd=1.25", "usd=1250"},
-		{"date,model,cost\n3/13/2026,m,\"1,250\"\n", "use --decimal", "usd=1.25"},
-		{"date,model,cost\n3/13/2026,m,1,25\n", "number of fields", "number of fields"},
-		{h + "3/1/2026;m;1\n", "use --date-format", "2026-03-01"},
-		{h + "3/1/2026;m;1\n13/1/2026;m;1\n", "2026-01-03", "not a date"},
-		{h + "3/13/2026;m;10 €\n", "--exchange-rate EUR", "usd=10.8"},
-		{"date;model;cost;Currency\n3/13/2026;m;10;EUR\n", "--exchange-rate EUR", "usd=10.8"},
-		{"date;model;Cost (€)\n3/13/2026;m;10\n", "--exchange-rate EUR", "usd=10.8"},
-		{"Currency;GBP\n" + h + "3/13/2026;m;10\n", "--exchange-rate GBP", "--exchange-rate GBP"},
-		{h + "3/13/2026;m;1\n;;2\n", "line 3", "line 3"},
-		{h + "3/13/2026;m;1\nsoon;m;2\n", "line 3, column", "line 3, column"},
-		{h + "3/13/2026;m;1\n3/13/2026;Total;1\n", "skipped totals", "skipped totals"},
+		{"date,model,cost\n3/13/2026,m,\"1,250\"\n", "Set the decimal separator", "usd=1.25"},
+		{"date,model,cost\n3/13/2026,m,1,25\n", "same number of cells", "same number of cells"},
+		{h + "3/1/2026;m;1\n", "Set the date format", "2026-03-01"},
+		{h + "3/1/2026;m;1\n13/1/2026;m;1\n", "2026-01-03", "does not match the date format"},
+		{h + "3/13/2026;m;10 €\n", "exchange rate as EUR=RATE", "usd=10.8"},
+		{"date;model;cost;Currency\n3/13/2026;m;10;EUR\n", "exchange rate as EUR=RATE", "usd=10.8"},
+		{"date;model;Cost (€)\n3/13/2026;m;10\n", "exchange rate as EUR=RATE", "usd=10.8"},
+		{"Currency;GBP\n" + h + "3/13/2026;m;10\n", "exchange rate as GBP=RATE", "exchange rate as GBP=RATE"},
+		{h + "3/13/2026;m;1\n;;2\n", "Line 3", "Line 3"},
+		{h + "3/13/2026;m;1\nsoon;m;2\n", "Line 3, column", "Line 3, column"},
+		{h + "3/13/2026;m;1\n3/13/2026;Total;1\n", "Skipped totals", "Skipped totals"},
 		{h + "3/13/2026;m;1\n" + h + "3/13/2026;m;1\n", "twice", "twice"},
-		{h + "3/13/2026;m;1\n" + h + "3/14/2026;m;1\n", "skipped repeated headers: line 3", "2026-03-14"},
+		{h + "3/13/2026;m;1\n" + h + "3/14/2026;m;1\n", "Skipped repeated headers on line 3.", "2026-03-14"},
 	} {
 		if without, with := understood(c.in, options()), understood(c.in, flags); !strings.Contains(without, c.without) || !strings.Contains(with, c.with) {
 			t.Errorf("%q:\n%s\nwant %s; with flags:\n%s\nwant %s", c.in, without, c.without, with, c.with)
@@ -99,11 +99,11 @@ func TestAzuresOrderOfDatesHoldsOnlyForDatesAsAzureWritesThem(t *testing.T) {
 		"11/05/2026 12/03/2026":            "2026-11-05",
 		"02.11.2026":                       "2026-11-02",
 		"2.11.2026 3.12.2026":              "2026-11-02",
-		"02-11-2026":                       "use --date-format",
+		"02-11-2026":                       "Set the date format",
 		"02-11-2026 13-11-2026":            "2026-11-02",
 		"11-02-2026 11-13-2026":            "2026-11-02",
-		"02/11/2026 03/11/2026":            "use --date-format",
-		"02/11/2026 03/11/2026 05/12/2026": "use --date-format",
+		"02/11/2026 03/11/2026":            "Set the date format",
+		"02/11/2026 03/11/2026 05/12/2026": "Set the date format",
 		"02/11/2026 13/11/2026":            "2026-11-02",
 	} {
 		if got := understood("UsageDate,CostUSD\n"+strings.ReplaceAll(dates, " ", ",1\n")+",1\n", options()); !strings.Contains(got, want) {
@@ -117,15 +117,15 @@ func TestCostExplorerHasAColumnForEachService(t *testing.T) {
 	for in, want := range map[string]string{
 		h + "Service total,3,1,10,0.25,14.25\n2026-03-02,1,1,10,,12\n2026-03-03,,,,0.25,0.25\n2026-03-04,,,,,0\n": "aws-cost-explorer|2026-03-02  usd=0 empty|" +
 			"2026-03-02  usd=0 empty|2026-03-02 Claude Opus 4.1 usd=10|2026-03-03 Bedrock usd=0.25|2026-03-04  usd=0|" +
-			"skipped totals: line 2|skipped services other than AI: line 3 (2.00 USD)",
-		h + "2026-03-02,,,,1,1\nService,Bedrock($),Total costs($)\n2026-03-03,2,2\n":  "2026-03-02 Bedrock usd=1|2026-03-03 Bedrock usd=2|skipped repeated headers",
+			"Skipped totals on line 2.|Skipped services other than AI on line 3 (2.00 USD).",
+		h + "2026-03-02,,,,1,1\nService,Bedrock($),Total costs($)\n2026-03-03,2,2\n":  "2026-03-02 Bedrock usd=1|2026-03-03 Bedrock usd=2|Skipped repeated headers",
 		"Usage type;USE1-NovaPro-input-tokens ($);Total cost ($)\n2.3.2026;1,5;1,5\n": "2026-03-02 USE1-NovaPro-input-tokens usd=1.5",
 		",Total costs($),Notes,Bedrock($),Service\n,3,ok,2,2026-03-02\n":              "2026-03-02 Bedrock usd=2",
 		"Region,us-east-1($),eu-west-1($),Total costs($)\n2026-03-02,1,2,3\n":         "aws-cost-explorer|2026-03-02  usd=3",
-		h + "2026-02-01,,,,1,1\n2026-03-01,,,,1,1\n":                                  "each of its rows is a month",
-		h + "2026-03-01,,,,1,1\n":   "if it stands for a month",
-		h + "2026-03-02,1,1\n":      "number of fields",
-		h + "2026-03-02,,,,one,1\n": "line 2",
+		h + "2026-02-01,,,,1,1\n2026-03-01,,,,1,1\n":                                  "Each row of the file is a month",
+		h + "2026-03-01,,,,1,1\n":   "If it stands for a month",
+		h + "2026-03-02,1,1\n":      "same number of cells",
+		h + "2026-03-02,,,,one,1\n": "Line 2",
 	} {
 		if got := understood(in, options()); !strings.Contains(got, want) {
 			t.Errorf("%q:\n got %s\nwant %s", in, got, want)
@@ -233,9 +233,9 @@ func workbookWith(rows string, parts map[string]string) string {
 
 func TestWorkbooks(t *testing.T) {
 	for in, want := range map[string]string{
-		workbookOf(sheetXML): `columns|2026-03-01 m usd=1.125|2026-03-02  usd=0.1|rows that name no model: 1; to compare whole days, use --alias '*=all'|read only the sheet "Data", of 2`,
-		workbookOf(strings.Replace(sheetXML, "<v>0.10000000000000001</v>", "", 1)): `line 5, column "Cost": "a formula that was never calculated"`,
-		workbookOf(sheetXML)[:200]:                                        "cannot be read as an .xlsx",
+		workbookOf(sheetXML): `columns|2026-03-01 m usd=1.125|2026-03-02  usd=0.1|Some rows name no model (1). To compare whole days, add the model alias *=all.|Only the sheet "Data" was read, of 2 sheets in the file.`,
+		workbookOf(strings.Replace(sheetXML, "<v>0.10000000000000001</v>", "", 1)): `Line 5, column "Cost": The value "a formula that was never calculated"`,
+		workbookOf(sheetXML)[:200]:                                        "The file is not a readable .xlsx",
 		workbookOf(sheetXML + `<row><c t="s"><v>9</v></c></row>`):         "is missing",
 		workbookOf(sheetXML + "<row>" + strings.Repeat(" ", 2*maxRecord)): "too long",
 	} {

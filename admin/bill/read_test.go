@@ -91,7 +91,7 @@ func TestColumnsAreMapped(t *testing.T) {
 		t.Error(err, diff)
 	}
 	for text, want := range map[string]string{
-		"date": "not a mapping", "date=": "not a mapping", "model=m": "no column is mapped to date", "date=d": "mapped to an amount",
+		"date": "not a column mapping", "date=": "not a column mapping", "model=m": "No column is mapped to the date", "date=d": "mapped to an amount",
 		"date=d,date=e": "twice", "date=d,cost=c,usd=u": "the same",
 	} {
 		if _, err := ParseMapping(strings.Split(text, ",")); err == nil || !strings.Contains(err.Error(), want) {
@@ -103,20 +103,20 @@ func TestColumnsAreMapped(t *testing.T) {
 func TestBadBillsNameLineColumnAndWhatIsWrong(t *testing.T) {
 	const header = "date,model,cost,tokens\n"
 	for _, c := range []struct{ in, want string }{
-		{"", `it is empty: its first line must name the columns`},
-		{"day,model,cost,tokens\n", `line 1: there is no column "date", only "day", "model", "cost", "tokens"`},
-		{"date,date,model,cost,tokens\n", `line 1: two columns are called "date"`},
-		{header + "2025-10-05,m,1.5,2\n2025-10-05,m,\"1,50\",2\n", `line 3, column "cost": "1,50" does not have the decimal separator '.', as other numbers or --decimal say`},
-		{header + "2025-10-05,m,1.2.3,2\n", `line 2, column "cost": "1.2.3" is not a number: digits, with a point and no separators, such as 1234.56`},
-		{header + "2025-10-05,m,1,2.5\n", `line 2, column "tokens": "2.5" is not a whole number, as tokens are`},
-		{header + "2025-10-05,m,1,-2\n", `line 2, column "tokens": "-2" is negative`},
-		{header + "5/10/2025,m,1,2\n", `line 2, column "date": "5/10/2025" may begin with the month or the day: use --date-format MM/DD/YYYY or DD/MM/YYYY`},
-		{header + "1025-10-05,m,1,2\n", `line 2, column "date": "1025-10-05" is in the year 1025`},
-		{header + "2025-13-05,m,1,2\n", `line 2, column "date": "2025-13-05" is neither a date (2026-01-31), nor a time (2026-01-31T12:00:00Z), nor Unix seconds: use --date-format, such as DD.MM.YYYY`},
-		{header + "2025-10-05,\x81,1,2\n", `line 2: is not UTF-8: save the file as UTF-8 text (in Excel, as CSV UTF-8)`},
-		{header + "2025-10-05,m,1\n", `line 2: has a different number of fields than the header, 4`},
-		{header + "2025-10-05,m,1,2\n\"2025\n-10\"x,m,1,2\n", `line 4: at character 4: extraneous or missing " in quoted-field`},
-		{header + "\"" + strings.Repeat("x\n", maxRecord), `line 2: the record has more than 1048576 bytes; is a quote not closed?`},
+		{"", `The file is empty. Its first line must name the columns.`},
+		{"day,model,cost,tokens\n", `Line 1: There is no column "date". The file has "day", "model", "cost", "tokens".`},
+		{"date,date,model,cost,tokens\n", `Line 1: Two columns are called "date". Rename one.`},
+		{header + "2025-10-05,m,1.5,2\n2025-10-05,m,\"1,50\",2\n", `Line 3, column "cost": The value "1,50" cannot be used. The file's numbers are read with the decimal separator '.', but this one has another. Correct the number or the decimal separator.`},
+		{header + "2025-10-05,m,1.2.3,2\n", `Line 2, column "cost": The value "1.2.3" cannot be used. A number is needed here, such as 1234.56.`},
+		{header + "2025-10-05,m,1,2.5\n", `Line 2, column "tokens": The value "2.5" cannot be used. An amount of tokens must be a whole number.`},
+		{header + "2025-10-05,m,1,-2\n", `Line 2, column "tokens": The value "-2" cannot be used. Only a cost can be negative. Correct the amount.`},
+		{header + "5/10/2025,m,1,2\n", `Line 2, column "date": The value "5/10/2025" cannot be used. It could begin with the month or the day. Set the date format to MM/DD/YYYY or DD/MM/YYYY.`},
+		{header + "1025-10-05,m,1,2\n", `Line 2, column "date": The value "1025-10-05" cannot be used. It would be a date in the year 1025. Check the date column and the date format.`},
+		{header + "2025-13-05,m,1,2\n", `Line 2, column "date": The value "2025-13-05" cannot be used. A date is needed here, such as 2026-01-31. If the file writes dates another way, set the date format, such as DD.MM.YYYY.`},
+		{header + "2025-10-05,\x81,1,2\n", `Line 2: The line is not UTF-8. Save the file as UTF-8 text (in Excel, as CSV UTF-8).`},
+		{header + "2025-10-05,m,1\n", `Line 2: The row does not have the same number of cells as the header, which has 4. Check its separators and quotes.`},
+		{header + "2025-10-05,m,1,2\n\"2025\n-10\"x,m,1,2\n", `Line 4: The row is not valid CSV at character 4: extraneous or missing " in quoted-field. Correct its quotes.`},
+		{header + "\"" + strings.Repeat("x\n", maxRecord), `Line 2: The row has more than 1048576 bytes. Check for a quote that is not closed.`},
 	} {
 		o := options()
 		o.Map, _ = ParseMapping([]string{"date=date", "model=model", "cost=cost", "tokens=tokens"})
@@ -128,10 +128,10 @@ func TestBadBillsNameLineColumnAndWhatIsWrong(t *testing.T) {
 	}
 	day := "start_time,end_time,amount_value,amount_currency,line_item\n"
 	for in, want := range map[string]string{
-		day + "1759622400,1759708800,1,eur,m\n": `line 2, column "amount_currency": "eur" is in the currency "EUR", and the ledger is in USD: use --exchange-rate EUR=RATE, or --map a cost in USD`,
-		day + "1759626000,1759712400,1,usd,m\n": `line 2, column "end_time": "1759712400" is after the day of 1759626000, which is 2025-10-05 in UTC: export by day, or use --timezone`,
-		day + "1759626000,1759622400,1,usd,m\n": `line 2, column "end_time": "1759622400" is before the row's beginning, 1759626000`,
-		"a,b\n1,2\n":                            `line 1: the columns "a", "b" match no known format (anthropic-costs, anthropic-tokens, aws-cost-explorer, aws-cur, azure, focus, google, google-bigquery, openai-costs, openai-usage, openrouter): export by day and model, or name them with --map date=…,model=…,cost=…`,
+		day + "1759622400,1759708800,1,eur,m\n": `Line 2, column "amount_currency": The value "eur" cannot be used. The cost is in "EUR", but the ledger is in USD. Add an exchange rate as EUR=RATE, or map a cost column that is in USD.`,
+		day + "1759626000,1759712400,1,usd,m\n": `Line 2, column "end_time": The value "1759712400" cannot be used. The row covers more than one day: it starts at 1759626000, which is 2025-10-05 in UTC. Export the bill by day, or set its time zone.`,
+		day + "1759626000,1759622400,1,usd,m\n": `Line 2, column "end_time": The value "1759622400" cannot be used. The row ends before its start, 1759626000. Check its dates.`,
+		"a,b\n1,2\n":                            `Line 1: The columns "a", "b" match no known format (anthropic-costs, anthropic-tokens, aws-cost-explorer, aws-cur, azure, focus, google, google-bigquery, openai-costs, openai-usage, openrouter). Export the bill by day and model, or map its date, model and cost columns.`,
 	} {
 		if _, _, err := readAll(in, options()); err == nil || err.Error() != want {
 			t.Errorf("%q: %v\nwant %s", in, err, want)

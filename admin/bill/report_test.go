@@ -12,7 +12,7 @@ func TestAReportThatCouldBeMisreadIsRefused(t *testing.T) {
 	for _, c := range [][3]string{
 		{`"usd"`, `"eur"`, "not in USD"},
 		{`1.5`, `"much"`, "not a cost report"},
-		{`1.5`, `1e40`, "digits before the point"},
+		{`1.5`, `1e40`, "digits before the decimal point"},
 		{`1772409600`, `1772496000`, "not by UTC day"},
 		{`false`, `true`, "not a cost report"},
 		{`"has_more"`, `"more"`, "not a cost report"},
@@ -40,7 +40,7 @@ func FuzzReport(f *testing.F) {
 
 func TestMissingAmountsAreListed(t *testing.T) {
 	got := understood("date,model,cost\n2026-03-01,a,1\n2026-03-01,b,null\n2026-03-01,c,\n2026-03-02,,\n", options())
-	if want := "|skipped missing amounts: line 3, 4"; !strings.HasSuffix(got, want) {
+	if want := "|Skipped missing amounts on lines 3, 4."; !strings.HasSuffix(got, want) {
 		t.Errorf("got %s, want it to end in %s", got, want)
 	}
 }

@@ -168,7 +168,7 @@ func TestAnAmountMayBeASumOfColumns(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 	for columns, missing := range map[string]string{"plain+raed": `"raed"`, "plain+": `"plain+"`} {
-		if err := read(&Sheet{Days: utcDays}, "input_tokens="+columns); err == nil || !strings.Contains(err.Error(), "there is no column "+missing) {
+		if err := read(&Sheet{Days: utcDays}, "input_tokens="+columns); err == nil || !strings.Contains(err.Error(), "There is no column "+missing) {
 			t.Errorf("%s: %v", columns, err)
 		}
 	}

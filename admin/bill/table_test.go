@@ -35,11 +35,12 @@ func TestATableIsReadAsPeopleSaveIt(t *testing.T) {
 		"email;;\na@x;;\n":                                      "2 a@x ",
 		"email\tteam\na@x\tBüro\nemail\tteam\n":                 "2 a@x Büro",
 		workbook:                                                "4 a@x 4.1|5 b@x 4.1",
-		"email,team\na@x,Sales, East\n":                         `line 2: has more cells than the header, 2: put a cell with ',' in quotes`,
-		"email,E-mail\na@x,b@x\n":                               `line 1: two columns are headed "email": rename one`,
-		"email\na\nb\nc\n":                                      "line 4: the table has more than 2 rows: split it",
-		"email,team\na@x,B\xfcro\n":                             "line 2: is not UTF-8: save the file as UTF-8 text (in Excel, as CSV UTF-8)",
-		"name,team\n":                                           `line 1: there is no column "email", only "name", "team"`,
+		"email,team\na@x,Sales, East\n":                         `Line 2: The row has more cells than the header, which has 2. Put quotes around any cell that contains ','.`,
+		"email,E-mail\na@x,b@x\n":                               `Line 1: Two columns are called "email". Rename one.`,
+		"email\na\nb\nc\n":                                      "Line 4: The table has more than 2 rows. Split it into smaller files.",
+		"email,team\na@x,B\xfcro\n":                             "Line 2: The line is not UTF-8. Save the file as UTF-8 text (in Excel, as CSV UTF-8).",
+		"name,team\n":                                           `Line 1: There is no column "email". The file has "name", "team".`,
+		"%PDF-1.7\n":                                            "The file is a PDF. Save it as UTF-8 text.",
 	} {
 		if got := cellsOf(file); got != want {
 			t.Errorf("%.60q gives %q, want %q", file, got, want)

@@ -39,22 +39,22 @@ var personBills = []struct{ vendor, rows, want string }{
 	{"claude", "a@x,m,1.5\n(org service usage),m,2\n\nTotal,,3.5\nExported by b@x\n", "a@x=1500000000 (org service usage)=2000000000"},
 	{"claude", "a@x,m,1\na@x Total,,1\ntotal@x,m,2\n,,3\n", "a@x=1000000000 total@x=2000000000"},
 	{"claude", "a@x,m,0.30000000000000004\nb@x,m,-0.29999999999999993\n", "a@x=300000000 b@x=-300000000"},
-	{"claude", "a@x,m,1\nb@x,m,\n", "line 3"},
-	{"claude", "a@x,m,1\nb@x\n", "line 3"},
-	{"claude", "(org service usage),m,n/a\n", "line 2"},
-	{"claude", "#N/A,m,1\n", "line 2"},
-	{"claude", "a@x,m,€1\n", "line 2"},
-	{"claude", "a@x,m,1\n" + personHeaders["claude"] + "a@x,m,1\n", "line 4"},
+	{"claude", "a@x,m,1\nb@x,m,\n", "Line 3"},
+	{"claude", "a@x,m,1\nb@x\n", "Line 3"},
+	{"claude", "(org service usage),m,n/a\n", "Line 2"},
+	{"claude", "#N/A,m,1\n", "Line 2"},
+	{"claude", "a@x,m,€1\n", "Line 2"},
+	{"claude", "a@x,m,1\n" + personHeaders["claude"] + "a@x,m,1\n", "Line 4"},
 	{"cursor", "2026-01-01,a@x,Included,m,Included\n2026-01-01,a@x,User API Key,m,9\n2026-01-01,b@x,On-Demand,m,$1\n", "b@x=1000000000"},
 	{"cursor", "2026-01-01,a@x,\"Errored, No Charge\",m,3\n2026-01-01,a@x,New,m,0\n", ""},
-	{"cursor", "2026-01-01,a@x,New,m,3\n", "line 2"},
-	{"cursor", "2026-02-30,a@x,On-Demand,m,3\n", "line 2"},
+	{"cursor", "2026-01-01,a@x,New,m,3\n", "Line 2"},
+	{"cursor", "2026-02-30,a@x,On-Demand,m,3\n", "Line 2"},
 	{"cursor", "2026-01-01,a@x,On-Demand,m,Free\n", "a@x=0"},
-	{"cursor", "2026-01-01,a@x,On-Demand,m,#REF!\n", "line 2"},
+	{"cursor", "2026-01-01,a@x,On-Demand,m,#REF!\n", "Line 2"},
 	{"chatgpt", "2026-01-01,a@x,codex,2500.5\n", "a@x=100020000000"},
 	{"copilot", "2026-01-01,kim,code_quality,code_quality_licenses,5,5\n2026-01-01,kim,code_quality,code_quality_ai_credit,3,1\n", "kim=1000000000"},
 	{"copilot", "12/2/26,a,copilot,s,1,1\n12/20/26,b,copilot,s,1,1\n", "a=1000000000 b=1000000000"},
-	{"copilot", "12/2/26,a,copilot,s,1,1\n", "line 2"},
+	{"copilot", "12/2/26,a,copilot,s,1,1\n", "Line 2"},
 	{"copilot", "2026-01-01,kim,actions,linux,5,5\n2026-01-01,kim,copilot,copilot_ai_credit,3,1\n", "kim=1000000000"},
 }
 
@@ -62,7 +62,7 @@ func TestABillByPersonHasOnlyWhatIsBilled(t *testing.T) {
 	for _, c := range personBills {
 		got, err := readByPerson(c.vendor, personHeaders[c.vendor]+c.rows)
 		if err != nil {
-			got = err.Error()[:len("line 1")]
+			got = err.Error()[:len("Line 1")]
 		}
 		if got != c.want {
 			t.Errorf("%q: %q, want %q (%v)", c.rows, got, c.want, err)

@@ -59,7 +59,7 @@ func TestTheCommonestPasswordsAreRefusedAloneAndRepeated(t *testing.T) {
 }
 
 func TestWhichPasswordsAreGood(t *testing.T) {
-	const guessable = "among the first that an attacker tries"
+	const guessable = "is easy to guess"
 	long := ""
 	for n := 0; len(long) <= MaxBytes; n++ {
 		long += fmt.Sprint("word", n*n)
@@ -67,7 +67,7 @@ func TestWhichPasswordsAreGood(t *testing.T) {
 	r := Rule{Min: 15, Taken: []string{"ada.lovelace@acme.test", "The Analytical Engine"}}
 	for _, tt := range []struct{ password, want string }{
 		{"fifteen letters", ""},
-		{"fourteen chars", "has 14 characters"},
+		{"fourteen chars", "at least 15 characters (it has 14)"},
 		{"ÄÖÜäöüßßüöäÜÖÄ!", ""}, // 15 characters in 29 bytes
 		{long[:MaxBytes], ""},
 		{long[:MaxBytes+1], "has 257 bytes"},
@@ -87,7 +87,7 @@ func TestWhichPasswordsAreGood(t *testing.T) {
 		{"ada.lovelace12345", guessable},
 		{"TheAnalyticalEngine1", guessable},
 		{"Ada.Lovelace@acme.test", "is your email"},
-		{" the analytical engine ", "is your email or the name of an account"},
+		{" the analytical engine ", "is your email address, your name or an account's name"},
 		{"fifteen\xff letters", "UTF-8"},
 	} {
 		if got := r.Check(tt.password); !strings.HasPrefix(got, tt.want) && !strings.Contains(got, tt.want) || tt.want == "" && got != "" {

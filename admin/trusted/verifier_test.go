@@ -295,7 +295,7 @@ func TestKeysAreFetchedThroughTheOutboundGuard(t *testing.T) {
 	r := newRig(t)
 	r.c.Fetcher = jwt.Fetcher{HTTPS: outbound.Client(nil), HTTP: outbound.PlainClient(nil)}
 	r.must(r.put(nil))
-	if r.refuses(r.issuer.Token(nil), "--outbound-allow"); r.issuer.Fetches.Load() != 0 {
+	if r.refuses(r.issuer.Token(nil), "ask an operator to allow outbound calls"); r.issuer.Fetches.Load() != 0 {
 		t.Error("an issuer on loopback was reached")
 	}
 	r.must(r.put(func(x *trust.Trust) { x.JWKS = r.issuer.JWKS() }))
@@ -383,7 +383,7 @@ func TestAMembersTokensShareOneKeyThatStopsWithThem(t *testing.T) {
 	r.refuses(r.issuer.Token(claims{"email": "stranger@acme.test"}), "no member's email")
 	r.refuses(r.issuer.Token(claims{"email": "eve@acme.test", "email_verified": false}), "not verified")
 	r.refuses(r.issuer.Token(claims{"email": "ida@acme.test"}), "is invited")
-	r.refuses(r.issuer.Token(claims{"email": "nora@acme.test"}), "no role with key:own")
+	r.refuses(r.issuer.Token(claims{"email": "nora@acme.test"}), "no role that allows personal keys")
 	if r.index != written {
 		t.Errorf("later and refused tokens have written %d entries", r.index-written)
 	}
@@ -478,7 +478,7 @@ func TestAKnownTokenIsForgottenWithItsMembersRole(t *testing.T) {
 	if r.Known([]byte(token)) != nil {
 		t.Error("the token is still known")
 	}
-	r.refuses(token, "no role with key:own")
+	r.refuses(token, "no role that allows personal keys")
 }
 
 func TestAnUnsafeTrustRaisesAnAlertAndStopsAtVersion13(t *testing.T) {

@@ -84,21 +84,21 @@ func TestWhatAChildMayNotBeOrDo(t *testing.T) {
 	r := newFamily(t, MaxChildDepth)
 	r.must(Body(PutPolicy{Policy: Policy{ID: "p", Account: "acme", ForbidChildKeys: true}}))
 	for want, b := range map[string]fsm.Body{
-		"4 generations":       newChild(childDigest(MaxChildDepth), 9, 0),
-		"ttl_ms":              newChild(digest(1), 9, MaxChildTTL+time.Millisecond),
-		"at most 8":           newChild(digest(1), 9, 0, make([]fsm.Assignment, MaxChildBudgets+1)...),
-		"not a capability":    newChild(digest(1), 9, 0, monthly("nothing", 1)),
-		"secret cannot":       Body(RotateKey{Account: "acme", ID: childID(1), Digest: digest(9)}),
-		"expiry and policies": Body(ChangeKey{Account: "acme", ID: childID(1), ExpiresAt: new(int64(0))}),
-		"bind the policy to":  Body(BindPolicy{Account: "acme", ID: "p", Entities: []string{childID(1)}}),
-		"nothing hangs":       fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "x", Type: "user", Parent: childID(1)}}},
+		"at most 4 levels deep":              newChild(childDigest(MaxChildDepth), 9, 0),
+		"ttl_ms":                             newChild(digest(1), 9, MaxChildTTL+time.Millisecond),
+		"at most 8":                          newChild(digest(1), 9, 0, make([]fsm.Assignment, MaxChildBudgets+1)...),
+		`no metric "nothing"`:                newChild(digest(1), 9, 0, monthly("nothing", 1)),
+		"secret cannot":                      Body(RotateKey{Account: "acme", ID: childID(1), Digest: digest(9)}),
+		"expiry and policies":                Body(ChangeKey{Account: "acme", ID: childID(1), ExpiresAt: new(int64(0))}),
+		"Apply the policy to":                Body(BindPolicy{Account: "acme", ID: "p", Entities: []string{childID(1)}}),
+		"nothing can be created under a key": fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "x", Type: "user", Parent: childID(1)}}},
 	} {
 		if err := r.apply(b); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
 	}
 	r.must(Body(BindPolicy{Account: "acme", ID: "p", Entities: []string{"team"}}))
-	if err := r.apply(newChild(childDigest(1), 9, 0)); err == nil || !strings.Contains(err.Error(), `policy "p" forbids`) {
+	if err := r.apply(newChild(childDigest(1), 9, 0)); err == nil || !strings.Contains(err.Error(), `policy "p" does not allow child keys`) {
 		t.Errorf("under a policy that forbids children: %v", err)
 	}
 }

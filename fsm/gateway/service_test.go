@@ -54,11 +54,11 @@ func TestAPolicyNamesOnlyGuardrailsThatExist(t *testing.T) {
 		command fsm.Body
 		refusal string
 	}{
-		{naming("pii"), "no guardrail of this account"},
+		{naming("pii"), `There is no guardrail "pii"`},
 		{Body(Command{PutGuardrail: &Guardrail{Service: Service{Account: "acme", ID: "pii", URL: "https://h"}, Type: "http"}}), ""},
-		{naming("pii", "pii"), "list it once"},
+		{naming("pii", "pii"), "is in the list twice"},
 		{naming("pii"), ""},
-		{remove, "the policy p names"},
+		{remove, `The policy "p" uses the guardrail "pii"`},
 		{naming(), ""},
 		{remove, ""},
 	} {

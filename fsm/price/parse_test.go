@@ -22,24 +22,24 @@ func TestMalformedMapNamesModelAndField(t *testing.T) {
 		{"null", `null`, "", "", "must be an object"},
 		{"no models", `{}`, "", "", "has no models"},
 		{"only the sample", `{"sample_spec": {"mode": "chat"}}`, "", "", "has no models"},
-		{"more follows", `{"m": {}} {}`, "", "", "is followed by something else"},
-		{"model is a number", `{"m": 5}`, "m", "", "must be an object"},
+		{"more follows", `{"m": {}} {}`, "", "", "More text follows"},
+		{"model is a number", `{"m": 5}`, "m", "", "must be a JSON object"},
 		{"text for a price", `{"m": {"input_cost_per_token": "1e-06"}}`, "m", "input_cost_per_token", "must be a number"},
 		{"list for a price", `{"m": {"output_cost_per_token": [1]}}`, "m", "output_cost_per_token", "must be a number"},
 		{"true for a price", `{"m": {"output_cost_per_token": true}}`, "m", "output_cost_per_token", "must be a number"},
-		{"negative", `{"m": {"input_cost_per_token_flex": -1e-06}}`, "m", "input_cost_per_token_flex", "must not be negative"},
+		{"negative", `{"m": {"input_cost_per_token_flex": -1e-06}}`, "m", "input_cost_per_token_flex", "cannot be negative"},
 		{"too many digits", `{"m": {"input_cost_per_token": 0.1234567890123456789}}`, "m", "input_cost_per_token", "significant digits"},
-		{"too large", `{"m": {"input_cost_per_token_above_200k_tokens": 1e7}}`, "m", "input_cost_per_token_above_200k_tokens", "more than 1000000 USD"},
-		{"model twice", `{"m": {}, "m": {}}`, "m", "", "stands in the map twice"},
+		{"too large", `{"m": {"input_cost_per_token_above_200k_tokens": 1e7}}`, "m", "input_cost_per_token_above_200k_tokens", "at most 1000000 dollars"},
+		{"model twice", `{"m": {}, "m": {}}`, "m", "", "is in the price map twice"},
 		{"field twice", `{"m": {"input_cost_per_token": 1, "input_cost_per_token": 2}}`, "m", "input_cost_per_token", "is given twice"},
 		{"search price", `{"m": {"search_context_cost_per_query": {"search_context_size_low": "x"}}}`, "m", "search_context_cost_per_query.search_context_size_low", "must be a number"},
 		{"search size twice", `{"m": {"search_context_cost_per_query": {"search_context_size_low": 1, "search_context_size_low": 1}}}`, "m", "search_context_cost_per_query.search_context_size_low", "is given twice"},
-		{"search prices", `{"m": {"search_context_cost_per_query": 0.01}}`, "m", "search_context_cost_per_query", "must be an object"},
+		{"search prices", `{"m": {"search_context_cost_per_query": 0.01}}`, "m", "search_context_cost_per_query", "must be a JSON object"},
 		{"provider", `{"m": {"litellm_provider": 5}}`, "m", "litellm_provider", "must be a string"},
 		{"aliases", `{"m": {"aliases": "n"}}`, "m", "aliases", "must be a list of names"},
-		{"alias of two", `{"m": {"aliases": ["x"]}, "n": {"aliases": ["x"]}}`, "n", "aliases", `"x" is a name of model "m" already`},
+		{"alias of two", `{"m": {"aliases": ["x"]}, "n": {"aliases": ["x"]}}`, "n", "aliases", `"x" is already a name of the model "m"`},
 		{"alias with a star", `{"m": {"aliases": ["x*"]}}`, "m", "aliases", "has a star"},
-		{"empty name", `{"": {}}`, "", "", "is empty"},
+		{"empty name", `{"": {}}`, "", "", "name cannot be empty"},
 		{"long name", `{"` + strings.Repeat("m", 257) + `": {}}`, strings.Repeat("m", 257), "", "has 257 bytes"},
 		{"control character", `{"a\u0000b": {}}`, "a\x00b", "", "control character"},
 		{"wrong everywhere", `{` + strings.Join(many, ",") + `}`, "m0", "input_cost_per_token", "must be a number"},
@@ -67,7 +67,7 @@ func TestTooManyModelsAreRefused(t *testing.T) {
 		fmt.Fprintf(&b, `"m%d":{},`, i)
 	}
 	data := strings.TrimSuffix(b.String(), ",") + "}"
-	if _, err := ParseMap([]byte(data)); err == nil || !strings.Contains(err.Error(), "at most 50000 are allowed") {
+	if _, err := ParseMap([]byte(data)); err == nil || !strings.Contains(err.Error(), "50001 models, and the limit is 50000") {
 		t.Fatal(err)
 	}
 }
@@ -118,7 +118,7 @@ func TestFaultsNameTheirLine(t *testing.T) {
 		`"b": {"input_cost_per_token": 1,}}`, `"b": {"input_cost_per_token": "1"}}`, `"a": {}}`, `"b": {}`, "\"\xff\": {}}", `"b": {}} x`,
 		`"b": {"provider_specific_entry": {"fast": 0}}}`,
 	} {
-		if _, err := ParseMap([]byte("{\r\n\"a\": {},\r\n" + third)); err == nil || !strings.HasPrefix(err.Error(), "line 3: ") {
+		if _, err := ParseMap([]byte("{\r\n\"a\": {},\r\n" + third)); err == nil || !strings.Contains(err.Error(), " on line 3. ") {
 			t.Errorf("%s: %v", third, err)
 		}
 	}

@@ -31,7 +31,7 @@ func TestRowsAreBounded(t *testing.T) {
 		t.Errorf("at the limit: %v", err)
 	}
 	_, err := fill(fsm.StatementLayout{}, fsm.MaxStatementRows+1, fsm.KindUsage, models)
-	if !errors.Is(err, fsm.ErrTooLarge) || !strings.Contains(err.Error(), "10000 rows; choose a coarser layout") {
+	if !errors.Is(err, fsm.ErrTooLarge) || !strings.Contains(err.Error(), "10000 rows. Choose a layout with fewer rows") {
 		t.Errorf("one more: %v", err)
 	}
 	if s, err := fill(fsm.StatementLayout{MergeModels: true}, fsm.MaxStatementRows+1, fsm.KindUsage, models); err != nil || len(s.Usage) != 1 || closing(t, s) != fsm.MaxStatementRows+1 {
@@ -69,7 +69,7 @@ func TestRowsAreBounded(t *testing.T) {
 	}
 	for kind, rows := range map[string]int{fsm.KindUsage: fit + 2, fsm.KindAdjust: fsm.MaxReasonRows + 2} {
 		s, err := widen(kind, rows)
-		if !errors.Is(err, fsm.ErrTooLarge) || !strings.Contains(err.Error(), "amounts in its rows; choose a coarser layout") {
+		if !errors.Is(err, fsm.ErrTooLarge) || !strings.Contains(err.Error(), "amounts in its rows. Choose a layout with fewer rows") {
 			t.Errorf("%s with more amounts: %v", kind, err)
 		}
 		if len(s.rows) > fsm.MaxReasonRows+1 {

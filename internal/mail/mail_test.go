@@ -143,11 +143,11 @@ func TestElsewhereTLSIsAMust(t *testing.T) {
 		{"smtps://u:p@mail.acme.test", "mail.acme.test:465 TLSMandatory true"},
 		{"smtp://127.0.0.1:1025", "127.0.0.1:1025 TLSOpportunistic false"},
 		{"smtp://relay:25?starttls=off", "relay:25 NoTLS false"},
-		{"smtp://u:hidden@relay:25?starttls=off", "sent unencrypted"},
+		{"smtp://u:hidden@relay:25?starttls=off", "would send unencrypted"},
 		{"smtp://u@relay", "or neither"},
 		{"http://u:hidden@relay", "is not a mail server URL"},
 		{"smtp://u:hidden@relay:x", "is not a mail server URL"},
-		{"smtp://relay:99999", "choose 1 to 65535"},
+		{"smtp://relay:99999", "choose one from 1 to 65535"},
 		{"smtp://relay?tls=no", "?starttls=off"},
 		{"mail.acme.test:587", "is not a mail server URL"},
 	} {

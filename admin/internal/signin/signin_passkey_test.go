@@ -9,7 +9,7 @@ import (
 func TestPasskeysSayThatAnIPAddressWillNotDo(t *testing.T) {
 	for _, public := range []string{"http://127.0.0.1:7080", "https://[::1]"} {
 		_, err := newHandlers(api.Config{Outside: api.Outside{PublicURL: public}}).passkeys()
-		if err == nil || api.ProblemOf(err).Status != 409 || api.ProblemOf(err).Detail[:25] != "passkeys need a host name" {
+		if err == nil || api.ProblemOf(err).Status != 409 || api.ProblemOf(err).Detail[:25] != "Passkeys need a host name" {
 			t.Errorf("%s: %v", public, err)
 		}
 	}
