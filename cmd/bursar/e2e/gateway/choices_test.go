@@ -123,14 +123,14 @@ func TestPremiumTiersAreRefusedInEveryAPI(t *testing.T) {
 func TestAnAliasWithoutASpareSaysHowToGetOne(t *testing.T) {
 	v := startVendors(t)
 	v.add("down", "openai", client.Provider{})
-	if out := v.prints("provider set down --alias smart=gpt-5.5"); strings.Contains(out, "spare") {
+	if out := v.prints("provider set down --alias smart=gpt-5.5"); strings.Contains(out, "cannot fail over") {
 		t.Errorf("the only provider is warned: %s", out)
 	}
 	const step = "provider set second --alias smart=gpt-5.5"
 	add := "provider set second --kind openai --priority 1 --alias own=house-model --base-url " + v.url + "/second"
-	for _, command := range []string{add, "doctor"} {
-		if out := v.prints(command); !strings.Contains(out, step) || strings.Contains(out, "alias own has") {
-			t.Errorf("%s prints %s", command, out)
+	for _, c := range []struct{ command, remedy string }{{add, "give second the same alias"}, {"doctor", step}} {
+		if out := v.prints(c.command); !strings.Contains(out, c.remedy) || strings.Contains(out, "alias own cannot fail over") {
+			t.Errorf("%s prints %s", c.command, out)
 		}
 	}
 	if out := v.prints(step) + v.prints("provider list -o json"); strings.Contains(out, "spare") || !strings.Contains(out, "house-model") {

@@ -132,10 +132,10 @@ accounts:
 	if out := g.MustBursar(0, "apply", "-f", file, "--dry-run"); !strings.Contains(out, "0 to create, 0 to change") {
 		t.Errorf("the file differs from what it has written:\n%s", out)
 	}
-	if _, refusal, _ := g.Bursar(0, "mcp-server", "set", "exa", "--url", server.url+"/other"); !strings.Contains(refusal, "not sent to another address") {
+	if _, refusal, _ := g.Bursar(0, "mcp-server", "set", "exa", "--url", server.url+"/other"); !strings.Contains(refusal, "a stored credential is never sent to a new address") {
 		t.Errorf("a server that moves with its credential: %q", refusal)
 	}
-	if _, refusal, _ := g.Bursar(0, "policy", "set", "acme", "p", "--block-tool", "mcp/exa/delete_all"); !strings.Contains(refusal, `write "exa/delete_all"`) {
+	if _, refusal, _ := g.Bursar(0, "policy", "set", "acme", "p", "--block-tool", "mcp/exa/delete_all"); !strings.Contains(refusal, `Write "exa/delete_all" instead`) {
 		t.Errorf("a policy with a tool's name in the ledger: %q", refusal)
 	}
 

@@ -71,14 +71,14 @@ func TestRaisesAndCreditsFindABudgetByWhoHasIt(t *testing.T) {
 		fails          bool
 	}{
 		{command: "budget set ACCOUNT shop usd 20 --every day"},
-		{command: "raise create ACCOUNT shop 5", shows: "shop has 2 budgets; add --metric or --period", fails: true},
+		{command: "raise create ACCOUNT shop 5", shows: "shop has 2 budgets. Choose one with --metric or --period", fails: true},
 		{command: "raise create ACCOUNT shop 5.25 --period day"},
 		{command: "raise list ACCOUNT shop --metric usd", shows: "5.25"},
 		{command: "credit grant ACCOUNT shop 70 --id pack", shows: "70"}, // only one of them never resets
-		{command: "raise create ACCOUNT shop-user 5", shows: "shop-user has no such budget", fails: true},
+		{command: "raise create ACCOUNT shop-user 5", shows: "No matching budget was found for shop-user.", fails: true},
 		{command: "default set ACCOUNT everybody --subject member --budget usd=20/day"},
-		{command: "raise list ACCOUNT ada@acme.test", shows: "has no such budget", fails: true},
-		{command: "raise create ACCOUNT ada@acme.test 7.50", shows: "warning: ada@acme.test has made no call yet"},
+		{command: "raise list ACCOUNT ada@acme.test", shows: "No matching budget was found for ada@acme.test.", fails: true},
+		{command: "raise create ACCOUNT ada@acme.test 7.50", shows: "warning: ada@acme.test has never made a call"},
 		{command: "raise list ACCOUNT ada@acme.test", shows: "7.50"},
 	} {
 		output, code := run(step.command)

@@ -320,7 +320,7 @@ func TestBadBackupsAndRestoresAreRefused(t *testing.T) {
 		{"checked", restore(file, "--check"), e2e.ExitDone, []string{"a complete backup as of index"}},
 		{"checked and damaged", restore(filepath.Join(dir, "flipped"), "--check"), e2e.ExitFailed, []string{"not a complete backup"}},
 		{"backup over a file", []string{"backup", file, "--admin", c.Nodes[0].Admin}, ctl.ExitUsage, []string{"--force"}},
-		{"backup with an admin's token", []string{"backup", filepath.Join(dir, "j"), "--admin", c.Nodes[0].Admin, "--token", auditor.Token}, e2e.ExitFailed, []string{"root token"}},
+		{"backup with an admin's token", []string{"backup", filepath.Join(dir, "j"), "--admin", c.Nodes[0].Admin, "--token", auditor.Token}, e2e.ExitFailed, []string{"an access token with the role backup or root"}},
 		{"backup of nobody", []string{"backup", filepath.Join(dir, "k"), "--admin", e2e.Loopback(1)}, e2e.ExitFailed, []string{e2e.Loopback(1)}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -122,7 +122,7 @@ func TestReconcileIsExactInEveryTimeZone(t *testing.T) {
 	if err := c.Call(http.MethodPost, "http://"+c.Nodes[0].HTTP+"/v1/ingest", map[string]any{"events": []client.Event{bad}}, nil); err != nil {
 		t.Fatal(err)
 	}
-	if out := c.Must("ledger", "rejected", e2e.Account, "--admin", admin); !strings.Contains(out, "evt-bad") || !strings.Contains(out, "capability_unknown: 1") || !strings.Contains(out, c.Nodes[0].Name+" counts since") {
+	if out := c.Must("ledger", "rejected", e2e.Account, "--admin", admin); !strings.Contains(out, "evt-bad") || !strings.Contains(out, "capability_unknown: 1") || !strings.Contains(out, "The counts of "+c.Nodes[0].Name+" begin at") {
 		t.Errorf("a rejected event is not listed:\n%s", out)
 	}
 	run := func(want int, args ...string) string {
@@ -208,7 +208,7 @@ func TestReconcileIsExactInEveryTimeZone(t *testing.T) {
 	run(e2e.ExitDone, "--provider-csv", file, "--tolerance", "0.000000001")
 	run(e2e.ExitDone, "--provider-csv", file, "--only", "o3*,gpt*", "--from", nextDay(wrong[0]))
 	if out := run(ctl.ExitUsage, "--provider-csv", written(t, "bad.csv", "start_time,end_time,amount_value,amount_currency,line_item\n1759622400,,x,usd,m\n")); !strings.Contains(out,
-		`bad.csv: line 2, column "amount_value": "x" is not a number`) {
+		`bad.csv: Line 2, column "amount_value": The value "x" cannot be used. A number is needed here`) {
 		t.Error(out)
 	}
 }

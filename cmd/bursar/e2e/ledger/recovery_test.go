@@ -208,10 +208,10 @@ func TestADrillSaysSoAndSendsNothing(t *testing.T) {
 	r.says(r.start(t, 1, "--drill", r.backUp()), "It is a drill")
 	r.says(r.MustBursar(0, "cluster", "status"), "is a DRILL")
 	doctor, _, _ := r.Bursar(0, "doctor", "--admin", r.Nodes[0].Admin)
-	r.says(doctor, "this cluster is a drill")
+	r.says(doctor, "this cluster is a restore drill")
 	r.calls.Store(0) // its connection test has listed the provider's models
 	_, refusal, _ := r.Bursar(0, "backup", filepath.Join(t.TempDir(), "backup"))
-	r.says(refusal, "is a drill")
+	r.says(refusal, "is a restore drill")
 
 	for _, request := range []string{"POST /v1/chat/completions", "DELETE /v1/files/file-1", "POST /v1/batches/batch_1/cancel", "POST /mcp/tools"} {
 		r.wantAnswer(request, "gpt-4o-mini", http.StatusServiceUnavailable, "is a drill")

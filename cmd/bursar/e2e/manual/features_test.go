@@ -91,7 +91,7 @@ func (r *reader) try(page string, s step) {
 	shown := s.Output
 	s.Command, s.Output = outsideHost.ReplaceAllString(typed.Replace(s.Command), "$1.invalid"), ""
 	output, err := r.output(s)
-	if err != nil && strings.Contains(output, "confirm with --yes") {
+	if err != nil && strings.Contains(output, "To confirm, add --yes.") {
 		s.Command = regexp.MustCompile(`\s*(#.*)?\n$`).ReplaceAllString(s.Command, " --yes\n")
 		output, err = r.output(s)
 	}

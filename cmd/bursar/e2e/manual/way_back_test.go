@@ -97,15 +97,15 @@ func TestTheRunbookTakesTheWholeClusterBack(t *testing.T) {
 	run(fmt.Sprintf("until curl -sf http://%s/readyz; do sleep 0.2; done; bursar cluster status", e2e.Loopback(r.port)), "resume-periods")
 
 	run(ingest+"# exits with 1", `rejected: 1…no entity "initech"`)
-	said := run("sign_up initech\n"+ingest, "accepted: 1,…skipped refunded-across: the ledger has the call without…skipped void: the call is void")
+	said := run("sign_up initech\n"+ingest, "accepted: 1,…skipped refunded-across: the ledger has the call without…skipped void: the call was voided")
 	if strings.Contains(said, "refunded-early") {
 		t.Errorf("it names a refund that the backup has:\n%s", said)
 	}
 	run("bursar credit refund acme refunded-across\n"+strings.TrimSpace(resume)+" --dry-run; bursar cluster status", "globex…70.00…dry run…resume-periods")
 	// initech has signed up again without its time, so it has another billing day.
-	run(resume+resume, "globex…70.00…initech…Its plan was…compared: 2. Given back: 1. Gained: 0. Left for you: 1.…globex…70.00")
-	run("bursar balance list acme -o json > now.json\nbursar cluster resume-periods --balances now.json # exits with 1", "this cluster itself")
-	run("bursar credit grant acme globex 1 --id old --for 24h --as-of 2020-01-01T00:00:00Z # exits with 1", "2020-01-02T00:00:00")
+	run(resume+resume, "globex…70.00…initech…The customer's plan was…compared: 2. Given back: 1. Gained: 0. Left for you: 1.…globex…70.00")
+	run("bursar balance list acme -o json > now.json\nbursar cluster resume-periods --balances now.json # exits with 1", "exported from this cluster, after the restore")
+	run("bursar credit grant acme globex 1 --id old --for 24h --as-of 2020-01-01T00:00:00Z # exits with 1", "would expire on 2 January 2020, 00:00 UTC")
 	run("bursar cluster resume-periods", "no balances were compared")
 	run(ingest+"bursar ingest -f with-names.ndjson; bursar ledger verify acme", "accepted: 0,…accepted: 0,")
 	if got := run(shopBalances, ""); got != want {
