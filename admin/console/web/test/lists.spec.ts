@@ -41,7 +41,8 @@ test("revenue and prepaid credits are paged, and find any customer", async ({ op
   await put("/entity-plans", { plans: ids.map((entity) => ({ entity, plan: "pro" })) });
   await ingest({ account, id: "tiny", entities: ["c34"], usage: { usd: 1000 } });
 
-  const page = await open(`/${account}/customers?view=revenue`);
+  const page = await open(`/${account}/statements`);
+  await page.getByRole("link", { name: "Revenue and prepaid credits" }).click();
   const cards = ["Revenue and margin", "Prepaid credits"].map((name) => page.getByRole("region", { name }));
   await expect(cards[0]!.locator("tbody tr").first()).toContainText("Shop c34"); // it has cost a millionth of a dollar
   await expect(cards[0]!).not.toContainText("−$0.00");

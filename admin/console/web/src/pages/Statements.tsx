@@ -80,6 +80,8 @@ export function Statements() {
   const showsFilter = choosesPart || !!entity;
   const setsInvoice = me.holds("statement:write") && !entity;
   const showsBills = me.holds("ledger:read") && !entity;
+  const credits = useAsk(["credit statements", "any", month], (a) => get("/v1/accounts/{account}/credit-statements", { account: a }, { month, limit: 1 }),
+    { enabled: !entity && me.can("assignment:read"), refetchInterval: false, placeholderData: undefined }).data;
   const fileName = `${entity ?? account}-${month}`;
   const base = `/v1/accounts/${encodeURIComponent(account)}/statements/${final ? month : "preview"}`;
   const save = (format: string, type: string) => {
@@ -88,7 +90,7 @@ export function Statements() {
   };
   return (
     <div className="page">
-      <Head title="Statements">
+      <Head title="Statements" note={!!credits?.items.length && <To page="customers" q={{ view: "revenue", month }}>Revenue and prepaid credits</To>}>
         {readsAll ? showsFilter && <EntityFilter /> : <PlacePicker permission="statement:read" />}
         <Select size="xs" w={170} aria-label="Month" value={month} onChange={(v) => set({ month: v === now ? undefined : v! })}
           data={monthsUntil(now).map((m) => ({ value: m, label: `${monthName(m)}${finals.data?.items.some((s) => s.id === m) ? " · final" : ""}` }))} />
