@@ -352,7 +352,7 @@ func (ds *defaults) admit(version Version, d *Default) *Error {
 		return conflict("%s has %d defaults, which is the limit. Delete one first.", message.Entity(d.Under), MaxDefaults)
 	}
 	if version.Old(replay.DefaultsAreCountedByAccount) && ds.byID[d.ID] == nil && len(ds.byID) >= MaxDefaults {
-		return conflict("account %q has %d defaults, the most that it can have; delete one first", d.Account, MaxDefaults)
+		return conflict("The account %q has %d defaults, which is the limit. Delete one first.", d.Account, MaxDefaults)
 	}
 	for _, other := range ds.under[d.Under] {
 		if other.ID == d.ID || !other.coversSame(d) || other.CustomerManaged != d.CustomerManaged {

@@ -28,7 +28,7 @@ func (t *txn) applyMoveEntity(c MoveEntity) *Error {
 		return conflict("%s is an API key, so it cannot be moved like a team. Move a shared key as a key, and a personal key by moving its member.", message.Entity(e.ID))
 	}
 	if t.isKey(e.Type) {
-		return conflict("entity %q is an API key, which stays with the entity that it is of; make another key for %q", e.ID, c.Parent)
+		return conflict("The key %q cannot be moved. Create another key for %q.", e.ID, c.Parent)
 	}
 	if c.Parent == e.Parent {
 		return nil

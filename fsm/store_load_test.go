@@ -95,7 +95,7 @@ func TestALossInTheStoreIsFoundWhenItIsLoaded(t *testing.T) {
 		"account":    {func(*rig) []byte { return accountKey("acme") }, `the account "acme" of entity`},
 		"parent":     {func(*rig) []byte { return entityKey("acme", "team") }, `is missing`},
 		"entity":     {func(*rig) []byte { return entityKey("acme", "bob") }, `its entity "bob" is missing`},
-		"assignment": {func(*rig) []byte { return assignmentKey(num) }, "its assignment is missing"},
+		"assignment": {func(*rig) []byte { return assignmentKey(num) }, "its budget is missing"},
 		"number":     {func(r *rig) []byte { return nil }, "it has the number 1"},
 	} {
 		t.Run(name, func(t *testing.T) {

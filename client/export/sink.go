@@ -5,8 +5,8 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelcall/header"
+	"github.com/bursar-dev/bursar/internal/modelcall/setting"
 )
 
 // The types of sinks.
@@ -37,7 +37,7 @@ type Sink struct {
 
 // Validate returns everything that is wrong with s, in terms of its fields.
 func (s *Sink) Validate() error {
-	faults := message.Faults{Of: "sink " + s.ID}
+	faults := setting.Faults{Of: "sink " + s.ID}
 	if s.Type != SinkHTTP && s.Type != SinkOTLP {
 		faults.Add("type", "A log export's type must be http or otlp, not %q.", s.Type)
 	}
@@ -52,7 +52,7 @@ func (s *Sink) Validate() error {
 		faults.Add("url", "The log export needs a URL such as https://example.com/calls.")
 	}
 	if err := header.Check(s.Headers); err != nil {
-		faults.Add("headers", "The headers cannot be used: %w.", err)
+		faults.Add("headers", "The headers cannot be used: %v.", err)
 	}
 	if s.Sample < 0 || s.Sample > 1 || math.IsNaN(s.Sample) {
 		faults.Add("sample", "The sample rate must be from 0 to 1.")

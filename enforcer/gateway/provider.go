@@ -9,8 +9,8 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/gateway/credential"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/translate"
-	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
+	"github.com/bursar-dev/bursar/internal/modelcall/setting"
 	"github.com/bursar-dev/bursar/internal/seller"
 )
 
@@ -138,7 +138,7 @@ const maxWeight = 1000
 
 // Validate returns everything that is wrong with p, in terms of its fields.
 func (p *Provider) Validate() error {
-	faults := message.Faults{Of: "provider " + p.ID}
+	faults := setting.Faults{Of: "provider " + p.ID}
 	bad := faults.Add
 	if p.ID == "" {
 		bad("id", "The provider needs an ID.")

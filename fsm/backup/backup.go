@@ -74,10 +74,10 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 	}
 	var f fsm.Faults
 	if len(r.Location) > MaxTextBytes {
-		f.Add("location", "has %d bytes; the limit is %d", len(r.Location), MaxTextBytes)
+		f.Add("location", "The backup's location has %d bytes. Shorten it to at most %d.", len(r.Location), MaxTextBytes)
 	}
 	if len(r.Error) > MaxTextBytes {
-		f.Add("error", "has %d bytes; the limit is %d", len(r.Error), MaxTextBytes)
+		f.Add("error", "The backup's error has %d bytes. Shorten it to at most %d.", len(r.Error), MaxTextBytes)
 	}
 	if err := f.Err(); err != nil {
 		return fsm.Plan{}, err

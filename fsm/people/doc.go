@@ -26,7 +26,7 @@
 //
 //	the module and its rows            state.go, signing.go, purge.go, sandbox.go
 //	commands                           command.go
-//	who may do what                    judge.go, allocate.go, own.go, permission.go, permission_includes.go, role.go
+//	who may do what                    judge.go, allocate.go, own.go, permission*.go, role.go
 //	who belongs to an account          member.go, find.go, invite.go, change_member.go, suspension.go, put_role.go
 //	a member's team, and moves         team.go, move.go
 //	memberships that end on a date     end_date.go

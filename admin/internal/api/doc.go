@@ -18,6 +18,7 @@
 //	permission_binding.go who may end a binding that was set from above
 //	permission_reach.go   which accounts the caller reaches
 //	permission_sight.go   which amounts and names an answer may have
+//	permission_names.go   the names of ids, as far as the caller may see them
 //	permission_screen.go  the costs and providers that are hidden from an embedded view
 //	permission_fence.go   the usage at other customers that is hidden from it
 //	permission_books.go   the cost centers that ledger:book may set

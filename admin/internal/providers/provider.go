@@ -17,7 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/wire/togateway"
 	"github.com/bursar-dev/bursar/fsm"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
-	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/modelcall/setting"
 )
 
 func (h *Handlers) providerRoutes() {
@@ -221,7 +221,7 @@ func (h *Handlers) deleteProvider(ctx context.Context, account, id string) (*api
 
 // fieldsOf converts the error of a provider's or a sink's Validate.
 func fieldsOf(err error) error {
-	wrong, ok := errors.AsType[*message.Faults](err)
+	wrong, ok := errors.AsType[*setting.Faults](err)
 	if !ok {
 		return err
 	}

@@ -24,7 +24,7 @@ var unlisted = slices.Concat(
 		providers.maxBytes server.maxChargeIDBytes server.maxStep enforcer.MaxOutputLimit jwt.maxRSABits
 		gateway.maxResource gateway.maxModelBytes gateway.maxPriceName gateway.maxPricePrefix gateway.maxWeight
 		gateway.maxFirstByteTimeMS gateway.maxFilePage gateway.maxFilesSkipped translate.maxNamespace translate.maxText
-		provider.maxBatchMetadata meter.MaxRuns meter.MaxTokens client.MaxNumberBytes client.MaxPriceNames
+		provider.maxBatchMetadata meter.MaxRuns meter.MaxTokens client.MaxNumberBytes client.MaxPriceNames client.MaxProviderNameBytes
 		fsm.MaxRetentionDays fsm.MaxAddressLines fsm.MaxTaxNoteBytes fsm.MaxNumberBytes fsm.MaxNumberDigits fsm.MaxDueDays
 		fsm.MaxMarkup fsm.MaxExchangeRate fsm.MaxPurgeAfter fsm.maxPrepaidYears fsm.maxDecimals fsm.MaxIdleDays
 		fsm.maxShares fsm.maxStalenessMax fsm.MaxRefreshURLBytes backup.MaxTextBytes access.maxKeyDays plan.MaxPrice

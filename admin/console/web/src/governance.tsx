@@ -71,8 +71,8 @@ function CannotLoad() {
   return (
     <div role="alert">
       <Empty title="This view could not load">
-        <Note>Try again. If it still fails, reload the page or sign in again.</Note>
-        <Button variant="default" onClick={() => location.reload()}>Try again</Button>
+        <Note>If it fails again, reload the page or sign in again.</Note>
+        <Button variant="default" onClick={() => location.reload()}>Retry</Button>
       </Empty>
     </div>
   );

@@ -107,7 +107,7 @@ test("a view says when it cannot load, and exports usage that belongs to no grou
     }
     served = token;
     await expect(async () => { // the view also tries again by itself
-      if (await frame.getByRole("alert").count()) await frame.getByRole("button", { name: "Try again" }).click({ timeout: 2_000 });
+      if (await frame.getByRole("alert").count()) await frame.getByRole("button", { name: "Retry" }).click({ timeout: 2_000 });
       await expect(frame.getByRole("row", { name: /None\s*7/ })).toBeVisible({ timeout: 10_000 });
     }).toPass();
     const [file] = await Promise.all([page.waitForEvent("download"), frame.getByRole("button", { name: "Export CSV" }).click()]);

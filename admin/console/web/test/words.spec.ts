@@ -5,7 +5,7 @@ import { password, test } from "./install";
 import { everyView, goTo } from "./views";
 
 const unneeded =
-  /\b(organi[sz]ations?|departments?|projects?|entit(y|ies)|metrics?|bursts?|hard|soft|(?<!Bursar-)subjects?|service keys?|team’s admin|exempt teams?|spenders?|observe|request more)\b/gi;
+  /\b(organi[sz]ations?|departments?|projects?|entit(y|ies)|units?|capabilit(y|ies)|bursts?|hard|soft|(?<!Bursar-)subjects?|service keys?|team’s admin|exempt teams?|spenders?|observe|request more)\b/gi;
 /** The audit trail says what the setup has made, under the names that it gave. */
 const madeBySetup = /^Bursar (created the type \w+|added the project General to Initech)\.$/;
 const generatedID = /\b(rules-)?(key|mem|per|asg|tok)_[0-9A-Z]{26}/g;

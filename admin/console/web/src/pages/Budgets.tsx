@@ -52,7 +52,7 @@ export function Budgets() {
     <div className="page fill">
       <Head title="Budgets">
         {!defaults && <Field size="xs" type="search" aria-label="Find by name" placeholder="Find by name" leftSection={<IconSearch size={14} />} defaultValue={query.search} onChange={(text) => search(text)} w={170} />}
-        {!defaults && capabilities.length !== 1 && <UnitPicker param="capability" placeholder="All units" value={query.capability} />}
+        {!defaults && capabilities.length !== 1 && <UnitPicker param="capability" placeholder="All metrics" value={query.capability} />}
         <SegmentedControl size="xs" aria-label="View" value={query.view ?? "tree"} onChange={(v) => go("budgets", v === "defaults" ? { view: v } : { ...(!defaults && query), view: v === "tree" ? undefined : v })}
           data={[{ value: "tree", label: "Tree" }, { value: "fullest", label: "Highest utilization" }, ...(hasDefaults ? [{ value: "defaults", label: place.root ? "Limits for everyone" : "Defaults" }] : [])]} />
         {me.can("assignment:write") && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: defaults ? "default" : "budget" })}>{defaults ? "New default" : "New budget"}</Button>}

@@ -53,7 +53,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   const call = { ...put(["accounts", account, "assignments"], body), create_only: true };
   const creation = useCreation(toJSON([entity, budget.capability, budget.cadence, budget.models]));
   const taken = creation.taken && (
-    <Taken says="It already has a budget with this unit and period." by="budget" page="budgets" q={{ entity }} />
+    <Taken says="It already has a budget with this metric and period." by="budget" page="budgets" q={{ entity }} />
   );
   const create = useChange(async (_: void, account) => {
     await creation.send(call);

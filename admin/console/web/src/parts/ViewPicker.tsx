@@ -16,5 +16,5 @@ export function ViewPicker({ label, param, value, ...rest }: Props) {
 
 export function UnitPicker(props: Omit<Props, "label">) {
   const data = useCapabilities().map((c) => ({ value: c.id, label: nameOf(c.id) }));
-  return <ViewPicker label="Unit" data={data} {...props} />;
+  return <ViewPicker label="Metric" data={data} {...props} />;
 }

@@ -21,7 +21,7 @@ export function Credits() {
     <Box>
       <Stack gap="sm">
         <Text size="sm">Credits are calculated from each call's cost or features, and rounded up. The rates apply to all accounts, and only to future calls.</Text>
-        {own.length > 0 && <Select label="Rates of" value={found?.id ?? "*"} onChange={(v) => setChosen(v!)} data={[...own.map((c) => ({ value: c.id, label: c.id })), { value: "*", label: "A new unit" }]} />}
+        {own.length > 0 && <Select label="Rates of" value={found?.id ?? "*"} onChange={(v) => setChosen(v!)} data={[...own.map((c) => ({ value: c.id, label: c.id })), { value: "*", label: "A new metric" }]} />}
         <Rates key={found?.id} of={found} saved={setChosen} />
       </Stack>
     </Box>
@@ -41,7 +41,7 @@ function Rates({ of, saved }: { of?: Schemas["Capability"]; saved: (id: string) 
   const save = useChange(() => form.save(["capabilities"]), () => saved(c.id));
   const cli = `metric set ${quote(c.id)}${flags({ unit: c.unit, decimals: c.decimals, "per-usd": rate, "model-rate": rate ? exceptions.map((x) => `${x.models.join()}=${x.rate}`) : [], "feature-rate": featureFlags, "not-derived": !rate })}`;
   const nameError = form.taken && (
-    <Taken says="This ID is taken." by="unit" page="settings" q={{ show: "credits" }} close={() => saved(c.id)} />
+    <Taken says="This ID is taken." by="metric" page="settings" q={{ show: "credits" }} close={() => saved(c.id)} />
   );
   return (
     <Form submit={() => save.mutate(undefined)}>

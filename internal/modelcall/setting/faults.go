@@ -1,6 +1,9 @@
-package message
+package setting
 
-import "strings"
+import (
+	"fmt"
+	"strings"
+)
 
 // Faults is what is wrong with the fields of one setting, which may come from a file or from a form.
 type Faults struct {
@@ -12,12 +15,12 @@ type Faults struct {
 // Fault is what is wrong with one field.
 type Fault struct {
 	Field string
-	Text  *Text
+	Text  string
 }
 
 // Add notes a message about a field.
 func (f *Faults) Add(field, format string, args ...any) {
-	f.Fields = append(f.Fields, Fault{Field: field, Text: New(format, args...)})
+	f.Fields = append(f.Fields, Fault{Field: field, Text: fmt.Sprintf(format, args...)})
 }
 
 // Err returns f, or nil if nothing is wrong.
@@ -32,7 +35,7 @@ func (f *Faults) Err() error {
 func (f *Faults) Error() string {
 	lines := make([]string, len(f.Fields))
 	for i, fault := range f.Fields {
-		lines[i] = f.Of + ": " + fault.Field + ": " + fault.Text.Error()
+		lines[i] = f.Of + ": " + fault.Field + ": " + fault.Text
 	}
 	return strings.Join(lines, "\n")
 }
