@@ -166,15 +166,15 @@ func TestOneMoreThanALimitIsRefusedByThatLimit(t *testing.T) {
 		status     int
 		want       string
 	}{
-		{"/v1/ingest", `{"events":[` + list("{}", 1001) + `]}`, 400, "events has 1001 items: send 1 to 1000"},
-		{"/v1/gateway/costs", `{"events":[` + list("{}", 1001) + `]}`, 400, "events has 1001 items: send 1 to 1000"},
-		{"/v1/checks", `{"checks":[` + list("{}", 101) + `]}`, 400, "checks has 101 items: send 1 to 100"},
-		{"/v1/gateway/quotes", `{"items":[` + list("{}", 101) + `]}`, 400, "items has 101 items: send 1 to 100"},
+		{"/v1/ingest", `{"events":[` + list("{}", 1001) + `]}`, 400, "events has 1001 items. Send 1 to 1000"},
+		{"/v1/gateway/costs", `{"events":[` + list("{}", 1001) + `]}`, 400, "events has 1001 items. Send 1 to 1000"},
+		{"/v1/checks", `{"checks":[` + list("{}", 101) + `]}`, 400, "checks has 101 items. Send 1 to 100"},
+		{"/v1/gateway/quotes", `{"items":[` + list("{}", 101) + `]}`, 400, "items has 101 items. Send 1 to 100"},
 		{"/v1/check", `{"parts":[` + list("{}", 33) + `]}`, 400, "at most 32"},
 		{"/v1/check", strings.Repeat("[", 9), 400, "more than 8 levels"},
-		{"/v1/ingest", values(262_145), 413, "at most 262144"},
-		{"/v1/checks", values(262_145), 413, "at most 262144"},
-		{"/v1/gateway/put-responses", values(262_145), 413, "at most 262144"},
+		{"/v1/ingest", values(262_145), 413, "262145 values, and the limit is 262144"},
+		{"/v1/checks", values(262_145), 413, "262145 values, and the limit is 262144"},
+		{"/v1/gateway/put-responses", values(262_145), 413, "262145 values, and the limit is 262144"},
 	} {
 		if a := n.post(c.path, c.body); a.status != c.status || !strings.Contains(a.text, c.want) {
 			t.Errorf("%s %.30s: %d %.200s, want %d with %q", c.path, c.body, a.status, a.text, c.status, c.want)

@@ -34,7 +34,7 @@ func TestRejectedEventsAreKeptByAccount(t *testing.T) {
 		t.Error(d)
 	}
 	x := acme.Events[1]
-	if x.At < before || x.At > n.e.now() || x.Account != "acme" || x.Token == "" || !strings.HasPrefix(x.Detail, "usage.tokens ") {
+	if x.At < before || x.At > n.e.now() || x.Account != "acme" || x.Token == "" || x.Detail != "The value of usage.tokens must not be negative." {
 		t.Errorf("%+v", x)
 	}
 	kept, _ := json.Marshal(acme)

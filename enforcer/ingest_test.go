@@ -151,7 +151,7 @@ func TestDuplicatesWithinABodyCountOnce(t *testing.T) {
 	t.Parallel()
 	n := newSoloNode(t)
 	a := n.post("/v1/ingest", events(event("e", ""), event("e", ""), event("e", `,"model":"m"`), event("f", "")))
-	want := `{"accepted":2,"duplicates":1,"rejected":[{"index":2,"id":"e","code":"id_conflict","detail":"id e was already used for a different event"}],"durability":"quorum"}`
+	want := `{"accepted":2,"duplicates":1,"rejected":[{"index":2,"id":"e","code":"id_conflict","detail":"The ID \"e\" was already used for a different event. Give each event its own ID."}],"durability":"quorum"}`
 	if d := cmp.Diff(want, a.text); d != "" {
 		t.Error(d)
 	}

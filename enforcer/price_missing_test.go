@@ -33,9 +33,12 @@ func TestAnUnpricedModelIsWarnedOfOrRefusedUnderAHardDollarBudget(t *testing.T) 
 	n := pricedNode(t, fsm.LatestVersion)
 	for more, want := range unpriced {
 		a := n.checkOf(more)
-		namesRemedy := a.code() == "model_unpriced" && strings.Contains(a.text, "--allow-unpriced")
+		namesRemedy := a.code() == "model_unpriced" && strings.Contains(a.text, "An owner can allow unpriced models in a policy.")
 		if namesRemedy != want || a.json["allowed"] == want {
 			t.Errorf("%s without a policy: %s, want a refusal: %v", more, a.text, want)
+		}
+		if want && !strings.Contains(a.text, `"message":"The model `) {
+			t.Errorf("%s: the message does not begin as a sentence: %s", more, a.text)
 		}
 	}
 	n.policies(map[string][]string{"strict": {"acme"}}, access.Policy{ID: "strict", RefuseUnpriced: true})
@@ -102,7 +105,7 @@ func TestAStandInLendsItsPriceAndNothingElse(t *testing.T) {
 			n := pricedNode(t, fsm.LatestVersion)
 			p.ID = "p"
 			n.policies(map[string][]string{"p": {"acme"}}, p)
-			if a := n.checkOf(call); a.code() != want || warnsOfUnpriced(a) || p.Strict != strings.Contains(a.text, "stand_in_prices") {
+			if a := n.checkOf(call); a.code() != want || warnsOfUnpriced(a) || p.Strict != strings.Contains(a.text, "does not use the provider's fallback prices.\"") {
 				t.Errorf("under %+v: %s, want %s", p, a.text, want)
 			}
 		}

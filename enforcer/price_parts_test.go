@@ -174,18 +174,18 @@ func TestWrongBillsRejectTheirEventByName(t *testing.T) {
 		`"parts":[{"model":"m"}]`:                                                        "parts[0].usage is required",
 		`"parts":[{` + tenAndOne + `}]`:                                                  "parts[0].model is required",
 		`"parts":[{"model":"m","usage":{"usd":-1}}]`:                                     "parts[0].usage.usd must not be negative",
-		`"parts":[{"model":"m","usage":{"nope":1}}]`:                                     "usage.nope is not a defined capability",
+		`"parts":[{"model":"m","usage":{"nope":1}}]`:                                     `There is no metric \"nope\"`,
 		`"parts":[{"model":"m","cost":1,` + tenAndOne + `}]`:                             "parts[0].cost is not a known field",
-		`"parts":[` + many(most, 2) + `]`:                                                "usage.input_tokens, summed over the parts",
-		`"model":"m","price_factor":0.5`:                                                 "price_factor must be a string",
-		`"model":"m","price_factor":"0"`:                                                 "price_factor must be a decimal number above 0",
+		`"parts":[` + many(most, 2) + `]`:                                                "usage of input_tokens, summed over the parts",
+		`"model":"m","price_factor":0.5`:                                                 "price_factor must be a decimal number in a string",
+		`"model":"m","price_factor":"0"`:                                                 "price_factor must be above 0",
 		`"model":"m","price_as":[` + many(`"a"`, 9) + `]`:                                "price_as must be a list of at most 8",
 		`"price_as":["a"]`:                                                               "model is required with price_as",
 		`"cost_stated":true`:                                                             "cost_stated needs usage.usd",
 		`"uncertain":[` + many(`"a"`, 17) + `]`:                                          "uncertain must be a list of at most 16",
 		`"provider_usage":{"a":"sk-secret"}`:                                             "provider_usage.a must be a number",
 		`"provider_usage":{"a":{"b":1}}`:                                                 "by its path",
-		`"cost_stated":true,"usage":{"usd":1},"parts":[{"model":"m","usage":{"usd":1}}]`: "parts[0].usage.usd does not go with cost_stated",
+		`"cost_stated":true,"usage":{"usd":1},"parts":[{"model":"m","usage":{"usd":1}}]`: "parts[0].usage.usd cannot be combined with cost_stated",
 	} {
 		a := n.post("/v1/ingest", events(event("bad", ","+more), event("good", "")))
 		if rejected, _ := a.json["rejected"].([]any); a.status != 200 || len(rejected) != 1 || !strings.Contains(a.text, want) {

@@ -247,7 +247,7 @@ func TestWhatHasNoPriceIsMarked(t *testing.T) {
 		})
 	}
 	a := n.post("/v1/ingest", events(event("huge", `,"model":"gpt","usage":{"output_tokens":1000000000000000000}`)))
-	if !strings.Contains(a.text, RejectAmount) || !strings.Contains(a.text, "usage.usd") {
+	if !strings.Contains(a.text, RejectAmount) || !strings.Contains(a.text, "cost, calculated from its model's price, is more than") {
 		t.Errorf("a cost that overflows: %s", a.text)
 	}
 }

@@ -218,7 +218,7 @@ func TestEveryFaultOfABulkIsReportedUpToABound(t *testing.T) {
 		items[i] = Entity{ID: fmt.Sprintf("e%d", i), Type: "robot"}
 	}
 	err := d.refuse(CodeInvalid, PutEntities{Account: "acme", Items: items})
-	if len(err.Fields) != maxFieldErrors || !strings.Contains(err.Message, "(and 199 more)") {
+	if len(err.Fields) != maxFieldErrors || !strings.Contains(err.Message, "There are 199 more errors.") {
 		t.Errorf("%d fields: %s", len(err.Fields), err.Message)
 	}
 }

@@ -74,7 +74,7 @@ func TestAPutOfAnEntityThatExistsChangesNameAndMetadataOnly(t *testing.T) {
 		put(ok2("bob", "user", "a"), ok2("alice", "user", "acme")),
 	} {
 		err := d.refuse(CodeConflict, body)
-		if !strings.Contains(err.Message, "move") && !strings.Contains(err.Message, "archive") {
+		if !strings.Contains(err.Message, "Move it to put it under") && !strings.Contains(err.Message, "cannot be changed. Choose another ID.") {
 			t.Errorf("the conflict does not say what to do: %s", err.Message)
 		}
 	}
@@ -126,7 +126,7 @@ func TestAnArchivedEntityTakesNoChildrenAndNoAssignments(t *testing.T) {
 		assign("a", "tokens", 10),
 		assign("alice", "requests", 10),
 	} {
-		if err := d.refuse(CodeConflict, body); !strings.Contains(err.Message, "unarchive \"a\"") {
+		if err := d.refuse(CodeConflict, body); !strings.Contains(err.Message, `Restore "a" first.`) {
 			t.Errorf("the conflict does not say what to do: %s", err.Message)
 		}
 	}

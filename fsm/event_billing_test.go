@@ -142,7 +142,7 @@ func TestRepricingKeepsConditionsAndLeavesAStatedCost(t *testing.T) {
 	if r := d.reprice("conditions", 2); r.From != 200 || r.To != 400 {
 		t.Errorf("repriced from %d to %d, want 200 to 400", r.From, r.To)
 	}
-	if r := d.reprice("stated", 2); r.Why != "its cost was stated by the provider" || r.To != 9 {
+	if r := d.reprice("stated", 2); r.Why != "Its cost was reported by the provider. Adjust its amount instead." || r.To != 9 {
 		t.Errorf("a stated cost: %+v", r)
 	}
 }

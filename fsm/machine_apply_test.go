@@ -70,9 +70,11 @@ func TestRepeatedCommandTakesEffectOnceAndAnswersAlike(t *testing.T) {
 	if accepted.Err != nil || !errors.Is(rejected.Err, ErrNotFound) || !errors.Is(full.Err, ErrInvalid) {
 		t.Fatalf("outcomes %v, %v, %v", accepted, rejected, full)
 	}
+	// A remembered refusal has no Text, which is never stored.
+	withoutText := cmp.Options{cmpopts.IgnoreFields(Error{}, "Text"), cmpopts.IgnoreFields(FieldError{}, "Text")}
 	for _, when := range []string{"at once", "reopened"} {
 		for id, want := range map[string]Outcome{"c1": accepted, "c2": rejected, "c3": full} {
-			if diff := cmp.Diff(want, propose(id, RemoveNode{Name: "n1"}), cmpopts.EquateEmpty()); diff != "" {
+			if diff := cmp.Diff(want, propose(id, RemoveNode{Name: "n1"}), cmpopts.EquateEmpty(), withoutText); diff != "" {
 				t.Errorf("%s, %s repeated (-first +again):\n%s", when, id, diff)
 			}
 		}

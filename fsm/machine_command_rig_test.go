@@ -229,7 +229,9 @@ func fieldsOf(err *Error) []string {
 func checkMessage(t *testing.T, err *Error) {
 	t.Helper()
 	for _, f := range err.Fields {
-		if !strings.ContainsAny(f.Message, ";") {
+		hasSecondSentence := strings.Contains(f.Message, ". ")
+		statesRule := strings.Contains(f.Message, " must ")
+		if !hasSecondSentence && !statesRule {
 			t.Errorf("%s: the message gives no fix: %q", f.Field, f.Message)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 
 	"github.com/bursar-dev/bursar/fsm/price"
@@ -144,7 +145,11 @@ func TestMalformedPricesNameModelAndField(t *testing.T) {
 	if !ok || e.Code != CodeInvalid {
 		t.Fatal(err)
 	}
-	if d := cmp.Diff([]FieldError{{Field: "gpt.input_cost_per_token", Message: "must be a number"}}, e.Fields); d != "" {
+	want := []FieldError{{
+		Field:   "gpt.input_cost_per_token",
+		Message: `The model "gpt" has an error in "input_cost_per_token" on line 1. The price must be a number, without quotes.`,
+	}}
+	if d := cmp.Diff(want, e.Fields, cmpopts.IgnoreFields(FieldError{}, "Text")); d != "" {
 		t.Error(d)
 	}
 	_, err = ParsePrices([]byte(`5`))

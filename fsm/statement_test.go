@@ -115,7 +115,7 @@ func TestTheCloseLagIsNamed(t *testing.T) {
 	d.must(PutInvoice{Account: "acme", Settings: InvoiceSettings{Currency: "USD", Capability: CapUSD, CloseLagMS: 25 * dayMS}})
 	c := finalize(d.draft(t, StatementQuery{}))
 	err := d.refuse(CodeConflict, c)
-	if !strings.Contains(err.Message, "ends at 2026-11-01T00:00:00Z and can be finalized from 2026-11-26T00:00:00Z on: its close lag is 600 h") || err.Numbers["close_lag_ms"] != 25*dayMS {
+	if !strings.Contains(err.Message, "October 2026 cannot be finalized until 26 November 2026, 00:00 UTC. That is 600 hours after it ends") || err.Numbers["close_lag_ms"] != 25*dayMS {
 		t.Errorf("%v %v", err, err.Numbers)
 	}
 	d.now = ms(t, "2026-11-26T00:00:00Z") - 1001
@@ -174,7 +174,7 @@ func TestMonthsAreFinalizedInOrder(t *testing.T) {
 	d.costs(t, "1", "2026-08-10T00:00:00Z", 1)
 	d.must(finalize(d.draft(t, StatementQuery{})))
 	_, err := DraftStatement(context.Background(), d.m, "acme", StatementQuery{Month: "2026-10", FinalizeAt: d.now})
-	if !errors.Is(err, ErrConflict) || !strings.Contains(err.Error(), "the latest statement is 2026-08, finalize 2026-09 first") {
+	if !errors.Is(err, ErrConflict) || !strings.Contains(err.Error(), "the latest statement is for August 2026. Finalize September 2026 first.") {
 		t.Errorf("%v", err)
 	}
 	d.costs(t, "late", "2026-08-10T00:00:00Z", 1)

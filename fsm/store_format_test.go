@@ -139,7 +139,7 @@ func TestNewEntryFormsWaitForTheUpgradeAndTheVersionNeverFalls(t *testing.T) {
 		}
 		return out[0].Err
 	}
-	if err := apply("early"); err == nil || err.Code != CodeConflict || !strings.Contains(err.Message, "finish the upgrade") {
+	if err := apply("early"); err == nil || err.Code != CodeConflict || !strings.Contains(err.Message, "Finish upgrading every node") {
 		t.Errorf("before the upgrade: %v", err)
 	}
 	r.must(Upgrade{To: Version2})

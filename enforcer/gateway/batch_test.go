@@ -385,7 +385,7 @@ func TestAnAliasIsReplacedUnlessItIsInAFile(t *testing.T) {
 	t.Parallel()
 	forBatches(t, func(t *testing.T, r *batchRig) {
 		status, _, body := r.send(r.entry("a", "fast"), r.entry("b", "opus"), r.entry("c", "fast"))
-		if got := r.mock.Models(); r.path == anthropicBatches && !slices.Equal(got, []string{"m", "opus", "m"}) || r.path == openAIBatches && !strings.Contains(body, "Write m.") {
+		if got := r.mock.Models(); r.path == anthropicBatches && !slices.Equal(got, []string{"m", "opus", "m"}) || r.path == openAIBatches && !strings.Contains(body, "Write m instead.") {
 			t.Errorf("%d %s; the provider has got %q", status, body, got)
 		}
 	})

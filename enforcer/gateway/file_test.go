@@ -51,12 +51,12 @@ func TestProvidersThatCannotWorkAreRefusedByField(t *testing.T) {
   - {id: a, kind: anthropic, base_url: "https://api.anthropic.com/v1", credential: $NOT_SET, on_hangup: wait}
   - {id: a, kind: other, models: ["["]}
   - {id: b, kind: openai, base_url: "ftp://x"}`))
-	for _, want := range []string{"omit /v1", "$NOT_SET is not set", "must be cancel, finish or drain", "is listed twice", `"other" is not one of`, "not a pattern", "provider b: base_url"} {
+	for _, want := range []string{"must not end with /v1", "$NOT_SET is not set", "must be cancel, finish or drain", "is listed twice", `no kind of provider "other"`, "not a valid model or pattern", "provider b: base_url"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is missing in: %v", want, err)
 		}
 	}
-	if _, err := parseFile([]byte("providers: [{id: a, kind: demo}]\nsinks: [{id: s, type: udp, url: x, sample: 2}]")); err == nil || !strings.Contains(err.Error(), "neither http nor otlp") || !strings.Contains(err.Error(), "from 0 to 1") {
+	if _, err := parseFile([]byte("providers: [{id: a, kind: demo}]\nsinks: [{id: s, type: udp, url: x, sample: 2}]")); err == nil || !strings.Contains(err.Error(), "must be http or otlp") || !strings.Contains(err.Error(), "from 0 to 1") {
 		t.Error(err)
 	}
 	if _, err := parseFile([]byte("providers: [{id: a, kind: demo, modles: []}]")); err == nil || !strings.Contains(err.Error(), "modles") {

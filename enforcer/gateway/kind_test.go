@@ -433,17 +433,17 @@ func TestCloudsHaveTheirOwnAddresses(t *testing.T) {
 func TestCloudSettingsThatCannotWorkAreRefused(t *testing.T) {
 	t.Parallel()
 	for want, p := range map[string]Provider{
-		"base_url: give a URL like https://NAME": {Kind: KindAzure},
-		"project: give the resource's name":      {Kind: KindAzure, Project: "example.com/"},
-		"region: give the deployments' data":     {Kind: KindAzure, Project: "res", Region: "swedencentral"},
-		"region: give an AWS region":             {Kind: KindBedrock, Region: "example.com/"},
-		"credential: AWS signatures need":        {Kind: KindBedrock, BaseURL: "https://b.example", Credential: awsKeys},
-		"project: give the id":                   {Kind: KindVertex},
-		"region: give a location":                {Kind: KindVertex, Project: "p", Region: "a.b"},
-		"credential: a provider of this kind":    {Kind: KindGemini, Credential: awsKeys},
-		"region: a provider of kind openai":      {Kind: KindOpenAI, BaseURL: "https://b.example/v1", Region: "eu"},
-		"credential: workload identity is the":   {Kind: KindVertex, Project: "p", Credential: `{"type":"workload_identity"}`, Own: true},
-		"weight: give 1 to 1000":                 {Kind: KindGemini, Weight: -1},
+		"base_url: The provider needs a base URL such as https://NAME":        {Kind: KindAzure},
+		"project: The Azure resource's name must":                             {Kind: KindAzure, Project: "example.com/"},
+		"region: The region must be the deployments' data zone":               {Kind: KindAzure, Project: "res", Region: "swedencentral"},
+		"region: The provider needs an AWS region":                            {Kind: KindBedrock, Region: "example.com/"},
+		"credential: The credential cannot be used: AWS signatures need":      {Kind: KindBedrock, BaseURL: "https://b.example", Credential: awsKeys},
+		"project: The provider needs the ID":                                  {Kind: KindVertex},
+		"region: The region must be a Google Cloud location":                  {Kind: KindVertex, Project: "p", Region: "a.b"},
+		"credential: The credential cannot be used: a provider of this kind":  {Kind: KindGemini, Credential: awsKeys},
+		"region: A provider of the kind openai":                               {Kind: KindOpenAI, BaseURL: "https://b.example/v1", Region: "eu"},
+		"credential: The credential cannot be used: workload identity is the": {Kind: KindVertex, Project: "p", Credential: `{"type":"workload_identity"}`, Own: true},
+		"weight: The weight must be from 1 to 1000":                           {Kind: KindGemini, Weight: -1},
 	} {
 		p.ID = "p"
 		if err := p.Validate(); err == nil || !strings.Contains(err.Error(), want) {

@@ -170,7 +170,7 @@ func TestAnMCPServerIsFailingOnlyIfItIsToBlame(t *testing.T) {
 		"bad credential": {replying(401, ""), "credential"},
 		"wrong URL":      {replying(404, "<html>"), "check its URL"},
 		"overloaded":     {replying(503, `{"id":7,"error":{"code":-32603}}`), "HTTP 503"},
-		"silent":         {streaming(true), "silent"},
+		"silent":         {streaming(true), "sent nothing for longer than its timeout"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withMCP(t, c.server, func(r *mcpRig) {

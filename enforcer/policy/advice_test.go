@@ -26,22 +26,22 @@ func TestAnAuthorIsToldWhatAPolicyDoes(t *testing.T) {
 		want   []string // how the warnings begin
 	}{
 		{models("gpt-*", "gpt-4o*"), nil},
-		{models("gpt-4o*", "gpt-*"), []string{"models: everything that is allowed is blocked"}},
-		{models("", "*"), []string{"models: everything"}},
-		{models("claude", "claude"), []string{"models: everything"}},
-		{models("", "gpt-4o"), []string{`models.block: "gpt-4o" does not cover gpt-4o-mini; write "gpt-4o*"`}},
+		{models("gpt-4o*", "gpt-*"), []string{"Every allowed model is also blocked, so calls are refused."}},
+		{models("", "*"), []string{"Every allowed model is also blocked"}},
+		{models("claude", "claude"), []string{"Every allowed model is also blocked"}},
+		{models("", "gpt-4o"), []string{`Blocking "gpt-4o" does not block gpt-4o-mini. Write "gpt-4o*"`}},
 		{models("", "gpt-4o gpt-4o-mini"), nil},
-		{models("gtp-4o", ""), []string{`models.allow: the price book has no model "gtp-4o"`}},
+		{models("gtp-4o", ""), []string{`The price book has no model "gtp-4o"`}},
 		{ips("10.0.0.0/8", "10.1.0.0/16"), nil},
-		{ips("10.1.0.0/16 10.2.3.4", "10.0.0.0/8"), []string{"ips: every address"}},
+		{ips("10.1.0.0/16 10.2.3.4", "10.0.0.0/8"), []string{"Every allowed IP address is also blocked"}},
 		{ips("", "0.0.0.0/0"), nil},
-		{ips("", "0.0.0.0/0 ::/0"), []string{"ips: every address"}},
-		{ips("10.1.2.3/8", ""), []string{"ips: 10.1.2.3/8 is the range 10.0.0.0/8"}},
+		{ips("", "0.0.0.0/0 ::/0"), []string{"Every allowed IP address is also blocked"}},
+		{ips("10.1.2.3/8", ""), []string{"The IP range 10.1.2.3/8 covers all of 10.0.0.0/8"}},
 		{access.Policy{Observe: true, Concurrent: 1}, nil},
 		{access.Policy{Budgets: []fsm.Assignment{{Limit: 20}}}, nil},
-		{access.Policy{Budgets: []fsm.Assignment{{Limit: 20}}, Default: true}, []string{"budgets: the whole account shares"}},
+		{access.Policy{Budgets: []fsm.Assignment{{Limit: 20}}, Default: true}, []string{"The whole account shares"}},
 		{access.Policy{Observe: true, Models: access.Lists{Block: []string{"claude"}}}, nil},
-		{access.Policy{RateLimits: []access.RateLimit{{Capability: "requests", Every: "day"}}}, []string{"rate_limits[0]: the limit is 0, so no call passes"}},
+		{access.Policy{RateLimits: []access.RateLimit{{Capability: "requests", Every: "day"}}}, []string{"The rate limit on requests is 0, so calls are refused."}},
 	} {
 		got := Advise(&tc.policy, book)
 		if !slices.EqualFunc(got, tc.want, strings.HasPrefix) {

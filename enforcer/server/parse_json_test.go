@@ -31,11 +31,11 @@ func TestARefusedBodyIsNotBuilt(t *testing.T) {
 		body, want string
 		msgpack    bool
 	}{
-		{body: `{"checks" : [` + repeated("{}", 200_000) + `]}`, want: "checks has 200000 items: send 1 to 100"},
-		{body: `{"checks":[{"parts":[` + repeated("{}", 340_000) + `]}]}`, want: "may have at most 262144"},
-		{body: `{"other":[` + repeated("0", 500_000) + `]}`, want: "may have at most 262144"},
+		{body: `{"checks" : [` + repeated("{}", 200_000) + `]}`, want: "checks has 200000 items. Send 1 to 100"},
+		{body: `{"checks":[{"parts":[` + repeated("{}", 340_000) + `]}]}`, want: "values, and the limit is 262144"},
+		{body: `{"other":[` + repeated("0", 500_000) + `]}`, want: "values, and the limit is 262144"},
 		{body: strings.Repeat("[", 1<<20), want: "more than 8 levels"},
-		{body: "\x81\xa6checks\xdd\x00\x0f\x00\x00" + strings.Repeat("\x80", 0xf0000), want: "send 1 to 100", msgpack: true},
+		{body: "\x81\xa6checks\xdd\x00\x0f\x00\x00" + strings.Repeat("\x80", 0xf0000), want: "checks has 983040 items. Send 1 to 100", msgpack: true},
 	} {
 		body := []byte(c.body)
 		var before, after runtime.MemStats

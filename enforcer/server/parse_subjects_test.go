@@ -62,7 +62,7 @@ func TestSubjectsOfChecksAndEvents(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if it := items[0]; string(it.Event.Subjects) != tc.want || (it.Code == enforcer.RejectSubjects) != (tc.field != "") || !strings.HasPrefix(it.Detail, tc.field) {
+			if it := items[0]; string(it.Event.Subjects) != tc.want || (it.Code == enforcer.RejectSubjects) != (tc.field != "") || !strings.Contains(it.Detail, tc.field) {
 				t.Errorf("event with %s, msgpack %v: %q, %s: %s", tc.subjects, packed, it.Event.Subjects, it.Code, it.Detail)
 			}
 		}

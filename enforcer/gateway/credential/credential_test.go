@@ -161,7 +161,7 @@ func TestCredentialCannotPointAtTheServersFilesOrNetwork(t *testing.T) {
 		{"azure", `{"type":"workload_identity","authority":"https://other.test"}`, false, "scope"},
 		{"bedrock", workload, true, "only the cluster's providers"},
 		{"vertex", workload, true, "only the cluster's providers"},
-		{"bedrock", `{"type":"workload_identity","token_file":"/file"}`, false, "alone"},
+		{"bedrock", `{"type":"workload_identity","token_file":"/file"}`, false, "give only the type"},
 		{"vertex", `{"type":"external_account","credential_source":{"executable":{"command":"program"}}}`, false, "must be service_account or workload_identity"},
 		{"vertex", keyFile("http://internal.test/token"), true, "an account's token_uri must be"},
 		{"azure", strings.Replace(entraSecret, "{", `{"authority":"https://login.microsoftonline.com.internal.test",`, 1), true, "an account's authority must be"},

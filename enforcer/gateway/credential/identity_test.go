@@ -156,7 +156,7 @@ func TestRoleThatCannotWorkIsRefused(t *testing.T) {
 		{withRole(ownKeys, "a b"), "eu-west-1", "external_id must be"},
 		{withRole(ownKeys, strings.Repeat("a", maxExternalID+1)), "eu-west-1", "external_id must be"},
 		{withRole(ownKeys, "acme"), "s3", "needs an AWS region"},
-		{`{"type":"instance_identity","endpoint":"http://other.test"}`, "eu-west-1", "alone"},
+		{`{"type":"instance_identity","endpoint":"http://other.test"}`, "eu-west-1", "give only the type"},
 	} {
 		_, err := Parse(c.text, Options{Cloud: "bedrock", Region: c.region, Outbound: unused(t), Machine: unused(t)})
 		if !strings.Contains(fmt.Sprint(err), c.want) {

@@ -192,7 +192,7 @@ func (x *extremesRun) judged(r *route, c httpCall, after string) httpReply {
 	reply := x.send(c)
 	bytes, waited := allocated()-before, time.Since(began)
 	// A usual read has two excuses. Beyond nine billion dollars a sum is refused, because a rounded one would be wrong.
-	isExcused := reply.status == http.StatusNotFound || !reply.ok() && strings.Contains(detailOf(reply), "beyond the largest integer")
+	isExcused := reply.status == http.StatusNotFound || !reply.ok() && strings.Contains(detailOf(reply), " is too large ")
 	isUnread := c.method == "GET" && after != "" && !reply.ok() && !isExcused && !must(regexp.MatchString(neverAccepted, r.String()))
 	isWrong := isUnread || reply.status >= http.StatusInternalServerError || bytes > maxAllocated || waited > maxWaited
 	if isWrong && !x.failed[r.String()] {
