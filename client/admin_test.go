@@ -176,19 +176,23 @@ func TestAListIsReadPageByPageAndOnlyAsFarAsWanted(t *testing.T) {
 }
 
 func TestAProblemKeepsItsFieldsAndNumbers(t *testing.T) {
-	a, _ := newAdmin(t, answering(409, `{"status":409,"code":"conflict","detail":"no room in org","errors":[{"field":"assignments[0].limit","message":"too much"}],"numbers":{"limit":5,"allocated":4}}`))
+	a, _ := newAdmin(t, answering(409, `{"status":409,"code":"conflict","detail":"No room in org.","errors":[{"field":"assignments[0].limit","message":"Too much."}],"numbers":{"limit":5,"allocated":4}}`))
 	_, err := a.PutAssignments(t.Context(), "acme", nil)
 	p, ok := errors.AsType[*client.Problem](fmt.Errorf("wrapped: %w", err))
 	if !ok || !errors.Is(err, client.ErrConflict) || errors.Is(err, client.ErrNotFound) {
 		t.Fatalf("error is %v", err)
 	}
-	want := &client.Problem{Status: 409, Code: "conflict", Detail: "no room in org",
-		Errors: []client.FieldError{{Field: "assignments[0].limit", Message: "too much"}}, Numbers: map[string]int64{"limit": 5, "allocated": 4}}
+	want := &client.Problem{Status: 409, Code: "conflict", Detail: "No room in org.",
+		Errors: []client.FieldError{{Field: "assignments[0].limit", Message: "Too much."}}, Numbers: map[string]int64{"limit": 5, "allocated": 4}}
 	if diff := cmp.Diff(*want, *p, cmp.Comparer(func(x, y client.Problem) bool { return jsonOf(x) == jsonOf(y) })); diff != "" {
 		t.Error(diff)
 	}
-	if text := "conflict: no room in org; assignments[0].limit: too much"; err.Error() != text {
+	if text := "conflict: No room in org. assignments[0].limit: Too much."; err.Error() != text {
 		t.Errorf("text %q, want %q", err, text)
+	}
+	p.Detail = "Too much."
+	if text := "conflict: assignments[0].limit: Too much."; p.Error() != text {
+		t.Errorf("with a detail that repeats the field's message: text %q, want %q", p, text)
 	}
 }
 

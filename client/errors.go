@@ -64,11 +64,16 @@ var (
 func (p *Problem) Error() string {
 	var b strings.Builder
 	b.WriteString(p.Code)
-	if len(p.Errors) == 0 && cmp.Or(p.Detail, p.Title) != "" {
-		b.WriteString(": " + cmp.Or(p.Detail, p.Title))
+	summary := cmp.Or(p.Detail, p.Title)
+	if len(p.Errors) > 0 && (p.Detail == "" || strings.Contains(p.Detail, p.Errors[0].Message)) {
+		summary = "" // the fields say it all
 	}
 	separator := ": "
-	for _, f := range p.Errors { // the detail repeats the first
+	if summary != "" {
+		b.WriteString(separator + summary)
+		separator = " "
+	}
+	for _, f := range p.Errors {
 		b.WriteString(separator + f.Field + ": " + f.Message)
 		separator = " "
 	}
