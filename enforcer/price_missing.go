@@ -3,6 +3,7 @@ package enforcer
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
@@ -39,7 +40,7 @@ func (e *Enforcer) judgeUnpriced(c *Call, d *Decision, sc *scratch, now int64) (
 		}
 		if sc.observesBudget(&t) {
 			if !counted && !d.AllowUnpriced {
-				e.observed(c, sc, Refusal{Code: CodeModelUnpriced, Detail: whyUnpriced(c, d, &p, cost, counted)})
+				e.observed(c, sc, Refusal{Code: CodeModelUnpriced, Detail: asSentences(whyUnpriced(c, d, &p, cost, counted))})
 			}
 			continue
 		}
@@ -54,7 +55,7 @@ func (e *Enforcer) judgeUnpriced(c *Call, d *Decision, sc *scratch, now int64) (
 		isLeftToGateway := len(c.Provider) > 0 && row.Assignment.Spender().SubjectName() == fsm.SubjectProvider
 		isAllowed := d.AllowUnpriced || e.roster.Load().version.Old(replay.ProtectionsNeedPolicies)
 		if !isAllowed && !isLeftToGateway {
-			d.Code, d.Detail = CodeModelUnpriced, whyUnpriced(c, d, &p, cost, counted)
+			d.Code, d.Detail = CodeModelUnpriced, asSentences(whyUnpriced(c, d, &p, cost, counted))
 			return true, nil
 		}
 		row.Unpriced = true
@@ -128,7 +129,13 @@ func (e *Enforcer) refuseUnpriced(c *Call, d *Decision, sc *scratch, p *CallPart
 	return false
 }
 
-// whyUnpriced explains that refusal, with its remedies.
+// asSentences makes a text of whyUnpriced stand alone. Clients show it as it is when no policy has refused the call.
+func asSentences(why string) string {
+	return strings.ToUpper(why[:1]) + why[1:] + "."
+}
+
+// whyUnpriced explains that refusal, with its remedies. Clients put a policy's detail between a colon and a full stop,
+// so the text has no capital at its start and no stop at its end.
 func whyUnpriced(c *Call, d *Decision, p *CallPart, cost price.Cost, counted bool) string {
 	why := fmt.Sprintf("the model %q has no price%s, so a hard budget cannot count the call. "+
 		"Use another model, or ask an operator to add its price", p.Model, missingPrice(p, cost))
