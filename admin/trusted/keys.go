@@ -79,7 +79,7 @@ func (v *Verifier) verify(ctx context.Context, x *trust.Trust, token *jwt.Token)
 	case failed == nil:
 		return err
 	case IsProhibited(failed):
-		return errors.New("the issuer's address is not public; give the trust the issuer's keys, or ask an operator to allow outbound calls to it")
+		return errors.New("the issuer's address is not public; give the trust the issuer's keys, or ask an operator to allow outbound calls to it (--outbound-allow)")
 	default:
 		return fmt.Errorf("%w; the last fetch from the issuer failed: %v", err, failed)
 	}

@@ -295,7 +295,7 @@ func TestKeysAreFetchedThroughTheOutboundGuard(t *testing.T) {
 	r := newRig(t)
 	r.c.Fetcher = jwt.Fetcher{HTTPS: outbound.Client(nil), HTTP: outbound.PlainClient(nil)}
 	r.must(r.put(nil))
-	if r.refuses(r.issuer.Token(nil), "ask an operator to allow outbound calls"); r.issuer.Fetches.Load() != 0 {
+	if r.refuses(r.issuer.Token(nil), "ask an operator to allow outbound calls to it (--outbound-allow)"); r.issuer.Fetches.Load() != 0 {
 		t.Error("an issuer on loopback was reached")
 	}
 	r.must(r.put(func(x *trust.Trust) { x.JWKS = r.issuer.JWKS() }))

@@ -24,7 +24,7 @@ const (
 )
 
 // ErrNoServer is the error of a cluster that has no mail server.
-var ErrNoServer = errors.New("no email can be sent until an operator configures a mail server")
+var ErrNoServer = errors.New("no email can be sent. Ask an operator to configure a mail server (--smtp-url and --mail-from)")
 
 // Message is a mail to one person.
 type Message struct {

@@ -60,7 +60,7 @@ func (c CostReports) addReport(ctx context.Context, s *costreport.Settings, shee
 	}
 	if err != nil {
 		c.Log.Warn("an admin key cannot be decrypted", "account", s.Account, "cost_report", s.ID, "error", err)
-		return message.New("The stored admin key cannot be decrypted. Ask an operator to check the master key of the cluster's leader.")
+		return message.New("The stored admin key cannot be decrypted. Ask an operator to check the master key of the cluster's leader (--master-key-file).")
 	}
 	allow, connect := c.Outside.Allow, outbound.Client
 	if s.Account == "" {
@@ -101,7 +101,7 @@ func (c CostReports) page(web *http.Client, req *http.Request, s *costreport.Set
 	resp, err := web.Do(req)
 	switch {
 	case errors.Is(err, outbound.ErrPlain), outbound.IsProhibited(err):
-		return nil, message.New("The base URL is not a public HTTPS address. Change it, or ask an operator to allow it.")
+		return nil, message.New("The base URL is not a public HTTPS address. Change it, or ask an operator to allow it (--outbound-allow).")
 	case err != nil:
 		c.Log.Warn("a cost report cannot be reached", "account", s.Account, "cost_report", s.ID, "error", err)
 		return nil, message.New("The provider cannot be reached. Check the base URL, or ask an operator to look in the leader's log for the cause.")

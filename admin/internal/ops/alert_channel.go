@@ -221,7 +221,7 @@ func (h *Handlers) checkReceiver(c *notice.Channel) error {
 	if u.Scheme == "http" {
 		ip, err := netip.ParseAddr(u.Hostname())
 		if len(h.Outside().Allow) == 0 || err == nil && !h.Outside().Allow.Includes(ip) {
-			return api.InvalidField("url", "The URL must begin with https://. Plain http works only for addresses that an operator has allowed.")
+			return api.InvalidField("url", "The URL must begin with https://. To use plain http, ask an operator to allow the address (--outbound-allow).")
 		}
 	}
 	return nil

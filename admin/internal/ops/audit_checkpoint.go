@@ -88,7 +88,7 @@ func (h *Handlers) checkpoint(ctx context.Context, account string) ([]byte, erro
 }
 
 var errNoSigner = api.StartedWithout("master-key-file",
-	"This node has no master key, so it cannot sign checkpoints. Use a node that has one, or ask an operator to give it the key.")
+	"This node has no master key, so it cannot sign checkpoints. Use a node that has one, or ask an operator to give it the key (--master-key-file).")
 
 // signer returns the cluster's signer. The first call makes it.
 func (h *Handlers) signer(ctx context.Context) (s *sealed.Signer, err error) {

@@ -247,7 +247,7 @@ func TestACostReportsKeyGoesOnlyWhereItWasMeantTo(t *testing.T) {
 	r.wantDays(r.run("acme")[0], "0.00")
 
 	r.duty.Outside.Allow, r.duty.Outside.ProviderAllow = nil, r.duty.Outside.Allow
-	if run := r.run("acme")[0]; !strings.Contains(run.Error, "is not a public HTTPS address") {
+	if run := r.run("acme")[0]; !strings.Contains(run.Error, "is not a public HTTPS address. Change it, or ask an operator to allow it (--outbound-allow).") {
 		t.Errorf("an account's report reached a network that is for the cluster's providers: %+v", run)
 	}
 }

@@ -84,7 +84,7 @@ func TestAChannelThatCannotDeliverShowsAsFailing(t *testing.T) {
 	w := admintest.NewWalk(t)
 	w.Must("PUT", "/v1/accounts/acme/channels/people", `{"type":"email","to_concerned":true}`)
 	c := admintest.Decoded[client.List[client.Channel]](t, w.Must("GET", "/v1/accounts/acme/channels", "").Body).Items[0]
-	if c.Status != "active" || !strings.Contains(c.Failing, "until an operator configures a mail server") || !c.ToConcerned {
+	if c.Status != "active" || !strings.Contains(c.Failing, "configure a mail server (--smtp-url and --mail-from)") || !c.ToConcerned {
 		t.Errorf("%+v", c)
 	}
 }

@@ -145,7 +145,7 @@ func TestEveryNodeSignsWithTheSameKey(t *testing.T) {
 	p := admintest.NewPlane(t)
 	master := masterKey(t)
 	bare := sealingNode(p, "n3", nil)
-	if _, err := bare.AuditKey(t.Context()); err == nil || !strings.Contains(err.Error(), "has no master key, so it cannot sign checkpoints") {
+	if _, err := bare.AuditKey(t.Context()); err == nil || !strings.Contains(err.Error(), "ask an operator to give it the key (--master-key-file)") {
 		t.Errorf("a node without a master key, before there is a signer: %v", err)
 	}
 	var keys, notes []string

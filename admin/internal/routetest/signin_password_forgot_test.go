@@ -142,7 +142,7 @@ func TestResetRequestsAreLimitedAndRevealNobody(t *testing.T) {
 func TestWithoutMailAResetRequestSaysWhomToAsk(t *testing.T) {
 	t.Parallel()
 	r := admintest.NewFront(t).NewBrowser().Do(0, "POST", "/v1/password/forgot", `{"email":"ada@acme.test"}`)
-	if r.Status != 409 || !strings.Contains(string(r.Body), "Ask the person who operates Bursar to reset your sign-in") {
+	if r.Status != 409 || !strings.Contains(string(r.Body), "Ask an operator to reset your sign-in (bursar member reset)") {
 		t.Errorf("%d %s", r.Status, r.Body)
 	}
 }

@@ -76,7 +76,7 @@ type forgotInput struct{ Body client.ForgotPassword }
 
 func (h *Handlers) forgotPassword(ctx context.Context, in *forgotInput, requests chan struct{}) (*api.Done, error) {
 	if h.Outside().Mail == nil || h.Outside().PublicURL == "" {
-		return nil, api.Conflict("Bursar is not set up to send password reset emails. Ask the person who operates Bursar to reset your sign-in.")
+		return nil, api.Conflict("Bursar is not set up to send password reset emails. Ask an operator to reset your sign-in (bursar member reset), or to configure a mail server and the public URL (--smtp-url and --public-url).")
 	}
 	email := strings.ToLower(strings.TrimSpace(in.Body.Email))
 	if err := h.countReset(ctx, requests, guess.KeyOf("reset-from", api.BrowserOf(ctx).IP()), guess.KeyOf("reset", email)); err != nil {

@@ -94,7 +94,7 @@ func (h *Handlers) checkNewAddress(p *people.Person, email string) (account stri
 	case email == p.Email:
 		return "", api.InvalidField("email", "This is already your email address. Enter the new one.")
 	case h.Outside().Mail == nil || h.Outside().PublicURL == "":
-		return "", api.Conflict("Bursar is not set up to send the email that confirms a new address. Ask an operator to configure a mail server and the public URL.")
+		return "", api.Conflict("Bursar is not set up to send the email that confirms a new address. Ask an operator to configure a mail server and the public URL (--smtp-url and --public-url).")
 	}
 	_, err = h.View(func(v *fsm.View) error {
 		for _, m := range people.Of(v).Memberships(p.ID, api.Now()) {

@@ -185,7 +185,7 @@ func (h *Handlers) relyingParty(ctx context.Context, account, id string) (p *peo
 		return nil, nil, nil, api.NotFound("There is no such identity provider. Check the sign-in link, or ask your admin.")
 	}
 	if h.Outside().PublicURL == "" {
-		return nil, nil, nil, api.StartedWithout("public-url", "SSO needs the console's public URL. Ask an operator to configure it.")
+		return nil, nil, nil, api.StartedWithout("public-url", "SSO needs the console's public URL. Ask an operator to configure it (--public-url).")
 	}
 	if i, err = h.issuer(h.outsideContext(ctx), p.Issuer); err != nil {
 		return nil, nil, nil, noIssuer(err)

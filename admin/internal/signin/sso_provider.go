@@ -140,7 +140,7 @@ func (h *Handlers) checkIssuer(ctx context.Context, account, issuer string) erro
 		return api.InvalidField("issuer", "The identity provider gives its issuer as %.*q. Enter exactly that, including any trailing slash.", maxIssuerBytes, e.Discovered)
 	}
 	if e, ok := errors.AsType[*url.Error](err); ok {
-		return api.InvalidField("issuer", "The issuer cannot be reached (%v). Check the URL. If it is a private address, ask an operator to allow outbound calls to it.", e.Err)
+		return api.InvalidField("issuer", "The issuer cannot be reached (%v). Check the URL. If it is a private address, ask an operator to allow outbound calls to it (--outbound-allow).", e.Err)
 	}
 	if err != nil || found.Endpoint().AuthURL == "" || found.Endpoint().TokenURL == "" {
 		return api.InvalidField("issuer", "There is no OpenID Connect discovery document at %s/.well-known/openid-configuration. Copy the issuer from your identity provider's settings.", strings.TrimSuffix(issuer, "/"))
