@@ -10,12 +10,22 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/bill"
 	"github.com/bursar-dev/bursar/client"
+)
+
+// A bill's errors name settings, in the console's words. These lines name the flags of those settings.
+const (
+	reconcileFlagsHint = "These flags say how to read a bill: --map, --where, --delimiter, --date-format, --decimal, --exchange-rate, --cost-unit and --timezone."
+	importFlagsHint    = "These flags say how to read a bill: --map, --where, --date-format, --decimal, --exchange-rate, --cost-unit, --credit-price, --from and --to."
 )
 
 // explain turns an error of the API into one that a person can act on: the server's messages as they are,
 // and the flag or command that may help.
 func explain(err error) error {
+	if _, isOfBill := errors.AsType[*bill.FormatError](err); isOfBill {
+		return explained{text: err.Error() + "\n" + reconcileFlagsHint, err: err}
+	}
 	problem, ok := errors.AsType[*client.Problem](err)
 	unavailable := errors.Is(err, client.ErrUnavailable)
 	if !ok && !unavailable {

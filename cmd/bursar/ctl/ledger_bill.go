@@ -6,6 +6,7 @@ import (
 	"compress/gzip"
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -78,7 +79,17 @@ func (c *billImportCmd) Run(ctx context.Context, k *kong.Context) (err error) {
 		return UsageError{fmt.Errorf("--logins: %w", err)}
 	}
 	maps.Copy(x.Logins, c.Login)
-	return c.book(ctx, k, x)
+	err = c.book(ctx, k, x)
+	if isAboutFile(err) {
+		return explained{text: err.Error() + "\n" + importFlagsHint, err: err}
+	}
+	return err
+}
+
+// isAboutFile reports whether the node, which reads an import's file, has refused that file.
+func isAboutFile(err error) bool {
+	problem, ok := errors.AsType[*client.Problem](err)
+	return ok && len(problem.Errors) > 0 && problem.Errors[0].Field == "file"
 }
 
 func encodeVendorFile(name string) (string, error) {
