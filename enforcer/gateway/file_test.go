@@ -94,7 +94,7 @@ func TestRoutesFollowPriorityPatternsAndAliases(t *testing.T) {
 func TestFileOfProvidersIsReadWholeOrNotAtAll(t *testing.T) {
 	t.Setenv("TEST_KEY", "sk-1")
 	const one = "providers:\r\n- id: a\r\n  kind: demo\r\n  priority: 010\r\n  credential: ${TEST_KEY}\r\n"
-	for text, want := range map[string]string{one: "", "": "it is empty", one + "---\n" + one: "document", one + strings.Repeat("\n", maxFile): "1 MiB"} {
+	for text, want := range map[string]string{one: "", "": "The file is empty.", one + "---\n" + one: "document", one + strings.Repeat("\n", maxFile): "1 MiB"} {
 		f := &File{path: filepath.Join(t.TempDir(), "providers.yaml")}
 		if err := os.WriteFile(f.path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)

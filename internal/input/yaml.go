@@ -12,10 +12,12 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // ErrEmpty is returned for a file with nothing in it but space and comments.
-var ErrEmpty = &Error{Why: "it is empty"}
+var ErrEmpty error = message.New("The file is empty.")
 
 // YAML decodes the one document of text into v, and refuses unknown fields.
 //

@@ -61,7 +61,7 @@ func TestYAMLThatWouldBeMisreadIsRefused(t *testing.T) {
 		"on: true\nsteps: [91.5]": `line 2: "91.5" must be a whole number`,
 		"next: 12.000":            "whole number",
 		"on: true\n---\nnext: 3":  "more than one document",
-		"# nothing\n---\n":        "it is empty",
+		"# nothing\n---\n":        "The file is empty.",
 		"below: [{nxet: 1}]":      "nxet",
 		"next: 1\nnext: 2":        "already defined",
 		"&a {below: [*a]}":        "contains itself",

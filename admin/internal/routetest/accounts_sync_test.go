@@ -225,7 +225,7 @@ func TestASyncWithOneBadRowWritesNothing(t *testing.T) {
 		words  string
 	}{
 		{`{"id":"bo"}`, 400, "is in the list twice"},
-		{`{"id":"globex"}`, 400, `is not under "globex", so this sync cannot change it`},
+		{`{"id":"globex"}`, 400, `changes only what is under "globex", so the list cannot include it`},
 		{`{"id":"acme"}`, 400, `is not under "globex", so this sync cannot change it`},
 		{`{"id":"` + key + `"}`, 400, "API key"},
 		{`{"id":"x"}`, 400, "entities[2].type"},

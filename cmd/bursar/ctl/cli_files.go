@@ -1,7 +1,6 @@
 package ctl
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -59,10 +58,7 @@ func readSecret(flag, file string) (string, error) {
 	}
 	defer f.Close()
 	secret, err := input.Secret(f)
-	switch {
-	case errors.Is(err, input.ErrEmpty):
-		return "", UsageError{message.New("%s %s: The file is empty.", flag, file)}
-	case err != nil:
+	if err != nil {
 		return "", UsageError{fmt.Errorf("%s %s: %w", flag, file, err)}
 	}
 	return secret, nil

@@ -168,7 +168,7 @@ func (p *planner) checkService(where string, faults *fsm.Faults, headers map[str
 		faults.Add("headers", "%v", err)
 	}
 	if err := faults.Err(); err != nil {
-		p.problem(where, "%s", strings.ReplaceAll(err.Error(), "\n", "; "))
+		p.problem(where, "%s: %s", err.Fields[0].Field, strings.ReplaceAll(err.Message, "\n", "; "))
 	}
 }
 
