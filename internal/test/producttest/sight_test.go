@@ -114,7 +114,7 @@ func (x *sightRun) tryRoute(a asker, r *route, phase string) {
 			c.method, c.target = "POST", "/v1/preview"
 		}
 		reply := x.judged(a, r, c, phase)
-		lacksRole := reply.status == http.StatusUnauthorized || lacksPermission.MatchString(detailOf(reply))
+		lacksRole := reply.status == http.StatusUnauthorized || lacksPermission(detailOf(reply))
 		if i == 0 && lacksRole {
 			return
 		}
@@ -126,8 +126,15 @@ func (x *sightRun) tryRoute(a asker, r *route, phase string) {
 	}
 }
 
-// lacksPermission matches a refusal that no other parameter would change.
-var lacksPermission = regexp.MustCompile(`none of your roles gives|for cluster operators|this can show costs`)
+var (
+	permissionRefusal = regexp.MustCompile(`^(You need the permission to [^.]+\. Ask an admin for a role|Only the cluster's operators|This can show costs)`)
+	permissionInPlace = regexp.MustCompile(`^You need the permission to [^.]+ (in|where) `)
+)
+
+// lacksPermission reports whether no other parameter would change a refusal.
+func lacksPermission(detail string) bool {
+	return permissionRefusal.MatchString(detail) && !permissionInPlace.MatchString(detail)
+}
 
 // question is a request, and the ids in its path by their collection.
 type question struct {
