@@ -52,7 +52,7 @@ class BursarGovernance extends HTMLElement {
 
   #answer = async ({ source, origin, data }) => {
     if (source !== this.#frame.contentWindow || origin !== home.origin || data?.bursar !== "token") return;
-    const answer = await this.token().then((token) => ({ token: token.trim() }), (e) => ({ error: String(e?.message ?? e) }));
+    const answer = await (async () => ({ token: (await this.token()).trim() }))().catch((e) => ({ error: String(e?.message ?? e) }));
     source.postMessage({ bursar: "token", entity: this.getAttribute("entity"), look: this.#look(), ...answer }, home.origin);
   };
 }
