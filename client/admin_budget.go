@@ -135,6 +135,8 @@ type Balance struct {
 	CreditBalance
 	LowBalance int64 `json:"low_balance,omitempty" doc:"credit_remaining at which the alert credit.low is raised"`
 	CreditKept int64 `json:"credit_kept,omitempty" doc:"the part of limit and of reserved that expired or voided credits will pay, for calls that were allowed before"`
+
+	OperatorManaged bool `json:"operator_managed,omitempty" doc:"it is a cap that an operator has set at a shared provider, so only an operator can change it"`
 }
 
 // Overspend says by how much a budget's calls have exceeded their reservations in its current period, and by how much

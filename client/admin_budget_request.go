@@ -38,6 +38,14 @@ type Request struct {
 	Call *RefusedCall `json:"call,omitempty" readOnly:"true" doc:"the waiting call that has filed it"`
 
 	ByCall bool `json:"by_call,omitempty" readOnly:"true" doc:"a gateway call filed it, to wait for the decision"`
+
+	Granted *Granted `json:"granted,omitempty" readOnly:"true" doc:"of an approved request: its raise, which may be smaller or shorter than was asked for"`
+}
+
+// Granted is an amount by which a limit is changed for a while.
+type Granted struct {
+	Amount int64     `json:"amount" doc:"negative: the limit is lowered"`
+	Until  time.Time `json:"until"`
 }
 
 // RefusedCall is the call that has filed a request for more.

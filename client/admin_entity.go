@@ -159,6 +159,16 @@ type Kin struct {
 	Stopped bool `json:"stopped,omitempty" doc:"all its calls are refused, whatever its budgets: the account is frozen, it is archived, or it is a key that does not work"`
 
 	MovedAt *time.Time `json:"moved_at,omitempty" doc:"when it was moved to its parent, if that was in period, or without one in this month"`
+
+	Stop *Stop `json:"stop,omitempty" doc:"why its calls are refused now"`
+}
+
+// Stop says why every call of a key, a member, an entity or a provider is refused now.
+type Stop struct {
+	Code   Code       `json:"code" doc:"of the refusal: account_frozen, entity_archived, key_revoked, key_expired, key_disabled, member_blocked or budget_exhausted. The last is for a hard budget of which every call of a model needs some, and that has nothing left"`
+	Reason string     `json:"reason" doc:"a sentence for people"`
+	Entity string     `json:"entity,omitempty" doc:"the archived entity to restore first, or the entity that has the budget"`
+	Until  *time.Time `json:"until,omitempty" doc:"when the budget resets or its credits renew; absent: the stop does not end by itself"`
 }
 
 // Found is one answer of a search.

@@ -50,6 +50,8 @@ type Key struct {
 	OldUsedAt      *time.Time `json:"old_secrets_used_at,omitempty" readOnly:"true" doc:"when a previous secret was last accepted, to within a minute; absent: not since the last rotation"`
 
 	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
+
+	Stop *Stop `json:"stop,omitempty" readOnly:"true" doc:"why its calls are refused now, whatever its status"`
 }
 
 // Rotation is the body of POST …/keys/{id}/rotate.

@@ -69,7 +69,7 @@ type Member struct {
 	Person     string      `json:"person,omitempty" readOnly:"true" doc:"the id that the audit trail has for the member as an actor; absent until the invitation is accepted"`
 	Status     string      `json:"status,omitempty" enum:"invited,active,suspended" readOnly:"true"`
 	Roles      []HeldRole  `json:"roles" required:"false" nullable:"false" maxItems:"1000" doc:"those that the caller may see"`
-	ReadOnly   bool        `json:"read_only,omitempty" readOnly:"true" doc:"in a list: the caller may not suspend, sign out or remove the member"`
+	ReadOnly   bool        `json:"read_only,omitempty" readOnly:"true" doc:"the caller may not suspend, sign out or remove the member"`
 	Invitation *Invitation `json:"invitation,omitempty" readOnly:"true" doc:"as long as it has not been accepted"`
 	CreatedAt  *time.Time  `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt  *time.Time  `json:"updated_at,omitempty" readOnly:"true"`

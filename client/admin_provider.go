@@ -99,6 +99,11 @@ func (a *Admin) DeleteProvider(ctx context.Context, account, id string) error {
 	return a.remove(ctx, providersPath(account)+"/"+url.PathEscape(id))
 }
 
+// PruneProvider is DeleteProvider, but it leaves the budgets at the provider, as a file that still lists them needs.
+func (a *Admin) PruneProvider(ctx context.Context, account, id string) error {
+	return a.remove(ctx, providersPath(account)+"/"+url.PathEscape(id)+"?keep_budgets=true")
+}
+
 // PutSink makes or replaces the sink s.ID of an account.
 func (a *Admin) PutSink(ctx context.Context, account string, s Sink) (Sink, error) {
 	var body any = s
@@ -182,7 +187,7 @@ func (a *Admin) TestGateway(ctx context.Context, account string, t GatewayTrial)
 type ProviderHealth struct {
 	Provider     string     `json:"provider"`
 	Own          bool       `json:"own" doc:"the provider is the account's own, not the cluster's"`
-	Status       string     `json:"status" enum:"ok,failing,paused" doc:"failing: the last request failed. paused: for at least one model, gateways try the other providers first"`
+	Status       string     `json:"status" enum:"ok,failing,paused,stopped" doc:"failing: the last request failed. paused: for at least one model, gateways try the other providers first"`
 	Requests     int64      `json:"requests"`
 	Errors       int64      `json:"errors" doc:"no response, or status 401, 402, 403, 429 or 5xx"`
 	LatencyP50MS int64      `json:"latency_p50_ms" doc:"median time to the start of a response, to within a tenth; 0: there was none"`
@@ -190,6 +195,8 @@ type ProviderHealth struct {
 	LastError    string     `json:"last_error,omitempty" doc:"its cause"`
 	LastErrorAt  *time.Time `json:"last_error_at,omitempty"`
 	PausedUntil  *time.Time `json:"paused_until,omitempty"`
+
+	Stop *Stop `json:"stop,omitempty" doc:"with stopped: the account's budget at the provider, which gateways skip"`
 }
 
 // ProviderHealth lists the providers that an account's requests went to in the last hour; account "": the

@@ -63,6 +63,8 @@ type MemberSpend struct {
 	LastCall *time.Time `json:"last_call" doc:"null: none in the last 31 days"`
 
 	LastUsedAt *time.Time `json:"last_used_at,omitempty" doc:"the last call, however long ago"`
+
+	Stop *Stop `json:"stop,omitempty" doc:"as in the member's activity"`
 }
 
 // MemberSpendQuery selects and orders MemberSpends. Zero fields: all members, by this month's spend, the highest first.

@@ -93,6 +93,9 @@ type Allowance struct {
 
 	CreditBalance
 	CreditGrants []CreditGrant `json:"credit_grants,omitempty" doc:"the latest 20, newest first; absent: shared"`
+
+	Raises      []Granted `json:"raises,omitempty" doc:"the temporary changes that limit includes; absent: shared"`
+	LeadsMayAdd int64     `json:"leads_may_add,omitempty" doc:"of a member's own budget: the most that leads may still approve, until it resets"`
 }
 
 // ChildKey is a key that another key has made. It spends from its own budgets and from everything that
@@ -118,6 +121,8 @@ type Home struct {
 	Spend   Spend       `json:"spend" doc:"of all calls that count for the member"`
 	Keys    []HomeKey   `json:"keys" nullable:"false" doc:"the member's own, newest first, without revoked ones and child keys; at most 100"`
 	Places  []KeyPlace  `json:"places" nullable:"false" doc:"where the member may make a key of their own"`
+
+	Stop *Stop `json:"stop,omitempty" doc:"why none of the member's own keys works now, and no new one would"`
 }
 
 // Owner names a member.

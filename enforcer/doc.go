@@ -20,6 +20,7 @@
 //	  check_customer.go                   the one customer that it pays
 //	  check_unprovisioned.go              what follows for a name that does not exist
 //	  check_policy.go                     what may refuse it before any budget is asked
+//	  check_stop.go                       that refusal for an entity or a key, without a call
 //	  check_levels.go, check_match.go     the entity's levels, and the assignments that the call charges
 //	  check_observe.go                    the limits that only say what they would have refused
 //	  check_unknown.go                    the budgets that need something left for an unknown amount

@@ -318,7 +318,11 @@ func (l *limiter) reached(e *Enforcer, c *rate.Claim) string {
 	if !l.request {
 		decimals = int(e.decimals([]byte(l.rule.Capability)))
 	}
-	return fmt.Sprintf("the limit of %s %s is reached", amount.Words(l.rule.Capability, l.rule.Limit, decimals), everyWords[l.rule.Every])
+	limit := amount.Words(l.rule.Capability, l.rule.Limit, decimals) + " " + everyWords[l.rule.Every]
+	if l.limit.Burst < l.rule.Limit { // calls are refused before the limit's own amount has come
+		return fmt.Sprintf("the limit of %s, with at most %s at once, is reached", limit, amount.Words(l.rule.Capability, l.limit.Burst, decimals))
+	}
+	return fmt.Sprintf("the limit of %s is reached", limit)
 }
 
 // concurrentRetry is how many milliseconds a caller should wait for other calls to end. Nobody knows

@@ -42,6 +42,30 @@ func (s *state) isAtSharedProvider(a *Assignment) bool {
 	return true
 }
 
+// DeleteProviderBudgets deletes the budgets at a provider that has just been deleted; account "": one of the cluster's.
+// A budget counts by the provider's id, so it stays in an account that hasNamesake. An operator's cap outlives an
+// account's own provider too, because its namesake may be in a gateway's file.
+func (x *Txn) DeleteProviderBudgets(account, id string, hasNamesake func(account string) bool) {
+	t := x.t
+	accounts := []string{account}
+	if account == "" {
+		accounts = slices.Sorted(maps.Keys(t.s.accounts))
+	}
+	for _, name := range accounts {
+		tn := t.s.accounts[name]
+		if tn == nil || tn.purging || hasNamesake(name) {
+			continue
+		}
+		for _, r := range slices.Collect(tn.records(Spender{name, SubjectProvider + ":" + id})) {
+			isOperatorsCap := r.terms.OfOperator && account != ""
+			if !isOperatorsCap {
+				// A default's budget, and one that holds credits, refuse to be deleted. They stay.
+				_ = t.applyDeleteAssignment(DeleteAssignment{Account: name, ID: t.s.assignmentID(r)})
+			}
+		}
+	}
+}
+
 // checkNotOperators refuses a change of an operator's cap, unless an operator or the cluster itself makes it.
 func (t *txn) checkNotOperators(r *record) *Error {
 	if !r.terms.OfOperator || t.cmd.Actor.Operates || t.cmd.Actor.Type == ActorNode {

@@ -104,7 +104,8 @@ func (s *Sheet) addCalls(ctx context.Context, l Ledger, u Usage) error {
 	if u.Provider != "" && len(s.providers) <= maxListed && !slices.Contains(s.providers, u.Provider) {
 		s.providers = append(s.providers, u.Provider)
 	}
-	if !s.Coverage.Covers(u) {
+	isMatchedByModel := u.Provider == "" && !s.Coverage.Scoped && s.isBilled(u.Model)
+	if !s.Coverage.Covers(u) && !isMatchedByModel {
 		return nil
 	}
 	for capability, amount := range u.Amounts {
@@ -124,6 +125,15 @@ func (s *Sheet) addCalls(ctx context.Context, l Ledger, u Usage) error {
 	}
 	return nil
 }
+
+// isBilled reports whether a bill has a model of the ledger, on any day.
+func (s *Sheet) isBilled(model string) bool {
+	name, _ := s.Names.Of(model)
+	return s.billed[billedAs(name)]
+}
+
+// billedAs is the same for a model's id, its snapshots and its display name.
+func billedAs(model string) string { return likeness(words(modelname.Undated(model))) }
 
 // ProviderNotes names a provider that AddLedger has not met, which is likely a typing error.
 func (s *Sheet) ProviderNotes() (notes []string) {

@@ -31,6 +31,8 @@ type Sheet struct {
 	left Left
 	// series has the word that a bill's name for a model lacks; see Row.Series.
 	series map[string]string
+	// billed has the models of the bills, by billedAs. Calls that name no provider are matched by them.
+	billed map[string]bool
 }
 
 // Left is the part of the bills that is not compared.
@@ -120,6 +122,10 @@ func (s *Sheet) Bill(row *Row, cols []Column) error {
 		}
 		x.theirs.Add(&row.Amounts[i])
 		x.has[1] = true
+		if s.billed == nil {
+			s.billed = map[string]bool{}
+		}
+		s.billed[billedAs(model)] = true
 	}
 	return nil
 }

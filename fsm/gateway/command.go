@@ -14,7 +14,7 @@ const (
 )
 
 // Command changes one provider, sink, MCP server or guardrail, or the settings of an account, adds responses, or reports a key.
-// Exactly one field is set.
+// Exactly one field is set, apart from WithBudgets.
 type Command struct {
 	PutProvider    *Provider  `msgpack:"pp,omitempty"` // without Sealed it keeps its credential, and without SealedHeaders its headers, if the server stays
 	DeleteProvider *Name      `msgpack:"dp,omitempty"`
@@ -23,6 +23,8 @@ type Command struct {
 	PutResponses   []Response `msgpack:"pr,omitempty"`
 	PutSettings    *Settings  `msgpack:"st,omitempty"`
 	Expose         *Exposure  `msgpack:"ex,omitempty"`
+
+	WithBudgets bool `msgpack:"wb,omitempty"` // DeleteProvider also deletes the budgets at the provider
 
 	// Without Sealed or SealedHeaders, a put keeps those that are stored, if the URL stays.
 	PutMCPServer    *MCPServer `msgpack:"pm,omitempty"`
@@ -35,7 +37,7 @@ type Command struct {
 func (c Command) Needs() fsm.Version {
 	sendsProtobuf := c.PutSink != nil && c.PutSink.Protobuf
 	hasOwnPrices := c.PutProvider != nil && c.PutProvider.OwnPrices
-	if sendsProtobuf || hasOwnPrices {
+	if sendsProtobuf || hasOwnPrices || c.WithBudgets {
 		return fsm.Version13
 	}
 	return 0
@@ -87,11 +89,23 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 	case c.Expose != nil:
 		return s.expose(v, c.Expose)
 	case c.DeleteProvider != nil:
-		return remove(s.providers, place{c.DeleteProvider.Account, c.DeleteProvider.ID}, s, rowProvider, "provider")
+		return s.deleteProvider(c.DeleteProvider, c.WithBudgets)
 	case c.DeleteSink != nil:
 		return remove(s.sinks, place{c.DeleteSink.Account, c.DeleteSink.ID}, s, rowSink, "sink")
 	}
 	return fsm.Plan{}, &fsm.Error{Code: fsm.CodeCorrupt, Message: "the command is empty"}
+}
+
+func (s *State) deleteProvider(n *Name, withBudgets bool) (fsm.Plan, *fsm.Error) {
+	p, err := remove(s.providers, place{n.Account, n.ID}, s, rowProvider, "provider")
+	if err != nil || !withBudgets {
+		return p, err
+	}
+	hasNamesake := func(account string) bool { return s.Provider(account, n.ID) != nil || s.Provider("", n.ID) != nil }
+	return fsm.Plan{Do: func(t *fsm.Txn) {
+		p.Do(t)
+		t.DeleteProviderBudgets(n.Account, n.ID, hasNamesake)
+	}}, nil
 }
 
 func (s *State) putSink(v fsm.ModuleView, k *Sink) (fsm.Plan, *fsm.Error) {

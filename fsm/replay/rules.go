@@ -339,6 +339,8 @@ const (
 	MappingsStayWithNames Rule = 13
 	// UnpricedLinesAwaitNoPrice: A line without a price gets its dollars only from a person's correction.
 	UnpricedLinesAwaitNoPrice Rule = 13
+	// ApprovalsKeepNoGrant: An approved request does not record how much was granted, and until when.
+	ApprovalsKeepNoGrant Rule = 13
 	// AllPoolsAreChecked: A write is refused for a conflict in any pool of its meter, even one that it does not change.
 	AllPoolsAreChecked Rule = 13
 )

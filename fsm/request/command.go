@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -146,6 +147,10 @@ func (s *State) decide(v fsm.ModuleView, c *Decide) (fsm.Plan, *fsm.Error) {
 			return fsm.Plan{}, err
 		}
 		plan.Raise, next.Raise, event = raise, c.Raise, fsm.EventApproved
+		if !v.Old(replay.ApprovalsKeepNoGrant) {
+			next.Granted = raise.Raise.Amount
+			next.GrantedUntil = raise.Raise.Until
+		}
 	case Denied:
 		event = fsm.EventDenied
 	}

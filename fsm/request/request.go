@@ -48,6 +48,10 @@ type Request struct {
 	Answer    string `msgpack:"w"` // why it was denied
 	Raise     string `msgpack:"g"` // that the approval has made
 	CreatedAt int64  `msgpack:"z"`
+
+	// Granted and GrantedUntil are the amount and the end of the raise, which is gone once it has ended or was merged.
+	Granted      int64 `msgpack:"ga,omitempty"`
+	GrantedUntil int64 `msgpack:"gu,omitempty"`
 }
 
 // MaxModelBytes bounds the model of a Call.

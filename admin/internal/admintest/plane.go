@@ -29,6 +29,8 @@ import (
 
 // Plane is a control plane under test.
 type Plane struct {
+	Providers func(ctx context.Context, account string) []enforcer.ProviderStats // nil: no gateway has reported
+
 	T       testing.TB
 	Cluster *FakeCluster
 	Machine *fsm.Machine
@@ -156,6 +158,12 @@ func (p *Plane) Config() api.Config {
 				return out, fmt.Errorf("node 2: %w", enforcer.ErrUnreachable)
 			}
 			return out, nil
+		},
+		Providers: func(ctx context.Context, account string) []enforcer.ProviderStats {
+			if p.Providers == nil {
+				return nil
+			}
+			return p.Providers(ctx, account)
 		},
 		Rejected: func(ctx context.Context, account string) []enforcer.NodeRejected {
 			if p.Rejected == nil {

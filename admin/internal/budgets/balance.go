@@ -169,6 +169,7 @@ func balanceOf(r *budgetRow, reserved int64, known api.Nodes, zones period.Rules
 		Allocated:     x.Mode == fsm.Allocated,
 		CreditBalance: wire.CreditBalance(enforcer.CreditBalanceOf(r.budget, zones, at)), LowBalance: x.LowBalance, CreditKept: r.budget.CreditsKept(),
 		Forfeited: r.budget.Forfeited, Counting: x.Count.IsUnfinished(),
+		OperatorManaged: x.OfOperator,
 	}
 	if x.CountsFrom > r.start {
 		b.CountsFrom = new(api.Moment(x.CountsFrom))

@@ -68,6 +68,11 @@ func wireAllowance(h api.HeldBudget, b *client.Balance) client.Allowance {
 	}
 	if h.Whose() != client.OfShared {
 		x.Limit, x.Used, x.Reserved, x.Every = b.Limit, &b.Used, &b.Reserved, b.Cadence.Period()
+		for _, raise := range h.Raises {
+			if raise.Until > api.Now() {
+				x.Raises = append(x.Raises, client.Granted{Amount: raise.Amount, Until: api.Moment(raise.Until)})
+			}
+		}
 	}
 	return x
 }

@@ -24,6 +24,7 @@
 //	tree_page.go          the first rows in a query's order
 //	tree_notes.go         what a row says about a move, or about a budget that has begun late
 //	spendable.go          what an entity can spend, given every budget above it
+//	stop.go               why all its calls are refused
 //	usage_ranking.go      pages in an order that the ledger decides
 //	summary*.go           customers with their spend and balance, searched and sorted
 package budgets

@@ -5,11 +5,12 @@ import (
 	"maps"
 	"slices"
 	"sort"
+	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/fsm/access"
 )
 
 // What an entity can spend of a metric is the largest amount that a check allows, if it names only that entity and that
@@ -53,10 +54,14 @@ type limitReader struct {
 	derived  []*fsm.Capability
 }
 
+func newLimitReader(account string) *limitReader {
+	return &limitReader{account: account, now: api.Now(), indexOf: map[budgetIdentity]int{}}
+}
+
 // readLimits reads the hard budgets of spenders, with what the nodes have reserved of them. It may fail with
 // api.ErrNotAllSaid; see retryReserved.
 func (h *Handlers) readLimits(ctx context.Context, account string, spenders []fsm.Spender) (r *limitReader, err error) {
-	r = &limitReader{account: account, now: api.Now(), indexOf: map[budgetIdentity]int{}}
+	r = newLimitReader(account)
 	var known api.Nodes
 	for some := range slices.Chunk(spenders, spendersPerLock) {
 		h.Machine().View(func(v *fsm.View) {
@@ -71,10 +76,18 @@ func (h *Handlers) readLimits(ctx context.Context, account string, spenders []fs
 }
 
 func (r *limitReader) limitsOf(ctx context.Context, v *fsm.View, sp fsm.Spender) spenderLimits {
-	limits := spenderLimits{isStopped: r.isStopped(v, sp.Entity)}
+	isGone := v.Entity(r.account, sp.Entity) == nil
+	return spenderLimits{
+		isStopped: isGone || enforcer.StopOf(v, r.account, sp.Entity, r.now).Code != "",
+		gates:     r.gatesOf(ctx, v, api.HeldBySpender(v, r.account, sp)),
+	}
+}
+
+// gatesOf returns those of some budgets that can refuse any call.
+func (r *limitReader) gatesOf(ctx context.Context, v *fsm.View, budgets []api.HeldBudget) (gates []gate) {
 	who := api.Caller(ctx)
 	top := api.TopOfView(v, who, r.account)
-	for _, held := range api.HeldBySpender(v, r.account, sp) {
+	for _, held := range budgets {
 		if !held.Leased() || len(held.Models) > 0 || v.IsObserved(held.Assignment) {
 			continue
 		}
@@ -87,27 +100,14 @@ func (r *limitReader) limitsOf(ctx context.Context, v *fsm.View, sp fsm.Spender)
 		}
 		g.balance = r.add(v, held.Assignment)
 		g.pool = g.balance
-		limits.gates = append(limits.gates, g)
+		gates = append(gates, g)
 		if rest := held.Rest(); rest != nil {
 			g.balance = r.add(v, rest)
 			g.Unallocated = true
-			limits.gates = append(limits.gates, g)
+			gates = append(gates, g)
 		}
 	}
-	return limits
-}
-
-func (r *limitReader) isStopped(v *fsm.View, entity string) bool {
-	e := v.Entity(r.account, entity)
-	if e == nil || e.Archived || v.Account(r.account).Frozen {
-		return true
-	}
-	for ; e != nil && e.Type == fsm.TypeKey; e = v.Entity(r.account, e.Parent) {
-		if k := access.Of(v).Key(r.account, e.ID); k != nil && k.Status(r.now) != access.Active {
-			return true
-		}
-	}
-	return false
+	return gates
 }
 
 // add returns the index of a budget's present period in r.budgets.
@@ -140,16 +140,21 @@ func (r *limitReader) spending(spender int, capability string) (s client.Spendin
 		switch {
 		case !applies, isNoTighter:
 		case !g.isConcealed:
-			g.ResetsAt = balance.ResetsAt
-			if renewal := r.balances[g.pool].NextRenewal; renewal != nil {
-				g.ResetsAt = &renewal.At
-			}
+			g.ResetsAt = r.resetOf(g)
 			s = client.Spending{Spendable: &most, LimitedBy: &g.LimitingBudget}
 		case most == 0:
 			s = client.Spending{Spendable: &most}
 		}
 	}
 	return s
+}
+
+// resetOf returns when a budget resets or its credits renew; nil: never.
+func (r *limitReader) resetOf(g *gate) *time.Time {
+	if renewal := r.balances[g.pool].NextRenewal; renewal != nil {
+		return &renewal.At
+	}
+	return r.balances[g.balance].ResetsAt
 }
 
 // mostOf returns the largest amount of the metric named that takes no more than left of the metric counted. applies is

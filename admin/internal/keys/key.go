@@ -129,7 +129,7 @@ func (h *Handlers) listKeys(ctx context.Context, in *listKeysInput) (*api.Respon
 	if err != nil {
 		return nil, err
 	}
-	page := api.ListOf(keys, next, h.wireKey)
+	page := api.ListOf(keys, next, func(k *access.Key) client.Key { return h.wireKey(ctx, k) })
 	return &api.Response[client.List[client.Key]]{Index: index, Body: page}, h.addLastUses(ctx, in.Account, page.Items)
 }
 
@@ -282,12 +282,12 @@ func (h *Handlers) readKey(ctx context.Context, account, id string) (*api.Respon
 
 // WireKey converts a key for the wire, with its budgets and its last use.
 func (h *Handlers) WireKey(ctx context.Context, k *access.Key) (client.Key, error) {
-	keys := []client.Key{h.wireKey(k)}
+	keys := []client.Key{h.wireKey(ctx, k)}
 	err := h.addLastUses(ctx, k.Account, keys)
 	return keys[0], err
 }
 
-func (h *Handlers) wireKey(k *access.Key) client.Key {
+func (h *Handlers) wireKey(ctx context.Context, k *access.Key) client.Key {
 	x := client.Key{
 		ID: k.ID, Name: k.Name, Entity: k.Entity, Member: api.OrNull(k.Member), ExpiresAt: api.MomentOrNull(k.ExpiresAt), Policies: []string{}, Budgets: []client.Budget{},
 		Hint: k.Hint, Parent: k.Parent, SignIn: k.SignIn, DisabledByLead: k.ByLead, RotatedAt: api.MomentOrNull(k.RotatedAt),
@@ -302,6 +302,7 @@ func (h *Handlers) wireKey(k *access.Key) client.Key {
 	}
 	h.Machine().View(func(v *fsm.View) {
 		x.Status, x.Owner = string(access.Of(v).Standing(k, api.Now())), api.WireOwner(v, k.Account, k.Member)
+		x.Stop = budgets.StopOf(ctx, v, k.Account, k.ID)
 		x.OwnerStatus = ownerStatus(v, k)
 		x.OwnerWithoutRole = hasLostRole(v, k)
 		x.OutlivesPolicy = access.Of(v).OutlivesPolicy(v, k, api.Now())

@@ -43,6 +43,6 @@ func (h *Handlers) searchKeys(ctx context.Context, in *searchKeysInput) (*api.Re
 	if err != nil {
 		return nil, err
 	}
-	page := api.ListOf(found[:min(len(found), maxKeysFound)], "", func(k **access.Key) client.Key { return h.wireKey(*k) })
+	page := api.ListOf(found[:min(len(found), maxKeysFound)], "", func(k **access.Key) client.Key { return h.wireKey(ctx, *k) })
 	return &api.Response[client.List[client.Key]]{Index: index, Body: page}, h.addLastUses(ctx, in.Account, page.Items)
 }

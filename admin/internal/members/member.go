@@ -130,8 +130,6 @@ func (h *Handlers) listMembers(ctx context.Context, in *listMembersInput) (*api.
 	h.Machine().View(func(v *fsm.View) {
 		for i := range items {
 			if x, ok := MemberSeen(ctx, v, &items[i]); ok {
-				who := api.Caller(ctx)
-				x.ReadOnly = who.Token() == nil && !people.Of(v).MayRule(v, who.In(in.Account), &items[i])
 				page.Items = append(page.Items, x)
 			}
 		}
@@ -187,6 +185,7 @@ func MemberSeen(ctx context.Context, v *fsm.View, m *people.Member) (x client.Me
 		}
 	}
 	if who := api.Caller(ctx); who.Token() == nil && who.In(m.Account) != nil {
+		x.ReadOnly = !people.Of(v).MayRule(v, who.In(m.Account), m)
 		x.OutlastsRemoval = people.Of(v).OutlastsRemoval(v, who.In(m.Account), m)
 	}
 	x.ActiveKeys, x.EndsAt = activeKeys(v, m), api.MomentOrNull(m.EndsAt)

@@ -5,7 +5,7 @@
 //
 //	routes.go             the handlers and their routes
 //	home.go               a member's keys and budgets
-//	member_*.go           a member's activity and usable models; all members with their spend
+//	member_*.go           a member's activity, usable models, and why their calls are refused; all members with their spend
 //	team_*.go             the report on teams, its weekly summary as a duty of the leader, and who subscribes to that
 //	request.go            requests for more budget
 //	request_approval.go   who may approve or deny one; fsm/request/approvers.go has a lead's limit, and who is asked

@@ -126,6 +126,10 @@ func (h *Handlers) readHome(ctx context.Context, account string, find func(*fsm.
 		out.Keys = append(out.Keys, x)
 	}
 	h.Machine().View(func(v *fsm.View) {
+		if m := people.Of(v).Member(account, found.owner.ID); api.SightOf(ctx, v, account).MemberBudgets(m) {
+			out.Stop = stopOfMember(ctx, v, m)
+		}
+		addApprovalLeft(v, found, out.Budgets)
 		for _, id := range found.places {
 			out.Places = append(out.Places, api.WirePlace(v.Entity(account, id)))
 		}
@@ -134,6 +138,16 @@ func (h *Handlers) readHome(ctx context.Context, account string, find func(*fsm.
 		}
 	})
 	return index, found, out, nil
+}
+
+// addApprovalLeft says of a member's own allowances what leads may still add to them.
+func addApprovalLeft(v *fsm.View, h *home, allowances []client.Allowance) {
+	for _, held := range slices.Concat(h.lists...) {
+		i := slices.IndexFunc(allowances, func(a client.Allowance) bool { return a.Assignment == held.Reference() })
+		if i >= 0 && held.Whose() == client.OfMember && !held.Unlimited {
+			allowances[i].LeadsMayAdd = fsm.ApprovalLeft(v, held.Assignment)
+		}
+	}
 }
 
 // mergeAllowances returns each budget of the lists once, the shared ones last.

@@ -132,7 +132,7 @@ func markGivable(v *fsm.View, reader *people.Rights, h *home, allowances []clien
 			continue
 		}
 		if request.MayGive(v, reader, held.Assignment) {
-			allowances[i].ApprovalLimit = fsm.ApprovalLeft(v, held.Assignment)
+			allowances[i].ApprovalLimit = allowances[i].LeadsMayAdd
 		}
 		allowances[i].MayGive = allowances[i].ApprovalLimit > 0
 		allowances[i].MayLower = request.MayLower(v, reader, held.Assignment)

@@ -74,9 +74,8 @@ func (h *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput
 	}
 	page.Next = api.OrNull(next)
 	if in.SortBy != "limit" {
-		h.addLimits(rows)
+		h.addLimits(ctx, rows)
 	}
-	who := api.Caller(ctx)
 	h.Machine().View(func(v *fsm.View) {
 		for _, r := range rows {
 			member, isSeen := members.MemberSeen(ctx, v, r.stored)
@@ -84,7 +83,6 @@ func (h *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput
 				continue
 			}
 			r.Member = member
-			r.Member.ReadOnly = who.Token() == nil && !people.Of(v).MayRule(v, who.In(in.Account), r.stored)
 			page.Items = append(page.Items, r.MemberSpend)
 			page.Remainder = r.remainder
 		}
@@ -109,7 +107,7 @@ func (h *Handlers) rankMembers(
 	}
 	rows := h.spendRows(ctx, in, shown)
 	if in.SortBy == "limit" {
-		h.addLimits(rows)
+		h.addLimits(ctx, rows)
 	}
 	slices.SortFunc(rows, in.compare)
 	if in.Search != "" {
@@ -170,13 +168,15 @@ func (h *Handlers) spendRows(ctx context.Context, in *listMemberSpendInput, sums
 	return rows
 }
 
-// addLimits gives each row whose spend is shown the member's own hard dollar budget that has the least remaining.
-func (h *Handlers) addLimits(rows []spendRow) {
+// addLimits gives each row whose spend is shown the member's own hard dollar budget that has the least remaining,
+// and why their calls are refused.
+func (h *Handlers) addLimits(ctx context.Context, rows []spendRow) {
 	for some := range slices.Chunk(rows, membersPerView) {
 		h.Machine().View(func(v *fsm.View) {
 			for i := range some {
 				if some[i].showsLimit {
 					some[i].addLimit(v)
+					some[i].Stop = stopOfMember(ctx, v, some[i].stored)
 				}
 			}
 		})

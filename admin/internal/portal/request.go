@@ -230,10 +230,14 @@ func (h *Handlers) nameAsker(account string, x *client.Request) {
 }
 
 func wireRequest(x *request.Request) client.Request {
+	var granted *client.Granted
+	if x.Granted != 0 {
+		granted = &client.Granted{Amount: x.Granted, Until: api.Moment(x.GrantedUntil)}
+	}
 	return client.Request{
 		ID: x.ID, Assignment: x.Assignment, Amount: x.Amount, Until: api.MomentOrNull(x.Until), Reason: x.Reason, Entity: x.Entity,
 		Capability: x.Capability, Limit: x.Limit, State: string(x.StatusAt(api.Now())), By: &client.Actor{Type: x.ByType, ID: x.By},
 		DecidedBy: x.DecidedBy, DecidedAt: api.MomentOrNull(x.DecidedAt), Answer: x.Answer, Raise: x.Raise, CreatedAt: api.MomentOrNull(x.CreatedAt),
-		ByCall: x.ByCall, Call: (*client.RefusedCall)(x.Call),
+		ByCall: x.ByCall, Call: (*client.RefusedCall)(x.Call), Granted: granted,
 	}
 }

@@ -170,6 +170,16 @@ const maxPriceVersions = 1_000
 type getPricesInput struct {
 	Version uint64 `query:"version" minimum:"1" doc:"a version; if omitted: the one effective now"`
 	Model   string `query:"model" doc:"only the entry that prices this model; without version it may be from any layer"`
+
+	At time.Time `query:"at" doc:"with model and without version: its entry and its discount at this time; if omitted: now"`
+}
+
+// time returns At as BookAt takes it.
+func (in *getPricesInput) time() int64 {
+	if in.At.IsZero() {
+		return 0
+	}
+	return in.At.UnixMilli()
 }
 
 func (h *Handlers) getPrices(ctx context.Context, in *getPricesInput) (*api.Response[client.PriceBook], error) {
@@ -205,7 +215,7 @@ func (h *Handlers) getPrices(ctx context.Context, in *getPricesInput) (*api.Resp
 			return nil, err
 		}
 		entries, out.Body.Source = []price.Entry{*m.Entry()}, m.Layer().String()
-		if book, err := h.BookAt(0); operates && err == nil && book != nil && book.DiscountOf(m).Name != "" {
+		if book, err := h.BookAt(in.time()); operates && err == nil && book != nil && book.DiscountOf(m).Name != "" {
 			out.Body.Discount = new(wireDiscount(book, book.DiscountOf(m)))
 		}
 	case version.Version != 0:
@@ -226,7 +236,7 @@ func (h *Handlers) pricesOfModel(in *getPricesInput, version fsm.PriceVersion) (
 		}
 		return nil, api.NotFound("Version %d of the price book has no model %q.", version.Version, in.Model)
 	}
-	book, err := h.BookAt(0)
+	book, err := h.BookAt(in.time())
 	if m := priceOf(book, in.Model); m != nil || err != nil {
 		return m, err
 	}

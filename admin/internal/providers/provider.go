@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -38,8 +39,10 @@ func (h *Handlers) providerRoutes() {
 			return h.putProvider(ctx, "", in.ID, &in.Body)
 		})
 	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: all + "/{id}", ID: "delete-provider", Tag: "providers",
-		Summary: "Delete a provider of the cluster", Reach: api.OfAll},
-		func(ctx context.Context, in *api.IDInput) (*api.Done, error) { return h.deleteProvider(ctx, "", in.ID) })
+		Summary: "Delete a provider of the cluster, with all accounts' budgets at it", Reach: api.OfAll},
+		func(ctx context.Context, in *deleteProviderInput) (*api.Done, error) {
+			return h.deleteProvider(ctx, "", in)
+		})
 
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: own, ID: "list-account-providers", Tag: "providers",
 		Summary: "List an account's own providers, which are tried before the cluster's", Reach: api.OfAccount, Needs: "provider:read"},
@@ -57,9 +60,9 @@ func (h *Handlers) providerRoutes() {
 			return h.putProvider(ctx, in.Account, in.ID, &in.Body)
 		})
 	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: own + "/{id}", ID: "delete-account-provider", Tag: "providers",
-		Summary: "Delete an account's own provider", Reach: api.OfAccount, Needs: "provider:write"},
-		func(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
-			return h.deleteProvider(ctx, in.Account, in.ID)
+		Summary: "Delete an account's own provider, with its budgets", Reach: api.OfAccount, Needs: "provider:write"},
+		func(ctx context.Context, in *deleteAccountProviderInput) (*api.Done, error) {
+			return h.deleteProvider(ctx, in.Account, &in.deleteProviderInput)
 		})
 }
 
@@ -80,6 +83,16 @@ type putAccountProviderInput struct {
 	Account string `path:"account"`
 	ID      string `path:"id"`
 	Body    client.Provider
+}
+
+type deleteProviderInput struct {
+	ID          string `path:"id"`
+	KeepBudgets bool   `query:"keep_budgets" doc:"leave the budgets at the provider. They also stay while another provider has its id"`
+}
+
+type deleteAccountProviderInput struct {
+	Account string `path:"account"`
+	deleteProviderInput
 }
 
 func (h *Handlers) listProviders(ctx context.Context, account string) (*api.Response[client.List[client.Provider]], error) {
@@ -212,8 +225,13 @@ func storedGPTAPI(p, old *stored.Provider) string {
 	return gateway.GPTAPIOpenAI
 }
 
-func (h *Handlers) deleteProvider(ctx context.Context, account, id string) (*api.Done, error) {
-	if err := h.Propose(ctx, stored.Body(stored.Command{DeleteProvider: &stored.Name{Account: account, ID: id}})); err != nil {
+func (h *Handlers) deleteProvider(ctx context.Context, account string, in *deleteProviderInput) (*api.Done, error) {
+	// A namesake from the environment takes over the provider's calls, and so needs its budgets.
+	hasSuccessor := slices.ContainsFunc(h.environment, func(p gateway.Provider) bool { return p.ID == in.ID })
+	setsBudgets := account == "" || h.Allow(ctx, account, "assignment:write", account) == nil
+	c := stored.Command{DeleteProvider: &stored.Name{Account: account, ID: in.ID}}
+	c.WithBudgets = setsBudgets && !in.KeepBudgets && !hasSuccessor && h.Machine().Version() >= fsm.Version13
+	if err := h.Propose(ctx, stored.Body(c)); err != nil {
 		return nil, err
 	}
 	return &api.Done{Index: h.Applied()}, nil

@@ -4,11 +4,15 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/budgets"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/fsm"
+	stored "github.com/bursar-dev/bursar/fsm/gateway"
 )
 
 func (h *Handlers) providerHealthRoutes() {
@@ -25,7 +29,62 @@ func (h *Handlers) providerHealthRoutes() {
 }
 
 func (h *Handlers) providerHealth(ctx context.Context, account string) (*api.Response[client.List[client.ProviderHealth]], error) {
-	return listHealth(ctx, h, account, "", wireProviderHealth)
+	out, err := listHealth(ctx, h, account, "", func(s *enforcer.ProviderStats) enforcer.ProviderStats { return *s })
+	if err != nil {
+		return nil, err
+	}
+	all := []client.ProviderHealth{}
+	for i := range out.Body.Items {
+		if s := &out.Body.Items[i]; !h.isDeleted(account, s) {
+			all = append(all, wireProviderHealth(s))
+		}
+	}
+	if account != "" {
+		h.Machine().View(func(v *fsm.View) { all = h.withStops(ctx, v, account, all) })
+	}
+	return &api.Response[client.List[client.ProviderHealth]]{Index: out.Index, Body: client.List[client.ProviderHealth]{Items: all}}, nil
+}
+
+// lastCallsEnd is how long after a provider's deletion the calls that were in progress may still report.
+const lastCallsEnd = 10 * time.Minute
+
+// isDeleted reports whether some requests went to a provider that has been deleted since. Nodes keep their numbers for
+// an hour. Only the audit trail tells such a provider from one in a gateway's own file.
+func (h *Handlers) isDeleted(account string, s *enforcer.ProviderStats) bool {
+	owner := ""
+	if s.Own {
+		owner = account
+	}
+	var exists bool
+	h.Machine().View(func(v *fsm.View) { exists = stored.Of(v).Provider(owner, s.Provider) != nil })
+	isOfEnvironment := !s.Own && slices.ContainsFunc(h.environment, func(p gateway.Provider) bool { return p.ID == s.Provider })
+	if exists || isOfEnvironment {
+		return false
+	}
+	since := fsm.AuditFilter{Action: "provider.delete", Target: s.Provider, From: s.At - lastCallsEnd.Milliseconds()}
+	deletions, _, _ := h.Machine().ListAudit(since, 0, api.PageMax) // without the trail, the provider stays listed
+	return slices.ContainsFunc(deletions, func(e fsm.AuditEntry) bool { return e.Account == owner })
+}
+
+// withStops marks the providers whose budgets are used up. It adds those that have had no request since.
+func (h *Handlers) withStops(ctx context.Context, v *fsm.View, account string, all []client.ProviderHealth) []client.ProviderHealth {
+	for _, p := range append(api.Routable(v, account, nil), h.fromEnvironment(v, nil)...) {
+		isListed := slices.ContainsFunc(all, func(x client.ProviderHealth) bool { return x.Provider == p.ID && x.Own == p.Own })
+		mayKnow := p.Own || api.Caller(ctx).Operates(v)
+		if !isListed && mayKnow {
+			all = append(all, client.ProviderHealth{Provider: p.ID, Own: p.Own})
+		}
+	}
+	for i := range all {
+		x := &all[i]
+		at := fsm.Spender{Entity: account, Subject: fsm.SubjectProvider + ":" + x.Provider}
+		held := slices.DeleteFunc(api.HeldBySpender(v, account, at), func(b api.HeldBudget) bool { return b.Subject == "" })
+		if x.Stop = budgets.UsedUp(ctx, v, account, held); x.Stop != nil {
+			x.Status = "stopped"
+			x.Stop.Reason = "Its budget is used up."
+		}
+	}
+	return slices.DeleteFunc(all, func(x client.ProviderHealth) bool { return x.Status == "" })
 }
 
 // listHealth lists the health of one kind of service, as nodeapi.ProviderReport names it; "": of providers.

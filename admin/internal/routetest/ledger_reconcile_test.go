@@ -39,6 +39,20 @@ func TestABillIsComparedByTheProvidersDays(t *testing.T) {
 	}
 }
 
+func TestCallsWithoutAProviderAreMatchedByTheirModel(t *testing.T) {
+	t.Parallel()
+	p := admintest.NewPlane(t)
+	p.Company()
+	usedAt(p, pastMidnight(), "gpt-4o", 20)
+	usedAt(p, pastMidnight(), "claude-sonnet-4-5", 7)
+	csv := fmt.Sprintf("Day,Model,N\n%s,gpt-4o-2024-08-06,20\n", pastMidnight().Format(time.DateOnly))
+	body := fmt.Sprintf(`{"csv":%q,"map":["date=Day","model=Model","tokens=N"],"providers":["openai"]}`, csv)
+	got := admintest.Decoded[client.Reconciliation](t, p.Must("POST", "/v1/accounts/acme/reconciliations", body).Body)
+	if got.Compared != 1 || got.Beyond != 0 {
+		t.Errorf("%d of %d sums differ, want 0 of 1: %+v", got.Beyond, got.Compared, got.Items)
+	}
+}
+
 func TestABillThatCannotBeReadSaysWhy(t *testing.T) {
 	t.Parallel()
 	p := admintest.NewPlane(t)

@@ -45,7 +45,11 @@ func TestALeadDecidesForTheirMembersUpToTheApprovalLimit(t *testing.T) {
 	w.Must("POST", "/v1/accounts/acme/assignments/"+bob+"/raises", `{"amount":-5}`)
 	second := ask(bob, 8)
 	admintest.WantStatus(t, "more than the period has left", w.Call(lead, "POST", second+"/approve", `{"amount":3}`), 403)
-	admintest.WantStatus(t, "what it has left", w.Call(lead, "POST", second+"/approve", `{"amount":2}`), 200)
+	approved := w.Call(lead, "POST", second+"/approve", `{"amount":2}`)
+	admintest.WantStatus(t, "what it has left", approved, 200)
+	if g := admintest.Decoded[client.Request](t, approved.Body).Granted; g == nil || g.Amount != 2 || !g.Until.Equal(*raises[0].Until) {
+		t.Errorf("the request says that %+v was granted, want 2 until %v", g, raises[0].Until)
+	}
 	admintest.WantStatus(t, "once that is gone", w.Call(lead, "POST", ask(bob, 1)+"/deny", ""), 403)
 
 	for _, wrong := range []string{`"approval_limits":{"tokens":1},`, `"approval_limits":{"usd":0},`} {

@@ -44,6 +44,7 @@ export type Activity = {
   "places": Array<KeyPlace>;
   "refusals": Array<RefusedCheck>;
   "spend": Spend;
+  "stop"?: Stop;
 };
 
 export type Actor = {
@@ -112,6 +113,7 @@ export type Allowance = {
   "credit_remaining"?: Integer;
   "decimals"?: Integer;
   "every"?: string;
+  "leads_may_add"?: Integer;
   "limit"?: Integer;
   "may_give"?: boolean;
   "may_lower"?: boolean;
@@ -122,6 +124,7 @@ export type Allowance = {
   "of": "key" | "parent" | "member" | "shared";
   "overdraft"?: Integer;
   "plan_paused"?: boolean;
+  "raises"?: Array<Granted> | null;
   "remaining": Integer | null;
   "reserved"?: Integer;
   "resets_at": string | null;
@@ -240,6 +243,7 @@ export type Balance = {
   "models"?: Array<string> | null;
   "next_expiry"?: CreditEvent;
   "next_renewal"?: CreditEvent;
+  "operator_managed"?: boolean;
   "overdraft"?: Integer;
   "period_start": string;
   "plan_paused"?: boolean;
@@ -1037,6 +1041,11 @@ export type GatewayTrial = {
   "model": string;
 };
 
+export type Granted = {
+  "amount": Integer;
+  "until": string;
+};
+
 export type GroupRole = {
   "entity": string;
   "group": string;
@@ -1101,6 +1110,7 @@ export type Home = {
   "member": Owner;
   "places": Array<KeyPlace>;
   "spend": Spend;
+  "stop"?: Stop;
 };
 
 export type HomeKey = {
@@ -1274,6 +1284,7 @@ export type Key = {
   "secret"?: string;
   "sign_in"?: boolean;
   "status"?: "active" | "disabled" | "expired" | "revoked";
+  "stop"?: Stop;
   "updated_at"?: string;
   "warnings"?: Array<string> | null;
 };
@@ -1334,6 +1345,7 @@ export type Kin = {
   "parent": string | null;
   "period"?: UsagePeriod;
   "spending"?: Array<MetricSpending> | null;
+  "stop"?: Stop;
   "stopped"?: boolean;
   "this_month": Record<string, Integer>;
   "type": string;
@@ -1980,6 +1992,7 @@ export type MemberSpend = {
   "limit": Integer | null;
   "member": Member;
   "month": Integer | null;
+  "stop"?: Stop;
   "today": Integer | null;
   "used"?: Integer;
 };
@@ -2454,7 +2467,8 @@ export type ProviderHealth = {
   "paused_until"?: string;
   "provider": string;
   "requests": Integer;
-  "status": "ok" | "failing" | "paused";
+  "status": "ok" | "failing" | "paused" | "stopped";
+  "stop"?: Stop;
 };
 
 export type ProviderLists = {
@@ -2662,6 +2676,7 @@ export type Request = {
   "decided_by"?: string;
   "decided_by_name"?: string;
   "entity"?: string;
+  "granted"?: Granted;
   "id"?: string;
   "limit"?: Integer;
   "raise"?: string;
@@ -3016,6 +3031,13 @@ export type StatementUsage = {
   "usage": Record<string, Integer>;
 };
 
+export type Stop = {
+  "code": string;
+  "entity"?: string;
+  "reason": string;
+  "until"?: string;
+};
+
 export type StoppedBudget = {
   "entity": string;
   "limit": Integer;
@@ -3242,6 +3264,7 @@ export type TreeRow = {
   "name": string;
   "next_expiry"?: CreditEvent;
   "next_renewal"?: CreditEvent;
+  "operator_managed"?: boolean;
   "overdraft"?: Integer;
   "parent": string | null;
   "period_start": string;

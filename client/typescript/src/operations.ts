@@ -125,9 +125,9 @@ export class Operations extends ControlPlane {
     return this._send({ method: "DELETE", path: "/v1/accounts/{account}/mcp-servers/{id}", ids: { "account": account, "id": id } });
   }
 
-  /** Delete an account's own provider. */
-  deleteAccountProvider(account: string, id: string): Promise<void> {
-    return this._send({ method: "DELETE", path: "/v1/accounts/{account}/providers/{id}", ids: { "account": account, "id": id } });
+  /** Delete an account's own provider, with its budgets. */
+  deleteAccountProvider(account: string, id: string, query?: { "keep_budgets"?: boolean }): Promise<void> {
+    return this._send({ method: "DELETE", path: "/v1/accounts/{account}/providers/{id}", ids: { "account": account, "id": id }, query });
   }
 
   /** Delete a budget; ledger lines are kept. */
@@ -200,9 +200,9 @@ export class Operations extends ControlPlane {
     return this._send({ method: "DELETE", path: "/v1/prices/overrides/{model}", ids: { "model": model } });
   }
 
-  /** Delete a provider of the cluster. */
-  deleteProvider(id: string): Promise<void> {
-    return this._send({ method: "DELETE", path: "/v1/providers/{id}", ids: { "id": id } });
+  /** Delete a provider of the cluster, with all accounts' budgets at it. */
+  deleteProvider(id: string, query?: { "keep_budgets"?: boolean }): Promise<void> {
+    return this._send({ method: "DELETE", path: "/v1/providers/{id}", ids: { "id": id }, query });
   }
 
   /** Delete a role that no member has. */
@@ -611,7 +611,7 @@ export class Operations extends ControlPlane {
   }
 
   /** The imported prices: the version effective now, or another, and a list of all. */
-  getPrices(query?: { "consistency"?: "linearizable" | "stale"; "version"?: c.Integer; "model"?: string }): Promise<c.PriceBook> {
+  getPrices(query?: { "consistency"?: "linearizable" | "stale"; "version"?: c.Integer; "model"?: string; "at"?: string | Date }): Promise<c.PriceBook> {
     return this._json({ method: "GET", path: "/v1/prices", query });
   }
 

@@ -166,7 +166,7 @@ func kinds() []*kind {
 		source: listOf((*Conn).storedProviders),
 		check:  checkBy((*fileCheck).provider),
 		put:    typed((*fileWriter).provider),
-		remove: (*Conn).DeleteProvider,
+		remove: (*Conn).PruneProvider,
 	}, {
 		key: "mcp_servers", noun: "MCP server", route: "mcp-servers", previewed: true, record: "mcp-servers", file: exportServices,
 		source: listOf((*Conn).MCPServers),

@@ -24,7 +24,7 @@ type providerCmd struct {
 	Route  providerRouteCmd  `cmd:"" help:"Show the providers that a model's calls may reach, in order."`
 	Test   providerTestCmd   `cmd:"" help:"Test the connection to a provider, and name the cause of a failure."`
 	Health providerHealthCmd `cmd:"" help:"Show providers' errors and latency in the last hour."`
-	Delete providerDeleteCmd `cmd:"" help:"Delete a provider."`
+	Delete providerDeleteCmd `cmd:"" help:"Delete a provider, with its budgets."`
 }
 
 var providerColumns = []column[client.Provider]{

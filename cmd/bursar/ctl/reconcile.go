@@ -16,7 +16,7 @@ type reconcileCmd struct {
 	Account     string   `arg:"" help:"ID of the account."`
 	ProviderCSV []string `name:"provider-csv" required:"" sep:"none" help:"The provider's bill, CSV or .xlsx; several files add up; - reads standard input." placeholder:"FILE"`
 
-	Provider     []string `help:"Compare only the calls of this provider; repeatable. Default: all calls." env:"-" placeholder:"ID"`
+	Provider     []string `help:"Compare only the calls of this provider, and those without a provider whose model is on the bill; repeatable. Default: all calls." env:"-" placeholder:"ID"`
 	Map          []string `help:"Map a field to a column of the bill, such as cost=Amount. Fields: date, model, cost, currency, end, or a metric's ID. Not needed for exports of OpenAI, Anthropic, OpenRouter, Azure, AWS, Google and FOCUS." placeholder:"KEY=COLUMN"`
 	Delimiter    string   `help:"CSV delimiter to try first: ${enum}. The header row decides which is used." enum:"comma,semicolon,tab" default:"comma"`
 	DateFormat   string   `help:"Form of dates that are not ISO 8601, such as DD.MM.YYYY." placeholder:"FORM"`

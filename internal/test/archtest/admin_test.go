@@ -21,7 +21,7 @@ var adminSiblings = map[string][]string{
 	"ledger":    {"api"},
 	"members":   {"api"},
 	"preview":   {"api"},
-	"providers": {"api"},
+	"providers": {"api", "budgets"},
 	"accounts":  {"api", "budgets"},
 	"keys":      {"api", "budgets", "ledger"},
 	"ops":       {"api", "ledger"},

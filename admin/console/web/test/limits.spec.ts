@@ -99,12 +99,16 @@ test("a team admin asks for more for the team, and has no button that leads nowh
   expect(await ask(`${path}/requests`)).toMatchObject({ items: [{ entity: "web", amount: dollars(75) }] });
 });
 
-test("a rate limit from a form admits a tenth of its rate at once, and an edit keeps that", async ({ open }) => {
+test("a rate limit from a form admits its rate at once or what is entered, and an edit keeps that", async ({
+  open,
+}) => {
   const { account, path, key } = await withTeam();
   const page = await open(`/${account}/keys?key=${key.id}`);
   const dialog = page.getByRole("dialog");
   await page.getByRole("button", { name: "Set rules" }).click();
   await dialog.getByRole("button", { name: "Add rate limit" }).click();
+  await expect(dialog).toContainText("any minute admits at most 120 requests");
+  await dialog.getByLabel("At once").fill("6");
   await expect(dialog).toContainText("any minute admits at most 66 requests");
   await dialog.getByRole("button", { name: "Save" }).click();
   await expect(dialog).toBeHidden();

@@ -131,6 +131,9 @@ test("a project's admin ends only their part of somebody's access", async ({ pag
   await page.getByRole("button", { name: /^Remove role/ }).click();
   await expect(dialog).toContainText("are refused at once");
   await dialog.getByRole("button", { name: "Cancel" }).click();
+  await expect(page.getByRole("button", { name: /end date/ })).toHaveCount(0);
+  await page.getByRole("button", { name: /^More for/ }).click();
+  await expect(page.getByRole("menuitem")).toHaveText(["Remove"]); // the rest would end her other access, too
   await chooseAction(page, "Remove");
   await expect(dialog).toContainText("Other access remains");
   await expect(dialog).toContainText("At search");

@@ -1,7 +1,7 @@
 // Calls are the judge: each kind of thing in each state that stops calls says so on its page, and a call confirms it.
 import type { Browser, Page } from "@playwright/test";
 import { as, dollars, emptyAccount, join, unique } from "./company";
-import { ask, barriers, check, expect, test, url } from "./console";
+import { ask, barriers, check, expect, ingest, settling, test, url, watch } from "./console";
 import { goTo } from "./views";
 
 type Key = { id: string; secret: string; member: string };
@@ -23,123 +23,284 @@ async function company(browser: Browser) {
   }));
   await ask(`${path}/assignments`, "PUT", { assignments });
   const ada = await (await browser.newContext()).newPage();
-  await join(ada, account, `${unique("ada")}@acme.test`, { role: "member", entity: "web" });
+  const email = `${unique("ada")}@acme.test`;
+  await join(ada, account, email, { role: "member", entity: "web" });
   const personal = await as<Key>(ada, `${path}/keys`, { name: "laptop", entity: "web" });
   const shared = (await ask(`${path}/keys`, "POST", { name: "nightly", entity: "web" })) as Key;
   const customers = (await ask(`${path}/keys`, "POST", { name: "backend", entity: "globex" })) as Key;
-  /** Each thing's page, and a key whose calls are the thing's. */
+  /** Each thing's page, a name on that page, and who makes the thing's calls. */
+  const thing = (address: string, name: string, caller: object) => ({ address, name, caller });
+  const web = { account, entities: ["web"] };
   const things = {
-    team: ["teams?team=web", shared],
-    place: ["budgets?entity=web", shared],
-    sharedKey: [`keys?key=${shared.id}`, shared],
-    personalKey: [`keys?key=${personal.id}`, personal],
-    person: [`members?person=${personal.member}`, personal],
-    customer: ["customers?customer=globex", customers],
-    account: ["overview", shared],
-  } as const;
-  return { account, path, ada, personal, shared, things };
+    team: thing("teams?team=web", "Web", web),
+    place: thing("budgets?entity=web", "Web", web),
+    sharedKey: thing(`keys?key=${shared.id}`, "nightly", { key: shared.secret }),
+    personalKey: thing(`keys?key=${personal.id}`, "laptop", { key: personal.secret }),
+    person: thing(`members?person=${personal.member}`, "Ada", { key: personal.secret }),
+    customer: thing("customers?customer=globex", "Globex", { key: customers.secret }),
+  };
+  const rows = [
+    { list: "keys", row: /nightly/, thing: "sharedKey" },
+    { list: "keys", row: /laptop/, thing: "personalKey" },
+    { list: "members", row: /^Ada/, thing: "person" },
+    { list: "budgets?entity=web", row: /Web (archived )?team/, thing: "place" },
+  ] as const;
+  return { account, path, ada, email, personal, shared, customers, things, rows };
 }
 
 type Company = Awaited<ReturnType<typeof company>>;
+type Thing = keyof Company["things"];
 type State = {
   stop: (c: Company) => Promise<unknown>;
   says: string;
-  /** The last of them is the page with the way back. */
-  of: (keyof Company["things"])[];
+  /** What it stops. The last of them is the page with the way back. */
+  of: Thing[];
+  /** What a call of those gets. */
+  code: string;
   back?: string;
-  /** Ada reads it on Home, too. */
-  atHome?: boolean;
+  /** The person has no page any more. */
+  removes?: boolean;
 };
 
 const post = (c: Company, action: string) => ask(`${c.path}/${action}`, "POST");
-const inTeam: State["of"] = ["place", "sharedKey", "personalKey", "person", "team"];
+const inTeam: Thing[] = ["place", "sharedKey", "personalKey", "person", "team"];
+
+/** Gives something a daily budget, and uses it up. */
+async function useUp(c: Company, holder: { entity: string; subject?: string }, key: Key, capability = "usd") {
+  const assignments = [{ ...holder, capability, limit: 100, cadence: "day" }];
+  await ask(`${c.path}/assignments`, "PUT", { assignments });
+  await ingest({ id: "all", key: key.secret, usage: { [capability]: 100 } });
+}
 
 const states: Record<string, State> = {
   "an archived team": {
     stop: (c) => post(c, "entities/web/archive"),
     says: "Web is archived",
     of: inTeam,
+    code: "entity_archived",
     back: "Restore",
-    atHome: true,
   },
   "an archive from above": {
     stop: (c) => post(c, "entities/eng/archive"),
     says: "Engineering is archived",
     of: ["customer", ...inTeam],
+    code: "entity_archived",
     back: "Restore",
   },
   "an archived customer": {
     stop: (c) => post(c, "entities/globex/archive"),
     says: "Globex is archived",
     of: ["customer"],
+    code: "entity_archived",
     back: "Restore",
   },
   "a frozen account": {
     stop: (c) => post(c, "freeze"),
     says: "Initech is frozen",
-    of: ["customer", ...inTeam, "account"],
+    of: ["customer", ...inTeam],
+    code: "account_frozen",
     back: "Unfreeze",
-    atHome: true,
   },
   "a suspended person": {
     stop: (c) => post(c, `members/${c.personal.member}/suspend`),
     says: "is suspended",
     of: ["personalKey", "person"],
+    code: "key_disabled",
     back: "Reinstate",
+  },
+  "a person without their only role": {
+    stop: (c) => ask(`${c.path}/members/${c.personal.member}/roles`, "PUT", { roles: [] }),
+    says: "no longer has a role",
+    of: ["personalKey", "person"],
+    code: "key_disabled",
   },
   "a removed person": {
     stop: (c) => ask(`${c.path}/members/${c.personal.member}`, "DELETE"),
     says: "Its owner was removed",
     of: ["personalKey"],
+    code: "key_disabled",
+    removes: true,
   },
   "a disabled key": {
     stop: (c) => post(c, `keys/${c.shared.id}/disable`),
     says: "This key is disabled",
     of: ["sharedKey"],
+    code: "key_disabled",
     back: "Enable",
   },
   "a revoked key": {
     stop: (c) => ask(`${c.path}/keys/${c.shared.id}`, "DELETE"),
     says: "This key is revoked",
     of: ["sharedKey"],
+    code: "key_revoked",
   },
   "an expired key": {
     stop: (c) => ask(`${c.path}/keys/${c.shared.id}`, "PUT", { expires_at: new Date(Date.now() + 5_000) }),
     says: "This key is expired",
     of: ["sharedKey"],
+    code: "key_expired",
+  },
+  "a key's used-up budget": {
+    stop: (c) => useUp(c, { entity: c.shared.id }, c.shared),
+    says: "nightly is used up",
+    of: ["sharedKey"],
+    code: "budget_exhausted",
+  },
+  "a person's used-up tokens": {
+    stop: (c) => useUp(c, { entity: c.account, subject: `member:${c.email}` }, c.personal, "tokens"),
+    says: "Ada Lovelace is used up",
+    of: ["personalKey", "person"],
+    code: "budget_exhausted",
+  },
+  "a used-up budget above": {
+    stop: (c) => useUp(c, { entity: "eng" }, c.shared),
+    says: "Engineering is used up",
+    of: ["customer", ...inTeam],
+    code: "budget_exhausted",
   },
 };
 
-const allows = async (key: Key) => ((await check({ key: key.secret, wait_ms: 9000 })) as { allowed: boolean }).allowed;
+const usage = { requests: 1, tokens: 1, usd: 1 };
+const codeOf = async (caller: object) => ((await check({ ...caller, usage, wait_ms: 9000 })) as { code: string }).code;
+const allows = async (key: Key) => (await codeOf({ key: key.secret })) === "ok";
 const notice = (page: Page) => page.getByRole("status", { name: "Stopped" });
 
-for (const [name, { stop, says, of, back, atHome }] of Object.entries(states)) {
-  test(`${name} is said on each page whose calls it stops`, async ({ open, browser }) => {
+/** A notice, or the sentence of what can be spent. */
+const refusal = (page: Page) => page.getByRole("status").filter({ hasText: /calls are refused/i });
+
+async function show(page: Page, address: string) {
+  await goTo(page, address);
+  await page.reload(); // or the page before could be the one that says it
+}
+
+for (const [name, { stop, says, of, code, back, removes }] of Object.entries(states)) {
+  test(`${name} is said on each page whose calls it stops, and on no other`, async ({ open, browser, page }) => {
     const c = await company(browser);
-    const keys = of.map((thing) => c.things[thing][1]);
-    for (const key of keys) expect(await allows(key)).toBe(true);
+    const settled = settling(page);
+    const all = (Object.keys(c.things) as Thing[]).filter((thing) => !removes || thing !== "person");
+    const call = (thing: Thing) => codeOf(c.things[thing].caller);
+    for (const thing of all) expect(await call(thing), thing).toBe("ok");
     await stop(c);
-    const page = await open(`/${c.account}/profile`);
-    for (const [address, key] of of.map((thing) => c.things[thing])) {
-      await expect.poll(() => allows(key), address).toBe(false);
-      await goTo(page, `/${c.account}/${address}`);
-      await page.reload(); // or the page before could be the one that says it
-      await expect(notice(page), address).toContainText(says);
-      await expect(notice(page)).toBeInViewport();
+    for (const thing of of) await expect.poll(() => call(thing), thing).toBe(code);
+    await open(`/${c.account}/profile`);
+
+    for (const thing of all.filter((other) => !of.includes(other))) {
+      expect(await call(thing), thing).toBe("ok");
+      await goTo(page, `/${c.account}/${c.things[thing].address}`).then(settled);
+      await expect(page.locator("#main")).toContainText(c.things[thing].name);
+      await expect(refusal(page), thing).toHaveCount(0);
+    }
+    for (const { list, row, thing } of c.rows.filter((r) => all.includes(r.thing))) {
+      await goTo(page, `/${c.account}/${list}`).then(settled);
+      const text = page.getByRole("row", { name: row });
+      const stopped = /stopped|at its limit|disabled|revoked|expired/i;
+      await expect(text).toBeVisible();
+      await (of.includes(thing) ? expect(text, thing) : expect(text, thing).not).toContainText(stopped);
+    }
+    const hasHome = !removes && back !== "Reinstate";
+    if (hasHome) {
+      await c.ada.goto(`${url}/console/#/${c.account}/home`);
+      const remaining = c.ada.getByRole("region", { name: "Remaining" });
+      await expect(remaining).toContainText(of.includes("person") ? /Stopped|\$0\.00/ : /\$1,[45]/);
+      if (of.includes("person")) await expect(notice(c.ada)).toContainText(says);
+      await expect(notice(c.ada).getByRole("button")).toHaveCount(0);
+      await expect(notice(c.ada)).toHaveCount(of.includes("person") ? 1 : 0);
+    }
+    if (code === "account_frozen") {
+      await show(page, `/${c.account}/overview`);
+      await expect(notice(page)).toContainText(says);
+    }
+    for (const thing of of) {
+      await show(page, `/${c.account}/${c.things[thing].address}`);
+      const said = page.getByRole("status").filter({ hasText: says }).first();
+      await expect(said, thing).toContainText(/refused/);
+      await expect(said).toBeInViewport();
+      await expect(page.locator("#main")).not.toContainText(/No budget (limits|refuses)/);
     }
     await expect.poll(() => barriers(page)).toEqual([]);
-    if (atHome) {
-      await c.ada.goto(`${url}/console/#/${c.account}/home`);
-      await expect(notice(c.ada)).toContainText(says);
-      await expect(c.ada.getByRole("region", { name: "Remaining" })).toContainText("Stopped");
-      await expect(notice(c.ada).getByRole("button")).toHaveCount(0);
-    }
     if (!back) return;
     await notice(page).getByRole("button", { name: back }).click();
     await expect(notice(page)).toHaveCount(0);
-    for (const key of keys) await expect.poll(() => allows(key)).toBe(true);
+    for (const thing of of) await expect.poll(() => call(thing)).toBe("ok");
   });
 }
+
+test("a provider whose budget is used up is skipped, and is deleted with that budget", async ({ open, browser }) => {
+  const c = await company(browser);
+  await ask(`${c.path}/providers/first`, "PUT", { kind: "demo", models: ["demo"], priority: 0 });
+  await ask(`${c.path}/providers/second`, "PUT", { kind: "demo", models: ["demo"], priority: 1 });
+  await ask(`${c.path}/providers/other`, "PUT", { kind: "demo", models: ["demo-big"] });
+  const budget = { entity: c.account, subject: "bursar_provider:first", capability: "requests", cadence: "month" };
+  await ask(`${c.path}/assignments`, "PUT", { assignments: [{ ...budget, limit: 1 }] });
+  const { gateway_url: gateway } = (await ask("/v1/me")) as { gateway_url: string };
+  async function servedBy() {
+    const answer = await fetch(`${gateway}/v1/chat/completions`, {
+      method: "POST",
+      headers: { Authorization: `Bearer ${c.shared.secret}`, "Content-Type": "application/json" },
+      body: JSON.stringify({ model: "demo", messages: [{ role: "user", content: "Hello" }] }),
+    });
+    expect(answer.status, await answer.text()).toBe(200);
+    const lines = `${c.path}/ledger?event_id=${answer.headers.get("Bursar-Event")}`;
+    await expect.poll(() => ask(lines)).toMatchObject({ items: [{}] });
+    return ((await ask(lines)) as { items: { metadata: { provider: string } }[] }).items[0]!.metadata.provider;
+  }
+  await expect.poll(servedBy).toBe("first");
+  await expect.poll(servedBy).toBe("second");
+
+  const page = await open(`/${c.account}/providers?model=demo`);
+  const row = page.getByRole("table", { name: "Providers" }).getByRole("row", { name: /^first/ });
+  await expect(row).toContainText(/Skipped.*It resets on 1 /);
+  await expect(page.locator(".which").getByRole("status")).toHaveText(/^second/);
+  await expect(page.locator(".which")).toContainText("first is skipped");
+  await row.getByRole("button", { name: "Delete first" }).click();
+  const dialog = page.getByRole("dialog");
+  await expect(dialog).toContainText("Its budget is deleted");
+  await expect(dialog).toContainText(/Requests go to second/);
+  await expect(dialog).not.toContainText("other instead");
+  await dialog.getByRole("button", { name: "Delete" }).click();
+  await expect(row).toHaveCount(0);
+  await ask(`${c.path}/providers/first`, "PUT", { kind: "demo", models: ["demo"], priority: 0 });
+  await expect.poll(servedBy).toBe("first");
+});
+
+test("a request shows what was granted and until when, and calls get that much", async ({ browser }) => {
+  const c = await company(browser);
+  await ask(`${c.path}/defaults/each`, "PUT", {
+    subject: "member",
+    approval_limits: { usd: dollars(4) },
+    budgets: [{ capability: "usd", limit: dollars(20), cadence: "day" }],
+  });
+  const faults = await watch(c.ada);
+  await c.ada.goto(`${url}/console/#/${c.account}/home`);
+  await c.ada.getByRole("button", { name: "Ask for more" }).first().click();
+  const dialog = c.ada.getByRole("dialog");
+  await expect(dialog.getByLabel("Amount")).toHaveValue(/^4/);
+  await dialog.getByLabel("Amount").fill("15");
+  await dialog.getByRole("combobox", { name: "For how long" }).click();
+  await c.ada.getByRole("option", { name: "1 week, from an owner" }).click();
+  await dialog.getByRole("button", { name: "Send request" }).evaluate((button: HTMLElement) => {
+    button.click();
+    button.click();
+  });
+  await dialog.getByRole("button", { name: "Done" }).click();
+
+  const lead = await (await browser.newContext()).newPage();
+  await join(lead, c.account, `${unique("lead")}@acme.test`, { role: "team_lead", entity: "web" });
+  await lead.goto(`${url}/console/#/${c.account}/requests`);
+  await lead.getByRole("row", { name: /\$15\.00/ }).click();
+  await lead.getByRole("button", { name: "Approve" }).click();
+  const until = /until \d+ \w+, 00:00/.source;
+  await expect(lead.getByRole("complementary")).toContainText(new RegExp(`\\$4\\.00 granted ${until}`));
+  await expect(lead.getByRole("row", { name: /approved/ })).toContainText("$4.00 of $15.00");
+  await expect(c.ada.getByRole("region", { name: "Your requests" })).toContainText("$4.00 granted until");
+  await expect(c.ada.getByRole("region", { name: "Your budgets" })).toContainText(
+    new RegExp(`Raised by \\$4\\.00 ${until}`),
+  );
+  const call = (usd: number) => check({ key: c.personal.secret, usage: { usd }, wait_ms: 9000 });
+  expect(await call(dollars(24))).toMatchObject({ allowed: true });
+  expect(await call(dollars(24) + 1)).toMatchObject({ allowed: false });
+  expect(faults).toEqual([]);
+});
 
 test("an archived team without spend stays listed, and has nothing remaining", async ({ open, browser }) => {
   const c = await company(browser);
@@ -151,7 +312,7 @@ test("an archived team without spend stays listed, and has nothing remaining", a
   await goTo(page, `${url}/console/#/${c.account}/keys`);
   await expect(page.getByRole("row", { name: /nightly/ })).toContainText("stopped");
   await goTo(page, `${url}/console/#/${c.account}/members`);
-  await expect(page.getByRole("row", { name: /ada/ })).toContainText("Team archived");
+  await expect(page.getByRole("row", { name: /ada/ })).toContainText("Stopped");
 });
 
 for (const action of ["entities/search/archive", "entities/eng/archive", "freeze"]) {
@@ -195,7 +356,7 @@ test("a customer's view says that calls stop, and names nothing above the custom
     ["freeze", "unfreeze"],
   ] as const) {
     await post(c, action);
-    expect(await allows(c.things.customer[1])).toBe(false);
+    expect(await allows(c.customers)).toBe(false);
     await page.goto(`${url}/console/governance.html?account=${c.account}`);
     await expect(notice(page)).toContainText("are refused");
     await page.getByRole("row", { name: "Globex" }).click();

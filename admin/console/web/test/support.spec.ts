@@ -42,6 +42,7 @@ test("a customer is found by its metadata, and gets goodwill and a refund", asyn
   await expect(page.getByRole("region", { name: "Calls" })).toContainText("Refunded");
   await page.getByRole("button", { name: "Grant credits" }).click();
   await page.getByLabel("Amount").fill("25");
+  await expect(page.getByLabel("Price")).toHaveCount(0); // support gives only goodwill
   await page.getByRole("button", { name: "Grant", exact: true }).click();
   await expect(page.locator(".credit-balance strong")).toHaveText("525");
   await expect(page.getByRole("button", { name: /^(Change plan|More for the)/ })).toHaveCount(0);

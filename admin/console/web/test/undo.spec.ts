@@ -125,3 +125,15 @@ test("what is no address is pointed out, and a name beside an address is kept", 
   await expect(dialog).toContainText("Nina New is invited");
   expect(await ask(`/v1/accounts/${account}/members`)).toMatchObject({ items: [{ email, name: "Nina New" }] });
 });
+
+test("a discounted call names its discount, also after that has ended", async ({ open }) => {
+  const account = await emptyAccount("discounted");
+  const model = "mistral/mistral-large-latest"; // no other test calls this seller
+  await ask("/v1/prices/discounts/mistral", "PUT", { percent: "12.5" });
+  await expect.poll(() => ask(`/v1/prices?model=${model}`)).toMatchObject({ discount: { percent: "12.5" } });
+  await ingest({ id: "call", account, entities: ["search"], model, usage: { input_tokens: 1_000_000 } });
+  await expect.poll(() => ask(`/v1/accounts/${account}/ledger`)).toMatchObject({ items: [{ event_id: "call" }] });
+  await ask("/v1/prices/discounts/mistral", "DELETE");
+  const page = await open(`/${account}/ledger?event=call`);
+  await expect(page.getByRole("complementary")).toContainText("Discount12.5%");
+});

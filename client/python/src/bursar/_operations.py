@@ -109,9 +109,9 @@ class Operations(ControlPlane):
         """Delete one of an account's MCP servers."""
         self._send(Operation("DELETE", "/v1/accounts/{account}/mcp-servers/{id}", ids={"account": account, "id": id}))
 
-    def delete_account_provider(self, account: str, id: str) -> None:
-        """Delete an account's own provider."""
-        self._send(Operation("DELETE", "/v1/accounts/{account}/providers/{id}", ids={"account": account, "id": id}))
+    def delete_account_provider(self, account: str, id: str, *, keep_budgets: bool | None = None) -> None:
+        """Delete an account's own provider, with its budgets."""
+        self._send(Operation("DELETE", "/v1/accounts/{account}/providers/{id}", ids={"account": account, "id": id}, query={"keep_budgets": keep_budgets}))
 
     def delete_assignment(self, account: str, id: str) -> None:
         """Delete a budget; ledger lines are kept."""
@@ -169,9 +169,9 @@ class Operations(ControlPlane):
         """Remove a model's override; the imported or built-in prices apply again."""
         self._send(Operation("DELETE", "/v1/prices/overrides/{model}", ids={"model": model}))
 
-    def delete_provider(self, id: str) -> None:
-        """Delete a provider of the cluster."""
-        self._send(Operation("DELETE", "/v1/providers/{id}", ids={"id": id}))
+    def delete_provider(self, id: str, *, keep_budgets: bool | None = None) -> None:
+        """Delete a provider of the cluster, with all accounts' budgets at it."""
+        self._send(Operation("DELETE", "/v1/providers/{id}", ids={"id": id}, query={"keep_budgets": keep_budgets}))
 
     def delete_role(self, account: str, id: str) -> None:
         """Delete a role that no member has."""
@@ -497,9 +497,9 @@ class Operations(ControlPlane):
         """Summarize the price book's three sources: overrides, imported and built-in prices."""
         return self._json(Operation("GET", "/v1/prices/layers", query={"consistency": consistency}))
 
-    def get_prices(self, *, consistency: Literal["linearizable", "stale"] | None = None, version: int | None = None, model: str | None = None) -> c.PriceBook:
+    def get_prices(self, *, consistency: Literal["linearizable", "stale"] | None = None, version: int | None = None, model: str | None = None, at: str | datetime | None = None) -> c.PriceBook:
         """The imported prices: the version effective now, or another, and a list of all."""
-        return self._json(Operation("GET", "/v1/prices", query={"consistency": consistency, "version": version, "model": model}))
+        return self._json(Operation("GET", "/v1/prices", query={"consistency": consistency, "version": version, "model": model, "at": at}))
 
     def get_provider(self, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Provider:
         """Get a provider of the cluster, without its credential."""
@@ -1663,9 +1663,9 @@ class AsyncOperations(AsyncControlPlane):
         """Delete one of an account's MCP servers."""
         await self._send(Operation("DELETE", "/v1/accounts/{account}/mcp-servers/{id}", ids={"account": account, "id": id}))
 
-    async def delete_account_provider(self, account: str, id: str) -> None:
-        """Delete an account's own provider."""
-        await self._send(Operation("DELETE", "/v1/accounts/{account}/providers/{id}", ids={"account": account, "id": id}))
+    async def delete_account_provider(self, account: str, id: str, *, keep_budgets: bool | None = None) -> None:
+        """Delete an account's own provider, with its budgets."""
+        await self._send(Operation("DELETE", "/v1/accounts/{account}/providers/{id}", ids={"account": account, "id": id}, query={"keep_budgets": keep_budgets}))
 
     async def delete_assignment(self, account: str, id: str) -> None:
         """Delete a budget; ledger lines are kept."""
@@ -1723,9 +1723,9 @@ class AsyncOperations(AsyncControlPlane):
         """Remove a model's override; the imported or built-in prices apply again."""
         await self._send(Operation("DELETE", "/v1/prices/overrides/{model}", ids={"model": model}))
 
-    async def delete_provider(self, id: str) -> None:
-        """Delete a provider of the cluster."""
-        await self._send(Operation("DELETE", "/v1/providers/{id}", ids={"id": id}))
+    async def delete_provider(self, id: str, *, keep_budgets: bool | None = None) -> None:
+        """Delete a provider of the cluster, with all accounts' budgets at it."""
+        await self._send(Operation("DELETE", "/v1/providers/{id}", ids={"id": id}, query={"keep_budgets": keep_budgets}))
 
     async def delete_role(self, account: str, id: str) -> None:
         """Delete a role that no member has."""
@@ -2051,9 +2051,9 @@ class AsyncOperations(AsyncControlPlane):
         """Summarize the price book's three sources: overrides, imported and built-in prices."""
         return await self._json(Operation("GET", "/v1/prices/layers", query={"consistency": consistency}))
 
-    async def get_prices(self, *, consistency: Literal["linearizable", "stale"] | None = None, version: int | None = None, model: str | None = None) -> c.PriceBook:
+    async def get_prices(self, *, consistency: Literal["linearizable", "stale"] | None = None, version: int | None = None, model: str | None = None, at: str | datetime | None = None) -> c.PriceBook:
         """The imported prices: the version effective now, or another, and a list of all."""
-        return await self._json(Operation("GET", "/v1/prices", query={"consistency": consistency, "version": version, "model": model}))
+        return await self._json(Operation("GET", "/v1/prices", query={"consistency": consistency, "version": version, "model": model, "at": at}))
 
     async def get_provider(self, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Provider:
         """Get a provider of the cluster, without its credential."""

@@ -74,6 +74,11 @@ CreditEvent = TypedDict("CreditEvent", {
     "timezone": NotRequired[str],
 })
 
+Granted = TypedDict("Granted", {
+    "amount": int,
+    "until": str,
+})
+
 Allowance = TypedDict("Allowance", {
     "approval_limit": NotRequired[int],
     "assignment": NotRequired[str],
@@ -82,6 +87,7 @@ Allowance = TypedDict("Allowance", {
     "credit_remaining": NotRequired[int],
     "decimals": NotRequired[int],
     "every": NotRequired[str],
+    "leads_may_add": NotRequired[int],
     "limit": NotRequired[int],
     "may_give": NotRequired[bool],
     "may_lower": NotRequired[bool],
@@ -92,6 +98,7 @@ Allowance = TypedDict("Allowance", {
     "of": Literal["key", "parent", "member", "shared"],
     "overdraft": NotRequired[int],
     "plan_paused": NotRequired[bool],
+    "raises": NotRequired[list[Granted] | None],
     "remaining": int | None,
     "reserved": NotRequired[int],
     "resets_at": str | None,
@@ -132,6 +139,13 @@ Owner = TypedDict("Owner", {
     "name": str,
 })
 
+Stop = TypedDict("Stop", {
+    "code": str,
+    "entity": NotRequired[str],
+    "reason": str,
+    "until": NotRequired[str],
+})
+
 Key = TypedDict("Key", {
     "budgets": NotRequired[list[Budget]],
     "created_at": NotRequired[str],
@@ -160,6 +174,7 @@ Key = TypedDict("Key", {
     "secret": NotRequired[str],
     "sign_in": NotRequired[bool],
     "status": NotRequired[Literal["active", "disabled", "expired", "revoked"]],
+    "stop": NotRequired[Stop],
     "updated_at": NotRequired[str],
     "warnings": NotRequired[list[str] | None],
 })
@@ -336,6 +351,7 @@ Activity = TypedDict("Activity", {
     "places": list[KeyPlace],
     "refusals": list[RefusedCheck],
     "spend": Spend,
+    "stop": NotRequired[Stop],
 })
 
 Actor = TypedDict("Actor", {
@@ -513,6 +529,7 @@ Balance = TypedDict("Balance", {
     "models": NotRequired[list[str] | None],
     "next_expiry": NotRequired[CreditEvent],
     "next_renewal": NotRequired[CreditEvent],
+    "operator_managed": NotRequired[bool],
     "overdraft": NotRequired[int],
     "period_start": str,
     "plan_paused": NotRequired[bool],
@@ -1505,6 +1522,7 @@ Home = TypedDict("Home", {
     "member": Owner,
     "places": list[KeyPlace],
     "spend": Spend,
+    "stop": NotRequired[Stop],
 })
 
 IPLists = TypedDict("IPLists", {
@@ -1745,6 +1763,7 @@ Kin = TypedDict("Kin", {
     "parent": str | None,
     "period": NotRequired[UsagePeriod],
     "spending": NotRequired[list[MetricSpending] | None],
+    "stop": NotRequired[Stop],
     "stopped": NotRequired[bool],
     "this_month": dict[str, int],
     "type": str,
@@ -2159,6 +2178,7 @@ MemberSpend = TypedDict("MemberSpend", {
     "limit": int | None,
     "member": Member,
     "month": int | None,
+    "stop": NotRequired[Stop],
     "today": int | None,
     "used": NotRequired[int],
 })
@@ -2381,7 +2401,8 @@ ProviderHealth = TypedDict("ProviderHealth", {
     "paused_until": NotRequired[str],
     "provider": str,
     "requests": int,
-    "status": Literal["ok", "failing", "paused"],
+    "status": Literal["ok", "failing", "paused", "stopped"],
+    "stop": NotRequired[Stop],
 })
 
 ListProviderHealth = TypedDict("ListProviderHealth", {
@@ -2436,6 +2457,7 @@ Request = TypedDict("Request", {
     "decided_by": NotRequired[str],
     "decided_by_name": NotRequired[str],
     "entity": NotRequired[str],
+    "granted": NotRequired[Granted],
     "id": NotRequired[str],
     "limit": NotRequired[int],
     "raise": NotRequired[str],
@@ -2666,6 +2688,7 @@ TreeRow = TypedDict("TreeRow", {
     "name": str,
     "next_expiry": NotRequired[CreditEvent],
     "next_renewal": NotRequired[CreditEvent],
+    "operator_managed": NotRequired[bool],
     "overdraft": NotRequired[int],
     "parent": str | None,
     "period_start": str,

@@ -26,7 +26,15 @@ export function useHealth(enabled = true): Health[] {
   const { operator } = useMe();
   const own = useAsk(["provider health"], (account) => get("/v1/accounts/{account}/provider-health", { account }), { enabled });
   const all = useAsk(["provider health", "all"], () => get("/v1/provider-health"), { enabled: enabled && operator });
-  return [...(own.data?.items ?? []).filter((h) => h.own || !operator), ...(all.data?.items ?? [])];
+  const ofAccount = own.data?.items ?? [];
+  const ofAll = all.data?.items ?? [];
+  const isShared = (h: Health) => ofAll.some((shared) => !h.own && shared.provider === h.provider);
+  // Only the account's answer says that its budget at a provider is used up.
+  const withStop = (h: Health): Health => {
+    const stop = ofAccount.find((a) => !a.own && a.provider === h.provider)?.stop;
+    return stop ? { ...h, status: "stopped", stop } : h;
+  };
+  return [...ofAccount.filter((h) => !isShared(h)), ...ofAll.map(withStop)];
 }
 
 export type Answering = { provider: Provider; as: string };

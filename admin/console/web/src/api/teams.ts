@@ -39,9 +39,6 @@ export function usePlacesOfType(type: "team" | "project" | "org", archived = fal
   }, { enabled: reads, refetchInterval: false, select: (all) => all.filter((e) => !!e.archived === archived) });
 }
 
-/** For the rows of a list, which share one request. */
-export const useIsArchivedTeam = (id?: string | null) => !!usePlacesOfType("team", true).data?.some((t) => t.id === id);
-
 export const moveMember = (account: string, id: string, body: Schemas["MemberMove"]) => post("/v1/accounts/{account}/members/{id}/move", { account, id }, body);
 
 /** From where somebody can move: where they are an ordinary member, or else their team. */

@@ -114,6 +114,9 @@ export const shortDate = (at: Date | string, zone: string) => format(at, zone, {
 export const clock = (at: Date | string, zone: string) => format(at, zone, { hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23" });
 export const hourMinute = (at: Date | string, zone: string) => format(at, zone, { hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
 
+/** "7 Jan, 00:00": when something ends. */
+export const dayAndTime = (at: Date | string, zone: string) => `${shortDate(at, zone)}, ${hourMinute(at, zone)}`;
+
 /** "today 14:02:11", "yesterday 09:10:00", "3 Dec 09:10:00": short where it can be. */
 export function moment(at: Date | string, zone: string, now = new Date()): string {
   if (!valid(at)) return noDate;

@@ -125,7 +125,6 @@ function Spend() {
                   <div className="nothing">No calls match. Choose a longer range or another group.</div>
                 )}
               </section>
-              {hasForecast && <ForecastTile entity={entity} model={query.model} capability={capability} />}
             </div>
             <div className="stack">
               {totalOf(data).before && (
@@ -136,7 +135,6 @@ function Spend() {
                   label={(m) => labelOf(data.by, m)}
                 />
               )}
-              {hasDrivers && <Drivers span={span} filter={filter} />}
             </div>
           </div>
           <section className="explore-table" aria-label="Table">
@@ -164,6 +162,12 @@ function Spend() {
               }}
             />
           </section>
+          <div className="explore explore-table">
+            <div className="stack">{hasDrivers && <Drivers span={span} filter={filter} />}</div>
+            <div className="stack">
+              {hasForecast && <ForecastTile entity={entity} model={query.model} capability={capability} />}
+            </div>
+          </div>
         </>
       )}
     </div>

@@ -1,6 +1,7 @@
 // A member's own page: what is left and when it resets, their keys and requests, and how to connect a client.
 import { Alert, Button } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
+import { useState } from "react";
 import { To, useAddress } from "../address";
 import { useActivity, type Activity } from "../api/activity";
 import { useHome, type Allowance } from "../api/home";
@@ -17,12 +18,12 @@ import { Help } from "../parts/Help";
 import { AskForMore } from "../parts/limit/AskForMore";
 import { Copyable, quote } from "../parts/Same";
 import { Loading, Note } from "../parts/Say";
-import { Archived } from "../parts/Stopped";
+import { StopNotice } from "../parts/Stopped";
 import { UsableModels } from "../parts/UsableModels";
-import { Allowances, placesOf, Remaining } from "./home/Allowances";
+import { Allowances, Remaining } from "./home/Allowances";
 import { OwnKeys } from "./home/OwnKeys";
 import { NewKey } from "./keys/NewKey";
-import { approversOf, State, useRequests } from "./Requests";
+import { approversOf, grantedText, State, useRequests } from "./Requests";
 import { KnownBills } from "../parts/KnownBills";
 
 export function Home() {
@@ -31,27 +32,26 @@ export function Home() {
   const { data, error } = useHome();
   const activity = useActivity(me.member).data;
   const budgets = data ? [...data.budgets, ...data.keys.filter((k) => k.key.status === "active").flatMap((k) => k.budgets)] : [];
-  const asked = query.budget && me.can("request:write") ? budgets.find((b) => b.assignment === query.budget) : undefined;
-  const places = data ? placesOf(data.keys, me.places("key:own")) : [];
+  const asked = useAsked(me.can("request:write") ? query.budget : undefined, budgets);
   const add = !!data?.places.length && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: "key" })}>New key</Button>;
   return (
     <div className="page home">
       <Head title="Home" note={data && (data.member.name || data.member.email)}>{add}</Head>
-      {places.map((id) => <Archived key={id} entity={id} />)}
+      <StopNotice of={data?.stop} />
       <KnownBills />
       <Help />
       <Loading card of={data} error={error} />
       {data && (
         <>
-          <Boundary name="Warnings"><Warnings budgets={budgets} shared={activity?.pending_requests[0]} /></Boundary>
+          <Boundary name="Warnings"><Warnings budgets={data.stop ? [] : budgets} shared={activity?.pending_requests[0]} /></Boundary>
           <div className="tiles">
-            <Boundary name="Remaining" box="tile"><Remaining of={data.budgets} suspended={!data.places.length && data.keys.length > 0 && data.keys.every((k) => k.key.status !== "active")} place={places.length === 1 ? places[0] : undefined} /></Boundary>
+            <Boundary name="Remaining" box="tile"><Remaining of={data.budgets} stop={data.stop} /></Boundary>
             <Spent name="Spent today" usage={data.spend.today} calls={data.spend.events_today} />
             <Spent name="Spent this month" usage={data.spend.month} calls={data.spend.events_month} />
           </div>
           <div className="columns">
             <div className="stack">
-              <Card title="Your budgets">{budgets.length ? <Allowances all={budgets} /> : <Note>{data.places.length ? "No budget limits your calls." : "None to show."}</Note>}</Card>
+              <Card title="Your budgets">{budgets.length ? <Allowances all={budgets} /> : <Note>{data.places.length && !data.stop ? "No budget limits your calls." : "None to show."}</Note>}</Card>
               {me.sees("requests") && <Boundary name="Your requests" box="card"><OwnRequests /></Boundary>}
               {activity && <Boundary name="Spend by model" box="card"><SpendByModel of={activity} /></Boundary>}
               {me.can("key:own") && <Boundary name="Cache misses" box="card"><MemberCache email={data.member.email} own /></Boundary>}
@@ -71,6 +71,14 @@ export function Home() {
       {asked && <AskForMore budget={asked} close={() => set({ budget: undefined }, { replace: true })} />}
     </div>
   );
+}
+
+/** The budget that the address names. A first request gives a default's budget another id, while its dialog is open. */
+function useAsked(id: string | undefined, budgets: Allowance[]) {
+  const [last, setLast] = useState<Allowance>();
+  const found = id ? budgets.find((b) => b.assignment === id) : undefined;
+  if (found && found !== last) setLast(found);
+  return id && last?.assignment === id ? last : found;
 }
 
 /** A member's own budget is nearly used up from this percentage on. */
@@ -94,6 +102,7 @@ function Warnings({ budgets, shared }: { budgets: Allowance[]; shared?: Activity
 const latest = 5;
 
 function OwnRequests() {
+  const { zone } = useAccount();
   const me = useMe();
   const own = useRequests().data?.filter((r) => r.by?.id === me.member || r.review?.may_withdraw).slice(0, latest);
   if (!own?.length) return null;
@@ -103,7 +112,7 @@ function OwnRequests() {
         {own.map((r) => (
           <li key={r.id}>
             <To plain page="requests" q={{ request: r.id }}>
-              <span>{quantity(r.capability ?? "usd", r.amount ?? 0)} requested<small>{[fromNow(r.created_at!), r.answer || r.reason].filter(Boolean).join(" · ")}</small></span><State of={r} ml="auto" flex="none" />
+              <span>{r.granted ? grantedText(r, zone) : `${quantity(r.capability ?? "usd", r.amount ?? 0)} requested`}<small>{[fromNow(r.created_at!), r.answer || r.reason].filter(Boolean).join(" · ")}</small></span><State of={r} ml="auto" flex="none" />
             </To>
           </li>
         ))}

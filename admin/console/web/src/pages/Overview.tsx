@@ -221,7 +221,7 @@ function Decisions({ span }: { span: Span }) {
     ...useGuardrailHealth().map((h) => ({ h, kind: "guardrail", page: "policies", q: { view: "guardrails" } })),
     ...useMCPHealth().map((h) => ({ h, kind: "MCP server", page: "providers", q: {} })),
     ...sinks.map((h) => ({ h, kind: "log export", ...toSinks })),
-  ].filter(({ h }) => h.status !== "ok");
+  ].filter(({ h }) => h.status !== "ok" && h.status !== "stopped");
   const enforced = useRefusals().refused?.filter((r) => !r.observed) ?? [];
   const failed = enforced.filter((r) => r.code === "provider_failed");
   const refused = enforced.filter((r) => !failed.includes(r)).sort((a, b) => b.times.length - a.times.length).slice(0, 3);

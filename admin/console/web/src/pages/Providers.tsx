@@ -15,14 +15,17 @@ import { EditOrDelete, Field } from "../parts/controls";
 import { CostReports } from "../parts/CostReports";
 import { FirstStep } from "../parts/FirstStep";
 import { MCPServers } from "../parts/MCPServers";
-import { BudgetLeft } from "../parts/ProviderBudget";
+import { BudgetLeft, useBudgets } from "../parts/ProviderBudget";
 import { ProviderForm } from "../parts/ProviderForm";
-import { HealthCells, healthHeads } from "../parts/ProviderHealth";
+import { HealthCells, healthHeads, skipText } from "../parts/ProviderHealth";
 import { Empty, Failure, Loading, Note } from "../parts/Say";
 import { quote } from "../parts/Same";
 import { Sinks } from "../parts/Sinks";
 
 const isOf = (p: Provider, h: Health) => h.provider === p.id && h.own === p.own;
+
+/** The table scrolls before a name breaks. */
+const nameWidth = { minWidth: "13rem" };
 
 export function Providers() {
   const { query, set } = useAddress();
@@ -52,7 +55,7 @@ export function Providers() {
           )}
           {items?.filter((p) => p.warnings).map((p) => (
             <Text key={`${p.own} ${p.id}`} size="sm" mb="xs">
-              <Badge component="span" size="xs" variant="light" color="yellow">Warning</Badge> <b>{p.id}:</b> {p.warnings?.join(" ")}
+              <Badge component="span" size="sm" variant="light" color="yellow">Warning</Badge> <b>{p.id}:</b> {p.warnings?.join(" ")}
             </Text>
           ))}
           <AliasSpares providers={items ?? []} />
@@ -62,7 +65,7 @@ export function Providers() {
               <tbody>
                 {items?.map((p) => (
                   <tr key={`${p.own} ${p.id}`}>
-                    <th scope="row">{p.id} <Badge size="xs" variant="light" color="gray">{p.kind}</Badge><Details of={p} /><BudgetLeft provider={p.id!} /></th>
+                    <th scope="row" style={nameWidth}>{p.id}<Details of={p} /><BudgetLeft provider={p.id!} /></th>
                     <HealthCells of={health.find((h) => isOf(p, h))} />
                     <td className="text"><Text size="xs" maw="16rem" style={{ whiteSpace: "pre-line" }}>{served(p).join("\n")}</Text></td>
                     <td>{Number(p.priority ?? 0)}</td>
@@ -72,14 +75,14 @@ export function Providers() {
                 ))}
                 {unlisted.map((h) => (
                   <tr key={h.provider}>
-                    <th scope="row">{h.provider}<Text size="xs" c="dimmed" fw={400}>{mayBeMore ? "Set up by the operator" : "Set in a gateway’s flags or file, or deleted since"}</Text><BudgetLeft provider={h.provider} /></th>
+                    <th scope="row" style={nameWidth}>{h.provider}<Text size="xs" c="dimmed" fw={400}>{mayBeMore ? "Set up by the operator" : "Set in a gateway’s flags or file"}</Text><BudgetLeft provider={h.provider} /></th>
                     <HealthCells of={h} /><td /><td /><td /><td />
                   </tr>
                 ))}
               </tbody>
             </table></div>
           )}
-          {!!items?.length && <Which all={items} mayBeMore={mayBeMore} />}
+          {!!items?.length && <Which all={items} health={health} mayBeMore={mayBeMore} />}
         </Card>
         <MCPServers />
         {!seesBills && <CostReports />}
@@ -113,24 +116,29 @@ function Details({ of: p }: { of: Provider }) {
   return (
     <>
       {where && <Text size="xs" c="dimmed" fw={400}>{where}</Text>}
-      <Text size="xs" c="dimmed" fw={400}>{[p.own ? "This account" : "All accounts", credential, p.translate && "translates"].filter(Boolean).join(" · ")}</Text>
+      <Text size="xs" c="dimmed" fw={400}>{[p.kind, p.own ? "This account" : "All accounts", credential, p.translate && "translates"].filter(Boolean).join(" · ")}</Text>
     </>
   );
 }
 
 /** The providers that a model's requests go to, in order. */
-function Which({ all, mayBeMore }: { all: Provider[]; mayBeMore: boolean }) {
+function Which({ all, health, mayBeMore }: { all: Provider[]; health: Health[]; mayBeMore: boolean }) {
+  const { zone } = useAccount();
   const { query, set } = useAddress();
   const model = query.model ?? "";
   const { data, error } = useRoutes(all, model ? [model] : []);
-  const steps = routing(data?.[0] ?? []);
+  const stopOf = (f: Answering) => health.find((h) => isOf(f.provider, h))?.stop;
+  const found = data?.[0] ?? [];
+  const skipped = found.filter(stopOf);
+  const steps = routing(found.filter((f) => !stopOf(f)));
   return (
     <div className="which">
       <Field size="xs" w={220} label="Route for a model" placeholder="gpt-4o" value={model} onChange={(text) => set({ model: text }, { replace: true })} />
       <Failure error={error} />
       {model && data && (
         <Text size="sm" role="status">
-          {steps.length === 0 && (mayBeMore ? `None of this account’s providers has “${model}”. One of the operator’s may.` : `No provider has “${model}”: clients get a 404.`)}
+          {steps.length === 0 && skipped.length > 0 && "No provider listed here can take its calls now."}
+          {found.length === 0 && (mayBeMore ? `None of this account’s providers has “${model}”. One of the operator’s may.` : `No provider has “${model}”: clients get a 404.`)}
           {steps.map((step, i) => step.map((f, k) => (
             <span key={`${f.provider.own} ${f.provider.id}`}>
               {k > 0 ? " or " : i > 0 && ", then "}<b>{f.provider.id}</b>{f.as !== model && <> as {f.as}</>}{step.length > 1 && ` (${f.percent}%)`}
@@ -139,6 +147,9 @@ function Which({ all, mayBeMore }: { all: Provider[]; mayBeMore: boolean }) {
           {steps.flat().length > 1 && <Text span inherit c="dimmed">. Those that speak the client’s API come first.</Text>}
         </Text>
       )}
+      {skipped.map((f) => (
+        <Text key={`${f.provider.own} ${f.provider.id}`} size="sm" w="100%"><b>{f.provider.id}</b> is skipped. {skipText(stopOf(f)!, zone)}</Text>
+      ))}
       {model && steps.length > 0 && <Clients found={steps.flat()} />}
     </div>
   );
@@ -169,7 +180,12 @@ function Delete({ of: p, all, mayBeMore, close }: { of: Provider; all: Provider[
   const names = [...Object.keys(p.aliases ?? {}), ...(p.models ?? [])];
   const { data: routes } = useRoutes(others, names.slice(0, maxNamesChecked));
   const lost = names.filter((_, i) => routes?.[i]?.length === 0);
-  const servesPreset = !!p.preset && !p.models?.length && !p.aliases_only;
+  const spares = [...new Set(routes?.flat().map((f) => f.provider.id))];
+  const servesUnlisted = !p.models?.length && !p.aliases_only;
+  const hasNamesake = others.some((o) => o.id === p.id);
+  const setsBudgets = useMe().holds("assignment:write");
+  const budgets = useBudgets(p.id)?.filter((b) => !b.default) ?? [];
+  const keepsBudget = hasNamesake || !setsBudgets || (p.own && budgets.every((b) => b.operator_managed));
   const unless = mayBeMore ? ", unless the operator has a provider for them" : "";
   return (
     <Confirm title={`Delete the provider “${p.id}”?`} action="Delete" close={close}
@@ -178,8 +194,9 @@ function Delete({ of: p, all, mayBeMore, close }: { of: Provider; all: Provider[
         <li>{p.own ? "This account’s requests stop" : <b>All accounts’ requests stop</b>} going to it. Those in progress finish.</li>
         <li>{others.length === 0 ? <><b>No other provider is left:</b> all requests are refused{unless}.</>
           : lost.length ? <><b>No other provider has {lost.join(", ")}:</b> those requests are refused{unless}.</>
-          : servesPreset ? <>Requests for the models that only it has are refused{unless}.</>
-          : <>Requests go to {others.map((o) => o.id).join(", ")} instead.</>}</li>
+          : servesUnlisted || !spares.length ? <>Requests for the models that only it has are refused{unless}.</>
+          : <>Requests go to {spares.join(", ")} instead.</>}</li>
+        {budgets.length > 0 && <li>{keepsBudget ? "Its budget stays, for any other provider of this name." : "Its budget is deleted."}</li>}
         <li>Files, conversations and responses stored there can no longer be used.</li>
         {p.credential_set && <li>Its credential is deleted.</li>}
       </ul>

@@ -7,7 +7,7 @@ import { parseAmount, show, typed } from "../api/amount";
 import { api, get, post, take, type Schemas } from "../api/client";
 import { useChain, useMay, useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
-import { fromNow, moment } from "../api/time";
+import { dayAndTime, fromNow, moment } from "../api/time";
 import { budgetName, quantity } from "../api/words";
 import { Beside } from "../parts/Beside";
 import { Head } from "../parts/Card";
@@ -38,6 +38,9 @@ export function useRequests(state?: "pending", enabled = true) {
 export const useUndecided = () => useRequests("pending", useMe().can("request:approve")).data?.filter((r) => r.review?.may_decide) ?? [];
 
 export const approversOf = (r: Request) => r.review?.approvers.slice(0, 3).map((p) => p.name || p.email).join(" or ") || "an administrator";
+
+/** What an approved request got, which may be less or for less long than it asked for. */
+export const grantedText = (r: Request, zone: string) => `${quantity(r.capability!, r.granted!.amount)} granted until ${dayAndTime(r.granted!.until, zone)}`;
 
 export function Requests() {
   const { query, set } = useAddress();
@@ -71,13 +74,19 @@ function Requester({ of: r }: { of: Request }) {
 
 const Holder = ({ of: r }: { of: Request }) => <>{r.budget_name || <Name id={r.entity} />}</>;
 
+function Asked({ of: r }: { of: Request }) {
+  const asked = show(r.capability!, r.amount ?? 0);
+  if (!r.granted || r.granted.amount === r.amount) return asked;
+  return <>{show(r.capability!, r.granted.amount)} <small>of {asked}</small></>;
+}
+
 const reasonOf = (r: Request) => r.reason || (r.call?.model ? `A call to ${r.call.model}` : r.by_call ? "A refused call" : "");
 
 const columnsOf = (zone: string): Column<Request>[] => [
   { name: "Time", width: "8.6rem", wide: true, cell: (r) => <time dateTime={r.created_at}>{moment(r.created_at!, zone)}</time> },
   { name: "Requested by", width: "minmax(5rem, 1fr)", cell: (r) => <b className="who"><Requester of={r} /></b> },
   { name: "Budget of", width: "minmax(5rem, 1fr)", mid: true, cell: (r) => <Holder of={r} /> },
-  { name: "Amount", width: "6rem", right: true, cell: (r) => show(r.capability!, r.amount ?? 0) },
+  { name: "Amount", width: "minmax(6rem, 8.5rem)", right: true, cell: (r) => <Asked of={r} /> },
   { name: "Reason", width: "minmax(7rem, 2fr)", wide: true, cell: (r) => <span className="dim">{reasonOf(r)}</span> },
   { name: "Status", width: "6.4rem", cell: (r) => <State of={r} /> },
 ];
@@ -108,8 +117,9 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
   const tooMuch = most !== undefined && !!amount && amount > most;
   const after = BigInt(review?.remaining ?? 0) + (amount ?? 0n) - BigInt(review?.overage ?? 0);
   return (
-    <Beside title={<><Requester of={r} /> asks for {quantity(capability, r.amount ?? 0)} more</>} sub={fromNow(r.created_at!)} close={close}>
+    <Beside title={<><Requester of={r} /> {review ? "asks" : "asked"} for {quantity(capability, r.amount ?? 0)} more</>} sub={fromNow(r.created_at!)} close={close}>
       <Group gap={8}><State of={r} />{r.decided_by && !place.root && <Text size="sm">by {r.decided_by_name || <Name id={r.decided_by} />}</Text>}</Group>
+      {r.granted && <Text size="sm" fw={600}>{grantedText(r, zone)}</Text>}
       {review && r.by_call && (
         <Text size="sm">{r.call ? <>A call{r.call.model && <> to <b>{r.call.model}</b></>} needs about <b>{quantity(capability, r.call.amount)}</b>, more than the budget has left. It waits for this decision.</> : "The budget has refused a call, which waits for this decision."}</Text>
       )}

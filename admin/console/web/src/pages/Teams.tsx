@@ -99,7 +99,8 @@ const pace: Omit<Filter<Row>, "all"> = {
   ],
 };
 
-function budgetText({ id, budget }: Row) {
+function budgetText({ id, budget, archived }: Row) {
+  if (archived && !budget) return "Stopped";
   if (!budget) return id ? "No limit" : "";
   return dollarLimit(budget.limit, budget.period);
 }

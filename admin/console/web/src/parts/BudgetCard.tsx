@@ -4,7 +4,7 @@ import { useState } from "react";
 import { To } from "../address";
 import { show } from "../api/amount";
 import { canTakeCredits, credited, hasCredits, isVendors } from "../api/credits";
-import { useChain, useMay, useMayBudget } from "../api/me";
+import { useChain, useMay, useMayBudget, useMe } from "../api/me";
 import { useNames } from "../api/names";
 import { useAccount, type Balance } from "../api/queries";
 import { between, fromNow, moment } from "../api/time";
@@ -37,7 +37,8 @@ function BudgetDetails({ budget: b, brief }: Props) {
   const [deleting, setDeleting] = useState(false);
   const [granting, setGranting] = useState(false);
   const [alerting, setAlerting] = useState(false);
-  const may = useMayBudget(b.entity, b.subject) && !isVendors(b);
+  const isOperators = !useMe().operates && !!b.operator_managed;
+  const may = useMayBudget(b.entity, b.subject) && !isVendors(b) && !isOperators;
   const prepaid = hasCredits(b);
   const takesCredits = !place.root && canTakeCredits(b);
   const isForCredits = prepaid || (takesCredits && Number(b.limit) === 0);
@@ -61,7 +62,8 @@ function BudgetDetails({ budget: b, brief }: Props) {
       </header>
       {b.default && place.root && <div className="note">From a default for everyone</div>}
       {b.default && !place.root && <div className="note">From the default budget <To page="budgets" q={{ view: "defaults", default: b.default }} underline="always">{b.default}</To></div>}
-      {b.subject && !b.default && <div className="note">An exception. Delete it to return to the default.</div>}
+      {b.operator_managed && <div className="note">A cap that the cluster’s operator has set</div>}
+      {b.subject && !b.default && !b.operator_managed && <div className="note">An exception. Delete it to return to the default.</div>}
       {b.allocated && <div className="note">Set aside from the budget or the credits above it</div>}
       {b.policy && <div className="note">From <PolicyLink id={b.policy} /></div>}
       {prepaid ? <CreditBalance of={b} /> : <Bar budget={b} big />}

@@ -26,7 +26,7 @@ type Grantee = Pick<Balance, "entity" | "capability" | "overdraft"> & { assignme
 
 export function CreditForm({ budget: b, close }: { budget: Grantee; close?: () => void }) {
   const { id: account, zone } = useAccount();
-  const mayRenew = useMe().can("assignment:write");
+  const sells = useMe().can("assignment:write");
   const currency = useCurrency() ?? "your invoice currency";
   const [text, setText] = useState("");
   const [kind, setKind] = useState("");
@@ -63,21 +63,23 @@ export function CreditForm({ budget: b, close }: { budget: Grantee; close?: () =
     <form className="limit" aria-label="Grant credits" onSubmit={(e) => { e.preventDefault(); grant.mutate(); }}>
       <Group grow align="start" gap={8}>
         <Field label="Amount" value={text} onChange={setText} unit={b.capability} error={text && !amount ? "Enter a number above 0, such as 1000" : undefined} />
-        <Select label="Lifetime" value={kind} onChange={(v) => setKind(v ?? "")} data={kinds.filter((k) => mayRenew || k.value !== "month")} />
+        <Select label="Lifetime" value={kind} onChange={(v) => setKind(v ?? "")} data={kinds.filter((k) => sells || k.value !== "month")} />
       </Group>
       <Group grow align="start" gap={8} mt={8}>
         <Field label="Reason" description="The customer sees it" placeholder="Order 812" maxLength={1000} value={reason} onChange={setReason} />
         <Field label="Priority" description="The lowest is spent first" inputMode="numeric" value={priority} onChange={setPriority} error={ordered ? undefined : "Enter 0 to 100"} />
       </Group>
-      <Field
-        mt={8}
-        label="Price"
-        description={`What the customer paid, in ${currency}. 0: free. Empty: unknown.`}
-        inputMode="decimal"
-        value={priceText}
-        onChange={setPriceText}
-        error={isPriceWrong ? "Enter a number, such as 19.99" : undefined}
-      />
+      {sells && (
+        <Field
+          mt={8}
+          label="Price"
+          description={`What the customer paid, in ${currency}. 0: free. Empty: unknown.`}
+          inputMode="decimal"
+          value={priceText}
+          onChange={setPriceText}
+          error={isPriceWrong ? "Enter a number, such as 19.99" : undefined}
+        />
+      )}
       {!!amount && Number(b.overdraft) > 0 && <Text size="sm" mt={8} role="status">It first pays the overdraft of {quantity(b.capability, b.overdraft!)}.</Text>}
       {!b.assignment && <Text size="sm" mt={8}>From now on, its calls stop when its balance is spent.</Text>}
       <Failure error={grant.error} />

@@ -2,10 +2,10 @@
 import { Alert, Table } from "@mantine/core";
 import { To } from "../address";
 import { costOfCall, exact } from "../api/amount";
-import type { Schemas } from "../api/client";
+import { get, type Schemas } from "../api/client";
 import { exactPlacesFor, money, shift, times } from "../api/decimal";
 import { useMe } from "../api/me";
-import type { Line } from "../api/queries";
+import { useAsk, type Line } from "../api/queries";
 import { explain } from "../api/uncertain";
 import { count, noun } from "../api/words";
 import { Note } from "./Say";
@@ -21,10 +21,10 @@ export function LineCost({ line }: { line: Line }) {
       {line.parts?.map((part, i) => (
         <section key={i} className="budget" aria-label={`Part ${i + 1}`}>
           <header><b>{part.model || "No model"}</b></header>
-          <PartCost part={part} total={line.corrects ? total : "Subtotal"} />
+          <PartCost at={line.at} part={part} total={line.corrects ? total : "Subtotal"} />
         </section>
       ))}
-      {!line.parts ? <div><PartCost part={line} total={total} /></div>
+      {!line.parts ? <div><PartCost at={line.at} part={line} total={total} /></div>
         : line.usage.usd !== undefined && <dl className="parts total"><div><dt>{total}</dt><dd>{dollars(line.usage.usd)}</dd></div></dl>}
       <Overrun line={line} />
       {line.cost_stated && <Note>The provider stated this cost. It does not come from the price book, and cannot be repriced.</Note>}
@@ -57,7 +57,7 @@ const isByMillion = (t: Term) => /(tokens|characters|pixels)$/.test(t.usage);
 const priceOf = (t: Term) => (isByMillion(t) ? shift(t.price, 6) : t.price);
 const costOf = (t: Term) => times(t.price, BigInt(t.quantity), t.decimals);
 
-function PartCost({ part, total }: { part: Part; total: string }) {
+function PartCost({ part, at, total }: { part: Part; at: string; total: string }) {
   const terms = part.price_terms;
   const pricePlaces = exactPlacesFor(terms.map(priceOf));
   const costPlaces = exactPlacesFor([...terms.map(costOf), inDollars(part.usage.usd ?? 0)]);
@@ -89,7 +89,7 @@ function PartCost({ part, total }: { part: Part; total: string }) {
           </Table.Tfoot>
         )}
       </Table>
-      <Pricing part={part} />
+      <Pricing part={part} at={at} />
     </>
   );
 }
@@ -99,12 +99,20 @@ const Row = ({ usage, quantity, price = "–", cost = "–" }: { usage: string; 
 );
 
 /** Everything that chose the price. */
-function Pricing({ part }: { part: Part }) {
+function Pricing({ part, at }: { part: Part; at: string }) {
   const me = useMe();
+  const model = part.price_model ?? "";
+  const mayHaveDiscount = me.operates && !!model && part.price_source !== "override"; // only operators know discounts
+  const discount = useAsk(["discount", model, at], () => get("/v1/prices", undefined, { model, at }), {
+    enabled: mayHaveDiscount,
+    refetchInterval: false,
+    placeholderData: undefined,
+  }).data?.discount;
   const source = part.price_source === "override" ? "override" : part.price_source === "builtin" ? "built in" : `imported, version ${part.price_version}`;
   const facts = Object.entries({
     "Priced as": part.price_model && (me.sees("prices") ? <To page="prices" q={{ model: part.price_model, q: part.price_model }}>{part.price_model}</To> : part.price_model),
     "Price source": part.price_model && source,
+    Discount: discount && `${discount.percent}%, included in the prices`,
     "Service tier": part.service_tier !== "standard" && part.service_tier,
     Speed: part.speed, Region: part.region, "Image size": part.size, "Image quality": part.quality,
     "Price factor": part.price_factor && `× ${part.price_factor}${part.price_terms.length ? ", included in the prices" : ""}`,

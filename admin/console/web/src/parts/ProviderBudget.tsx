@@ -15,7 +15,7 @@ import { flags } from "./Same";
 const subjectOf = (provider: string) => `${providerTag}:${provider}`;
 
 /** The account's budgets at a provider that have a limit. */
-function useBudgets(provider: string | undefined) {
+export function useBudgets(provider: string | undefined) {
   const enabled = useMe().can("assignment:read") && !!provider;
   const ask = (account: string) =>
     get("/v1/accounts/{account}/balances", { account }, { entity: account, subject: subjectOf(provider!) });
@@ -27,7 +27,8 @@ function useBudgets(provider: string | undefined) {
 export function BudgetLeft({ provider }: { provider: string }) {
   return useBudgets(provider)?.map((b) => (
     <Text key={b.assignment} size="xs" fw={400}>
-      Budget: {show(b.capability, b.available ?? 0)} left of {quantity(b.capability, b.limit!)}
+      {b.operator_managed ? "The operator’s cap" : "Budget"}: {show(b.capability, b.available ?? 0)} left of{" "}
+      {quantity(b.capability, b.limit!)}
       {periodOf(b.cadence) !== "never" && ` per ${periodOf(b.cadence)}`}
       {b.models?.length ? ` on ${b.models.join(", ")}` : ""}
     </Text>
@@ -39,9 +40,11 @@ const periods = ["day", "week", "month", "quarter", "year", "never"];
 /** The field of a provider's form. `stored` is the id of the provider if it exists. */
 export function useProviderBudget(stored: string | undefined, own: boolean) {
   const { id: account, zone } = useAccount();
-  const mayWrite = useMe().can("assignment:write");
+  const me = useMe();
   const budgets = useBudgets(stored);
   const [was, ...others] = budgets?.filter((b) => b.capability === "usd" && !b.models && !b.default) ?? [];
+  const isOperatorsCap = !!was?.operator_managed && !me.operates;
+  const mayWrite = me.can("assignment:write") && !isOperatorsCap;
   const wasText = was ? typed("usd", BigInt(was.limit!) - BigInt(was.raised ?? 0) - BigInt(was.carried ?? 0)) : "";
   const wasPeriod = was ? periodOf(was.cadence) : "month";
   const [entered, setEntered] = useState<string>();

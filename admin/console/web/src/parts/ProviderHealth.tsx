@@ -1,10 +1,11 @@
 // How requests to a provider, an MCP server, a guardrail or a log export have gone in the last hour, as cells of its row.
 import { Badge, Text } from "@mantine/core";
 import type { Health } from "../api/providers";
-import { fromNow } from "../api/time";
+import { useAccount } from "../api/queries";
+import { dayAndTime, fromNow } from "../api/time";
 import { count as counted } from "../api/words";
 
-const statuses = { ok: { label: "Healthy", color: "teal" }, failing: { label: "Failing", color: "red" }, paused: { label: "Paused", color: "orange" } };
+const statuses = { ok: { label: "Healthy", color: "teal" }, failing: { label: "Failing", color: "red" }, paused: { label: "Paused", color: "orange" }, stopped: { label: "Skipped", color: "red" } };
 
 const count = new Intl.NumberFormat("en"), percent = new Intl.NumberFormat("en", { style: "percent", maximumSignificantDigits: 2 });
 
@@ -27,10 +28,15 @@ export function HealthCell({ of: h }: { of?: Shown }) {
   return <td className="text"><Status of={h} /><Text size="xs" c="dimmed" mt={2}>{numbers.filter(Boolean).join(" · ")}</Text></td>;
 }
 
+/** Why gateways skip a provider, and until when. */
+export const skipText = (stop: NonNullable<Health["stop"]>, zone: string) => `${stop.reason}${stop.until ? ` It resets on ${dayAndTime(stop.until, zone)}.` : ""}`;
+
 function Status({ of: h }: { of: Shown }) {
+  const { zone } = useAccount();
   return (
     <>
       <Badge size="sm" variant="light" color={statuses[h.status].color} miw="max-content">{statuses[h.status].label}</Badge>
+      {h.stop && <Text size="xs" miw="9rem" maw="14rem" mt={2}>{skipText(h.stop, zone)}</Text>}
       {h.paused_until && <Text span size="xs" c="dimmed"> tried last; back {fromNow(h.paused_until)}</Text>}
       {h.last_error && h.last_error_at && <Text size="xs" miw="13rem" maw="22rem" mt={2} style={{ whiteSpace: "normal" }}>Last error, {fromNow(h.last_error_at)}: {h.last_error}</Text>}
     </>

@@ -36,7 +36,7 @@ export function Sinks() {
             <th scope="col" className="text">Last hour</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
           <tbody>{data.items.map((s) => (
             <tr key={s.id}>
-              <th scope="row">{s.id} <Badge size="xs" variant="light" color="gray">{s.type}</Badge></th>
+              <th scope="row">{s.id} <Badge size="sm" variant="light" color="gray">{s.type}</Badge></th>
               <td className="text dim">{s.url}</td>
               <td className="text">{s.sample == null || s.sample === 1 ? "All" : `${Math.round(s.sample * 1000) / 10} %`}{s.entity ? ` of ${s.entity}` : ""}</td>
               <td className="text">{s.privacy === false ? <Badge size="sm" variant="light" color="orange" miw="max-content">prompts and responses</Badge> : "no content"}</td>

@@ -1,11 +1,11 @@
 // Whatever stops calls is said at the top of a page, with the way back.
 import { Button } from "@mantine/core";
 import type { ReactNode } from "react";
+import type { Schemas } from "../api/client";
 import { send } from "../api/edit";
-import { useHome } from "../api/home";
 import { useChain, useMay, useMe } from "../api/me";
-import { useNames } from "../api/names";
 import { useAccount, useChange } from "../api/queries";
+import { dayAndTime } from "../api/time";
 import { place } from "../place";
 import { Failure } from "./Say";
 
@@ -44,28 +44,31 @@ export function Frozen() {
   );
 }
 
-/** The highest archived entity at or above one, which has to be restored first. In a view, none is above its top. */
-export function useArchived(entity: string | undefined): string | undefined {
-  const me = useMe();
-  const chain = useChain(entity).data?.items;
-  // A member reads no chain. But Home lists every place where they may make keys, unless it is archived.
-  const isOwnPlace = !me.can("entity:read") && me.places("key:own").includes(entity ?? "");
-  const places = useHome(isOwnPlace).data?.places;
-  if (isOwnPlace) return places?.every((p) => p.id !== entity) ? entity : undefined;
-  const top = chain?.findIndex((k) => k.id === place.root) ?? 0;
-  return chain?.slice(Math.max(0, top)).find((k) => k.archived)?.id;
-}
+export type Stop = Schemas["Stop"];
 
-export function Archived({ entity }: { entity?: string }) {
-  const archived = useArchived(entity);
-  const may = useMay("entity:write", archived);
-  const { name } = useNames(archived ? [archived, entity] : []);
-  if (!archived) return null;
-  const otherwise = archived === place.root ? askVendor : "An admin above it can restore it.";
+export const isUsedUp = (stop?: Stop) => stop?.code === "budget_exhausted";
+
+/** What the server says of an entity, a key or a person. The head of every page says that the account is frozen. */
+export function StopNotice({ of: stop }: { of?: Stop }) {
+  const { zone } = useAccount();
+  const archived = stop?.code === "entity_archived" ? stop.entity : undefined;
+  const may = useMay("entity:write", archived) && !!archived;
+  if (!stop || stop.code === "account_frozen") return null;
+  const restore = {
+    may,
+    label: "Restore",
+    post: `entities/${encodeURIComponent(archived ?? "")}/unarchive`,
+    otherwise: archived === place.root ? askVendor : "An admin above it can restore it.",
+  };
   return (
-    <Stopped back={{ may, label: "Restore", post: `entities/${encodeURIComponent(archived)}/unarchive`, otherwise }}>
-      <b>{name(archived)} is archived,</b> so all calls that are charged to it are refused
-      {archived !== entity && `, also those of ${name(entity)}`}.
+    <Stopped back={archived ? restore : undefined}>
+      <b>{stop.reason}</b> Calls are refused{stop.until && ` until ${dayAndTime(stop.until, zone)}`}.
     </Stopped>
   );
+}
+
+/** For a page that says by itself what an entity can spend. */
+export function Archived({ entity }: { entity?: string }) {
+  const stop = useChain(entity).data?.items.at(-1)?.stop;
+  return stop?.code === "entity_archived" && <StopNotice of={stop} />;
 }

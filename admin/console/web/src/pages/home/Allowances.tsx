@@ -1,17 +1,16 @@
 // Budgets as their holder sees them: what remains, when it resets, and a way to ask for more.
 import { Button } from "@mantine/core";
 import { useAddress } from "../../address";
-import type { Schemas } from "../../api/client";
 import { hasCredits } from "../../api/credits";
 import type { Allowance } from "../../api/home";
 import { useMe } from "../../api/me";
 import { useAccount } from "../../api/queries";
-import { fromNow, hourMinute, shortDate } from "../../api/time";
-import { budgetName, noun } from "../../api/words";
+import { dayAndTime, fromNow } from "../../api/time";
+import { budgetName, noun, quantity } from "../../api/words";
 import { Amount } from "../../parts/Amount";
 import { Bar } from "../../parts/Bar";
 import { CreditOutlook, GrantList } from "../../parts/Credits";
-import { useArchived } from "../../parts/Stopped";
+import { isUsedUp, type Stop } from "../../parts/Stopped";
 
 type Spendable = Pick<Allowance, "capability" | "remaining" | "soft" | "models" | "of" | "name" | "resets_at">;
 
@@ -19,14 +18,24 @@ const whose = (a: Allowance) => ({ member: "Across all your keys", key: `Key “
 
 function Resets({ at }: { at: string | null }) {
   const { zone } = useAccount();
-  return at ? <>Resets {fromNow(at)} ({shortDate(at, zone)}, {hourMinute(at, zone)}&nbsp;{zone})</> : <>Does not reset</>;
+  return at ? <>Resets {fromNow(at)} ({dayAndTime(at, zone)}&nbsp;{zone})</> : <>Does not reset</>;
 }
 
-/** The dollar budget for all models that ends first. `place` is where the calls are charged. */
-export function Remaining({ of, place, suspended }: { of: Spendable[]; place?: string; suspended?: boolean }) {
+/** The temporary changes that a limit includes. */
+function Raised({ of: a }: { of: Allowance }) {
+  const { zone } = useAccount();
+  return a.raises?.map(({ amount, until }, i) => (
+    <span key={i} style={{ display: "block" }}>
+      {amount < 0 ? "Lowered" : "Raised"} by {quantity(a.capability, amount < 0 ? -amount : amount)} until {dayAndTime(until, zone)}
+    </span>
+  ));
+}
+
+/** The dollar budget for all models that ends first, unless something else stops calls. */
+export function Remaining({ of, stop }: { of: Spendable[]; stop?: Stop }) {
   const [least] = of.filter((a) => a.capability === "usd" && a.remaining != null && !a.soft && !a.models?.length).sort((a, b) => Number(a.remaining) - Number(b.remaining));
-  const isArchived = !!useArchived(place);
-  const isStopped = useAccount().frozen || isArchived || suspended;
+  const hasNoDollars = isUsedUp(stop) && least?.remaining === 0;
+  const isStopped = !!stop && !hasNoDollars;
   const note = least && `${least.of === "shared" ? `Shared by ${least.name} · ` : ""}${least.resets_at ? `Resets ${fromNow(least.resets_at)}` : "Does not reset"}`;
   return (
     <section className="tile" aria-label="Remaining">
@@ -37,14 +46,8 @@ export function Remaining({ of, place, suspended }: { of: Spendable[]; place?: s
   );
 }
 
-/** Where a member's calls are charged: by their keys, or else where they would make one. */
-export function placesOf(keys: Schemas["HomeKey"][], otherwise: (string | undefined)[]): string[] {
-  const ofKeys = keys.filter((k) => k.key.status === "active").map((k) => k.place.id);
-  return [...new Set(ofKeys.length ? ofKeys : otherwise)].filter((id) => id !== undefined);
-}
-
-/** others: they are somebody else's. */
-export function Allowances({ all, others }: { all: Allowance[]; others?: boolean }) {
+/** others: they are somebody else's. listed: the page lists their raises by itself. */
+export function Allowances({ all, others, listed }: { all: Allowance[]; others?: boolean; listed?: Allowance[] }) {
   const me = useMe();
   const { go } = useAddress();
   return (
@@ -57,7 +60,7 @@ export function Allowances({ all, others }: { all: Allowance[]; others?: boolean
             {a.used != null && !hasCredits(a) && <small><Amount capability={a.capability} value={a.used} />{a.limit != null && <> of <Amount capability={a.capability} value={a.limit} /></>} used</small>}
           </div>
           {a.limit != null && !hasCredits(a) && <Bar budget={{ entity: a.name, capability: a.capability, limit: a.limit, used: a.used ?? 0, reserved: a.reserved ?? 0, in_doubt: 0, available: a.remaining }} />}
-          <small>{hasCredits(a) ? <CreditOutlook of={a} /> : <Resets at={a.resets_at} />}</small>
+          <small>{hasCredits(a) ? <CreditOutlook of={a} /> : <Resets at={a.resets_at} />}{!listed?.includes(a) && <Raised of={a} />}</small>
           {!!a.credit_grants?.length && <details className="credit-history"><summary>History</summary><GrantList grants={a.credit_grants} capability={a.capability} /></details>}
           {!others && a.assignment && a.remaining != null && !a.soft && me.can("request:write") && (
             <Button className="right" variant="light" size="compact-xs" onClick={() => go("home", { budget: a.assignment })}>Ask for more</Button>

@@ -1,11 +1,12 @@
 import { To } from "../../address";
 import type { Schemas } from "../../api/client";
+import { useMe } from "../../api/me";
 import { useAccount } from "../../api/queries";
 import { date, fromNow } from "../../api/time";
 import { count } from "../../api/words";
 import { Amount } from "../../parts/Amount";
 import { usePaged } from "../../parts/usePaged";
-import { Status } from "../keys/KeyPanel";
+import { Status, statusOf } from "../keys/KeyPanel";
 
 function Expiry({ of: k }: { of: Schemas["Key"] }) {
   const { zone } = useAccount();
@@ -15,6 +16,7 @@ function Expiry({ of: k }: { of: Schemas["Key"] }) {
 }
 
 export function OwnKeys({ label, all }: { label: string; all: Schemas["HomeKey"][] }) {
+  const { member } = useMe();
   const { rows, pager } = usePaged("keys", all);
   return (
     <div className="table-scroll" tabIndex={0}><table aria-label={label}>
@@ -25,10 +27,10 @@ export function OwnKeys({ label, all }: { label: string; all: Schemas["HomeKey"]
             <To page="keys" q={{ key: k.id }}>
               {k.name}
             </To>{" "}
-            {k.status !== "active" && <Status of={k.status} />}{" "}
+            {statusOf(k) !== "active" && <Status of={statusOf(k)} />}{" "}
             <small>
               {place.name || place.id}
-              {k.owner_without_role && " · you no longer have a role there"}
+              {k.owner_without_role && (k.member === member ? " · you no longer have a role there" : " · they no longer have a role there")}
               {children > 0 && ` · ${count(children, "child key")}`}
               <Expiry of={k} />
             </small>

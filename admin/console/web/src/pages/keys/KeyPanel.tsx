@@ -22,7 +22,7 @@ import { Name } from "../../parts/Name";
 import { useSpan } from "../../parts/RangePicker";
 import { quote, Same } from "../../parts/Same";
 import { Failure, Note, Warnings } from "../../parts/Say";
-import { Archived } from "../../parts/Stopped";
+import { isUsedUp, StopNotice } from "../../parts/Stopped";
 import { place } from "../../place";
 import { Allowances } from "../home/Allowances";
 import { DelegateRotation, EditKey, KeyStopped, MoveKey, useLeadsKey } from "./KeyActions";
@@ -35,9 +35,13 @@ export type Key = Schemas["Key"];
 export const atLimit = "at its limit";
 
 /** A key's status, as its calls meet it. */
-export const statusOf = (k: Pick<Key, "status">, limit?: KeyLimit) => (k.status === "active" && limit?.isReached ? atLimit : k.status);
+export function statusOf(k: Pick<Key, "id" | "status" | "stop">, limit?: KeyLimit) {
+  if (k.status !== "active") return k.status;
+  if (k.stop) return isUsedUp(k.stop) && k.stop.entity === k.id ? atLimit : "stopped";
+  return limit?.isRefusing ? atLimit : k.status;
+}
 
-const colours: Record<string, string> = { active: "teal", [atLimit]: "red", disabled: "orange", expired: "gray", revoked: "red" };
+const colours: Record<string, string> = { active: "teal", [atLimit]: "red", stopped: "red", disabled: "orange", expired: "gray", revoked: "red" };
 export const Status = ({ of }: { of?: string }) => <Badge size="sm" variant="light" color={colours[of ?? ""] ?? "gray"}>{of}</Badge>;
 
 /** Marks a key whose owner has left: in red if it still works. */
@@ -82,7 +86,7 @@ export function KeyPanel({ of: k, limit, close }: { of: Key; limit?: KeyLimit; c
   return (
     <Beside title={k.name} tools={!ended && <Actions of={k.name ?? "the key"} items={actions} />} close={close}>
       <KeyStopped of={k} edit={edits ? () => setDoing("edit") : undefined} />
-      {!ended && k.entity && <Archived entity={k.entity} />}
+      {k.status === "active" && <StopNotice of={k.stop} />}
       <Failure error={disable.error} />
       <Warnings of={[
         ...(k.owner_status && k.status === "active" ? ["Its owner has left, but the key still works, because that was before keys stopped with their owners. Revoke it, or hand it over."] : []),

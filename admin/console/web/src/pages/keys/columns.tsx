@@ -3,7 +3,6 @@ import { show } from "../../api/amount";
 import { useHome } from "../../api/home";
 import { useMe, useScope } from "../../api/me";
 import { useAccount, useAsk } from "../../api/queries";
-import { useIsArchivedTeam } from "../../api/teams";
 import { fromNow, moment, span } from "../../api/time";
 import { allGroups, less, top } from "../../api/top";
 import { percentOf } from "../../api/words";
@@ -16,10 +15,6 @@ import type { KeyLimit } from "./limits";
 
 /** The remainder has no id. */
 export type Used = Partial<Key> & { usd?: number; calls?: number; limit?: KeyLimit };
-
-const Effect = ({ of: k }: { of: Used }) => (
-  <Status of={useIsArchivedTeam(k.entity) && k.status === "active" ? "stopped" : statusOf(k, k.limit)} />
-);
 
 function Limit({ of: limit }: { of?: KeyLimit }) {
   if (!limit) return <span className="dim">No limit</span>;
@@ -169,7 +164,7 @@ export const columnsOf = (zone: string): TableColumn<Used>[] => [
     value: (k) => k.status,
     width: "6.2rem",
     mid: true,
-    cell: (k) => k.id && <Effect of={k} />,
+    cell: (k) => k.id && <Status of={statusOf(k, k.limit)} />,
   },
   {
     name: "Limit used",

@@ -5,10 +5,9 @@ import { useHome } from "../../api/home";
 import { readPages } from "../../api/lists";
 import { useMe } from "../../api/me";
 import { useAsk } from "../../api/queries";
-import { useRefusals, type Refusal } from "../../api/refusals";
+import { useIsRefusing } from "../../api/refusals";
 import { limitsAll } from "../../api/stops";
 import { limitText } from "../../api/words";
-import { tone } from "../../parts/Bar";
 
 export type KeyLimit = {
   capability: string;
@@ -17,26 +16,18 @@ export type KeyLimit = {
   text: string;
   /** From 0 to 1 and beyond. */
   share: number;
-  /** It refuses the key's calls. A little may be left, which is less than a call needs. */
-  isReached: boolean;
+  /** It has refused the key's latest call. A little may be left, which is less than a call needs. */
+  isRefusing: boolean;
 };
 
 type Terms = Parameters<typeof limitText>[0] & { used: Amount; assignment?: string };
 
-/** Whether a budget has refused a call, and has been neither charged nor changed since. */
-function isStillRefusing(b: Terms, denied?: Refusal["denied_by"]): boolean {
-  if (!denied || Number(denied.limit) !== Number(b.limit)) return false;
-  const usedThen = [Number(denied.used), Number(denied.used) + Number(denied.reserved)]; // the ledger may have lagged
-  return usedThen.includes(Number(b.used));
-}
-
-function keyLimit(b: Terms, refuses: boolean, denied?: Refusal["denied_by"]): KeyLimit {
+function keyLimit(b: Terms, isRefusing: boolean): KeyLimit {
   const share = Number(b.limit) ? Number(b.used) / Number(b.limit) : 1;
-  const isReached = refuses && (tone(share) === "full" || isStillRefusing(b, denied));
-  return { capability: b.capability, used: b.used, text: limitText(b), share, isReached };
+  return { capability: b.capability, used: b.used, text: limitText(b), share, isRefusing };
 }
 
-/** By the key's id. Of several limits, it is one that is reached, or else the fullest. */
+/** By the key's id. Of several limits, it is one that refuses, or else the fullest. */
 export function useKeyLimits(): Map<string, KeyLimit> {
   const me = useMe();
   const places = me.holds("assignment:read") ? [undefined] : me.places("assignment:read");
@@ -48,14 +39,13 @@ export function useKeyLimits(): Map<string, KeyLimit> {
   }
   const budgets = useAsk(["key limits", places], read, { refetchInterval: 10_000 }).data ?? [];
   const ownKeys = useHome(!me.holds("assignment:read")).data?.keys ?? [];
-  const { refused = [] } = useRefusals({ code: "budget_exhausted" }, me.can("ledger:read"));
-  const latestRefusals = new Map(refused.toReversed().map((r) => [r.denied_by?.assignment, r.denied_by]));
+  const isRefusing = useIsRefusing();
 
   const limits = new Map<string, KeyLimit>();
-  const rank = (l?: KeyLimit) => (l?.isReached ? Infinity : (l?.share ?? -1));
+  const rank = (l?: KeyLimit) => (l?.isRefusing ? Infinity : (l?.share ?? -1));
   function add(key: string, b: Terms, refuses: boolean) {
     if (b.limit == null) return;
-    const limit = keyLimit(b, refuses, latestRefusals.get(b.assignment));
+    const limit = keyLimit(b, refuses && isRefusing(b));
     if (rank(limit) > rank(limits.get(key))) limits.set(key, limit);
   }
   for (const b of budgets) add(b.id, b, limitsAll(b));

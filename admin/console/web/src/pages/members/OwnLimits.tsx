@@ -1,12 +1,14 @@
 // The limits that were set for one person alone, each with its way back.
+import { Group } from "@mantine/core";
 import { useState } from "react";
 import { useHasDefault } from "../../api/defaults";
 import { useLimits, type Limit } from "../../api/limits";
 import { useAccount } from "../../api/queries";
-import { budgetName, limitText } from "../../api/words";
+import { limitText } from "../../api/words";
 import { Confirm } from "../../parts/Confirm";
 import { SmallButton } from "../../parts/controls";
 import { endStep } from "../../parts/limit/steps";
+import { Note } from "../../parts/Say";
 
 const isSetByHand = (l: Limit) => l.id.startsWith("asg_") && !l.default && !l.policy;
 
@@ -20,18 +22,14 @@ export function OwnLimits({ member, name }: { member: string; name: string }) {
   const actionOf = (l: Limit) => (hasDefault(l) ? "Return to the default" : "Remove limit");
   const step = ending && endStep(account, ending, false);
   return (
-    <dl className="parts">
+    <>
       {limits.map((l) => (
-        <div key={l.id}>
-          <dt>
-            {budgetName(l)}
-            <small>
-              {hasDefault(l) ? "An exception to the default" : "Set for them alone"}:{" "}
-              {limitText({ ...l, limit: l.base })}
-            </small>
-          </dt>
-          <dd>{l.may.sets && <SmallButton onClick={() => setEnding(l)}>{actionOf(l)}</SmallButton>}</dd>
-        </div>
+        <Group key={l.id} justify="space-between" gap={6} my={8}>
+          <Note>
+            {hasDefault(l) ? "An exception to the default" : "Set for them alone"}: {limitText({ ...l, limit: l.base })}
+          </Note>
+          {l.may.sets && <SmallButton onClick={() => setEnding(l)}>{actionOf(l)}</SmallButton>}
+        </Group>
       ))}
       {step && (
         <Confirm
@@ -47,6 +45,6 @@ export function OwnLimits({ member, name }: { member: string; name: string }) {
             : `This budget no longer limits the calls of ${name}. Their other budgets still apply.`}
         </Confirm>
       )}
-    </dl>
+    </>
   );
 }

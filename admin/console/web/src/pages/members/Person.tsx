@@ -12,9 +12,9 @@ import { Card, Head } from "../../parts/Card";
 import { ChangeLimit } from "../../parts/limit/ChangeLimit";
 import { Raises } from "../../parts/limit/Raises";
 import { Loading, Note } from "../../parts/Say";
-import { Archived, Stopped, useArchived } from "../../parts/Stopped";
+import { StopNotice, Stopped } from "../../parts/Stopped";
 import { UsableModels } from "../../parts/UsableModels";
-import { Allowances, placesOf, Remaining } from "../home/Allowances";
+import { Allowances, Remaining } from "../home/Allowances";
 import { OwnKeys } from "../home/OwnKeys";
 import { Access, MemberActions } from "./Access";
 import { OwnLimits } from "./OwnLimits";
@@ -28,9 +28,7 @@ export function Person({ id }: { id: string }) {
   const budgets = data ? [...data.budgets, ...data.keys.filter((k) => k.key.status === "active").flatMap((k) => k.budgets)] : [];
   const mayHideLimits = member?.status === "invited" && !budgets.length; // from a lead, whose invitation proves nothing
   const raisable = data?.budgets.filter((b) => (b.may_give || b.may_lower) && b.assignment?.startsWith("asg_")) ?? []; // before its first call, a budget has no raises
-  const places = placesOf(data?.keys ?? [], [member?.team]);
-  const isArchived = !!useArchived(places[0]);
-  const none = isArchived ? "Their limits show here again once their team is restored." : mayHideLimits ? "Any limits show here once they have accepted." : "No budget limits their calls.";
+  const none = data?.stop ? "Their limits show here once they can make calls again." : mayHideLimits ? "Any limits show here once they have accepted." : "No budget limits their calls.";
   return (
     <div className="page home">
       <Head title={name} note={<>{member?.name && member.email} {member?.status === "invited" && <Badge size="sm" variant="light" color="orange">invited</Badge>}</>}>
@@ -42,21 +40,21 @@ export function Person({ id }: { id: string }) {
           <b>{name} is suspended,</b> so they cannot sign in, and the calls of their personal keys are refused.
         </Stopped>
       )}
-      {places.map((place) => <Archived key={place} entity={place} />)}
+      {member && member.status !== "suspended" && <StopNotice of={data?.stop} />}
       <KnownBills />
       <Loading card of={member} error={unknown ?? (error?.status === 404 ? null : error)} />
       {member && !data && <div className="columns"><Access of={member} /></div>}
       {data && (
         <>
           <div className="tiles">
-            {!mayHideLimits && <Boundary name="Remaining" box="tile"><Remaining of={data.budgets} place={places.length === 1 ? places[0] : undefined} suspended={member?.status === "suspended"} /></Boundary>}
+            {!mayHideLimits && <Boundary name="Remaining" box="tile"><Remaining of={data.budgets} stop={data.stop} /></Boundary>}
             <Spent name="Spent today" usage={data.spend.today} calls={data.spend.events_today} />
             <Spent name="Spent this month" usage={data.spend.month} calls={data.spend.events_month} />
           </div>
           <div className="columns">
             <div className="stack">
               <Card title="Budgets">
-                {budgets.length ? <Allowances all={budgets} others /> : <Note>{none}</Note>}
+                {budgets.length ? <Allowances all={budgets} others listed={raisable} /> : <Note>{none}</Note>}
                 <OwnLimits member={id} name={name} />
                 {raisable.map((b) => <Raises key={b.assignment} id={b.assignment!} capability={b.capability} may={me.holds("assignment:write")} name={budgetName(b)} />)}
               </Card>

@@ -2,11 +2,11 @@
 import { Badge } from "@mantine/core";
 import type { Schemas } from "../../api/client";
 import { useRoles } from "../../api/roles";
-import { useIsArchivedTeam } from "../../api/teams";
 import { fromNow } from "../../api/time";
 import { dollarLimit } from "../../api/words";
 import { Amount } from "../../parts/Amount";
 import { Name } from "../../parts/Name";
+import { isUsedUp } from "../../parts/Stopped";
 import type { Filter, TableColumn } from "../../parts/Table";
 
 export type Row = Schemas["MemberSpend"];
@@ -26,7 +26,8 @@ const spent = (amount: number | null) => (amount === null ? none : <span classNa
 
 function Limit({ of: r }: { of: Row }) {
   const keyless = useRoles().filter((role) => !role.permissions?.includes("key:own")).map((role) => role.id);
-  if (useIsArchivedTeam(r.member.team)) return <span className="full">Team archived</span>;
+  const isAtOwnLimit = isUsedUp(r.stop) && r.limit !== null && Number(r.used) >= Number(r.limit);
+  if (r.stop && !isAtOwnLimit) return <span className="full" title={r.stop.reason}>Stopped</span>;
   if (r.today === null || !r.member.id) return none;
   if (r.limit === null && !r.last_call && r.member.roles?.every((held) => keyless.includes(held.role))) return <span className="dim">No personal keys</span>;
   if (r.limit === null && r.member.status === "invited") return none; // a lead is not told until they accept

@@ -18,8 +18,8 @@ const list = (name: string, items?: string[]) => (items?.length ? `${name}: ${it
 
 const sharers = { key: " per key", member: " per member", binding: ", shared" };
 
-/** The burst of a new rate limit: at least one unit. */
-export const tenthOf = (limit: number) => ((BigInt(limit) + 9n) / 10n) as unknown as number;
+/** At least one unit. */
+const tenthOf = (limit: number) => ((BigInt(limit) + 9n) / 10n) as unknown as number;
 
 /** It names the peak of a period, if that is well above the rate. */
 export function rateText(r: Rate): string {

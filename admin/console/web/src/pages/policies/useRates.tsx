@@ -5,7 +5,7 @@ import { useState } from "react";
 import { parseAmount, typed } from "../../api/amount";
 import { quantity } from "../../api/words";
 import { Field, RowButton, SmallButton } from "../../parts/controls";
-import { tenthOf, type Rate } from "./rules";
+import type { Rate } from "./rules";
 
 type Per = Rate["per"];
 
@@ -41,14 +41,8 @@ function draftOf(r: Rate): Draft {
 
 const amountOf = (d: Draft, field: "limit" | "burst") => parseAmount(d.capability, d[field]) as number | undefined;
 
-/**
- * A period admits the limit plus the burst, and the node's default burst is the limit: 60 a minute would admit 120. So
- * a new rate limit gets a tenth. A stored one that has the node's default keeps it.
- */
-function burstOf(d: Draft): number {
-  const limit = amountOf(d, "limit") ?? 0;
-  return amountOf(d, "burst") ?? (d.isNew ? tenthOf(limit) : limit);
-}
+/** Without a burst of its own, the node takes the limit for it. */
+const burstOf = (d: Draft): number => amountOf(d, "burst") ?? amountOf(d, "limit") ?? 0;
 
 const hasWrongLimit = (d: Draft) => amountOf(d, "limit") === undefined;
 const hasWrongBurst = (d: Draft) => d.burst !== "" && amountOf(d, "burst") === undefined;
@@ -80,7 +74,7 @@ export function useRates(initial: Rate[] = [], sharing?: Sharing) {
     capability: d.capability,
     limit: amountOf(d, "limit") ?? 0,
     every: d.every,
-    burst: d.isNew ? burstOf(d) || undefined : amountOf(d, "burst"),
+    burst: amountOf(d, "burst"),
     per: perOf(d),
   }));
   return { fields, limits, valid: !drafts.some(hasWrongLimit) && !drafts.some(hasWrongBurst) };

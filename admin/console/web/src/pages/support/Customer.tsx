@@ -21,7 +21,7 @@ import { Name } from "../../parts/Name";
 import { PeriodRow, PlanCard } from "../../parts/Plan";
 import { Failure, Loading, Note } from "../../parts/Say";
 import { Observing } from "../../parts/Observing";
-import { Archived } from "../../parts/Stopped";
+import { StopNotice } from "../../parts/Stopped";
 import { Calls } from "./Calls";
 import { WhoUsed } from "./WhoUsed";
 import "./support.css";
@@ -60,7 +60,7 @@ export function Customer({ id }: { id: string }) {
         {isLive && <GrantCredits entity={id} name={name} balance={balance} budgets={budgets} />}
         {customer && <EntityMenu of={customer} />}
       </Head>
-      <Archived entity={id} />
+      <StopNotice of={customer?.stop} />
       <Observing entity={id} />
       <Loading of={customer} error={error} />
       {customer && (

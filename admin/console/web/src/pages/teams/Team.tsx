@@ -20,7 +20,7 @@ import { ChangeLimit } from "../../parts/limit/ChangeLimit";
 import { Ranking } from "../../parts/Ranking";
 import { Failure, Loading, Note, Waiting } from "../../parts/Say";
 import { Observing } from "../../parts/Observing";
-import { Archived } from "../../parts/Stopped";
+import { StopNotice } from "../../parts/Stopped";
 import { usePaged } from "../../parts/usePaged";
 import { AddMembers } from "../../tasks/AddMembers";
 import { EachMember } from "../../tasks/limits";
@@ -54,7 +54,7 @@ export function Team({ id }: { id: string }) {
         {team && !team.archived && <ChangeLimit of={{ entity: id, name }} eachMember={isTeam ? eachMember : undefined} />}
         {team && <EntityMenu of={team} />}
       </Head>
-      <Archived entity={id} />
+      <StopNotice of={team?.stop} />
       <Observing entity={id} />
       <KnownBills />
       <Loading card of={team} error={chain.error ?? members.error} />
@@ -91,7 +91,7 @@ function Tiles({ chain, members }: { chain: Kin[]; members?: number }) {
   const limits = chain.flatMap((k) => k.budgets.filter(limitsAll).map((b) => ({ ...b, remaining: b.available, name: k.name || k.id, of: k === team ? "member" as const : "shared" as const })));
   return (
     <div className="tiles">
-      <Remaining of={limits} place={team.id} />
+      <Remaining of={limits} stop={team.stop} />
       <section className="tile" aria-label="Spent this month">
         <h2>Spent this month</h2>
         <strong><To plain page="ledger" q={{ entity: team.id, range: "month" }}><Amount short capability="usd" value={team.this_month.usd ?? 0} /></To></strong>

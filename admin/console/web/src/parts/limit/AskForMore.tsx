@@ -17,6 +17,7 @@ type Asked = Parameters<typeof budgetName>[0] & {
   limit?: Amount | null;
   remaining?: Amount | null;
   resets_at?: string | null;
+  leads_may_add?: Amount;
 };
 type Props = { budget: Asked; needs?: bigint; close: () => void; children?: ReactNode };
 
@@ -32,7 +33,10 @@ function proposalFor({ capability, limit }: Asked, needs = 0n): bigint {
 
 export function AskForMore({ budget: b, needs, close, children }: Props) {
   const { id: account } = useAccount();
-  const [text, setText] = useState(typed(b.capability, proposalFor(b, needs)));
+  const ofLead = BigInt(b.leads_may_add ?? 0);
+  const proposal = proposalFor(b, needs);
+  const fitsLead = ofLead === 0n || proposal <= ofLead || !!needs;
+  const [text, setText] = useState(typed(b.capability, fitsLead ? proposal : ofLead));
   const [hours, setHours] = useState(b.resets_at ? "" : "24");
   const [reason, setReason] = useState("");
   const [opened] = useState(Date.now);
@@ -61,7 +65,13 @@ export function AskForMore({ budget: b, needs, close, children }: Props) {
       </Modal>
     );
   }
-  const choices = Object.entries(durations).map(([label, value]) => ({ value, label }));
+  // A lead's approval ends when the budget resets.
+  const outlastsLead = (value: string) =>
+    ofLead > 0n && !!b.resets_at && opened + Number(value) * hourMS > Date.parse(b.resets_at);
+  const choices = Object.entries(durations).map(([label, value]) => ({
+    value,
+    label: outlastsLead(value) ? `${label}, from an owner` : label,
+  }));
   return (
     <FormDialog title="Ask for more" close={close} submit={() => amount && ask.mutate()}>
       {children}
@@ -74,6 +84,8 @@ export function AskForMore({ budget: b, needs, close, children }: Props) {
           data-autofocus
           label="Amount"
           unit={b.capability}
+          description={ofLead > 0n && `A lead can approve up to ${quantity(b.capability, ofLead)}.`}
+          inputWrapperOrder={["label", "input", "description", "error"]}
           value={text}
           onChange={setText}
           error={text && !amount && "Enter a number above 0, such as 25"}

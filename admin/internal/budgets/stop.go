@@ -1,0 +1,131 @@
+package budgets
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// A stop says why every call of a spender is refused now. The enforcer judges the account, the entities and the key.
+// After that comes a hard budget that is used up, if every call of a model needs some of it.
+//
+// Reservations do not count: they end by themselves, and asking the nodes for them would let a node that is down fail
+// every list of keys.
+
+// StopOf returns why the calls of an entity or a key are refused, or nil.
+func StopOf(ctx context.Context, v *fsm.View, account, entity string) *client.Stop {
+	return StopAt(ctx, v, account, entity, api.HeldBySpender(v, account, fsm.Spender{Entity: entity}))
+}
+
+// stopSeen is StopOf as far as the caller may read an entity and its budgets.
+func stopSeen(ctx context.Context, v *fsm.View, account, entity string) *client.Stop {
+	switch {
+	case mayRead(ctx, v, account, "assignment:read", entity):
+		return StopOf(ctx, v, account, entity)
+	case mayRead(ctx, v, account, "entity:read", entity):
+		return StopAt(ctx, v, account, entity, nil)
+	}
+	return nil
+}
+
+// StopAt is StopOf for calls that meet some budgets.
+func StopAt(ctx context.Context, v *fsm.View, account, entity string, held []api.HeldBudget) *client.Stop {
+	if v.Entity(account, entity) == nil {
+		return nil
+	}
+	refusal := enforcer.StopOf(v, account, entity, api.Now())
+	stop := &client.Stop{Code: client.Code(refusal.Code)}
+	switch {
+	case refusal.Code == "":
+		return UsedUp(ctx, v, account, held)
+	case refusal.Code == enforcer.CodeAccountFrozen:
+		stop.Reason = "The account is frozen."
+	case refusal.Code == enforcer.CodeEntityArchived:
+		archived := highestArchived(ctx, v, account, entity)
+		stop.Entity = archived.ID
+		stop.Reason = cmp.Or(archived.Name, archived.ID) + " is archived."
+	case refusal.Detail != "":
+		stop.Reason = strings.ToUpper(refusal.Detail[:1]) + strings.TrimSuffix(refusal.Detail[1:], ".") + "."
+	default:
+		stop.Reason = "This key is " + strings.TrimPrefix(string(refusal.Code), "key_") + "."
+	}
+	return stop
+}
+
+// highestArchived returns the entity that has to be restored first. An embedded view learns of none above its own.
+func highestArchived(ctx context.Context, v *fsm.View, account, entity string) *fsm.Entity {
+	var top string
+	if who := api.Caller(ctx); who.IsView() {
+		top = who.In(account).Within
+	}
+	highest := v.Entity(account, entity)
+	for e := highest; e != nil; e = v.Entity(account, e.Parent) {
+		if e.Archived {
+			highest = e
+		}
+		if e.ID == top {
+			break
+		}
+	}
+	return highest
+}
+
+// UsedUp returns the stop by one of some budgets, or nil. Of several that are used up, it names the last to reset.
+func UsedUp(ctx context.Context, v *fsm.View, account string, held []api.HeldBudget) (stop *client.Stop) {
+	r := newLimitReader(account)
+	gates := r.gatesOf(ctx, v, held)
+	for i := range r.budgets {
+		r.balances = append(r.balances, balanceOf(&r.budgets[i], 0, api.Nodes{}, v.ZoneRules()))
+	}
+	for i := range gates {
+		g := &gates[i]
+		if *r.balances[g.balance].Available > 0 || !isUsedByEveryCall(v.Capability(g.Capability)) {
+			continue
+		}
+		if found := r.stopBy(g); stop == nil || outlasts(found, stop) {
+			stop = found
+		}
+	}
+	return stop
+}
+
+// isUsedByEveryCall reports whether every call of a model uses a metric. Any other metric stops only the calls that use it.
+func isUsedByEveryCall(c *fsm.Capability) bool {
+	switch c.ID {
+	case fsm.CapUSD, fsm.CapRequests, fsm.CapTokens, fsm.CapInputTokens, fsm.CapOutputTokens:
+		return true
+	}
+	return c.FromCost != nil
+}
+
+func (r *limitReader) stopBy(g *gate) *client.Stop {
+	stop := &client.Stop{Code: client.Code(enforcer.CodeBudgetExhausted)}
+	if g.isConcealed {
+		stop.Reason = "A spending limit of this service has been reached."
+		return stop
+	}
+	stop.Entity = g.Entity
+	stop.Until = r.resetOf(g)
+	switch {
+	case g.Unallocated:
+		stop.Reason = "The part of the budget of " + g.Name + " that is not allocated to others is used up."
+	case r.balances[g.balance].CreditRemaining != nil:
+		stop.Reason = g.Name + " has no credits left."
+	default:
+		stop.Reason = "The budget of " + g.Name + " is used up."
+	}
+	return stop
+}
+
+// outlasts reports whether one stop ends after another.
+func outlasts(a, b *client.Stop) bool {
+	if b.Until == nil {
+		return false
+	}
+	return a.Until == nil || a.Until.After(*b.Until)
+}
