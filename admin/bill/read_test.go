@@ -109,7 +109,7 @@ func TestBadBillsNameLineColumnAndWhatIsWrong(t *testing.T) {
 		{header + "2025-10-05,m,1.5,2\n2025-10-05,m,\"1,50\",2\n", `Line 3, column "cost": The value "1,50" cannot be used. The file's numbers are read with the decimal separator '.', but this one has another. Correct the number or the decimal separator.`},
 		{header + "2025-10-05,m,1.2.3,2\n", `Line 2, column "cost": The value "1.2.3" cannot be used. A number is needed here, such as 1234.56.`},
 		{header + "2025-10-05,m,1,2.5\n", `Line 2, column "tokens": The value "2.5" cannot be used. An amount of tokens must be a whole number.`},
-		{header + "2025-10-05,m,1,-2\n", `Line 2, column "tokens": The value "-2" cannot be used. Only a cost can be negative. Correct the amount.`},
+		{header + "2025-10-05,m,1,-2\n", `Line 2, column "tokens": The value "-2" cannot be used. This amount of usage is negative. Correct it, or map its column to cost.`},
 		{header + "5/10/2025,m,1,2\n", `Line 2, column "date": The value "5/10/2025" cannot be used. It could begin with the month or the day. Set the date format to MM/DD/YYYY or DD/MM/YYYY.`},
 		{header + "1025-10-05,m,1,2\n", `Line 2, column "date": The value "1025-10-05" cannot be used. It would be a date in the year 1025. Check the date column and the date format.`},
 		{header + "2025-13-05,m,1,2\n", `Line 2, column "date": The value "2025-13-05" cannot be used. A date is needed here, such as 2026-01-31. If the file writes dates another way, set the date format, such as DD.MM.YYYY.`},

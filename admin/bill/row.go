@@ -181,7 +181,7 @@ func (r *reader) amount(i int, text string) (a Amount, err error) {
 		return a, r.wrong(column, "%v", err)
 	case capability == Cost:
 	case a.Sign() < 0:
-		return a, r.wrong(column, "Only a cost can be negative. Correct the amount.")
+		return a, r.wrong(column, "This amount of usage is negative. Correct it, or map its column to cost.")
 	case !a.HasAtMost(r.units[i]) && r.units[i] == 0:
 		return a, r.wrong(column, "An amount of %s must be a whole number.", message.Metric(capability))
 	case !a.HasAtMost(r.units[i]):

@@ -144,21 +144,23 @@ func MayNot(needs people.Permission, id string) error {
 	case id == "":
 		return lacks(needs)
 	case strings.HasPrefix(id, "asg_"):
-		return Forbidden("You need the permission to %s in the team or customer that has this budget. %s", needs.Words(), askForRole)
+		return NeedsRole("You need the permission to %s in the team or customer that has this budget. %s", needs.Words(), askForRole)
 	case strings.HasPrefix(id, "key_"):
-		return Forbidden("You need the permission to %s in the team or customer that has this key. %s", needs.Words(), askForRole)
+		return NeedsRole("You need the permission to %s in the team or customer that has this key. %s", needs.Words(), askForRole)
 	}
-	return Forbidden("You need the permission to %s in %s. %s", needs.Words(), message.Entity(Shown(id)), askForRole)
+	return NeedsRole("You need the permission to %s in %s. %s", needs.Words(), message.Entity(Shown(id)), askForRole)
 }
 
 // MayNotUsePolicy is the problem of a caller who lacks a permission for a policy, which need not exist.
 func MayNotUsePolicy(needs people.Permission, id string) error {
-	return Forbidden("You need the permission to %s where the policy %s belongs. %s", needs.Words(), message.Policy(Shown(id)), askForRole)
+	return NeedsRole("You need the permission to %s where the policy %s belongs. %s", needs.Words(), message.Policy(Shown(id)), askForRole)
 }
 
 // lacks is the problem of a caller who has a permission nowhere in the account.
 func lacks(needs people.Permission) error {
-	return Forbidden("You need the permission to %s. %s", needs.Words(), askForRole)
+	p := NeedsRole("You need the permission to %s. %s", needs.Words(), askForRole)
+	p.viewText = message.New("This view does not allow you to %s. Ask your vendor.", needs.Words())
+	return p
 }
 
 // judgeFilter judges a read that a filter limits to a part of the account. A caller who names no part and
@@ -188,7 +190,7 @@ func (a *API) judgeFilter(rights *people.Rights, rt *Route, r *http.Request, nam
 		}
 	})
 	if len(places) == 0 && rt.Mine {
-		return Forbidden("You need the permission to %s. Filter by your own email address as the member, or ask an admin for a role that allows this.", rt.Needs.Words())
+		return NeedsRole("You need the permission to %s. Filter by your own email address as the member, or ask an admin for a role that allows this.", rt.Needs.Words())
 	}
 	if len(places) == 0 {
 		return lacks(rt.Needs)
@@ -266,7 +268,7 @@ func (a *API) AllowOwner(ctx context.Context, account string) (err error) {
 	if who := Caller(ctx); who.token == nil { // the guard has judged a token's role
 		a.machine.View(func(v *fsm.View) {
 			if !people.Of(v).Rules(v, who.In(account)) {
-				err = Forbidden("Only an owner can do this, because it can remove roles from every member. Ask an owner.")
+				err = NeedsRole("This change could remove roles from every member, so only an owner can make it. Ask an owner.")
 			}
 		})
 	}

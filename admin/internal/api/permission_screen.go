@@ -129,7 +129,7 @@ func (a *API) screenRequest(who *Identity, rt *Route, query url.Values, body []b
 		return s.AllowUsage()
 	}
 	if !s.opens(rt) {
-		return Forbidden("This can show costs, so an embedded view needs the permission to see calls and costs, with dollars among its metrics. Ask your vendor for access.")
+		return Forbidden("This can show costs, and this view is not allowed to see costs in dollars. Ask your vendor for access.")
 	}
 	ids := []string{who.target}
 	eachText(doc, "assignment", func(id string) { ids = append(ids, id) })

@@ -38,7 +38,7 @@ func (a *API) judgeSums(who *Identity, rights *people.Rights, rt Route, query ur
 	if who.screen.HidesCosts() {
 		for _, by := range groups {
 			if _, isMetadata := fsm.Dimension(by).Metadata(); isMetadata {
-				return Forbidden("Grouping by %q would show your vendor's settings, so this view needs the permission to see calls and costs. Group by something else.", Shown(by))
+				return Forbidden("Grouping by %q would show your vendor's settings, which this view is not allowed to see. Group by something else.", Shown(by))
 			}
 		}
 		creator := *rights

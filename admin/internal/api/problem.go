@@ -90,6 +90,8 @@ type Problem struct {
 	// These are Detail and the messages of Errors with their typed arguments, for API.inWords. Each may be nil.
 	text       *message.Text
 	fieldTexts []*message.Text
+
+	viewText *message.Text // replaces text for an embedded view, or is nil
 }
 
 func (p *Problem) Error() string {
@@ -175,6 +177,14 @@ func NotFound(format string, args ...any) *Problem {
 // Forbidden returns a 403.
 func Forbidden(format string, args ...any) *Problem {
 	return NewProblem(http.StatusForbidden, codeForbidden, format, args...)
+}
+
+// NeedsRole returns a 403 that speaks of roles, or of who has more rights. An embedded view has no roles, and must not
+// learn what is above it, so it reads other words.
+func NeedsRole(format string, args ...any) *Problem {
+	p := Forbidden(format, args...)
+	p.viewText = message.New("This view does not allow this. Ask your vendor.")
+	return p
 }
 
 // Conflict returns a 409.

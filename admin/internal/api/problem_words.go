@@ -18,6 +18,9 @@ import (
 // inWords returns an error as the caller reads it. The audit trail and the log get the error itself, which has no names.
 func (a *API) inWords(ctx context.Context, account string, err error) *Problem {
 	p := *ProblemOf(err)
+	if p.viewText != nil && Caller(ctx).IsView() {
+		p.text = p.viewText
+	}
 	if p.text != nil {
 		p.Detail = a.Words(ctx, account, p.text)
 	}

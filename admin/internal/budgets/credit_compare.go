@@ -139,7 +139,7 @@ func (h *Handlers) describe(problem credit.Problem, was *client.CreditPosition, 
 	case credit.MoreOverage:
 		return "The customer's restored periods have " + h.amountText(was, short.NewOverage) + " more overage than before. Do not invoice that."
 	case credit.LostRefund:
-		return "The customer has a new refund, and a lost write that has not been repeated. Repeat its sales and the file's latest_refunds, or check that refund."
+		return "The customer has a new refund, but a change that the restore lost has not been repeated. Repeat the customer's sales and the file's latest_refunds, or check the new refund."
 	case credit.NoRenewal:
 		return "One of the customer's grants no longer renews. Grant it again."
 	case credit.LowerLimit:

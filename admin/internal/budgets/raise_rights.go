@@ -29,13 +29,13 @@ func (h *Handlers) judgeRaise(ctx context.Context, in *createRaiseInput) (asLead
 	case refused == nil:
 		return false, nil
 	case strings.HasPrefix(in.ID, api.DuePrefix):
-		return false, api.Forbidden("You cannot raise this budget. A lead can give more only to other members of the team who have a key. Ask for more instead.")
+		return false, api.Forbidden("You cannot raise this budget, because it does not belong to another member of a team that you lead, or that member has no key yet. Ask for more instead.")
 	case in.Body.Amount < 0 && h.leadMay(ctx, in.Account, in.ID, request.MayLower):
 		return true, nil
 	case in.Body.Amount < 0, !h.leadMay(ctx, in.Account, in.ID, request.MayGive):
 		return false, refused
 	case !h.leadMay(ctx, in.Account, in.ID, hasApprovalLimit):
-		return false, api.Forbidden("A lead can give more only within an approval limit, and this budget has none. " +
+		return false, api.Forbidden("This budget has no approval limit, so a lead cannot raise it. " +
 			"Ask for more, or ask an owner to set an approval limit.")
 	}
 	return true, nil

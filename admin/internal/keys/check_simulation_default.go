@@ -67,7 +67,7 @@ func (h *Handlers) simulateDefault(ctx context.Context, in *simulateDefaultInput
 		out.Warnings = append(out.Warnings, "The periods do not begin on the hour in "+zone.Name+", so an hour's usage counts in the period in which the hour begins.")
 	}
 	if slices.ContainsFunc(d.Budgets, func(b fsm.Assignment) bool { return b.Carries() }) {
-		out.Warnings = append(out.Warnings, "Carry-over is left out: each period has the limit alone.")
+		out.Warnings = append(out.Warnings, "Carry-over is not simulated, so each period starts with just its limit.")
 	}
 	return &api.Response[client.SimulatedDefault]{Index: index, Body: out}, nil
 }
@@ -80,7 +80,7 @@ func (h *Handlers) proposedDefault(ctx context.Context, in *simulateDefaultInput
 		Budgets: budgets.DomainBudgets([]client.Budget{x.Budget}),
 	}
 	if api.Caller(ctx).Actor().Type == fsm.ActorEmbed { // it may hide some amounts
-		return nil, api.Forbidden("An embedded view cannot simulate defaults.")
+		return nil, api.Forbidden("This view cannot simulate defaults. Ask your vendor.")
 	}
 	if err := cmp.Or(h.Allow(ctx, d.Account, "ledger:read", d.Under), h.Allow(ctx, d.Account, "assignment:read", d.Under)); err != nil {
 		return nil, err

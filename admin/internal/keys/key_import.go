@@ -29,7 +29,7 @@ func (h *Handlers) importedKeyRoutes() {
 func digestOf(field, text string) ([sha256.Size]byte, error) {
 	digest, err := hex.DecodeString(text)
 	if err != nil || len(digest) != sha256.Size {
-		return [sha256.Size]byte{}, api.InvalidField(field, "The digest must be a SHA-256 of 64 hexadecimal digits.")
+		return [sha256.Size]byte{}, api.InvalidField(field, "The secret's SHA-256 hash must have 64 hexadecimal digits.")
 	}
 	return [sha256.Size]byte(digest), nil
 }

@@ -76,7 +76,7 @@ func planWarnings(ctx context.Context, v *fsm.View, account string, given, store
 		warn("The earlier usage was not counted, because only a customer's first plan can bring it in. Record it as an event instead.")
 	}
 	if then := given.Then; then != nil && then.Plan != "" && then.Quantity == 0 && given.Quantity > 1 {
-		warn("The scheduled change names no number of seats, so it leaves 1 of %d. Give it a number to keep more.", given.Quantity)
+		warn("The scheduled change has no number of seats, so the seats will drop from %d to 1. Enter a number to keep more.", given.Quantity)
 	}
 	if then := stored.Then; then != nil && then.OverageLimit == nil && stored.OverageLimit > 0 {
 		swaps := stored.Plan != "" && then.Plan != "" && then.Plan != stored.Plan
@@ -116,7 +116,7 @@ func periodWarnings(ctx context.Context, v *fsm.View, account string, before, af
 	}
 	const refills = "A new billing day closes the period early, and grants the whole allowance of the plan %s again. " +
 		"For more days without more credits, extend the current period instead."
-	const waits = "The credits of the plan %s begin only on %s, when the period of %s ends. To begin at once, make now the billing day."
+	const waits = "The credits of the plan %s begin only on %s, when the period of %s ends. To begin at once, set the billing day to now."
 	const usualExtension = 90 * 24 * time.Hour // a longer one may have a mistyped year
 	isNewPeriod := after.Period.ID != before.Period.ID
 	closesEarly := isNewPeriod && after.Period.Start.Before(before.Period.End)

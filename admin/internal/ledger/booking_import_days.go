@@ -206,7 +206,7 @@ func (x *billImport) mayBeOtherBill(billed map[billRow]int64, booked map[billRow
 	case 2*lacks > had && len(x.logins) == 0:
 		return "This file lacks most of the people that the report " + x.bill.Name.ID + " has for these days. If it is for a second workspace, give it another report name."
 	case changesKind:
-		return "Only one of this file and the previous one has its columns mapped by hand. If one has fees and the other usage, import them under two report names."
+		return "This file and the previous one are read differently: one has its columns mapped by hand. If one has fees and the other usage, import them under two report names."
 	}
 	return ""
 }

@@ -94,7 +94,7 @@ func (c CostReports) addReport(ctx context.Context, s *costreport.Settings, shee
 		}
 		query.Set("page", next)
 	}
-	return message.New("The provider's report has more than %d pages, which is too many to read.", maxCostPages)
+	return message.New("The provider's report has more than %d pages, which is too many to read. Upload an export of the bill instead.", maxCostPages)
 }
 
 func (c CostReports) page(web *http.Client, req *http.Request, s *costreport.Settings) ([]byte, error) {
@@ -119,7 +119,7 @@ func (c CostReports) page(web *http.Client, req *http.Request, s *costreport.Set
 	case err != nil:
 		return nil, message.New("The provider's response was cut off. Retry later.")
 	case len(page) > maxCostPageBytes:
-		return nil, message.New("A page of the provider's report is larger than %d MiB, which is too large to read.", maxCostPageBytes>>20)
+		return nil, message.New("A page of the provider's report is larger than %d MiB, which is too large to read. Upload an export of the bill instead.", maxCostPageBytes>>20)
 	}
 	return page, nil
 }

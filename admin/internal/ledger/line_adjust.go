@@ -84,7 +84,7 @@ func (h *Handlers) correction(account string, x *client.Adjustment) (fsm.Correct
 	c := fsm.Correction{ID: x.ID, Event: x.EventID, Seq: x.EventSeq, Kind: x.Kind, Reason: x.Reason}
 	if x.Kind != fsm.KindReprice {
 		if x.PriceVersion != 0 {
-			return c, api.InvalidField("price_version", "A price version applies only to a repricing. Leave it out.")
+			return c, api.InvalidField("price_version", "This correction is not a repricing, so it cannot have a price version. Leave the version out.")
 		}
 		for capability, amount := range x.Usage {
 			c.Usage = append(c.Usage, fsm.Quantity{Capability: capability, Amount: amount})

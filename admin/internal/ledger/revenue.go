@@ -61,7 +61,7 @@ type revenueReport struct {
 
 func (h *Handlers) revenue(ctx context.Context, in *RevenueInput) (*revenueReport, error) {
 	if api.Caller(ctx).Actor().Type == fsm.ActorEmbed {
-		return nil, api.Forbidden("Revenue and margin cannot be read from an embedded view.")
+		return nil, api.Forbidden("Revenue and margin cannot be read from an embedded view. Call this from your backend.")
 	}
 	books, index, err := h.newRevenueBooks(ctx, in)
 	if err != nil {

@@ -61,7 +61,7 @@ func (h *Handlers) mailInvitations(ctx context.Context, p *importPlan) {
 				m.of.Note = "the mail failed"
 			}
 		case <-timeout:
-			const note = "Some invitations are still being mailed (%d in all). The list of members shows which."
+			const note = "Some invitations are still being mailed (%d in all). The list of members shows who is still waiting."
 			p.sheet.notes = append(p.sheet.notes, fmt.Sprintf(note, waiting))
 			return
 		}

@@ -53,7 +53,7 @@ func (s *sheet) field(line int) string {
 func sheetOf(x *client.MemberImport) (*sheet, error) {
 	s := &sheet{isFile: x.File != "", gone: map[string]string{}}
 	if s.isFile && len(x.Members) > 0 {
-		return nil, api.InvalidField("file", "An import takes either a file or a list of members. Send only one of them.")
+		return nil, api.InvalidField("file", "The import has both a file and a list of members. Send only one of them.")
 	}
 	for i, row := range x.Members {
 		s.add(i+1, row)

@@ -53,7 +53,7 @@ func (h *Handlers) createToken(ctx context.Context, in *createTokenInput) (*api.
 	token := fsm.Token{ID: "tok_" + ulid.Make().String(), Name: x.Name, Role: fsm.Role(x.Role), Account: api.OrEmpty(x.Account)}
 	switch {
 	case x.Account != nil && *x.Account == "":
-		return nil, api.InvalidField("account", "The account is empty. Give an account's ID, or null for all accounts.")
+		return nil, api.InvalidField("account", "The token's account ID is empty. Give an account's ID, or null for all accounts.")
 	case x.ExpiresAt != nil && !x.ExpiresAt.After(time.Now()):
 		return nil, api.InvalidField("expires_at", "The expiry date is in the past. Choose a later one.")
 	}

@@ -67,7 +67,7 @@ func (h *Handlers) backupSegment(ctx context.Context, in *backupSegmentInput) (*
 	}
 	files, f := h.Machine().SegmentFiles(), &found[0].File
 	if err := files.Check(ctx, f); errors.Is(err, segment.ErrLost) { // while there can still be a status
-		return nil, fsm.Refusal(fsm.CodeConflict, "The ledger segment %s is lost, because no intact copy of it exists.", f.Name())
+		return nil, fsm.Refusal(fsm.CodeConflict, "The ledger segment %s is lost, because no intact copy of it exists. Recover its file from a backup, or write it off.", f.Name())
 	} else if err != nil {
 		return nil, err
 	}

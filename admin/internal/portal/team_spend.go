@@ -33,7 +33,7 @@ type teamSpendInput struct {
 
 func (h *Handlers) getTeamSpend(ctx context.Context, in *teamSpendInput) (*api.Response[client.TeamReport], error) {
 	if api.Caller(ctx).Actor().Type == fsm.ActorEmbed {
-		return nil, api.Forbidden("An embedded view cannot see the report on teams.")
+		return nil, api.Forbidden("This view cannot show the report on teams. Ask your vendor.")
 	}
 	zone, index, err := h.ledger.AccountZone(in.Account)
 	if err != nil {

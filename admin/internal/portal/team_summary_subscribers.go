@@ -44,7 +44,7 @@ func (h *Handlers) readSubscription(ctx context.Context, account string) (s subs
 	index, err = h.View(func(v *fsm.View) error {
 		me := people.Of(v).Member(account, api.Caller(ctx).Actor().ID)
 		if me == nil || !api.Caller(ctx).Is(me.ID) {
-			return api.NotFound("Only a member can subscribe to the weekly summary. For others, add an alert channel with the event %s.", fsm.EventWeeklySummary)
+			return api.NotFound("You are not signed in as a member, so you cannot subscribe to the weekly summary. Instead, add an alert channel with the event %s.", fsm.EventWeeklySummary)
 		}
 		s.address = people.Of(v).Address(me)
 		s.channel = notice.Of(v).Channel(account, subscribersChannel)

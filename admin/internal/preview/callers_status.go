@@ -161,7 +161,7 @@ func (p *run) warnOfReceivers(ctx context.Context) {
 	}
 	var channels, sinks []string
 	p.real.Machine().View(func(v *fsm.View) { channels, sinks = api.ReceiversSetBy(ctx, v, p.account, p.id) })
-	const format = "%s go on sending to receivers that this member has chosen: %s. Change or delete those that they control."
+	const format = "%s go on sending to receivers that this member has chosen: %s. Change or delete any whose receiver the member controls."
 	if len(channels) > 0 {
 		p.warn(client.WriteWarning{Code: "goes_on"}, format, "Alert channels", strings.Join(channels, ", "))
 	}

@@ -55,7 +55,7 @@ func (h *Handlers) edit(ctx context.Context, in *editInput) (*api.Response[json.
 		return nil, api.InvalidField("only", "An edit needs \"only\", with the fields to change, or \"from\", with the body as it was.")
 	}
 	if in.IfNoneMatch != "" {
-		return nil, api.InvalidField(api.HeaderIfNoneMatch, "An edit changes what exists, so it takes no If-None-Match header. To only create, send the PUT itself.")
+		return nil, api.InvalidField(api.HeaderIfNoneMatch, "An edit cannot have an If-None-Match header. Remove the header, or send a PUT to create the resource.")
 	}
 	if err := h.PrecheckEdit(ctx, t.Write); err != nil {
 		return nil, err

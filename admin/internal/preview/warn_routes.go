@@ -125,7 +125,7 @@ func (p *run) warnOfAliasesWithoutSpare(ctx context.Context, before, after []gat
 			case alias.Command == "":
 				p.warn(warning, "%s Give a second provider the same alias.", alias.Detail)
 			default:
-				p.warn(warning, "%s If its prompts may go there, give %s the same alias.", alias.Detail, alias.Spare)
+				p.warn(warning, "%s Give %s the same alias, if these prompts may be sent to it.", alias.Detail, alias.Spare)
 			}
 		}
 	}

@@ -60,7 +60,7 @@ func (p *run) warnOfSignInRule(ctx context.Context) {
 	say("Personal tokens that stop", stopped.personalTokens, "member:read")
 	say("Access tokens that go on working in the API, but do not open the console or loosen this requirement", stopped.accessTokens, "token:read")
 	if embeds > 0 {
-		p.warn(w, "Embed tokens that members have created, and that stop: %d.", embeds)
+		p.warn(w, "Embed tokens that members have created will stop working (%d in all).", embeds)
 	}
 }
 
@@ -138,7 +138,7 @@ func (p *run) warnOfEndingTokens(ctx context.Context) {
 		}
 	})
 	if len(names) > 0 {
-		const format = "Access tokens that they created end too, and so does any backend that uses one: %s."
+		const format = "The access tokens that this member created are revoked too, so any backend that uses one loses access: %s."
 		p.warn(client.WriteWarning{Code: "stops_sign_ins", Expected: true}, format, countAndNames(names, p.readsAll(ctx, "token:read")))
 	}
 }

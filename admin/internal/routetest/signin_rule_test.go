@@ -183,7 +183,7 @@ func TestThePreviewOfARuleSaysWhomAndWhatItStops(t *testing.T) {
 		"Logins from terminals that end, with their keys: 1 (ada@acme.test).",
 		"Personal tokens that stop: 1 (script of ada@acme.test).",
 		"Access tokens that go on working in the API, but do not open the console or loosen this requirement: 1 (backend).",
-		"Embed tokens that members have created, and that stop: 1.",
+		"Embed tokens that members have created will stop working (1 in all).",
 	}
 	for rule, want := range map[string][]string{
 		"":              nil,

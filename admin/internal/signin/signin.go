@@ -211,7 +211,7 @@ func (h *Handlers) acceptInvitation(ctx context.Context, in *acceptInvitationInp
 	accept := people.AcceptInvitation{Invitation: api.TokenDigest(x.Token), Name: x.Name}
 	p, account := h.invited(accept.Invitation)
 	if p == nil {
-		return nil, api.NotFound("The invitation is invalid, was already used, or has expired. Ask for a new one.")
+		return nil, api.NotFound("This invitation is not valid, was already used, or has expired. Ask for a new one.")
 	}
 	b := api.BrowserOf(ctx)
 	if session, owner := h.SessionOf(b); owner != nil && owner.ID == p.ID && people.Himself(session.Factors) {
@@ -291,7 +291,7 @@ func (h *Handlers) inspectInvitation(_ context.Context, in *inspectInvitationInp
 		}
 		m := s.Invited(digest)
 		if m == nil || m.Invitation.ExpiresAt <= api.Now() {
-			return api.NotFound("The invitation is invalid, was already used, or has expired. Ask for a new one.")
+			return api.NotFound("This invitation is not valid, was already used, or has expired. Ask for a new one.")
 		}
 		p := s.Person(m.Person)
 		out.Body = client.InvitationDetails{

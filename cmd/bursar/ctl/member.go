@@ -267,7 +267,7 @@ type memberRemoveCmd struct {
 }
 
 func (c *memberRemoveCmd) Run(ctx context.Context, k *kong.Context) error {
-	question := fmt.Sprintf("Remove %[2]s from %[1]s? If you may remove all their roles, their personal keys and access tokens are revoked permanently.", c.Account, c.Member)
+	question := fmt.Sprintf("Remove %[2]s from %[1]s? This permanently revokes their personal keys and access tokens, unless they keep a role that you do not manage.", c.Account, c.Member)
 	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error {
 		id, err := c.id(ctx, s)
 		if err != nil {

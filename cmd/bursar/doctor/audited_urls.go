@@ -45,8 +45,8 @@ func checkAuditedURLs(ctx context.Context, r *Report, admin *client.Admin, accou
 			}
 			if len(exposed) > 0 {
 				what := strings.TrimSpace(change.Noun(kind) + " " + strings.Join(exposed, ", "))
-				c.Warn(fmt.Sprintf("the audit trail has the URL of %s, which is still in use", what),
-					"if its path or query holds a token, rotate that at the service, and save the new URL")
+				c.Warn(fmt.Sprintf("old audit entries show the full URL that is still set for %s", what),
+					"if the URL contains a secret token, get a new token from the service, and save the new URL")
 			}
 		}
 	}

@@ -100,7 +100,7 @@ func connect(ctx context.Context, c Check, url, token string) (*client.Admin, cl
 	}
 	admin.Close()
 	if s := statusOf(err); s == 401 || s == 403 || s == 404 {
-		c.Fail("it may not read the cluster: "+err.Error(), fix)
+		c.Fail("this token may not read the cluster: "+err.Error(), fix)
 	} else {
 		c.unread(err)
 	}
@@ -120,7 +120,7 @@ func checkRestore(r *Report, cluster client.Cluster) {
 			"resend the events since the backup, then run `bursar cluster resume-periods`")
 	}
 	if paused := cluster.PausedRetentions; len(paused) > 0 {
-		r.Check("retention", "").Warn(fmt.Sprintf("a restore has paused it for %s, such as %s", count(len(paused), "account"), paused[0]), "run `bursar retention set` for those that `bursar cluster status` lists")
+		r.Check("retention", "").Warn(fmt.Sprintf("a restore has paused retention for %s, such as %s", count(len(paused), "account"), paused[0]), "run `bursar retention set` for each account that `bursar cluster status` lists")
 	}
 }
 
@@ -174,7 +174,7 @@ func checkClocks(r *Report, cluster client.Cluster, nodes []*nodeState) {
 		good, told := n.gauge("bursar_clock_ok")
 		switch ahead := time.Duration(seconds * float64(time.Second)); {
 		case ahead > client.MaxClockOffset:
-			c.Fail(fmt.Sprintf("the cluster's time is %v ahead of its clock", ahead.Round(time.Second)), fix+"; if all are right, run `bursar cluster reset-time`")
+			c.Fail(fmt.Sprintf("the cluster's time is %v ahead of this node's clock", ahead.Round(time.Second)), fix+"; if all clocks are right, run `bursar cluster reset-time`")
 		case told && good == 0:
 			c.Fail("its clock disagrees with the other nodes", fix)
 		case n.clockAhead.Abs() > client.MaxClockOffset: // the only sign if all nodes are wrong alike

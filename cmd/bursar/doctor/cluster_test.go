@@ -55,7 +55,7 @@ func TestFaultsInMetricsAreFound(t *testing.T) {
 		{"bursar_ledger_segments NaN\nbursar_ledger_segments_short NaN", 0, "WARN  history       it is unknown how many"},
 		{copies(2, 0, time.Now().Unix()), 0, "WARN  history       2 of 9 segments under-replicated; all were checked in the last"},
 		{copies(2, 1, time.Now().Unix()), 0, "FAIL  history       2 of 9 segments"},
-		{copies(0, 0, "NaN"), 0, "WARN  history       0 of 9 segments under-replicated; when all were last checked is unknown"},
+		{copies(0, 0, "NaN"), 0, "WARN  history       0 of 9 segments under-replicated; the time of the last full check is unknown"},
 		{copies(0, 0, time.Now().Add(-48*time.Hour).Unix()), 0, "WARN  history       0 of 9 segments under-replicated; all were checked in the last 48h"},
 		{copies(0, 0, time.Now().Unix()), 0, "ok    history       0 of 9 segments"},
 		{"bursar_build_info{version=\"v2\x1b[2J\"} 1", 0, "WARN  versions      nodes run v1 and v2 [2J"},

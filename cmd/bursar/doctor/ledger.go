@@ -55,7 +55,7 @@ func checkCopies(c Check, nodes []*nodeState, now time.Time) {
 			checked, known = min(checked, is("_checked_timestamp_seconds")), true // NaN wins
 		}
 	}
-	when := "when all were last checked is unknown"
+	when := "the time of the last full check is unknown"
 	age := now.Sub(time.Unix(int64(checked), 0))
 	if known && !math.IsNaN(checked) {
 		when = fmt.Sprintf("all were checked in the last %v", max(age, 0).Truncate(time.Minute)+time.Minute)

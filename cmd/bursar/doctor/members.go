@@ -50,7 +50,7 @@ func checkMembers(r *Report, state client.Cluster, nodes []*nodeState) {
 	for _, m := range state.Members {
 		answers := slices.ContainsFunc(nodes, func(n *nodeState) bool { return n.id() == m.ID })
 		if missing := entriesMissing(state, m, answers); missing > 0 {
-			r.Check("nodes", m.ID).Warn(fmt.Sprintf("it runs, and is %d log entries behind", missing),
+			r.Check("nodes", m.ID).Warn(fmt.Sprintf("it is running, but is %d log entries behind", missing),
 				"let it catch up; if that number does not fall, check that it can reach the leader, and that its network and disk are fast enough")
 		} else {
 			checkMember(r.Check("nodes", m.ID), m, replaces(nodes))
@@ -103,7 +103,7 @@ func entriesMissing(state client.Cluster, m client.ClusterNode, answers bool) ui
 func checkMember(c Check, m client.ClusterNode, replaces bool) {
 	switch {
 	case m.Status == "dead" && !m.Voter:
-		c.Fail("dead, and without a vote", fmt.Sprintf("start it again, or run `%s`", input.Command("cluster remove %s", m.ID)))
+		c.Fail("it is down, and has no vote", fmt.Sprintf("start it again, or run `%s`", input.Command("cluster remove %s", m.ID)))
 	case m.Status == "dead" && replaces:
 		c.Fail("dead", "start it again; if its disk is lost, start a node with an empty data directory, which takes its place")
 	case m.Status == "dead":
@@ -115,11 +115,11 @@ func checkMember(c Check, m client.ClusterNode, replaces bool) {
 	case m.Status == "live" && !m.Voter:
 		c.Warn("it has no vote yet", "let it catch up; if another node is dead, start, replace or remove that one")
 	case len(m.InDoubt) > 0 && replaces:
-		c.OK("the budget that the removed node had leased will be released")
+		c.OK("the share of budgets that the removed node held will be released")
 	case len(m.InDoubtLasting) > 0:
-		c.Warn("the removed node still holds leased credits, or part of a budget that never resets", setReplaceAfter+", which releases them")
+		c.Warn("the removed node still holds some credits, or part of a budget that never resets", setReplaceAfter+", which releases them")
 	case len(m.InDoubt) > 0:
-		c.OK("the budget that the removed node had leased stays unavailable until each budget resets")
+		c.OK("the share of budgets that the removed node held stays unavailable until each budget resets")
 	}
 }
 
@@ -182,7 +182,7 @@ func checkDiskSpeed(r *Report, state client.Cluster, nodes []*nodeState) {
 	for _, name := range slices.Sorted(maps.Keys(writes)) {
 		if write := writes[name]; write >= cluster.SlowWrite {
 			r.Check("disk", name).Warn(fmt.Sprintf("it is slow: a durable write takes %v", write.Round(time.Millisecond)),
-				"check the disk of --data-dir for faults, throttling and other load, and whether the node lacks processor time, which looks the same; or replace the node")
+				"check the disk of --data-dir for faults, throttling and other load, and check that the node has enough CPU; or replace the node")
 		}
 	}
 }

@@ -20,9 +20,9 @@ func TestNoAdviceForALostNodeChargesAnything(t *testing.T) {
 	}{
 		{client.ClusterNode{Status: "dead", Voter: true}, true, "which takes its place"},
 		{client.ClusterNode{Status: "dead", Voter: true}, false, "`bursar cluster remove n3`"},
-		{client.ClusterNode{Status: "removed", InDoubt: some}, false, "ok    nodes         n3: the budget that the removed node had leased stays unavailable until"},
+		{client.ClusterNode{Status: "removed", InDoubt: some}, false, "ok    nodes         n3: the share of budgets that the removed node held stays unavailable until"},
 		{client.ClusterNode{Status: "removed", InDoubt: some, InDoubtLasting: some}, false, "Fix: set replace-after"},
-		{client.ClusterNode{Status: "removed", InDoubt: some}, true, "had leased will be released"},
+		{client.ClusterNode{Status: "removed", InDoubt: some}, true, "held will be released"},
 		{client.ClusterNode{Status: "live", Voter: true, InDoubt: some, InDoubtLasting: some}, true, "0 warnings"},
 	} {
 		var r Report
@@ -85,9 +85,9 @@ func TestANodeThatIsBehindIsNotCalledDead(t *testing.T) {
 		applied uint64
 		want    string
 	}{
-		{"dead", time.Second, 9_700, "n3: it runs, and is 300 log entries behind"},
-		{"drained", time.Second, 9_700, "n3: it runs, and is 300 log entries behind"},
-		{"live", time.Second, 1_000, "n3: it runs, and is 9000 log entries behind"},
+		{"dead", time.Second, 9_700, "n3: it is running, but is 300 log entries behind"},
+		{"drained", time.Second, 9_700, "n3: it is running, but is 300 log entries behind"},
+		{"live", time.Second, 1_000, "n3: it is running, but is 9000 log entries behind"},
 		{"dead", time.Minute, 9_700, "n3: dead"},
 		{"drained", time.Minute, 9_700, "n3: stopped"},
 	} {

@@ -32,7 +32,7 @@ func checkUnattributed(ctx context.Context, r *Report, admin *client.Admin, acco
 			c.Warn(found.String(), fmt.Sprintf(fix, input.Command("ledger unattributed %s", id), input.Command("account set %s --refuse-unknown-entities", id)))
 		}
 		if len(found.besideKnown) > 0 {
-			const format = "calls in the last %d days named entities that do not exist, such as %s, so only a default budget could limit those"
+			const format = "calls in the last %d days named entities that do not exist, such as %s, so those names have no limit unless a default gives them one"
 			const fix = "create them, or correct the ids in your calls; `%s` lists the calls"
 			c.Warn(fmt.Sprintf(format, unattributedDays, strings.Join(found.besideKnown, ", ")), fmt.Sprintf(fix, input.Command("ledger list %s --entity NAME", id)))
 		}

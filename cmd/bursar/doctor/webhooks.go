@@ -54,7 +54,7 @@ func checkWebhook(ctx context.Context, c Check, admin *client.Admin, account str
 		}
 	}
 	if dead > 0 {
-		c.Warn(fmt.Sprintf("it has given up %s after all retries", count(dead, "webhook")), fix)
+		c.Warn(fmt.Sprintf("%s could not be delivered after all retries", count(dead, "webhook")), fix)
 	}
 }
 

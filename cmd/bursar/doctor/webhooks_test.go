@@ -39,7 +39,7 @@ func TestRecentlyLostWebhooksAreReported(t *testing.T) {
 		"/down/deliveries": `{"items":[{"alert":1,"state":"dead","attempts":[{"at":"NOW"}]},{"alert":2,"state":"delivered","attempts":[{"at":"NOW"}]}]}`,
 	}), &Report{}
 	checkWebhooks(t.Context(), r, admin, []string{"acme"})
-	if got := fmt.Sprint(r.Findings); len(r.Findings) != 2 || !strings.Contains(got, "000 webhooks") || !strings.Contains(got, "given up 1 webhook") {
+	if got := fmt.Sprint(r.Findings); len(r.Findings) != 2 || !strings.Contains(got, "000 webhooks") || !strings.Contains(got, "1 webhook could not be delivered") {
 		t.Error(got)
 	}
 }

@@ -128,7 +128,7 @@ func TestAnAliasWithoutASpareSaysHowToGetOne(t *testing.T) {
 	}
 	const step = "provider set second --alias smart=gpt-5.5"
 	add := "provider set second --kind openai --priority 1 --alias own=house-model --base-url " + v.url + "/second"
-	for _, c := range []struct{ command, remedy string }{{add, "give second the same alias"}, {"doctor", step}} {
+	for _, c := range []struct{ command, remedy string }{{add, "Give second the same alias"}, {"doctor", step}} {
 		if out := v.prints(c.command); !strings.Contains(out, c.remedy) || strings.Contains(out, "alias own cannot fail over") {
 			t.Errorf("%s prints %s", c.command, out)
 		}
