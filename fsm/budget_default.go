@@ -290,13 +290,13 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 	f.id("id", "default's ID", d.ID)
 	switch under := tn.entities[d.Under]; {
 	case under == nil:
-		f.add("under", "There is no team or customer %[1]q. Create it first, or set the default for the whole account.", d.Under, tn.ID)
+		f.add("under", "There is no team or customer with the ID %[1]q. Check the ID, or set the default for the whole account.", d.Under, tn.ID)
 	case t.isKey(under.Type) && (d.Type != "" || tn.isChildKey(under)):
 		f.add("under", "This default cannot be set under the key %s. Choose the team or customer that the key belongs to.", message.Entity(d.Under))
 	}
 	switch {
 	case (d.Type == "") == (d.Subject == ""):
-		f.add("type", "A default applies either to an entity type, such as team or key, or to people or a tag, such as member or end_user. Choose exactly one.")
+		f.add("type", "The default must say who gets its budgets. Choose either an entity type, such as team or key, or people or a tag, such as member or end_user.")
 	case d.Subject != "":
 		if err := CheckSubjectName(d.Subject); err != nil {
 			f.add("subject", "A tag's name must have 1 to %[2]d characters from a to z, 0 to 9 and _, such as end_user.", err, MaxSubjectNameBytes)
@@ -309,7 +309,7 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 			f.add("idle_days", "The number of idle days must be between 1 and %[2]d.", d.IdleDays, MaxIdleDays)
 		}
 	case d.Type != TypeKey && t.s.types[d.Type] == nil:
-		f.add("type", "There is no entity type %q. Choose an existing type or key, or define the type first.", d.Type)
+		f.add("type", "There is no entity type %[1]q. %[2]s", d.Type, t.s.typeAdvice(TypeKey))
 	case d.Max != 0:
 		f.add("max", "Only a default for people or a tag can have a maximum number of values. Leave the maximum out.")
 	case d.IdleDays != 0:
@@ -324,7 +324,7 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 		case d.Type != "" && t.old(replay.OnlyMembersHaveApprovalLimits), d.Type == "" && d.Subject != SubjectMember:
 			f.add(field, "Leads cannot approve requests under this default. Remove the amount that leads may approve.")
 		case !slices.ContainsFunc(d.Budgets, func(b Assignment) bool { return b.Capability == q.Capability }):
-			f.add(field, "Leads cannot approve %s, because the default has no budget of that metric. Add such a budget, or remove the amount.", message.Metric(q.Capability))
+			f.add(field, "The amount that leads may approve is in %s, but none of the default's budgets counts %[1]s. Remove the amount, or add a budget for %[1]s.", message.Metric(q.Capability))
 		case q.Amount < 1 || q.Amount > MaxAmount:
 			f.add(field, "The amount that leads may approve must be more than 0 and at most %[3]s.", q.Amount, MaxAmount, t.s.amounts(q.Capability).text(MaxAmount, ""))
 		}

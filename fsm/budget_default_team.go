@@ -141,7 +141,7 @@ func (t *txn) checkTeamLimits(f *faults, tn *tenant, d *Default) {
 		first := slices.IndexFunc(d.TeamLimits, func(o TeamLimit) bool { return compareTeamLimits(o, l) == 0 })
 		switch {
 		case !isBelow || t.isKey(team.Type):
-			f.add(field+".entity", "There is no team or project %q under %s. Choose one that the default covers.", l.Entity, message.Entity(d.Under))
+			f.add(field+".entity", "There is no team or customer with the ID %q under %s. Choose one that the default covers.", l.Entity, message.Entity(d.Under))
 		case l.Budget < 0 || l.Budget >= len(d.Budgets):
 			f.add(field, "The limit for %s matches none of the default's budgets. Give it the metric, period and models of one, or remove it.", message.Entity(l.Entity))
 		case l.Limit < 0 || l.Limit > MaxAmount:

@@ -139,7 +139,7 @@ func (t *txn) checkPlace(tn *tenant, e *Entity, parent string, moved map[string]
 	p := tn.entities[parent]
 	switch {
 	case p == nil:
-		return invalid("parent", "There is no team or customer %[1]q to move to. Create it first, or choose another.", parent, tn.ID)
+		return invalid("parent", "There is no team or customer with the ID %[1]q to move to. Check the ID, or create it first.", parent, tn.ID)
 	case t.isKey(p.Type):
 		return conflict("%s cannot be moved under %s, which is an API key. Choose the team or customer that the key belongs to.", message.Entity(e.ID), message.Entity(parent))
 	case p.Archived:
@@ -148,7 +148,7 @@ func (t *txn) checkPlace(tn *tenant, e *Entity, parent string, moved map[string]
 		return conflict("%[1]s was archived together with %[2]s, so it cannot be moved. Restore %[2]s first.", message.Entity(e.ID), message.Entity(e.ArchivedBy))
 	}
 	if typ := t.s.types[e.Type]; typ != nil && !typ.allowsParent(p.Type) {
-		return conflict("%[1]s cannot be moved under %[2]s, because the type %[4]q must be directly under %[6]s. Choose another parent.", message.Entity(e.ID), message.Entity(parent), p.Type, e.Type, typ.Parents, typ.parentsInWords())
+		return conflict("%[1]s cannot be moved under %[2]s, which has the type %[3]q. Choose a parent of the type %[6]s.", message.Entity(e.ID), message.Entity(parent), p.Type, e.Type, typ.Parents, typ.parentsInWords())
 	}
 	if err := t.checkViewMove(tn, e, parent); err != nil {
 		return err

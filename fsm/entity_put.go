@@ -101,12 +101,12 @@ func (p *entityPut) place(f *faults, i int, e *Entity) {
 		f.add(p.field(i, "type"), "Only API keys have the type %[1]q. Create a key instead, or choose another type.", TypeKey, p.tn.ID)
 		return
 	case typ == nil:
-		f.add(p.field(i, "type"), "There is no entity type %q. Choose an existing type, or define it first.", e.Type)
+		f.add(p.field(i, "type"), "There is no entity type %q. %s", e.Type, p.t.s.typeAdvice())
 		return
 	}
 	parent := p.lookup(e.Parent)
 	if parent == nil {
-		f.add(p.field(i, "parent"), "The parent %[1]q does not exist. Create it first, or choose another parent.", e.Parent, p.tn.ID)
+		f.add(p.field(i, "parent"), "There is no team or customer with the ID %[1]q. Enter the parent's ID rather than its name, or create the parent first.", e.Parent, p.tn.ID)
 		return
 	}
 	if p.t.isKey(parent.Type) && e.Type != TypeKey { // only a module gets here with a key
@@ -114,7 +114,7 @@ func (p *entityPut) place(f *faults, i int, e *Entity) {
 		return
 	}
 	if !typ.allowsParent(parent.Type) {
-		f.add(p.field(i, "parent"), "%[1]s cannot be the parent, because the type %[3]q must be directly under %[5]s. Choose another parent.", message.Entity(e.Parent), parent.Type, e.Type, typ.Parents, typ.parentsInWords())
+		f.add(p.field(i, "parent"), "The type %[3]q cannot be placed under %[1]s, which has the type %[2]q. Choose a parent of the type %[5]s.", message.Entity(e.Parent), parent.Type, e.Type, typ.Parents, typ.parentsInWords())
 		return
 	}
 	switch depth := p.depth(e); {

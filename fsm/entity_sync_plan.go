@@ -101,7 +101,7 @@ func (p *syncPlanner) readRows() *Error {
 		case old.Type == TypeKey:
 			f.add(item("entities", i)+".id", "%s is an API key, which follows the team or customer that it belongs to. Leave it out of the list.", message.Entity(row.ID))
 		case old.ID == p.Under && old.ID != "":
-			f.add(item("entities", i)+".id", "This sync changes only what is under %s, so the list cannot include it. Leave it out of the list.", message.Entity(p.Under))
+			f.add(item("entities", i)+".id", "The list includes %s itself, but this sync changes only what is under it. Leave it out of the list.", message.Entity(p.Under))
 		case p.tn.within(p.Under, old.ID) && old.ID != "":
 			f.add(item("entities", i)+".id", "%q is not under %s, so this sync cannot change it. Leave it out of the list.", row.ID, message.Entity(p.Under))
 		case row.Type == "" && old.ID == "":

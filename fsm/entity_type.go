@@ -183,14 +183,33 @@ func room[T any](kind *message.Text, have, put map[string]T, limit int) *Error {
 	return err
 }
 
-// parentsInWords lists the parents that a type allows: the account or the type "project".
-func (e *EntityType) parentsInWords() string {
-	words := make([]string, len(e.Parents))
-	for i, parent := range e.Parents {
-		words[i] = fmt.Sprintf("the type %q", parent)
-		if parent == TypeAccount {
-			words[i] = "the account"
-		}
+// usualTypes are the entity types that a refusal may suggest. Types belong to the cluster, so any other could tell of
+// another tenant.
+var usualTypes = []string{"org", "project", "team", TypeCustomer, "user"}
+
+// typeAdvice says what to do about an unknown entity type. It suggests the usual types that exist, and also the given ones.
+func (s *state) typeAdvice(also ...string) *message.Text {
+	isUndefined := func(id string) bool { return s.types[id] == nil }
+	choices := slices.DeleteFunc(slices.Clone(usualTypes), isUndefined)
+	choices = append(choices, also...)
+	if len(choices) == 0 {
+		return message.New("Choose an existing type, or define the type first.")
 	}
-	return strings.Join(words, " or ")
+	return message.New("Choose one such as %s, or define the type first.", alternatives(choices))
+}
+
+// parentsInWords lists the types of parent that a type allows.
+func (e *EntityType) parentsInWords() string { return alternatives(e.Parents) }
+
+// alternatives lists IDs to choose from: "account", "org" or "customer".
+func alternatives(ids []string) string {
+	quoted := make([]string, len(ids))
+	for i, id := range ids {
+		quoted[i] = fmt.Sprintf("%q", id)
+	}
+	last := len(quoted) - 1
+	if last < 1 {
+		return strings.Join(quoted, "")
+	}
+	return strings.Join(quoted[:last], ", ") + " or " + quoted[last]
 }

@@ -54,7 +54,7 @@ func (x *correction) divide() *Error {
 		return nil
 	}
 	if x.c.Kind != KindReprice || len(repriced) != len(e.parts) || len(x.c.Usage) != 1 || x.c.Usage[0].Capability != CapUSD {
-		return invalid("parts", "Costs by part are only for a repricing, and it needs one for each of the call's %d parts.", len(e.parts))
+		return invalid("parts", "The correction's costs do not match the call's %d parts, or the correction is not a repricing. This is an internal error.", len(e.parts))
 	}
 	sum := e.unparted(CapUSD)
 	for i, p := range repriced {

@@ -74,7 +74,7 @@ func (t *txn) replace(tn *tenant, todo []correction, e *Event) *Error {
 	case !e.Replaces(&x.event.line.Event):
 		return conflict("The call %q is not an expired reservation of this caller, so it cannot be replaced.", x.c.Event)
 	case t.screenEvent(e) != 0:
-		return conflict("The call %q cannot be recorded, so it replaces nothing.", e.ID)
+		return conflict("The late call %q is already in the ledger, or is too old to be recorded. The charge for its expired reservation stays. To change that charge, correct it in the ledger.", e.ID)
 	}
 	t.correct(tn, &todo[0])
 	t.settleEvent(e, settlement{replaces: todo[0].event.line.Seq})

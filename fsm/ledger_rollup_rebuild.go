@@ -57,11 +57,11 @@ func (t *txn) applyBreakDownLines(c BreakDownLines) *Error {
 		return refusal
 	}
 	if c.Through != tn.mark.notBrokenDown(tn.ledgerSeq) || c.From == 0 || c.From > c.Through {
-		return conflict("Ledger lines %d to %d are not the next to be summed.", c.From, c.Through)
+		return conflict("Ledger lines %d to %d were to be summed out of order. This is an internal error.", c.From, c.Through)
 	}
 	sums, doubtful, err := c.decode(tn)
 	if err != nil {
-		return invalid("sums", "The sums cannot be decoded: %v.", err)
+		return invalid("sums", "The usage totals cannot be read: %v. This is an internal error.", err)
 	}
 	tn.mark.BrokenDown = c.From
 	tn.mark.noteGap(c.From, c.Through)

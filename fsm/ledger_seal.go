@@ -94,14 +94,14 @@ func (t *txn) applySealLines(c SealLines) *Error {
 		return err
 	}
 	if f.From != tn.mark.unsealedAfter()+1 || f.Through < f.From || f.Through > tn.ledgerSeq || f.Bytes <= 0 {
-		return conflict("Ledger lines %d to %d of %s are not the next to be sealed. Lines up to %d are already sealed or removed.", f.From, f.Through, message.Account(tn.ID), tn.mark.unsealedAfter())
+		return conflict("Ledger lines %d to %d of %s cannot be archived, because the next file must begin after line %d. This is an internal error.", f.From, f.Through, message.Account(tn.ID), tn.mark.unsealedAfter())
 	}
 	var last Line
 	if _, bad := t.get(ledgerKey(tn.ID, f.Through), &last); bad != nil {
 		return nil // the whole Apply call fails
 	}
 	if last.Hash != c.Segment.LastHash {
-		return conflict("The segment is not from the ledger of %s, because the hash of line %d differs.", message.Account(tn.ID), f.Through)
+		return conflict("The archive file does not match the ledger of %s at line %d. This is an internal error.", message.Account(tn.ID), f.Through)
 	}
 	t.put(segmentKey(tn.ID, f.Through), &c.Segment)
 	tn.mark.Sealed = f.Through
@@ -116,7 +116,7 @@ func (t *txn) applyEvictLines(c EvictLines) *Error {
 	}
 	from := tn.mark.storedAfter()
 	if c.Through&(blockLines-1) != 0 || c.Through <= from || c.Through > tn.evictable() {
-		return conflict("Ledger lines up to %d of %s cannot leave the store now. Lines up to %d have left it, and lines up to %d are sealed.", c.Through, message.Account(tn.ID), from, tn.mark.Sealed)
+		return conflict("The ledger of %[2]s cannot be moved out of the database up to line %[1]d. It is moved up to line %[3]d, and archived up to line %[4]d. This is an internal error.", c.Through, message.Account(tn.ID), from, tn.mark.Sealed)
 	}
 	if unfiltered := min(c.Through, tn.mark.Filtered-1); unfiltered > from && t.deleteIndexRows(tn, from, unfiltered) != nil { // 0 wraps around
 		return nil // the whole Apply call fails

@@ -90,7 +90,7 @@ func (t *txn) applyFreeLeases(c FreeLeases) *Error {
 		return nil
 	}
 	if t.s.now < t.s.settings.FreesAt(n) {
-		return conflict("The leases of the node %q cannot be freed yet, because reservations on them may still be open.", n.Name)
+		return conflict("The budget amounts that the node %q holds cannot be freed yet, because its reservations may still be open. Retry later.", n.Name)
 	}
 	n = t.change(n)
 	n.Freed, n.FreedAll = true, !t.old(replay.FreeingSkipsBudgetsThatReset)

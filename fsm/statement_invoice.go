@@ -183,7 +183,7 @@ func (t *txn) checkLayout(f *faults, field string, y StatementLayout) {
 	case y.EntityType != "" && y.EntityType != TypeAccount && t.s.types[y.EntityType] == nil:
 		f.add(below(field, "entity_type"), "There is no entity type %q. Choose one such as team or project.", y.EntityType)
 	case y.EntityType != "" && y.Depth != 0:
-		f.add(below(field, "depth"), "A statement's rows go by entity type or by depth. Choose only one of them.")
+		f.add(below(field, "depth"), "The layout has both an entity type and a depth for the statement's rows. Remove one of them.")
 	case y.Depth < 0 || y.Depth >= MaxDepth:
 		f.add(below(field, "depth"), "The depth of a statement's rows must be from 0 to %[2]d.", y.Depth, MaxDepth-1)
 	}

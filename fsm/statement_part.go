@@ -106,7 +106,7 @@ func (t *txn) applyPutBuyer(c PutBuyer) *Error {
 	var f faults
 	switch e := tn.entities[id]; {
 	case e == nil:
-		return notFound("There is no team or customer %[2]q.", tn.ID, id)
+		return notFound("There is no team or customer with the ID %[2]q. Check the ID.", tn.ID, id)
 	case id == tn.ID:
 		f.add("id", "The account's own billing details are in its invoice settings. Change them there, or choose a team or customer.")
 	case e.Type == TypeKey:

@@ -31,7 +31,7 @@ func (c BindPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 	want := map[string]bool{}
 	var f fsm.Faults
 	if n := len(c.Keys) + len(c.Entities); n > MaxBindings && v.Old(replay.BindingsAreBounded) {
-		f.Add("entities", "A policy can apply to at most %[2]d keys, teams and customers, and this has %[1]d. Apply it to something above them.", n, MaxBindings)
+		f.Add("entities", "The policy would apply to %[1]d keys, teams and customers, and the limit is %[2]d. Apply it to a team or project that contains them instead.", n, MaxBindings)
 		return plan, f.Err()
 	}
 	for i, id := range c.Keys {
@@ -44,7 +44,7 @@ func (c BindPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 	}
 	for i, id := range c.Entities {
 		if v.Entity(c.Account, id) == nil {
-			f.Add(fmt.Sprintf("entities[%d]", i), "There is no team or customer %[1]q. Create it before you apply the policy to it.", id, c.Account)
+			f.Add(fmt.Sprintf("entities[%d]", i), "There is no team or customer with the ID %[1]q. Check the ID, or create it before you apply the policy to it.", id, c.Account)
 		}
 		want[id] = true
 	}
@@ -197,7 +197,7 @@ func (b *binder) rebind(account, key string, policies []string) *fsm.Error {
 	var f fsm.Faults
 	for i, id := range policies {
 		if b.s.Policy(account, id) == nil {
-			f.Add(fmt.Sprintf("policies[%d]", i), "There is no policy %[1]q. Create it first.", id, account)
+			f.Add(fmt.Sprintf("policies[%d]", i), "There is no policy with the ID %[1]q. Check the ID, or create the policy first.", id, account)
 		}
 	}
 	if len(policies) > MaxBound {

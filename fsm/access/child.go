@@ -131,7 +131,7 @@ func (c *MakeChild) check() *fsm.Error {
 		f.Add("budgets", "The child key has %d budgets. Give it at most %d.", len(c.Budgets), MaxChildBudgets)
 	}
 	if c.Digest == [32]byte{} {
-		f.Add("secret", "The key's secret has no digest.")
+		f.Add("secret", "No secret was generated for the key. This is an internal error.")
 	}
 	return f.Err()
 }

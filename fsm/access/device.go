@@ -171,7 +171,7 @@ func (s *State) CheckApproval(v fsm.ModuleView, r *LoginRequest) *fsm.Error {
 	k := s.Key(a.Account, a.Key)
 	switch {
 	case k == nil || !k.SignIn || k.Member != m.ID || !MaySpendAt(v, m.Rights(), k.Entity):
-		return forbidden("Your roles do not let you make AI calls in that team or project. Choose another, or ask an admin for a role there.")
+		return forbidden("Your roles do not let you make AI calls in the team that you chose. Choose another, or ask an admin for a role there.")
 	case k.Status(v.Now()) != Active:
 		return forbidden("Your sign-in key %s is %s. Ask an admin for help.", message.Entity(k.ID), k.Status(v.Now()))
 	}

@@ -45,15 +45,15 @@ func (c MakeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	of := v.Entity(k.Account, k.Entity)
 	switch {
 	case of == nil:
-		f.Add("entity", "There is no team, project or customer %[1]q. Create it before you create a key for it.", k.Entity, k.Account)
+		f.Add("entity", "There is no team or customer with the ID %[1]q. Check the ID, or create it before you give it a key.", k.Entity, k.Account)
 	case of.Type == fsm.TypeKey:
-		f.Add("entity", "A key cannot belong to another key, and %s is one. Choose a team, project or customer.", message.Entity(k.Entity))
+		f.Add("entity", "%s is a key, so another key cannot belong to it. Choose a team or customer.", message.Entity(k.Entity))
 	}
 	checkExpiry(&f, k.ExpiresAt, v.Now())
 	checkBudgets(&f, c.Budgets)
 	k.checkDelegation(&f)
 	if len(k.Secrets) != 1 || k.Secrets[0].Digest == [32]byte{} {
-		f.Add("secret", "The key's secret has no digest.")
+		f.Add("secret", "No secret was generated for the key. This is an internal error.")
 	}
 	if err := f.Err(); err != nil {
 		return p, err

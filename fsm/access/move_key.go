@@ -28,7 +28,7 @@ func (c MoveKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 		return p, conflict("The key %s is a personal key, which moves with its owner. Move the member, or hand the key over first.", message.Entity(k.ID))
 	case v.Entity(c.Account, c.Entity) == nil:
 		var f fsm.Faults
-		f.Add("entity", "There is no team, project or customer %[1]q to move the key to.", c.Entity, c.Account)
+		f.Add("entity", "There is no team or customer with the ID %[1]q to move the key to.", c.Entity, c.Account)
 		return p, f.Err()
 	case k.Entity == c.Entity:
 		return p, nil

@@ -24,7 +24,7 @@ type boundDocument struct {
 
 func (c SetPolicies) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	if v.Entity(c.Account, c.Entity) == nil {
-		return plan, notFound("There is no team, customer or key %[2]q.", c.Account, c.Entity)
+		return plan, notFound("There is no team, customer or key with the ID %[2]q.", c.Account, c.Entity)
 	}
 	if k := s.Key(c.Account, c.Entity); k != nil && k.Parent != "" && len(c.Policies) > 0 {
 		return plan, conflict("The key %s is a child key, which has its parent's policies. Apply the policy to %s instead.", message.Entity(c.Entity), message.Entity(k.Top))

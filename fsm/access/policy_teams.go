@@ -91,7 +91,7 @@ func checkModelsExcept(f *fsm.Faults, p *Policy, v fsm.ModuleView) {
 	}
 	for i, id := range p.ModelsExcept {
 		if e := v.Entity(p.Account, id); e == nil || e.Type == fsm.TypeKey || id == p.Account {
-			f.Add(fmt.Sprintf("models_except[%d]", i), "There is no team or project %q to exempt. Enter the ID of an existing one.", id)
+			f.Add(fmt.Sprintf("models_except[%d]", i), "There is no team or customer with the ID %q to exempt. Check the ID.", id)
 		}
 	}
 	p.ModelsExcept = slices.Compact(slices.Sorted(slices.Values(p.ModelsExcept)))

@@ -46,7 +46,7 @@ func checkGuardrails(f *fsm.Faults, p *Policy, v fsm.ModuleView) {
 	stored, _ := v.Module(gatewayModule).(interface{ HasGuardrail(account, id string) bool })
 	for i, id := range p.Guardrails {
 		if field := fmt.Sprintf("guardrails[%d]", i); stored == nil || !stored.HasGuardrail(p.Account, id) {
-			f.Add(field, "There is no guardrail %.40q. Create it first.", id)
+			f.Add(field, "There is no guardrail with the ID %.40q. Check the ID, or create the guardrail first.", id)
 		} else if slices.Index(p.Guardrails, id) < i {
 			f.Add(field, "The guardrail %q is in the list twice. Keep only one.", id)
 		}

@@ -243,7 +243,7 @@ func (s *State) make(v fsm.ModuleView, k *Token, user string) (fsm.Plan, *fsm.Er
 		f.Add("ttl_ms", "The token's lifetime, ttl_ms, must be between %[2]d and %[3]d milliseconds.", k.ExpiresAt, MinTTL, MaxTTL)
 	}
 	if v.Entity(k.Account, k.Entity) == nil {
-		f.Add("entity", "There is no team or customer %[1]q. Create it before you embed its view.", k.Entity, k.Account)
+		f.Add("entity", "There is no team or customer with the ID %[1]q. Check the ID, or create it before you embed its view.", k.Entity, k.Account)
 	}
 	if len(k.Only) == 0 {
 		f.Add("permissions", "An embedded view needs at least one permission. Name one, such as assignment:read.")

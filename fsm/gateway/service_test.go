@@ -54,7 +54,7 @@ func TestAPolicyNamesOnlyGuardrailsThatExist(t *testing.T) {
 		command fsm.Body
 		refusal string
 	}{
-		{naming("pii"), `There is no guardrail "pii"`},
+		{naming("pii"), `There is no guardrail with the ID "pii"`},
 		{Body(Command{PutGuardrail: &Guardrail{Service: Service{Account: "acme", ID: "pii", URL: "https://h"}, Type: "http"}}), ""},
 		{naming("pii", "pii"), "is in the list twice"},
 		{naming("pii"), ""},

@@ -104,7 +104,7 @@ func (c *Channel) check(f *fsm.Faults, v fsm.ModuleView) {
 			f.Add("to", "The channel has %d recipients. Enter 1 to %d email addresses.", len(c.To), MaxPeople)
 		}
 		if len(c.To) == 0 && c.Concerned && c.names(fsm.EventWeeklySummary) {
-			f.Add("to", "The weekly summary concerns no single member, so it needs recipients. Enter their email addresses.")
+			f.Add("to", "This channel sends the weekly summary, but has no recipients for it. Enter their email addresses.")
 		}
 		if c.URL != "" {
 			f.Add("url", "An email channel cannot have a URL. Remove it, or choose another type.")
@@ -121,7 +121,7 @@ func (c *Channel) check(f *fsm.Faults, v fsm.ModuleView) {
 		}
 	}
 	if c.Entity != "" && v.Entity(c.Account, c.Entity) == nil {
-		f.Add("entity", "There is no team, customer or key %[1]q. Choose an existing one for the channel.", c.Entity, c.Account)
+		f.Add("entity", "There is no team, customer or key with the ID %[1]q. Choose an existing one for the channel.", c.Entity, c.Account)
 	}
 }
 

@@ -118,7 +118,7 @@ func (s *State) invitation(v fsm.ModuleView, by *Rights, m *Member, c *Invite) (
 		return nil, conflict("The invitation's link has expired, or is not unique. Retry to get a new one.")
 	}
 	if len(m.Grants) == 0 && !s.holds(v, by, Write("member"), pathOf(v, m.Account, m.Account)) {
-		return nil, forbidden("Choose a role, and a team or project for it. To invite somebody without a role, you need the permission to change members in all of %s.", message.Account(m.Account))
+		return nil, forbidden("Choose a role, and where it applies. To invite somebody without a role, you need the permission to change members in all of %s.", message.Account(m.Account))
 	}
 	for _, g := range m.Grants {
 		if role := s.roleAt(v, m.Account, g.Role); role == nil || !s.MayGive(v, by, m.ID, role, g.Entity) {
@@ -213,9 +213,9 @@ func (s *State) checkGrant(v fsm.ModuleView, f *fsm.Faults, field string, by *Ri
 	role, e := s.roleAt(v, by.Account, g.Role), v.Entity(by.Account, g.Entity)
 	switch {
 	case role == nil:
-		f.Add(field+".role", "There is no role %[1]q. Choose one of the account's roles.", g.Role, by.Account)
+		f.Add(field+".role", "There is no role with the ID %[1]q. Choose one such as member, team_lead, auditor or owner, or one of the account's own roles.", g.Role, by.Account)
 	case e == nil && s.holds(v, by, Write("member"), pathOf(v, by.Account, by.Account)):
-		f.Add(field+".entity", "There is no team or project %[1]q. Choose an existing one for the role.", g.Entity, by.Account)
+		f.Add(field+".entity", "There is no team or customer with the ID %[1]q. Choose an existing one for the role.", g.Entity, by.Account)
 	case e == nil || !s.MayGive(v, by, to, role, g.Entity):
 		return s.mayNotGive(by, to, role, g.Entity)
 	case !role.givenAt(v.Version(), e.Type):

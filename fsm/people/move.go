@@ -75,7 +75,7 @@ func (c MoveMember) check(s *State, v fsm.ModuleView) *fsm.Error {
 	for _, place := range []struct{ field, id, receiver string }{{"from", c.From, ""}, {"to", c.To, c.Member}} {
 		switch e := v.Entity(c.Account, place.id); {
 		case e == nil && managesAll:
-			f.Add(place.field, "There is no team or project %q. Choose an existing one.", place.id)
+			f.Add(place.field, "There is no team or project with the ID %q. Choose an existing one.", place.id)
 		case place.receiver == by.ID && s.Manages(v, by, place.id) && !s.MayGive(v, by, by.ID, role, place.id):
 			return forbidden("You cannot move yourself to %s. Ask another admin.", message.Entity(place.id))
 		case !s.MayGive(v, by, place.receiver, role, place.id):
@@ -84,7 +84,7 @@ func (c MoveMember) check(s *State, v fsm.ModuleView) *fsm.Error {
 		case !role.HeldAt(v.Version(), e.Type):
 			f.Add("to", "Members cannot be moved to the %s %s. Choose a team or project.", e.Type, message.Entity(e.ID))
 		case e.Archived:
-			f.Add("to", "Members cannot be moved to %s, because it is archived. Unarchive it first.", message.Entity(e.ID))
+			f.Add("to", "Members cannot be moved to %s, because it is archived. Restore it first.", message.Entity(e.ID))
 		case c.From == c.To:
 			f.Add("to", "The member would stay where they are. Choose a different team or project to move them to.")
 		}

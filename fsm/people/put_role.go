@@ -137,7 +137,7 @@ func (c DeleteRole) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error
 	r := s.roleAt(v, c.Account, c.ID)
 	switch {
 	case v.Account(c.Account) == nil || r == nil:
-		return p, notFound("There is no role %[2]q.", c.Account, c.ID)
+		return p, notFound("There is no role with the ID %[2]q.", c.Account, c.ID)
 	case r.Account == "":
 		return p, conflict("The role %s is built in, so it cannot be deleted.", message.Role(c.ID))
 	case !s.holds(v, s.rights(v, c.Account, c.By), Write("role"), pathOf(v, c.Account, c.Account)):

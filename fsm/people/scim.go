@@ -354,7 +354,7 @@ func (s *State) comply(t *fsm.Txn, v fsm.ModuleView, account, id string, back bo
 		next.Status, next.Invitation, next.SignedOutAt, kept = old.Status, old.Invitation, old.SignedOutAt, true
 	}
 	if kept {
-		why := message.New("This member is the account's only active owner, so they stay one. Make somebody else an owner first.")
+		why := message.New("This member is the account's only active owner, and cannot lose that role. Make somebody else an owner first.")
 		t.Refuse(action, account, id, "conflict: "+fsm.StoredWords(v.Version(), why), 1, nil)
 	}
 	if next.Status != old.Status || !slices.Equal(next.Grants, old.Grants) {

@@ -84,7 +84,7 @@ func (c OfferSetup) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 	case s.HasOwner():
 		return plan, ErrHasOwner
 	case c.Link.Digest == [32]byte{} || c.Link.ExpiresAt <= v.Now():
-		return plan, conflict("The setup link has no secret, or has already expired.")
+		return plan, conflict("The new setup link has no secret, or has already expired. This is an internal error.")
 	}
 	next := s.setup
 	next.Links = slices.DeleteFunc(slices.Clone(next.Links), func(l SetupLink) bool { return l.Node == c.Link.Node || l.ExpiresAt <= v.Now() })

@@ -175,7 +175,7 @@ func (p *plan) filter() error {
 	case p.dimension == fsm.SumByMember:
 		p.value = modelname.Fold(q.Member)
 	case q.Member != "" && (p.byValue || q.Entity != ""):
-		return invalid("member", "One member's usage cannot be divided or filtered by team or entity type here. Remove one of the two.")
+		return invalid("member", "One member's usage cannot be grouped or filtered by team or entity type here. Remove the member, or the other filter or grouping.")
 	case q.Member != "":
 		p.dimension, p.value = fsm.SumByMember, modelname.Fold(q.Member)
 	case p.dimension == fsm.SumByType || q.EntityType != "" && !p.byValue:

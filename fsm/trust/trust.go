@@ -98,9 +98,9 @@ func (x *Trust) checkForm(f *fsm.Faults, version fsm.Version) {
 	f.Text("member_claim", "claim with the member's email", x.MemberClaim, MaxTextBytes)
 	switch {
 	case (x.Key == "") == (x.MemberClaim == ""):
-		f.Add("key", "A token acts either as a key or as a member. Choose a key, or enter the claim with the member's email, but not both.")
+		f.Add("key", "The trust needs either a key or the claim with the member's email. Enter exactly one of the two.")
 	case x.Key != "" && x.Entity != "":
-		f.Add("entity", "A token that acts as a key is charged to that key. Choose a team to charge only if tokens act as members.")
+		f.Add("entity", "This trust charges a key, so it cannot also name a team. Remove the team.")
 	case version.Old(replay.TrustsNeedNoOwner) && x.Key != "" && !x.narrowed() && slices.Contains(publicIssuers, x.Issuer):
 		f.Add("claims", "Anybody can get a token from %s, so the trust needs a claim that says whose tokens to accept, such as sub=repo:acme/*.", x.Issuer)
 	}
@@ -123,7 +123,7 @@ func (x *Trust) narrowed() bool {
 // checkTarget adds what is wrong with the key or the entity that a trust names.
 func (x *Trust) checkTarget(f *fsm.Faults, v fsm.ModuleView) {
 	if e := v.Entity(x.Account, x.Entity); x.Entity != "" && (e == nil || e.Type == fsm.TypeKey) {
-		f.Add("entity", "There is no such team or project to charge. Choose an existing one.")
+		f.Add("entity", "There is no team or customer with this ID to charge. Choose an existing one.")
 	}
 	if x.Key == "" {
 		return

@@ -225,7 +225,7 @@ func TestASyncWithOneBadRowWritesNothing(t *testing.T) {
 		words  string
 	}{
 		{`{"id":"bo"}`, 400, "is in the list twice"},
-		{`{"id":"globex"}`, 400, `changes only what is under "globex", so the list cannot include it`},
+		{`{"id":"globex"}`, 400, `includes "globex" itself, but this sync changes only what is under it`},
 		{`{"id":"acme"}`, 400, `is not under "globex", so this sync cannot change it`},
 		{`{"id":"` + key + `"}`, 400, "API key"},
 		{`{"id":"x"}`, 400, "entities[2].type"},
@@ -278,12 +278,12 @@ func TestASyncChecksAllocationsInTheTreeThatResults(t *testing.T) {
 			}
 		})
 	}
-	r.refused(r.Root, "globex", `"entities":[{"id":"new","type":"team","parent":"ops"},{"id":"ada","parent":"new"}]`, 409, "left to allocate")
+	r.refused(r.Root, "globex", `"entities":[{"id":"new","type":"team","parent":"ops"},{"id":"ada","parent":"new"}]`, 409, "can allocate at most")
 	r.sync("globex", `"entities":[{"id":"ada","parent":"ops"},{"id":"cy","parent":"sales"}]`)
 	wantGuaranteed("sales", 8)
 	r.sync("globex", `"entities":[{"id":"sales"},{"id":"ops"},{"id":"ada","parent":"sales"}],"archive_missing":true`)
 	wantGuaranteed("sales", 10)
-	r.refused(r.Root, "globex", `"entities":[{"id":"cy"}],"restore_archived":true`, 409, "left to allocate")
+	r.refused(r.Root, "globex", `"entities":[{"id":"cy"}],"restore_archived":true`, 409, "can allocate at most")
 
 	r.Must("PUT", allBudgets, dollarsOf("lab", 10, "cap"))
 	r.sync("initech", `"entities":[{"id":"cy","parent":"lab"}],"restore_archived":true,"take_from_others":true`)
