@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -320,7 +321,8 @@ func (l *limiter) reached(e *Enforcer, c *rate.Claim) string {
 	}
 	limit := amount.Words(l.rule.Capability, l.rule.Limit, decimals) + " " + everyWords[l.rule.Every]
 	if l.limit.Burst < l.rule.Limit { // calls are refused before the limit's own amount has come
-		return fmt.Sprintf("the limit of %s, with at most %s at once, is reached", limit, amount.Words(l.rule.Capability, l.limit.Burst, decimals))
+		burst, _, _ := strings.Cut(amount.Words(l.rule.Capability, l.limit.Burst, decimals), " ") // the limit has named the unit
+		return fmt.Sprintf("the limit of %s, with at most %s at once, is reached", limit, burst)
 	}
 	return fmt.Sprintf("the limit of %s is reached", limit)
 }

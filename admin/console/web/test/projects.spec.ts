@@ -131,9 +131,6 @@ test("a project's admin ends only their part of somebody's access", async ({ pag
   await page.getByRole("button", { name: /^Remove role/ }).click();
   await expect(dialog).toContainText("are refused at once");
   await dialog.getByRole("button", { name: "Cancel" }).click();
-  await expect(page.getByRole("button", { name: /end date/ })).toHaveCount(0);
-  await page.getByRole("button", { name: /^More for/ }).click();
-  await expect(page.getByRole("menuitem")).toHaveText(["Remove"]); // the rest would end her other access, too
   await chooseAction(page, "Remove");
   await expect(dialog).toContainText("Other access remains");
   await expect(dialog).toContainText("At search");
@@ -154,4 +151,19 @@ test("a project's admin ends only their part of somebody's access", async ({ pag
   await expect(mia.getByText("This key is revoked")).toBeVisible();
   expect(await ask(`${base}/keys/${inSearch.id}`)).toMatchObject({ status: "revoked" });
   expect(herFaults).toEqual([]);
+});
+
+test("a project's admin is offered for a guest only what they may do", async ({ page, browser }) => {
+  const account = await emptyAccount("guest");
+  await ask(`/v1/accounts/${account}/entities`, "PUT", { entities: [{ id: "shop", type: "project", name: "Shop" }] });
+  const email = `${unique("mia")}@acme.test`;
+  await join(await (await browser.newContext()).newPage(), account, email, { role: "member", entity: "shop" });
+  await join(page, account, `${unique("pat")}@acme.test`, { role: "project_admin", entity: "search" });
+  const roles = [{ role: "member", entity: "search" }];
+  const { id } = await as<{ id: string }>(page, `/v1/accounts/${account}/members`, { email, roles });
+  expect((await page.request.post(`${url}/v1/accounts/${account}/members/${id}/suspend`)).status()).toBe(403);
+  await page.goto(`${url}/console/#/${account}/members?person=${id}`);
+  await page.getByRole("button", { name: /^More for/ }).click();
+  await expect(page.getByRole("menuitem")).toHaveText(["Remove"]);
+  await expect(page.getByRole("button", { name: /end date/ })).toHaveCount(0);
 });
