@@ -2,9 +2,10 @@ package preset
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Preset is a provider's usual settings.
@@ -176,7 +177,7 @@ type Settings struct {
 // Check returns an error if no preset has a name.
 func Check(name string) error {
 	if Find(name).ID == "" {
-		return fmt.Errorf("%.40q is not known; choose one of %s", name, strings.Join(IDs(), ", "))
+		return message.New("There is no preset %.40q. Choose one of %s.", name, strings.Join(IDs(), ", "))
 	}
 	return nil
 }

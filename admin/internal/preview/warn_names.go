@@ -2,6 +2,7 @@ package preview
 
 import (
 	"context"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -200,6 +201,9 @@ func (p *run) checkSubject(name string) {
 
 // passOnAdvice adds the warnings that the write's own response has.
 func (p *run) passOnAdvice(response object) {
+	if p.Method == http.MethodPost && strings.HasSuffix(p.Path, "/archive") { // compareEntities names the plans that continue
+		return
+	}
 	isSaid := map[string]bool{} // by comparePolicies
 	for _, r := range p.out.Resources {
 		isSaid[policy.ReplacesDefault(r.ID)] = true

@@ -87,11 +87,8 @@ func (c *applyCmd) Run(ctx context.Context, k *kong.Context) error {
 		return c.runLines(ctx, k)
 	}
 	doc, err := readConfiguration(c.File)
-	if errors.As(err, new(UsageError)) { // the file cannot be opened, and the error names it
-		return err
-	}
 	if err != nil {
-		return UsageError{fmt.Errorf("--file %s: %w", c.File, err)}
+		return inFile("--file "+c.File, err)
 	}
 	return c.With(k, func(s *Conn) error {
 		s.keepLists()

@@ -69,7 +69,7 @@ func (c *trustSetCmd) Run(ctx context.Context, k *kong.Context) (err error) {
 	t := copyFlags(k, client.Trust{ID: c.ID, Key: c.Key, MemberClaim: c.MemberClaim})
 	if c.JWKSFile != "" {
 		if t.JWKS, err = readKeySet(c.JWKSFile); err != nil {
-			return UsageError{fmt.Errorf("--jwks-file %s: %w", c.JWKSFile, err)}
+			return inFile("--jwks-file "+c.JWKSFile, err)
 		}
 	}
 	return c.With(k, func(s *Conn) error { return table(s, trustColumns).one(putTrust(ctx, s, c.Account, t)) })

@@ -49,7 +49,7 @@ func (ref *budgetRef) find(ctx context.Context, s *Conn, use budgetUse) (client.
 	}
 	switch {
 	case len(all) == 0 && use.credits:
-		return client.Capability{}, message.New("%s has no budget that can hold credits. Give it a plan or a budget that never resets, or check the name with: %s", visible(ref.Assignment), input.Command("budget list %s", ref.Account))
+		return client.Capability{}, message.New("%q has no budget that can hold credits. Give it a plan or a budget that never resets, or check the name with: %s", ref.Assignment, input.Command("budget list %s", ref.Account))
 	case len(all) == 0:
 		return client.Capability{}, message.New("No matching budget was found for %s. To see the budgets that you may read, run: %s", visible(ref.Assignment), input.Command("budget list %s", ref.Account))
 	case len(all) > 1:
@@ -60,7 +60,7 @@ func (ref *budgetRef) find(ctx context.Context, s *Conn, use budgetUse) (client.
 			}
 			return b.ID + "  " + visible(name)
 		})
-		return client.Capability{}, UsageError{message.New("%s has %d budgets. Choose one with --metric or --period, or give its ID:\n  %s", visible(ref.Assignment), len(all), strings.Join(names, "\n  "))}
+		return client.Capability{}, UsageError{message.New("%q has %d budgets. Choose one with --metric or --period, or give its ID:\n  %s", ref.Assignment, len(all), strings.Join(names, "\n  "))}
 	}
 	ref.Assignment = all[0].ID
 	return s.capability(ctx, all[0].Capability)

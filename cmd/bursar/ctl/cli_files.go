@@ -31,13 +31,32 @@ func openBytes(name string) (io.ReadCloser, error) {
 		return io.NopCloser(os.Stdin), nil
 	}
 	f, err := os.Open(name)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil, UsageError{message.New("There is no file %q.", name)}
-	}
 	if err != nil {
-		return nil, UsageError{err}
+		return nil, cannotOpen(name, err)
 	}
 	return f, nil
+}
+
+// openError says that a file cannot be opened, and names it.
+type openError struct{ error }
+
+// cannotOpen words an error of os.Open.
+func cannotOpen(name string, err error) error {
+	if errors.Is(err, os.ErrNotExist) {
+		return UsageError{openError{message.New("There is no file %q.", name)}}
+	}
+	if failed, ok := errors.AsType[*os.PathError](err); ok {
+		err = failed.Err
+	}
+	return UsageError{openError{message.New("The file %q cannot be opened: %w.", name, err)}}
+}
+
+// inFile puts a file's name, or its flag, before an error, unless that already names the file.
+func inFile(where string, err error) error {
+	if errors.As(err, new(openError)) {
+		return err
+	}
+	return UsageError{fmt.Errorf("%s: %w", where, err)}
 }
 
 // readInput returns the text of a file that was named on the command line. It refuses more than

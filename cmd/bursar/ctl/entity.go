@@ -2,10 +2,13 @@ package ctl
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -112,10 +115,25 @@ func (c *entityArchiveCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
 		archived, err := s.ArchiveEntity(ctx, c.Account, c.Entity)
 		if err == nil {
+			c.warnOfLivePlans(ctx, s, archived.Warnings)
 			s.warnOfReferences(ctx, c.Account, c.Entity)
 		}
 		return table(s, entityColumns).one(archived, err)
 	})
+}
+
+// warnOfLivePlans prints an archiving's warnings, which are of plans that still renew, and the command that ends one.
+func (c *entityArchiveCmd) warnOfLivePlans(ctx context.Context, s *Conn, warnings []string) {
+	if len(warnings) == 0 {
+		return
+	}
+	s.printWarnings(warnings...)
+	customer := "ID" // of one below the entity
+	own, err := s.EntityPlan(ctx, c.Account, c.Entity)
+	if err == nil && slices.Contains([]string{"scheduled", "active", "paused"}, own.Status) {
+		customer = c.Entity
+	}
+	fmt.Fprintln(s.warnings, "note: To cancel a plan, run:", input.Command("entity plan %s %s --cancel", c.Account, customer))
 }
 
 type entityUnarchiveCmd struct{ entityArg }

@@ -61,7 +61,7 @@ func (c *importLiteLLMCmd) Run(ctx context.Context, k *kong.Context) error {
 	for _, name := range c.Files {
 		text, err := readInput(name, maxExportFile)
 		if err != nil {
-			return UsageError{fmt.Errorf("%s: %w", name, err)}
+			return inFile(name, err)
 		}
 		export.Read(name, text)
 	}

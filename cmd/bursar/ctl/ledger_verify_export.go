@@ -218,7 +218,7 @@ func (c *exportCheck) content(l *client.LedgerLine) {
 func (c *LedgerVerifyCmd) verifyExport(ctx context.Context, v *Verification) error {
 	f, err := os.Open(c.Export)
 	if err != nil {
-		return err
+		return cannotOpen(c.Export, err)
 	}
 	defer f.Close()
 	info, err := f.Stat()

@@ -30,7 +30,7 @@ func (c *policySimulateCmd) Run(ctx context.Context, k *kong.Context) error {
 		err = input.JSON(text, &proposal)
 	}
 	if err != nil {
-		return UsageError{fmt.Errorf("%s: %w", c.File, err)}
+		return inFile(c.File, err)
 	}
 	for given, to := range map[*moment]**time.Time{&c.From: &proposal.From, &c.To: &proposal.To} {
 		if t := given.orNil(); t != nil {

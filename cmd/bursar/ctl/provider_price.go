@@ -69,7 +69,7 @@ func effective(at *time.Time) string {
 func (c *pricesImportCmd) Run(ctx context.Context, k *kong.Context) error {
 	data, err := readPriceMap(c.File)
 	if err != nil {
-		return UsageError{fmt.Errorf("%s: %w", c.File, err)}
+		return inFile(c.File, err)
 	}
 	return c.With(k, func(s *Conn) error {
 		if !c.Replace {

@@ -360,7 +360,7 @@ func (c *statementSettingsCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.File != "" {
 		var err error
 		if settings, named, err = readInvoiceSettings(c.File); err != nil {
-			return UsageError{fmt.Errorf("%s: %w", c.File, err)}
+			return inFile(c.File, err)
 		}
 	}
 	return withAdmin(c.Admin, &c.TokenFlags, OutputJSON, k, func(s *Conn) error {
