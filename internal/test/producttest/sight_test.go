@@ -312,6 +312,24 @@ func (x *sightRun) hiddenFrom(a asker, r *route) map[string]string {
 	return hidden
 }
 
+// emailOfJoined returns the email of the member in a path, if an earlier write has brought them into the asker's part.
+func (x *sightRun) emailOfJoined(a asker, target string) string {
+	for _, p := range x.parts {
+		id := p.ids["members"]
+		isTarget := id != "" && strings.Contains(target, id)
+		wasWritten := strings.Contains(x.written, id) || strings.Contains(x.written, p.email())
+		if !isTarget || !wasWritten {
+			continue
+		}
+		c := a.sign
+		c.method, c.target = "GET", markedPath+"/members/"+id
+		if reply := x.send(c); reply.ok() {
+			return p.email()
+		}
+	}
+	return ""
+}
+
 // judged sends a request, and fails the test once for each route, asker and kind of mark. A response may repeat its request.
 func (x *sightRun) judged(a asker, r *route, c httpCall, phase string) httpReply {
 	reply := x.send(c)
@@ -328,6 +346,8 @@ func (x *sightRun) judged(a asker, r *route, c httpCall, phase string) httpReply
 			}
 		}
 		told = x.written
+	} else if isWrite && reply.status == http.StatusForbidden {
+		told += x.emailOfJoined(a, c.target)
 	}
 	body := strings.ReplaceAll(chanceText.ReplaceAllString(string(reply.body), "…"), ",", "")
 	for mark, what := range x.hiddenFrom(a, r) {

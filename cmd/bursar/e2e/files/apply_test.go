@@ -81,7 +81,7 @@ accounts:
   channels: [{id: c, type: email, to: [a@example.com], events: [budgt.x]}]
   sinks: [{id: s, type: http, url: "http://127.0.0.1:1/s", headers: {Authorization: Bearer $TOKEN}}]
 `
-	contains(t, s.apply(0, file, "--dry-run"), "apply may fail at accounts/acme/channels/c", "sink s: headers is sent as written")
+	contains(t, s.apply(0, file, "--dry-run"), "apply may fail at accounts/acme/channels/c", "sink s: the $ in headers is sent literally")
 	stdout, stderr, status := s.run("apply", "-f", saved(t, file), "-o", "json")
 	if status != 1 || !strings.Contains(stdout, `"bk_`) || strings.Contains(stderr, "bk_") {
 		t.Errorf("status %d; the key belongs in the output alone:\n%s\n%s", status, stdout, stderr)

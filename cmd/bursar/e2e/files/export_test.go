@@ -216,7 +216,7 @@ func TestAnExportsMasksKeepURLsAndItsVariablesRestoreThem(t *testing.T) {
 	old.hasNoDrift(files["account.yaml"])
 	old.apply(0, files["account.yaml"])
 
-	contains(t, fresh.apply(2, files["account.yaml"]), "guardrail pii: it cannot be created")
+	contains(t, fresh.apply(2, files["account.yaml"]), "guardrail pii: This guardrail cannot be created")
 	services := os.Expand(files["guardrails.yaml"], func(string) string { return address })
 	contains(t, fresh.apply(4, services, "--dry-run", "--exit-code"), "2 to create") // not even the account was written
 	fresh.apply(0, services)

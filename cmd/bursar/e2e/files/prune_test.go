@@ -166,5 +166,5 @@ accounts:
 - {id: acme, entities: [{id: data, type: team}], guardrails: [], policies: [], roles: [], scim: {roles: [{group: g, role: %s, entity: acme}]}}
 `
 	s.prunes(fmt.Sprintf(file, "mapped"), "--prune=policies,guardrails,roles", "guardrails old", "policies old", "roles old")
-	contains(t, s.apply(2, fmt.Sprintf(file, "old")), `the role "old" is neither`)
+	contains(t, s.apply(2, fmt.Sprintf(file, "old")), `The role "old" is neither`)
 }

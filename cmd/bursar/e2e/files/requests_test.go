@@ -127,7 +127,7 @@ func TestApplyReadsEachKindOnceAndSendsOnlyWhatDiffers(t *testing.T) {
 	contains(t, s.apply(1, refused), "assignments[9].low_balance")
 
 	s.Token = change.Text(s.must(`POST /v1/tokens {"name":"reader","role":"auditor"}`)["token"])
-	contains(t, s.apply(1, "accounts: [{id: acme, entities: [{id: t1, type: team, name: Team 1}]}]"), "forbidden")
+	contains(t, s.apply(1, "accounts: [{id: acme, entities: [{id: t1, type: team, name: Team 1}]}]"), "the role auditor cannot change anything")
 }
 
 func TestAFileOfLinesSendsOnlyWhatDiffers(t *testing.T) {

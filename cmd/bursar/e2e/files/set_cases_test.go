@@ -248,22 +248,22 @@ const setSteps = `
 	policy set acme new --strict --keep => "observe"
 	policy set acme new --rate requests=5/minute --observe => "observe" & "o3"
 	policy set acme new --remove observe => "enforce"
-	! policy set acme new => names nothing & --replace
+	! policy set acme new => There is nothing to change & --replace
 	! policy set acme new --remove observe => is not set
-	! policy set acme new --remove colour => is no such field
+	! policy set acme new --remove colour => colour names no setting
 	! policy set acme new --remove block-model= => names no item
 	! policy set acme new --remove strict=true => has no items
-	! policy set acme new --remove rate=tokens/day => only requests/minute
+	! policy set acme new --remove rate=tokens/day => There is no such item & Choose from requests/minute
 	! policy set acme new --remove strict --replace
 	policy set acme new --remove rate=requests/minute --remove block-model --block-model o1 => "o1" & no "o3" & no "minute"
-	! policy set acme mistyped --remove strict => nothing of this name
-	! policy set acme mistyped --soft => need the --budget
+	! policy set acme mistyped --remove strict => Nothing with this name exists
+	! policy set acme mistyped --soft => apply to a budget. Add --budget
 	policy set acme new --budget usd=0/never --budget usd=5/day --timezone Asia/Tokyo --anchor 2026-01-01 => Tokyo
 	policy set acme new --remove budget=usd/day => no "day" & "never"
-	! policy set acme new --low-balance 2 => needs the --budget
+	! policy set acme new --low-balance 2 => --low-balance applies to a budget. Add --budget
 
 	policy bind acme d web data
-	! policy bind acme d => names nothing & policy bind acme d & --replace
+	! policy bind acme d => There is nothing to change & policy bind acme d & --replace
 	policy bind acme d --remove entity=web => ["data"]
 	policy bind acme d --replace => "entities":[]
 	entity policies acme globex b
@@ -306,24 +306,24 @@ const setSteps = `
 	provider set p2 --priority 1 => "aliases_only":true
 	provider set azure --kind azure --project a
 	provider set azure --project b => "azure"
-	! provider set all --base-url HOST/v3 => credential is not sent
-	! provider set all --base-url HOST/v3 --credential-file DIR/one => headers (X-A) are not sent
+	! provider set all --base-url HOST/v3 => credential is never sent
+	! provider set all --base-url HOST/v3 --credential-file DIR/one => headers (X-A) are never sent
 	provider set all --base-url HOST/v3 --credential-file DIR/one --remove header => no X-A
-	! provider set all --remove credential => can be replaced
+	! provider set all --remove credential => cannot be removed by itself. Replace it
 	guardrail set acme g2 --type bedrock --region eu-west-1 --guardrail-id abc --guardrail-version 1 --credential-file DIR/aws => no 127.0.0.1
 	guardrail set acme g2 --guardrail-version 2 => "abc" & "bedrock"
 
 	identity-provider set acme okta --replace --issuer ISSUER1 --client-id a --secret-file DIR/one --group eng=member=web --move-keys
 	identity-provider set acme okta --group eng=member=web --group ml=member=data => "web","move_keys":true
 	scim connect acme --group eng=member=web --move-keys
-	! scim connect acme => names nothing
+	! scim connect acme => There is nothing to change
 	channel set acme mail --disable
 	channel set acme mail --entity data => still disabled
 
 	prices set own --in 1 --out 2 --cached 0.5 --cache-write 3 --price output_cost_per_image=0.04 --fact max_output_tokens=99
 	prices set own --out 4 => cache_read & per_image & max_output_tokens
 	prices set own --remove cached --remove price=output_cost_per_image => no "cache_read & no per_image": & cache_creation
-	! prices set own --remove cached => has no such price
+	! prices set own --remove cached => matches none of the model's prices
 	prices set own --in 1 --replace --effective-at 2026-01-01 => no "output_cost
 	prices set own --alias-of gpt-4o => no input_cost
 	! prices set unknown --fact max_output_tokens=99 => would have no price

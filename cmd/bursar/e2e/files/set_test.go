@@ -37,7 +37,8 @@ func startSetter(t *testing.T) *setter {
 		n.ExtraArgs = append(n.ExtraArgs, "--outbound-allow", "127.0.0.1/32", "--master-key-file", filepath.Join(dir, "master"))
 	})}
 	withContext := kong.BindTo(t.Context(), (*context.Context)(nil))
-	s.parser = kong.Must(new(ctl.Commands), ctl.Vars(), ctl.Durations(), kong.Writers(&s.output, &s.warnings), withContext)
+	withLogLevel := kong.Bind(ctl.LogLevel(""))
+	s.parser = kong.Must(new(ctl.Commands), ctl.Vars(), ctl.Durations(), kong.Writers(&s.output, &s.warnings), withContext, withLogLevel)
 	words := []string{"DIR", dir, "HOST", "http://127.0.0.1:1", "ISSUER1", e2e.Issuer(t), "ISSUER2", e2e.Issuer(t)}
 	s.words = strings.NewReplacer(words...)
 	s.must(t, setPreparations...)

@@ -79,7 +79,7 @@ func TestAnOwnExportUndoesNothingOfCustomers(t *testing.T) {
 	}
 	asCustomer(11)
 	s.must(fmt.Sprintf(guardrail, 2))
-	contains(t, s.apply(0, file), "guardrail pii stays as it is")
+	contains(t, s.apply(0, file), "guardrail pii was not changed, because a new address needs its secrets too")
 
 	fresh := start(t)
 	fresh.must(`PUT / {"name":"Acme"}`, fmt.Sprintf(guardrail, 1))
@@ -98,8 +98,8 @@ func TestACommandSaysWhatItLiftsAndWhatGoesOn(t *testing.T) {
 		{"policy set acme second --default", "The expiry of new keys after 90 days no longer applies to the whole account."},
 		{"policy delete acme first --yes", "per minute no longer applies to data."},
 		{"default delete acme everybody --yes", "($20.00) no longer limits each member"},
-		{"entity plan acme data pro --anchor 2020-01-17T01:02:03Z", "the whole allowance of plan \"pro\" is granted again"},
-		{"entity plan acme data weekly", "the credits of \"weekly\" begin only on"},
+		{"entity plan acme data pro --anchor 2020-01-17T01:02:03Z", "grants the whole allowance of the plan \"pro\" again"},
+		{"entity plan acme data weekly", "The credits of the plan \"weekly\" begin only on"},
 		{"entity archive acme data", "bursar entity plan acme data --cancel"},
 		{"prices discount openai 15", "the price factor 0.85 of provider openai multiply"},
 		{"provider set openai --price-factor 0.8", "the price factor 0.8 of provider openai multiply"},
@@ -108,6 +108,9 @@ func TestACommandSaysWhatItLiftsAndWhatGoesOn(t *testing.T) {
 		_, said, status := s.run(strings.Fields(c[0])...)
 		if status != 0 || !strings.Contains(said, c[1]) {
 			t.Errorf("%s exits with %d, and lacks %q:\n%s", c[0], status, c[1], said)
+		}
+		if strings.Count(said, "each renewal counts as sold") > 1 {
+			t.Errorf("%s warns twice:\n%s", c[0], said)
 		}
 	}
 }

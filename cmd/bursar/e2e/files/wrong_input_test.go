@@ -9,7 +9,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/internal/test/sentences"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 // interactive are the commands that wait for a person, run a program, or write the user's files.
@@ -22,6 +24,9 @@ var place = regexp.MustCompile(`^(\S+( \S+){0,2}: )+`)
 func usualArgument(command string, arg *kong.Positional) string {
 	usual := map[string]string{"account": "acme", "entity": "web", "key": "KEY1", "member": "MEMBER", "policy": "a", "capability": "usd", "type": "project"}
 	first, _, _ := strings.Cut(command, " ")
+	if arg.Name == "assignment" && (first == "credit" || first == "raise") { // these take the budget's owner
+		return usual["entity"]
+	}
 	if value, ok := usual[arg.Name]; ok {
 		return value
 	}
@@ -31,15 +36,15 @@ func usualArgument(command string, arg *kong.Positional) string {
 	return "1"
 }
 
-// wrongLines returns a command with each argument wrong in turn, and then with each flag that takes a text.
-func wrongLines(command *kong.Node) (lines []string) {
+// wrongLines returns a command with each argument wrong in turn, and with each flag that takes a text.
+func wrongLines(command *kong.Node) (ofArguments, ofFlags []string) {
 	var words []string
 	for node := command; node.Parent != nil; node = node.Parent {
 		words = slices.Insert(words, 0, node.Name)
 	}
 	name := strings.Join(words, " ")
 	if interactive.MatchString(name) {
-		return nil
+		return nil, nil
 	}
 	var usual []string
 	for _, arg := range command.Positional {
@@ -47,31 +52,54 @@ func wrongLines(command *kong.Node) (lines []string) {
 	}
 	for i := range usual {
 		for _, wrong := range []string{"nowhere", "no,such!"} {
-			lines = append(lines, name+" "+strings.Join(slices.Replace(slices.Clone(usual), i, i+1, wrong), " "))
+			ofArguments = append(ofArguments, name+" "+strings.Join(slices.Replace(slices.Clone(usual), i, i+1, wrong), " "))
 		}
 	}
 	for _, flag := range command.Flags {
 		isOfConnection := slices.Contains([]string{"admin", "endpoint", "token", "token-file", "gateway"}, flag.Name)
 		namesFile := flag.Tag.Type == "path" || flag.PlaceHolder == "FILE" || flag.PlaceHolder == "DIR"
 		if !flag.IsBool() && !isOfConnection && !namesFile {
-			lines = append(lines, name+" "+strings.Join(usual, " ")+" --"+flag.Name+"=no,such!")
+			ofFlags = append(ofFlags, name+" "+strings.Join(usual, " ")+" --"+flag.Name+"=no,such!")
 		}
 	}
-	return lines
+	return ofArguments, ofFlags
+}
+
+// withoutGivenIDs takes the generated ids of a command line out of its message, which may repeat them.
+func withoutGivenIDs(message, line string) string {
+	for word := range strings.FieldsSeq(line) {
+		if sentences.HasGeneratedID(word) {
+			message = strings.ReplaceAll(message, word, "")
+		}
+	}
+	return message
 }
 
 func TestEveryCommandRefusesWrongInputInWholeSentences(t *testing.T) {
 	t.Parallel()
 	s := startSetter(t)
-	refused := 0
+	flagStep, leastRefused := 5, 100
+	if suite.Full() {
+		flagStep, leastRefused = 1, 300
+	}
+	flags, refused := 0, 0
 	for _, command := range s.parser.Model.Leaves(true) {
 		isOfDataPlane := slices.ContainsFunc(command.Flags, func(f *kong.Flag) bool { return f.Name == "endpoint" })
-		for _, line := range wrongLines(command) {
+		lines, ofFlags := wrongLines(command)
+		for _, line := range ofFlags {
+			if flags%flagStep == 0 {
+				lines = append(lines, line)
+			}
+			flags++
+		}
+		for _, line := range lines {
 			if isOfDataPlane {
 				line += " --endpoint http://" + s.Nodes[0].HTTP
 			}
 			err := s.run(line)
-			if err == nil || errors.As(err, new(*kong.ParseError)) { // the parser's own are followed by the command's help
+			isOfParser := errors.As(err, new(*kong.ParseError)) // the command's help follows it
+			isOnlyStatus := errors.Is(err, ctl.ErrDenied)
+			if err == nil || isOfParser || isOnlyStatus {
 				continue
 			}
 			refused++
@@ -80,7 +108,7 @@ func TestEveryCommandRefusesWrongInputInWholeSentences(t *testing.T) {
 			if fault != "" {
 				fault = sentences.Fault(place.ReplaceAllString(first, ""))
 			}
-			if sentences.HasGeneratedID(first) {
+			if sentences.HasGeneratedID(withoutGivenIDs(first, s.words.Replace(line))) {
 				fault = "it has a generated id"
 			}
 			if fault != "" {
@@ -90,7 +118,7 @@ func TestEveryCommandRefusesWrongInputInWholeSentences(t *testing.T) {
 			}
 		}
 	}
-	if refused < 300 {
+	if refused < leastRefused {
 		t.Errorf("only %d lines were refused", refused)
 	}
 }
