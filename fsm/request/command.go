@@ -62,7 +62,7 @@ func conflict(format string, args ...any) *fsm.Error {
 func (s *State) make(v fsm.ModuleView, r *Request, replace bool) (fsm.Plan, *fsm.Error) {
 	a := v.AssignmentByNum(r.Number)
 	if a == nil || a.Account != r.Account {
-		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no budget %[2]q.", r.Account, r.Assignment)
+		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no budget with the ID %[2]q.", r.Account, r.Assignment)
 	}
 	if err := check(v, r, a.Capability); err != nil {
 		return fsm.Plan{}, err

@@ -135,7 +135,7 @@ func (a *API) screenRequest(who *Identity, rt *Route, query url.Values, body []b
 	eachText(doc, "assignment", func(id string) { ids = append(ids, id) })
 	for _, id := range ids {
 		if id != "" && s.HidesBudget(a.budgetOf(who.account, id)) {
-			return NotFound("There is no budget %q.", Shown(id))
+			return NotFound("There is no budget with the ID %q.", Shown(id))
 		}
 	}
 	var err error

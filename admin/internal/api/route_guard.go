@@ -63,9 +63,12 @@ func (a *API) sameSite(r *http.Request) error {
 	return nil
 }
 
-// Refuse answers a request with err.
+// Refuse answers a request with err. If the request's context has a caller, the error is as that caller may read it.
 func (a *API) Refuse(w http.ResponseWriter, r *http.Request, err error) {
 	p := ProblemOf(err)
+	if who, isKnown := r.Context().Value(identityKey{}).(Identity); isKnown {
+		p = a.inWords(r.Context(), r.PathValue("account"), a.screenError(who.screen, err))
+	}
 	a.LogProblem(r.Context(), p, w.Header().Get(HeaderRequestID))
 	p.Write(w)
 }

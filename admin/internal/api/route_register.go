@@ -85,7 +85,7 @@ func (a *API) register(rt *Route, op *huma.Operation, in, out reflect.Type, f fu
 		}
 		if err != nil {
 			a.refused(ctx, rt, Caller(ctx), ProblemOf(err))
-			a.Refuse(w, r, a.inWords(ctx, r.PathValue("account"), a.screenError(Caller(ctx).screen, err)))
+			a.Refuse(w, r.WithContext(ctx), err)
 			return
 		}
 		if s, ok := made.(*Stream); ok {

@@ -25,7 +25,7 @@ func (h *Handlers) getOverspend(ctx context.Context, in *assignmentInput) (*api.
 	}
 	index, rows, _ := h.budgetRows([]fsm.Assignment{x})
 	if len(rows) == 0 {
-		return nil, api.NotFound("There is no budget %q.", in.ID)
+		return nil, api.NotFound("There is no budget with the ID %q.", in.ID)
 	}
 	row := &rows[0]
 	sum := overspendSum{Overspend: client.Overspend{Capability: x.Capability, PeriodStart: time.UnixMilli(row.start).UTC(), Causes: []client.OverspendCause{}}}

@@ -157,7 +157,7 @@ func (h *Handlers) Assignment(ctx context.Context, account, id string) (fsm.Assi
 		isHidden, err = h.IsOfFormerCustomer(ctx, &x)
 	}
 	if isHidden || errors.Is(err, fsm.ErrNotFound) {
-		err = api.NotFound("There is no budget %q.", id)
+		err = api.NotFound("There is no budget with the ID %q.", id)
 	}
 	return x, err
 }

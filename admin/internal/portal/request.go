@@ -126,13 +126,13 @@ func (h *Handlers) askedFor(ctx context.Context, account string, x *client.Reque
 		h.Machine().View(func(v *fsm.View) {
 			rights := who.In(account)
 			if anothersBudget(v, &who, &found) {
-				err = api.NotFound("There is no budget %q.", id)
+				err = api.NotFound("There is no budget with the ID %q.", id)
 			} else if who.Key() != nil {
 				if !v.Within(account, who.Key().ID, found.Entity) {
-					err = api.NotFound("There is no budget %q.", id)
+					err = api.NotFound("There is no budget with the ID %q.", id)
 				}
 			} else if !people.Of(v).Meets(v, rights, people.Write("request"), found.Entity) {
-				err = api.NotFound("There is no budget %q.", id)
+				err = api.NotFound("There is no budget with the ID %q.", id)
 			}
 		})
 	}

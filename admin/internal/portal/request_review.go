@@ -43,7 +43,7 @@ func (h *Handlers) dueBudget(ctx context.Context, account, due string) (string, 
 	}
 	switch {
 	case held.Assignment == nil:
-		return "", api.NotFound("There is no budget %q.", due)
+		return "", api.NotFound("There is no budget with the ID %q.", due)
 	case held.ID == "":
 		return "", api.Conflict("The default %q has reached its maximum number of members. Ask an admin to raise that maximum.", held.Default)
 	}

@@ -97,7 +97,7 @@ function Row({ of: d, per, change, remove }: RowProps) {
         flex={1}
         miw={70}
       />
-      {choice("Rate unit", d.capability, metrics, (to) => ({ capability: to as Rate["capability"], burst: "" }))}
+      {choice("Rate metric", d.capability, metrics, (to) => ({ capability: to as Rate["capability"], burst: "" }))}
       {choice("Rate period", d.every, periods, (to) => ({ every: to as Rate["every"] }))}
       {per && choice("Sharing", per, sharers, (to) => ({ per: to as Per }))}
       <Field
