@@ -76,6 +76,9 @@ func TestTheBudgetsThatAreWrittenForOneEntityAreBounded(t *testing.T) {
 
 func TestWhatOneWriteBindsOneWriteUnbinds(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("the largest write outlasts a request's deadline with the race detector")
+	}
 	const path = "/v1/accounts/acme/policies/seat"
 	const users = access.MaxSpread/access.MaxBudgets + 2
 	budgets := numbered(`{"capability":"tokens","cadence":"month","limit":5,"models":["m#"]}`, 0, access.MaxBudgets)

@@ -95,8 +95,8 @@ func TestACustomersWritesAndPreviewsCostTheSameAmongMany(t *testing.T) {
 		}
 		all := map[string]float64{}
 		for _, path := range slices.Sorted(maps.Keys(writes)) {
-			all["the preview of "+path] = testing.AllocsPerRun(1, func() { p.preview(t, "PUT", "accounts/acme/"+path, writes[path]) })
-			all[path] = testing.AllocsPerRun(1, func() { p.Must("PUT", "/v1/accounts/acme/"+path, writes[path]) })
+			all["the preview of "+path] = fewestAllocations(func() { p.preview(t, "PUT", "accounts/acme/"+path, writes[path]) })
+			all[path] = fewestAllocations(func() { p.Must("PUT", "/v1/accounts/acme/"+path, writes[path]) })
 		}
 		return all
 	}
@@ -133,4 +133,9 @@ func TestAPreviewKnowsTheOtherAllocationsOfAPool(t *testing.T) {
 			t.Errorf("%v: the preview says %s, and the write %s", w, previewed.Body, written.Body)
 		}
 	}
+}
+
+// fewestAllocations takes the least of three counts, since each also has what goroutines in the background allocate.
+func fewestAllocations(f func()) float64 {
+	return min(testing.AllocsPerRun(1, f), testing.AllocsPerRun(1, f), testing.AllocsPerRun(1, f))
 }
