@@ -1,6 +1,6 @@
 package jsonescape
 
-import "github.com/go-json-experiment/json/jsontext"
+import "encoding/json/jsontext"
 
 var repeatsAllowed = []jsontext.Options{jsontext.AllowDuplicateNames(true)}
 

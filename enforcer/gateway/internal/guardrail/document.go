@@ -3,12 +3,11 @@ package guardrail
 import (
 	"encoding/base64"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"mime"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
 )

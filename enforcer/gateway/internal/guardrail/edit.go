@@ -1,12 +1,11 @@
 package guardrail
 
 import (
+	"encoding/json/jsontext"
 	"strconv"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // edit replaces the bytes from start to end of a text. Both are boundaries of characters.

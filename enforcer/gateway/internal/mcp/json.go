@@ -2,10 +2,9 @@ package mcp
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"iter"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/bursar-dev/bursar/internal/modelcall/jsonscan"
 )
