@@ -53,7 +53,7 @@ class Budget:
         """Returns them oldest first."""
         return list(self.admin.iter_credit_grants(self.account, self.id))[::-1]
 
-    def find_in(self, admin: bursar.Admin) -> "Budget":
+    def find_in(self, admin: bursar.Admin) -> Budget:
         entity, subject = self.balance["entity"], self.balance.get("subject")
         names = ("capability", "subject", "scope", "models", "resets_at")
         for balance in admin.iter_balances(self.account, entity=entity, subject=subject):

@@ -12,7 +12,7 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine
 from contextlib import closing, suppress
 from dataclasses import dataclass, field
 from time import monotonic, sleep
-from typing import Any, TypeVar
+from typing import Any
 
 import httpx
 
@@ -22,8 +22,6 @@ from ._lane import Lane
 from ._nodes import Outcome, Route, Send, Steps
 from ._renewal import LoopRenewals
 from ._sockets import AsyncSocket, Idle, Socket
-
-T = TypeVar("T")
 
 POOL = httpx.Limits(max_connections=None, max_keepalive_connections=64)
 NO_POOL = httpx.Limits(max_connections=None, max_keepalive_connections=0)
@@ -71,7 +69,7 @@ class Connections:
             for idle in list(self._idle.values()):
                 idle.close()
 
-    def run(self, steps: Steps[T]) -> T:
+    def run[T](self, steps: Steps[T]) -> T:
         resume: Callable[[Any], Send | float] = steps.send
         outcome: Outcome | BaseException = None
         with closing(steps):
@@ -145,9 +143,9 @@ class LoopState:
     sender: asyncio.Task[Any] | None = None
     renewals: LoopRenewals = field(default_factory=LoopRenewals)
     ending: bool = False
-    finalizer: AsyncGenerator[None, None] | None = None
+    finalizer: AsyncGenerator[None] | None = None
 
-    def spawn(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+    def spawn[T](self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         """Starts work that must outlive a cancelled caller."""
         task = asyncio.create_task(work)
         self.tasks.add(task)
@@ -188,7 +186,7 @@ class AsyncConnections:
                 state.finalizer.asend(None).send(None)
         return state
 
-    async def _finalize(self, state: LoopState) -> AsyncGenerator[None, None]:
+    async def _finalize(self, state: LoopState) -> AsyncGenerator[None]:
         loop = asyncio.get_running_loop()
         try:
             yield
@@ -224,7 +222,7 @@ class AsyncConnections:
             with closing(Connections(None)) as connections:
                 connections.run(steps)
 
-    async def run(self, steps: Steps[T]) -> T:
+    async def run[T](self, steps: Steps[T]) -> T:
         resume: Callable[[Any], Send | float] = steps.send
         outcome: Outcome | BaseException = None
         with closing(steps):

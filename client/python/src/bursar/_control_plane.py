@@ -41,7 +41,7 @@ class Operation:
         repeatable = self.repeatable and not self.create_only
         return Request(self.method, path, body, headers, repeatable, stream)
 
-    def next_page(self, page: Mapping[str, Any]) -> "Operation | None":
+    def next_page(self, page: Mapping[str, Any]) -> Operation | None:
         return replace(self, query={**self.query, "after": page["next"]}) if page.get("next") else None
 
 

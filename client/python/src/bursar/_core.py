@@ -13,7 +13,7 @@ from collections import Counter, deque
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Literal, Protocol, TypedDict, TypeVar
+from typing import TYPE_CHECKING, Any, Literal, Protocol, TypedDict
 
 from . import _ingest
 from ._backlog import Backlog, encode, new_event_id, now
@@ -27,7 +27,6 @@ if TYPE_CHECKING:
 
 log = logging.getLogger("bursar")
 
-T = TypeVar("T")
 Operation = Literal["check", "reserve"]
 
 FLUSH_POLL_SECONDS = 0.01
@@ -161,7 +160,7 @@ class Core:
         except UnavailableError as error:
             return self.degrade(error)
 
-    def observe(
+    def observe[T](
         self, operation: Operation, request: CheckRequest, steps: Steps[T], decision_of: Callable[[T], Decision]
     ) -> Steps[T]:
         """Returns steps that also tell the hook, if there is one."""
@@ -252,7 +251,7 @@ class Core:
         self._note_work()
         return True
 
-    def track(self, hold: "Hold") -> None:
+    def track(self, hold: Hold) -> None:
         with self._lock:
             self._holds.add(hold)
             _unfinished.add(self)
@@ -264,12 +263,12 @@ class Core:
                 other.sweep()
             self._sweep_at = max(MIN_HOLDS_TO_SWEEP, 2 * len(self._holds))
 
-    def untrack(self, hold: "Hold") -> None:
+    def untrack(self, hold: Hold) -> None:
         with self._lock:
             self._holds.discard(hold)
         self._note_work()
 
-    def _open_holds(self) -> list["Hold"]:
+    def _open_holds(self) -> list[Hold]:
         with self._lock:
             return list(self._holds)
 

@@ -8,11 +8,8 @@ looks at the clock often, and the time between two looks counts for one slice at
 import asyncio
 from collections.abc import Awaitable, Callable
 from time import monotonic
-from typing import TypeVar
 
 from ._nodes import Route
-
-T = TypeVar("T")
 
 SLICES = 30  # of a try; connecting by name and with TLS takes about half as many turns of an event loop
 MIN_SLICE_SECONDS = 0.001  # timers are no finer
@@ -72,7 +69,7 @@ class Ticker:
         if self._timer is None or countdown.slice < self._period:
             self._start(countdown.slice)
 
-    async def within(self, countdown: Countdown, work: Awaitable[T]) -> T:
+    async def within[T](self, countdown: Countdown, work: Awaitable[T]) -> T:
         """Cancels work when the countdown is over, and raises TimeoutError."""
         try:
             async with asyncio.timeout(None) as wait:

@@ -48,11 +48,11 @@ def _void(core: Core, request: Mapping[str, Any], event_id: str, reservation: st
         log.error("a call that was not made may stay reserved, or be charged as event %s: %s", event_id, error)
 
 
-def reserve(core: Core, request: CheckRequest, ttl: float, charge_on_expiry: bool) -> Steps["Hold"]:
+def reserve(core: Core, request: CheckRequest, ttl: float, charge_on_expiry: bool) -> Steps[Hold]:
     return core.observe("reserve", request, _reserve(core, request, ttl, charge_on_expiry), lambda hold: hold.decision)
 
 
-def _reserve(core: Core, request: CheckRequest, ttl: float, charge_on_expiry: bool) -> Steps["Hold"]:
+def _reserve(core: Core, request: CheckRequest, ttl: float, charge_on_expiry: bool) -> Steps[Hold]:
     """After a lost response, it releases what the check may have reserved, and retries once under new ids."""
     if not 1 <= ttl <= MAX_TTL_SECONDS:
         raise ValueError(f"ttl must be 1 to {MAX_TTL_SECONDS} seconds")

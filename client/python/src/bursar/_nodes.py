@@ -16,7 +16,7 @@ import time
 import weakref
 from collections.abc import Callable, Generator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, TypeVar
+from typing import Any
 
 import httpx
 
@@ -88,10 +88,9 @@ class Send:
     spent: float = 0.0
 
 
-T = TypeVar("T")
 AnyResponse = Response | httpx.Response
 Outcome = AnyResponse | Exception | None
-Steps = Generator[Send | float, Outcome, T]
+type Steps[T] = Generator[Send | float, Outcome, T]
 
 
 class _Node:
@@ -134,7 +133,7 @@ class Nodes:
     ) -> Steps[Any]:
         return self.send(Request("POST", path, body, home=home), reader(fits), limit)
 
-    def send(self, request: Request, read: Callable[[Any], T], limit: TimeLimit, *, share: float = 0.5) -> Steps[T]:
+    def send[T](self, request: Request, read: Callable[[Any], T], limit: TimeLimit, *, share: float = 0.5) -> Steps[T]:
         """Returns the first response that read takes without a ValueError.
 
         Each try has a share of the limit, by default half, so that one node may hang.
@@ -282,7 +281,7 @@ def reader(fits: Callable[[Any], bool]) -> Callable[[AnyResponse], Any]:
 def _object(response: AnyResponse) -> dict[str, Any]:
     try:
         value = json.loads(response.content.decode())
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return {}
     return value if isinstance(value, dict) else {}
 

@@ -28,7 +28,7 @@ class ThreadRenewals:
         self._lock = threading.Lock()
         self._is_watching = False
 
-    def add(self, hold: "Hold") -> None:
+    def add(self, hold: Hold) -> None:
         with self._lock:
             self._holds.add(hold)
             self._is_watching = self._is_watching or _start(self._watch)
@@ -59,7 +59,7 @@ class LoopRenewals:
     def __init__(self) -> None:
         self._holds: set[Hold] = set()
 
-    def add(self, hold: "Hold", spawn: Callable[[Steps[None]], object]) -> None:
+    def add(self, hold: Hold, spawn: Callable[[Steps[None]], object]) -> None:
         if not self._holds:
             asyncio.get_running_loop().call_later(LOOK_EVERY_SECONDS, self._look, spawn)
         self._holds.add(hold)

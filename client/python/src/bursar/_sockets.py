@@ -12,7 +12,7 @@ from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from time import monotonic
-from typing import Any, Generic, Self, TypeVar, cast
+from typing import Any, Self, cast
 
 from ._countdown import Countdown
 from ._http import Address, Parser, Response
@@ -21,8 +21,6 @@ MAX_IDLE = 100  # for each route
 IDLE_SECONDS = 30  # load balancers close a connection after a minute, and some firewalls then drop it silently
 READ_BYTES = 16 << 10
 NEXT_ADDRESS_SECONDS = 0.25  # RFC 8305
-
-T = TypeVar("T")
 
 
 def _is_readable(descriptor: int) -> bool:
@@ -64,7 +62,7 @@ class Socket:
         response.reusable &= not unsent
         return response
 
-    def _wait(self, countdown: Countdown, operation: Callable[..., T], *arguments: Any) -> T:
+    def _wait[T](self, countdown: Countdown, operation: Callable[..., T], *arguments: Any) -> T:
         while not countdown.is_over():
             if self._socket.gettimeout() != countdown.slice:
                 self._socket.settimeout(countdown.slice)
@@ -151,10 +149,7 @@ class AsyncSocket(asyncio.BufferedProtocol):
         self._transport.abort()
 
 
-S = TypeVar("S", Socket, AsyncSocket)
-
-
-class Idle(Generic[S]):
+class Idle[S: (Socket, AsyncSocket)]:
     """The idle connections of a route, the newest last. Safe for threads, as each operation of a deque is."""
 
     def __init__(self) -> None:

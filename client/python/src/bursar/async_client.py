@@ -37,7 +37,7 @@ class AsyncClient:
 
     def reserve(
         self, *, ttl: float = 60, charge_on_expiry: bool = False, **request: Unpack[CheckRequest]
-    ) -> "PendingReservation":
+    ) -> PendingReservation:
         """Holds usage for ttl seconds, or raises DeniedError. Use it with async with, or await it and close it.
 
         With charge_on_expiry, the reserved amount is charged if the reservation expires, as when this process dies.

@@ -56,7 +56,7 @@ class Client:
 
     def reserve(
         self, *, ttl: float = 60, charge_on_expiry: bool = False, **request: Unpack[CheckRequest]
-    ) -> "Reservation":
+    ) -> Reservation:
         """Holds usage for ttl seconds, or raises DeniedError. Use the result in a with statement.
 
         With charge_on_expiry, the reserved amount is charged if the reservation expires, as when this process dies.
