@@ -47,7 +47,7 @@ interface Runtime {
 }
 
 const idleMs = 30_000; // shorter than a node's, and than a balancer's usual minute
-const dispatcherKey = Symbol.for("undici.globalDispatcher.1");
+const dispatcherKey = Symbol.for("undici.globalDispatcher.2");
 const runtime = globalThis as Runtime;
 
 // By module, and shared by all clients. An idle connection keeps no process alive.
@@ -67,7 +67,7 @@ export function fastSender(endpoint: string): Sender {
   const viaFetch = fetchSender(endpoint);
   const url = new URL(endpoint);
   // Other runtimes imitate node:http, some of them without keep-alive.
-  const isNode = (runtime.navigator?.userAgent ?? "Node.js").startsWith("Node.js");
+  const isNode = runtime.navigator?.userAgent?.startsWith("Node.js");
   const http = runtime.process?.getBuiltinModule?.(url.protocol === "https:" ? "node:https" : "node:http");
   if (!isNode || !http) return viaFetch;
   const viaNode = nodeSender(http, url);

@@ -240,9 +240,7 @@ async function tryOnce<T>(post: Request<T>, attempt: Try): Promise<{ value: T } 
   const headers = { Authorization: `Bearer ${token}`, "Content-Type": "application/json", ...post.headers, [requestHeader]: nonce };
   let exchange: Exchange | undefined;
   let expired = false;
-  let resolve: (response: Promise<HTTPResponse>) => void;
-  let reject: (error: Error) => void;
-  const responded = new Promise<HTTPResponse>((...settlers) => ([resolve, reject] = settlers));
+  const { promise: responded, resolve, reject } = Promise.withResolvers<HTTPResponse>();
   const abort = () => {
     if (exchange) exchange.abort(new Error(noResponse));
     else reject(new NotSent(noResponse));

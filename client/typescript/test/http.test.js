@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { Client } from "@bursar-dev/client";
 
 const call = { account: "acme", entities: ["zoë"], request_id: "r-1", quiet: true };
-const dispatcherKey = Symbol.for("undici.globalDispatcher.1");
+const dispatcherKey = Symbol.for("undici.globalDispatcher.2");
 const decide = (_, response) => response.end('{"allowed":false,"message":"zoë"}');
 
 async function setUp(t, respond, options) {

@@ -60,9 +60,8 @@ test("a block that never ends keeps no process alive", () => {
   assert.equal(node("-e", source), "check\nrelease\n");
 });
 
-test("a Node that cannot require ES modules gets the CommonJS build", () => {
-  const flags = process.features.require_module ? ["--no-experimental-require-module"] : [];
-  assert.match(node(...flags, "-p", `require("@bursar-dev/client").Client.name + require.resolve("@bursar-dev/client")`), /^Client.*cjs/);
+test("a loader that cannot require ES modules gets the CommonJS build", () => {
+  assert.match(node("--no-require-module", "-p", `require("@bursar-dev/client").Client.name + require.resolve("@bursar-dev/client")`), /^Client.*cjs/);
 });
 
 test("an exit ends open reservations, and process.exit logs what it drops", () => {
