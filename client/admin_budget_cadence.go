@@ -12,7 +12,7 @@ import (
 type Cadence struct {
 	Every    string     `json:"every" enum:"minute,hour,day,week,month,quarter,year,never"`
 	Count    int        `json:"count,omitempty" minimum:"1" maximum:"1000" doc:"a period is so many of every, such as 5 hours; default 1"`
-	Timezone string     `json:"timezone,omitempty" doc:"IANA name; default UTC. In an account with align_budgets, a budget's default is the zone of the budget that it changes, or else the account's"`
+	Timezone string     `json:"timezone,omitempty" doc:"IANA name. A budget's default is the zone of the budget that it changes, or else the account's"`
 	Anchor   *time.Time `json:"anchor,omitempty" doc:"a moment at which a period starts; default: calendar boundaries"`
 }
 

@@ -14,7 +14,7 @@
 //	pdf.go     the page in PDF; table.go lays out its tables, glyphs.go what the font cannot show
 //
 // Whatever callers named (accounts, entities, models, reasons, parties) is text here: escaped in HTML, kept
-// from being a formula in CSV, and spelled as code points in PDF where the font has no glyph.
+// from being a formula in CSV.
 //
 // It is not for: computing a statement (package fsm does), HTTP.
 package statement

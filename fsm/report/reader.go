@@ -219,7 +219,7 @@ func (r *Reader) fill(ctx context.Context, t *table) error {
 		return err
 	})
 	if errors.Is(err, fsm.ErrTooManyLines) {
-		advice := "Choose a shorter time range, or ask an operator to set up ClickHouse for such reports."
+		advice := "Choose a shorter time range, or ask an operator to set up ClickHouse (--clickhouse-url)."
 		if t.needsMetadata() {
 			advice = "Choose a shorter time range, such as a month or a week. After an upgrade, wait until older lines have been summed."
 		} else if r.engine != nil {

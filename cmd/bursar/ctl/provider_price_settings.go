@@ -49,7 +49,7 @@ type pricesRefreshCmd struct {
 	Off    bool   `xor:"source,now,take" env:"-" help:"Stop the refresh. The prices stay as they are."`
 
 	Now      bool   `xor:"now" env:"-" help:"Refresh at once. If the daily refresh is off, turn it on from the public price map."`
-	TakeOver string `xor:"take" env:"-" help:"Like --now, but also replace imported prices: all, or unknown (only those imported before cluster version 8)." placeholder:"WHICH"`
+	TakeOver string `xor:"take" env:"-" help:"Like --now, but also replace imported prices: all, or unknown (only those whose importer is not recorded)." placeholder:"WHICH"`
 	AdminFlags
 }
 

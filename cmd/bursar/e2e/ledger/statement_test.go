@@ -130,7 +130,7 @@ func TestStatementsOfACluster(t *testing.T) {
 	if list := c.MustBursar(2, "statement", "list", e2e.Account); !strings.Contains(list, "INV-00001") || strings.Count(list, "\n") != 2 {
 		t.Errorf("list:\n%s", list)
 	}
-	if _, bad, code := c.Bursar(0, "statement", "show", e2e.Account, "1999-01"); code != e2e.ExitFailed || !strings.Contains(bad, "no statement") {
+	if _, bad, code := c.Bursar(0, "statement", "show", e2e.Account, "1999-01"); code != e2e.ExitFailed || !strings.Contains(bad, "no finalized statement for January 1999") {
 		t.Errorf("show of what is not there: %d %s", code, bad)
 	}
 	if _, bad, code := c.Bursar(0, "statement", "finalize", e2e.Account, time.Now().UTC().Format("2006-01")); code != e2e.ExitFailed || !strings.Contains(bad, "first") {
