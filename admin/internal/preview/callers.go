@@ -158,7 +158,11 @@ func (a audience) String() string {
 
 func (p *run) note(f finding, who fsm.Spender) {
 	a := p.findings[f]
-	a.names = append(a.names, p.scope.Spender(who.Entity, who.Subject))
+	name := p.scope.Spender(who.Entity, who.Subject)
+	if p.kind == kindPlan && name == p.id {
+		name = p.customerName()
+	}
+	a.names = append(a.names, name)
 	p.findings[f] = a
 }
 

@@ -80,6 +80,8 @@ func (p *run) unbound(was, is *caller) (all []finding) {
 		}
 		f := found("unbound", "Policy "+old.ID+" no longer applies to "+whoMark+".")
 		switch {
+		case p.kind == kindPlan:
+			f.Detail = "The plan " + cmp.Or(old.Name, old.ID) + " no longer applies to " + whoMark + "."
 		case old.at == "" && hasDefault:
 			f.Detail += " An account has one default policy; to keep both, apply one of them to " + p.account + "."
 		case p.kind == kindBindings && len(old.Budgets) > 0:

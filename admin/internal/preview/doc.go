@@ -17,6 +17,7 @@
 //	callers_policies.go  who loses or gains a policy's restriction
 //	callers_status.go    who is switched off or on, and what outlasts an ending
 //	move.go              a member's limits and models before and after a move
+//	plan_words.go        a change of a customer's plan, in names and plain words
 //	warn_no_effect.go    limits and models that a stricter rule overrules
 //	warn_cleared.go      the fields that are cleared
 //	warn_budgets.go      second budgets, other limits, usage that does not count, and budgets that are used up

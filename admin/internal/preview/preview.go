@@ -306,12 +306,12 @@ func (p *run) compare(id string, before, after object) client.WriteResult {
 	}
 	p.out.Resources = append(p.out.Resources, result)
 	for _, d := range changed {
-		p.change(result, d)
+		p.change(result, d, before, after)
 	}
 	return result
 }
 
-func (p *run) change(of client.WriteResult, d change.Difference) {
+func (p *run) change(of client.WriteResult, d change.Difference, before, after object) {
 	if len(p.out.Changes) == maxChanges {
 		p.out.Sample = true
 		return
@@ -329,7 +329,11 @@ func (p *run) change(of client.WriteResult, d change.Difference) {
 		From: value(d.From), To: value(d.To), FromText: api.Shown(p.scope.Text(d.From)), ToText: api.Shown(p.scope.Text(d.To)),
 	}
 	if !d.OnlyDefault() {
-		c.Words = new(api.ShownWords(p.scope.Describe(d)))
+		words := p.scope.Describe(d)
+		if p.kind == kindPlan {
+			words = p.planWords(words, d.Path, before, after)
+		}
+		c.Words = new(api.ShownWords(words))
 	}
 	p.out.Changes = append(p.out.Changes, c)
 }
