@@ -11,6 +11,14 @@
 // --bursar-primary, --bursar-font and --bursar-scheme (light or dark) override them. Its height is that of the element.
 const home = new URL(".", import.meta.url);
 const prefersDark = matchMedia("(prefers-color-scheme: dark)");
+const patienceMS = 10_000;
+
+/** Gives up on a token that does not come, so that the view can say so. */
+const inTime = (token) =>
+  new Promise((then, not) => {
+    const timer = setTimeout(() => not(new Error(`its token function did not answer in ${patienceMS / 1000} seconds`)), patienceMS);
+    Promise.resolve(token).then(then, not).finally(() => clearTimeout(timer));
+  });
 
 class BursarGovernance extends HTMLElement {
   /** Returns a fresh token. It is called at the start, and again when the one before has expired. */
@@ -52,7 +60,8 @@ class BursarGovernance extends HTMLElement {
 
   #answer = async ({ source, origin, data }) => {
     if (source !== this.#frame.contentWindow || origin !== home.origin || data?.bursar !== "token") return;
-    const answer = await (async () => ({ token: (await this.token()).trim() }))().catch((e) => ({ error: String(e?.message ?? e) }));
+    this.#restyle(); // the view shows that it is loading
+    const answer = await (async () => ({ token: (await inTime(this.token())).trim() }))().catch((e) => ({ error: String(e?.message ?? e) }));
     source.postMessage({ bursar: "token", entity: this.getAttribute("entity"), look: this.#look(), ...answer }, home.origin);
   };
 }

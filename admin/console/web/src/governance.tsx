@@ -120,7 +120,9 @@ function shades(colour: string) {
 
 const queries = new QueryClient({ defaultOptions: { queries: { staleTime: 4_000, retry: 1 } } });
 
-function render(look: Answer["look"], content = <RouterProvider router={router as never} />) {
+let content = <Waiting />;
+
+function render(look: Answer["look"]) {
   const own = mergeThemeOverrides(theme, createTheme({
     ...(look.font && { fontFamily: look.font, headings: { fontFamily: look.font } }), ...(look.primary && { colors: { brand: shades(look.primary) }, primaryColor: "brand" }),
   }));
@@ -131,9 +133,14 @@ function render(look: Answer["look"], content = <RouterProvider router={router a
   );
 }
 
+addEventListener("message", ({ source, data }) => { if (source === parent && data?.bursar === "look") render(data.look); });
+
 void ask().then(({ token, entity, look }) => {
   session.embedded(token!, async () => (await ask()).token!);
   place.root = entity || account;
+  content = <RouterProvider router={router as never} />;
   render(look);
-  addEventListener("message", ({ source, data }) => { if (source === parent && data?.bursar === "look") render(data.look); });
-}, ({ look }: Answer) => render(look, <CannotLoad />));
+}, ({ look }: Answer) => {
+  content = <CannotLoad />;
+  render(look);
+});

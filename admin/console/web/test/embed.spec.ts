@@ -95,7 +95,11 @@ test("a view says when it cannot load, and exports usage that belongs to no grou
   const { token } = await ask(`${base}/embeds`, "POST", { entity: "search", permissions: ["entity:read", "usage:read"], capabilities: ["requests"] });
   const html = doc("embedding.html").replace("https://bursar.example", url).replace('"acme"', `"${account}"`).replace("hooli", "search");
   let served = "<h1>Bad gateway</h1>";
-  const site = createServer((asked, answer) => void answer.setHeader("Content-Type", "text/html").end(asked.url === "/bursar-token" ? served : html)).listen(0, "127.0.0.1");
+  const never = "no answer";
+  const site = createServer((asked, answer) => {
+    const text = asked.url === "/bursar-token" ? served : html;
+    if (text !== never) answer.setHeader("Content-Type", "text/html").end(text);
+  }).listen(0, "127.0.0.1");
   try {
     await new Promise((up) => site.once("listening", up));
     const origin = `http://localhost:${(site.address() as AddressInfo).port}`;
@@ -105,6 +109,10 @@ test("a view says when it cannot load, and exports usage that belongs to no grou
       await page.goto(origin);
       await expect(frame.getByRole("alert")).toContainText("This view could not load");
     }
+    served = never;
+    await page.goto(origin);
+    await expect(frame.getByRole("status", { name: "Loading" })).toBeVisible();
+    await expect(frame.getByRole("alert")).toContainText("This view could not load", { timeout: 20_000 });
     served = token;
     await expect(async () => { // the view also tries again by itself
       if (await frame.getByRole("alert").count()) await frame.getByRole("button", { name: "Retry" }).click({ timeout: 2_000 });

@@ -41,6 +41,10 @@ test("from an empty install, a plan and a pack are sold, and part of the pack is
   await fill("Name", "グローベックス");
   await submit("Create");
   await expect(page.getByRole("heading", { level: 1 })).toHaveText("グローベックス");
+  await expect(page.getByRole("heading", { name: "Its calls are not limited" })).toBeVisible();
+  await press("Stop customers without a plan");
+  await submit("Stop them");
+  await expect(page.getByRole("heading", { name: "Its calls are not limited" })).toBeHidden();
   const balance = page.locator(".credit-balance strong");
   await press("Grant credits");
   await fill("Amount", "500");
@@ -51,6 +55,12 @@ test("from an empty install, a plan and a pack are sold, and part of the pack is
   await submit("Save");
   await expect(balance).toHaveText("2,500");
   await expect(page.getByRole("region", { name: "Plan", exact: true })).toContainText("Price of a seat$25.00");
+
+  await press("Change plan");
+  await page.getByRole("combobox", { name: "Next change" }).click();
+  await page.getByRole("option", { name: "Cancel the plan" }).click();
+  await expect(page.getByRole("group", { name: "What this changes" })).toContainText("cancels the plan on");
+  await submit("Cancel");
 
   const timeline = page.getByRole("region", { name: "Timeline" });
   async function changePack(action: string) {
@@ -65,6 +75,12 @@ test("from an empty install, a plan and a pack are sold, and part of the pack is
   await submit("Take back");
   await expect(balance).toHaveText("2,300");
   await expect(timeline.getByRole("listitem")).toHaveText([/taken back−200/, /Plan allowance/, /granted300 left/]);
+  await expect(timeline).toContainText("from the 500 credits granted on");
+  await expect(timeline).toContainText("sold for $10.00 · 200 taken back");
+  await changePack("Take back credits");
+  await fill("Amount", "301");
+  await expect(dialog).toContainText("up to 300.");
+  await submit("Cancel");
   await changePack("Void");
   await expect(dialog.getByRole("heading")).toHaveText(/^Void the 500 credits granted on \d+ \w+ \d{4}\?$/);
   await submit("Void");
@@ -86,4 +102,24 @@ test("from an empty install, a plan and a pack are sold, and part of the pack is
   await expect(revenue).toContainText("plan allowance");
   await expect(revenue).toContainText("granted on");
   await expect(revenue).not.toContainText(/plan~|manual_/);
+  await expect(revenue).toContainText("Their model cost is not in the total");
+
+  await view("Plans");
+  await page.getByRole("row", { name: "Pro" }).click();
+  await expect(page.getByRole("link", { name: "1 customer" })).toBeVisible();
+  await expect(page.getByRole("button", { name: /^Unbind/ })).toHaveCount(0);
+  await page.getByRole("link", { name: "1 customer" }).click();
+  await expect(page).toHaveURL(/plan=pro/);
+  await expect(page.getByRole("row", { name: "グローベックス" })).toBeVisible();
+
+  await press("New customer");
+  await fill("Name", "グローベックス");
+  await press("Create");
+  await expect(dialog.getByRole("textbox", { name: "ID" })).toHaveAccessibleDescription(/This ID is taken/);
+  await fill("ID", "second");
+  await submit("Create");
+  await press("Statement");
+  await view("All");
+  await page.setViewportSize({ width: 390, height: 800 });
+  await expect(page.getByRole("row", { name: "グローベックス" }).getByText("second")).toBeVisible();
 });

@@ -1,6 +1,7 @@
 // Prepaid credits: the grants of a budget, and its balance in words.
 import { show, type Amount } from "./amount";
 import { get, type Schemas } from "./client";
+import { readPages } from "./lists";
 import { useAsk } from "./queries";
 import { date, hourMinute, periodOf } from "./time";
 import { place } from "../place";
@@ -60,6 +61,8 @@ export const usePrepaidMetric = (enabled = true) =>
 export const useGrants = (assignment: string, limit: number) =>
   useAsk(["credit grants", assignment, limit], (account) => get("/v1/accounts/{account}/assignments/{id}/credit-grants", { account, id: assignment }, { limit }));
 
-/** The latest debits of a budget. */
-export const useDebits = (assignment: string, limit: number) =>
-  useAsk(["credit debits", assignment, limit], (account) => get("/v1/accounts/{account}/assignments/{id}/credit-debits", { account, id: assignment }, { limit }));
+/** The debits of a budget, newest first. Only all of them tell how much of a grant was taken back. */
+export const useDebits = (assignment: string) =>
+  useAsk(["credit debits", assignment], (account) =>
+    readPages((after) => get("/v1/accounts/{account}/assignments/{id}/credit-debits", { account, id: assignment }, { limit: 1000, after })),
+  );

@@ -11,6 +11,8 @@ export type Holder = {
   name: string;
   entity?: string;
   member?: string;
+  /** The metric that its limits are likeliest to be in, if that is not the account's main one. */
+  metric?: string;
   /** These in place of the entity's own, such as an end user's. */
   budgets?: Balance[];
   /** The ids of the budgets to which the caller may add as a lead. */
@@ -102,7 +104,8 @@ export const remainingOf = (l: Limit) => (l.total === undefined ? Infinity : Mat
 export function useLimits(of: Holder) {
   const me = useMe();
   const { id: account } = useAccount();
-  const main = useMainCapability();
+  const usual = useMainCapability();
+  const main = of.metric ?? usual;
   const readsMember = of.entity ? me.holds("member:read") : me.can("assignment:read");
   const activity = useActivity(readsMember && me.can("ledger:read") ? of.member : undefined).data;
   const home = activity?.keys.find((k) => k.key.status === "active")?.key.entity ?? activity?.places[0]?.id;

@@ -1,7 +1,7 @@
 // Names in place of ids. All ids that one screen asks for go to the node in one request.
 import { useQueries } from "@tanstack/react-query";
 import { useAddress } from "../address";
-import { api, consistency, take, type Schemas } from "./client";
+import { api, consistency, get, take, type Schemas } from "./client";
 
 export type Named = Schemas["Name"];
 
@@ -46,3 +46,34 @@ export function useNames(wanted: (string | null | undefined)[]) {
 }
 
 export const useName = (id?: string | null) => useNames([id]).name(id);
+
+/** The ids of those that share their name with another. An id may be listed several times. */
+export function namesakes(items: { id: string; name?: string }[]): Set<string> {
+  const byName = new Map<string, Set<string>>();
+  for (const { id, name } of items) {
+    if (name) byName.set(name, (byName.get(name) ?? new Set<string>()).add(id));
+  }
+  return new Set([...byName.values()].flatMap((ids) => (ids.size > 1 ? [...ids] : [])));
+}
+
+export const withID = (name: string, id: string) => `${name} (${id})`;
+
+/** Names for things that are shown together. Among namesakes, an entity also has its id, and a key its hint. */
+export function useDistinctNames(ids: string[]): (id: string) => string {
+  const { account } = useAddress();
+  const { name, details } = useNames(ids);
+  const ofKind = (kind: Named["kind"]) => ids.filter((id) => details(id)?.kind === kind).map((id) => ({ id, name: name(id) }));
+  const entities = namesakes(ofKind("entity"));
+  const keys = [...namesakes(ofKind("key"))];
+  const hints = useQueries({
+    queries: keys.map((id) => ({
+      queryKey: [account, "hint", id],
+      queryFn: async () => (await get("/v1/accounts/{account}/keys/{id}", { account, id })).hint ?? "",
+      staleTime: 300_000,
+    })),
+  });
+  return (id) => {
+    const mark = entities.has(id) ? id : hints[keys.indexOf(id)]?.data;
+    return mark ? withID(name(id), mark) : name(id);
+  };
+}

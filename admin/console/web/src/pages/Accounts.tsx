@@ -5,6 +5,7 @@ import type { ReactNode } from "react";
 import { useAddress } from "../address";
 import { api, take, type Problem, type Schemas } from "../api/client";
 import { readPages } from "../api/lists";
+import { namesakes } from "../api/names";
 import { useMainCapability } from "../api/queries";
 import { budgetName, percentOf } from "../api/words";
 import { Amount } from "../parts/Amount";
@@ -62,8 +63,7 @@ export function Summaries({ title, noun, metric, of, plans, ask, open, tabs, act
   const main = useMainCapability();
   const capability = query.metric ?? metric ?? main;
   const nameOfPlan = (id: string) => plans?.get(id) ?? id;
-  const columns = columnsOf(capability, nameOfPlan);
-  const { by, ascending } = useOrder(columns, "spend");
+  const { by, ascending } = useOrder(columnsOf(capability, nameOfPlan), "spend");
   const asked: Asked = {
     search: query.search,
     capability,
@@ -80,6 +80,7 @@ export function Summaries({ title, noun, metric, of, plans, ask, open, tabs, act
     select: (d) => [...new Map(d.pages.flatMap((p) => p.items).map((r) => [r.id, r])).values()], // a row whose amount changes can be on two pages
     refetchInterval: (q) => q.state.data?.pages.length === 1 && 30_000, // each page reads every customer
   });
+  const columns = columnsOf(capability, nameOfPlan, namesakes(list.data ?? []));
   async function save() {
     // By id, a page reads only its own rows, and no row moves between pages.
     const { items } = await readPages(
@@ -132,7 +133,11 @@ function usedText({ utilization }: Summary) {
   return utilization >= 10 ? ">999%" : percentOf(utilization);
 }
 
-const columnsOf = (capability: string, nameOfPlan: (id: string) => string): TableColumn<Summary>[] => [
+const columnsOf = (
+  capability: string,
+  nameOfPlan: (id: string) => string,
+  twins?: Set<string>,
+): TableColumn<Summary>[] => [
   exportOnly("ID", (r) => r.id),
   {
     name: "Name",
@@ -142,7 +147,7 @@ const columnsOf = (capability: string, nameOfPlan: (id: string) => string): Tabl
     cell: (r) => (
       <>
         <b>{r.name || r.id}</b>
-        {r.name && r.name !== r.id && <span className="dim mid-only"> {r.id}</span>}
+        {r.name && r.name !== r.id && <span className={twins?.has(r.id) ? "dim" : "dim mid-only"}> {r.id}</span>}
         {r.frozen && (
           <Badge size="xs" color="red" variant="light" ml={6}>
             frozen

@@ -15,6 +15,7 @@ import { Summaries } from "./Accounts";
 import { Credits } from "./customers/Credits";
 import { Plans } from "./customers/Plans";
 import { Revenue } from "./customers/Revenue";
+import { StopWithoutPlan, useHasCustomerDefault } from "./customers/StopWithoutPlan";
 import { Customer } from "./support/Customer";
 
 export function Customers() {
@@ -67,10 +68,12 @@ function CustomerList({ tabs }: { tabs: ReactNode }) {
       New customer
     </Button>
   );
+  const hasDefault = useHasCustomerDefault();
   const empty = (
     <div className="empty">
       <b>No customers yet</b>
       <span>Sell AI by plan or in packs of credits. A customer’s calls stop when its balance is spent.</span>
+      {!hasDefault && <span>A customer without a plan or credits has no balance, so its calls are not limited.</span>}
       <Group justify="center">
         {me.operates && (
           <To page="customers" q={{ view: "credits" }}>
@@ -82,6 +85,7 @@ function CustomerList({ tabs }: { tabs: ReactNode }) {
             Create a plan
           </To>
         )}
+        <StopWithoutPlan />
         {add}
       </Group>
     </div>

@@ -6,6 +6,7 @@ import { useAddress } from "../address";
 import { get } from "../api/client";
 import { mostRead, readPages } from "../api/lists";
 import { useMe } from "../api/me";
+import { useDistinctNames } from "../api/names";
 import { useAccount, useAsk } from "../api/queries";
 import { count } from "../api/words";
 import { Head } from "../parts/Card";
@@ -17,6 +18,9 @@ import { KeyPanel, statusOf } from "./keys/KeyPanel";
 import { useKeyLimits } from "./keys/limits";
 import { NewKey } from "./keys/NewKey";
 import { BindKeys } from "./policies/Bind";
+
+/** The places among which namesakes are told apart: as many names as one request reads. */
+const mostCompared = 500;
 
 export function Keys() {
   const { query, set } = useAddress();
@@ -30,6 +34,9 @@ export function Keys() {
   const { rows: spent, remainders } = useSpend(keys.data?.items.toSorted(latestFirst));
   const limits = useKeyLimits();
   const rows = spent?.map((k): Used => ({ ...k, limit: limits.get(k.id!) }));
+  const places = [...new Set(keys.data?.items.map((k) => k.entity))].slice(0, mostCompared);
+  const distinctName = useDistinctNames(places);
+  const nameOfPlace = (id: string) => (places.includes(id) ? distinctName(id) : undefined);
   const listed = keys.data?.items.find((k) => k.id === query.key);
   const far = useAsk(
     ["key", query.key],
@@ -57,7 +64,7 @@ export function Keys() {
         {makes && <Button variant={open ? "default" : undefined} leftSection={<IconPlus size={15} />} onClick={() => set({ new: "key" })}>New key</Button>}
       </Head>
       <div className={open ? "split open" : "split"}>
-        <Table label="Keys" noun="key" rows={rows} remainders={remainders} error={keys.error} columns={columnsOf(zone)} phone={{ second: (k) => k.id && [k.owner ? k.owner.name || k.owner.email : "Shared", statusOf(k, k.limit) !== "active" && statusOf(k, k.limit)].filter(Boolean).join(" · ") }}
+        <Table label="Keys" noun="key" rows={rows} remainders={remainders} error={keys.error} columns={columnsOf(zone, nameOfPlace)} phone={{ second: (k) => k.id && [k.owner ? k.owner.name || k.owner.email : "Shared", statusOf(k, k.limit) !== "active" && statusOf(k, k.limit)].filter(Boolean).join(" · ") }}
           filters={me.can("key:read") ? filtersOf(keys.data?.items ?? []) : []} texts={(k) => [k.name, k.id, k.hint, k.entity, k.owner?.name, k.owner?.email]}
           selection={me.can("policy:write") ? selection : undefined}
           id={(k) => k.id ?? ""} selected={(k) => !!k.id && k.id === query.key} onSelect={(k) => set({ key: k?.id }, { replace: !!query.key })}

@@ -6,7 +6,7 @@ import { To, useAddress } from "../address";
 import { get } from "../api/client";
 import { put } from "../api/edit";
 import { useMay, useMe } from "../api/me";
-import { useName } from "../api/names";
+import { useDistinctNames, useName } from "../api/names";
 import { isKeyRules, usePolicies, usePolicyName } from "../api/policies";
 import { useAccount, useAsk } from "../api/queries";
 import { count } from "../api/words";
@@ -88,7 +88,9 @@ export function PolicyPanel({ of: p, close }: { of: Policy; close: () => void })
   const unbind = useWarnedEdit("Unbind");
   // Only the binding that changes is sent: a plan has one for each customer.
   const unbinding = (id: string) => ({ ...put(["accounts", account, "policies", p.id!, "bindings"], noBindings), from: bindingOf(id) });
-  const paged = usePaged("bindings", all);
+  // A customer leaves a plan by a change of plans, and not by an unbinding.
+  const paged = usePaged("bindings", p.allowance ? [] : all);
+  const nameOf = useDistinctNames(paged.rows);
   const isAccountWide = p.default || entities.includes(account);
   const says = rules({ ...p, default: isAccountWide });
   const edits = me.can("policy:write") && !p.read_only;
@@ -102,6 +104,7 @@ export function PolicyPanel({ of: p, close }: { of: Policy; close: () => void })
       {p.default && <Text size="sm">Every call in the account, after all other policies.</Text>}
       <Loading of={bound.data} error={bound.error ?? unbind.error} rows={2} />
       {unbind.question}
+      {p.allowance && all.length > 0 && <To size="sm" page="customers" q={{ plan: p.id }}>{count(all.length, "customer")}</To>}
       {paged.pager}
       <dl className="parts">
         {paged.rows.map((id) => (
@@ -109,7 +112,7 @@ export function PolicyPanel({ of: p, close }: { of: Policy; close: () => void })
             key={id}
             id={id}
             isKey={keys.includes(id)}
-            isCustomer={!!p.allowance}
+            name={nameOf(id)}
             unbind={binds && !bound.data?.locked?.includes(id) ? () => unbind.mutate(unbinding(id)) : undefined}
           />
         ))}
@@ -149,8 +152,8 @@ export function PolicyPanel({ of: p, close }: { of: Policy; close: () => void })
   );
 }
 
-function Binding({ id, isKey, isCustomer, unbind }: { id: string; isKey: boolean; isCustomer: boolean; unbind?: () => void }) {
-  const name = useName(id), may = useMay("policy:write", id);
+function Binding({ id, name, isKey, unbind }: { id: string; name: string; isKey: boolean; unbind?: () => void }) {
+  const may = useMay("policy:write", id);
   const reach = useAccount().id === id ? "everybody" : "and below";
   return (
     <div>
@@ -160,7 +163,7 @@ function Binding({ id, isKey, isCustomer, unbind }: { id: string; isKey: boolean
             {name}
           </To>
         ) : (
-          <To page={isCustomer ? "customers" : "budgets"} q={isCustomer ? { customer: id } : { entity: id }} size="sm">
+          <To page="budgets" q={{ entity: id }} size="sm">
             {name}
           </To>
         )}{" "}

@@ -32,7 +32,8 @@ export function CreditForm({ budget: b, close }: { budget: Grantee; close?: () =
   const [kind, setKind] = useState("");
   const [reason, setReason] = useState("");
   const [priority, setPriority] = useState("50");
-  const [priceText, setPriceText] = useState("0");
+  const [typedPrice, setPriceText] = useState("");
+  const priceText = sells ? typedPrice : "0"; // goodwill is free
   const price = parseDecimal(priceText);
   const isPriceWrong = priceText !== "" && !price;
   // The id and the times are fixed when the form opens, so that a second try cannot grant twice.
@@ -83,7 +84,10 @@ export function CreditForm({ budget: b, close }: { budget: Grantee; close?: () =
       {!!amount && Number(b.overdraft) > 0 && <Text size="sm" mt={8} role="status">It first pays the overdraft of {quantity(b.capability, b.overdraft!)}.</Text>}
       {!b.assignment && <Text size="sm" mt={8}>From now on, its calls stop when its balance is spent.</Text>}
       <Failure error={grant.error} />
-      <Group gap={8} mt={10}><Button type="submit" loading={grant.isPending} disabled={!amount || !ordered || isPriceWrong}>Grant</Button>{close && <Button variant="default" onClick={close}>Cancel</Button>}</Group>
+      <Group gap={8} mt={10} justify="end">
+        {close && <Button variant="default" onClick={close}>Cancel</Button>}
+        <Button type="submit" loading={grant.isPending} disabled={!amount || !ordered || isPriceWrong}>Grant</Button>
+      </Group>
       {b.assignment && <Same cli={`credit grant ${quote(account)} ${quote(b.assignment)} ${amount === undefined ? "AMOUNT" : typed(b.capability, amount)}${options}`}
         call={{ method: "PUT", path: `/v1/accounts/${account}/assignments/${b.assignment}/credit-grants/${id}`, body }} />}
     </form>

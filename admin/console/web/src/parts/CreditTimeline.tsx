@@ -2,8 +2,9 @@
 import { Button, Stack } from "@mantine/core";
 import { useState, type ReactNode } from "react";
 import { parseAmount, show, typed } from "../api/amount";
-import { dayOf, isGeneratedID, manualID, useDebits, useGrants, type CreditGrant } from "../api/credits";
+import { dayOf, grantName, isGeneratedID, manualID, useDebits, useGrants, type CreditGrant } from "../api/credits";
 import { put } from "../api/edit";
+import { priceText, useCurrency } from "../api/plans";
 import { useAccount, type Balance } from "../api/queries";
 import { date, periodOf } from "../api/time";
 import { quantity } from "../api/words";
@@ -41,18 +42,32 @@ function titleOf(g: CreditGrant): string {
   return g.of_plan ? "Plan allowance" : "Credits granted";
 }
 
+const packName = (g: CreditGrant, capability: string, zone: string) =>
+  `the ${quantity(capability, g.amount)} granted on ${date(g.created_at ?? "", zone)}`;
+
 const statuses = { active: "Active", depleted: "Used up", expired: "Expired", voided: "Voided" };
 
-type RowProps = { grant: CreditGrant; capability: string; showsID?: boolean; children?: ReactNode };
+type RowProps = {
+  grant: CreditGrant;
+  capability: string;
+  /** The sum of the debits that name the grant. Unlike the grant's own figure, it includes spent credits. */
+  takenBack?: bigint;
+  /** The vendor reads it, who knows its price and may have named the grant after a payment. */
+  isForVendor?: boolean;
+  currency?: string;
+  children?: ReactNode;
+};
 
-/** showsID: the vendor reads it, who may have named the grant after a payment. */
-export function GrantRow({ grant: g, capability, showsID, children }: RowProps) {
+export function GrantRow({ grant: g, capability, takenBack = 0n, isForVendor, currency, children }: RowProps) {
   const { zone } = useAccount();
+  const debited = takenBack > BigInt(g.debited ?? 0) ? takenBack : BigInt(g.debited ?? 0);
+  const showsPrice = isForVendor && !g.of_plan && Number(g.price) > 0;
   const facts = [
     `${show(capability, g.amount)} ${originOf(g, zone)}`,
-    Number(g.debited) > 0 && `${show(capability, g.debited!)} taken back`,
+    showsPrice && `sold for ${priceText(Number(g.price), currency)}`,
+    debited > 0n && `${show(capability, debited)} taken back`,
     fate(g, capability, zone),
-    showsID && !isGeneratedID(g.id!) && g.id,
+    isForVendor && !isGeneratedID(g.id!) && g.id,
   ];
   return (
     <li>
@@ -90,12 +105,29 @@ export function CreditTimeline({ budget: b, may, firstShown = 5, further = [] }:
   const { zone } = useAccount();
   const [limit, setLimit] = useState(firstShown);
   const grants = useGrants(b.assignment, limit);
-  const debits = useDebits(b.assignment, limit);
+  const debits = useDebits(b.assignment);
+  const currency = useCurrency();
+  const takenBackOf = (g: CreditGrant) =>
+    (debits.data?.items ?? []).filter((d) => d.grant === g.id).reduce((sum, d) => sum + BigInt(d.amount), 0n);
+  function sourceOf(id?: string): string {
+    if (!id) return "";
+    const grant = grants.data?.items.find((g) => g.id === id);
+    if (grant?.of_plan) return " from the plan allowance";
+    if (grant) return ` from ${grant.reason ? `“${grant.reason}”` : packName(grant, b.capability, zone)}`;
+    return place.root ? "" : ` from an older grant (${grantName(id, zone)})`;
+  }
   const ofGrants = (grants.data?.items ?? []).map((g) => ({
     at: g.created_at,
     row: (
-      <GrantRow key={`grant ${g.id}`} grant={g} capability={b.capability} showsID={!place.root}>
-        {may && !g.of_plan && <GrantActions budget={b} grant={g} />}
+      <GrantRow
+        key={`grant ${g.id}`}
+        grant={g}
+        capability={b.capability}
+        takenBack={takenBackOf(g)}
+        isForVendor={!place.root}
+        currency={currency}
+      >
+        {may && !g.of_plan && debits.data && <GrantActions budget={b} grant={g} takenBack={takenBackOf(g)} />}
       </GrantRow>
     ),
   }));
@@ -105,13 +137,16 @@ export function CreditTimeline({ budget: b, may, firstShown = 5, further = [] }:
       <li key={`debit ${d.id}`}>
         <b>{d.reason || "Credits taken back"}</b>
         <span>−{show(b.capability, d.amount)}</span>
-        <small>Taken back on {dayOf(d.created_at ?? "", zone)}</small>
+        <small>
+          Taken back on {dayOf(d.created_at ?? "", zone)}
+          {sourceOf(d.grant)}
+        </small>
       </li>
     ),
   }));
   const timeOf = (entry: TimelineEntry) => Date.parse(entry.at ?? "") || 0;
   const entries = [...ofDebits, ...ofGrants, ...further].sort((x, y) => timeOf(y) - timeOf(x));
-  const hasOlder = entries.length > limit || !!grants.data?.next || !!debits.data?.next;
+  const hasOlder = entries.length > limit || !!grants.data?.next;
   return (
     <>
       <Failure error={grants.error ?? debits.error} />
@@ -128,13 +163,21 @@ export function CreditTimeline({ budget: b, may, firstShown = 5, further = [] }:
   );
 }
 
+/** What remains or was spent of a grant, but no more than earlier debits have left of it. */
+function mostToTakeBack(g: CreditGrant, takenBack: bigint): bigint {
+  const held = BigInt(g.remaining ?? 0) + BigInt(g.used ?? 0);
+  const left = BigInt(g.granted ?? g.amount) - takenBack;
+  return left < held ? left : held;
+}
+
 type GrantProps = { budget: Balance; grant: CreditGrant };
 
-function GrantActions({ budget: b, grant: g }: GrantProps) {
+function GrantActions({ budget: b, grant: g, takenBack }: GrantProps & { takenBack: bigint }) {
   const { id: account, zone } = useAccount();
   const [doing, setDoing] = useState<"debit" | "end" | "void">();
   const close = () => setDoing(undefined);
-  const name = `the ${quantity(b.capability, g.amount)} granted on ${date(g.created_at ?? "", zone)}`;
+  const name = packName(g, b.capability, zone);
+  const most = mostToTakeBack(g, takenBack);
   const remaining = <b>{quantity(b.capability, g.remaining ?? 0)}</b>;
   const path = `/v1/accounts/${account}/assignments/${b.assignment}/credit-grants/${encodeURIComponent(g.id!)}`;
   const names = `${quote(account)} ${quote(b.assignment)} ${lastArgument(g.id!)}`;
@@ -145,12 +188,12 @@ function GrantActions({ budget: b, grant: g }: GrantProps) {
       <Actions
         of={g.reason || name}
         items={[
-          { may: isActive || isSpent, label: "Take back credits", run: () => setDoing("debit") },
+          { may: (isActive || isSpent) && most > 0n, label: "Take back credits", run: () => setDoing("debit") },
           { may: g.renews_at, label: "End renewals", run: () => setDoing("end") },
           { may: isActive || g.renews_at, label: "Void", run: () => setDoing("void"), danger: true },
         ]}
       />
-      {doing === "debit" && <TakeBack budget={b} grant={g} name={name} close={close} />}
+      {doing === "debit" && <TakeBack budget={b} grant={g} name={name} most={most} close={close} />}
       {doing === "end" && (
         <Confirm
           title={`End the renewals of ${name}?`}
@@ -176,13 +219,18 @@ function GrantActions({ budget: b, grant: g }: GrantProps) {
   );
 }
 
-function TakeBack({ budget: b, grant: g, name, close }: GrantProps & { name: string; close: () => void }) {
+function TakeBack({
+  budget: b,
+  grant: g,
+  name,
+  most,
+  close,
+}: GrantProps & { name: string; most: bigint; close: () => void }) {
   const { id: account } = useAccount();
   const [id] = useState(() => manualID(Date.now())); // a second try cannot take twice
   const [text, setText] = useState("");
   const [reason, setReason] = useState("");
   const remaining = BigInt(g.remaining ?? 0);
-  const most = remaining + BigInt(g.used ?? 0);
   const amount = parseAmount(b.capability, text) ?? 0n;
   const isValid = amount > 0n && amount <= most;
   const body = { amount, grant: g.id, reason: reason || undefined };

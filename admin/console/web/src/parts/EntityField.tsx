@@ -6,7 +6,7 @@ import { useState, type ChangeEvent, type KeyboardEvent } from "react";
 import { useAddress } from "../address";
 import { get, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
-import { loadName, useNames } from "../api/names";
+import { loadName, useDistinctNames, useNames } from "../api/names";
 import { useAsk } from "../api/queries";
 import { withHints } from "../api/secrets";
 import { kindOf } from "../api/words";
@@ -111,7 +111,7 @@ function Picker({ value, onChange, onChosen, many, type, clearable, ...look }: P
     .items.slice(0, mostOffered)
     .map((e): Option => ({ ...e, name: e.name ?? "", path: e.parent ? [e.parent] : [] }));
   const options = (text ? (matches?.options ?? []) : first).filter((option) => !kept.includes(option.id));
-  const { name } = useNames(chosen);
+  const name = useDistinctNames(chosen);
 
   function write(input: string) {
     const next = withHints(input);
@@ -209,9 +209,10 @@ function Picker({ value, onChange, onChosen, many, type, clearable, ...look }: P
 function Options({ of: options }: { of: Option[] }) {
   const { account } = useAddress();
   const { name, details } = useNames(options.flatMap((option) => [option.id, ...option.path]));
+  const nameOfPlace = useDistinctNames(options.flatMap((option) => option.path));
   const labelOf = (option: Option) => (details(option.id) ? name(option.id) : option.name || name(option.id));
   function detailOf(option: Option) {
-    const above = option.path.filter((id) => id !== account).map(name);
+    const above = option.path.filter((id) => id !== account).map(nameOfPlace);
     const isTwin = (other: Option) =>
       other !== option && other.name === option.name && other.path.at(-1) === option.path.at(-1);
     const needsID = option.type !== "key" && options.some(isTwin);

@@ -95,7 +95,9 @@ export function NewEntity({ parent, firstType, onlyType, then, close }: NewEntit
   const body = { entities: [{ id, type, parent: parent.id, name }] };
   const call = { ...put(["accounts", account, "entities"], body), create_only: true };
   const creation = useCreation(id);
-  const taken = creation.taken && <Taken by="place" page="budgets" q={{ entity: id }} close={close} />;
+  const isCustomer = type === "customer" && !place.root;
+  const existing = isCustomer ? { by: "customer", page: "customers", q: { customer: id } } : { by: "place", page: "budgets", q: { entity: id }, close };
+  const taken = creation.taken && <Taken says="This ID is taken. Choose another." {...existing} />;
   function showInTree() {
     set({ new: undefined, entity: id, open: [query.open, parent.id === account ? "" : parent.id].filter(Boolean).join(",") });
     close();
@@ -104,10 +106,10 @@ export function NewEntity({ parent, firstType, onlyType, then, close }: NewEntit
   return (
     <FormDialog title={`New ${(types.find((t) => t.id === type)?.name || type).toLowerCase()} in ${parent.name || parent.id}`} close={close} submit={() => create.mutate()}>
       <Group grow align="start">
-        <Field label="Name" placeholder={type === "customer" ? "Globex" : "Research"} value={name} onChange={setName} error={text === undefined && taken} required data-autofocus />
+        <Field label="Name" placeholder={type === "customer" ? "Globex" : "Research"} value={name} onChange={setName} required data-autofocus />
         {!onlyType && <Select label="Type" value={type} onChange={(v) => v && setType(v)} data={types.map((t) => ({ value: t.id, label: t.name || t.id }))} />}
       </Group>
-      <Field label="ID" description="Applications use it in API calls. It cannot be changed." value={id} onChange={setID} error={text !== undefined && taken} required />
+      <Field label="ID" description="Applications use it in API calls. It cannot be changed." value={id} onChange={setID} error={taken} required />
       <SaveButtons save={create} label="Create" disabled={!id || !type} close={close} />
       <Same cli={`entity set ${quote(account)} ${quote(id || "ID")} ${quote(type || "TYPE")} --parent ${quote(parent.id)}${name ? ` --name ${quote(name)}` : ""}`} call={call} />
     </FormDialog>

@@ -24,7 +24,7 @@ const adminOfProject = "project_admin at a project";
 
 /** A role, and the entity of its tier that it is held at. */
 function useGrant() {
-  const { id: account } = useAccount();
+  const { id: account, name: accountName } = useAccount();
   const all = useRoles();
   const teams = usePlacesOfType("team").data ?? [];
   const choices = useRoleChoices();
@@ -57,7 +57,7 @@ function useGrant() {
     <>
       <Group grow align="start">
         <Select label="Role" value={option} onChange={(v) => v && setOption(v)} data={options} />
-        {whole ? <TextInput label="At" value={account} readOnly /> : <EntityField label="At" placeholder={`a ${tiers?.filter((t) => !unused.includes(t)).join(" or ") || "place"}`} type={tiers} value={entity} onChange={setEntity} required />}
+        {whole ? <TextInput label="At" value={accountName || account} readOnly /> : <EntityField label="At" placeholder={`a ${tiers?.filter((t) => !unused.includes(t)).join(" or ") || "place"}`} type={tiers} value={entity} onChange={setEntity} required />}
       </Group>
       {place?.budgets.length === 0 && <Warnings of={["Give this team a budget: its admin can create keys that no member’s limit stops."]} />}
       {says.length > 0 && <Text size="xs" c="dimmed">May {says.slice(0, 6).join(", ")}{says.length > 6 ? ` and ${says.length - 6} more` : ""}.</Text>}

@@ -1,6 +1,7 @@
 // By how much a budget's limit was passed, and why.
 import { show } from "../api/amount";
 import { get, type Schemas } from "../api/client";
+import { hasCredits } from "../api/credits";
 import { useMay } from "../api/me";
 import { useAsk, type Balance } from "../api/queries";
 import { place } from "../place";
@@ -33,7 +34,7 @@ export function Overspend({ budget: b }: { budget: Balance }) {
       {data.causes.filter((c) => Number(c.passed) > 0).map((c) => (
         <div key={c.cause}>
           <dt style={{ paddingLeft: 14, display: "block" }}>
-            {CAUSES[c.cause]}
+            {c.cause === "other" && hasCredits(b) ? "Credits that were taken back, or another call" : CAUSES[c.cause]}
             {Number(c.calls) > 0 && <small style={{ display: "block" }}>{Number(c.calls) === 1 ? "1 call" : `${c.calls} calls`}{Number(c.overrun) > 0 && `, ${show(b.capability, c.overrun)} beyond what was reserved`}</small>}
           </dt>
           <dd><Amount capability={b.capability} value={c.passed} /></dd>

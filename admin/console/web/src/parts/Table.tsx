@@ -13,7 +13,7 @@ import {
   useTable,
   type ColumnDef,
 } from "@tanstack/react-table";
-import type { ComponentProps, ReactNode } from "react";
+import { useEffect, type ComponentProps, type ReactNode } from "react";
 import { useAddress } from "../address";
 import { mostDrawn } from "../api/lists";
 import { withHints } from "../api/secrets";
@@ -98,6 +98,16 @@ function selectionColumn<T>({ ids, change, name }: Selection<T>, rows: T[], id: 
     head: box("Select all", rows.filter(name).map(id)),
     cell: (row) => name(row) && box(`Select ${name(row)}`, [id(row)]),
   };
+}
+
+/** A row that a search or a filter hides is unticked, so that no action reaches it unseen. */
+function useOnlyShownSelected<T>(selection: Selection<T> | undefined, rows: T[] | undefined, id: (row: T) => string) {
+  useEffect(() => {
+    if (!selection?.ids.length || !rows) return;
+    const shown = new Set(rows.map(id));
+    const kept = selection.ids.filter((one) => shown.has(one));
+    if (kept.length < selection.ids.length) selection.change(kept);
+  });
 }
 
 const features = tableFeatures({
@@ -188,6 +198,7 @@ export function Table<T extends object>(props: Props<T>) {
     set({ sort, order: sort === by ? reversed : undefined }, { replace: true });
   };
   const found = useRows(props, { id: by, desc: !ascending });
+  useOnlyShownSelected(selection, all && found, props.id);
   const isNarrowed = !!query.search || filters.some(({ id }) => query[id]);
   const counted = isNarrowed ? found : [...found, ...remainders];
   const search = useDebouncedCallback((text: string) => set({ search: withHints(text) }, { replace: true }), 200);

@@ -13,7 +13,7 @@ export function forecast(b: Pick<Balance, "limit" | "used" | "available" | "peri
     const isToday = isoDay(new Date(at), zone) === isoDay(new Date(now), zone);
     return `${isToday ? "" : "tomorrow "}${hourMinute(new Date(at), zone)}`;
   }
-  if (hasCredits(b)) return { text: { full: "out of credits", warm: "low balance", "": "prepaid" }[creditTone(b)], tone: creditTone(b) };
+  if (hasCredits(b)) return { text: { full: "out of credits", warm: "low balance", "": "" }[creditTone(b)], tone: creditTone(b) };
   if (b.limit == null) return { text: "no limit", tone: "" };
   if (Number(b.available) <= limit / 200 && b.enforcement === "hard") return { text: b.resets_at ? `exhausted until ${day(end)}` : "exhausted", tone: "full" };
   if (used >= limit) return { text: "over its limit", tone: "full" };

@@ -4,6 +4,7 @@ import { useState } from "react";
 import { tidy, To } from "../../address";
 import { download, get, type Problem, type Schemas } from "../../api/client";
 import { grantName } from "../../api/credits";
+import { namesakes, withID } from "../../api/names";
 import { moneyText } from "../../api/plans";
 import { useAccount, useAsk } from "../../api/queries";
 import { Card } from "../../parts/Card";
@@ -75,6 +76,15 @@ export function CreditRevenue({ month, entity }: { month: string; entity?: strin
       {data?.rows === 0 && <Note>No credits were sold or used in this month.</Note>}
       {!!data?.rows && <RevenueTable report={data} />}
       {cursor.pager(data?.next)}
+      {data && (
+        <Text size="sm" mt={8}>
+          Customers that have never had a plan or credits are left out. Their model cost is not in the total, and lowers
+          your real margin.{" "}
+          <To page="customers" q={{ metric: "usd" }} underline="always">
+            See each customer’s cost this month
+          </To>
+        </Text>
+      )}
       {!!data?.rows &&
         notesOf(data).map((note) => (
           <Text key={note} size="xs" c="dimmed" mt={8}>
@@ -110,9 +120,13 @@ function RevenueTable({ report }: { report: Report }) {
     const isLoss = figure.endsWith("margin") && text.startsWith("−");
     return isLoss ? <strong>{text}</strong> : text;
   }
+  const customerOf = (row: Row) => (report.by === "customer" ? row.id : row.customer);
+  const named = report.items.filter((row) => row.id).map((row) => ({ id: customerOf(row) ?? row.id, name: row.name }));
+  const twins = namesakes(named);
   function nameOf(row: Row) {
-    const customer = report.by === "customer" ? row.id : row.customer;
-    const name = row.name || row.customer || row.id;
+    const customer = customerOf(row);
+    const own = row.name || row.customer || row.id;
+    const name = row.id && twins.has(customer ?? row.id) ? withID(own, customer ?? row.id) : own;
     return customer ? (
       <To plain page="customers" q={{ customer }}>
         {name}

@@ -2,6 +2,7 @@
 import { To } from "../../address";
 import { get } from "../../api/client";
 import { readPages } from "../../api/lists";
+import { useDistinctNames } from "../../api/names";
 import { useAsk } from "../../api/queries";
 import { monthName } from "../../api/time";
 import { noun } from "../../api/words";
@@ -34,6 +35,7 @@ export function CreditStatements({ month, entity }: { month: string; entity?: st
     refetchInterval: 15_000,
     placeholderData: undefined,
   });
+  const nameOf = useDistinctNames(data?.items.map((s) => s.entity) ?? []);
   return (
     <Card title="Prepaid credits" note="Usage counts on the day it settled. A negative balance is an overdraft." wide>
       <Loading of={data} error={error} rows={4} />
@@ -58,7 +60,7 @@ export function CreditStatements({ month, entity }: { month: string; entity?: st
                 <tr key={s.assignment}>
                   <th scope="row">
                     <To plain page="customers" q={{ customer: s.entity }}>
-                      <Holder of={s} />
+                      <Holder of={{ ...s, name: nameOf(s.entity) }} />
                     </To>{" "}
                     <span className="note">
                       {noun(s.capability)}

@@ -113,7 +113,7 @@ export function filtersOf(keys: Key[]): Filter<Used>[] {
   ];
 }
 
-export const columnsOf = (zone: string): TableColumn<Used>[] => [
+export const columnsOf = (zone: string, nameOfPlace: (id: string) => string | undefined): TableColumn<Used>[] => [
   {
     name: "Name",
     sort: "name",
@@ -156,7 +156,7 @@ export const columnsOf = (zone: string): TableColumn<Used>[] => [
     value: (k) => k.entity,
     width: "minmax(6rem, 1fr)",
     wide: true,
-    cell: (k) => <Name id={k.entity} />,
+    cell: (k) => nameOfPlace(k.entity) ?? <Name id={k.entity} />,
   },
   {
     name: "Status",

@@ -43,7 +43,8 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
   // What the form has no field for stays as it was.
   const [p, setPolicy] = useState<Policy>({ ...was, id: undefined, read_only: undefined, unbound: undefined, warnings: undefined, created_at: undefined, updated_at: undefined });
   const change = (to: Policy) => setPolicy({ ...p, ...to });
-  const id = was?.id ?? slug(p.name ?? "");
+  const [typedID, setID] = useState<string>();
+  const id = was?.id ?? typedID ?? slug(p.name ?? "");
   const plan = useAllowance(was?.allowance);
   const isPlan = !!isNewPlan || !!was?.allowance;
   const mayBecomePlan = useOfferedPlans(true).length > 0 && !!was && !isPlan;
@@ -89,13 +90,14 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
   const box = (label: string, description: string, checked: boolean | undefined, to: (on: boolean) => Policy) => (
     <Check label={label} description={description} checked={!!checked} onChange={(on) => change(to(on))} />
   );
-  const nameError = form.taken && <Taken by="policy" page="policies" q={{ policy: id }} />;
+  const taken = form.taken && <Taken says={isNewPlan ? "This ID is taken. Choose another." : undefined} by="policy" page="policies" q={{ policy: id }} />;
   return (
     <FormDialog title={was ? `Edit “${was.name || was.id}”` : `New ${isPlan ? "plan" : "policy"}`} size="xl" close={close} submit={save.submit}>
       <SimpleGrid cols={{ base: 1, sm: 2 }} verticalSpacing="sm">
-        <Field label="Name" placeholder={isPlan ? "Pro" : "Strict"} value={p.name ?? ""} onChange={(text) => change({ name: text })} error={nameError} required={!was} data-autofocus />
+        <Field label="Name" placeholder={isPlan ? "Pro" : "Strict"} value={p.name ?? ""} onChange={(text) => change({ name: text })} error={!isNewPlan && taken} required={!was} data-autofocus />
         <Select label="Mode" value={p.mode ?? "enforce"} onChange={(v) => change({ mode: v as Policy["mode"] })} data={[{ value: "enforce", label: "Refuse calls" }, { value: "observe", label: "Only record what it would refuse" }]} />
       </SimpleGrid>
+      {isNewPlan && <Field label="ID" description="Applications use it in API calls. It cannot be changed." value={id} onChange={setID} error={taken} required />}
       {was?.default && box(
         "Default policy",
         "Applies to every call in the account, after all other policies.",

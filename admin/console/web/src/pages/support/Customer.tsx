@@ -8,8 +8,9 @@ import { canTakeCredits, hasCredits, usePrepaidMetric } from "../../api/credits"
 import { useChain, useMay } from "../../api/me";
 import { useClosedPeriods } from "../../api/plans";
 import { usePolicyName } from "../../api/policies";
-import { useAccount, useAsk, useCapabilities, useMainCapability, type Balance } from "../../api/queries";
+import { useAccount, useAsk, useCapabilities, useMainCapability, type Balance, type Kin } from "../../api/queries";
 import { useRefusals, whoWas } from "../../api/refusals";
+import { limitsAll } from "../../api/stops";
 import { moment } from "../../api/time";
 import { BudgetCard } from "../../parts/BudgetCard";
 import { Card, Head } from "../../parts/Card";
@@ -22,6 +23,7 @@ import { PeriodRow, PlanCard } from "../../parts/Plan";
 import { Failure, Loading, Note } from "../../parts/Say";
 import { Observing } from "../../parts/Observing";
 import { StopNotice } from "../../parts/Stopped";
+import { StopWithoutPlan } from "../customers/StopWithoutPlan";
 import { Calls } from "./Calls";
 import { WhoUsed } from "./WhoUsed";
 import "./support.css";
@@ -33,6 +35,7 @@ export function Customer({ id }: { id: string }) {
   });
   const chain = useChain(id);
   const readsCalls = useMay("ledger:read", id);
+  const readsKeys = useMay("key:read", id);
   const prepaid = usePrepaidMetric();
   const main = useMainCapability();
   const customer = chain.data?.items.at(-1);
@@ -56,7 +59,12 @@ export function Customer({ id }: { id: string }) {
         <Button variant="default" onClick={() => go("customers", { view: "revenue", entity: id })}>
           Statement
         </Button>
-        {isLive && <ChangeLimit of={{ entity: id, name }} secondary />}
+        {readsKeys && (
+          <Button variant="default" onClick={() => go("keys", { entity: id })}>
+            Keys
+          </Button>
+        )}
+        {isLive && <ChangeLimit of={{ entity: id, name, metric: balance?.capability }} secondary />}
         {isLive && <GrantCredits entity={id} name={name} balance={balance} budgets={budgets} />}
         {customer && <EntityMenu of={customer} />}
       </Head>
@@ -70,11 +78,7 @@ export function Customer({ id }: { id: string }) {
             {others.map((b) => (
               <BudgetCard key={b.assignment} budget={b} />
             ))}
-            {budgets.length === 0 && (
-              <Card title="No balance yet">
-                <Note>It has no plan, credits or limit of its own.</Note>
-              </Card>
-            )}
+            {budgets.length === 0 && <NoBalance chain={chain.data!.items} />}
             {balance && hasCredits(balance) && <Timeline of={balance} />}
             {readsCalls && <Calls entity={id} capability={capability} />}
           </Stack>
@@ -99,6 +103,24 @@ export function Customer({ id }: { id: string }) {
   );
 }
 
+/** The chain ends at the customer. */
+function NoBalance({ chain }: { chain: Kin[] }) {
+  const customer = chain.at(-1)!;
+  const canCall = !customer.stop && !customer.archived;
+  const limiting = chain.findLast((above) => above.budgets.some(limitsAll));
+  return (
+    <Card title={canCall && !limiting ? "Its calls are not limited" : "No balance yet"}>
+      <Stack gap="xs" align="start">
+        <Note>
+          It has no plan, credits or limit of its own.
+          {canCall && limiting && ` It can use all that the budget of ${limiting.name || limiting.id} allows.`}
+        </Note>
+        {canCall && customer.type === "customer" && <StopWithoutPlan />}
+      </Stack>
+    </Card>
+  );
+}
+
 type GrantProps = { entity: string; name: string; balance?: Balance; budgets: Balance[] };
 
 /** A customer without a balance gets one, in a unit that is chosen here. */
@@ -119,7 +141,7 @@ function GrantCredits({ entity, name, balance, budgets }: GrantProps) {
         <Modal opened title={`Grant credits to ${name}`} size="lg" onClose={() => setOpen(false)}>
           {!balance && (
             <Select
-              label="Unit"
+              label="Metric"
               value={capability}
               onChange={choose}
               data={units.map((unit) => ({ value: unit.id, label: nameOf(unit.id) }))}

@@ -55,6 +55,7 @@ export function WhoUsed({ customer, capability }: { customer: Kin; capability: s
   const [limit, setLimit] = useState(firstShown);
   const by = chosen ?? groupings.data?.[0]?.value ?? "";
   const type = /^entity:(.+)/.exec(by)?.[1];
+  const none = `No ${groupings.data?.find((g) => g.value === by)?.label.toLowerCase() ?? "group"}`;
   const [thisMonth] = bucketAt(new Date(), "month", zone);
   const [start, end] = bucketAt(period === "current" ? thisMonth : new Date(thisMonth.getTime() - 1), "month", zone);
   const month = { start: start.toISOString(), end: end.toISOString() }; // for a customer without a billing period
@@ -90,9 +91,9 @@ export function WhoUsed({ customer, capability }: { customer: Kin; capability: s
             {`, ${periodText(data.period ?? month, zone)}`}
           </Text>
           <ul className="credit-grants">
-            {[...data.items, ...remaindersOf(data)].map((item) => (
+            {[...data.items, ...remaindersOf(data, none)].map((item) => (
               <li key={`${item.id} ${item.name}`}>
-                <b>{nameOfItem(item, "None")}</b>
+                <b>{nameOfItem(item, none)}</b>
                 <span>
                   <Amount capability={capability} value={item.usage[capability] ?? 0} />
                 </span>
