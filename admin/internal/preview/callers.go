@@ -158,11 +158,7 @@ func (a audience) String() string {
 
 func (p *run) note(f finding, who fsm.Spender) {
 	a := p.findings[f]
-	name := p.scope.Spender(who.Entity, who.Subject)
-	if p.kind == kindPlan && name == p.id {
-		name = p.customerName()
-	}
-	a.names = append(a.names, name)
+	a.names = append(a.names, p.spenderName(who))
 	p.findings[f] = a
 }
 

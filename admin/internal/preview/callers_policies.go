@@ -78,10 +78,11 @@ func (p *run) unbound(was, is *caller) (all []finding) {
 		if slices.ContainsFunc(is.policies, func(b boundPolicy) bool { return b.ID == old.ID }) {
 			continue
 		}
-		f := found("unbound", "Policy "+old.ID+" no longer applies to "+whoMark+".")
+		name := cmp.Or(old.Name, old.ID)
+		f := found("unbound", "Policy "+name+" no longer applies to "+whoMark+".")
 		switch {
 		case p.kind == kindPlan:
-			f.Detail = "The plan " + cmp.Or(old.Name, old.ID) + " no longer applies to " + whoMark + "."
+			f.Detail = "The plan " + name + " no longer applies to " + whoMark + "."
 		case old.at == "" && hasDefault:
 			f.Detail += " An account has one default policy; to keep both, apply one of them to " + p.account + "."
 		case p.kind == kindBindings && len(old.Budgets) > 0:

@@ -2,6 +2,7 @@ package preview
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
@@ -13,7 +14,10 @@ import (
 // which has no field but its time.
 func (p *run) planWords(words client.ChangeWords, path string, before, after object) client.ChangeWords {
 	switch path {
-	case "plan", "then.plan":
+	case "plan":
+		words.From, words.To = p.planName(words.From), p.planName(words.To)
+	case "then.plan":
+		words.Setting = "next plan"
 		words.From, words.To = p.planName(words.From), p.planName(words.To)
 	case "anchor":
 		words.Setting = "billing day"
@@ -22,11 +26,8 @@ func (p *run) planWords(words client.ChangeWords, path string, before, after obj
 		words.From = pendingChange(before, words.From)
 		words.To = pendingChange(after, words.To)
 	}
-	if path == "then.plan" {
-		words.Setting = "next plan"
-		if cancels(after) {
-			words.To = "none: the plan is cancelled"
-		}
+	if path == "then.plan" && cancels(after) {
+		words.To = "none: the plan is cancelled"
 	}
 	return words
 }
@@ -49,8 +50,18 @@ func (p *run) planName(id string) (name string) {
 	return cmp.Or(name, id)
 }
 
-// customerName returns the name of the entity whose plan is written, or else its id.
-func (p *run) customerName() (name string) {
-	p.box.View(func(v *fsm.View) { name = cmp.Or(v.Entity(p.account, p.id), &fsm.Entity{}).Name })
-	return cmp.Or(name, p.id)
+// spenderName is Scope.Spender, but calls a customer by its name, because its id is often that of a payment service.
+// Where a preview can list several customers, the id follows a name that may not tell them apart.
+func (p *run) spenderName(who fsm.Spender) string {
+	var entity fsm.Entity
+	p.box.View(func(v *fsm.View) { entity = *cmp.Or(v.Entity(p.account, who.Entity), &entity) })
+	isNamedCustomer := who.Subject == "" && entity.Type == "customer" && entity.Name != ""
+	isOnlyOne := p.kind == kindPlan
+	switch {
+	case !isNamedCustomer:
+		return p.scope.Spender(who.Entity, who.Subject)
+	case isOnlyOne || strings.EqualFold(entity.Name, entity.ID):
+		return entity.Name
+	}
+	return entity.Name + " (" + entity.ID + ")"
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
@@ -245,5 +246,29 @@ func TestAnAbandonedPreviewStopsAndFreesItsPlace(t *testing.T) {
 	}
 	if again, _, _ := preview(1 << 60); status != http.StatusOK || again != http.StatusOK {
 		t.Errorf("whole previews have status %d, and then %d", status, again)
+	}
+}
+
+func TestAPreviewOfAPlanChangeUsesNames(t *testing.T) {
+	t.Parallel()
+	p := newPlane(t)
+	const acme = "/v1/accounts/acme/"
+	const allowance = `"allowance":{"capability":"tokens","amount":500,"cadence":"month"}`
+	p.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"customer"}]}`)
+	p.Must("PUT", acme+"entities", `{"entities":[{"id":"cus_1","type":"customer","name":"Globex"}]}`)
+	p.Must("PUT", acme+"policies/p1", `{"name":"Starter",`+allowance+`}`)
+	p.Must("PUT", acme+"policies/p2", `{"name":"Professional",`+allowance+`}`)
+	p.Must("PUT", acme+"entities/cus_1/plan", `{"plan":"p1"}`)
+	tomorrow := time.Now().Add(24 * time.Hour).UTC().Format(time.RFC3339)
+	for _, c := range []struct{ path, body, want string }{
+		{"entities/cus_1/plan", `{"plan":"p2"}`, `"from":"Starter","to":"Professional"`},
+		{"entities/cus_1/plan", `{"plan":"p2"}`, "The plan Starter no longer applies to Globex."},
+		{"entities/cus_1/plan", `{"plan":"p1","then":{"plan":"","at":"` + tomorrow + `"}}`, "cancels the plan on "},
+		{"policies/p1", `{"name":"Starter","models":{"block":["gpt-4o"]},` + allowance + `}`, "is now blocked for Globex (cus_1)."},
+	} {
+		got := p.Must("POST", "/v1/preview", fmt.Sprintf(`{"method":"PUT","path":%q,"body":%s}`, acme+c.path, c.body))
+		if !strings.Contains(string(got.Body), c.want) {
+			t.Errorf("the preview of %s lacks %q:\n%s", c.body, c.want, got.Body)
+		}
 	}
 }
