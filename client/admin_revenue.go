@@ -27,6 +27,7 @@ type RevenueRow struct {
 	ID       string `json:"id" doc:"empty: what belongs to no plan, no grant or no feature"`
 	Customer string `json:"customer,omitempty" doc:"of a grant"`
 	Name     string `json:"name,omitempty" doc:"of the customer or the plan"`
+	Reason   string `json:"reason,omitempty" doc:"of a grant"`
 	Prices   string `json:"prices" enum:"known,partly_unknown,unknown" doc:"partly_unknown: the money leaves out credits without a price"`
 
 	Opening   json.Number `json:"opening,omitempty" doc:"deferred at the end of the month before"`

@@ -36,6 +36,7 @@ func (c *Customer) HasPlan() bool {
 type Grant struct {
 	fsm.GrantStatement
 	Capability string
+	Assignment string // the budget that has the grant
 }
 
 // Use is what some calls have taken.
@@ -48,7 +49,8 @@ type Key struct{ Customer, ID string }
 type Row struct {
 	Key
 	fsm.GrantStatement
-	Cost int64
+	Cost       int64
+	Assignment string // only of a grant's row: the budget that has the grant
 
 	capability             string
 	isMixed                bool // of several capabilities, whose credits do not add up
@@ -122,7 +124,7 @@ func Group(customers []*Customer, by string) (rows []*Row, total *Row) {
 	add := func(key Key, part *Row) {
 		row := index[key]
 		if row == nil {
-			row = &Row{Key: key}
+			row = &Row{Key: key, Assignment: part.Assignment}
 			index[key], rows = row, append(rows, row)
 		}
 		row.add(part)
@@ -158,6 +160,7 @@ func (c *Customer) eachGrant(by string, add func(Key, *Row)) {
 		case ByPlan:
 			add(Key{ID: part.Plan}, part)
 		case ByGrant:
+			part.Assignment = grants[i].Assignment
 			add(Key{Customer: c.ID, ID: part.Grant}, part)
 		default:
 			add(Key{ID: c.ID}, part)

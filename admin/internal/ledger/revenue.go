@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/csv"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -157,8 +158,25 @@ func (h *Handlers) getRevenue(ctx context.Context, in *revenuePageInput) (*api.R
 	}
 	page := r.CreditRevenue
 	page.Items = r.page(h.Machine(), from, len(rows))
+	for i := range page.Items {
+		if page.Items[i].Reason, err = h.grantReason(r.account, r.rows[from+i]); err != nil {
+			return nil, err
+		}
+	}
 	page.Next = api.OrNull(next)
 	return &api.Response[client.CreditRevenue]{Index: r.index, Body: page}, nil
+}
+
+// grantReason returns the reason of a row's grant. A row of several grants, of overage or of a deleted budget has none.
+func (h *Handlers) grantReason(account string, row *revenue.Row) (string, error) {
+	if row.Assignment == "" || row.ID == "" {
+		return "", nil
+	}
+	grant, err := h.Machine().CreditGrant(account, row.Assignment, row.ID, api.Now())
+	if refusal, ok := errors.AsType[*fsm.Error](err); ok && refusal.Code == fsm.CodeNotFound {
+		return "", nil
+	}
+	return grant.Reason, err
 }
 
 type placeInReport struct {

@@ -120,7 +120,7 @@ func (b *revenueBooks) readGrants(ctx context.Context) error {
 			c.capabilities = append(c.capabilities, s.Capability)
 		}
 		for _, g := range grants {
-			c.Grants = append(c.Grants, revenue.Grant{GrantStatement: g, Capability: s.Capability})
+			c.Grants = append(c.Grants, revenue.Grant{GrantStatement: g, Capability: s.Capability, Assignment: s.Assignment})
 		}
 		return cmp.Or(b.count(1+len(grants)), ctx.Err())
 	})

@@ -2737,6 +2737,7 @@ export type RevenueRow = {
   "open_overage"?: number;
   "opening"?: number;
   "prices": "known" | "partly_unknown" | "unknown";
+  "reason"?: string;
   "sold"?: number;
   "taken_back"?: number;
   "total_margin"?: number;

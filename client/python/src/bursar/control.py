@@ -1093,6 +1093,7 @@ RevenueRow = TypedDict("RevenueRow", {
     "open_overage": NotRequired[float],
     "opening": NotRequired[float],
     "prices": Literal["known", "partly_unknown", "unknown"],
+    "reason": NotRequired[str],
     "sold": NotRequired[float],
     "taken_back": NotRequired[float],
     "total_margin": NotRequired[float],
