@@ -29,6 +29,8 @@ type Account struct {
 
 	RefuseUnknownEntities *bool `json:"refuse_unknown_entities,omitempty" omitted:"stays" replace:"keeps" unset:"false" label:"refusal of unknown entities" doc:"true: a check without a key that names no existing entity is refused with entity_unknown. Otherwise it is allowed with that warning. Events are always recorded. Absent in a response: false; if omitted, it stays"`
 
+	Currency string `json:"currency,omitempty" readOnly:"true" doc:"of the prices of plans and packs, from the invoice settings; absent: USD"`
+
 	TimezoneRules string `json:"timezone_rules,omitempty" readOnly:"true" doc:"the releases of the IANA time zone database that the cluster has adopted since 2025c, as RELEASE@UNIX_MS with spaces between them. Periods that had begun by then keep the rules before"`
 
 	EmbedOrigins *[]string  `json:"embed_origins,omitempty" omitted:"stays" replace:"keeps" doc:"sites whose pages may frame the account's embedded view, such as https://app.example; if omitted, they stay"`

@@ -189,7 +189,14 @@ func (h *Handlers) readAccount(id string) (*api.Response[client.Account], error)
 		out.Body = wireAccount(v, x)
 		return nil
 	})
+	if err != nil {
+		return &out, err
+	}
 	out.Index = index
+	invoice, err := h.Machine().InvoiceSettings(id)
+	if invoice.Currency != "USD" {
+		out.Body.Currency = invoice.Currency
+	}
 	return &out, err
 }
 

@@ -13,6 +13,7 @@ export type Acceptance = {
 export type Account = {
   "align_budgets"?: boolean;
   "created_at"?: string;
+  "currency"?: string;
   "detect_subjects"?: boolean;
   "embed_origins"?: Array<string>;
   "end_user_header"?: string;

@@ -17,6 +17,7 @@ SignInRule = TypedDict("SignInRule", {
 Account = TypedDict("Account", {
     "align_budgets": NotRequired[bool],
     "created_at": NotRequired[str],
+    "currency": NotRequired[str],
     "detect_subjects": NotRequired[bool],
     "embed_origins": NotRequired[list[str]],
     "end_user_header": NotRequired[str],

@@ -1,9 +1,8 @@
 // Customers' plans and billing periods, as people read them.
 import { place } from "../place";
 import { get, type Schemas } from "./client";
-import { useMe } from "./me";
 import { usePolicies } from "./policies";
-import { useAsk, type Kin } from "./queries";
+import { useAccount, useAsk, type Kin } from "./queries";
 import { date, periodOf, shortDate } from "./time";
 import { count, quantity } from "./words";
 
@@ -30,12 +29,10 @@ export const useClosedPeriods = (id: string, limit: number, enabled = true) =>
 /** The policies that have an allowance. */
 export const useOfferedPlans = (enabled: boolean) => usePolicies(enabled).data?.items.filter((p) => p.allowance) ?? [];
 
-/** The currency of the account's prices, if the caller may know it. */
+/** The currency of the account's prices. An embedded view has it from its plan. */
 export function useCurrency(): string | undefined {
-  const read = (account: string) => get("/v1/accounts/{account}/invoice", { account });
-  const enabled = useMe().holds("statement:read") && !place.root;
-  const { data } = useAsk(["invoice"], read, { refetchInterval: false, enabled });
-  return data && (data.currency || "USD");
+  const { currency } = useAccount();
+  return place.root ? undefined : currency;
 }
 
 /** A sum in the invoice currency, rounded. What rounds to zero has no sign. */
@@ -73,6 +70,6 @@ export const usageOf = (k: Kin) => (k.period ? (k.usage ?? {}) : k.this_month);
 
 /** The error of a price as it is typed. An empty one is unknown. */
 export const priceError = (text: string) =>
-  /^(\d{1,9}(\.\d{1,6})?)?$/.test(text) ? undefined : "Enter a number without a currency, such as 24.99";
+  /^(\d{1,9}(\.\d{1,6})?)?$/.test(text) ? undefined : "Enter a number without a currency, such as 24.99.";
 
 export const priceOf = (text: string) => (text === "" ? undefined : Number(text));

@@ -107,6 +107,7 @@ export function useAccount() {
     id: account,
     name: found?.name ?? account,
     zone: found?.timezone ?? "UTC",
+    currency: found && (found.currency ?? "USD"),
     frozen: found?.frozen ?? false,
     help: { text: found?.help_text ?? "", url: found?.help_url ?? "" },
     missing: further ? isRefused : isUnlisted,
