@@ -13,13 +13,6 @@ const home = new URL(".", import.meta.url);
 const prefersDark = matchMedia("(prefers-color-scheme: dark)");
 const patienceMS = 10_000;
 
-/** Gives up on a token that does not come, so that the view can say so. */
-const inTime = (token) =>
-  new Promise((then, not) => {
-    const timer = setTimeout(() => not(new Error(`its token function did not answer in ${patienceMS / 1000} seconds`)), patienceMS);
-    Promise.resolve(token).then(then, not).finally(() => clearTimeout(timer));
-  });
-
 class BursarGovernance extends HTMLElement {
   /** Returns a fresh token. It is called at the start, and again when the one before has expired. */
   token = this.token ?? (async () => { throw new Error("bursar-governance: set its property token to a function that returns a token (be_…)"); });
@@ -61,8 +54,11 @@ class BursarGovernance extends HTMLElement {
   #answer = async ({ source, origin, data }) => {
     if (source !== this.#frame.contentWindow || origin !== home.origin || data?.bursar !== "token") return;
     this.#restyle(); // the view shows that it is loading
-    const answer = await (async () => ({ token: (await inTime(this.token())).trim() }))().catch((e) => ({ error: String(e?.message ?? e) }));
-    source.postMessage({ bursar: "token", entity: this.getAttribute("entity"), look: this.#look(), ...answer }, home.origin);
+    const reply = (answer) => source.postMessage({ bursar: "token", entity: this.getAttribute("entity"), look: this.#look(), ...answer }, home.origin);
+    const timer = setTimeout(() => reply({ error: `its token function did not answer in ${patienceMS / 1000} seconds` }), patienceMS);
+    const answer = await (async () => ({ token: (await this.token()).trim() }))().catch((e) => ({ error: String(e?.message ?? e) }));
+    clearTimeout(timer);
+    reply(answer); // also a late one, with which the view loads after all
   };
 }
 

@@ -30,6 +30,11 @@ const root = createRoot(document.getElementById("root")!);
 
 /** Asks the page around this one for a token. It may be any page that the account allows to frame this one. */
 function ask(): Promise<Answer> {
+  parent.postMessage({ bursar: "token" }, "*"); // holds no secret
+  return nextAnswer();
+}
+
+function nextAnswer(): Promise<Answer> {
   return new Promise((then, not) => {
     const hear = ({ source, data }: MessageEvent<Answer>) => {
       if (source !== parent || data?.bursar !== "token") return;
@@ -40,7 +45,6 @@ function ask(): Promise<Answer> {
       not({ status: 401, code: "no_token", title: "No access", detail: "This view could not renew its access. Reload the page.", look: data.look });
     };
     addEventListener("message", hear);
-    parent.postMessage({ bursar: "token" }, "*"); // holds no secret
   });
 }
 
@@ -135,12 +139,17 @@ function render(look: Answer["look"]) {
 
 addEventListener("message", ({ source, data }) => { if (source === parent && data?.bursar === "look") render(data.look); });
 
-void ask().then(({ token, entity, look }) => {
+function start({ token, entity, look }: Answer) {
   session.embedded(token!, async () => (await ask()).token!);
   place.root = entity || account;
   content = <RouterProvider router={router as never} />;
   render(look);
-}, ({ look }: Answer) => {
+}
+
+function fail({ look }: Answer) {
   content = <CannotLoad />;
   render(look);
-});
+  nextAnswer().then(start, fail); // a slow token may still come
+}
+
+ask().then(start, fail);
