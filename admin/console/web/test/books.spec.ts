@@ -50,7 +50,7 @@ test("a bill in UTF-16 with unknown columns and euros is read once the rate is g
   await bill.getByPlaceholder("EUR=1.08").fill("EUR=1.2");
   await page.keyboard.press("Enter");
   await expect(bill.getByRole("row", { name: "modèle" })).toContainText("−$3.00");
-  await expect(bill).toContainText("skipped totals: line 3");
+  await expect(bill).toContainText("Skipped totals on line 3");
   const refused = expect.stringMatching(/status of 400 .*\/reconciliations$/);
   expect(faults).toEqual([refused, refused]); // the columns, then the currency
 });

@@ -95,10 +95,13 @@ test("a view says when it cannot load, and exports usage that belongs to no grou
   const { token } = await ask(`${base}/embeds`, "POST", { entity: "search", permissions: ["entity:read", "usage:read"], capabilities: ["requests"] });
   const html = doc("embedding.html").replace("https://bursar.example", url).replace('"acme"', `"${account}"`).replace("hooli", "search");
   let served = "<h1>Bad gateway</h1>";
-  const never = "no answer";
+  const late = "no answer yet";
+  let answerLate = (_: string) => {};
   const site = createServer((asked, answer) => {
     const text = asked.url === "/bursar-token" ? served : html;
-    if (text !== never) answer.setHeader("Content-Type", "text/html").end(text);
+    const send = (body: string) => void answer.setHeader("Content-Type", "text/html").end(body);
+    if (text === late) answerLate = send;
+    else send(text);
   }).listen(0, "127.0.0.1");
   try {
     await new Promise((up) => site.once("listening", up));
@@ -109,17 +112,20 @@ test("a view says when it cannot load, and exports usage that belongs to no grou
       await page.goto(origin);
       await expect(frame.getByRole("alert")).toContainText("This view could not load");
     }
-    served = never;
-    await page.goto(origin);
-    await expect(frame.getByRole("status", { name: "Loading" })).toBeVisible();
-    await expect(frame.getByRole("alert")).toContainText("This view could not load", { timeout: 20_000 });
     served = token;
     await expect(async () => { // the view also tries again by itself
       if (await frame.getByRole("alert").count()) await frame.getByRole("button", { name: "Retry" }).click({ timeout: 2_000 });
-      await expect(frame.getByRole("row", { name: /None\s*7/ })).toBeVisible({ timeout: 10_000 });
+      await expect(frame.getByRole("row", { name: /No model\s*7/ })).toBeVisible({ timeout: 10_000 });
     }).toPass();
     const [file] = await Promise.all([page.waitForEvent("download"), frame.getByRole("button", { name: "Export CSV" }).click()]);
     expect(readFileSync(await file.path(), "utf8")).toMatch(/,7\b/);
+
+    served = late;
+    await page.goto(origin);
+    await expect(frame.getByRole("status", { name: "Loading" })).toBeVisible();
+    await expect(frame.getByRole("alert")).toContainText("This view could not load", { timeout: 20_000 });
+    answerLate(token);
+    await expect(frame.getByRole("row", { name: /No model\s*7/ })).toBeVisible();
   } finally {
     site.close();
     site.closeAllConnections();

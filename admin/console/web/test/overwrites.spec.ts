@@ -1,7 +1,7 @@
 // No form loses a setting: one that creates replaces nothing, and one that edits changes only the field that was changed.
 // And each says what is wrong with wrong input.
 import type { Locator, Page } from "@playwright/test";
-import { ask, expect, signIn, test } from "./console";
+import { ask, expect, signIn, test, watch } from "./console";
 import { serveServices, startIssuer } from "./services";
 
 type Stored = Record<string, unknown>;
@@ -374,9 +374,10 @@ const sentence = /^[\p{Lu}"“$\d].*[.?]"?$|any of \S+$/u;
 const forPrograms = /\b(key|mem|per|asg|tok|req)_[0-9A-Z]{26}|\/v1\/|\w\[\d+\]|\b(assignment|capability|cadence)\b|%!/;
 
 for (const [noun, kind] of Object.entries(kinds)) {
-  test(`a wrong ${noun} is refused in whole sentences`, async ({ open }) => {
+  test(`a wrong ${noun} is refused in whole sentences`, async ({ page }) => {
     const { outside } = await setUp(kind);
-    const page = await open(`/${outside.account}/${kind.place}`);
+    const faults = await watch(page);
+    await signIn(page, `/${outside.account}/${kind.place}`);
     const dialog = await fillNew(page, kind, outside);
     for (const field of await dialog.locator("input.mantine-TextInput-input:enabled:visible").all()) {
       if (await field.isEditable()) await field.fill(`no such\u0007 ${"x".repeat(300)}`);
@@ -388,5 +389,7 @@ for (const [noun, kind] of Object.entries(kinds)) {
       expect.soft(message).toMatch(sentence);
       expect.soft(message).not.toMatch(forPrograms);
     }
+    const isRefusal = (fault: string) => fault.includes("status of 400"); // the browser reports each one
+    expect(faults.filter((fault) => !isRefusal(fault))).toEqual([]);
   });
 }

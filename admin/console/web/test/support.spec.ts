@@ -14,7 +14,8 @@ test("a customer is found by its metadata, and gets goodwill and a refund", asyn
       { id: "initech", type: "customer" },
     ],
   });
-  await put("/policies/pro", { allowance: { capability: "requests", amount: 500, cadence: "month" } });
+  await put("/policies/pro", { allowance: { capability: "requests", amount: 500, cadence: "month", price: 25 } });
+  await put("/invoice", { currency: "EUR", exchange_rate: "0.9" });
   await put("/entities/globex/plan", { plan: "pro" });
   await ingest({ account, id: "job-1", entities: ["gil"], usage: { requests: 120, usd: 7 } });
 
@@ -40,11 +41,15 @@ test("a customer is found by its metadata, and gets goodwill and a refund", asyn
   await page.getByRole("button", { name: "Refund job-1" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Refund" }).click();
   await expect(page.getByRole("region", { name: "Calls" })).toContainText("Refunded");
+  await expect(page.getByRole("region", { name: "Timeline" })).toContainText("Refunded on");
   await page.getByRole("button", { name: "Grant credits" }).click();
   await page.getByLabel("Amount").fill("25");
   await expect(page.getByLabel("Price")).toHaveCount(0); // support gives only goodwill
   await page.getByRole("button", { name: "Grant", exact: true }).click();
   await expect(page.locator(".credit-balance strong")).toHaveText("525");
   await expect(page.getByRole("button", { name: /^(Change plan|More for the)/ })).toHaveCount(0);
+  await page.getByRole("link", { name: "All customers" }).click();
+  await page.getByRole("radiogroup", { name: "View" }).getByText("Plans").click();
+  await expect(page.getByRole("row", { name: "pro" })).toContainText("€25.00");
   expect(faults).toEqual([]);
 });

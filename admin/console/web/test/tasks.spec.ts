@@ -151,10 +151,10 @@ test("the search finds settings, actions and accounts", async ({ open }) => {
 test("an error names no field's path or permission's id", async ({ open }) => {
   const page = await open("/acme/settings");
   const problems: [object, string][] = [
-    [{ errors: [{ field: "roles[0].entity", message: 'is "a_b", of type "team"; choose a project' }] }, "The place is “a_b”, of type “team”. Choose a project."],
-    [{ errors: [{ field: "rate_limits[1].burst", message: "has the capability of rate_limits[0]; send each once" }] }, "The burst in rate limit 2 has the unit of rate limit 1. Keep only one."],
-    [{ detail: 'this needs key:write for "eng"; bursar member explain shows which role would, and where' }, "This needs the permission to change keys for “eng”."],
-    [{ detail: '"eng" has $5.00 of its $7.00 left to allocate', numbers: { available: 5e9, limit: 7e9 } }, "“eng” has $5.00 of its $7.00 left to allocate."],
+    [{ errors: [{ field: "roles[0].entity", message: "This role is held at a project. Choose a project." }] }, "This role is held at a project. Choose a project."],
+    [{ errors: [{ field: "rate_limits[1].burst", message: "The burst is too low. Raise it." }], detail: "rate_limits[1].burst: The burst is too low. Raise it." }, "The burst is too low. Raise it."],
+    [{ detail: "You may not change keys here. Ask an admin.", code: "forbidden", permission: "key:write" }, "You may not change keys here. Ask an admin."],
+    [{ detail: '"eng" has $5.00 of its $7.00 left to allocate.', numbers: { available: 5e9, limit: 7e9 } }, '"eng" has $5.00 of its $7.00 left to allocate.'],
     [{ code: "internal", detail: "the request could not be completed" }, "Something went wrong."],
   ];
   await page.getByRole("textbox", { name: "Name" }).fill("Another");
@@ -162,5 +162,6 @@ test("an error names no field's path or permission's id", async ({ open }) => {
     await page.route("**/v1/accounts/acme", (route) => (route.request().method() === "PUT" ? route.fulfill({ status: 429, json: { code: "conflict", ...problem } }) : route.fallback()));
     await page.getByRole("button", { name: "Save" }).first().click();
     await expect(page.getByRole("alert").getByText(says, { exact: true })).toBeVisible();
+    await expect(page.getByRole("alert").filter({ hasText: /\[\d\]|key:write/ })).toHaveCount(0);
   }
 });

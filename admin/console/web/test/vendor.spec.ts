@@ -74,7 +74,12 @@ test("from an empty install, a plan and a pack are sold, and part of the pack is
   await expect(dialog.getByRole("status")).toHaveText("300 credits of this grant will remain.");
   await submit("Take back");
   await expect(balance).toHaveText("2,300");
-  await expect(timeline.getByRole("listitem")).toHaveText([/taken back−200/, /Plan allowance/, /granted300 left/]);
+  await expect(timeline.getByRole("listitem")).toHaveText([
+    /taken back−200/,
+    /Plan allowance/,
+    /Plan set.*Pro.* · by /,
+    /granted300 left/,
+  ]);
   await expect(timeline).toContainText("from the 500 credits granted on");
   await expect(timeline).toContainText("sold for $10.00 · 200 taken back");
   await changePack("Take back credits");
@@ -99,7 +104,7 @@ test("from an empty install, a plan and a pack are sold, and part of the pack is
   ]);
   const revenue = page.getByRole("region", { name: "Revenue and margin" });
   await revenue.getByText("Grant", { exact: true }).click();
-  await expect(revenue).toContainText("plan allowance");
+  await expect(revenue).toContainText("Plan allowance");
   await expect(revenue).toContainText("granted on");
   await expect(revenue).not.toContainText(/plan~|manual_/);
   await expect(revenue).toContainText("Their model cost is not in the total");
@@ -118,7 +123,13 @@ test("from an empty install, a plan and a pack are sold, and part of the pack is
   await expect(dialog.getByRole("textbox", { name: "ID" })).toHaveAccessibleDescription(/This ID is taken/);
   await fill("ID", "second");
   await submit("Create");
+  await press("Grant credits");
+  await fill("Amount", "50");
+  await fill("Reason", "Welcome pack");
+  await submit("Grant");
   await press("Statement");
+  await revenue.getByText("Grant", { exact: true }).click();
+  await expect(revenue).toContainText("Welcome pack");
   await view("All");
   await page.setViewportSize({ width: 390, height: 800 });
   await expect(page.getByRole("row", { name: "グローベックス" }).getByText("second")).toBeVisible();

@@ -48,6 +48,9 @@ function remainderName(t: Top, none: string) {
   return Number(t.remainder?.events) < 0 ? "Counted in two groups" : none;
 }
 
+/** Names the usage that is in no group, such as "No model". */
+export const withoutGroup = (grouping: string) => `No ${grouping.toLowerCase()}`;
+
 /** Rows for what the items of a ranking leave of its total: the groups that it does not list, and what is in none. */
 export function remaindersOf(t: Top, none = "None"): TopItem[] {
   const rows: TopItem[] = [];

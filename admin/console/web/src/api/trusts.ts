@@ -12,7 +12,7 @@ export interface TrustPreset {
   subject: string;
 }
 
-const number = { example: "123456", form: /^\d+$/, fix: "Enter the numeric ID, not the name" };
+const number = { example: "123456", form: /^\d+$/, fix: "Enter the numeric ID, not the name." };
 
 export const trustPresets: Record<string, TrustPreset> = {
   github: {
@@ -36,7 +36,7 @@ export const trustPresets: Record<string, TrustPreset> = {
     label: "Kubernetes",
     issuer: "https://kubernetes.default.svc.cluster.local",
     issuerHelp: "To find yours, run: kubectl get --raw /.well-known/openid-configuration",
-    owner: { label: "Namespace", help: "Only service accounts in this namespace are allowed.", example: "search", form: /^[a-z0-9-]+$/, fix: "Enter one full namespace, without *" },
+    owner: { label: "Namespace", help: "Only service accounts in this namespace are allowed.", example: "search", form: /^[a-z0-9-]+$/, fix: "Enter one full namespace, without *." },
     claim: (namespace) => `sub=system:serviceaccount:${namespace}:*`,
     further: "kubernetes.io.serviceaccount.name=agent",
     subject: "service=kubernetes.io.serviceaccount.name",

@@ -34,9 +34,9 @@ export function Keys() {
   const { rows: spent, remainders } = useSpend(keys.data?.items.toSorted(latestFirst));
   const limits = useKeyLimits();
   const rows = spent?.map((k): Used => ({ ...k, limit: limits.get(k.id!) }));
-  const places = [...new Set(keys.data?.items.map((k) => k.entity))].slice(0, mostCompared);
+  const places = [...new Set(keys.data?.items.flatMap((k) => k.entity ?? []))].slice(0, mostCompared);
   const distinctName = useDistinctNames(places);
-  const nameOfPlace = (id: string) => (places.includes(id) ? distinctName(id) : undefined);
+  const nameOfPlace = (id = "") => (places.includes(id) ? distinctName(id) : undefined);
   const listed = keys.data?.items.find((k) => k.id === query.key);
   const far = useAsk(
     ["key", query.key],
@@ -76,7 +76,7 @@ export function Keys() {
               {me.holds("key:write") && <FirstStep to="key" />}
             </div>
           )} />
-        {open && <KeyPanel key={open.id} of={open} limit={limits.get(open.id!)} close={() => set({ key: undefined })} />}
+        {open && <KeyPanel key={open.id} of={open} limit={limits.get(open.id!)} placeName={nameOfPlace(open.entity)} close={() => set({ key: undefined })} />}
       </div>
       {isBinding && <BindKeys keys={selected} then={finishBinding} close={() => setBinding(false)} />}
       {query.new === "key" && makes && <NewKey entity={query.entity} close={(key) => set({ new: undefined, key }, { replace: true })} />}

@@ -90,12 +90,12 @@ export function BudgetFields({ value: d, onChange, autoFocus }: { value: Draft; 
   return (
     <div className="budget-fields">
       <Field label="Limit" placeholder={unlimited(d) ? "Unlimited" : d.capability === "usd" ? "20.00" : "1,000,000"} unit={d.capability} data-autofocus={autoFocus || undefined}
-        value={d.text} onChange={(text) => onChange({ ...d, text })} error={d.text && !hasLimit(d) ? `Enter a ${decimalsOf(d.capability) ? "" : "whole "}number, such as 20` : undefined} />
+        value={d.text} onChange={(text) => onChange({ ...d, text })} error={d.text && !hasLimit(d) ? `Enter a ${decimalsOf(d.capability) ? "" : "whole "}number, such as 20.` : undefined} />
       <Select label="Metric" value={d.capability} onChange={(v) => v && onChange({ ...d, capability: v })} data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))} />
       <PeriodField value={d.every} onChange={(every) => onChange({ ...d, every })} />
       <TagsInput label="Models" placeholder={d.models.length ? "" : "All, or claude-opus-*"} value={d.models} onChange={(models) => onChange({ ...d, models })} />
       <Select label="At the limit" value={d.soft ? "soft" : "hard"} onChange={(v) => onChange({ ...d, soft: v === "soft" })} data={[{ value: "hard", label: "Refuse calls" }, { value: "soft", label: "Only warn" }]} />
-      <Field label="Alert at" placeholder="e.g. 50, 80" rightSection="%" value={d.alerts} onChange={(text) => onChange({ ...d, alerts: text })} error={!thresholdsOf(d) && "Enter whole percentages"} />
+      <Field label="Alert at" placeholder="e.g. 50, 80" rightSection="%" value={d.alerts} onChange={(text) => onChange({ ...d, alerts: text })} error={!thresholdsOf(d) && "Enter whole percentages."} />
     </div>
   );
 }

@@ -63,12 +63,12 @@ export function CreditForm({ budget: b, close }: { budget: Grantee; close?: () =
   return (
     <form className="limit" aria-label="Grant credits" onSubmit={(e) => { e.preventDefault(); grant.mutate(); }}>
       <Group grow align="start" gap={8}>
-        <Field label="Amount" value={text} onChange={setText} unit={b.capability} error={text && !amount ? "Enter a number above 0, such as 1000" : undefined} />
+        <Field label="Amount" value={text} onChange={setText} unit={b.capability} error={text && !amount ? "Enter a number above 0, such as 1000." : undefined} />
         <Select label="Lifetime" value={kind} onChange={(v) => setKind(v ?? "")} data={kinds.filter((k) => sells || k.value !== "month")} />
       </Group>
       <Group grow align="start" gap={8} mt={8}>
         <Field label="Reason" description="The customer sees it" placeholder="Order 812" maxLength={1000} value={reason} onChange={setReason} />
-        <Field label="Priority" description="The lowest is spent first" inputMode="numeric" value={priority} onChange={setPriority} error={ordered ? undefined : "Enter 0 to 100"} />
+        <Field label="Priority" description="The lowest is spent first" inputMode="numeric" value={priority} onChange={setPriority} error={ordered ? undefined : "Enter 0 to 100."} />
       </Group>
       {sells && (
         <Field
@@ -78,7 +78,7 @@ export function CreditForm({ budget: b, close }: { budget: Grantee; close?: () =
           inputMode="decimal"
           value={priceText}
           onChange={setPriceText}
-          error={isPriceWrong ? "Enter a number, such as 19.99" : undefined}
+          error={isPriceWrong ? "Enter a number, such as 19.99." : undefined}
         />
       )}
       {!!amount && Number(b.overdraft) > 0 && <Text size="sm" mt={8} role="status">It first pays the overdraft of {quantity(b.capability, b.overdraft!)}.</Text>}
@@ -106,7 +106,7 @@ export function LowBalanceForm({ budget: b, close }: { budget: Balance; close: (
   return (
     <form className="limit" onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
       <Field label="Low balance" description={`Alerts once after each grant, when this much or less remains. Empty: no alert.${b.default ? " It makes this budget an exception from its default." : ""}`}
-        value={text} onChange={setText} unit={b.capability} error={amount === undefined ? "Enter a number, such as 100" : undefined} />
+        value={text} onChange={setText} unit={b.capability} error={amount === undefined ? "Enter a number, such as 100." : undefined} />
       <Field
         mt={8}
         label="Alert at"
@@ -115,7 +115,7 @@ export function LowBalanceForm({ budget: b, close }: { budget: Balance; close: (
         rightSection="%"
         value={alerts ?? stored?.alert_thresholds?.join(", ") ?? ""}
         onChange={setAlerts}
-        error={!thresholds && "Enter whole percentages"}
+        error={!thresholds && "Enter whole percentages."}
       />
       <Failure error={save.error} />
       <Group gap={8} mt={10}><Button type="submit" loading={save.isPending} disabled={amount === undefined || !thresholds}>Save</Button><Button variant="default" onClick={close}>Cancel</Button></Group>

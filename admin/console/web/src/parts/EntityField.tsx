@@ -148,7 +148,7 @@ function Picker({ value, onChange, onChosen, many, type, clearable, ...look }: P
     if (e.key === "Backspace" && many && !text) onChange(chosen.slice(0, -1));
   }
   const { placeholder, "aria-label": ariaLabel, "data-autofocus": autofocus, ...frame } = look;
-  const nameOfChosen = many ? "" : name(chosen[0]);
+  const nameOfChosen = many ? "" : name(chosen[0] ?? "");
   const input = {
     value: text ? typed : nameOfChosen,
     placeholder,

@@ -79,7 +79,7 @@ export function MCPServerForm({ of: was, taken, close }: { of?: MCPServer; taken
           <Check label="Errors are free" description="A result with isError is not charged." checked={freeErrors} onChange={setFreeErrors} />
           <NumberInput label="Longest silence" description="A call that sends nothing for this long is ended and charged." placeholder="120 seconds" suffix=" seconds" min={0.1} max={3600} decimalScale={3} value={timeout ? timeout / 1000 : ""} onChange={(v) => setTimeoutMS(Math.round(Number(v) * 1000) || undefined)} />
           <TagsInput label="Headers" description="For a key that is not sent as a bearer token. Encrypted at rest, and never shown again." placeholder={headers.length ? "" : stored.length ? `Leave empty to keep: ${stored.join(", ")}` : "X-Api-Key: …"}
-            value={headers} onChange={setHeaders} splitChars={[]} error={!headersValid && "Write each header as Name: value"} />
+            value={headers} onChange={setHeaders} splitChars={[]} error={!headersValid && "Write each header as Name: value."} />
           {stored.length > 0 && !headers.length && <Check label="Remove the stored headers" checked={dropsHeaders} onChange={setDropsHeaders} />}
         </Stack>
       </details>

@@ -18,7 +18,7 @@ export function useToolPrices({ "*": other, ...named }: Record<string, number> =
   const repeated = (i: number) => all.some(([tool], at) => at !== i && tool === all[i]![0]);
   const dollars = (label: string, placeholder: string, text: string, set: (text: string) => void) => (
     <Field size="xs" aria-label={label} placeholder={placeholder} unit="usd" w={120} flex="none" value={text}
-      onChange={(text) => set(text)} error={!!text.trim() && parseAmount("usd", text) === undefined} />
+      onChange={(text) => set(text)} error={!!text.trim() && parseAmount("usd", text) === undefined && "Enter a number."} />
   );
   const hasPatterns = typedRows.some((r) => r.tool.includes("*"));
   const fields = (tools: ReactNode) => (
@@ -39,7 +39,7 @@ export function useToolPrices({ "*": other, ...named }: Record<string, number> =
       )}
       {typedRows.map((r, i) => !isListed(r) && (
         <Group key={i} gap={8} mt={6} wrap="nowrap">
-          <Field size="xs" aria-label="Tool" placeholder="search, or search_*" flex={1} value={r.tool} onChange={(text) => change(i, { tool: text })} error={!!r.tool && repeated(i)} />
+          <Field size="xs" aria-label="Tool" placeholder="search, or search_*" flex={1} value={r.tool} onChange={(text) => change(i, { tool: text })} error={!!r.tool && repeated(i) && "This tool has a price already."} />
           <RowButton w={24} aria-label="Remove this price" onClick={() => setRows(typedRows.toSpliced(i, 1))}>×</RowButton>
           {dollars("Dollars per call", "0.005", r.text, (text) => change(i, { text }))}
         </Group>

@@ -1,7 +1,7 @@
 // By how much a budget's limit was passed, and why.
 import { show } from "../api/amount";
 import { get, type Schemas } from "../api/client";
-import { hasCredits } from "../api/credits";
+import { hasCredits, useDebits } from "../api/credits";
 import { useMay } from "../api/me";
 import { useAsk, type Balance } from "../api/queries";
 import { place } from "../place";
@@ -15,6 +15,14 @@ const CAUSES: Record<Schemas["OverspendCause"]["cause"], string> = {
   unreserved: "Usage without a reservation",
   other: "A lowered limit, or another call",
 };
+
+/** The node counts what debits have overdrawn among the other causes. */
+function OtherCreditCause({ assignment, hasCalls }: { assignment: string; hasCalls: boolean }) {
+  const { data } = useDebits(assignment);
+  if (!data) return "Other";
+  if (data.items.length === 0) return CAUSES.other;
+  return hasCalls ? "Credits that were taken back, or another call" : "Credits that were taken back";
+}
 
 export function Overspend({ budget: b }: { budget: Balance }) {
   const passed = b.limit != null && BigInt(b.used) > BigInt(b.limit);
@@ -34,7 +42,7 @@ export function Overspend({ budget: b }: { budget: Balance }) {
       {data.causes.filter((c) => Number(c.passed) > 0).map((c) => (
         <div key={c.cause}>
           <dt style={{ paddingLeft: 14, display: "block" }}>
-            {c.cause === "other" && hasCredits(b) ? "Credits that were taken back, or another call" : CAUSES[c.cause]}
+            {c.cause === "other" && hasCredits(b) ? <OtherCreditCause assignment={b.assignment} hasCalls={Number(c.calls) > 0} /> : CAUSES[c.cause]}
             {Number(c.calls) > 0 && <small style={{ display: "block" }}>{Number(c.calls) === 1 ? "1 call" : `${c.calls} calls`}{Number(c.overrun) > 0 && `, ${show(b.capability, c.overrun)} beyond what was reserved`}</small>}
           </dt>
           <dd><Amount capability={b.capability} value={c.passed} /></dd>

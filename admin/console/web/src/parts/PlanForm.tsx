@@ -101,7 +101,7 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
           placeholder="None"
           inputMode="decimal"
           value={overage}
-          error={isOverageWrong && "Enter a number, such as 500"}
+          error={isOverageWrong && "Enter a number, such as 500."}
           onChange={setOverage}
         />
         <Field

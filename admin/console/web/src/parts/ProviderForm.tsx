@@ -162,7 +162,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
           {budget.field}
           {!asksModels && modelList}
           <TagsInput label="Model aliases" placeholder={aliases.length ? "" : aliasExamples[kind] ?? "fast = gpt-4o-mini"} value={aliases} onChange={setAliases}
-            error={badAlias && "Write each alias as: name that clients send = provider’s model name"} />
+            error={badAlias && "Write each alias as: name that clients send = provider’s model name."} />
           <Check label="Serve only these names" checked={aliasesOnly} onChange={setAliasesOnly}
             description="Calls for these aliases never go to a provider that serves all models. A name may end with *, as in groq/* = *" />
           {isHosted && (
@@ -191,7 +191,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
           {translate && (
             <TagsInput label="Quirks" description="Adjustments that translated calls need for this server, if Bursar does not know its models" splitChars={[]}
               placeholder={quirks.length ? "" : "family = kimi-k2, or supports_user_after_tool = false"} value={quirks} onChange={setQuirks}
-              error={incomplete(quirkPairs) && "Write each quirk as: name = value"} />
+              error={incomplete(quirkPairs) && "Write each quirk as: name = value."} />
           )}
           {(kind === "openai" || kind === "azure") && (
             <Group grow align="start">

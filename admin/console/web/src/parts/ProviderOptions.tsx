@@ -25,9 +25,9 @@ export function useProviderOptions(p?: Provider, usualPrefix?: string) {
   const stored = p?.header_names ?? [];
   const entries = priceAs.map((text) => pair(text, "=")), sent = headers.map((text) => pair(text, ":"));
   const errors = {
-    factor: factor.trim() && (parseDecimal(factor) ?? "0") === "0" && "Enter a number above 0, such as 0.85",
-    priceAs: incomplete(entries) && "Write each entry as: model = its name on the Prices page",
-    headers: incomplete(sent) && "Write each header as Name: value",
+    factor: factor.trim() && (parseDecimal(factor) ?? "0") === "0" && "Enter a number above 0, such as 0.85.",
+    priceAs: incomplete(entries) && "Write each entry as: model = its name on the Prices page.",
+    headers: incomplete(sent) && "Write each header as Name: value.",
   };
   const body = {
     price_prefix: prefix.trim() || usualPrefix, price_factor: parseDecimal(factor), price_as: entries.length ? Object.fromEntries(entries) : undefined,

@@ -78,7 +78,7 @@ export function LetLeadsApprove({ close }: { close: () => void }) {
       {!team && <Note>There are no teams yet. “Add a team” names a lead for each.</Note>}
       {waiting.field}
       <Field label="Slack webhook" description="Optional. Each request is posted there, with a link to decide it." inputWrapperOrder={["label", "input", "description", "error"]} placeholder="https://hooks.slack.com/services/…"
-        value={slack} onChange={setSlack} error={!slackValid && "Enter the full URL, starting with https://"} />
+        value={slack} onChange={setSlack} error={!slackValid && "Enter the full URL, starting with https://."} />
     </TaskForm>
   );
 }

@@ -23,7 +23,7 @@ export function useDollars(initial: string, { optional = false, first = false, b
   const valid = !!amount || (optional && !text.trim());
   const field = (label: string, unit: string, description?: string) => (
     <Field label={label} description={description} inputWrapperOrder={["label", "input", "description", "error"]} unit="usd" rightSection={<small>{unit}</small>} rightSectionWidth={72} rightSectionPointerEvents="none"
-      data-autofocus={first || undefined} placeholder={optional ? "No limit" : undefined} value={text} onChange={setText} onFocus={(e) => e.currentTarget.select()} error={!valid && !(blank && !text) && "Enter an amount above 0, such as 20"} />
+      data-autofocus={first || undefined} placeholder={optional ? "No limit" : undefined} value={text} onChange={setText} onFocus={(e) => e.currentTarget.select()} error={!valid && !(blank && !text) && "Enter an amount above 0, such as 20."} />
   );
   return { field, valid, amount: amount as unknown as number | undefined }; // it is sent with every digit
 }

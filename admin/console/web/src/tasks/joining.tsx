@@ -45,7 +45,7 @@ export function useJoining(team: string, hasBudget: boolean, kind: Kind) {
       <Check
         label="Make them a team admin"
         description="They also manage its policies and its shared keys, which can call in any colleague’s name. They cannot change what the team may spend."
-        error={lacksBudget && "Give the team a budget first, so that its keys have a limit"}
+        error={lacksBudget && "Give the team a budget first, so that its keys have a limit."}
         checked={isAdmin}
         onChange={setAdmin}
       />

@@ -106,7 +106,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
       </SimpleGrid>
       {hints[kind] && !place.root && <Text size="xs" c="dimmed" mt={-6}>{hints[kind]}</Text>}
       {tooHigh && <Text size="sm" role="alert">Only a higher-level admin can set this default for your whole team. Choose a part of the team, or set a default for each key.</Text>}
-      {kind === "tag:" && <Field label="Tag" placeholder="task" required disabled={!!was} value={tag} onChange={setTag} error={tag && wrongTag && "Use up to 32 lowercase letters, digits and underscores"} />}
+      {kind === "tag:" && <Field label="Tag" placeholder="task" required disabled={!!was} value={tag} onChange={setTag} error={tag && wrongTag && "Use up to 32 lowercase letters, digits and underscores."} />}
       {list.fields}
       {!was && <FollowsPeriod entity={under} budgets={budgets} />}
       {!was && (
@@ -119,7 +119,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
       )}
       {!wrongTag && <DefaultReplay of={body} />}
       {delegates && <Field label="Leads may approve up to" description={`For each ${name} and period. This applies to the lead and the team admins of the ${name}’s team.`} placeholder="Only owners approve" unit="usd"
-        value={lead} onChange={setLead} error={wrongLead && "Enter an amount above 0, such as 50"} />}
+        value={lead} onChange={setLead} error={wrongLead && "Enter an amount above 0, such as 50."} />}
       {"subject" in who && !place.root && (
         <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
           <NumberInput label="Maximum count" description="Once this many have a budget, calls from new ones are refused" placeholder="100,000" min={1} max={10_000_000} thousandSeparator="," allowDecimal={false} hideControls value={max} onChange={setMax} />

@@ -6,7 +6,15 @@ import { download, get } from "../../api/client";
 import { subjectName } from "../../api/defaults";
 import { useAccount, useAsk, useCapabilities, useMainCapability } from "../../api/queries";
 import { isoDay } from "../../api/time";
-import { allGroups, featureGroupings, nameOfItem, remaindersOf, type Top, type TopItem } from "../../api/top";
+import {
+  allGroups,
+  featureGroupings,
+  nameOfItem,
+  remaindersOf,
+  withoutGroup,
+  type Top,
+  type TopItem,
+} from "../../api/top";
 import { quantity } from "../../api/words";
 import { Amount } from "../../parts/Amount";
 import { Head } from "../../parts/Card";
@@ -115,7 +123,7 @@ export function Usage() {
         label="Usage"
         noun="row"
         rows={data && isByDay ? daysOf(data, capability, zone) : data?.items}
-        remainders={data && !isByDay ? remaindersOf(data) : undefined}
+        remainders={data && !isByDay ? remaindersOf(data, withoutGroup(by.label)) : undefined}
         error={error}
         columns={columnsOf(by.label, capability)}
         id={(item) => `${item.id} ${item.name}`}
@@ -139,7 +147,7 @@ function daysOf(top: Top, capability: string, zone: string): TopItem[] {
 }
 
 function columnsOf(title: string, capability: string): TableColumn<TopItem>[] {
-  const name = (item: TopItem) => nameOfItem(item, "None");
+  const name = (item: TopItem) => nameOfItem(item, withoutGroup(title));
   const used = (item: TopItem) => item.usage[capability] ?? 0;
   return [
     { name: title, width: "minmax(7rem, 3fr)", sort: "name", value: name, cell: name },

@@ -139,7 +139,9 @@ function RevenueTable({ report }: { report: Report }) {
     <tr key={`${row.customer}/${row.id}`}>
       <th scope="row">
         {nameOf(row)}
-        {row.customer && <span className="note"> {row.id ? grantName(row.id, zone) : <Name id={row.customer} />}</span>}
+        {row.customer && (
+          <span className="note"> {row.id ? row.reason || grantName(row.id, zone) : <Name id={row.customer} />}</span>
+        )}
         {row.prices === "partly_unknown" && <span className="note"> some prices unknown</span>}
       </th>
       {figures.map((figure) => (

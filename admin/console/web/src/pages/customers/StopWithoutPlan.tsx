@@ -1,5 +1,5 @@
 // Sets the default that gives each customer a balance of 0, so that only a plan or credits let it call.
-import { Button, Stack } from "@mantine/core";
+import { Button } from "@mantine/core";
 import { useState } from "react";
 import { usePrepaidMetric } from "../../api/credits";
 import { useDefaults } from "../../api/defaults";
@@ -9,7 +9,6 @@ import { useOfferedPlans } from "../../api/plans";
 import { useAccount, useCapabilities } from "../../api/queries";
 import { noun } from "../../api/words";
 import { Confirm } from "../../parts/Confirm";
-import { WritePreview } from "../../parts/Preview";
 import { quote } from "../../parts/Same";
 
 /** Whether a default gives budgets to new customers. */
@@ -46,13 +45,8 @@ export function StopWithoutPlan() {
       </Button>
       {isOpen && (
         <Confirm title="Stop customers without a plan?" action="Stop them" close={() => setOpen(false)} same={same}>
-          <Stack gap="sm">
-            <span>
-              Every customer, now and later, can call only while it has {noun(capability)} from a plan or a grant. To
-              undo this, delete the default budget “no-plan” under Budgets.
-            </span>
-            <WritePreview write={write} />
-          </Stack>
+          Every customer, now and later, can call only while it has {noun(capability)} from a plan or a grant. To undo
+          this, delete the default budget “no-plan” under Budgets.
         </Confirm>
       )}
     </>

@@ -47,7 +47,7 @@ export const Status = ({ of }: { of?: string }) => <Badge size="sm" variant="lig
 /** Marks a key whose owner has left: in red if it still works. */
 export const OwnerLeft = ({ of: k }: { of: Key }) => k.owner_status && <Badge size="sm" variant="light" mr={6} color={k.status === "active" ? "red" : "gray"}>{k.owner_status}</Badge>;
 
-export function KeyPanel({ of: k, limit, close }: { of: Key; limit?: KeyLimit; close: () => void }) {
+export function KeyPanel({ of: k, limit, placeName, close }: { of: Key; limit?: KeyLimit; placeName?: string; close: () => void }) {
   const { zone } = useAccount();
   const me = useMe();
   const span = useSpan();
@@ -102,7 +102,7 @@ export function KeyPanel({ of: k, limit, close }: { of: Key; limit?: KeyLimit; c
         <div><dt>Owner</dt><dd>{k.owner ? <>{k.owner.name || k.owner.email}{k.owner.name && <small>{k.owner.email}</small>}</> : "None (shared key)"}</dd></div>
         {k.parent
           ? <div><dt>Parent key</dt><dd><To page="keys" q={{ key: k.parent }}><Name id={k.parent} /></To></dd></div>
-          : <div><dt>Charged to</dt><dd><To page="budgets" q={{ entity: k.entity }}><Name id={k.entity} /></To></dd></div>}
+          : <div><dt>Charged to</dt><dd><To page="budgets" q={{ entity: k.entity }}>{placeName ?? <Name id={k.entity} />}</To></dd></div>}
         {policies.length > 0 && <div><dt>Policies</dt><dd>{policies.map((p, i) => <span key={p}>{i > 0 && ", "}<To page="policies" q={{ policy: p }}>{nameOfPolicy(p)}</To></span>)}</dd></div>}
         <div><dt>ID</dt><dd><code>{k.id}</code></dd></div>
         <div><dt>Key</dt><dd><code>{k.hint}</code></dd></div>

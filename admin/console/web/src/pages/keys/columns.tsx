@@ -113,7 +113,7 @@ export function filtersOf(keys: Key[]): Filter<Used>[] {
   ];
 }
 
-export const columnsOf = (zone: string, nameOfPlace: (id: string) => string | undefined): TableColumn<Used>[] => [
+export const columnsOf = (zone: string, nameOfPlace: (id?: string) => string | undefined): TableColumn<Used>[] => [
   {
     name: "Name",
     sort: "name",

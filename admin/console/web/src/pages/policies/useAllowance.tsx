@@ -25,7 +25,7 @@ export function useAllowance(was?: PlanAllowance) {
   const [every, setEvery] = useState(periodOf(was?.cadence ?? "month"));
   const capability = chosen ?? capabilities.find((c) => !c.builtin)?.id ?? "usd";
   const parsed = (text: string) => parseAmount(capability, text) as number | undefined;
-  const errorOf = (text: string) => (parsed(text) === undefined ? "Enter a number, such as 1000" : undefined);
+  const errorOf = (text: string) => (parsed(text) === undefined ? "Enter a number, such as 1000." : undefined);
   const isPlan = amount + rollOver + price + overagePrice !== "";
   const errors = {
     amount: isPlan && errorOf(amount),

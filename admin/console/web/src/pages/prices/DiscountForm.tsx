@@ -59,7 +59,7 @@ export function DiscountForm({ close }: { close: () => void }) {
           inputMode="decimal"
           value={text}
           onChange={setText}
-          error={text !== "" && !hasPercent && "Enter a number between 0 and 100"}
+          error={text !== "" && !hasPercent && "Enter a number between 0 and 100."}
         />
       </Group>
       {valid && (

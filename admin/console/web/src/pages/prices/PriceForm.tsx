@@ -95,7 +95,7 @@ export function PriceForm({ of, close }: { of?: string; close: () => void }) {
         </div>
       )}
       {!isAlias && <TagsInput label="Add or change other prices" description="By price file key. USD per million tokens, characters or pixels; otherwise per unit." placeholder={tags.length ? "" : "output_cost_per_image = 0.04"} splitChars={[]}
-        value={tags} onChange={setTags} error={malformed && "Write the key, =, and a number"} />}
+        value={tags} onChange={setTags} error={malformed && "Write the key, =, and a number."} />}
       <TextInput type="date" label="Effective from" max={today} value={day} onChange={(e) => setDay(e.currentTarget.value)}
         description={now && !now.used ? "Optional. A model’s first price covers all earlier calls." : `Optional. Empty means now.${mayReprice ? " With an earlier day, you can reprice the calls since then." : ""}`} />
       <Note>
@@ -115,7 +115,7 @@ function Fields({ fields, focus, change }: { fields: Field[]; focus: boolean; ch
       <SimpleGrid cols={{ base: 2, sm: 4 }} spacing="xs">
         {fields.map((f, i) => (
           <TextInput key={f.key} label={f.name} leftSection="$" inputMode="decimal" autoComplete="off" placeholder={i > 1 ? "as input" : undefined} data-autofocus={(focus && i === 0) || undefined}
-            value={f.text} onChange={(e) => change(f.key, e.currentTarget.value)} error={f.text.trim() && !f.price ? "Enter a number, such as 2.50" : undefined} />
+            value={f.text} onChange={(e) => change(f.key, e.currentTarget.value)} error={f.text.trim() && !f.price ? "Enter a number, such as 2.50." : undefined} />
         ))}
       </SimpleGrid>
       <Text size="xs" c="dimmed" mt={6}>USD per million tokens. Enter 0 for free; an empty input or output price leaves those tokens unpriced.</Text>

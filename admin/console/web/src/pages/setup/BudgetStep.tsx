@@ -33,7 +33,7 @@ export function BudgetStep({ next }: { next: () => void }) {
         <Button size="sm" variant="subtle" onClick={next}>Skip</Button>
       </>}>
       <Group grow align="start">
-        <Field label="Amount per person" unit="usd" autoFocus value={amount} error={limit ? taken : "Enter an amount above 0, such as 20"} onChange={setAmount} />
+        <Field label="Amount per person" unit="usd" autoFocus value={amount} error={limit ? taken : "Enter an amount above 0, such as 20."} onChange={setAmount} />
         <NativeSelect label="Resets" value={every} onChange={(e) => setEvery(e.currentTarget.value as typeof every)} data={[{ value: "day", label: "Daily" }, { value: "week", label: "Weekly" }, { value: "month", label: "Monthly" }]} />
       </Group>
       <StrictBox checked={strict} onChange={setStrict} />

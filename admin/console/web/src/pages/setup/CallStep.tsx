@@ -45,7 +45,7 @@ export function CallStep({ secret, next }: { secret: string; next: (call: Schema
   }, (call, name) => (call.ok ? next(call) : setUnpriced(call.code === "model_unpriced" ? name : undefined)));
   const price = (label: string, of: "input" | "output") => (
     <Field label={label} description="Per million tokens" unit="usd" autoFocus={of === "input"} required withAsterisk={false} value={prices[of]}
-      error={prices[of] !== "" && !parseDecimal(prices[of]) && "Enter a number, such as 0.15"} onChange={(text) => setPrices({ ...prices, [of]: text })} />
+      error={prices[of] !== "" && !parseDecimal(prices[of]) && "Enter a number, such as 0.15."} onChange={(text) => setPrices({ ...prices, [of]: text })} />
   );
   return (
     <StepForm title="Make a test call" about="Bursar sends one short prompt through the gateway with your key. The provider bills it like any other call." submit={() => send.mutate(model.trim())}

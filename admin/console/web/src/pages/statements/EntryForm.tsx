@@ -68,7 +68,7 @@ export function EntryForm({ month, close }: { month: string; close: () => void }
           unit="usd"
           value={text}
           onChange={setText}
-          error={text && !amount && "Enter an amount above 0"}
+          error={text && !amount && "Enter an amount above 0."}
         />
         <Autocomplete label="Provider" data={providers} value={provider} onChange={setProvider} />
         <Field label="Date" type="date" max={today} value={date} onChange={setDate} />

@@ -6,8 +6,6 @@ import { nameOf } from "../../api/amount";
 import { get } from "../../api/client";
 import { canTakeCredits, hasCredits, usePrepaidMetric } from "../../api/credits";
 import { useChain, useMay } from "../../api/me";
-import { useClosedPeriods } from "../../api/plans";
-import { usePolicyName } from "../../api/policies";
 import { useAccount, useAsk, useCapabilities, useMainCapability, type Balance, type Kin } from "../../api/queries";
 import { useRefusals, whoWas } from "../../api/refusals";
 import { limitsAll } from "../../api/stops";
@@ -15,16 +13,16 @@ import { moment } from "../../api/time";
 import { BudgetCard } from "../../parts/BudgetCard";
 import { Card, Head } from "../../parts/Card";
 import { CreditForm } from "../../parts/CreditForm";
-import { CreditTimeline } from "../../parts/CreditTimeline";
 import { EntityMenu } from "../../parts/EntityMenu";
 import { ChangeLimit } from "../../parts/limit/ChangeLimit";
 import { Name } from "../../parts/Name";
-import { PeriodRow, PlanCard } from "../../parts/Plan";
+import { PlanCard } from "../../parts/Plan";
 import { Failure, Loading, Note } from "../../parts/Say";
 import { Observing } from "../../parts/Observing";
 import { StopNotice } from "../../parts/Stopped";
 import { StopWithoutPlan } from "../customers/StopWithoutPlan";
 import { Calls } from "./Calls";
+import { Timeline } from "./Timeline";
 import { WhoUsed } from "./WhoUsed";
 import "./support.css";
 
@@ -151,24 +149,6 @@ function GrantCredits({ entity, name, balance, budgets }: GrantProps) {
         </Modal>
       )}
     </>
-  );
-}
-
-const mostPeriods = 1000;
-
-function Timeline({ of: balance }: { of: Balance }) {
-  const may = useMay("assignment:write", balance.entity);
-  const nameOfPlan = usePolicyName();
-  const { data, error } = useClosedPeriods(balance.entity, mostPeriods);
-  const periods = data?.items.map((p) => ({
-    at: p.end,
-    row: <PeriodRow key={p.id} period={p} plan={nameOfPlan(p.plan)} />,
-  }));
-  return (
-    <Card title="Timeline">
-      <Failure error={error} />
-      <CreditTimeline budget={balance} may={may} firstShown={10} further={periods} />
-    </Card>
   );
 }
 

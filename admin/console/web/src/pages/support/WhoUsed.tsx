@@ -6,7 +6,7 @@ import { mostDrawn } from "../../api/lists";
 import { periodText } from "../../api/plans";
 import { useAccount, useAsk, useCapabilities, type Kin } from "../../api/queries";
 import { bucketAt } from "../../api/time";
-import { featureGroupings, nameOfItem, remaindersOf, totalOf } from "../../api/top";
+import { featureGroupings, nameOfItem, remaindersOf, withoutGroup, totalOf } from "../../api/top";
 import { quantity } from "../../api/words";
 import { Amount } from "../../parts/Amount";
 import { Card } from "../../parts/Card";
@@ -55,7 +55,7 @@ export function WhoUsed({ customer, capability }: { customer: Kin; capability: s
   const [limit, setLimit] = useState(firstShown);
   const by = chosen ?? groupings.data?.[0]?.value ?? "";
   const type = /^entity:(.+)/.exec(by)?.[1];
-  const none = `No ${groupings.data?.find((g) => g.value === by)?.label.toLowerCase() ?? "group"}`;
+  const none = withoutGroup(groupings.data?.find((g) => g.value === by)?.label ?? "group");
   const [thisMonth] = bucketAt(new Date(), "month", zone);
   const [start, end] = bucketAt(period === "current" ? thisMonth : new Date(thisMonth.getTime() - 1), "month", zone);
   const month = { start: start.toISOString(), end: end.toISOString() }; // for a customer without a billing period

@@ -88,7 +88,7 @@ export function AskForMore({ budget: b, needs, close, children }: Props) {
           inputWrapperOrder={["label", "input", "description", "error"]}
           value={text}
           onChange={setText}
-          error={text && !amount && "Enter a number above 0, such as 25"}
+          error={text && !amount && "Enter a number above 0, such as 25."}
         />
         <Select
           label="For how long"

@@ -129,7 +129,7 @@ export function useLimitChange(limit: Limit, { own, chain }: Limits, needs?: big
   const hasOfPool = wasSetAside && !isNew ? (now ?? 0n) : 0n;
   const most = pool && allocatable(pool) + hasOfPool;
   const isOverPool = most !== undefined && amount !== undefined && amount > most;
-  const unreadable = text !== "" && amount === undefined ? "Enter a number, such as 250" : undefined;
+  const unreadable = text !== "" && amount === undefined ? "Enter a number, such as 250." : undefined;
   const fault = unreadable ?? beyondLead(limit, (amount ?? now ?? 0n) - (now ?? 0n), duration);
   const lacksDate = duration === "date" && !until;
   // A view cannot lift its vendor's default.

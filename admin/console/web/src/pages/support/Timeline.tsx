@@ -1,0 +1,100 @@
+// What has happened to a customer's balance: grants, debits, closed periods, changes of its plan and refunds.
+import { show } from "../../api/amount";
+import { api, take, type Schemas } from "../../api/client";
+import { dayOf } from "../../api/credits";
+import { useMay, useMe } from "../../api/me";
+import { useClosedPeriods, withSeats } from "../../api/plans";
+import { usePolicyName } from "../../api/policies";
+import { ledger, useAccount, useAsk, type Balance } from "../../api/queries";
+import { Card } from "../../parts/Card";
+import { CreditTimeline, type TimelineEntry } from "../../parts/CreditTimeline";
+import { PeriodRow } from "../../parts/Plan";
+import { isRefund } from "../../parts/Refund";
+import { Failure, Note } from "../../parts/Say";
+
+const mostPeriods = 1000;
+const mostPlanChanges = 100;
+const mostLines = 1000;
+
+/** The node searches the audit trail or the ledger for these, so they do not refresh by themselves. */
+const searched = { refetchInterval: false, placeholderData: undefined } as const;
+
+/** A customer's plan, as the audit trail has it. A next plan without an id is a cancellation. */
+type AuditedPlan = { plan?: string; quantity?: number; paused?: boolean; then?: { at: string; plan?: string } };
+
+/** The plan as a change has left it, and who made the change. */
+function planFacts(change: Schemas["AuditEntry"], zone: string, nameOfPlan: (id: string) => string): string {
+  const was = (change.from ?? {}) as AuditedPlan;
+  const is = (change.to ?? {}) as AuditedPlan;
+  const nameOf = ({ plan, quantity = 1 }: AuditedPlan) => (plan ? withSeats(nameOfPlan(plan), quantity) : "no plan");
+  const isSwitch = !!was.plan && nameOf(was) !== nameOf(is);
+  const facts = [
+    isSwitch ? `From ${nameOf(was)} to ${nameOf(is)}` : nameOf(is),
+    is.paused && "paused",
+    is.then && `${is.then.plan ? `changes to ${nameOf(is.then)}` : "ends"} on ${dayOf(is.then.at, zone)}`,
+    change.actor.type !== "node" && change.actor.name && `by ${change.actor.name}`,
+  ];
+  return facts.filter(Boolean).join(" · ");
+}
+
+function usePlanChanges(entity: string) {
+  const { zone } = useAccount();
+  const nameOfPlan = usePolicyName();
+  const query = { action: "entity_plan.put", target: entity, outcome: "ok", limit: mostPlanChanges } as const;
+  async function read(account: string) {
+    const request = { params: { path: { account }, query }, headers: { Accept: "application/json" } };
+    return (await take(api.GET("/v1/accounts/{account}/audit", request))) as Schemas["ListAuditEntry"];
+  }
+  const { data, error } = useAsk(["plan changes", entity], read, { ...searched, enabled: useMe().holds("audit:read") });
+  const entries = (data?.items ?? []).map((change): TimelineEntry => ({
+    at: change.at,
+    row: (
+      <li key={`plan change ${change.seq}`}>
+        <b>{change.from ? "Plan changed" : "Plan set"}</b>
+        <span>{dayOf(change.at, zone)}</span>
+        <small>{planFacts(change, zone, nameOfPlan)}</small>
+      </li>
+    ),
+  }));
+  return { entries, error, isPartial: !!data?.next };
+}
+
+function useRefunds({ entity, capability }: Balance) {
+  const { zone } = useAccount();
+  const query = { entity, limit: mostLines };
+  const enabled = useMay("ledger:read", entity);
+  const { data, error } = useAsk(["refunds", query], (account) => ledger(account, query), { ...searched, enabled });
+  const refunds = (data?.items ?? []).filter((line) => isRefund(line) && line.usage[capability]);
+  const entries = refunds.map((line): TimelineEntry => ({
+    at: line.settled_at,
+    row: (
+      <li key={`refund ${line.seq}`}>
+        <b>{line.reason || "Call refunded"}</b>
+        <span>+{show(capability, -BigInt(line.usage[capability] ?? 0))}</span>
+        <small>Refunded on {dayOf(line.settled_at, zone)}</small>
+      </li>
+    ),
+  }));
+  return { entries, error, isPartial: !!data?.next };
+}
+
+export function Timeline({ of: balance }: { of: Balance }) {
+  const may = useMay("assignment:write", balance.entity);
+  const nameOfPlan = usePolicyName();
+  const closed = useClosedPeriods(balance.entity, mostPeriods);
+  const planChanges = usePlanChanges(balance.entity);
+  const refunds = useRefunds(balance);
+  const periods = (closed.data?.items ?? []).map((period) => ({
+    at: period.end,
+    row: <PeriodRow key={period.id} period={period} plan={nameOfPlan(period.plan)} />,
+  }));
+  const further = [...periods, ...planChanges.entries, ...refunds.entries];
+  return (
+    <Card title="Timeline">
+      <Failure error={closed.error ?? planChanges.error ?? refunds.error} />
+      <CreditTimeline budget={balance} may={may} firstShown={10} further={further} />
+      {refunds.isPartial && <Note>Older refunds are only in the ledger.</Note>}
+      {planChanges.isPartial && <Note>Older changes of the plan are only in the audit trail.</Note>}
+    </Card>
+  );
+}
