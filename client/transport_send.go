@@ -62,7 +62,7 @@ func (g *Governed) Send(base http.RoundTripper, out *http.Request, model string,
 		g.fail(breakCause(err))
 		return nil, err
 	}
-	resp.Body = &body{resp.Body, resp.Body, hangUp}
+	resp.Body = providerBody{resp.Body, hangUp}
 	resp.Header.Del(HeaderEvent) // a provider's own must not pass for ours
 	resp.Header.Del(HeaderCost)
 	resp.Header.Del(HeaderOutputLimit)
@@ -136,6 +136,18 @@ func errorResponse(resp *http.Response, vendor vendorerror.Vendor) vendorerror.R
 func errorHead(resp *http.Response) []byte {
 	head, _ := readAhead(resp, maxErrorPeek).Peek(maxErrorPeek) // what has come is enough
 	return head
+}
+
+// providerBody disconnects before it closes. net/http reads on for a while after Close, to keep the connection, and
+// the provider would bill what it sends meanwhile.
+type providerBody struct {
+	io.ReadCloser
+	hangUp func()
+}
+
+func (b providerBody) Close() error {
+	b.hangUp()
+	return b.ReadCloser.Close()
 }
 
 // body is the body of a response, part of which may have been read ahead.
