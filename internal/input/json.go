@@ -71,6 +71,7 @@ func respell(text []byte, err error) ([]byte, error) {
 	var when *time.ParseError
 	switch {
 	case errors.As(err, &kind) && IsInteger(kind.Type) && strings.HasPrefix(kind.Value, "number "):
+		text = bytes.TrimLeft(text, " \t\r\n") // the offset counts from the value's first byte
 		number, end := strings.TrimPrefix(kind.Value, "number "), min(int(kind.Offset), len(text))
 		before, found := bytes.CutSuffix(text[:end], []byte(number))
 		if digits, ok := Whole(number); ok && found && digits != number {

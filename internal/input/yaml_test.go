@@ -82,7 +82,7 @@ func TestJSONAsOtherProgramsWriteIt(t *testing.T) {
 		t.Error(err, diff)
 	}
 	for in, want := range map[string]string{
-		`{"steps":[1.5]}`: "steps: 1.5 must be a whole number", `{"next":-1}`: "whole number", `{"next":1e30}`: "whole number",
+		`{"steps":[1.5]}`: "steps.0: 1.5 must be a whole number", `{"next":-1}`: "whole number", `{"next":1e30}`: "whole number",
 		`{"at":"2026-01-31 12:00:00"}`: "with its zone", `{"next":"1"}`: "without quotes", `{"next":1`: "ends too early", `{} {}`: "after the JSON object", `{"x":1}`: "unknown field", " ": "empty",
 	} {
 		if err := JSON([]byte(in), new(sample)); err == nil || !strings.Contains(err.Error(), want) {
