@@ -343,6 +343,4 @@ const (
 	ApprovalsKeepNoGrant Rule = 13
 	// AllPoolsAreChecked: A write is refused for a conflict in any pool of its meter, even one that it does not change.
 	AllPoolsAreChecked Rule = 13
-	// DebitsExceedTheirPack: The debits that name a pack may add up to more than it has granted.
-	DebitsExceedTheirPack Rule = 13
 )

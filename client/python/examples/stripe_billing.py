@@ -175,19 +175,12 @@ class Billing:
         payment = self.payments.v1.payment_intents.retrieve(reversal.payment_intent)
         if amount := credits_for(payment, reversal.amount):
             self.grant_pack(payment, payment.id, payment.amount_received)  # its own event may still be under way
-            self.debit_pack(payment, reversal.id, amount)
+            budget = self.budget_of(payment)
+            self.admin.put_credit_debit(self.account, budget, reversal.id, {"amount": amount, "grant": payment.id})
             if reversal.status == "failed":  # a refund can fail after it has succeeded
                 self.grant_pack(payment, reversal.id, reversal.amount)
         elif isinstance(payment.customer, str):
             self.state_totals(payment.customer)
-
-    def debit_pack(self, payment: stripe.PaymentIntent, debit_id: str, amount: int) -> None:
-        budget = self.budget_of(payment)
-        try:
-            self.admin.put_credit_debit(self.account, budget, debit_id, {"amount": amount, "grant": payment.id})
-        except bursar.ConflictError:
-            # The pack is taken back already, as by a refund that failed and whose credits were granted again.
-            self.admin.put_credit_debit(self.account, budget, debit_id, {"amount": amount})
 
     def budget_of(self, payment: stripe.PaymentIntent) -> str:
         return self.admin.get_entity_plan(self.account, str(payment.customer))["assignment"]

@@ -230,15 +230,6 @@ def test_packs_and_their_refunds_count_once(seed: int) -> None:
     assert summary(customer.final_plan()) == ("free", "active", 500 + 8000 + 100, None)
 
 
-@in_any_order
-def test_a_failed_refund_can_be_made_again(seed: int) -> None:
-    customer = Customer("refunded-again", seed)
-    customer.pay("pi_1", credits="10000")
-    customer.refund("re_1", "pi_1", 4000, "succeeded", "failed")
-    customer.refund("re_2", "pi_1", 4000, "succeeded")
-    assert summary(customer.final_plan()) == ("free", "active", 500 + 2000, None)
-
-
 def test_a_handler_is_overtaken_within_one_second() -> None:
     customer = Customer("overtaken")
     customer.subscribe()
