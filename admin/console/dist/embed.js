@@ -11,6 +11,7 @@
 // --bursar-primary, --bursar-font and --bursar-scheme (light or dark) override them. Its height is that of the element.
 const home = new URL(".", import.meta.url);
 const prefersDark = matchMedia("(prefers-color-scheme: dark)");
+const patienceMS = 10_000;
 
 class BursarGovernance extends HTMLElement {
   /** Returns a fresh token. It is called at the start, and again when the one before has expired. */
@@ -52,8 +53,12 @@ class BursarGovernance extends HTMLElement {
 
   #answer = async ({ source, origin, data }) => {
     if (source !== this.#frame.contentWindow || origin !== home.origin || data?.bursar !== "token") return;
+    this.#restyle(); // the view shows that it is loading
+    const reply = (answer) => source.postMessage({ bursar: "token", entity: this.getAttribute("entity"), look: this.#look(), ...answer }, home.origin);
+    const timer = setTimeout(() => reply({ error: `its token function did not answer in ${patienceMS / 1000} seconds` }), patienceMS);
     const answer = await (async () => ({ token: (await this.token()).trim() }))().catch((e) => ({ error: String(e?.message ?? e) }));
-    source.postMessage({ bursar: "token", entity: this.getAttribute("entity"), look: this.#look(), ...answer }, home.origin);
+    clearTimeout(timer);
+    reply(answer); // also a late one, with which the view loads after all
   };
 }
 
