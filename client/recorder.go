@@ -38,6 +38,10 @@ type RecorderOptions struct {
 	// majority. The node replicates it from there.
 	NodeAck bool
 
+	// TimeOfReceipt sends an event with an id of your own as it is, as Ingest does. Without At it then counts at the
+	// time at which it is first received, and another process can send it again.
+	TimeOfReceipt bool
+
 	// OnRecorded is called with the id of each acknowledged event.
 	OnRecorded func(id string)
 	// OnRejected is called for each event that Bursar has refused for good. Each sender makes one
@@ -148,7 +152,9 @@ func (r *Recorder) Record(ctx context.Context, e Event) error {
 // RecordWithin is Record for an event that waits for others as long as given, in place of FlushEvery. It goes earlier
 // with any event that is due.
 func (r *Recorder) RecordWithin(ctx context.Context, e Event, wait time.Duration) error {
-	e.seal()
+	if e.ID == "" || !r.opts.TimeOfReceipt {
+		e.seal()
+	}
 	b, err := r.client.encode(&e)
 	if err != nil {
 		return err

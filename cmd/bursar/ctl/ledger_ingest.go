@@ -145,7 +145,7 @@ type eventSender struct {
 }
 
 func (s *eventSender) open(onRejected func(client.Event, client.Rejection)) *client.Recorder {
-	return s.client.NewRecorder(client.RecorderOptions{OnRejected: onRejected, OnFailure: func(err error, _ int) {
+	return s.client.NewRecorder(client.RecorderOptions{TimeOfReceipt: true, OnRejected: onRejected, OnFailure: func(err error, _ int) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if !s.hasRetried {
