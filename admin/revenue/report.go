@@ -62,6 +62,9 @@ type Row struct {
 func rowOf(g *Grant) *Row {
 	r := &Row{GrantStatement: g.GrantStatement, capability: g.Capability, hasUnpriced: g.Pricing == fsm.GrantUnpriced}
 	r.hasPriced = !r.hasUnpriced || g.OpeningMoney != 0 || g.Money != fsm.Revenue{}
+	if isOnlyDebt(g) {
+		r.hasUnpriced = false
+	}
 	if g.Grant == fsm.OpenOverageGrant && g.Pricing == fsm.GrantPaid {
 		r.usedOpen = g.Credits.Used
 	}
@@ -72,6 +75,14 @@ func rowOf(g *Grant) *Row {
 		r.usedUnpriced = g.Credits.Used
 	}
 	return r
+}
+
+// isOnlyDebt reports whether a statement has nothing but what debits have taken beyond all grants. Nobody has bought or
+// used those credits, so they lack no price.
+func isOnlyDebt(g *Grant) bool {
+	c := g.Credits
+	hasOnlyDebits := c.Granted == 0 && c.Used == 0 && c.Expired == 0 && c.Voided == 0
+	return g.Grant == "" && g.OpeningCredits <= 0 && hasOnlyDebits
 }
 
 func (r *Row) add(o *Row) {

@@ -75,3 +75,15 @@ func TestEveryGroupingAddsUp(t *testing.T) {
 		}
 	}
 }
+
+func TestADebitBeyondAllGrantsLacksNoPrice(t *testing.T) {
+	var overdraft Grant
+	overdraft.Credits.Debited = 50
+	if rowOf(&overdraft).hasUnpriced {
+		t.Error("a debit alone makes prices unknown")
+	}
+	overdraft.Credits.Used = 1
+	if !rowOf(&overdraft).hasUnpriced {
+		t.Error("usage that no grant pays has a price")
+	}
+}
