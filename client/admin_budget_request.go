@@ -40,6 +40,8 @@ type Request struct {
 	ByCall bool `json:"by_call,omitempty" readOnly:"true" doc:"a gateway call filed it, to wait for the decision"`
 
 	Granted *Granted `json:"granted,omitempty" readOnly:"true" doc:"of an approved request: its raise, which may be smaller or shorter than was asked for"`
+
+	RaiseEnded bool `json:"raise_ended,omitempty" readOnly:"true" doc:"with granted: the raise has run out, or was ended before its time"`
 }
 
 // Granted is an amount by which a limit is changed for a while.

@@ -210,9 +210,10 @@ type ModelRoute struct {
 	Provider string `json:"provider"`
 	Own      bool   `json:"own" doc:"the provider is the account's own, not the cluster's"`
 	Model    string `json:"model" doc:"the provider's name for it"`
+	Source   string `json:"source,omitempty" enum:"environment,demo,file" doc:"of a provider that is not stored: the node that responds has it from a key in its environment, as its built-in demo, or from its providers file"`
 }
 
-// ModelRoutes lists the stored providers that an account's calls of a model may reach, in the order in which they are
+// ModelRoutes lists the providers that an account's calls of a model may reach, in the order in which they are
 // tried. Only an operator sees the cluster's.
 func (a *Admin) ModelRoutes(ctx context.Context, account, model string) iter.Seq2[ModelRoute, error] {
 	return pages[ModelRoute](ctx, a, accountPath(account)+"/model-routes", url.Values{"model": {model}})

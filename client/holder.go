@@ -86,6 +86,7 @@ type Allowance struct {
 	Every      string     `json:"every,omitempty" doc:"its period, as day or 5h; absent: shared"`
 	Soft       bool       `json:"soft,omitempty" doc:"it refuses no call"`
 	Assignment string     `json:"assignment,omitempty" doc:"id of the budget, as a request for more names it"`
+	Unmet      bool       `json:"unmet,omitempty" doc:"of a member who has an active key: none of those keys is charged to it, but a new one could be"`
 
 	MayGive       bool  `json:"may_give,omitempty" doc:"in a member's activity: the caller may raise it as an approver, without a request"`
 	ApprovalLimit int64 `json:"approval_limit,omitempty" doc:"with may_give: the most that the caller may still add in this period"`

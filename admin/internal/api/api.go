@@ -48,9 +48,10 @@ type Config struct {
 	Refusals func(ctx context.Context, q enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []fsm.NodeNum)
 	// Providers returns how requests to providers have gone lately, by what gateways told the live nodes; nil: nothing is known.
 	Providers func(ctx context.Context, account string) []enforcer.ProviderStats
-	// Environment has the providers that this node's gateway makes of keys in its environment, without those keys.
-	Environment []gateway.Provider
-	Outside     Outside
+	// Local returns, without secrets, the providers that this node's gateway has beside the stored ones: the built-in demo
+	// and those of its environment, or those of its file. nil: none.
+	Local   func() []gateway.Provider
+	Outside Outside
 	// Ask decides a call that nobody makes.
 	Ask      func(ctx context.Context, c *enforcer.Call) (*enforcer.Decision, error)
 	Vault    *Vault              // for secrets that are read back later; nil: none can be stored
@@ -76,6 +77,7 @@ type API struct {
 	vault   *Vault
 	tokens  *trusted.Verifier
 	ready   func() error
+	local   func() []gateway.Provider
 	node    string
 	log     *slog.Logger
 
@@ -120,6 +122,7 @@ func newAPI(c Config, document *huma.OpenAPI) *API {
 		vault:   c.Vault,
 		tokens:  c.Tokens,
 		ready:   c.Ready,
+		local:   c.Local,
 		node:    c.NodeName,
 		log:     cmp.Or(c.Logger, slog.Default()),
 		mux:     http.NewServeMux(),

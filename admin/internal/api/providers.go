@@ -41,3 +41,17 @@ func Routable(v *fsm.View, account string, sellers *seller.Directory) (all []gat
 	}
 	return all
 }
+
+// LocalProviders returns Config.Local, less those that one of some stored providers replaces. sellers may be nil.
+func (a *API) LocalProviders(beside []gateway.Provider, sellers *seller.Directory) (all []gateway.Provider) {
+	if a.local == nil {
+		return nil
+	}
+	for _, p := range a.local() {
+		if !p.IsReplacedAmong(beside) {
+			p.Sellers.Directory = sellers
+			all = append(all, p)
+		}
+	}
+	return all
+}

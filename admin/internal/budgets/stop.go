@@ -3,38 +3,58 @@ package budgets
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 // A stop says why every call of a spender is refused now. The enforcer judges the account, the entities and the key.
-// After that comes a hard budget that is used up, if every call of a model needs some of it.
+// After that comes a hard budget that is used up, if every call of a model needs some of it, or the budgets
+// of all providers.
 //
 // Reservations do not count: they end by themselves, and asking the nodes for them would let a node that is down fail
 // every list of keys.
 
 // StopOf returns why the calls of an entity or a key are refused, or nil.
-func StopOf(ctx context.Context, v *fsm.View, account, entity string) *client.Stop {
-	return StopAt(ctx, v, account, entity, api.HeldBySpender(v, account, fsm.Spender{Entity: entity}))
+func StopOf(ctx context.Context, a *api.API, v *fsm.View, account, entity string) *client.Stop {
+	return StopAt(ctx, a, v, account, entity, api.HeldBySpender(v, account, fsm.Spender{Entity: entity}))
 }
 
 // stopSeen is StopOf as far as the caller may read an entity and its budgets.
-func stopSeen(ctx context.Context, v *fsm.View, account, entity string) *client.Stop {
+func stopSeen(ctx context.Context, a *api.API, v *fsm.View, account, entity string) *client.Stop {
 	switch {
 	case mayRead(ctx, v, account, "assignment:read", entity):
-		return StopOf(ctx, v, account, entity)
+		return StopOf(ctx, a, v, account, entity)
 	case mayRead(ctx, v, account, "entity:read", entity):
-		return StopAt(ctx, v, account, entity, nil)
+		return stopByStatus(ctx, v, account, entity)
 	}
 	return nil
 }
 
 // StopAt is StopOf for calls that meet some budgets.
-func StopAt(ctx context.Context, v *fsm.View, account, entity string, held []api.HeldBudget) *client.Stop {
+func StopAt(ctx context.Context, a *api.API, v *fsm.View, account, entity string, held []api.HeldBudget) *client.Stop {
+	if v.Entity(account, entity) == nil {
+		return nil
+	}
+	if stop := stopByStatus(ctx, v, account, entity); stop != nil {
+		return stop
+	}
+	own := usedUp(ctx, v, account, held)
+	ofProviders := stopByProviders(ctx, a, v, account)
+	providersLastLonger := own != nil && ofProviders != nil && outlasts(ofProviders, own)
+	if own == nil || providersLastLonger {
+		return ofProviders
+	}
+	return own
+}
+
+// stopByStatus returns the stop that holds whatever the budgets have left, or nil.
+func stopByStatus(ctx context.Context, v *fsm.View, account, entity string) *client.Stop {
 	if v.Entity(account, entity) == nil {
 		return nil
 	}
@@ -42,7 +62,7 @@ func StopAt(ctx context.Context, v *fsm.View, account, entity string, held []api
 	stop := &client.Stop{Code: client.Code(refusal.Code)}
 	switch {
 	case refusal.Code == "":
-		return UsedUp(ctx, v, account, held)
+		return nil
 	case refusal.Code == enforcer.CodeAccountFrozen:
 		stop.Reason = "The account is frozen."
 	case refusal.Code == enforcer.CodeEntityArchived:
@@ -75,8 +95,45 @@ func highestArchived(ctx context.Context, v *fsm.View, account, entity string) *
 	return highest
 }
 
-// UsedUp returns the stop by one of some budgets, or nil. Of several that are used up, it names the last to reset.
-func UsedUp(ctx context.Context, v *fsm.View, account string, held []api.HeldBudget) (stop *client.Stop) {
+// StopOfProvider returns why an account's calls skip a provider, or nil.
+func StopOfProvider(ctx context.Context, v *fsm.View, account, id string) *client.Stop {
+	at := fsm.Spender{Entity: account, Subject: fsm.SubjectProvider + ":" + id}
+	held := slices.DeleteFunc(api.HeldBySpender(v, account, at), func(b api.HeldBudget) bool { return b.Subject == "" })
+	return usedUp(ctx, v, account, held)
+}
+
+// stopByProviders returns a stop if an account's calls skip every provider. It ends when the first of them is back.
+func stopByProviders(ctx context.Context, a *api.API, v *fsm.View, account string) (first *client.Stop) {
+	skips := func(id string) bool {
+		stop := StopOfProvider(ctx, v, account, id)
+		if stop != nil && (first == nil || outlasts(first, stop)) {
+			first = stop
+		}
+		return stop != nil
+	}
+	for _, p := range api.ProvidersOf(v, account) {
+		if !skips(p.ID) {
+			return nil
+		}
+	}
+	stored := api.Routable(v, account, nil)
+	local := a.LocalProviders(stored, nil)
+	isReal := func(p gateway.Provider) bool { return p.Kind != gateway.KindDemo }
+	hasReal := slices.ContainsFunc(stored, isReal) || slices.ContainsFunc(local, isReal)
+	for _, p := range local {
+		takesOver := isReal(p) || !hasReal // the built-in demo never answers for a real provider
+		if takesOver && !skips(p.ID) {
+			return nil
+		}
+	}
+	if isDisclosed := first != nil && first.Entity != ""; isDisclosed {
+		first.Reason = "The budgets of all providers are used up."
+	}
+	return first
+}
+
+// usedUp returns the stop by one of some budgets, or nil. Of several that are used up, it names the last to reset.
+func usedUp(ctx context.Context, v *fsm.View, account string, held []api.HeldBudget) (stop *client.Stop) {
 	r := newLimitReader(account)
 	gates := r.gatesOf(ctx, v, held)
 	for i := range r.budgets {

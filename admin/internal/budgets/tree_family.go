@@ -98,7 +98,7 @@ func (h *Handlers) family(ctx context.Context, account, id, billing string, read
 				x.Budgets, x.ThisMonth, x.EventsThisMonth, x.Children = []client.Balance{}, map[string]int64{}, 0, 0
 				x.Spending, x.Stopped, x.MovedAt = nil, false, nil
 			}
-			out.Body.Items[i].Stop = stopSeen(ctx, v, account, out.Body.Items[i].ID)
+			out.Body.Items[i].Stop = stopSeen(ctx, h.API, v, account, out.Body.Items[i].ID)
 		}
 	})
 	return out, err

@@ -302,7 +302,7 @@ func (h *Handlers) wireKey(ctx context.Context, k *access.Key) client.Key {
 	}
 	h.Machine().View(func(v *fsm.View) {
 		x.Status, x.Owner = string(access.Of(v).Standing(k, api.Now())), api.WireOwner(v, k.Account, k.Member)
-		x.Stop = budgets.StopOf(ctx, v, k.Account, k.ID)
+		x.Stop = budgets.StopOf(ctx, h.API, v, k.Account, k.ID)
 		x.OwnerStatus = ownerStatus(v, k)
 		x.OwnerWithoutRole = hasLostRole(v, k)
 		x.OutlivesPolicy = access.Of(v).OutlivesPolicy(v, k, api.Now())

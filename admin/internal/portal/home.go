@@ -127,9 +127,10 @@ func (h *Handlers) readHome(ctx context.Context, account string, find func(*fsm.
 	}
 	h.Machine().View(func(v *fsm.View) {
 		if m := people.Of(v).Member(account, found.owner.ID); api.SightOf(ctx, v, account).MemberBudgets(m) {
-			out.Stop = stopOfMember(ctx, v, m)
+			out.Stop = h.stopOfMember(ctx, v, m)
 		}
 		addApprovalLeft(v, found, out.Budgets)
+		markUnmet(v, found, out.Budgets)
 		for _, id := range found.places {
 			out.Places = append(out.Places, api.WirePlace(v.Entity(account, id)))
 		}
@@ -147,6 +148,23 @@ func addApprovalLeft(v *fsm.View, h *home, allowances []client.Allowance) {
 		if i >= 0 && held.Whose() == client.OfMember && !held.Unlimited {
 			allowances[i].LeadsMayAdd = fsm.ApprovalLeft(v, held.Assignment)
 		}
+	}
+}
+
+// markUnmet marks the allowances that none of a member's working keys meets. Without such a key, any may be the next.
+func markUnmet(v *fsm.View, h *home, allowances []client.Allowance) {
+	met, hasKey := map[string]bool{}, false
+	for _, k := range h.keys {
+		if access.Of(v).Standing(k, api.Now()) != access.Active {
+			continue
+		}
+		hasKey = true
+		for _, held := range api.HeldByKey(v, k) {
+			met[held.Reference()] = true
+		}
+	}
+	for i := range allowances {
+		allowances[i].Unmet = hasKey && !met[allowances[i].Assignment]
 	}
 }
 

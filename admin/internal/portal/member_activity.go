@@ -163,6 +163,9 @@ func (h *Handlers) recentCalls(ctx context.Context, account, member string, own 
 			return nil, err
 		}
 		after = next
+		if err := h.applyCorrections(account, lines); err != nil {
+			return nil, err
+		}
 		h.Machine().View(func(v *fsm.View) {
 			see := api.Sees(ctx, v, account, "ledger:read")
 			for i := range lines {
@@ -181,6 +184,22 @@ func (h *Handlers) recentCalls(ctx context.Context, account, member string, own 
 		})
 	}
 	return calls, nil
+}
+
+// applyCorrections gives the lines of calls the usage that they count as now.
+func (h *Handlers) applyCorrections(account string, lines []fsm.Line) error {
+	for i := range lines {
+		line := &lines[i]
+		if line.Kind != fsm.KindUsage {
+			continue
+		}
+		_, counts, _, err := h.Machine().CorrectedLine(account, line.Event.ID, line.Seq)
+		if err != nil {
+			return err
+		}
+		line.Event.Usage = counts
+	}
+	return nil
 }
 
 // refusalsOfKeys returns the latest refusals of some keys and of their child keys.

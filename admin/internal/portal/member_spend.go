@@ -176,7 +176,7 @@ func (h *Handlers) addLimits(ctx context.Context, rows []spendRow) {
 			for i := range some {
 				if some[i].showsLimit {
 					some[i].addLimit(v)
-					some[i].Stop = stopOfMember(ctx, v, some[i].stored)
+					some[i].Stop = h.stopOfMember(ctx, v, some[i].stored)
 				}
 			}
 		})

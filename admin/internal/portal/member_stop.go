@@ -16,7 +16,7 @@ import (
 
 // stopOfMember returns why no own key of a member works, and no new one would; or nil. It names only a place that the
 // caller may read. A member whose roles are not for making calls is not stopped.
-func stopOfMember(ctx context.Context, v *fsm.View, m *people.Member) *client.Stop {
+func (h *Handlers) stopOfMember(ctx context.Context, v *fsm.View, m *people.Member) *client.Stop {
 	owner := api.WireOwner(v, m.Account, m.ID)
 	name := cmp.Or(owner.Name, owner.Email)
 	if m.HasLeft() {
@@ -33,7 +33,7 @@ func stopOfMember(ctx context.Context, v *fsm.View, m *people.Member) *client.St
 
 	rights := &people.Rights{Account: m.Account, ID: m.ID, Grants: m.Grants} // as if they had accepted their invitation
 	for _, place := range people.Of(v).Places(v, rights, people.KeyOwn) {
-		stop := budgets.StopAt(ctx, v, m.Account, place, api.HeldAbove(v, m.Account, place, place, m.ID))
+		stop := budgets.StopAt(ctx, h.API, v, m.Account, place, api.HeldAbove(v, m.Account, place, place, m.ID))
 		if stop == nil {
 			return nil
 		}
@@ -41,7 +41,7 @@ func stopOfMember(ctx context.Context, v *fsm.View, m *people.Member) *client.St
 	}
 	// A key may work where its owner can make none, as when a trust has placed it there.
 	for k := range access.Of(v).Owned(m.Account, m.ID) {
-		stop := budgets.StopOf(ctx, v, m.Account, k.ID)
+		stop := budgets.StopOf(ctx, h.API, v, m.Account, k.ID)
 		switch {
 		case stop == nil:
 			return nil

@@ -95,6 +95,7 @@ func (r *reviewer) wire(x *request.Request) client.Request {
 	out := wireRequest(x)
 	budget := r.v.AssignmentByNum(x.Number)
 	out.BudgetName = r.budgetName(x, budget)
+	out.RaiseEnded = out.Granted != nil && !isRaisedBy(budget, x)
 	out.ByName, out.DecidedByName = r.name(x.By), r.name(x.DecidedBy)
 	if out.State = string(x.StatusIn(r.v, api.Now())); out.State != string(request.Pending) {
 		return out
@@ -123,6 +124,12 @@ func (r *reviewer) wire(x *request.Request) client.Request {
 		}
 	}
 	return out
+}
+
+// isRaisedBy reports whether a budget, which may be nil, still has the raise that a request was granted.
+func isRaisedBy(budget *fsm.Assignment, x *request.Request) bool {
+	isInEffect := func(g fsm.Raise) bool { return g.ID == x.Raise && g.Until > api.Now() }
+	return budget != nil && slices.ContainsFunc(budget.Raises, isInEffect)
 }
 
 // reads reports whether the caller may know what is left of a budget. A member may ask for more of a

@@ -99,7 +99,7 @@ func readCaller(v *fsm.View, e fsm.Entity, now int64) *caller {
 	}
 	c.status = s.Standing(c.key, now)
 	if m := people.Of(v).Member(e.Account, c.key.Member); m != nil {
-		c.owner = people.Of(v).Email(e.Account, m.ID)
+		c.owner = cmp.Or(api.MemberOrKeyName(v, e.Account, m.ID), people.Of(v).Email(e.Account, m.ID))
 		top := s.Key(e.Account, c.key.TopID())
 		c.lostRole = top != nil && top.OwnerRole == access.RoleLost && !top.Stopped()
 	}

@@ -125,7 +125,7 @@ func (p *run) isStricter(a, other *fsm.Assignment) bool {
 	return allowsNoMore && length(a.Cadence) > length(other.Cadence)
 }
 
-// withLimit names a budget without its spender: daily budget from default all ($20.00).
+// withLimit names a budget without its spender: daily budget from the default ($20.00).
 func (p *run) withLimit(a *fsm.Assignment) string {
 	name := p.shortName(&fsm.BudgetState{Assignment: *a})
 	if isPrepaid(a) {

@@ -55,7 +55,7 @@ func (p *run) compareKeys(ctx context.Context, before, after *rulesInEffect) {
 		switch {
 		case was.canCall() && is.lostRole:
 			const format = "Calls of %s are refused at once, because %s has no role in %s any more. They are accepted again if the role returns."
-			p.note(found("stops_callers", fmt.Sprintf(format, whoMark, is.owner, is.key.Entity)), key)
+			p.note(found("stops_callers", fmt.Sprintf(format, whoMark, is.owner, p.scope.Spender(is.key.Entity, ""))), key)
 		case was.canCall() && is.status != access.Active:
 			f := found("stops_callers", "Calls of "+whoMark+" are refused at once, as "+string(is.status)+".")
 			p.note(f.expectedIf(is.status != access.Expired), key)

@@ -219,7 +219,7 @@ func origin(b *fsm.BudgetState) string {
 	case b.Policy != "":
 		return " from policy " + b.Policy
 	case b.Default != "":
-		return " from default " + b.Default
+		return " from the default"
 	}
 	return ""
 }

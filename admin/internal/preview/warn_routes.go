@@ -78,6 +78,8 @@ func (p *run) warnOfUnservedModels(ctx context.Context, before, after []gateway.
 		return !slices.ContainsFunc(p.all, func(t *target) bool { return t.kind == kindProvider && t.id == x.ID })
 	}
 	written := slices.DeleteFunc(slices.Clone(before), isUntouched)
+	isEdit := len(before) == len(after)
+	after = slices.Concat(after, p.real.LocalProviders(after, before[0].Sellers.Directory))
 	var lost []string
 	work := 0
 	for _, name := range knownNames(before, operates) {
@@ -94,7 +96,7 @@ func (p *run) warnOfUnservedModels(ctx context.Context, before, after []gateway.
 		}
 	}
 	if len(lost) > 0 {
-		w := client.WriteWarning{Code: "stops_callers", OfCallers: true, Expected: len(before) == len(after)} // a shorter list has its own warning
+		w := client.WriteWarning{Code: "stops_callers", OfCallers: true, Expected: isEdit} // a shorter list has its own warning
 		p.warn(w, "No provider is left for %s, so such calls are refused.", change.Some(lost))
 	}
 }

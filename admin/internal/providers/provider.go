@@ -6,7 +6,6 @@ import (
 	"errors"
 	"net/http"
 	"reflect"
-	"slices"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -102,7 +101,7 @@ func (h *Handlers) listProviders(ctx context.Context, account string) (*api.Resp
 			out.Body.Items = append(out.Body.Items, withWarnings(v, p))
 		}
 		if account == "" {
-			for _, p := range h.fromEnvironment(v, nil) {
+			for _, p := range h.fromEnvironment(v) {
 				out.Body.Items = append(out.Body.Items, wireFromEnvironment(p))
 			}
 		}
@@ -227,7 +226,7 @@ func storedGPTAPI(p, old *stored.Provider) string {
 
 func (h *Handlers) deleteProvider(ctx context.Context, account string, in *deleteProviderInput) (*api.Done, error) {
 	// A namesake from the environment takes over the provider's calls, and so needs its budgets.
-	hasSuccessor := slices.ContainsFunc(h.environment, func(p gateway.Provider) bool { return p.ID == in.ID })
+	hasSuccessor := h.isInEnvironment(in.ID)
 	setsBudgets := account == "" || h.Allow(ctx, account, "assignment:write", account) == nil
 	c := stored.Command{DeleteProvider: &stored.Name{Account: account, ID: in.ID}}
 	c.WithBudgets = setsBudgets && !in.KeepBudgets && !hasSuccessor && h.Machine().Version() >= fsm.Version13

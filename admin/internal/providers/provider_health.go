@@ -10,7 +10,6 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/budgets"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/fsm"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 )
@@ -57,7 +56,7 @@ func (h *Handlers) isDeleted(account string, s *enforcer.ProviderStats) bool {
 	}
 	var exists bool
 	h.Machine().View(func(v *fsm.View) { exists = stored.Of(v).Provider(owner, s.Provider) != nil })
-	isOfEnvironment := !s.Own && slices.ContainsFunc(h.environment, func(p gateway.Provider) bool { return p.ID == s.Provider })
+	isOfEnvironment := !s.Own && h.isInEnvironment(s.Provider)
 	if exists || isOfEnvironment {
 		return false
 	}
@@ -68,7 +67,7 @@ func (h *Handlers) isDeleted(account string, s *enforcer.ProviderStats) bool {
 
 // withStops marks the providers whose budgets are used up. It adds those that have had no request since.
 func (h *Handlers) withStops(ctx context.Context, v *fsm.View, account string, all []client.ProviderHealth) []client.ProviderHealth {
-	for _, p := range append(api.Routable(v, account, nil), h.fromEnvironment(v, nil)...) {
+	for _, p := range append(api.Routable(v, account, nil), h.fromEnvironment(v)...) {
 		isListed := slices.ContainsFunc(all, func(x client.ProviderHealth) bool { return x.Provider == p.ID && x.Own == p.Own })
 		mayKnow := p.Own || api.Caller(ctx).Operates(v)
 		if !isListed && mayKnow {
@@ -77,9 +76,7 @@ func (h *Handlers) withStops(ctx context.Context, v *fsm.View, account string, a
 	}
 	for i := range all {
 		x := &all[i]
-		at := fsm.Spender{Entity: account, Subject: fsm.SubjectProvider + ":" + x.Provider}
-		held := slices.DeleteFunc(api.HeldBySpender(v, account, at), func(b api.HeldBudget) bool { return b.Subject == "" })
-		if x.Stop = budgets.UsedUp(ctx, v, account, held); x.Stop != nil {
+		if x.Stop = budgets.StopOfProvider(ctx, v, account, x.Provider); x.Stop != nil {
 			x.Status = "stopped"
 			x.Stop.Reason = "Its budget is used up."
 		}

@@ -44,15 +44,15 @@ func withWarnings(v *fsm.View, p *stored.Provider) client.Provider {
 	return x
 }
 
-// fromEnvironment returns the providers of this node's environment that no stored provider replaces. sellers may be nil.
-func (h *Handlers) fromEnvironment(v *fsm.View, sellers *seller.Directory) (all []gateway.Provider) {
-	for _, p := range h.environment {
-		if !p.IsReplacedAmong(api.Routable(v, "", nil)) {
-			p.Sellers.Directory = sellers
-			all = append(all, p)
-		}
-	}
-	return all
+// fromEnvironment returns the providers of this node's environment that no stored provider replaces.
+func (h *Handlers) fromEnvironment(v *fsm.View) []gateway.Provider {
+	local := h.LocalProviders(api.Routable(v, "", nil), nil)
+	return slices.DeleteFunc(local, func(p gateway.Provider) bool { return !p.FromEnvironment })
+}
+
+// isInEnvironment reports whether this node's environment has a provider with an id, replaced or not.
+func (h *Handlers) isInEnvironment(id string) bool {
+	return slices.ContainsFunc(h.LocalProviders(nil, nil), func(p gateway.Provider) bool { return p.FromEnvironment && p.ID == id })
 }
 
 func wireFromEnvironment(p gateway.Provider) client.Provider {
@@ -94,6 +94,9 @@ func (h *Handlers) modelRouteRoutes() {
 type modelRoutesInput struct {
 	Account string `path:"account"`
 	Model   string `query:"model" maxLength:"256" doc:"as a client names it"`
+
+	Without    string `query:"without" maxLength:"256" doc:"answer as if the stored provider with this id had been deleted"`
+	WithoutOwn bool   `query:"without_own" doc:"that provider is the account's own, not the cluster's"`
 }
 
 func (h *Handlers) listModelRoutes(ctx context.Context, in *modelRoutesInput) (*api.Response[client.List[client.ModelRoute]], error) {
@@ -104,15 +107,33 @@ func (h *Handlers) listModelRoutes(ctx context.Context, in *modelRoutesInput) (*
 	var providers []gateway.Provider
 	var operates bool
 	index, err := h.View(func(v *fsm.View) error {
-		providers = append(api.Routable(v, in.Account, sellers), h.fromEnvironment(v, sellers)...)
+		providers = api.Routable(v, in.Account, sellers)
 		operates = api.Caller(ctx).Operates(v)
 		return api.MustHaveAccount(v, in.Account)
 	})
+	providers = slices.DeleteFunc(providers, func(p gateway.Provider) bool { return p.ID == in.Without && p.Own == in.WithoutOwn })
+	local := h.LocalProviders(providers, sellers)
 	routes := []client.ModelRoute{}
-	for _, to := range gateway.Candidates(providers, in.Model) {
-		if to.Own || operates {
-			routes = append(routes, client.ModelRoute{Provider: to.ProviderID, Own: to.Own, Model: to.Model})
+	for _, to := range gateway.Candidates(slices.Concat(providers, local), in.Model) {
+		route := client.ModelRoute{Provider: to.ProviderID, Own: to.Own, Model: to.Model, Source: sourceOf(to, providers, local)}
+		if (to.Own || operates) && !slices.Contains(routes, route) { // a stored provider and its local namesake read alike
+			routes = append(routes, route)
 		}
 	}
 	return &api.Response[client.List[client.ModelRoute]]{Index: index, Body: client.List[client.ModelRoute]{Items: routes}}, err
+}
+
+// sourceOf returns the client.ModelRoute.Source of a route.
+func sourceOf(to client.Route, kept, local []gateway.Provider) string {
+	isRouted := func(p gateway.Provider) bool { return p.ID == to.ProviderID && p.Own == to.Own }
+	if slices.ContainsFunc(kept, isRouted) {
+		return ""
+	}
+	switch p := local[slices.IndexFunc(local, isRouted)]; {
+	case p.FromEnvironment:
+		return "environment"
+	case p.Kind == gateway.KindDemo:
+		return "demo"
+	}
+	return "file"
 }

@@ -5,20 +5,18 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/enforcer/gateway"
 )
 
 // Handlers serve this package's routes on one node.
 type Handlers struct {
 	*api.API
 	providerStats func(ctx context.Context, account string) []enforcer.ProviderStats // nil: nothing is known
-	environment   []gateway.Provider                                                 // see api.Config
 	trials        trials
 }
 
 // New returns the handlers. They serve nothing before Register.
 func New(a *api.API, c api.Config) *Handlers {
-	return &Handlers{API: a, providerStats: c.Providers, environment: c.Environment}
+	return &Handlers{API: a, providerStats: c.Providers}
 }
 
 // Register adds the routes to the API.

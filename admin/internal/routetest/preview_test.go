@@ -56,7 +56,7 @@ func TestAPreviewNamesTheConsequences(t *testing.T) {
 		{"assignments", budget("team-b", 5, `"cadence":"hour","scope":["serch"]`), `matches_nothing: There is no team, customer or key "serch", so the budget counts only calls that name it.`},
 		{"assignments", budget("team-b", 5, month), ""}, // it takes the account's zone
 		{"assignments", budget("alice", 2000, `"cadence":"day"`), "cleared: The daily tokens budget (UTC) of alice changes its enforcement from soft to hard because it was left out. Calls are now refused at the limit."},
-		{"assignments", budget("acme", 9, `"cadence":{"every":"day","timezone":"UTC"},"subject":"member:ada*"`), "second_budget: The daily tokens budget (UTC) is a second budget for ada*: the daily tokens budget from default all, "},
+		{"assignments", budget("acme", 9, `"cadence":{"every":"day","timezone":"UTC"},"subject":"member:ada*"`), "second_budget: The daily tokens budget (UTC) is a second budget for ada*: the daily tokens budget from the default, "},
 		{"assignments", `{"assignments":[{"entity":"team-b","capability":"usd","limit":20,"cadence":"hour"}]}`, "small_amount: The limit of the hourly budget is $0.00000002. The API takes nano-dollars: $20 is 20000000000."},
 	} {
 		got := warnings(p.preview(t, "PUT", acme+c.path, c.body))

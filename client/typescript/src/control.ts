@@ -130,6 +130,7 @@ export type Allowance = {
   "reserved"?: Integer;
   "resets_at": string | null;
   "soft"?: boolean;
+  "unmet"?: boolean;
   "used"?: Integer;
 };
 
@@ -2020,6 +2021,7 @@ export type ModelRoute = {
   "model": string;
   "own": boolean;
   "provider": string;
+  "source"?: "environment" | "demo" | "file";
 };
 
 export type MonthSpend = {
@@ -2681,6 +2683,7 @@ export type Request = {
   "id"?: string;
   "limit"?: Integer;
   "raise"?: string;
+  "raise_ended"?: boolean;
   "reason"?: string;
   "refusal"?: RefusedBudget;
   "review"?: Review;

@@ -941,7 +941,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. List the providers that a model's calls may reach, in order; the cluster's only for operators. */
-  iterModelRoutes(account: string, query?: { "consistency"?: "linearizable" | "stale"; "model"?: string }): AsyncGenerator<c.ModelRoute, void> {
+  iterModelRoutes(account: string, query?: { "consistency"?: "linearizable" | "stale"; "model"?: string; "without"?: string; "without_own"?: boolean }): AsyncGenerator<c.ModelRoute, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/model-routes", ids: { "account": account }, query });
   }
 
@@ -1301,7 +1301,7 @@ export class Operations extends ControlPlane {
   }
 
   /** List the providers that a model's calls may reach, in order; the cluster's only for operators. */
-  listModelRoutes(account: string, query?: { "consistency"?: "linearizable" | "stale"; "model"?: string }): Promise<c.ListModelRoute> {
+  listModelRoutes(account: string, query?: { "consistency"?: "linearizable" | "stale"; "model"?: string; "without"?: string; "without_own"?: boolean }): Promise<c.ListModelRoute> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/model-routes", ids: { "account": account }, query });
   }
 

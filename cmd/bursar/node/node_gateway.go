@@ -24,16 +24,14 @@ type gatewayConfig struct {
 	Objects     []gateway.ObjectGrant
 }
 
-// environment returns the providers that stand for keys in the environment, without their secrets.
-func (c *gatewayConfig) environment() (all []gateway.Provider) {
+// localProviders returns the providers that are not stored, without their secrets.
+func (c *gatewayConfig) localProviders() (all []gateway.Provider) {
 	if c.Providers == nil {
 		return nil
 	}
 	for _, p := range c.Providers.Providers("") {
-		if !p.FromEnvironment {
-			continue
-		}
 		p.Credential = ""
+		p.Headers = nil
 		if u, err := url.Parse(p.BaseURL); err != nil || u.User != nil || u.RawQuery != "" {
 			p.BaseURL = secreturl.Mask(p.BaseURL)
 		}

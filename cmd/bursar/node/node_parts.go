@@ -103,7 +103,7 @@ func (n *Node) controlPlane(e *enforcer.Enforcer, tokens *trusted.Verifier) http
 		Logger:    n.log,
 
 		PurgeAfter:   n.C.Sealing.PurgeAfter,
-		Environment:  n.C.Gateway.environment(),
+		Local:        n.C.Gateway.localProviders,
 		SpendMetrics: n.C.SpendMetrics,
 	})
 }

@@ -761,9 +761,9 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List current prices by model, each with its source."""
         return self._iterate(Operation("GET", "/v1/prices/models", query={"consistency": consistency, "q": q, "source": source, "after": after, "limit": limit}))
 
-    def iter_model_routes(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, model: str | None = None) -> Iterator[c.ModelRoute]:
+    def iter_model_routes(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, model: str | None = None, without: str | None = None, without_own: bool | None = None) -> Iterator[c.ModelRoute]:
         """Iterates over the items of all pages. List the providers that a model's calls may reach, in order; the cluster's only for operators."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/model-routes", ids={"account": account}, query={"consistency": consistency, "model": model}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/model-routes", ids={"account": account}, query={"consistency": consistency, "model": model, "without": without, "without_own": without_own}))
 
     def iter_my_logins(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.Login]:
         """Iterates over the items of all pages. List the programs that are logged in as you, newest first."""
@@ -1049,9 +1049,9 @@ class Operations(ControlPlane):
         """List current prices by model, each with its source."""
         return self._json(Operation("GET", "/v1/prices/models", query={"consistency": consistency, "q": q, "source": source, "after": after, "limit": limit}))
 
-    def list_model_routes(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, model: str | None = None) -> c.ListModelRoute:
+    def list_model_routes(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, model: str | None = None, without: str | None = None, without_own: bool | None = None) -> c.ListModelRoute:
         """List the providers that a model's calls may reach, in order; the cluster's only for operators."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/model-routes", ids={"account": account}, query={"consistency": consistency, "model": model}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/model-routes", ids={"account": account}, query={"consistency": consistency, "model": model, "without": without, "without_own": without_own}))
 
     def list_my_logins(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListLogin:
         """List the programs that are logged in as you, newest first."""
@@ -2315,9 +2315,9 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List current prices by model, each with its source."""
         return self._iterate(Operation("GET", "/v1/prices/models", query={"consistency": consistency, "q": q, "source": source, "after": after, "limit": limit}))
 
-    def iter_model_routes(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, model: str | None = None) -> AsyncIterator[c.ModelRoute]:
+    def iter_model_routes(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, model: str | None = None, without: str | None = None, without_own: bool | None = None) -> AsyncIterator[c.ModelRoute]:
         """Iterates over the items of all pages. List the providers that a model's calls may reach, in order; the cluster's only for operators."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/model-routes", ids={"account": account}, query={"consistency": consistency, "model": model}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/model-routes", ids={"account": account}, query={"consistency": consistency, "model": model, "without": without, "without_own": without_own}))
 
     def iter_my_logins(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.Login]:
         """Iterates over the items of all pages. List the programs that are logged in as you, newest first."""
@@ -2603,9 +2603,9 @@ class AsyncOperations(AsyncControlPlane):
         """List current prices by model, each with its source."""
         return await self._json(Operation("GET", "/v1/prices/models", query={"consistency": consistency, "q": q, "source": source, "after": after, "limit": limit}))
 
-    async def list_model_routes(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, model: str | None = None) -> c.ListModelRoute:
+    async def list_model_routes(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, model: str | None = None, without: str | None = None, without_own: bool | None = None) -> c.ListModelRoute:
         """List the providers that a model's calls may reach, in order; the cluster's only for operators."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/model-routes", ids={"account": account}, query={"consistency": consistency, "model": model}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/model-routes", ids={"account": account}, query={"consistency": consistency, "model": model, "without": without, "without_own": without_own}))
 
     async def list_my_logins(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListLogin:
         """List the programs that are logged in as you, newest first."""

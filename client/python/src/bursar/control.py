@@ -104,6 +104,7 @@ Allowance = TypedDict("Allowance", {
     "reserved": NotRequired[int],
     "resets_at": str | None,
     "soft": NotRequired[bool],
+    "unmet": NotRequired[bool],
     "used": NotRequired[int],
 })
 
@@ -2212,6 +2213,7 @@ ModelRoute = TypedDict("ModelRoute", {
     "model": str,
     "own": bool,
     "provider": str,
+    "source": NotRequired[Literal["environment", "demo", "file"]],
 })
 
 ListModelRoute = TypedDict("ListModelRoute", {
@@ -2463,6 +2465,7 @@ Request = TypedDict("Request", {
     "id": NotRequired[str],
     "limit": NotRequired[int],
     "raise": NotRequired[str],
+    "raise_ended": NotRequired[bool],
     "reason": NotRequired[str],
     "refusal": NotRequired[RefusedBudget],
     "review": NotRequired[Review],
