@@ -75,7 +75,7 @@ for (const role of ["project_admin", "member"]) {
     await expect(page.locator("#main .row[data-index]")).toContainText([
       /^full.*at its limit100% of \$5.00\/month/,
       /^half.*active50% of \$5.00\/month/,
-      /^free.*activeNo limit/,
+      /^free.*activeNone of its own/,
     ]);
     expect(faults).toEqual([]);
   });

@@ -2,6 +2,7 @@
 import type { Browser, Page } from "@playwright/test";
 import { as, dollars, emptyAccount, join, unique } from "./company";
 import { ask, barriers, check, expect, ingest, settling, test, url, watch } from "./console";
+import { serveServices } from "./services";
 import { goTo } from "./views";
 
 type Key = { id: string; secret: string; member: string };
@@ -60,6 +61,8 @@ type State = {
   back?: string;
   /** The person has no page any more. */
   removes?: boolean;
+  /** Only calls through the gateway meet it. */
+  atGateway?: boolean;
 };
 
 const post = (c: Company, action: string) => ask(`${c.path}/${action}`, "POST");
@@ -71,6 +74,17 @@ async function useUp(c: Company, holder: { entity: string; subject?: string }, k
   await ask(`${c.path}/assignments`, "PUT", { assignments });
   await ingest({ id: "all", key: key.secret, usage: { [capability]: 100 } });
 }
+
+/** Adds a provider, and spends $2 there. */
+async function spendAtProvider(c: Company, id: string, limit: number) {
+  await ask(`${c.path}/providers/${id}`, "PUT", { kind: "openai", base_url: `${await serveServices()}/v1` });
+  const budget = { entity: c.account, subject: `bursar_provider:${id}`, capability: "usd", limit, cadence: "month" };
+  await ask(`${c.path}/assignments`, "PUT", { assignments: [budget] });
+  const subjects = { bursar_provider: id };
+  await ingest({ id, account: c.account, entities: ["search"], subjects, usage: { usd: dollars(2) } });
+}
+
+const useUpProvider = (c: Company, id: string) => spendAtProvider(c, id, dollars(2));
 
 const states: Record<string, State> = {
   "an archived team": {
@@ -158,7 +172,31 @@ const states: Record<string, State> = {
     of: ["customer", ...inTeam],
     code: "budget_exhausted",
   },
+  "the used-up budgets of all providers": {
+    stop: async (c) => {
+      for (const id of ["first", "second"]) await useUpProvider(c, id);
+    },
+    says: "The budgets of all providers are used up. Calls are refused until",
+    of: ["customer", "sharedKey", "personalKey", "person", "team"],
+    code: "budget_exhausted",
+    atGateway: true,
+  },
 };
+
+async function callGateway(secret: string, model: string) {
+  const { gateway_url: gateway } = (await ask("/v1/me")) as { gateway_url: string };
+  return fetch(`${gateway}/v1/chat/completions`, {
+    method: "POST",
+    headers: { Authorization: `Bearer ${secret}`, "Content-Type": "application/json" },
+    body: JSON.stringify({ model, messages: [{ role: "user", content: "Hello" }] }),
+  });
+}
+
+/** A team calls the gateway with its shared key. */
+async function codeAtGateway(c: Company, thing: Thing) {
+  const { key = c.shared.secret } = c.things[thing].caller as { key?: string };
+  return (await callGateway(key, "gpt-4o")).headers.get("Bursar-Code");
+}
 
 const usage = { requests: 1, tokens: 1, usd: 1 };
 const codeOf = async (caller: object) => ((await check({ ...caller, usage, wait_ms: 9000 })) as { code: string }).code;
@@ -173,7 +211,7 @@ async function show(page: Page, address: string) {
   await page.reload(); // or the page before could be the one that says it
 }
 
-for (const [name, { stop, says, of, code, back, removes }] of Object.entries(states)) {
+for (const [name, { stop, says, of, code, back, removes, atGateway }] of Object.entries(states)) {
   test(`${name} is said on each page whose calls it stops, and on no other`, async ({ open, browser, page }) => {
     const c = await company(browser);
     const settled = settling(page);
@@ -181,7 +219,8 @@ for (const [name, { stop, says, of, code, back, removes }] of Object.entries(sta
     const call = (thing: Thing) => codeOf(c.things[thing].caller);
     for (const thing of all) expect(await call(thing), thing).toBe("ok");
     await stop(c);
-    for (const thing of of) await expect.poll(() => call(thing), thing).toBe(code);
+    const stoppedCall = (thing: Thing) => (atGateway ? codeAtGateway(c, thing) : call(thing));
+    for (const thing of of) await expect.poll(() => stoppedCall(thing), thing).toBe(code);
     await open(`/${c.account}/profile`);
 
     for (const thing of all.filter((other) => !of.includes(other))) {
@@ -232,13 +271,8 @@ test("a provider whose budget is used up is skipped, and is deleted with that bu
   await ask(`${c.path}/providers/other`, "PUT", { kind: "demo", models: ["demo-big"] });
   const budget = { entity: c.account, subject: "bursar_provider:first", capability: "requests", cadence: "month" };
   await ask(`${c.path}/assignments`, "PUT", { assignments: [{ ...budget, limit: 1 }] });
-  const { gateway_url: gateway } = (await ask("/v1/me")) as { gateway_url: string };
   async function servedBy() {
-    const answer = await fetch(`${gateway}/v1/chat/completions`, {
-      method: "POST",
-      headers: { Authorization: `Bearer ${c.shared.secret}`, "Content-Type": "application/json" },
-      body: JSON.stringify({ model: "demo", messages: [{ role: "user", content: "Hello" }] }),
-    });
+    const answer = await callGateway(c.shared.secret, "demo");
     expect(answer.status, await answer.text()).toBe(200);
     const lines = `${c.path}/ledger?event_id=${answer.headers.get("Bursar-Event")}`;
     await expect.poll(() => ask(lines)).toMatchObject({ items: [{}] });
@@ -263,6 +297,52 @@ test("a provider whose budget is used up is skipped, and is deleted with that bu
   await expect.poll(servedBy).toBe("first");
 });
 
+test("deleting the only provider says that the built-in demo takes over, as it does", async ({ open, browser }) => {
+  const c = await company(browser);
+  await ask(`${c.path}/providers/trial`, "PUT", { kind: "demo", models: ["demo"] });
+  const page = await open(`/${c.account}/providers`);
+  await page.getByRole("button", { name: "Delete trial" }).click();
+  const dialog = page.getByRole("dialog");
+  await expect(dialog).toContainText("Requests go to the built-in demo instead");
+  await expect(dialog).not.toContainText("refused");
+  await dialog.getByRole("button", { name: "Delete" }).click();
+  await expect(dialog).toHaveCount(0);
+  expect((await callGateway(c.shared.secret, "demo")).status).toBe(200);
+});
+
+test("a provider's budget below its spend is saved only after a warning", async ({ open, browser }) => {
+  const c = await company(browser);
+  await spendAtProvider(c, "main", dollars(5));
+  const page = await open(`/${c.account}/providers`);
+  await expect(page.getByRole("row", { name: /^main/ })).toContainText("$3.00 left");
+  await page.getByRole("button", { name: "Edit main" }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByRole("textbox", { name: "Budget", exact: true }).fill("1");
+  await dialog.getByRole("button", { name: "Save", exact: true }).click();
+  await expect(dialog.getByRole("alert")).toContainText(/This stops calls to main at once.*nothing remains/);
+  await dialog.getByRole("button", { name: "Save anyway" }).click();
+  await expect(dialog).toHaveCount(0);
+  await expect.poll(() => codeAtGateway(c, "sharedKey")).toBe("budget_exhausted");
+});
+
+test("a person over their limit is proposed enough, and sees a call's present cost", async ({ browser }) => {
+  const c = await company(browser);
+  const own = { entity: c.account, subject: `member:${c.email}`, capability: "usd", limit: dollars(3), cadence: "day" };
+  const elsewhere = { entity: "search", capability: "usd", limit: dollars(1), cadence: "day" };
+  await ask(`${c.path}/assignments`, "PUT", { assignments: [own, elsewhere] });
+  const roles = ["web", "search"].map((entity) => ({ role: "member", entity }));
+  await ask(`${c.path}/members/${c.personal.member}/roles`, "PUT", { roles });
+  await ingest({ id: "call", key: c.personal.secret, usage: { usd: dollars(1) } });
+  await c.ada.goto(`${url}/console/#/${c.account}/home`);
+  await expect(c.ada.getByRole("region", { name: "Remaining" })).toContainText("$2.00");
+  const correction = { id: "fix", kind: "adjust", event_id: "call", usage: { usd: dollars(7) }, reason: "Too low" };
+  await ask(`${c.path}/adjustments`, "POST", correction);
+  await c.ada.reload();
+  await expect(c.ada.getByRole("table", { name: "Recent calls" })).toContainText("$7.00");
+  await c.ada.getByRole("button", { name: "Ask for more" }).first().click();
+  await expect(c.ada.getByRole("dialog").getByLabel("Amount")).toHaveValue(/^8/);
+});
+
 test("a request shows what was granted and until when, and calls get that much", async ({ browser }) => {
   const c = await company(browser);
   await ask(`${c.path}/defaults/each`, "PUT", {
@@ -283,6 +363,9 @@ test("a request shows what was granted and until when, and calls get that much",
     button.click();
   });
   await dialog.getByRole("button", { name: "Done" }).click();
+  await c.ada.getByRole("button", { name: "Ask for more" }).first().click();
+  await expect(dialog).toContainText("You already asked for $15.00 more");
+  await dialog.getByRole("button", { name: "Done" }).click();
 
   const lead = await (await browser.newContext()).newPage();
   await join(lead, c.account, `${unique("lead")}@acme.test`, { role: "team_lead", entity: "web" });
@@ -299,6 +382,14 @@ test("a request shows what was granted and until when, and calls get that much",
   const call = (usd: number) => check({ key: c.personal.secret, usage: { usd }, wait_ms: 9000 });
   expect(await call(dollars(24))).toMatchObject({ allowed: true });
   expect(await call(dollars(24) + 1)).toMatchObject({ allowed: false });
+  await goTo(lead, `${url}/console/#/${c.account}/teams?team=web`);
+  const ofTeam = lead.getByRole("region", { name: "Requests for more" });
+  await expect(ofTeam).toContainText("$4.00 granted until");
+
+  const { items } = (await ask(`${c.path}/requests`)) as { items: { assignment: string; raise: string }[] };
+  await ask(`${c.path}/assignments/${items[0]!.assignment}/raises/${items[0]!.raise}`, "DELETE");
+  await expect(ofTeam).toContainText("$4.00 granted, now ended");
+  await expect(c.ada.getByRole("region", { name: "Your requests" })).toContainText("$4.00 granted, now ended");
   expect(faults).toEqual([]);
 });
 

@@ -69,13 +69,18 @@ export function edit<T>(path: string[], from: T, body: T): Promise<unknown> {
   return send({ ...put(path, body), from });
 }
 
-/** Changes some fields of a budget. A default's budget becomes an exception. */
-export async function editBudget(account: string, id: string, change: Partial<Schemas["Assignment"]>) {
+/** The write that changes some fields of a budget. A default's budget becomes an exception. */
+export async function budgetEdit(account: string, id: string, change: Partial<Schemas["Assignment"]>) {
   const params = { path: { account, id } };
   const stored = await take(api.GET("/v1/accounts/{account}/assignments/{id}", { params }));
   const was = { ...stored, id: undefined, default: undefined };
-  return edit(["accounts", account, "assignments"], { assignments: [was] }, { assignments: [{ ...was, ...change }] });
+  return {
+    ...put(["accounts", account, "assignments"], { assignments: [{ ...was, ...change }] }),
+    from: { assignments: [was] },
+  };
 }
+
+export const editBudget = async (...what: Parameters<typeof budgetEdit>) => send(await budgetEdit(...what));
 
 /**
  * Saves a form whose fields give `body`. Once `exists` is true, the form is of a stored setting, and saves only what has

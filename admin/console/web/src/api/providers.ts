@@ -37,23 +37,34 @@ export function useHealth(enabled = true): Health[] {
   return [...ofAccount.filter((h) => !isShared(h)), ...ofAll.map(withStop)];
 }
 
-export type Answering = { provider: Provider; as: string };
+export type Answering = { provider: Provider; as: string; source?: Schemas["ModelRoute"]["source"] };
+
+/** `unlisted`: also the node's built-in demo and the providers of its file. `without`: as if that one were deleted. */
+type RouteOptions = { unlisted?: boolean; without?: Provider };
 
 /** The providers that a model's requests may reach, in order. A node decides that by the gateway's own rules. */
-export async function askRoutes(account: string, all: Provider[], model: string): Promise<Answering[]> {
-  const params = { path: { account }, query: { model } };
+export async function askRoutes(account: string, all: Provider[], model: string, { unlisted, without }: RouteOptions = {}): Promise<Answering[]> {
+  const params = { path: { account }, query: { model, without: without?.id, without_own: without?.own } };
   const { items } = await take(api.GET("/v1/accounts/{account}/model-routes", { params }));
-  return items.flatMap((route) => {
-    const provider = all.find((p) => p.id === route.provider && p.own === route.own);
-    return provider ? [{ provider, as: route.model }] : [];
+  return items.flatMap(({ provider: id, own, model: as, source }): Answering[] => {
+    const listed = all.find((p) => p.id === id && p.own === own && (!source || p.from_environment));
+    if (listed) return [{ provider: listed, as }];
+    if (!unlisted || !source) return [];
+    const provider: Provider = { id, own, kind: source === "demo" ? "demo" : "openai" }; // the node does not tell a file's kinds
+    return [{ provider, as, source }];
   });
 }
 
+export function nameOfRoute({ provider, source }: Answering) {
+  if (source === "demo") return "the built-in demo";
+  return source ? `${provider.id} (from the node’s ${source})` : provider.id!;
+}
+
 /** The routes of each of some models. `data` is undefined until they are known. */
-export function useRoutes(all: Provider[] | undefined, models: string[]) {
+export function useRoutes(all: Provider[] | undefined, models: string[], options: RouteOptions = {}) {
   const revisions = all?.map((p) => [p.id, p.updated_at]);
-  const ask = (account: string) => Promise.all(models.map((model) => askRoutes(account, all ?? [], model)));
-  return useAsk(["model routes", models, revisions], ask, {
+  const ask = (account: string) => Promise.all(models.map((model) => askRoutes(account, all ?? [], model, options)));
+  return useAsk(["model routes", models, revisions, options], ask, {
     enabled: !!all,
     refetchInterval: false,
     placeholderData: undefined,

@@ -7,6 +7,7 @@ import { useActivity, type Activity } from "../api/activity";
 import { useHome, type Allowance } from "../api/home";
 import { useMe } from "../api/me";
 import { useAccount } from "../api/queries";
+import { anyOf, approversOf, outcomeText, useRequests } from "../api/requests";
 import { fromNow } from "../api/time";
 import { budgetName, quantity } from "../api/words";
 import { RecentCalls, RecentRefusals, SpendByModel, Spent } from "../parts/Activity";
@@ -23,7 +24,7 @@ import { UsableModels } from "../parts/UsableModels";
 import { Allowances, Remaining } from "./home/Allowances";
 import { OwnKeys } from "./home/OwnKeys";
 import { NewKey } from "./keys/NewKey";
-import { approversOf, grantedText, State, useRequests } from "./Requests";
+import { State } from "./Requests";
 import { KnownBills } from "../parts/KnownBills";
 
 export function Home() {
@@ -93,7 +94,7 @@ function Warnings({ budgets, shared }: { budgets: Allowance[]; shared?: Activity
     <Alert role="note" color="orange" variant="light" p="sm" flex="none" mb="sm">
       {waiting
         ? <>Your calls are waiting for {quantity(waiting.capability!, waiting.amount ?? 0)} more. {waiting.review!.may_raise ? "You can change the limit yourself" : `Asking ${approversOf(waiting)}`}. <To page="requests" q={{ request: waiting.id }} underline="always">View the request</To></>
-        : shared ? <>Calls are waiting for {quantity(shared.capability, shared.amount)} more for {shared.budget_name}. Asking {shared.approvers?.slice(0, 3).join(" or ") || "an administrator"}.</>
+        : shared ? <>Calls are waiting for {quantity(shared.capability, shared.amount)} more for {shared.budget_name}. Asking {anyOf(shared.approvers ?? []) || "an administrator"}.</>
         : <>You have used {String(BigInt(low!.used!) * 100n / BigInt(low!.limit!))}% of your {budgetName(low!).toLowerCase()}.</>}
     </Alert>
   );
@@ -112,7 +113,7 @@ function OwnRequests() {
         {own.map((r) => (
           <li key={r.id}>
             <To plain page="requests" q={{ request: r.id }}>
-              <span>{r.granted ? grantedText(r, zone) : `${quantity(r.capability ?? "usd", r.amount ?? 0)} requested`}<small>{[fromNow(r.created_at!), r.answer || r.reason].filter(Boolean).join(" · ")}</small></span><State of={r} ml="auto" flex="none" />
+              <span>{outcomeText(r, zone)}<small>{[fromNow(r.created_at!), r.answer || r.reason].filter(Boolean).join(" · ")}</small></span><State of={r} ml="auto" flex="none" />
             </To>
           </li>
         ))}

@@ -5,7 +5,7 @@ import { useState } from "react";
 import { useAddress } from "../address";
 import { useMe } from "../api/me";
 import { presets } from "../api/presets";
-import { clientAPIs, routing, takes, useHealth, useProviders, useRoutes, type Answering, type ClientAPI, type Health, type Provider } from "../api/providers";
+import { clientAPIs, nameOfRoute, routing, takes, useHealth, useProviders, useRoutes, type Answering, type ClientAPI, type Health, type Provider } from "../api/providers";
 import { useAccount } from "../api/queries";
 import { AliasSpares } from "../parts/AliasSpares";
 import { Card, Head } from "../parts/Card";
@@ -126,7 +126,7 @@ function Which({ all, health, mayBeMore }: { all: Provider[]; health: Health[]; 
   const { zone } = useAccount();
   const { query, set } = useAddress();
   const model = query.model ?? "";
-  const { data, error } = useRoutes(all, model ? [model] : []);
+  const { data, error } = useRoutes(all, model ? [model] : [], { unlisted: true });
   const stopOf = (f: Answering) => health.find((h) => isOf(f.provider, h))?.stop;
   const found = data?.[0] ?? [];
   const skipped = found.filter(stopOf);
@@ -141,7 +141,7 @@ function Which({ all, health, mayBeMore }: { all: Provider[]; health: Health[]; 
           {found.length === 0 && (mayBeMore ? `None of this account’s providers has “${model}”. One of the operator’s may.` : `No provider has “${model}”: clients get a 404.`)}
           {steps.map((step, i) => step.map((f, k) => (
             <span key={`${f.provider.own} ${f.provider.id}`}>
-              {k > 0 ? " or " : i > 0 && ", then "}<b>{f.provider.id}</b>{f.as !== model && <> as {f.as}</>}{step.length > 1 && ` (${f.percent}%)`}
+              {k > 0 ? " or " : i > 0 && ", then "}<b>{nameOfRoute(f)}</b>{f.as !== model && <> as {f.as}</>}{step.length > 1 && ` (${f.percent}%)`}
             </span>
           )))}
           {steps.flat().length > 1 && <Text span inherit c="dimmed">. Those that speak the client’s API come first.</Text>}
@@ -150,7 +150,7 @@ function Which({ all, health, mayBeMore }: { all: Provider[]; health: Health[]; 
       {skipped.map((f) => (
         <Text key={`${f.provider.own} ${f.provider.id}`} size="sm" w="100%"><b>{f.provider.id}</b> is skipped. {skipText(stopOf(f)!, zone)}</Text>
       ))}
-      {model && steps.length > 0 && <Clients found={steps.flat()} />}
+      {model && steps.length > 0 && !found.some((f) => f.source === "file") && <Clients found={steps.flat()} />}
     </div>
   );
 }
@@ -162,7 +162,7 @@ function Clients({ found }: { found: Answering[] }) {
   return (
     <ul className="says" aria-label="Clients" style={{ flexBasis: "100%" }}>
       {(Object.keys(clientAPIs) as ClientAPI[]).map((client) => {
-        const by = (how: string) => found.filter((f) => takes(f, client) === how).map((f) => f.provider.id);
+        const by = (how: string) => found.filter((f) => takes(f, client) === how).map(nameOfRoute);
         const ways = [...by("native"), ...by("translated").map((id) => `${id} (translated)`)];
         return (
           <li key={client}>
@@ -178,11 +178,12 @@ function Delete({ of: p, all, mayBeMore, close }: { of: Provider; all: Provider[
   const { id: account } = useAccount();
   const others = all.filter((o) => o.id !== p.id || o.own !== p.own);
   const names = [...Object.keys(p.aliases ?? {}), ...(p.models ?? [])];
-  const { data: routes } = useRoutes(others, names.slice(0, maxNamesChecked));
+  const { data: routes } = useRoutes(others, names.slice(0, maxNamesChecked), { unlisted: true, without: p });
   const lost = names.filter((_, i) => routes?.[i]?.length === 0);
-  const spares = [...new Set(routes?.flat().map((f) => f.provider.id))];
+  const spares = [...new Set(routes?.flat().map(nameOfRoute))];
   const servesUnlisted = !p.models?.length && !p.aliases_only;
-  const hasNamesake = others.some((o) => o.id === p.id);
+  const hasUnchecked = servesUnlisted || !routes || names.length > maxNamesChecked;
+  const hasNamesake = others.some((o) => o.id === p.id) || routes?.flat().some((f) => f.source === "environment" && f.provider.id === p.id);
   const setsBudgets = useMe().holds("assignment:write");
   const budgets = useBudgets(p.id)?.filter((b) => !b.default) ?? [];
   const keepsBudget = hasNamesake || !setsBudgets || (p.own && budgets.every((b) => b.operator_managed));
@@ -192,10 +193,9 @@ function Delete({ of: p, all, mayBeMore, close }: { of: Provider; all: Provider[
       same={{ cli: `provider delete ${quote(p.id!)}${p.own ? ` --account ${quote(account)}` : ""}`, call: { method: "DELETE", path: `${p.own ? `/v1/accounts/${account}` : "/v1"}/providers/${p.id}` } }}>
       <ul className="says">
         <li>{p.own ? "This account’s requests stop" : <b>All accounts’ requests stop</b>} going to it. Those in progress finish.</li>
-        <li>{others.length === 0 ? <><b>No other provider is left:</b> all requests are refused{unless}.</>
-          : lost.length ? <><b>No other provider has {lost.join(", ")}:</b> those requests are refused{unless}.</>
-          : servesUnlisted || !spares.length ? <>Requests for the models that only it has are refused{unless}.</>
-          : <>Requests go to {spares.join(", ")} instead.</>}</li>
+        {lost.length > 0 && <li><b>No other provider has {lost.join(", ")}:</b> those requests are refused{unless}.</li>}
+        {spares.length > 0 && <li>{lost.length ? "Other requests" : "Requests"} go to {spares.join(", ")} instead, and are still charged.</li>}
+        {hasUnchecked && <li>{others.length === 0 && <b>No other provider is listed here. </b>}Requests for the models that only it has are refused{unless}.</li>}
         {budgets.length > 0 && <li>{keepsBudget ? "Its budget stays, for any other provider of this name." : "Its budget is deleted."}</li>}
         <li>Files, conversations and responses stored there can no longer be used.</li>
         {p.credential_set && <li>Its credential is deleted.</li>}

@@ -7,7 +7,8 @@ import { parseAmount, show, typed } from "../api/amount";
 import { api, get, post, take, type Schemas } from "../api/client";
 import { useChain, useMay, useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
-import { dayAndTime, fromNow, moment } from "../api/time";
+import { approversOf, outcomeText, useRequests } from "../api/requests";
+import { fromNow, moment } from "../api/time";
 import { budgetName, quantity } from "../api/words";
 import { Beside } from "../parts/Beside";
 import { Head } from "../parts/Card";
@@ -25,22 +26,10 @@ import { Bought } from "./requests/Bought";
 type Request = Schemas["Request"];
 
 const colours: Record<string, string> = { pending: "orange", approved: "teal", denied: "red", withdrawn: "gray", expired: "gray" };
-export const State = ({ of: r, ...props }: { of: Request } & BadgeProps) => <Badge size="sm" variant="light" color={colours[r.state!]} {...props}>{r.state}</Badge>;
-
-/** The latest requests that the caller has made or may read, newest first. */
-export function useRequests(state?: "pending", enabled = true) {
-  const me = useMe();
-  return useAsk(["requests", state], async (account) => (await get("/v1/accounts/{account}/requests", { account }, { state, order: "desc", limit: 1000 })).items,
-    { enabled: enabled && me.sees("requests") });
-}
+export const State = ({ of: r, ...props }: { of: Request } & BadgeProps) => <Badge size="sm" variant="light" color={r.raise_ended ? "gray" : colours[r.state!]} {...props}>{r.raise_ended ? "ended" : r.state}</Badge>;
 
 /** The requests that wait for the caller's decision. */
 export const useUndecided = () => useRequests("pending", useMe().can("request:approve")).data?.filter((r) => r.review?.may_decide) ?? [];
-
-export const approversOf = (r: Request) => r.review?.approvers.slice(0, 3).map((p) => p.name || p.email).join(" or ") || "an administrator";
-
-/** What an approved request got, which may be less or for less long than it asked for. */
-export const grantedText = (r: Request, zone: string) => `${quantity(r.capability!, r.granted!.amount)} granted until ${dayAndTime(r.granted!.until, zone)}`;
 
 export function Requests() {
   const { query, set } = useAddress();
@@ -119,7 +108,7 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
   return (
     <Beside title={<><Requester of={r} /> {review ? "asks" : "asked"} for {quantity(capability, r.amount ?? 0)} more</>} sub={fromNow(r.created_at!)} close={close}>
       <Group gap={8}><State of={r} />{r.decided_by && !place.root && <Text size="sm">by {r.decided_by_name || <Name id={r.decided_by} />}</Text>}</Group>
-      {r.granted && <Text size="sm" fw={600}>{grantedText(r, zone)}</Text>}
+      {r.granted && <Text size="sm" fw={600}>{outcomeText(r, zone)}</Text>}
       {review && r.by_call && (
         <Text size="sm">{r.call ? <>A call{r.call.model && <> to <b>{r.call.model}</b></>} needs about <b>{quantity(capability, r.call.amount)}</b>, more than the budget has left. It waits for this decision.</> : "The budget has refused a call, which waits for this decision."}</Text>
       )}

@@ -60,7 +60,7 @@ export function RecentRefusals({ of: { refusals } }: { of: Activity }) {
   return (
     <Card title="Recent refusals">
       <ul className="decisions">
-        {refused.map((r) => <li key={r.id}><To plain page="refusals" q={{ refusal: r.id }}><b>{timesOf(r)}</b><span>{codes[r.code] ?? r.code}<small>{fromNow(r.at)} · {reason(r)}</small></span></To></li>)}
+        {refused.map((r) => <li key={r.id}><To plain page="refusals" q={{ refusal: r.id }}><b>{timesOf(r)}</b><span>{codes[r.code] ?? r.code}<small>{[fromNow(r.at), reason(r)].filter(Boolean).join(" · ")}</small></span></To></li>)}
       </ul>
     </Card>
   );

@@ -47,7 +47,8 @@ function BudgetDetails({ budget: b, brief }: Props) {
   const { zone } = useAccount();
   const name = budgetName(b);
   const names = useNames([b.entity, ...b.scope]);
-  const f = forecast(b, zone);
+  const isArchived = useChain(b.entity).data?.items.at(-1)?.stop?.code === "entity_archived";
+  const f = isArchived ? { text: "archived", tone: "" } : forecast(b, zone);
   return (
     <section className="budget" aria-label={`${name} of ${b.subject ?? names.name(b.entity)}`}>
       <header>

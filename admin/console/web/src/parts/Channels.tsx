@@ -8,7 +8,7 @@ import { edit, put, useNamedEdit } from "../api/edit";
 import { useMay, useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { fromNow, moment, shortDate } from "../api/time";
-import { count } from "../api/words";
+import { count, slug } from "../api/words";
 import { Beside } from "./Beside";
 import { Confirm } from "./Confirm";
 import { EntityField } from "./EntityField";
@@ -115,7 +115,8 @@ function Sent({ of: d, zone, replay }: { of: Delivery; zone: string; replay?: ()
 /** A stored channel keeps its name and its type, and so a webhook its secret. */
 function ChannelForm({ of: c, close }: { of?: Channel; close: (id?: string) => void }) {
   const { id: account } = useAccount();
-  const [id, setID] = useState(c?.id ?? "");
+  const [name, setName] = useState("");
+  const id = c?.id ?? (/^[a-z0-9][\w-]*$/.test(name) ? name : slug(name));
   const [type, setType] = useState<Channel["type"]>(c?.type ?? "slack");
   const [url, setURL] = useState(c?.url ?? "");
   const [to, setTo] = useState(c?.to ?? []);
@@ -138,7 +139,7 @@ function ChannelForm({ of: c, close }: { of?: Channel; close: (id?: string) => v
       ) : (
         <Form submit={() => create.mutate()}>
           {!c && <SegmentedControl aria-label="By" value={type} onChange={(v) => setType(v as typeof type)} data={[{ value: "slack", label: "Slack" }, { value: "email", label: "Email" }, { value: "webhook", label: "Webhook" }]} />}
-          {!c && <TextInput label="Name" placeholder="e.g. finance" value={id} onChange={(e) => setID(e.currentTarget.value)} error={nameError} required data-autofocus />}
+          {!c && <TextInput label="Name" placeholder="e.g. finance" description={id !== name.trim() && `It is saved as “${id}”.`} inputWrapperOrder={["label", "input", "description", "error"]} value={name} onChange={(e) => setName(e.currentTarget.value)} error={nameError} required data-autofocus />}
           {mail ? <TagsInput label="To" placeholder={to.length ? "" : "ada@acme.test"} value={to} onChange={setTo} description="Each gets at most one email a minute" /> : <TextInput label="Address" placeholder={type === "slack" ? "https://hooks.slack.com/services/…" : "https://example.com/bursar"} value={url} onChange={(e) => setURL(e.currentTarget.value)} required />}
           {mail && <Checkbox label="Also write to those concerned" description="The member or the leads whose budget or spike it is, and those who may decide a request" checked={concerned} onChange={(e) => setConcerned(e.currentTarget.checked)} />}
           {mail && !me.sendsMail && <Warning>This cluster has no mail server, so the channel cannot deliver until an operator starts the nodes with --smtp-url.</Warning>}

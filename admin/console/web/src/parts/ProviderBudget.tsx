@@ -3,13 +3,14 @@ import { Group, Select, Text } from "@mantine/core";
 import { useState } from "react";
 import { parseAmount, show, typed } from "../api/amount";
 import { del, get } from "../api/client";
-import { editBudget, put, send } from "../api/edit";
+import { budgetEdit, put, send } from "../api/edit";
 import { useMe } from "../api/me";
 import { providerTag } from "../api/providers";
 import { useAccount, useAsk } from "../api/queries";
 import { periodOf, periodParts } from "../api/time";
 import { quantity } from "../api/words";
 import { Field } from "./controls";
+import { objectionTo } from "./Preview";
 import { flags } from "./Same";
 
 const subjectOf = (provider: string) => `${providerTag}:${provider}`;
@@ -56,17 +57,25 @@ export function useProviderBudget(stored: string | undefined, own: boolean) {
   const changed = text !== wasText || period !== wasPeriod;
   const keepsCount = !!was && period === wasPeriod;
 
+  /** The write that sets the limit; none if the field is unchanged or empty. */
+  async function writeOf(provider: string) {
+    if (!changed || limit === undefined) return undefined;
+    if (keepsCount) return budgetEdit(account, was.assignment, { limit: limit as never });
+    const cadence = { ...periodParts(period), timezone: period === "never" ? undefined : zone };
+    const budget = { entity: account, subject: subjectOf(provider), capability: "usd", limit, cadence };
+    return put(["accounts", account, "assignments"], { assignments: [budget] });
+  }
+
+  async function check(provider: string) {
+    const write = await writeOf(provider);
+    return write && objectionTo(write, `This stops calls to ${provider} at once`, "stops_callers");
+  }
+
   async function save(provider: string) {
     if (!changed) return;
-    if (limit !== undefined && keepsCount) {
-      await editBudget(account, was.assignment, { limit: limit as never });
-      return;
-    }
-    if (limit !== undefined) {
-      const cadence = { ...periodParts(period), timezone: period === "never" ? undefined : zone };
-      const budget = { entity: account, subject: subjectOf(provider), capability: "usd", limit, cadence };
-      await send(put(["accounts", account, "assignments"], { assignments: [budget] }));
-    }
+    const write = await writeOf(provider);
+    if (write) await send(write);
+    if (write && keepsCount) return;
     if (was) await del("/v1/accounts/{account}/assignments/{id}", { account, id: was.assignment });
   }
 
@@ -99,5 +108,5 @@ export function useProviderBudget(stored: string | undefined, own: boolean) {
   );
   const flag = text ? `usd=${text}/${period}` : "none";
   const cli = changed ? flags({ budget: flag, "budget-account": !own && account }) : "";
-  return { field, valid, save, cli };
+  return { field, valid, check, save, cli, terms: [text, period] };
 }

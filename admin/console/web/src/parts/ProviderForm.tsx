@@ -96,7 +96,8 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
   const tested = moved || !!body.credential || !!body.headers;
   const form = useNamedEdit(!!p, body, id);
   const save = useCheckedSave({
-    of: [id, own, body], then: close, check: tested ? async (a) => objectionOf(await testConnection({ account: own ? a : undefined, id, provider: body })) : undefined,
+    of: [id, own, body, budget.terms], then: close,
+    check: async (a) => (tested ? objectionOf(await testConnection({ account: own ? a : undefined, id, provider: body })) : undefined) ?? budget.check(id),
     save: (a) => form.save([...(own ? ["accounts", a] : []), "providers", id]).then(() => budget.save(id)).then(price.save),
   });
   const cli = `provider set ${quote(id || "ID")}${flags({

@@ -28,7 +28,7 @@ function callOf({ model, path }: Model, gateway: string): string {
 }
 
 /** own: they are the models of whoever is signed in. */
-export function UsableModels({ of: { models, calls }, own }: { of: Activity; own?: boolean }) {
+export function UsableModels({ of: { models, calls, places: keyPlaces, keys }, own }: { of: Activity; own?: boolean }) {
   const { gateway } = useMe();
   const [search, setSearch] = useState("");
   const [picked, pick] = useState<string>();
@@ -39,9 +39,12 @@ export function UsableModels({ of: { models, calls }, own }: { of: Activity; own
   const pastes = own && gateway;
   const rules = models.policies.flatMap((p) => [p.allow?.length && `Allowed only: ${p.allow.join(", ")}.`, p.block?.length && `Blocked: ${p.block.join(", ")}.`]).filter(Boolean).join(" ");
   const tools = models.items.length > shortList && <Field size="xs" type="search" w={150} aria-label="Find a model" placeholder="Find a model" leftSection={<IconSearch size={14} />} value={search} onChange={setSearch} />;
+  const canCall = keyPlaces.length > 0 || keys.some((k) => k.key.status === "active");
+  const unlisted = models.served.length || calls.length ? "The console cannot list the providers’ models. The gateway lists them at /v1/models." : "No provider is connected yet.";
+  const none = canCall ? unlisted : `Models show here once ${own ? "you" : "they"} have a role that can make calls.`;
   return (
     <Card title="Models" places={places} note={models.items.length > 0 && "per 1M tokens"} tools={tools}>
-      {models.items.length === 0 ? <Note>{models.served.length || calls.length ? "The console cannot list the providers’ models. The gateway lists them at /v1/models." : "No provider is connected yet."}</Note> : (
+      {models.items.length === 0 ? <Note>{none}</Note> : (
         <div className="usable-models" tabIndex={0} role="group" aria-label="Models and prices">
           <table aria-label="Models">
             <thead><tr><th scope="col">Model</th><th scope="col">Input</th><th scope="col">Output</th></tr></thead>

@@ -53,7 +53,7 @@ export function useJoining(team: string, hasBudget: boolean, kind: Kind) {
     field: (
       <div>
         {members.many("Members", managesAll ? ofAllMembers : ofSomeMembers)}
-        {movers.map(({ member, homes }) => <Text key={member.id} size="sm" mt={4}><b>{nameOfMember(member)}</b> leaves <Name id={homes} />.</Text>)}
+        {movers.map(({ member, homes }) => <Text key={member.id} size="sm" mt={4}><b>{nameOfMember(member)}</b> {member.roles?.some((r) => homes.includes(r.entity)) ? <>leaves <Name id={homes} /></> : <>brings along any keys that are still charged to <Name id={homes} /></>}.</Text>)}
         <Failure error={found.error} />
       </div>
     ),

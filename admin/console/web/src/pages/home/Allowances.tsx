@@ -12,7 +12,7 @@ import { Bar } from "../../parts/Bar";
 import { CreditOutlook, GrantList } from "../../parts/Credits";
 import { isUsedUp, type Stop } from "../../parts/Stopped";
 
-type Spendable = Pick<Allowance, "capability" | "remaining" | "soft" | "models" | "of" | "name" | "resets_at">;
+type Spendable = Pick<Allowance, "capability" | "remaining" | "soft" | "models" | "of" | "name" | "resets_at" | "unmet">;
 
 const whose = (a: Allowance) => ({ member: "Across all your keys", key: `Key “${a.name}”`, parent: `Parent key “${a.name}”`, shared: `Shared by ${a.name}` })[a.of];
 
@@ -24,6 +24,7 @@ function Resets({ at }: { at: string | null }) {
 /** The temporary changes that a limit includes. */
 function Raised({ of: a }: { of: Allowance }) {
   const { zone } = useAccount();
+  if (a.limit == null) return null;
   return a.raises?.map(({ amount, until }, i) => (
     <span key={i} style={{ display: "block" }}>
       {amount < 0 ? "Lowered" : "Raised"} by {quantity(a.capability, amount < 0 ? -amount : amount)} until {dayAndTime(until, zone)}
@@ -33,7 +34,7 @@ function Raised({ of: a }: { of: Allowance }) {
 
 /** The dollar budget for all models that ends first, unless something else stops calls. */
 export function Remaining({ of, stop }: { of: Spendable[]; stop?: Stop }) {
-  const [least] = of.filter((a) => a.capability === "usd" && a.remaining != null && !a.soft && !a.models?.length).sort((a, b) => Number(a.remaining) - Number(b.remaining));
+  const [least] = of.filter((a) => a.capability === "usd" && a.remaining != null && !a.soft && !a.unmet && !a.models?.length).sort((a, b) => Number(a.remaining) - Number(b.remaining));
   const hasNoDollars = isUsedUp(stop) && least?.remaining === 0;
   const isStopped = !!stop && !hasNoDollars;
   const note = least && `${least.of === "shared" ? `Shared by ${least.name} · ` : ""}${least.resets_at ? `Resets ${fromNow(least.resets_at)}` : "Does not reset"}`;
@@ -54,7 +55,7 @@ export function Allowances({ all, others, listed }: { all: Allowance[]; others?:
     <ul className="allowances">
       {all.map((a, i) => (
         <li key={i} aria-label={`${budgetName(a)}, ${whose(a)}`}>
-          <div><b>{budgetName(a)}</b><small>{others && a.of === "member" ? "Across all their keys" : whose(a)}{a.soft && " · only warns"}</small></div>
+          <div><b>{budgetName(a)}</b><small>{others && a.of === "member" ? "Across all their keys" : whose(a)}{a.soft && " · only warns"}{a.unmet && " · no key is charged to it"}</small></div>
           <div className="right">
             {a.remaining == null ? "Unlimited" : <b className={Number(a.remaining) === 0 ? "full" : undefined}><Amount capability={a.capability} value={a.remaining} /> {a.capability !== "usd" && noun(a.capability)} remaining</b>}
             {a.used != null && !hasCredits(a) && <small><Amount capability={a.capability} value={a.used} />{a.limit != null && <> of <Amount capability={a.capability} value={a.limit} /></>} used</small>}

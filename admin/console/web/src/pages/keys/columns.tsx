@@ -17,7 +17,7 @@ import type { KeyLimit } from "./limits";
 export type Used = Partial<Key> & { usd?: number; calls?: number; limit?: KeyLimit };
 
 function Limit({ of: limit }: { of?: KeyLimit }) {
-  if (!limit) return <span className="dim">No limit</span>;
+  if (!limit) return <span className="dim">None of its own</span>;
   return (
     <span title={`${show(limit.capability, limit.used)} of ${limit.text}`}>
       <span className={tone(limit.share)}>{percentOf(limit.share)}</span> <span className="dim">of {limit.text}</span>

@@ -5,6 +5,7 @@ import { To, useAddress } from "../../address";
 import { type Schemas } from "../../api/client";
 import { put, send } from "../../api/edit";
 import { useMe } from "../../api/me";
+import { useNames } from "../../api/names";
 import { useAccount, useChange } from "../../api/queries";
 import { useNameOfRole, type Held } from "../../api/roles";
 import { nameOfMember, usePlacesOfType } from "../../api/teams";
@@ -43,6 +44,7 @@ export function Access({ of: m }: { of: Member }) {
   const teams = usePlacesOfType("team").data;
   const [giving, setGiving] = useState(false);
   const held = m.roles ?? [];
+  const places = useNames(held.map((r) => r.entity));
   const name = nameOfMember(m);
   const changeTo = (to: Held[]) => ({
     ...put(["accounts", account, "members", m.id!, "roles"], granted(to)),
@@ -90,7 +92,7 @@ export function Access({ of: m }: { of: Member }) {
               ) : (
                 writes && (
                   <RowButton
-                    aria-label={`Remove role ${nameOfRole(r.role, r.entity)} at ${r.entity}`}
+                    aria-label={`Remove role ${nameOfRole(r.role, r.entity)} at ${places.name(r.entity)}`}
                     loading={remove.isPending}
                     onClick={() => remove.mutate(changeTo(held.filter((h) => h !== r)))}
                   >

@@ -97,7 +97,7 @@ export function PriceForm({ of, close }: { of?: string; close: () => void }) {
       {!isAlias && <TagsInput label="Add or change other prices" description="By price file key. USD per million tokens, characters or pixels; otherwise per unit." placeholder={tags.length ? "" : "output_cost_per_image = 0.04"} splitChars={[]}
         value={tags} onChange={setTags} error={malformed && "Write the key, =, and a number."} />}
       <TextInput type="date" label="Effective from" max={today} value={day} onChange={(e) => setDay(e.currentTarget.value)}
-        description={now && !now.used ? "Optional. A model’s first price covers all earlier calls." : `Optional. Empty means now.${mayReprice ? " With an earlier day, you can reprice the calls since then." : ""}`} />
+        description={now && !now.used ? "Optional. A model’s first price covers all earlier calls." : `If empty, the new price applies from now, and past calls keep their cost.${mayReprice ? " To reprice past calls, choose an earlier day." : ""}`} />
       <Note>
         The price applies to all accounts, and wins over imported and built-in prices. Calls in the ledger keep their cost until you reprice them.
         {base.aliases && now?.used?.model === model && ` Its other names keep the old price: ${base.aliases.join(", ")}.`}

@@ -65,7 +65,9 @@ export function Reprice({ account, model, from, saved, close }: Props) {
       <Failure error={error} />
       {!data && !error && "Calculating…"}
       {nothing && `No call ${where} would change.`}
-      {nothing && !saved && " Set a price first, with “Effective from” on a day before the calls."}
+      {nothing &&
+        !saved &&
+        " A new price applies from the time it was saved. To reprice past calls, save it again with an earlier day in “Effective from”."}
       {data && !nothing && (
         <ul className="says">
           <li>

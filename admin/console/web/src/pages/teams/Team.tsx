@@ -1,10 +1,10 @@
 // One team or project: its lead and members, its budget, what it spends, and who asks for more.
 import { useState } from "react";
 import { To } from "../../address";
-import { show } from "../../api/amount";
 import { get, type Schemas } from "../../api/client";
 import { useMay, useMe } from "../../api/me";
 import { useAccount, useAsk, type Kin } from "../../api/queries";
+import { outcomeText, useRequests } from "../../api/requests";
 import { nameOfRole } from "../../api/roles";
 import { limitsAll } from "../../api/stops";
 import { maxTeamMembers, nameOfMember, useTeamMembers, type Kind, type TeamMember } from "../../api/teams";
@@ -28,7 +28,7 @@ import { only } from "../explore/groups";
 import { Remaining } from "../home/Allowances";
 import { Status } from "../members/columns";
 import { MoveButton } from "../members/Move";
-import { State, useRequests } from "../Requests";
+import { State } from "../Requests";
 import { MemberLimit } from "./MemberLimit";
 import { Models } from "./Models";
 import { Outside } from "./Outside";
@@ -165,6 +165,7 @@ function Members({ team, kind, all, cut, add }: MembersProps) {
 const latest = 5;
 
 function Requests({ team, members }: { team: string; members: TeamMember[] }) {
+  const { zone } = useAccount();
   const { data, error } = useRequests();
   const rows = data?.filter((r) => r.entity === team || members.some((m) => m.member.id === r.by?.id || nameOfMember(m.member) === r.budget_name)).filter((r, i) => i < latest || r.state === "pending");
   const paged = usePaged("requests", rows);
@@ -176,7 +177,7 @@ function Requests({ team, members }: { team: string; members: TeamMember[] }) {
       <ul className="team-list">
         {paged.rows.map((r) => (
           <li key={r.id}>
-            <div className="cut"><To page="requests" q={{ request: r.id }} size="sm">{r.by_name || r.budget_name}: {show(r.capability!, r.amount ?? 0)} more</To><small>{[fromNow(r.created_at!), r.reason].filter(Boolean).join(" · ")}</small></div>
+            <div className="cut"><To page="requests" q={{ request: r.id }} size="sm">{r.by_name || r.budget_name}: {outcomeText(r, zone)}</To><small>{[fromNow(r.created_at!), r.reason].filter(Boolean).join(" · ")}</small></div>
             <State of={r} />
           </li>
         ))}

@@ -4,6 +4,7 @@ import { useState, type ReactNode } from "react";
 import { decimalsOf, parseAmount, roundUp, show, typed, type Amount } from "../../api/amount";
 import { post, type Schemas } from "../../api/client";
 import { useAccount, useChange } from "../../api/queries";
+import { approverNames, useRequests } from "../../api/requests";
 import { fromNow } from "../../api/time";
 import { budgetName, quantity } from "../../api/words";
 import { Field } from "../controls";
@@ -15,6 +16,7 @@ import { Result } from "../Say";
 type Asked = Parameters<typeof budgetName>[0] & {
   assignment?: string;
   limit?: Amount | null;
+  used?: Amount | null;
   remaining?: Amount | null;
   resets_at?: string | null;
   leads_may_add?: Amount;
@@ -24,10 +26,11 @@ type Props = { budget: Asked; needs?: bigint; close: () => void; children?: Reac
 const hourMS = 3_600_000;
 const durations = { "Until it resets": "", "1 hour": "1", "1 day": "24", "1 week": "168", "30 days": "720" };
 
-/** A round amount that leaves room for more than the call that was refused. */
-function proposalFor({ capability, limit }: Asked, needs = 0n): bigint {
+/** A round amount that leaves room beyond what is used, and for more than the call that was refused. */
+function proposalFor({ capability, limit, used }: Asked, needs = 0n): bigint {
   const base = BigInt(limit ?? 0) || 20n * 10n ** BigInt(decimalsOf(capability));
-  const twiceMissing = 2n * (needs - BigInt(limit ?? 0));
+  const least = needs > BigInt(used ?? 0) ? needs : BigInt(used ?? 0);
+  const twiceMissing = 2n * (least - BigInt(limit ?? 0));
   return roundUp(capability, twiceMissing > base / 4n ? twiceMissing : base / 4n || 1n);
 }
 
@@ -35,8 +38,9 @@ export function AskForMore({ budget: b, needs, close, children }: Props) {
   const { id: account } = useAccount();
   const ofLead = BigInt(b.leads_may_add ?? 0);
   const proposal = proposalFor(b, needs);
-  const fitsLead = ofLead === 0n || proposal <= ofLead || !!needs;
-  const [text, setText] = useState(typed(b.capability, fitsLead ? proposal : ofLead));
+  const overage = b.limit == null ? 0n : BigInt(b.used ?? 0) - BigInt(b.limit);
+  const leadCanHelp = ofLead > 0n && ofLead > overage && !needs;
+  const [text, setText] = useState(typed(b.capability, leadCanHelp && ofLead < proposal ? ofLead : proposal));
   const [hours, setHours] = useState(b.resets_at ? "" : "24");
   const [reason, setReason] = useState("");
   const [opened] = useState(Date.now);
@@ -50,12 +54,17 @@ export function AskForMore({ budget: b, needs, close, children }: Props) {
   const ask = useChange<void, Schemas["Request"]>(() =>
     post("/v1/accounts/{account}/requests", { account }, body(Date.now())),
   );
-  if (ask.data) {
-    const approvers = ask.data.review?.approvers.map((p) => p.name || p.email).join(", ");
+  const pending = useRequests("pending").data?.find((r) => r.assignment === b.assignment && r.review?.may_withdraw);
+  const sent = ask.data ?? pending;
+  if (sent) {
+    const isEarlier = ask.isIdle;
     return (
       <Modal opened onClose={close} title="Ask for more">
+        {isEarlier && children}
         <Result>
-          You asked for {quantity(b.capability, ask.data.amount ?? 0)} more. {approvers || "An admin"} can approve it.
+          You {isEarlier && "already "}asked for {quantity(b.capability, sent.amount ?? 0)} more.{" "}
+          {approverNames(sent) || "An admin"} can approve it.
+          {isEarlier && " To ask for another amount, withdraw that request first."}
         </Result>
         <Group justify="end" mt="sm">
           <Button onClick={close} autoFocus>
@@ -99,7 +108,10 @@ export function AskForMore({ budget: b, needs, close, children }: Props) {
       </Group>
       <Field label="Reason" maxLength={1000} value={reason} onChange={setReason} />
       {!!amount && b.limit != null && (
-        <Result>The limit would be {show(b.capability, BigInt(b.limit) + amount)}.</Result>
+        <Result>
+          The limit would be {show(b.capability, BigInt(b.limit) + amount)}.
+          {amount <= overage && ` That is not enough, because ${show(b.capability, b.used ?? 0)} is already used.`}
+        </Result>
       )}
       <SaveButtons save={ask} label="Send request" disabled={!amount} close={close} />
       <Same call={{ method: "POST", path: `/v1/accounts/${account}/requests`, body: body(opened) }} />
