@@ -13,7 +13,11 @@ import (
 // Below fsm.OldestServingVersion a node does not begin its boot. So it decides no call, and it neither ships its outbox
 // nor ends a reservation of its journal. Both wait on disk until the leader has raised the version.
 //
-// This file also has what the enforcer does with reservations that older releases have left in the journal.
+// This file also has what the enforcer does with reservations that older releases have left in the journal:
+//
+//   - One that is spread over two nodes keeps its amounts on both, and cannot be extended. Each node frees its part when
+//     the log ends the reservation, or at its own watermark. An on_expiry event that is recorded later finds nothing held there.
+//   - A row without its caller is extended only by its own node. If that node is removed, it ends 30 s after its expiry.
 
 // errClusterTooOld is why a node is not ready, and takes no events, below fsm.OldestServingVersion.
 var errClusterTooOld = fmt.Errorf("%w: %s", errStarting, fsm.AwaitsUpgrade)
