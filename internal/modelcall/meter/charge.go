@@ -81,7 +81,7 @@ type Charge struct {
 // Charge returns what a call is charged that has stopped without its final usage.
 func (c *Call) Charge(a *provider.Answer) Charge { return c.charge(a, a.Counted(c.Count), c.ending) }
 
-// charge is the table of docs/reference/charges.md. text is the tokens that have shown.
+// charge is the table "What is charged" of docs/gateway.md. text is the tokens that have shown.
 func (c *Call) charge(a *provider.Answer, text int64, ending Ending) Charge {
 	madeNothing := ending == PromptRefused || ending == CancelledInQueue
 	if c.Full() && !madeNothing {

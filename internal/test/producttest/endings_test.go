@@ -299,7 +299,7 @@ func (r *endingRun) judge(reference string, times int64) {
 
 // -first-seed chooses other sizes.
 func TestACallIsChargedItsBillHoweverItEnds(t *testing.T) {
-	reference := string(must(os.ReadFile("../../../docs/reference/charges.md")))
+	reference := string(must(os.ReadFile("../../../docs/gateway.md")))
 	within(t, "", func(a *tenant) {
 		random := rand.New(rand.NewPCG(*firstSeed, 0))
 		var runs []*endingRun
