@@ -212,7 +212,7 @@ func playHistory(t *testing.T, on network, api sealedAPI, c retryingClient, turn
 	return results
 }
 
-// extraTime returns how much longer than directly a turn may take, as docs/reference/providers.md states it.
+// extraTime returns how much longer than directly a turn may take, as DESIGN.md states it.
 func (turn faultyTurn) extraTime(c retryingClient, got turnResult) time.Duration {
 	isPinged := got.tries > len(got.statuses)
 	perTry := 10 * time.Second // the client's own wait
