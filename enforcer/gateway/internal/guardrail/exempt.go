@@ -8,7 +8,9 @@ import (
 	"unicode/utf8"
 )
 
-// docs/reference/guardrails.md lists these exemptions. None applies within a tool's arguments or another free-form object.
+// This file lists what a guardrail does not scan, and docs/guardrails.md links here. No exemption applies within a tool's
+// arguments or another free-form object. An id, a setting or an opaque value is still scanned if it has a space or a
+// character outside ASCII. A message between Codex's agents in encrypted_content is scanned unless OpenAI has encrypted it.
 
 // nameSet has names by their length. Every member of every event is looked up in several sets, and hashing took a fifth of a scan.
 type nameSet struct {
