@@ -59,7 +59,7 @@ type coming struct {
 	origin string // the node whose word frees it, if it needs one
 }
 
-// orphanTime is how much longer room may take whose origin was removed. See docs/reference/guarantees.md.
+// orphanTime is how much longer room may take whose origin was removed. See docs/guarantees.md.
 const orphanTime = time.Minute
 
 // atRisk is what may be spent over the limit because an event settled its
