@@ -33,7 +33,7 @@ async function sell() {
 test("a customer's admin limits everybody, approves, is alerted and downloads usage", async ({ page }) => {
   const account = await sell();
   const base = `/v1/accounts/${account}`;
-  const documented = JSON.parse(/-d '(.*)'/.exec(doc("reference/embedding.md"))![1]!) as object;
+  const documented = JSON.parse(/-d '(.*)'/.exec(doc("embedding.md"))![1]!) as object;
   const view = async (more: object) =>
     ((await ask(`${base}/embeds`, "POST", { ...documented, ...more })) as { token: string }).token;
   const tokens: Record<string, string> = {
@@ -183,7 +183,7 @@ test("a customer's admin sets a plan's credits aside for a team, and undoes it",
   const base = `/v1/accounts/${account}`;
   await ask(`${base}/entities`, "PUT", { entities: [{ id: "lab", type: "squad", parent: "globex", name: "Lab" }] });
   const plan = (more: object) => ask(`${base}/entities/globex/plan`, "PUT", { plan: "pro", ...more });
-  const documented = JSON.parse(/-d '(.*)'/.exec(doc("reference/embedding.md"))![1]!) as object;
+  const documented = JSON.parse(/-d '(.*)'/.exec(doc("embedding.md"))![1]!) as object;
   const { token } = (await ask(`${base}/embeds`, "POST", { ...documented, entity: "globex" })) as { token: string };
   const html = doc("embedding.html")
     .replace("https://bursar.example", url)

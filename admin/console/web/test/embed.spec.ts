@@ -14,7 +14,7 @@ test("a customer's admin allocates credits in the documented page, and sees no d
   await ask("/v1/capabilities", "PUT", { capabilities: [{ id: "credits", unit: "credit", decimals: 2, from_cost: { rate: "100" } }] });
   await ask(`${account}/assignments`, "PUT", { assignments: [{ entity: "search", capability: "credits", limit: 100_000_00, cadence: "month" }, { entity: "search", capability: "usd", limit: 900e9, cadence: "month" }] });
   await ingest({ account: "vendor", id: "embedded-1", entities: ["design"], usage: { usd: 3.5e9 } });
-  const { token } = await ask(`${account}/embeds`, "POST", JSON.parse(/-d '(.*)'/.exec(doc("reference/embedding.md"))![1]!.replace("hooli", "search")));
+  const { token } = await ask(`${account}/embeds`, "POST", JSON.parse(/-d '(.*)'/.exec(doc("embedding.md"))![1]!.replace("hooli", "search")));
   const html = doc("embedding.html").replace("https://bursar.example", url).replace('"acme"', '"vendor"').replace("hooli", "search"); // what the documentation shows is what works
   const site = createServer((asked, answer) => void answer.setHeader("Content-Type", "text/html").end(asked.url === "/bursar-token" ? token : html)).listen(0, "127.0.0.1");
   try {
