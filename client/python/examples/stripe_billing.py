@@ -1,4 +1,4 @@
-"""Keeps Bursar's plans, packs and revenue in step with Stripe, and invoices overage. See docs/sell-credits.md.
+"""Keeps Bursar's plans, packs and revenue in step with Stripe, and invoices overage. See docs/stripe.md.
 
 Each customer is an entity with the id that it has at Stripe, and is on the free plan from its sign-up on.
 Events may come twice, late and in any order. If a method raises, respond with an error, so that they come again.

@@ -31,7 +31,7 @@ DAY = 24 * 3600
 NOW = int(time.time())
 BEGAN, PERIOD_END = NOW - 10 * DAY, NOW + 12 * DAY
 ADMIN = bursar.Admin([os.environ["BURSAR_ADMIN"]], os.environ["BACKEND_TOKEN"])
-[EVENT_LIST] = re.findall(r"Have Stripe send the events (.*)", Path("sell-credits.md").read_text("utf-8"))
+[EVENT_LIST] = re.findall(r"Have Stripe send the events (.*)", Path("stripe.md").read_text("utf-8"))
 INVOICE_EVENTS = {  # by the status that an invoice has reached
     "draft": "invoice.created",
     "open": "invoice.finalized",

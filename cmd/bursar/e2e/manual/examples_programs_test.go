@@ -67,9 +67,7 @@ func clientSource(t *testing.T, folder string) string {
 	return dir
 }
 
-const readme = "README.md"
-
-// goExamples returns those of the README, the package comment and the package's Example, as bodies of a func() error.
+// goExamples returns those of the package comment and the package's Example, as bodies of a func() error.
 func goExamples(t *testing.T) (all []example) {
 	file, err := parser.ParseFile(token.NewFileSet(), "", read(t, "../client/doc.go"), parser.ParseComments)
 	if err != nil {
@@ -83,11 +81,6 @@ func goExamples(t *testing.T) (all []example) {
 	body := regexp.MustCompile(`(?ms)^func Example\(\) (\{.*?^\})`).FindStringSubmatch(read(t, "../client/example_test.go"))
 	if len(all) == 0 || body == nil {
 		t.Fatal("the package comment's examples or the function Example are missing")
-	}
-	for _, e := range examplesIn(t, "go") {
-		if e.page == readme {
-			all = append(all, e)
-		}
 	}
 	return append(all, example{"client/example_test.go", "func() " + body[1] + "()\nreturn nil\n"})
 }

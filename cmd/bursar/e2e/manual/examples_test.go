@@ -83,15 +83,17 @@ func TestEveryExampleStopsAtADollarBudgetAndRecordsWhatItUsed(t *testing.T) {
 	t.Run("http", func(t *testing.T) { postUntilRefused(cluster.In(t)) })
 }
 
-// giveBudget creates an account in which alice has a hard dollar budget, and no other.
+// giveBudget creates an account in which each user of the examples has a hard dollar budget, and no other.
 func giveBudget(c *e2e.Cluster, account string) {
 	path := "/v1/accounts/" + account
 	c.Put(0, path, client.Account{Name: account})
-	c.Put(0, path+"/entities", client.Entities{Entities: []client.Entity{{ID: "alice", Type: "user"}}})
-	c.Put(0, path+"/assignments", client.Assignments{Assignments: []client.Assignment{{
-		Entity: "alice", Capability: "usd", Limit: new(int64(dollarLimit)), Cadence: client.Cadence{Every: "never"},
-		Scope: []string{}, AlertThresholds: []int{},
-	}}})
+	for _, user := range []string{"alice", "bob"} {
+		c.Put(0, path+"/entities", client.Entities{Entities: []client.Entity{{ID: user, Type: "user"}}})
+		c.Put(0, path+"/assignments", client.Assignments{Assignments: []client.Assignment{{
+			Entity: user, Capability: "usd", Limit: new(int64(dollarLimit)), Cadence: client.Cadence{Every: "never"},
+			Scope: []string{}, AlertThresholds: []int{},
+		}}})
+	}
 }
 
 func runUntilRefused(c *e2e.Cluster, account string, p program) {
@@ -152,7 +154,7 @@ func postUntilRefused(c *e2e.Cluster) {
 	t := c.T
 	giveBudget(c, "acme")
 	bodies := map[string][]string{}
-	for _, m := range regexp.MustCompile(`\$DATA/v1/(check|ingest) .* -d '([^']*)'`).FindAllStringSubmatch(read(t, "clients.md"), -1) {
+	for _, m := range regexp.MustCompile(`\$DATA/v1/(check|ingest) .* -d '([^']*)'`).FindAllStringSubmatch(read(t, "your-code.md"), -1) {
 		bodies[m[1]] = append(bodies[m[1]], m[2])
 	}
 	if len(bodies["check"]) == 0 || len(bodies["ingest"]) != 1 {
@@ -188,13 +190,15 @@ func applicationSource(t *testing.T) (source string) {
 
 func TestTheManualsGoIsTheApplications(t *testing.T) {
 	source, shown := applicationSource(t), examplesIn(t, "go")
-	for _, b := range block.FindAllStringSubmatch(read(t, "clients.md"), -1) {
-		if b[1] == "go" {
-			shown = append(shown, example{"clients.md", b[3]})
+	for _, page := range []string{"your-code.md", "clients.md"} {
+		for _, b := range block.FindAllStringSubmatch(read(t, page), -1) {
+			if b[1] == "go" {
+				shown = append(shown, example{page, b[3]})
+			}
 		}
 	}
 	for _, e := range shown {
-		if e.page != readme && !strings.Contains(source, e.code) { // that one runs by itself
+		if !strings.Contains(source, e.code) {
 			t.Errorf("%s shows code that is not in client/example:\n%s", e.page, e.code)
 		}
 	}

@@ -50,13 +50,17 @@ func TestTheFeaturePagesUndoNothing(t *testing.T) {
 	}
 	t.Parallel()
 	r := newReader(t)
-	for _, guide := range []string{quickStart, governance, "coding-agents.md", "application-budget.md"} {
+	for _, guide := range []string{quickStart, "governance.md", "coding-agents.md", "application-budget.md"} {
 		r.follow(guide, read(t, guide))
 	}
+	r.follow("the test's own steps", "```console\n$ bursar token create try --role service --account acme\n$ export TRY=bt_…\n```\n")
 	for name, content := range secretFiles {
 		r.save(name, content)
 	}
-	for _, page := range append([]string{"bills.md"}, pagesUnder(t, "Features")...) {
+	for _, page := range pagesUnder(t, "Features") {
+		if page == embedding { // it is followed with the guides
+			continue
+		}
 		for _, s := range steps(r.adapt.Replace(asConsole(read(t, page)))) {
 			if s.File != "" {
 				r.save(s.File, outsideHost.ReplaceAllString(s.Content, "$1.invalid"))

@@ -17,10 +17,10 @@ import (
 const (
 	docs       = "../../../../docs/"
 	quickStart = "quick-start.md"
-	governance = "governance.md" // the guide that others build on
+	embedding  = "embedding.md" // a feature's page that is written as a guide
 )
 
-// Each guide starts from an empty install, after only the pages that it tells its reader to follow first.
+// Each guide starts from an empty install, after only the quick start's first two steps.
 // One more reader follows them all in one shell, where what a guide leaves behind must not change the next.
 func TestTheGuidesWorkAsWritten(t *testing.T) {
 	e2e.NotShort(t)
@@ -29,14 +29,13 @@ func TestTheGuidesWorkAsWritten(t *testing.T) {
 			t.Skipf("there is no %s", tool)
 		}
 	}
-	guides := append(pagesUnder(t, "Guides"), "reference/embedding.md")
+	guides := append(pagesUnder(t, "Guides"), embedding)
 	t.Run("all in order", func(t *testing.T) {
 		t.Parallel()
 		r := newReader(t)
 		r.follow(quickStart, read(t, quickStart))
-		r.follow(governance, read(t, governance))
 		for _, guide := range guides {
-			if guide != governance && !lacksPython(read(t, guide)) {
+			if !lacksPython(read(t, guide)) {
 				r.follow(guide, read(t, guide))
 			}
 		}
@@ -48,10 +47,7 @@ func TestTheGuidesWorkAsWritten(t *testing.T) {
 				e2e.NotInstalled(t, "BURSAR_CLIENT_PYTHON does not name a Python with httpx")
 			}
 			r := newReader(t)
-			r.follow(quickStart, section(read(t, quickStart), "Start a node")+section(read(t, quickStart), "Open the setup link"))
-			if opening, _, _ := strings.Cut(read(t, guide), "\n## "); strings.Contains(opening, governance+")") {
-				r.follow(governance, read(t, governance))
-			}
+			r.install()
 			r.follow(guide, read(t, guide))
 		})
 	}
@@ -102,7 +98,7 @@ var (
 	placeholder = regexp.MustCompile(`\b[a-z]{2,3}_…`)
 	secretOrID  = regexp.MustCompile(`\b([a-z]{2,3}_)[\w-]{26,}`)
 	// These may be repeated: a list can lag behind a call, and a check that a busy node cannot decide in time holds nothing.
-	repeatable = regexp.MustCompile(`^(BURSAR_TOKEN=\S+ )?bursar (ledger list|alert list|usage|check|tree|entity summary|credit statement) |/v1/check `)
+	repeatable = regexp.MustCompile(`^(BURSAR_TOKEN=\S+ )?bursar (ledger list|alert list|usage|check|tree|entity summary|credit statement|refusals) |/v1/check `)
 )
 
 func newReader(t *testing.T) *reader {
@@ -116,6 +112,12 @@ func newReader(t *testing.T) *reader {
 	return &reader{t: t, dir: e2e.DataDir(t), port: port, printed: map[string]string{}, adapt: strings.NewReplacer(
 		":7060", fmt.Sprint(":", port+e2e.DevGatewayOffset), ":7070", fmt.Sprint(":", port), ":7080", fmt.Sprint(":", port+e2e.DevAdminOffset),
 		"2026-10", time.Now().UTC().AddDate(0, 0, -70).Format("2006-01"))}
+}
+
+// install takes the steps with which every guide begins.
+func (r *reader) install() {
+	page := read(r.t, quickStart)
+	r.follow(quickStart, section(page, "Start a node")+section(page, "Open the setup link"))
 }
 
 func (r *reader) follow(name, page string) {

@@ -6,18 +6,19 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 )
 
-// The handler gets the plans and the token that the guide has made, and only the events that the guide lists.
+// The handler gets the plans and the token that the guide and its own page have made, and only the events that its page lists.
 func TestTheStripeHandlerEndsInTheSameState(t *testing.T) {
-	const guide, examples = "sell-credits.md", "../client/python/examples/"
+	const guide, page, examples = "sell-credits.md", "stripe.md", "../client/python/examples/"
 	t.Parallel()
 	e2e.NotShort(t)
 	if lacksPython(read(t, guide)) {
 		e2e.NotInstalled(t, "BURSAR_CLIENT_PYTHON does not name a Python with client/python/requirements-dev.txt")
 	}
 	r := newReader(t)
-	r.follow(quickStart, section(read(t, quickStart), "Start a node")+section(read(t, quickStart), "Open the setup link"))
+	r.install()
 	r.follow(guide, read(t, guide))
-	r.save(guide, read(t, guide))
+	r.follow(page, read(t, page))
+	r.save(page, read(t, page))
 	for _, name := range []string{"stripe_billing.py", "stripe_billing_test.py", "stripe_cash_test.py"} {
 		r.save(name, read(t, examples+name))
 	}

@@ -81,8 +81,7 @@ func TestTheRunbookTakesTheWholeClusterBack(t *testing.T) {
 	t.Parallel()
 	e2e.NotShort(t)
 	r := newReader(t)
-	start := section(read(t, quickStart), "Start a node")
-	r.follow(quickStart, start+section(read(t, quickStart), "Open the setup link"))
+	r.install()
 	run := r.inShop
 	export, ingest, resume := wayBackCommands(t)
 
