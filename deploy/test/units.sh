@@ -34,7 +34,7 @@ old=$(mktemp -d /var/lib/bursar.old.XXXX)
 find /var/lib/bursar/ -mindepth 1 -maxdepth 1 -exec mv -t "$old" {} +
 check "it answers after the data was moved aside, and a restore" restored
 
-# An archive in a directory, as docs/reference/operations.md has it, on the dynamic user's data.
+# An archive in a directory, as docs/operations.md has it, on the dynamic user's data.
 systemctl stop bursar
 useradd --system --uid 970 --user-group --shell /usr/sbin/nologin bursar
 install -d -m 700 -o bursar -g bursar /srv/archive

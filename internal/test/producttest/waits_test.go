@@ -105,7 +105,7 @@ func (r *run) waitOf(t *testing.T, checks []client.CheckRequest) string {
 }
 
 func TestTheManualSaysWhatACheckWaitsFor(t *testing.T) {
-	manual := string(must(os.ReadFile("../../../docs/reference/operations.md")))
+	manual := string(must(os.ReadFile("../../../docs/operations.md")))
 	within(t, "key k1 kim", func(a *tenant) {
 		a.lead(newStep("lead", "n2"))
 		a.insist(http.MethodPut, "/v1/prices", object{"m": object{"mode": "chat", "input_cost_per_token": 1e-5, "output_cost_per_token": 1e-5}}, nil)
@@ -143,7 +143,7 @@ func TestTheManualSaysWhatACheckWaitsFor(t *testing.T) {
 			fmt.Fprintf(&table, "| %s |\n", strings.Join(row[:], " | "))
 		}
 		if !strings.Contains(manual, "---|\n"+table.String()+"\n") {
-			t.Errorf("the table in docs/reference/operations.md should be:\n%s", &table)
+			t.Errorf("the table in docs/operations.md should be:\n%s", &table)
 		}
 	})
 }

@@ -1,4 +1,4 @@
-// Each cell of docs/reference/lifecycle.md that a lead may use, and the jobs of a team's admin and of finance.
+// Each action of docs/people.md#who-changes-what that a lead may take, and the jobs of a team's admin and of finance.
 // leads.spec.ts has the cells about limits, end dates and a stolen device.
 import type { Page } from "@playwright/test";
 import { as, dollars, emptyAccount, join, unique } from "./company";

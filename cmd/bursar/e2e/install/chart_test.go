@@ -110,7 +110,7 @@ func TestTheChartNamesAWrongValue(t *testing.T) {
 	}
 }
 
-// docs/reference/operations.md has the steps: the delay, the drain, 15 s to record cut streams, and a node's handover.
+// docs/operations.md has the steps: the delay, the drain, 15 s to record cut streams, and a node's handover.
 func TestGracePeriodsOutlastAStop(t *testing.T) {
 	t.Parallel()
 	const values = "gateway.drainTimeoutSeconds=1000,gateway.stopDelaySeconds=100,nodes.stopTimeoutSeconds=200"
