@@ -11,7 +11,7 @@ import (
 	"github.com/parquet-go/parquet-go/compress/gzip"
 )
 
-// Row is a ledger line in a segment. docs/reference/archive.md explains the columns.
+// Row is a ledger line in a segment. docs/backups.md explains the columns.
 type Row struct {
 	Seq      int64             `parquet:"seq,delta"`
 	Account  string            `parquet:"account,dict"`
