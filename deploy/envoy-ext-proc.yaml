@@ -1,5 +1,5 @@
 # Envoy keeps its routes and the provider's credential, and Bursar reserves, cuts and records each call, by the ext_proc filter.
-# docs/envoy.md explains it. It needs Envoy 1.38 or later, and was tested with 1.40.
+# docs/clients.md#a-hard-budget-in-envoy explains it. It needs Envoy 1.38 or later, and was tested with 1.40.
 #
 #   envoy -c deploy/envoy-ext-proc.yaml
 #
