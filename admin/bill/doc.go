@@ -37,4 +37,28 @@
 //	sheet.go     the comparison
 //	cell_format.go the currency in a cell's number format
 //	unnamed.go   costs that name no model
+//
+// # How a bill is read
+//
+//   - The model comes from line_item in OpenAI's costs, model or model_version in usage exports and at Anthropic,
+//     model_permaslug at OpenRouter, the meter or else the model or service at Azure, the usage type or product in a CUR,
+//     the column's name in Cost Explorer, the SKU at Google, and the meter, description or SKU in FOCUS. Cost Explorer
+//     with another grouping than service or usage type gives only the day's total.
+//   - Separators (comma, semicolon, tab, bar), dates (ISO 8601, Unix time, 31.01.2026, 1/31/2026, 31 Jan 2026) and
+//     amounts (1,234.50, 1.234,50, ($12.00)) are detected from the first MiB. Azure's dates are read month first.
+//   - In a workbook, a cell's number format gives its currency. An unknown symbol gets the code XXX.
+//   - Titles, footnotes and search services, such as Azure AI Search, are skipped.
+//   - A row must not span two days. If the provider's and the account's time zones differ by a fraction of an hour, the
+//     comparison needs ledger lines that retention has not dropped.
+//
+// # How rows are matched
+//
+//   - A display name matches if exactly one model in the ledger has the same words and version.
+//   - An Azure meter such as "5.4 inp Gl 1M Tokens" matches gpt-5.4 if the ledger has no other model with that version
+//     and those words. A subcategory column decides the family. A meter that could mean several models matches none, and
+//     is listed as "only theirs".
+//   - A bill may list a cost without a model, such as Anthropic's web searches, which the ledger has under the models
+//     that were called. If the amounts by which that day's models are higher in the ledger add up to that cost, within
+//     the tolerance, the cost and those models are compared as one row. A day on which the bill names no model is
+//     compared as a whole.
 package bill

@@ -11,7 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// reconcileCmd compares the ledger with a provider's bill; docs/statements.md is its manual.
+// reconcileCmd compares the ledger with a provider's bill; docs/ledger.md is its manual.
 type reconcileCmd struct {
 	Account     string   `arg:"" help:"ID of the account."`
 	ProviderCSV []string `name:"provider-csv" required:"" sep:"none" help:"The provider's bill, CSV or .xlsx; several files add up; - reads standard input." placeholder:"FILE"`
