@@ -14,7 +14,7 @@ import (
 // budgets above, a policy lists people elsewhere, and an error names where something belongs.
 
 // Sight says which amounts and names of an account a caller may learn: those that they could read directly.
-// docs/reference/people.md has the rule. A Sight is valid inside its view.
+// docs/people.md has the rule. A Sight is valid inside its view.
 type Sight struct {
 	ctx     context.Context
 	v       *fsm.View
