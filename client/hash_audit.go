@@ -13,7 +13,7 @@ import (
 
 // ChainHash computes the Hash that the entry has if the entry before it has the hash before; that is empty
 // for the first. If the result differs from Hash, the entry or the order of the entries is not what the
-// server wrote. docs/reference/audit.md describes the hash for other languages.
+// server wrote. docs/audit.md describes the hash for other languages.
 func (e *AuditEntry) ChainHash(before string) (string, error) {
 	hash, err := e.chain(before, e.Seq)
 	if err == nil && hash != e.Hash && e.Hash != "" && e.legacyHash(before) == e.Hash {

@@ -11,21 +11,21 @@ import (
 	"github.com/bursar-dev/bursar/client"
 )
 
-// block returns the first block of a kind in docs/reference/audit.md behind a text.
+// block returns the first block of a kind in docs/audit.md behind a text.
 func block(t *testing.T, doc, behind, kind string) string {
 	t.Helper()
 	_, rest, ok := strings.Cut(doc, behind)
 	_, rest, found := strings.Cut(rest, "\n```"+kind+"\n")
 	text, _, closed := strings.Cut(rest, "\n```")
 	if !ok || !found || !closed {
-		t.Fatalf("docs/reference/audit.md has no block %q behind %q", kind, behind)
+		t.Fatalf("docs/audit.md has no block %q behind %q", kind, behind)
 	}
 	return text
 }
 
 // The documentation promises outsiders that they can compute a hash, and shows how.
 func TestTheDocumentedHashIsTheHash(t *testing.T) {
-	raw, err := os.ReadFile("../docs/reference/audit.md")
+	raw, err := os.ReadFile("../docs/audit.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,7 +19,7 @@ import (
 
 // A chain of hashes proves nothing against somebody who can write all of it anew. So a tenant takes
 // checkpoints: how long his trail is and how it ends, signed. A tenant who kept one notices later if an entry
-// before it was changed. docs/reference/audit.md has the form.
+// before it was changed. docs/audit.md has the form.
 
 const signerField = "signer" // see Vault.Open
 

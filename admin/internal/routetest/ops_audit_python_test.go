@@ -11,21 +11,21 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 )
 
-// The program that docs/reference/audit.md gives to outsiders verifies a real trail, whatever its texts.
+// The program that docs/audit.md gives to outsiders verifies a real trail, whatever its texts.
 func TestTheDocumentedProgramVerifiesATrail(t *testing.T) {
 	t.Parallel()
 	python, err := exec.LookPath("python3")
 	if err != nil {
 		t.Skip("there is no python3")
 	}
-	doc, err := os.ReadFile("../../../docs/reference/audit.md")
+	doc, err := os.ReadFile("../../../docs/audit.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, program, _ := strings.Cut(string(doc), "```python\n")
 	program, _, ok := strings.Cut(program, "\n```")
 	if !ok {
-		t.Fatal("docs/reference/audit.md has no program")
+		t.Fatal("docs/audit.md has no program")
 	}
 	p := admintest.NewPlane(t)
 	p.Must("PUT", "/v1/accounts/acme", `{"name":"Acme <ö> & \u2028 \\ / \"\ud83d\ude00"}`)

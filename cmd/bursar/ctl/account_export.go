@@ -18,7 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// The files of an account's export. docs/reference/privacy.md describes them.
+// The files of an account's export. docs/audit.md describes them.
 const (
 	exportLedger        = "ledger.ndjson"
 	exportAudit         = "audit.ndjson"
