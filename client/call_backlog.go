@@ -128,7 +128,8 @@ func (l *lane) isAway(ctx context.Context, start time.Time) bool {
 }
 
 // probeSilence finds out, for later callers, whether a silent node is away. Callers with short deadlines never wait
-// long enough to learn that themselves.
+// long enough to learn that themselves. Until a probe has confirmed the outage, within Timeout and at most a second,
+// callers in a crowd get their context's error.
 func (p *pool) probeSilence(e *endpoint, l *lane, timeout time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

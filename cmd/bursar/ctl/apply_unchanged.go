@@ -17,9 +17,12 @@ import (
 
 // The hazard: a write that is left out by mistake is a limit that silently does not hold. So an entry is left out only if
 // it is spelled as it is stored. In any doubt it has its preview, and the cluster decides.
+//
+// So apply also writes, changed or not, what no list lets it compare: an entry with a secret, a policy's bind, a key with policies or
+// with a budget that never resets, a budget that a customer manages, a provider's cap that no operator has set, and members.
 
 // maySkip reports whether unchanged entries may be left out. A restricted caller sends them all, since only the cluster
-// can say which of them it refuses.
+// can say which of them it refuses. So an entry outside its role is refused even if it is unchanged.
 func (s *Conn) maySkip(ctx context.Context, account string) bool {
 	return s.dryRun || s.writesAll(ctx, account)
 }
