@@ -158,7 +158,7 @@ func (a audience) String() string {
 
 func (p *run) note(f finding, who fsm.Spender) {
 	a := p.findings[f]
-	a.names = append(a.names, p.scope.Spender(who.Entity, who.Subject))
+	a.names = append(a.names, p.spenderName(who))
 	p.findings[f] = a
 }
 

@@ -13,6 +13,7 @@ export type Acceptance = {
 export type Account = {
   "align_budgets"?: boolean;
   "created_at"?: string;
+  "currency"?: string;
   "detect_subjects"?: boolean;
   "embed_origins"?: Array<string>;
   "end_user_header"?: string;
@@ -2737,6 +2738,7 @@ export type RevenueRow = {
   "open_overage"?: number;
   "opening"?: number;
   "prices": "known" | "partly_unknown" | "unknown";
+  "reason"?: string;
   "sold"?: number;
   "taken_back"?: number;
   "total_margin"?: number;

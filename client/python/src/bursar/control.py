@@ -17,6 +17,7 @@ SignInRule = TypedDict("SignInRule", {
 Account = TypedDict("Account", {
     "align_budgets": NotRequired[bool],
     "created_at": NotRequired[str],
+    "currency": NotRequired[str],
     "detect_subjects": NotRequired[bool],
     "embed_origins": NotRequired[list[str]],
     "end_user_header": NotRequired[str],
@@ -1093,6 +1094,7 @@ RevenueRow = TypedDict("RevenueRow", {
     "open_overage": NotRequired[float],
     "opening": NotRequired[float],
     "prices": Literal["known", "partly_unknown", "unknown"],
+    "reason": NotRequired[str],
     "sold": NotRequired[float],
     "taken_back": NotRequired[float],
     "total_margin": NotRequired[float],
