@@ -4,7 +4,7 @@
 //	go run ./internal/tools/compat NAME SOURCE_DIR
 //
 // writes testdata/releases/NAME. The tests describe the working tree with the same code, so they
-// need neither git history nor an old binary. docs/reference/compatibility.md says what is promised.
+// need neither git history nor an old binary. docs/compatibility.md says what is promised.
 //
 //	main.go       describes a source tree, and records it
 //	surface.go    the description, one line for each thing on offer, and what counts as a break

@@ -58,7 +58,7 @@ const dataIntroduction = "Every error is a [Problem](#problem-object) with one o
 	"Budgets are configured on the [control plane](control-api.md)."
 
 const controlIntroduction = `- Requests go to ~--admin-addr~, with ~Authorization: Bearer~ and an access token.
-- Each route names the permission that a member needs. [Some permissions include others](people.md#custom-roles). ~cluster~ needs a token for all accounts, ~any~ no particular permission, and ~none~ no token.
+- Each route names the permission that a member needs. [Some permissions include others](../people.md#custom-roles). ~cluster~ needs a token for all accounts, ~any~ no particular permission, and ~none~ no token.
 - A page is ~{"items":[…],"next":"…"}~. Pass ~next~ as ~after~ until it is ~null~. In a list that is sorted by an amount, the order of later pages may be a minute old, and usage that arrives between pages can move a row past the cursor.
 - Every error is a [Problem](#problem-object) with a stable ~code~. An unknown request field is a 400.
 - The response header ~Bursar-Index~ is the log index that was read or written.

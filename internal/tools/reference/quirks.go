@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-const asInThePriceBook = "As [in the price book](translation.md#facts-about-models)."
+const asInThePriceBook = "As [in the price book](../translation.md#facts-about-models)."
 
 var quirkEffects = map[string]string{
 	"family":                                 "The name of a model, whose built-in quirks then apply.",
@@ -28,12 +28,12 @@ var quirkEffects = map[string]string{
 	"supports_blank_stop_sequences":          "`false`: the gateway applies them.",
 	"output_limit_field":                     "The name of the output limit at Chat Completions.",
 	"default_output_tokens":                  "The limit at Messages, if neither the request nor the price book has one. Default: 8,192.",
-	"cache_points":                           "Where the [cache is marked](translation.md#prompt-caches), for a model that caches only on request.",
+	"cache_points":                           "Where the [cache is marked](../translation.md#prompt-caches), for a model that caches only on request.",
 	"embeddings":                             "The request's form: `titan`, `nova` or `cohere` at Bedrock, `predict` or `embed_content` on Vertex.",
 	"max_embedding_inputs":                   "The most texts of one request.",
 	"overflow_message":                       "Words, in any case, by which the server's error is a context overflow. Many servers' words are built in.",
 	"normal_finish_reason":                   "The server's own word for a normal end. `eos`, `eos_token` and every vendor's word are built in.",
-	"supports_litellm_fields":                "`true`: native calls [keep them](translation.md#litellms-fields).",
+	"supports_litellm_fields":                "`true`: native calls [keep them](../translation.md#litellms-fields).",
 	"supports_reasoning":                     asInThePriceBook,
 	"supports_adaptive_thinking":             asInThePriceBook,
 	"thinking_always_on":                     asInThePriceBook,
@@ -105,7 +105,7 @@ func Quirks(source fs.FS) (string, error) {
 	}
 
 	p := newPage("Quirks")
-	p.block("A [quirk](translation.md#quirks) is a way in which a server or a family of models differs from the rest of its API. Set one with `bursar provider set ID --quirk NAME=VALUE`.")
+	p.block("A [quirk](../translation.md#quirks) is a way in which a server or a family of models differs from the rest of its API. Set one with `bursar provider set ID --quirk NAME=VALUE`.")
 	p.table([]string{"Quirk", "Values", "Effect"}, settings)
 	p.block("## Built in")
 	p.block("A row applies to the models whose name or `price_as` entry contains one of its texts. A later row wins over an earlier one.")

@@ -21,12 +21,12 @@ var variables = [][]string{
 	{"`BURSAR_FIRST_BACKUP_TOKEN`", "A backup token that a new cluster starts with, for backup jobs."},
 	{"`BURSAR_KEY`", "The API key for commands that act as a key's holder, such as `bursar run`."},
 	{"`BURSAR_IN_RUN`", "Set by `bursar run`, so that `bursar key balance --line` shows what the run has cost."},
-	{"`BURSAR_CONFIG_DIR`", "The directory of [contexts and logins](logins.md#contexts). Default: `bursar` in the user's configuration directory."},
+	{"`BURSAR_CONFIG_DIR`", "The directory of [contexts and logins](../people.md#contexts). Default: `bursar` in the user's configuration directory."},
 	{"`OPENAI_API_KEY`, `OPENAI_BASE_URL`, `ANTHROPIC_API_KEY`, `ANTHROPIC_BASE_URL`", "Providers with those vendors' presets, if there is no `--providers` file. A shared provider of the vendor replaces one."},
-	{"`AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY`, `AWS_SESSION_TOKEN`", "Credentials for S3; a [role](../backups.md#s3-credentials) can take their place. For the variables that providers use, see [the clouds](providers.md#workload-identity)."},
+	{"`AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY`, `AWS_SESSION_TOKEN`", "Credentials for S3; a [role](../backups.md#s3-credentials) can take their place. For the variables that providers use, see [the clouds](../providers.md#workload-identity)."},
 	{"`HTTPS_PROXY`, `NO_PROXY`", "The proxy for outgoing requests."},
-	{"`GOMEMLIMIT`", "Go's soft limit on the process's memory, such as `512MiB`. It decides [how much garbage](operations.md#garbage-collection) a node or a gateway allows itself, and a gateway's [memory for bodies](providers.md#accounts-that-share-a-gateway)."},
-	{"`GOGC`", "Go's percentage of garbage. It replaces [the rules of a node or a gateway](operations.md#garbage-collection)."},
+	{"`GOMEMLIMIT`", "Go's soft limit on the process's memory, such as `512MiB`. It decides [how much garbage](../operations.md#garbage-collection) a node or a gateway allows itself, and a gateway's [memory for bodies](../gateway.md#accounts-that-share-a-gateway)."},
+	{"`GOGC`", "Go's percentage of garbage. It replaces [the rules of a node or a gateway](../operations.md#garbage-collection)."},
 }
 
 // Settings returns the page of the servers' flags and of the environment.
