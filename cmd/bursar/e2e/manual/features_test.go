@@ -11,8 +11,9 @@ import (
 // needsMore matches the commands of the feature pages that this test cannot run. Each has a test of its own.
 var needsMore = regexp.MustCompile(strings.Join([]string{
 	`(provider|channel|mcp-server|guardrail) test|prices refresh|identity-provider set|trust set`, // they call other servers
-	`bursar (run|gateway) |--data-dir`, // other programs, or a stopped node
-	`me token create|request (approve|deny)|member (suspend|end-date)|key hand-over|# Ben knows`, // a password, or a second person
+	`bursar (reconcile|login|context)\b|cost-report (set|run|history)`,                            // a provider's bill or API, a browser, or another cluster
+	`bursar (run|gateway) |--data-dir`,                                                            // other programs, or a stopped node
+	`me token create|request (approve|deny)|member (suspend|end-date)|key hand-over|# Ben knows`,  // a password, or a second person
 }, "|"))
 
 // outsideHost matches the hosts in the pages' commands. The test puts names that never resolve in their places.
@@ -50,13 +51,17 @@ func TestTheFeaturePagesUndoNothing(t *testing.T) {
 	}
 	t.Parallel()
 	r := newReader(t)
-	for _, guide := range []string{quickStart, governance, "coding-agents.md", "application-budget.md"} {
+	for _, guide := range []string{quickStart, "governance.md", "coding-agents.md", "application-budget.md"} {
 		r.follow(guide, read(t, guide))
 	}
+	r.follow("the test's own steps", "```console\n$ bursar token create try --role service --account acme\n$ export TRY=bt_…\n```\n")
 	for name, content := range secretFiles {
 		r.save(name, content)
 	}
-	for _, page := range append([]string{"bills.md"}, pagesUnder(t, "Features")...) {
+	for _, page := range pagesUnder(t, "Features") {
+		if page == embedding { // it is followed with the guides
+			continue
+		}
 		for _, s := range steps(r.adapt.Replace(asConsole(read(t, page)))) {
 			if s.File != "" {
 				r.save(s.File, outsideHost.ReplaceAllString(s.Content, "$1.invalid"))
