@@ -36,16 +36,16 @@ func checkPriceAge(c Check, layers client.PriceLayers) {
 	case builtin != nil && builtin.PublishedAt != nil:
 		c.age("the built-in prices", *builtin.PublishedAt, maxPriceAge, fix)
 	case builtin == nil && imported != nil:
-		c.age("the imported prices", imported.CreatedAt, maxPriceAge, "import newer ones, or turn on `bursar prices refresh`")
+		c.age("the imported prices", imported.CreatedAt, maxPriceAge, "import newer prices, or turn on `bursar prices refresh`")
 	}
 }
 
 func checkZoneAge(c Check, zones *client.TimeZones) {
 	if zones == nil {
-		c.Skip("the node does not report them", "")
+		c.Skip("the node does not report the version of its time zone rules", "")
 		return
 	}
-	c.age("the rules of release "+zones.Release, zones.PublishedAt, maxZoneAge, "upgrade Bursar; if a country has changed its clocks since, budgets there reset at the wrong hour")
+	c.age("the time zone rules (version "+zones.Release+")", zones.PublishedAt, maxZoneAge, "upgrade Bursar; if a country has changed its clocks since that date, budgets in its time zone reset at the wrong hour")
 }
 
 // checkTokenExpiries names the access tokens that the alert token.expiring does. It says nothing if there are none.
@@ -57,7 +57,7 @@ func checkTokenExpiries(ctx context.Context, r *Report, admin *client.Admin) {
 	for _, k := range tokens {
 		if k.ExpiresAt != nil && notice.IsTokenExpiring(*k.CreatedAt, *k.ExpiresAt, time.Now()) {
 			r.Check("tokens", k.ID).Warn(fmt.Sprintf("%q expires on %s", k.Name, k.ExpiresAt.Format(time.DateOnly)),
-				"create a new token with `bursar token create`, switch its programs over, then revoke this one")
+				"create a new token with `bursar token create`, switch the programs that use the old token to it, then revoke the old token")
 		}
 	}
 }

@@ -40,7 +40,7 @@ func checkAuditedURLs(ctx context.Context, r *Report, admin *client.Admin, accou
 			})
 			c := r.Check("secrets", cmp.Or(account, "cluster"))
 			if err != nil {
-				c.Skip("the audit trail was not searched for URLs: "+err.Error(), "retry with a root token")
+				c.Skip("could not check whether old audit entries expose URLs that may contain secrets: "+err.Error(), "retry with a root token")
 				break
 			}
 			if len(exposed) > 0 {

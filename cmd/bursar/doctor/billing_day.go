@@ -41,7 +41,7 @@ func checkBillingDays(ctx context.Context, c Check, admin *client.Admin, account
 		}
 		named++
 		if named > maxOffDayNamed {
-			c.Warn("more monthly limits do not reset on their customer's billing day", "align those above, and run `bursar doctor` again")
+			c.Warn("more monthly limits do not reset on their customer's billing day", "fix the budgets listed above, and run `bursar doctor` again")
 			return
 		}
 		c.Warn(fmt.Sprintf("the monthly budget %s (%s) of %s resets on the 1st, and not on the billing day of %s",
@@ -83,7 +83,7 @@ func alignment(account string, b *client.Balance) string {
 	remove := fmt.Sprintf("to align it, run `%s`", input.Command("budget delete %s %s", account, b.Assignment))
 	switch {
 	case b.Default != "" || b.Policy != "":
-		return remove + "; its default or policy then recreates it, aligned to the billing day and with its usage"
+		return remove + "; the default budget or policy that created it then recreates it, aligned to the billing day and with its usage kept"
 	case b.Subject != "" || len(b.Scope)+len(b.Models) > 0:
 		return remove + " on the billing day, and set it again"
 	}

@@ -110,14 +110,14 @@ func connect(ctx context.Context, c Check, url, token string) (*client.Admin, cl
 // checkRestore reports a drill, and what a restore has left to do.
 func checkRestore(r *Report, cluster client.Cluster) {
 	if cluster.Drill {
-		r.Check("drill", "").Warn("this cluster is a restore drill: it only reads the archive, and sends no backups, alerts, emails or logs", "do not send it real traffic; for production, restore without --drill")
+		r.Check("drill", "").Warn("this cluster is a restore drill: it does not write to the archive, and sends no backups, alerts, emails or logs", "do not send it real traffic; for production, restore without --drill")
 	}
 	if left := cluster.DiscardedSecrets; len(left) > 0 {
 		r.Check("secrets", "").Fail(fmt.Sprintf("a restore has discarded %s, such as %s", count(len(left), "secret"), left[0]), "run `bursar cluster status` to list them, and enter each one again")
 	}
 	if until := cluster.PeriodsHeldUntil; until != nil && !cluster.Drill {
 		r.Check("periods", "").Warn("after a restore, no plan's period closes until "+until.Format(time.RFC3339),
-			"resend the events since the backup, then run `bursar cluster resume-periods`")
+			"resend the usage events from after the backup was taken, then run `bursar cluster resume-periods`")
 	}
 	if paused := cluster.PausedRetentions; len(paused) > 0 {
 		r.Check("retention", "").Warn(fmt.Sprintf("a restore has paused retention for %s, such as %s", count(len(paused), "account"), paused[0]), "run `bursar retention set` for each account that `bursar cluster status` lists")

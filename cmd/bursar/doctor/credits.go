@@ -39,7 +39,7 @@ func checkCredits(ctx context.Context, r *Report, admin *client.Admin, accounts 
 			c.Warn(x.String(), x.fix(id))
 		}
 		if len(twins) > maxTwinsNamed {
-			c.Warn(fmt.Sprintf("%s in all", count(len(twins), "duplicate budget")), "fix those above, and run `bursar doctor` again")
+			c.Warn(fmt.Sprintf("%s in all", count(len(twins), "duplicate budget")), "fix the budgets listed above, and run `bursar doctor` again")
 		}
 		if !complete {
 			c.Skip(fmt.Sprintf("only the first %d budgets are checked for duplicates and forfeited credits", maxBudgetsChecked), "")
@@ -118,6 +118,6 @@ func (x twin) fix(account string) string {
 	if x.credited.Entity != x.other.Entity {
 		return fmt.Sprintf("run `%s`", input.Command("default set %s %s --under %s", account, x.other.Default, x.credited.Entity))
 	}
-	return fmt.Sprintf("set default %s again, with the time zone %s for its budget that never resets; or void the credits, grant them to the duplicate, and delete budget %s",
+	return fmt.Sprintf("set the default budget %s again, with the time zone %s for its limit that never resets; or void the credits, grant them to the duplicate, and delete budget %s",
 		x.other.Default, cmp.Or(x.credited.Cadence.Timezone, "UTC"), x.credited.Assignment)
 }

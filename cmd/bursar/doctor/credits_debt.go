@@ -43,7 +43,7 @@ func checkFinalDebts(ctx context.Context, c Check, admin *client.Admin, account 
 			return
 		}
 		owed := ctl.AmountArgument(*b.Overdraft, decimals[b.Capability])
-		c.Warn(fmt.Sprintf("%s owes %s %s since its plan ended, and they were not billed as overage in any period", b.Entity, owed, b.Capability),
-			fmt.Sprintf("invoice or waive them, then run `%s`", input.Command("credit grant %s %s %s --id INVOICE --price PRICE", account, b.Assignment, owed)))
+		c.Warn(fmt.Sprintf("%s owes %s %s since its plan ended, and that amount was not billed as overage in any period", b.Entity, owed, b.Capability),
+			fmt.Sprintf("invoice or waive the amount, then run `%s`", input.Command("credit grant %s %s %s --id INVOICE --price PRICE", account, b.Assignment, owed)))
 	}
 }

@@ -44,7 +44,7 @@ func checkForfeited(ctx context.Context, c Check, admin *client.Admin, account s
 			continue
 		}
 		if named++; named > maxForfeitsNamed {
-			c.Warn("more budgets lost credits when a node was lost", "return those above, and run `bursar doctor` again")
+			c.Warn("more budgets lost credits when a node was lost", "return the credits listed above, and run `bursar doctor` again")
 			return
 		}
 		amount := ctl.AmountArgument(owed.amount, decimals[b.Capability])

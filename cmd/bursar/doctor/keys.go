@@ -22,7 +22,7 @@ func accountsToCheck(ctx context.Context, r *Report, admin *client.Admin, named 
 				return nil, err
 			}
 			if len(ids) == maxAccountsChecked {
-				r.Check("keys", "").Skip(fmt.Sprintf("only the first %d accounts are checked", maxAccountsChecked), "name others with --account")
+				r.Check("keys", "").Skip(fmt.Sprintf("only the first %d accounts are checked", maxAccountsChecked), "check the other accounts with --account")
 				break
 			}
 			ids = append(ids, a.ID)

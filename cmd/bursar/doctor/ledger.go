@@ -18,15 +18,15 @@ func (n *nodeState) checkLedger(r *Report) {
 	is := func(metric string) float64 { v, _ := n.gauge("bursar_ledger_" + metric); return v }
 	switch c := r.Check("ledger", n.name()); {
 	case is("archive_failing") > 0:
-		c.Fail("the archive cannot be written, so old ledger lines are not moved to it", "check --archive, its credentials, and that it is this cluster's own; under systemd, a directory needs ReadWritePaths; the node's log has the error")
+		c.Fail("the archive cannot be written, so old ledger lines are not moved to it", "check --archive and its credentials, and that the archive belongs to this cluster; under systemd, an archive directory must be listed in ReadWritePaths; the node's log has the error")
 	case is("sealing_failing") > 0:
 		c.Fail("old ledger lines are not being sealed into segment files", "the node's log says why; most often a majority of the nodes lacks disk space, or a segment is lost")
 	case math.IsNaN(segments):
-		c.Warn("it has not counted its segments yet", "wait until it is ready")
+		c.Warn("the node has not counted its ledger segments yet", "wait until it is ready")
 	case is("segments_missing") > 0:
 		c.Warn(fmt.Sprintf("it lacks %.0f of %.0f ledger segments", is("segments_missing"), segments), "a new node fetches them by itself; if this lasts, its log names the files")
 	case is("segments_unarchived") > 1: // one is usual, for a moment after it was sealed
-		c.Warn(fmt.Sprintf("%.0f of %.0f segments are not in the archive yet", is("segments_unarchived"), segments), "the leader uploads them; if this lasts, compare the nodes' --archive")
+		c.Warn(fmt.Sprintf("%.0f of %.0f segments are not in the archive yet", is("segments_unarchived"), segments), "the leader uploads them; if this lasts, check that every node has the same --archive")
 	default:
 		c.OK(fmt.Sprintf("%.0f segments, none missing", segments))
 	}
@@ -40,7 +40,7 @@ func (n *nodeState) checkScrub(r *Report) {
 	seconds, _ := n.gauge("bursar_scrub_pending_seconds")
 	if age := time.Duration(seconds) * time.Second; age >= slowScrub {
 		r.Check("scrub", n.name()).Warn(fmt.Sprintf("data that was erased or purged %v ago is still on its disk", age),
-			"a large state takes a while; if the scrub is stuck, the node's log says why under \"deleted data is still\"")
+			"removing it takes longer if the cluster stores much data; if this lasts, search the node's log for \"deleted data is still\"")
 	}
 }
 
@@ -63,9 +63,9 @@ func checkCopies(c Check, nodes []*nodeState, now time.Time) {
 	found := fmt.Sprintf("%.0f of %s under-replicated; %s", short, count(int(segments), "segment"), when)
 	switch {
 	case !known:
-		c.Warn("it is unknown how many segments are under-replicated", "wait until the nodes are ready; those of release 0.4.0 cannot tell")
+		c.Warn("it is unknown how many segments are under-replicated", "wait until the nodes are ready; nodes that run release 0.4.0 do not report this")
 	case unavailable > 0:
-		c.Fail(fmt.Sprintf("%s; %.0f have no intact copy that can be reached", found, unavailable), "start the nodes that are down; otherwise recover the files that the log names from a backup")
+		c.Fail(fmt.Sprintf("%s; %.0f have no intact copy that can be reached", found, unavailable), "start the nodes that are down; if that is not possible, find the missing files in the nodes' logs, and recover them from a backup")
 	case short > 0:
 		c.Warn(found, "the nodes repair them automatically; until then, do not replace a disk or delete the old archive")
 	case math.IsNaN(checked):

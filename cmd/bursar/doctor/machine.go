@@ -16,13 +16,13 @@ const (
 )
 
 // The units in deploy/ give the process copies of its files, which systemd makes at the start.
-const reloaded = "restart only if systemd passes them with LoadCredential, as Bursar's units do"
+const reloaded = "a restart is needed only if systemd passes the files with LoadCredential, as Bursar's systemd units do"
 
 // renewals say how to renew a certificate, by its label in the metric.
 var renewals = map[string]string{
 	"peer":    "run `bursar certs --dir DIR --force NODE --days 3650` and copy the files to the node; " + reloaded,
-	"peer_ca": "make a new authority and certificates with `bursar certs`, and add it to every node's --tls-ca before any node uses them",
-	"https":   "replace the files of --https-cert and --https-key; " + reloaded,
+	"peer_ca": "create a new certificate authority and certificates with `bursar certs`, and add the authority to every node's --tls-ca before any node uses the new certificates",
+	"https":   "replace the files that --https-cert and --https-key point to; " + reloaded,
 }
 
 // Certificate judges when a certificate ends. use is peer, peer_ca or https.
@@ -43,7 +43,7 @@ func (r *Report) Certificate(subject, use string, end time.Time) {
 
 // Disk judges the free space of a data directory.
 func (r *Report) Disk(subject string, freeBytes uint64) {
-	const fix = "enlarge the volume of --data-dir, or drop the old ledger lines of finalized statements with `bursar retention set`"
+	const fix = "enlarge the volume that holds --data-dir, or drop the old ledger lines of finalized statements with `bursar retention set`"
 	c := r.Check("disk", subject)
 	switch message := fmt.Sprintf("%d MiB free; a node stops serving below %d MiB", freeBytes>>20, node.DiskFreeMin>>20); {
 	case freeBytes < node.DiskFreeBack:

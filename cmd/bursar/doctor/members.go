@@ -32,7 +32,7 @@ func checkOneCluster(c Check, nodes []*nodeState) {
 		groups = append(groups, fmt.Sprintf("%s has %s", id, strings.Join(names, ", ")))
 	}
 	c.Fail("the nodes belong to different clusters: "+strings.Join(groups, "; "),
-		"stop the node that has founded an empty cluster, empty its data directory, and start it with bootstrap-expect: 0 and join")
+		"stop the node that has founded an empty cluster, empty its data directory, and start it with bootstrap-expect: 0 and with join set to the other nodes' gossip addresses")
 }
 
 // replaces reports whether every node that was asked replaces dead nodes.
@@ -103,7 +103,7 @@ func entriesMissing(state client.Cluster, m client.ClusterNode, answers bool) ui
 func checkMember(c Check, m client.ClusterNode, replaces bool) {
 	switch {
 	case m.Status == "dead" && !m.Voter:
-		c.Fail("it is down, and has no vote", fmt.Sprintf("start it again, or run `%s`", input.Command("cluster remove %s", m.ID)))
+		c.Fail("it is down, and is not a voting member of the cluster", fmt.Sprintf("start it again, or run `%s`", input.Command("cluster remove %s", m.ID)))
 	case m.Status == "dead" && replaces:
 		c.Fail("dead", "start it again; if its disk is lost, start a node with an empty data directory, which takes its place")
 	case m.Status == "dead":
@@ -113,7 +113,7 @@ func checkMember(c Check, m client.ClusterNode, replaces bool) {
 	case m.Removing:
 		c.OK("it is being removed, once its calls in progress have ended")
 	case m.Status == "live" && !m.Voter:
-		c.Warn("it has no vote yet", "let it catch up; if another node is dead, start, replace or remove that one")
+		c.Warn("it is not a voting member of the cluster yet", "let it catch up; if another node is dead, start, replace or remove that one")
 	case len(m.InDoubt) > 0 && replaces:
 		c.OK("the share of budgets that the removed node held will be released")
 	case len(m.InDoubtLasting) > 0:
@@ -135,7 +135,7 @@ func checkLosses(r *Report, lost []client.LostNode) {
 func checkQuorum(r *Report, leader *string, voters, live int) {
 	spare, state := live-(voters/2+1), fmt.Sprintf("%d of %s live", live, count(voters, "voter"))
 	if leader == nil || spare < 0 {
-		r.Check("quorum", "").Fail("lost: "+state, "bring back a majority, and check that nodes reach each other's --peer-addr; if it is gone permanently, see `bursar salvage --help`")
+		r.Check("quorum", "").Fail("lost: "+state, "bring a majority of the nodes back up, and check that nodes reach each other's --peer-addr; if a majority is permanently lost, see `bursar salvage --help`")
 		return
 	}
 	r.Check("quorum", "").OK(fmt.Sprintf("%s leads; %s", *leader, state))
@@ -158,7 +158,7 @@ func checkHealing(r *Report, nodes []*nodeState) {
 		}
 		if founds, _ := n.gauge("bursar_may_found_cluster"); founds == 1 {
 			r.Check("bootstrap", n.name()).Warn("if it starts with an empty disk, it creates a second cluster unless another node contacts it within 5 s",
-				"give it bootstrap-expect: 0, and the other nodes' gossip addresses as join")
+				"in its configuration, set bootstrap-expect: 0, and set join to the other nodes' gossip addresses")
 		}
 	}
 	if len(manual) > 0 {

@@ -75,7 +75,7 @@ func (p page) isStopping() bool {
 // failForeign reports a page that did not come from Bursar.
 func (p page) failForeign(c Check, fix string) {
 	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](p.err); untrusted {
-		fix = "serve a valid certificate for this name, or name its authority with --ca-file"
+		fix = "serve a valid certificate for this name, or pass its certificate authority with --ca-file"
 	}
 	if p.err != nil {
 		c.Fail("no response: "+p.err.Error(), fix)
@@ -159,7 +159,7 @@ func (n *nodeState) check(r *Report) bool {
 		c.Fail("this address is a node's data plane, not its admin port", "give --admin the address of the node's --admin-addr, port 7080 by default")
 		return false
 	case n.readyz.isStopping():
-		c.Warn("it is stopping, once its calls in progress have ended", "wait for that, and start it again unless it is being removed")
+		c.Warn("it will stop once its calls in progress have ended", "wait until it has stopped, and start it again unless it is being removed")
 	case whyNot != "":
 		c.Fail(whyNot, "fix that cause; the node's log has details")
 	default:
@@ -184,14 +184,14 @@ func (n *nodeState) check(r *Report) bool {
 
 // NoMasterKey adds the finding for a node without --master-key-file.
 func (c Check) NoMasterKey() {
-	c.Warn("none is set, so providers' credentials cannot be stored", "give every node the same file of 32 random bytes as --master-key-file")
+	c.Warn("no master key is set, so providers' credentials cannot be stored", "give every node the same file of 32 random bytes as --master-key-file")
 }
 
 func (n *nodeState) checkMasterKey(c Check) {
 	loaded, _ := n.gauge("bursar_master_key_loaded")
 	switch readable, _ := n.gauge("bursar_secrets_readable"); {
 	case readable == 0:
-		c.Fail("it cannot decrypt the cluster's secrets", "give it the other nodes' file as --master-key-file, and restart it")
+		c.Fail("it cannot decrypt the cluster's secrets", "give it the same --master-key-file as the other nodes, and restart it")
 	case loaded == 0:
 		c.NoMasterKey()
 	default:

@@ -29,7 +29,7 @@ func checkObserving(ctx context.Context, r *Report, admin *client.Admin, account
 			c.Warn(message, fmt.Sprintf("see who would be refused with `%s`, and then run `%s`", report, enforce))
 		}
 		if len(observing) > maxObservingNamed {
-			c.Warn(fmt.Sprintf("%d entities are in observe mode in all", len(observing)), fmt.Sprintf("`%s` shows them", input.Command("entity list %s", id)))
+			c.Warn(fmt.Sprintf("a total of %d entities are in observe mode", len(observing)), fmt.Sprintf("`%s` shows them", input.Command("entity list %s", id)))
 		}
 	}
 }

@@ -39,7 +39,7 @@ func statusOf(err error) int {
 func (c Check) unread(err error) {
 	switch statusOf(err) {
 	case http.StatusForbidden:
-		c.Skip("this token may not check it: "+err.Error(), "use a root token")
+		c.Skip("this token lacks the permission for this check: "+err.Error(), "use a root token")
 	case http.StatusNotFound, http.StatusMethodNotAllowed:
 		c.Warn("cannot be checked: "+err.Error(), "check the name")
 	default:
@@ -68,7 +68,7 @@ func checkProviders(ctx context.Context, r *Report, admin *client.Admin, account
 			for _, warning := range p.Warnings {
 				fix := "run `" + listModels + "`"
 				if strings.HasPrefix(warning, seller.NeedsPrice) {
-					fix = "set that price, which may be 0"
+					fix = "set that price; a price of 0 is allowed"
 				}
 				c.Warn(warning, fix)
 			}
@@ -82,8 +82,8 @@ func checkProviders(ctx context.Context, r *Report, admin *client.Admin, account
 		}
 	}
 	if len(r.Findings) == before {
-		r.Check("providers", "").Skip("the cluster stores none; those in gateways' files and environment are not tested",
-			"add one with `bursar provider set`, or test an account's own with --account")
+		r.Check("providers", "").Skip("no provider is stored in the cluster; providers that are set in a gateway's file or environment are not tested",
+			"add one with `bursar provider set`, or test an account's own providers with --account")
 	}
 }
 
@@ -134,7 +134,7 @@ func checkPrices(ctx context.Context, c Check, admin *client.Admin, accounts []s
 	}
 	if len(standIns) > 0 {
 		c.Warn("a similar model's price is used as a fallback for "+strings.Join(standIns, ", "),
-			"run `bursar prices refresh --now` or `bursar prices set MODEL`; the calls are then corrected")
+			"run `bursar prices refresh --now` or `bursar prices set MODEL`; the cost of those calls is then corrected")
 	}
 	switch unpriced := uncertain.UnpricedModels; {
 	case err != nil:
@@ -158,13 +158,13 @@ func checkBackups(ctx context.Context, c Check, admin *client.Admin, maxAge time
 	case err != nil:
 		c.unread(err)
 	case s.Error != "":
-		c.Fail("the last one failed: "+s.Error, "fix that cause; `bursar backups run` retries every five minutes")
+		c.Fail("the last backup failed: "+s.Error, "fix that cause; `bursar backups run` retries every five minutes")
 	case s.LastSuccessAt == nil:
-		c.Warn("none has been reported", "schedule them with `bursar backups run --every 6h`")
+		c.Warn("no backup has been reported", "schedule backups with `bursar backups run --every 6h`")
 	case time.Since(*s.LastSuccessAt) > maxAge:
-		c.Fail(fmt.Sprintf("the last one is %v old; --backup-age is %v", time.Since(*s.LastSuccessAt).Round(time.Second), maxAge),
+		c.Fail(fmt.Sprintf("the last backup is %v old, but --backup-age allows at most %v", time.Since(*s.LastSuccessAt).Round(time.Second), maxAge),
 			"check that `bursar backups run` is running and that its token is valid")
 	default:
-		c.OK(fmt.Sprintf("the last one is %v old, in %s", time.Since(*s.LastSuccessAt).Round(time.Second), s.Location))
+		c.OK(fmt.Sprintf("the last backup is %v old, in %s", time.Since(*s.LastSuccessAt).Round(time.Second), s.Location))
 	}
 }

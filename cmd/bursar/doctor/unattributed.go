@@ -28,11 +28,11 @@ func checkUnattributed(ctx context.Context, r *Report, admin *client.Admin, acco
 		if err != nil && statusOf(err) != 404 { // the account has just been deleted
 			c.unread(err)
 		} else if found.calls > 0 {
-			const fix = "see `%s`; name the customer beside the user in each call, or run `%s`"
+			const fix = "see `%s`; send the customer's ID as well as the user's in each call, or run `%s`"
 			c.Warn(found.String(), fmt.Sprintf(fix, input.Command("ledger unattributed %s", id), input.Command("account set %s --refuse-unknown-entities", id)))
 		}
 		if len(found.besideKnown) > 0 {
-			const format = "calls in the last %d days named entities that do not exist, such as %s, so those names have no limit unless a default gives them one"
+			const format = "calls in the last %d days named entities that do not exist, such as %s, so no limit applies to those entities unless a default budget covers them"
 			const fix = "create them, or correct the ids in your calls; `%s` lists the calls"
 			c.Warn(fmt.Sprintf(format, unattributedDays, strings.Join(found.besideKnown, ", ")), fmt.Sprintf(fix, input.Command("ledger list %s --entity NAME", id)))
 		}

@@ -12,18 +12,18 @@ import (
 
 // NoPublicURL adds the finding for nodes without --public-url.
 func (c Check) NoPublicURL() {
-	c.Warn("none is set, so links in mails, passkeys and SSO do not work", "give every node the console's address as --public-url")
+	c.Warn("no public URL is set, so passkeys, SSO and links in emails do not work", "give every node the console's address as --public-url")
 }
 
 // NoGatewayURL adds the finding for a gateway that listens on all addresses and has no --gateway-url.
 func (c Check) NoGatewayURL() {
-	c.Warn("the console shows members the gateway's listening address, which they cannot call", "give every node the gateway's public address as --gateway-url")
+	c.Warn("the console shows members the gateway's listening address, which they cannot reach", "give every node the gateway's public address as --gateway-url")
 }
 
 func checkPublicURL(ctx context.Context, r *Report, nodes []*nodeState) {
 	urls := distinct(nodes, "bursar_node_info", "public_url")
 	if len(urls) > 1 {
-		r.Check("public-url", "").Fail(fmt.Sprintf("nodes differ: %q", urls), "give every node the same --public-url")
+		r.Check("public-url", "").Fail(fmt.Sprintf("the nodes have different public URLs: %q", urls), "give every node the same --public-url")
 		return
 	}
 	for _, address := range urls {
@@ -54,7 +54,7 @@ func checkGatewayURL(ctx context.Context, r *Report, address string) {
 	c := r.Check("gateway-url", address)
 	switch {
 	case address == "":
-		c.Skip("the nodes know of no gateway", "to route AI calls through Bursar, set --gateway-addr, or --gateway-url if the gateways run separately")
+		c.Skip("no gateway is configured on the nodes", "to route AI calls through Bursar, set --gateway-addr, or --gateway-url if the gateways run separately")
 		return
 	case net.ParseIP(hostOf(address)).IsUnspecified():
 		c.NoGatewayURL()
