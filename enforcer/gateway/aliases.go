@@ -159,9 +159,9 @@ func (p *Provider) validateAliases(bad func(field, format string, a ...any)) {
 		prefix, isPattern := strings.CutSuffix(alias, "*")
 		switch stars := strings.Count(p.Aliases[alias], "*"); {
 		case alias == "" || strings.Contains(prefix, "*"):
-			bad("aliases", "%.64q is not a valid alias. Enter a name, or a pattern with one star at its end, such as groq/*.", alias)
+			bad("aliases", "%.64q is not a valid alias. Enter a name, or a pattern with a single * at its end, such as groq/*.", alias)
 		case stars > 1 || stars == 1 && !isPattern:
-			bad("aliases", "The model of the alias %.64q has too many stars. It may have one, and only if the alias ends with a star.", alias)
+			bad("aliases", "The model that the alias %.64q points to has too many wildcards (*). It may have one, and only if the alias itself ends with *.", alias)
 		}
 	}
 }

@@ -78,7 +78,7 @@ func (g *Gateway) eachResult(ctx context.Context, b *batch, state provider.Batch
 		}
 		result, err := provider.ReadBatchResult(lines.Bytes())
 		if err == nil && int64(n) > 2*b.Requests {
-			err = errors.New("the batch has far fewer requests")
+			err = errors.New("there are far more results than the batch has requests")
 		}
 		if err != nil {
 			return errors.Join(fmt.Errorf("line %d of the results: %w", n, err), lines.Err())

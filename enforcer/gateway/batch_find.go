@@ -50,7 +50,7 @@ func (g *Gateway) findBatch(ctx context.Context, b *batch) error {
 			}
 			if is {
 				b.Remote, b.Hidden = state.ID, b.Path == anthropicBatches && b.Scope != ownScope
-				g.log.Info("a batch whose submission was not confirmed is found", "batch", b.Remote, "account", b.Account)
+				g.log.Info("a batch whose submission was not confirmed has been found at the provider", "batch", b.Remote, "account", b.Account)
 				return g.batches.dir.save(&b.batchRecord)
 			}
 			certain, more = certain && !maybe, more && !state.Created.Before(b.Sent.Add(-providerClock))

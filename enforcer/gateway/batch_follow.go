@@ -202,7 +202,7 @@ func (g *Gateway) advance(ctx context.Context, b *batch) (done bool, err error) 
 	case errors.Is(err, errNoSuchBatch):
 		return true, g.releaseBatch(ctx, b)
 	case !read && time.Since(b.Sent) > followFor && ctx.Err() == nil:
-		g.log.Error("the results of a batch cannot be had: what it has reserved is charged when that expires", "batch", b.Remote, "account", b.Account, "error", err)
+		g.log.Error("the results of a batch cannot be fetched: its reserved amount will be charged when the reservation expires", "batch", b.Remote, "account", b.Account, "error", err)
 		return true, nil
 	case !read:
 		return false, errors.Join(err, unextended)

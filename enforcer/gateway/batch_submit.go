@@ -106,7 +106,7 @@ func (g *Gateway) placeBatch(c *objectCall, all []provider.BatchRequest, to []ro
 			if to = slices.DeleteFunc(to, func(t route) bool {
 				return !slices.ContainsFunc(serving, func(s route) bool { return s.is(t.ID, t.scope()) })
 			}); len(to) == 0 {
-				return nil, inBatch(r, &noProviderError{"model", "No provider has both the model " + r.Model + " and the rest of the batch. Split the batch by provider."})
+				return nil, inBatch(r, &noProviderError{"model", "No provider serves both the model " + r.Model + " and the batch's other models. Split the batch by provider."})
 			}
 		}
 		refs, err := r.References()
@@ -297,10 +297,10 @@ func (g *Gateway) sendBatch(ctx context.Context, c *objectCall, b *batch, at rou
 		}
 		err = statusError(resp.StatusCode)
 	}
-	g.log.Warn("it is unknown whether a provider has a batch: the gateway looks for it", "provider", at.ID, "account", b.Account, "error", err)
+	g.log.Warn("it is unknown whether a provider has received a batch: the gateway is looking for it", "provider", at.ID, "account", b.Account, "error", err)
 	c.w.Header().Set("X-Should-Retry", "false") // an SDK would pay for the batch twice
-	g.refuse(c.w, c.r, dialectOf(c.r), provider.BadProvider, "", "The provider has not confirmed the batch, and may have it. "+
-		"Its cost stays reserved while the gateway looks for it, and it is charged if it is found.")
+	g.refuse(c.w, c.r, dialectOf(c.r), provider.BadProvider, "", "The provider has not confirmed the batch, but may have received it. "+
+		"The batch's cost stays reserved while the gateway looks for it at the provider. If the batch is found, it is charged.")
 }
 
 // refusesBatch reports whether a response proves that the provider has not taken a batch. A 503 does not: a proxy

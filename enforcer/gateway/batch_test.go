@@ -625,7 +625,7 @@ func TestABatchForAProviderWithoutTLSIsReleasedAtOnce(t *testing.T) {
 	r := &batchRig{path: anthropicBatches, rig: newRigOn(t, on, 1_000_000, demo.Options{}, func(p *Provider) {
 		p.BaseURL = strings.Replace(url, "http:", "https:", 1)
 	})}
-	if status, _, body := r.try("a"); status != http.StatusBadGateway || strings.Contains(body, "may have it") {
+	if status, _, body := r.try("a"); status != http.StatusBadGateway || strings.Contains(body, "may have received it") {
 		t.Errorf("%d %s", status, body)
 	}
 	r.node.lines(t, 0)

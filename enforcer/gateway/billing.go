@@ -50,7 +50,7 @@ var ownHeaders = []string{
 // validatePrices reports what is wrong with the settings that choose a price.
 func (p *Provider) validatePrices(bad func(field, format string, a ...any)) {
 	if len(p.PricePrefix) > maxPricePrefix || strings.Trim(p.PricePrefix, "/") != p.PricePrefix || strings.ContainsFunc(p.PricePrefix, isBlank) {
-		bad("price_prefix", "The price prefix must be as in the price book, such as azure/eu: at most %d bytes, with no spaces and no slash at either end.", maxPricePrefix)
+		bad("price_prefix", "The price prefix must be written as in the price book, such as azure/eu. It can have at most %d bytes, with no spaces and no slash at either end.", maxPricePrefix)
 	}
 	if len(p.PriceAs) > maxPriceAs {
 		bad("price_as", "%d models are priced as other models. Keep at most %d.", len(p.PriceAs), maxPriceAs)
@@ -58,7 +58,7 @@ func (p *Provider) validatePrices(bad func(field, format string, a ...any)) {
 	}
 	for _, model := range slices.Sorted(maps.Keys(p.PriceAs)) {
 		if entry := p.PriceAs[model]; model == "" || entry == "" || max(len(model), len(entry)) > maxPriceName || strings.ContainsFunc(entry, isControl) {
-			bad("price_as", "To price %.64q as another model, enter its name and a name from the price book, of 1 to %d bytes each.", model, maxPriceName)
+			bad("price_as", "The entry that prices %.64q as another model is not valid. Enter both your model's name and the name of the model in the price book whose price applies. Each name must have 1 to %d bytes.", model, maxPriceName)
 		}
 	}
 	if f := p.PriceFactor; f != "" && (!factorForm.MatchString(f) || strings.Trim(f, "0.") == "") {

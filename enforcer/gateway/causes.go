@@ -112,7 +112,7 @@ func (f connectionFault) orUnresolved() string {
 	if !f.proxyMayResolve {
 		return ""
 	}
-	return "; if only the proxy resolves names, give --outbound-allow unresolved"
+	return "; if only your proxy can resolve host names, start Bursar with --outbound-allow unresolved"
 }
 
 // faultOf names the cause of a failed connection, for calls and for tests. It repeats nothing of the error's text.

@@ -75,7 +75,7 @@ type envoyCall struct {
 func (e *envoyCall) serve() (err error) {
 	g, w := e.g, e.stream
 	if e.token == "" {
-		return &extproc.Error{Code: extproc.Unauthenticated, Message: "send a service token in the metadata authorization"}
+		return &extproc.Error{Code: extproc.Unauthenticated, Message: "send a service token in the gRPC metadata key authorization"}
 	}
 	if e.r, err = w.Request(); err != nil {
 		return err
@@ -164,7 +164,7 @@ func (e *envoyCall) pass(who client.CheckRequest, dialect provider.Dialect) erro
 		err = &client.DeniedError{Decision: d}
 	}
 	if n, _ := e.r.Body.Read(make([]byte, 1)); err == nil && n > 0 {
-		err = badBody("A GET request must not have a body. Leave it out.")
+		err = badBody("A GET request must not have a body. Send it without one.")
 	}
 	if err == nil {
 		err = e.refuseRead(who, d)
@@ -211,11 +211,11 @@ func (e *envoyCall) forward(ctx context.Context, body []byte, contentType string
 func (e *envoyCall) transport() string { return transportExtProc }
 
 var errUnnamedProvider = &unhonoredError{client.CodeProviderBlocked,
-	"A policy allows or blocks providers, and Bursar cannot tell where Envoy sends this call. Envoy's operator must name the provider in the metadata bursar-provider."}
+	"A policy allows or blocks providers, and Bursar cannot tell where Envoy sends this call. Envoy's operator must name the provider in the metadata key bursar-provider."}
 
 var errUnnamedBudget = &unhonoredError{client.CodeProviderBlocked,
 	"Providers have budgets in this account, and Bursar cannot tell where Envoy sends this call. " +
-		"Envoy's operator must name the provider in the metadata bursar-provider."}
+		"Envoy's operator must name the provider in the metadata key bursar-provider."}
 
 // gaps: Envoy routes a call by the model in its path, and only its operator knows where to.
 func (e *envoyCall) gaps() gaps {
@@ -230,7 +230,7 @@ func (e *envoyCall) gaps() gaps {
 func (e *envoyCall) routes(c *call) ([]route, error) {
 	request := c.request
 	if request.Background {
-		return nil, &provider.BodyError{Param: "background", Message: "Bursar cannot follow a background response through Envoy. Leave background out."}
+		return nil, &provider.BodyError{Param: "background", Message: "Bursar cannot follow a background response through Envoy. Remove the parameter background."}
 	}
 	p, err := e.provider(c.who.Account, request.Endpoint)
 	if err != nil {
@@ -309,7 +309,7 @@ func (p *proxyTokens) verify(ctx context.Context, c *client.Client, token, accou
 	switch {
 	case isRefusal(err):
 		delete(p.good, digest)
-		return &extproc.Error{Code: extproc.PermissionDenied, Message: "the metadata authorization needs a service token for the caller's account: " + err.Error()}
+		return &extproc.Error{Code: extproc.PermissionDenied, Message: "the gRPC metadata key authorization needs a service token for the caller's account: " + err.Error()}
 	case err != nil && !known:
 		return err
 	case p.good == nil || len(p.good) >= maxIdentities:

@@ -80,7 +80,7 @@ func (f *File) watch(seen []byte) {
 		}
 		seen = text
 		if _, err := f.load(); err != nil {
-			f.log.Error("the providers stay as they were", "error", err)
+			f.log.Error("the providers file cannot be loaded, so the previous providers stay in use", "error", err)
 			continue
 		}
 		f.log.Info("the providers have changed", "providers", len(f.Providers("")))
@@ -164,7 +164,7 @@ func parseFile(text []byte) (*content, error) {
 	}
 	all := c.Providers
 	if len(all) == 0 || len(all) > maxProviders {
-		return nil, fmt.Errorf("providers: name 1 to %d", maxProviders)
+		return nil, fmt.Errorf("providers: list 1 to %d providers", maxProviders)
 	}
 	var errs []error
 	seen := map[string]bool{}

@@ -170,7 +170,7 @@ func (g *Gateway) screenRequest(c *call, reserved route) (masked bool, err error
 		return false, err
 	}
 	if len(list(c.r.Header.Get(headerMetadata))) == maxMetadataPairs { // the line needs one for metadataGuardrails
-		return false, badBody("The header %s has %d pairs, and a guardrail needs to add one. Send fewer.", headerMetadata, maxMetadataPairs)
+		return false, badBody("The header %s has %d pairs, which is the limit, and a guardrail needs to add one more. Send fewer pairs.", headerMetadata, maxMetadataPairs)
 	}
 	if size := c.asked.MediaBytes(); size > mostScanned(c.screen) {
 		if err := refuseUnscannable(c.screen, size); err != nil {
@@ -304,7 +304,7 @@ func (g *Gateway) screenObject(c *objectCall) (err error) {
 	}
 	switch submits := c.method == http.MethodPost && c.object == nil; {
 	case submits && c.kind == provider.ObjectBatch:
-		const why = "batches are not scanned; send its requests one by one"
+		const why = "batches are not scanned; send the batch's requests one by one"
 		if err := c.screen.Unsupported(guardrail.Request, why); err != nil {
 			return err
 		}

@@ -104,7 +104,7 @@ const (
 func metadata(r *http.Request) (map[string]string, error) {
 	pairs := list(r.Header.Get(headerMetadata))
 	if len(pairs) > maxMetadataPairs || len(r.Header.Get(headerMetadata)) > maxMetadataBytes {
-		return nil, badBody("The header %s has more than %d pairs or %d bytes. Send less.", headerMetadata, maxMetadataPairs, maxMetadataBytes)
+		return nil, badBody("The header %s has more than %d pairs or %d bytes. Send fewer or shorter pairs.", headerMetadata, maxMetadataPairs, maxMetadataBytes)
 	}
 	m := make(map[string]string, len(pairs))
 	for _, pair := range pairs {

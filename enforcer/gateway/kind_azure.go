@@ -27,7 +27,7 @@ func (azureKind) validate(p *Provider, bad func(field, format string, a ...any))
 		bad("project", "The Azure resource's name must have at most %d letters, digits and dashes.", maxResource)
 	}
 	if p.Region != "" && p.Region != "global" && !slices.Contains(azureZones, p.Region) {
-		bad("region", "The region must be the deployments' data zone: global, %s.", strings.Join(azureZones, ", "))
+		bad("region", "The region must be the data zone of your Azure deployments. Choose one of global, %s.", strings.Join(azureZones, ", "))
 	}
 }
 

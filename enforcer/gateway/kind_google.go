@@ -28,7 +28,7 @@ func (vertexKind) validate(p *Provider, bad func(field, format string, a ...any)
 		bad("region", "The region must be a Google Cloud location such as us-east5, eu or global.")
 	}
 	if (p.Project != "" || p.BaseURL == "") && !provider.FitsPath(p.Project, ":") {
-		bad("project", "The provider needs the ID of the Google Cloud project that pays.")
+		bad("project", "The provider needs the ID of the Google Cloud project that is billed for its calls.")
 	}
 }
 

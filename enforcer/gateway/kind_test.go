@@ -435,7 +435,7 @@ func TestCloudSettingsThatCannotWorkAreRefused(t *testing.T) {
 	for want, p := range map[string]Provider{
 		"base_url: The provider needs a base URL such as https://NAME":        {Kind: KindAzure},
 		"project: The Azure resource's name must":                             {Kind: KindAzure, Project: "example.com/"},
-		"region: The region must be the deployments' data zone":               {Kind: KindAzure, Project: "res", Region: "swedencentral"},
+		"region: The region must be the data zone of your Azure":              {Kind: KindAzure, Project: "res", Region: "swedencentral"},
 		"region: The provider needs an AWS region":                            {Kind: KindBedrock, Region: "example.com/"},
 		"credential: The credential cannot be used: AWS signatures need":      {Kind: KindBedrock, BaseURL: "https://b.example", Credential: awsKeys},
 		"project: The provider needs the ID":                                  {Kind: KindVertex},

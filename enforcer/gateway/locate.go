@@ -40,7 +40,7 @@ func notFound(ref provider.Reference) error {
 		return &noObjectError{ref.Param, "No " + string(ref.Kind) + " with id '" + ref.ID + "' was found." + objectsArePrivate}
 	}
 	const most = 256 // bytes of the id
-	return &noObjectError{ref.Param, "'" + ref.ID[:min(len(ref.ID), most)] + "' in " + ref.Param + " was not found. At a shared provider, an account can use only what it has " +
+	return &noObjectError{ref.Param, "'" + ref.ID[:min(len(ref.ID), most)] + "' in " + ref.Param + " was not found. At a provider that several accounts share, an account can use only the objects that it has " +
 		"created through the gateway. For other objects, add a provider to the account, or have the operator grant them with --gateway-objects." + objectsArePrivate}
 }
 

@@ -273,7 +273,7 @@ func (x *mcpExchange) screenMessage() (err error) {
 		return err
 	}
 	if again, bad := mcp.Read(masked, x.r.Header); bad != nil || again.Permission("") != x.message.Permission("") || !slices.Equal(again.ID, x.message.ID) {
-		return cmp.Or(x.screen.Unsupported(guardrail.Request, "masking it would change what it calls or reads"), badBody("A guardrail has masked this message, and it is no longer valid."))
+		return cmp.Or(x.screen.Unsupported(guardrail.Request, "masking it would change which tool, method or resource it asks for"), badBody("A guardrail has masked this message, and it is no longer valid."))
 	}
 	x.body = masked
 	return x.memory.Grow(int64(len(masked)))

@@ -23,7 +23,7 @@ func TestAModelInAnotherAPIIsNotCalledMissing(t *testing.T) {
 func TestAWrongBaseURLIsNamedAsTheCause(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 0, demo.Options{}, nil)
-	for path, want := range map[string]string{"/chat/completions": "Add /v1", "/v1/v1/messages": "Remove /v1", "/v1/v1/other": "what it can price"} {
+	for path, want := range map[string]string{"/chat/completions": "Add /v1", "/v1/v1/messages": "Remove /v1", "/v1/v1/other": "whose cost it can calculate"} {
 		if status, _, body := r.post(path, `{}`); status != 404 || !strings.Contains(body, want) {
 			t.Errorf("%s: %d %s", path, status, body)
 		}

@@ -54,7 +54,7 @@ func (g *Gateway) listFiles(c *objectCall) error {
 		return &provider.BodyError{Param: "limit", Message: "The parameter limit must be a whole number of at least 1."}
 	}
 	if ask.Has("before_id") {
-		return &provider.BodyError{Param: "before_id", Message: "The gateway pages only forwards. Use after_id or page."}
+		return &provider.BodyError{Param: "before_id", Message: "The gateway cannot page backward through a list. Use after_id or page."}
 	}
 	limit = min(limit, maxFilePage)
 	q := nodeapi.ObjectQuery{

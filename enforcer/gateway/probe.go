@@ -183,7 +183,7 @@ func causeOfResponse(p *Provider, status int, body []byte) (cause, message strin
 	case status/100 == 2:
 		return client.CauseNotAnAPI, "The server responded, but not with a list of models. It may be a website and not the API. " + advice
 	}
-	return client.CauseProviderError, fmt.Sprintf("The provider responded with HTTP %d. Check its status and your quota there, then retry.", status)
+	return client.CauseProviderError, fmt.Sprintf("The provider responded with HTTP %d. Check the provider's status and your quota with the provider, then retry.", status)
 }
 
 // causeOfProxyStatus explains a 407, which a proxy sends in place of the response to a request without TLS.

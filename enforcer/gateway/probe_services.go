@@ -52,7 +52,7 @@ func (t Probe) TestMCPServer(ctx context.Context, s *MCPServer) client.ServiceTe
 func (t Probe) TestGuardrail(ctx context.Context, account string, x client.Guardrail) client.ServiceTest {
 	service := probedService{
 		noun: "guardrail", own: true, hasSecrets: x.Credential != "" || len(x.Headers) > 0, expected: "a verdict",
-		usualURL: "For a service that was made for LiteLLM, it ends in /beta/litellm_basic_guardrail_api.",
+		usualURL: "For a service that was made for LiteLLM, the URL ends in /beta/litellm_basic_guardrail_api.",
 		ask: func(ctx context.Context, over http.RoundTripper) error {
 			g := newSources().guardrail(x, over)
 			return g.Try(ctx, account)
@@ -133,7 +133,7 @@ func (s probedService) causeOfStatus(status int) (cause, message string) {
 	case status/100 == 3:
 		return client.CauseWrongPath, fmt.Sprintf("The service redirects (HTTP %d), and the gateway follows no redirects. Use the final address.", status)
 	case statusError(status).isProviders():
-		return client.CauseProviderError, fmt.Sprintf("The service responded with HTTP %d. Check its status and your quota there, then retry.", status)
+		return client.CauseProviderError, fmt.Sprintf("The service responded with HTTP %d. Check the service's status and your quota with the service, then retry.", status)
 	}
 	return client.CauseNotAnAPI, fmt.Sprintf("The service responded (HTTP %d), but not with %s. Check the URL. %s", status, s.expected, s.usualURL)
 }

@@ -155,11 +155,11 @@ func (p *Provider) Validate() error {
 		bad("weight", "The weight must be from 1 to %d.", maxWeight)
 	}
 	if p.FirstByteTimeoutMS < 0 || p.FirstByteTimeoutMS > maxFirstByteTimeMS {
-		bad("first_byte_timeout_ms", "The first-byte timeout must be from 1 to %d ms (two hours). Leave it out for 15 minutes.", maxFirstByteTimeMS)
+		bad("first_byte_timeout_ms", "The first-byte timeout must be from 1 to %d ms (two hours). Leave it out to use the default of 15 minutes.", maxFirstByteTimeMS)
 	}
 	for _, m := range p.Models {
 		if _, err := path.Match(m, ""); err != nil {
-			bad("models", "%q is not a valid model or pattern. Enter one such as gpt-*.", m)
+			bad("models", "%q is not a valid model or pattern. Enter a model's name, or a pattern such as gpt-*.", m)
 		}
 	}
 	switch p.OnHangup {

@@ -25,7 +25,7 @@ type gatewayError struct {
 func (e *gatewayError) Error() string { return e.message }
 
 var (
-	errJournal = &gatewayError{"journal", "This gateway cannot write its journal of calls, so it cannot send any to providers. Retry the request. Its operator should check the disk of its data directory."}
+	errJournal = &gatewayError{"journal", "This gateway cannot write its journal of calls, so it cannot send calls to providers. Retry the request. Its operator should check the disk of its data directory."}
 	errSockets = &gatewayError{"sockets", "This gateway cannot open another connection. Retry the request. Its operator should raise its limit of open files."}
 	errMemory  = &gatewayError{"memory", "Your account's share of this gateway's memory is in use: too many large requests and responses are in progress. Retry the request. If it also fails with no other requests running, the gateway's operator should raise its memory limit."}
 )
@@ -55,7 +55,7 @@ var errLargeResponse = &badProviderError{final: true, message: "The provider's r
 
 // credentialRejected is the refusal for a provider that does not accept the operator's credential.
 func credentialRejected(at route, d *client.CheckResponse) error {
-	message := "The provider " + at.ID + " has rejected the credential that Bursar has for it. Your own key is valid. Ask an admin to replace that credential."
+	message := "The provider " + at.ID + " has rejected the credential that Bursar has for it. Your own key is valid. Ask an admin to replace the provider's credential."
 	return &badProviderError{final: true, code: client.CodeProviderFailed, message: at.worded(message, d)}
 }
 

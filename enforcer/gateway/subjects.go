@@ -90,7 +90,7 @@ func withLimitedSubjects(stated client.Subjects, r *http.Request, request *provi
 		}
 	}
 	if len(stated) > client.MaxSubjects {
-		return nil, badBody("The header %s and the request's end user and session make more than %d subjects together. Send fewer.", headerSubjects, client.MaxSubjects)
+		return nil, badBody("The header %s and the request's end user and session add up to more than %d subjects. Send fewer.", headerSubjects, client.MaxSubjects)
 	}
 	return stated, nil
 }
@@ -130,7 +130,7 @@ func statedSubjects(h http.Header) (subjects client.Subjects, err error) {
 		case twice:
 			return nil, badBody("The header %s has %s twice. Send it once.", headerSubjects, name)
 		case undecoded != nil || !isSubjectValue(value):
-			return nil, badBody("In the header %s, the value of %s must be 1 to %d bytes of UTF-8 without control characters, with %%25 for %% and %%2C for a comma.", headerSubjects, name, client.MaxSubjectValueBytes)
+			return nil, badBody("In the header %s, the value of %s must be 1 to %d bytes of UTF-8 without control characters, and must use %%25 for a percent sign (%%) and %%2C for a comma.", headerSubjects, name, client.MaxSubjectValueBytes)
 		case len(subjects) == client.MaxSubjects:
 			return nil, badBody("The header %s has more than %d subjects. Send fewer.", headerSubjects, client.MaxSubjects)
 		case subjects == nil:

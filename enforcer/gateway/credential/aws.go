@@ -116,7 +116,7 @@ func newAWSIdentity(fetch keyFetch) func(text []byte, o Options) (Source, error)
 			role
 		}
 		if strictly(text, &given) != nil {
-			return nil, errors.New("this identity is configured in the server's environment; give only the type, or with role_arn and external_id")
+			return nil, errors.New("this identity is configured in the server's environment; give only the type, and optionally role_arn and external_id")
 		}
 		return newSigner(renewedKeys(o, fetch), given.role, o)
 	}

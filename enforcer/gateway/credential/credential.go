@@ -97,7 +97,7 @@ func Parse(text string, o Options) (Source, error) {
 	}
 	if !t.hasOwnSecret {
 		const fix = "so only the cluster's providers can use it; give the account's own credential"
-		return nil, fmt.Errorf("%s is the server's own, %s", strings.ReplaceAll(head.Type, "_", " "), fix)
+		return nil, fmt.Errorf("%s is the Bursar server's own identity, %s", strings.ReplaceAll(head.Type, "_", " "), fix)
 	}
 	return t.read([]byte(text), o.withoutMachine())
 }

@@ -140,7 +140,7 @@ func managedToken(x *exchange, o Options, timeout time.Duration, scope, address 
 		query.Set("client_id", id)
 	}
 	x.service = "Azure's identity service"
-	x.advice = "check that the server has a managed identity, and that AZURE_CLIENT_ID names a user-assigned one"
+	x.advice = "check that the server has a managed identity, and that AZURE_CLIENT_ID names a user-assigned identity"
 	body, err := askAzure(x, timeout, address+"&"+query.Encode(), header)
 	if err != nil {
 		return nil, err

@@ -151,7 +151,7 @@ func (d *Draft) price(ctx context.Context) error {
 	for _, n := range d.needs {
 		sizes += len(n.sizes)
 		if sizes > maxBatchSizes {
-			return &provider.BodyError{TooLarge: true, Message: "The batch has requests of too many models and sizes. Split it by model."}
+			return &provider.BodyError{TooLarge: true, Message: "The batch has too many different combinations of model and request size. Split it by model."}
 		}
 		if err := n.price(ctx, d.t); err != nil {
 			return err

@@ -24,9 +24,9 @@ func (e responseError) Error() string { return string(e) }
 
 const (
 	errMalformed responseError = "its service's response is not in the expected format; check the guardrail's URL"
-	errTextCount responseError = "its service has masked the texts, but returned the wrong number of them"
+	errTextCount responseError = "the guardrail service returned a different number of texts than it was sent, so its masking cannot be applied"
 	errOversized responseError = "its service's response is too large"
-	errThrottled responseError = "its service has responded with HTTP 429 until the guardrail timed out; raise the timeout, or the service's quota"
+	errThrottled responseError = "its service kept responding with HTTP 429 until the guardrail timed out; raise the timeout, or the service's quota"
 )
 
 // Bounds of asking a service.

@@ -290,7 +290,7 @@ func (j *Journal) settle(event client.Event, mayWait bool) {
 	}
 	j.mu.Unlock()
 	if err := recorder.RecordWithin(context.Background(), event, wait); err != nil {
-		j.log.Warn("a call is recorded at the next start", "event", event.ID, "error", err)
+		j.log.Warn("a call cannot be recorded now: it will be recorded when the gateway next starts", "event", event.ID, "error", err)
 	}
 }
 

@@ -61,7 +61,7 @@ func checkNames(b []byte) *Error {
 			openNames++
 		}
 	}
-	return badRequest(codeInvalidRequest, "An object of the message has more than %d members. Send fewer, or a list.", maxOpenNames)
+	return badRequest(codeInvalidRequest, "A JSON object in the message has more than %d fields. Send fewer fields, or use an array.", maxOpenNames)
 }
 
 // edit replaces a value, which is a part of some JSON.

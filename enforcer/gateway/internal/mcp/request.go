@@ -104,7 +104,7 @@ func pick(object []byte, names ...string) (values [5][]byte, err *Error) {
 }
 
 func ambiguous(name string) *Error {
-	return badRequest(codeInvalidRequest, "The message has %.64q twice or with capital letters, which is ambiguous. Send it once.", name)
+	return badRequest(codeInvalidRequest, "The message has the field %.64q twice, or with different capitalization, which is ambiguous. Send it once, spelled as in the MCP specification.", name)
 }
 
 func isID(value []byte) bool {

@@ -80,7 +80,7 @@ func (in *Input) readWhole(model Names, id string) error {
 	if named, ok := part["model"]; ok && named != nil {
 		// OpenAI ignores the model of a session.update, and its Agents SDK always names its own default there.
 		if name != "session" && named != model.Client && named != model.Provider {
-			return &provider.BodyError{Param: name + ".model", Message: fmt.Sprintf("This session's model is %s. For another, open a new session.", model.Client)}
+			return &provider.BodyError{Param: name + ".model", Message: fmt.Sprintf("This session's model is %s. To use another model, open a new session.", model.Client)}
 		}
 		part["model"] = model.Provider
 	}

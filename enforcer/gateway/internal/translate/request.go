@@ -327,7 +327,7 @@ func (r *request) checkURL(m *media) {
 }
 
 func (r *request) refuseURL() {
-	r.refuse(r.history, "has an image or a file by its URL, which this model cannot fetch; send its content in base64")
+	r.refuse(r.history, "refers to an image or a file by a URL, which this model cannot fetch; send its content in base64")
 }
 
 // storedFile refuses a part that names a file at the client's usual provider.
