@@ -60,7 +60,7 @@ test("customers are sorted by balance, and one changes plans", async ({ open }) 
   await page.getByRole("button", { name: "More for initech" }).click();
   await page.getByRole("menuitem", { name: "Policies" }).click();
   const dialog = page.getByRole("dialog");
-  await expect(dialog.getByRole("status")).toHaveText("They give it $5.00/5h.");
+  await expect(dialog.getByRole("status")).toHaveText("These policies give it $5.00/5h.");
   await dialog.getByRole("combobox", { name: "Policies" }).press("Backspace");
   await page.keyboard.type("pro");
   await page.getByRole("option", { name: "pro" }).click();

@@ -122,7 +122,7 @@ test("a new team's admin makes a service's key, which stops at the team's budget
   await his.goto(`${url}/console/#/${account}/keys?new=key`);
   const form = his.getByRole("dialog");
   await form.getByLabel("Name").fill("service");
-  await expect(form.getByLabel("Expires")).toHaveAccessibleDescription(/in 90 days, unless rotated/);
+  await expect(form.getByLabel("Expires")).toHaveAccessibleDescription(/in 90 days, unless it is rotated/);
   await form.getByRole("button", { name: "Create" }).click();
   await expect(form).toContainText(/bk_\w{30}/);
   const secret = /bk_\w{30,}/.exec(await form.innerText())![0];

@@ -107,9 +107,9 @@ test("a rate limit from a form admits its rate at once or what is entered, and a
   const dialog = page.getByRole("dialog");
   await page.getByRole("button", { name: "Set rules" }).click();
   await dialog.getByRole("button", { name: "Add rate limit" }).click();
-  await expect(dialog).toContainText("any minute admits at most 120 requests");
+  await expect(dialog).toContainText("the most allowed in any one minute is 120 requests");
   await dialog.getByLabel("At once").fill("6");
-  await expect(dialog).toContainText("any minute admits at most 66 requests");
+  await expect(dialog).toContainText("the most allowed in any one minute is 66 requests");
   await dialog.getByRole("button", { name: "Save" }).click();
   await expect(dialog).toBeHidden();
   const start = Date.now();

@@ -24,7 +24,7 @@ test("a provider is set up with a credential that nobody sees again, and its end
   await page.getByLabel("Route for a model").fill("gpt-4o");
   await expect(page.getByRole("status").filter({ hasText: "eu" })).toBeVisible();
   await row.getByRole("button", { name: "Delete eu" }).click();
-  await expect(dialog).toContainText("No other provider is listed here. Requests for the models that only it has are refused");
+  await expect(dialog).toContainText("No other provider is listed here. Requests for models that no other provider serves are refused");
   await dialog.getByRole("button", { name: "Delete" }).click();
   await expect(row).toHaveCount(0);
   expect(await ask(`/v1/accounts/${account}/providers`)).toMatchObject({ items: [] });

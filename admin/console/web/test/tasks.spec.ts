@@ -64,9 +64,9 @@ test("one form lets leads approve, and keeps the rest of the default", async ({ 
   const before = await ask(`${path}/defaults/staff`) as { budgets: unknown };
   const page = await open(`/${account}/overview`);
   await byMouse(page, "Let leads approve", async ({ type, choose, dialog }) => {
-    await type("A lead may add up to", "75");
+    await type("A lead may approve up to", "75");
     await type("New lead", "ada@initech.test");
-    await choose("Of the team", "Rank");
+    await choose("Team to lead", "Rank");
     await dialog.getByRole("button", { name: "Save" }).click();
   });
   expect(await rolesOf(account)).toEqual(["ada team_lead=rank"]);
@@ -124,7 +124,7 @@ test("a policy, a default, a budget and a guarantee say first whom they stop", a
 
   await visit("budgets?entity=eng");
   await details.getByRole("switch", { name: "Guarantee allocations" }).click();
-  await expect(details.getByRole("alert")).toContainText(/This stops Sales at once.*\$95\.00 remaining, but can spend only the \$88\.00/);
+  await expect(details.getByRole("alert")).toContainText(/This stops Sales at once.*\$95\.00 remaining, but together they can spend only the \$88\.00/);
   expect(await check(salesCall)).toMatchObject({ allowed: true });
   await details.getByRole("button", { name: "Guarantee anyway" }).click();
   await expect(page.getByRole("row", { name: "Sales" })).toContainText("Stopped");

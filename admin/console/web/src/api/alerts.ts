@@ -17,7 +17,7 @@ export const events: Record<string, string> = {
   "node.lost": "Node lost",
   "token.expiring": "Access token expiring",
   "key.expiring": "API key expiring",
-  "capacity.*": "All limits of Bursar",
+  "capacity.*": "All of Bursar’s capacity limits",
   "capacity.low": "A limit of Bursar is near",
   "capacity.full": "A limit of Bursar is reached",
   "credit.*": "All credit events", "credit.low": "Low credit balance", "credit.expired": "Credits expired",
@@ -27,7 +27,7 @@ export const events: Record<string, string> = {
 
 const others: Record<string, string> = {
   "request.created": "has a request for more", "request.approved": "had a request approved", "request.denied": "had a request denied", "key.created": "has a new key", "key.revoked": "had a key revoked", "key.exposed": "had a key exposed in a request to a model: rotate it", "member.invited": "has a new member",
-  "key.owner_left": "has keys that an upgrade stopped, because their owners have left or no longer have a role there",
+  "key.owner_left": "has keys that an upgrade stopped, because their owners have left or no longer have a role where the keys are charged",
   "key.expiring": "has a key that expires soon",
   "trust.unsafe": "has a trust that an upgrade stopped, because it accepted tokens from outside your company: give it a claim that names your company",
   "price.missing": "has calls that are refused for lack of a price: set one on the Prices page", "price.changed": "had large price changes in the daily refresh: see the audit log",
@@ -108,7 +108,7 @@ export function says(a: Alert, zone: string): string {
   const spike = spikeOf(a);
   const why = spike?.driver ? `: ${reasonOf(spike.driver).toLowerCase()}` : "";
   const average = a.target === a.entity ? "for an average customer" : "for an average member or key";
-  if (spike) return `has spent ${show("usd", spike.spent)} today, against ${show("usd", spike.usual)} ${spike.new ? average : "on a usual day"}${spike.model ? `, most of all on ${spike.model}` : ""}${why}`;
+  if (spike) return `has spent ${show("usd", spike.spent)} today, against ${show("usd", spike.usual)} ${spike.new ? average : "on a usual day"}${spike.model ? `, with the most spent on ${spike.model}` : ""}${why}`;
   return `${others[a.event] ?? a.event}${a.target_name ? `: ${a.target_name}` : ""}`;
 }
 

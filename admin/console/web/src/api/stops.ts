@@ -111,7 +111,7 @@ export async function stoppedByGuarantee(account: string, pool: Balance): Promis
   if (left > promised || left === 0n) return undefined;
   const below = await get("/v1/accounts/{account}/entities/{id}/children", { account, id: pool.entity }, { limit: 250 });
   const others = below.items.filter((k) => k.this_month[pool.capability] && !allocations.some((a) => a.id === k.id || a.parent === k.id)).map((k) => k.name || k.id);
-  const short = promised > left ? ` The allocations have ${show(pool.capability, promised)} remaining, but can spend only the ${show(pool.capability, left)} that this budget has left.` : "";
+  const short = promised > left ? ` The allocations have ${show(pool.capability, promised)} remaining, but together they can spend only the ${show(pool.capability, left)} that this budget has left.` : "";
   return {
     title: `This stops ${others.length ? someOf(others) : "everybody without an allocation"} at once`,
     says: `Calls without an allocation have already used all of the unallocated ${show(pool.capability, pool.unallocated ?? 0)}, so they are refused ${untilReset(pool)}.${short}`,

@@ -64,7 +64,7 @@ export function Audit() {
       <Failure error={verify.error ?? save.error} />
       {verify.data && (
         <Alert role="status" mb="sm" p="sm" variant="light" color={verify.data.valid ? "teal" : "red"} withCloseButton closeButtonLabel="Close" onClose={() => verify.reset()}>
-          {verify.data.valid ? "All changes are intact: none was altered or removed." : `The chain is broken at change ${verify.data.broken_at}. Compare this node's disk with another's before you trust it.`}
+          {verify.data.valid ? "All changes are intact: none was altered or removed." : `The chain is broken at change ${verify.data.broken_at}, so the audit trail may have been altered. Compare this node's copy with another node's before you trust it.`}
         </Alert>
       )}
       <div className={open ? "split open" : "split"}>
@@ -87,7 +87,7 @@ export function Audit() {
             </dl>
             <Button variant="default" flex="none" onClick={() => set({ actor: open.actor.id })}>Filter by this actor</Button>
             <Difference key={open.seq} all={open.changes ?? []} />
-            <Text size="xs" c="dimmed">Change {String(open.seq)} at log index {String(open.index)}. Its hash covers it and the one before:</Text>
+            <Text size="xs" c="dimmed">Change {String(open.seq)} at log index {String(open.index)}. This hash covers the change and the change before it:</Text>
             <Copyable text={open.hash} />
           </Beside>
         )}

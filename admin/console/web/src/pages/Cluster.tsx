@@ -20,8 +20,8 @@ import { quote, Same } from "../parts/Same";
 type Member = Schemas["ClusterNode"];
 const colours: Record<string, string> = { live: "teal", dead: "red", drained: "orange", removed: "gray" };
 const why: Record<string, string> = {
-  live: "", dead: "is not responding. Restart it to recover what it had leased. If its disk is lost, start an empty node: with replace-after set, it takes this one's place. Otherwise remove this one first.",
-  drained: "was shut down cleanly. You can restart it at any time.", removed: "has been removed from the cluster. Its leases come back when their budgets reset, or by replace-after.",
+  live: "", dead: "is not responding. Restart it to recover the budget amounts that it had leased. If its disk is lost, start an empty node. With replace-after set, the new node replaces the lost one automatically; otherwise, remove the lost node first.",
+  drained: "was shut down cleanly. You can restart it at any time.", removed: "has been removed from the cluster. The amounts that it had leased can be spent again when their budgets reset, or when replace-after releases them.",
 };
 
 const statuses = { ok: "Healthy", degraded: "Degraded", unavailable: "Unavailable" };
@@ -47,7 +47,7 @@ export function Cluster() {
             <section className="tile" aria-label="Health"><h2>Health</h2><strong className={health && tones[health.status]}>{health ? statuses[health.status] : "–"}</strong><span className="note">{health && (health.status === "unavailable" ? "Calls fail" : redundancy(health))}</span></section>
             <section className="tile" aria-label="Leader"><h2>Leader</h2><strong>{data.leader ?? "None"}</strong><span className="note">term {String(data.term)}</span></section>
             <section className="tile" aria-label="Log"><h2>Log</h2><strong>{Number(data.commit).toLocaleString("en")}</strong><span className="note">entries committed</span></section>
-            <section className="tile" aria-label="In doubt"><h2>In doubt</h2><strong>{!data.leader ? "Unknown" : doubtful.length ? counted(doubtful.length, "node") : "Nothing"}</strong><span className="note">{!data.leader ? "Until there is a leader" : doubtful.length ? "Leases that cannot be spent" : "Every amount is accounted for"}</span></section>
+            <section className="tile" aria-label="In doubt"><h2>In doubt</h2><strong>{!data.leader ? "Unknown" : doubtful.length ? counted(doubtful.length, "node") : "Nothing"}</strong><span className="note">{!data.leader ? "The cluster has no leader" : doubtful.length ? "Leases that cannot be spent" : "Every amount is accounted for"}</span></section>
             <History of={data.segments} />
           </div>
           <section className="card" aria-label="Nodes">
@@ -57,7 +57,7 @@ export function Cluster() {
                 <tbody>{members.map((m) => <Row key={m.id} of={m} commit={Number(data.commit)} led={!!data.leader} />)}</tbody>
               </table>
             </div>
-            {doubtful.filter((m) => m.status === "live").map((m) => <Text key={m.id} size="sm" mt="sm"><b>{m.id}</b> has replaced a node of its name, whose leases are in doubt until their budgets reset.</Text>)}
+            {doubtful.filter((m) => m.status === "live").map((m) => <Text key={m.id} size="sm" mt="sm"><b>{m.id}</b> has replaced an earlier node with the same name. The amounts that the earlier node had leased cannot be spent until their budgets reset.</Text>)}
             {members.filter((m) => why[m.status]).map((m) => <Text key={m.id} size="sm" mt="sm"><b>{m.id}</b> {why[m.status]}</Text>)}
           </section>
           {data.leader && <Deletions />}
@@ -76,7 +76,7 @@ function History({ of: s }: { of: Schemas["SegmentCopies"] | undefined }) {
     <section className="tile" aria-label="Under-replicated">
       <h2>Under-replicated</h2>
       <strong className={unavailable ? "full" : short ? "warm" : undefined}>{s ? `${short.toLocaleString("en")} of ${total.toLocaleString("en")}` : "Unknown"}</strong>
-      <span className="note">{!s ? "Until the ledger’s segments are counted" : total ? `ledger segments${unavailable ? `; ${unavailable.toLocaleString("en")} without any copy` : ""}` : "No ledger segments yet"}</span>
+      <span className="note">{!s ? "The ledger’s segments have not been counted yet" : total ? `ledger segments${unavailable ? `; ${unavailable.toLocaleString("en")} without any copy` : ""}` : "No ledger segments yet"}</span>
       {total > 0 && <span className="note">{checked}</span>}
     </section>
   );
@@ -157,7 +157,7 @@ function Act({ what, of: m, close }: { what: Doing; of: Member; close: () => voi
   const losesHistory = Number((act.error as Partial<Problem> | null)?.numbers?.segments_lost) > 0;
   const says = {
     lead: ["Transfer leadership", `${m.id} becomes the leader. Checks continue meanwhile; writes pause briefly.`],
-    remove: ["Remove", m.status === "live" ? `${m.id} gives its leases back, lets its calls end, and stops.` : `${m.id} leaves the cluster. What it has leased stays in doubt until the budgets reset.`],
+    remove: ["Remove", m.status === "live" ? `${m.id} gives its leases back, waits for its calls in progress to finish, and stops.` : `${m.id} leaves the cluster. The amounts that it has leased stay in doubt, and cannot be spent until their budgets reset.`],
     forfeit: ["Forfeit", "Do this only if the node's disk is gone, and a budget cannot wait until it resets. Amounts are summed over all budgets."],
   }[what] as [string, string];
   const cli = what === "remove" ? `cluster remove ${quote(m.id)}${acceptLoss ? " --accept-loss" : ""}` : what === "lead" ? `cluster transfer ${quote(m.id)}` : `cluster forfeit ${quote(m.id)}${charge === "true" ? " --charge" : " --free"}`;
@@ -170,12 +170,12 @@ function Act({ what, of: m, close }: { what: Doing; of: Member; close: () => voi
           <Radio.Group value={charge} onChange={setCharge} label="Its leases">
             <Stack gap={6} mt={6}>
               <Radio value="false" label="Release them" description={<Amounts of={m.in_doubt} />} />
-              <Radio value="true" label="Count them as used, without a ledger line" description={<><Amounts of={m.in_doubt_chargeable} />. Prepaid credits and budgets without calls are released.</>} />
+              <Radio value="true" label="Count them as used, without a ledger line" description={<><Amounts of={m.in_doubt_chargeable} />. Leases on prepaid credits, and on budgets without calls, are released instead.</>} />
             </Stack>
           </Radio.Group>
         )}
         <Failure error={act.error} />
-        {(losesHistory || acceptLoss) && <Check color="red" checked={acceptLoss} onChange={setAcceptLoss} label="Its disk is gone: remove it, and give up these ledger lines" />}
+        {(losesHistory || acceptLoss) && <Check color="red" checked={acceptLoss} onChange={setAcceptLoss} label="Its disk is gone: remove the node, and give up these ledger lines" />}
         <Group justify="end"><Button variant="default" onClick={close} data-autofocus>Cancel</Button><Button color={what === "lead" ? undefined : "red"} loading={act.isPending} onClick={() => act.mutate(undefined)}>{says[0]}</Button></Group>
         <Same cli={cli} call={call} />
       </Stack>

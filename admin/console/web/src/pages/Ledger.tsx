@@ -135,7 +135,7 @@ function Export({ account, zone, filter }: { account: string; zone: string; filt
           <Menu.Item onClick={asShown}>CSV as shown, in dollars</Menu.Item>
           <Menu.Item onClick={allFields}>CSV for programs, in nano-dollars</Menu.Item>
           <Menu.Item onClick={asJSON}>NDJSON</Menu.Item>
-          <Menu.Label>Millions of lines, or Parquet: bursar ledger export {quote(account)} FILE</Menu.Label>
+          <Menu.Label>For millions of lines or for Parquet, run: bursar ledger export {quote(account)} FILE</Menu.Label>
         </Menu.Dropdown>
       </Menu>
       <Failure error={error} />

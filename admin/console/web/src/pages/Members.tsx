@@ -48,7 +48,7 @@ function List() {
   const invite = me.can("member:write") && <Button leftSection={<IconUserPlus size={15} />} onClick={() => set({ new: "member" })}>Invite</Button>;
   return (
     <div className="page fill">
-      <Head title="Members" note={list.data?.next && `The first ${maxMembers.toLocaleString("en")} by name`}>
+      <Head title="Members" note={list.data?.next && `Only the first ${maxMembers.toLocaleString("en")} members by name are shown.`}>
         <SegmentedControl size="xs" aria-label="View" value={query.view ?? "people"} onChange={(v) => set({ view: v === "people" ? undefined : v })} data={[{ value: "people", label: "People" }, { value: "roles", label: "Roles" }]} />
         {invite}
         <Actions of="members" items={[

@@ -261,7 +261,7 @@ function Decisions({ span }: { span: Span }) {
       why: `${strange
         .data!.items.slice(0, 2)
         .map((i) => i.entity ?? "unnamed")
-        .join(", ")}: no such customer or team, so none was charged. Create them, or fix the client`,
+        .join(", ")}: no such customer or team, so none was charged. Create the customer or team, or correct the name that the client sends`,
       page: "ledger",
       q: { flag: "unattributed", range: span.name },
     });
@@ -273,7 +273,7 @@ function Decisions({ span }: { span: Span }) {
       why: `${unknown
         .slice(0, 2)
         .map((i) => i.entity)
-        .join(", ")}: no such user or team, so their limits did not apply. Create them, or fix the client`,
+        .join(", ")}: no such user or team, so their limits did not apply. Create the user or team, or correct the name that the client sends`,
       page: "ledger",
       q: { entity: unknown[0]!.entity!, range: span.name },
     });

@@ -192,7 +192,7 @@ function EffectiveFor({ id }: { id: string }) {
           <thead><tr><th scope="col">Rule</th><th scope="col" className="text">Policy</th><th scope="col" className="text">Bound to</th></tr></thead>
           <tbody>{rows.map((c, i) => (
             <tr key={i} className={c.decides ? "" : "dim"}>
-              <th scope="row">{c.text}{!c.decides && <small> not in effect: another rule is stricter, or this one only records</small>}</th>
+              <th scope="row">{c.text}{!c.decides && <small> not in effect: another rule is stricter, or this policy is set to “Only record”</small>}</th>
               <td className="text">{isKeyRules(c.policy) ? "The key’s own rules" : <To page="policies" q={{ policy: c.policy, entity: id }}>{nameOfPolicy(c.policy)}</To>}</td><td className="text"><Name id={c.bound_to} /></td>
             </tr>
           ))}</tbody>

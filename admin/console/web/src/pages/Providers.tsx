@@ -44,7 +44,7 @@ export function Providers() {
     <div className="page">
       <Head title="Providers">{add}</Head>
       <div className="stack">
-        <Card title="Routing" note="tried from the top; health covers the last hour">
+        <Card title="Routing" note="providers are tried from top to bottom; their status is based on the last hour">
           <Loading of={items} error={error} rows={4} />
           {items && rows === 0 && (
             <Empty title="No provider yet">
@@ -104,7 +104,7 @@ function served(p: Provider): string[] {
     .map(([name, real]) => (real ? `${name} → ${real}` : `${name} is refused`));
   const more = aliases.length - maxAliasesShown;
   const preset = presets[p.preset ?? ""];
-  const withoutList = preset ? `Those of ${preset.label}` : "All";
+  const withoutList = preset ? `Models from ${preset.label}` : "All";
   return [p.aliases_only ? "Only these names:" : p.models?.join(", ") || withoutList, ...aliases.slice(0, maxAliasesShown), ...(more > 0 ? [`and ${more} more`] : [])];
 }
 
@@ -138,13 +138,13 @@ function Which({ all, health, mayBeMore }: { all: Provider[]; health: Health[]; 
       {model && data && (
         <Text size="sm" role="status">
           {steps.length === 0 && skipped.length > 0 && "No provider listed here can take its calls now."}
-          {found.length === 0 && (mayBeMore ? `None of this account’s providers has “${model}”. One of the operator’s may.` : `No provider has “${model}”: clients get a 404.`)}
+          {found.length === 0 && (mayBeMore ? `None of this account’s providers has “${model}”. A provider that the cluster’s operator has set up may have it.` : `No provider has “${model}”: clients get a 404.`)}
           {steps.map((step, i) => step.map((f, k) => (
             <span key={`${f.provider.own} ${f.provider.id}`}>
               {k > 0 ? " or " : i > 0 && ", then "}<b>{nameOfRoute(f)}</b>{f.as !== model && <> as {f.as}</>}{step.length > 1 && ` (${f.percent}%)`}
             </span>
           )))}
-          {steps.flat().length > 1 && <Text span inherit c="dimmed">. Those that speak the client’s API come first.</Text>}
+          {steps.flat().length > 1 && <Text span inherit c="dimmed">. Providers that support the client’s API are tried first.</Text>}
         </Text>
       )}
       {skipped.map((f) => (
@@ -192,12 +192,12 @@ function Delete({ of: p, all, mayBeMore, close }: { of: Provider; all: Provider[
     <Confirm title={`Delete the provider “${p.id}”?`} action="Delete" close={close}
       same={{ cli: `provider delete ${quote(p.id!)}${p.own ? ` --account ${quote(account)}` : ""}`, call: { method: "DELETE", path: `${p.own ? `/v1/accounts/${account}` : "/v1"}/providers/${p.id}` } }}>
       <ul className="says">
-        <li>{p.own ? "This account’s requests stop" : <b>All accounts’ requests stop</b>} going to it. Those in progress finish.</li>
+        <li>{p.own ? "This account’s requests stop" : <b>All accounts’ requests stop</b>} going to it. Requests in progress finish.</li>
         {lost.length > 0 && <li><b>No other provider has {lost.join(", ")}:</b> those requests are refused{unless}.</li>}
         {spares.length > 0 && <li>{lost.length ? "Other requests" : "Requests"} go to {spares.join(", ")} instead, and are still charged.</li>}
-        {hasUnchecked && <li>{others.length === 0 && <b>No other provider is listed here. </b>}Requests for the models that only it has are refused{unless}.</li>}
+        {hasUnchecked && <li>{others.length === 0 && <b>No other provider is listed here. </b>}Requests for models that no other provider serves are refused{unless}.</li>}
         {budgets.length > 0 && <li>{keepsBudget ? "Its budget stays, for any other provider of this name." : "Its budget is deleted."}</li>}
-        <li>Files, conversations and responses stored there can no longer be used.</li>
+        <li>Files, conversations and responses stored at this provider can no longer be used.</li>
         {p.credential_set && <li>Its credential is deleted.</li>}
       </ul>
     </Confirm>

@@ -111,7 +111,7 @@ function RefusalPanel({ of: r, close }: { of: Refused; close: () => void }) {
         ) : r.policy ? (
           <>It was refused by <PolicyLink id={r.policy} />{!isKeyRules(r.policy) && ` of ${names.name(r.bound_to)}`}{r.detail ? <>: {r.detail}</> : "."}</>
         ) : r.provider ? (
-          <>A call for {r.model} failed at <b>{r.provider}</b>: {r.detail}. The latest had the request ID {r.request_id}.</>
+          <>A call for {r.model} failed at <b>{r.provider}</b>: {r.detail}. The latest failed call had the request ID {r.request_id}.</>
         ) : (r.detail ?? "The key or the account does not accept calls.")}
       </Text>
       <Help />

@@ -49,7 +49,7 @@ export function Requests() {
       <div className={open ? "split open" : "split"}>
         <Grid label="Approvals" rows={rows} error={error} columns={columnsOf(zone)} id={(r) => r.id!} selected={(r) => r === open} onSelect={(r) => set({ request: r?.id }, { replace: !!query.request })}
           phone={{ second: (r) => [moment(r.created_at!, zone), reasonOf(r)].filter(Boolean).join(" · ") }}
-          empty={<div className="empty"><IconMoodCheck size={30} stroke={1.4} /><b>{view === "all" ? "No requests yet" : "No pending requests"}</b><span>{place.root ? "Users ask for more at their budget." : <>Members ask for more from <To page="home">Home</To> or from a refusal.</>} An approval takes effect at once.</span></div>} />
+          empty={<div className="empty"><IconMoodCheck size={30} stroke={1.4} /><b>{view === "all" ? "No requests yet" : "No pending requests"}</b><span>{place.root ? "Users can ask for more next to their budget." : <>Members ask for more from <To page="home">Home</To> or from a refusal.</>} An approval takes effect at once.</span></div>} />
         {open && <RequestPanel key={open.id} of={open} close={() => set({ request: undefined })} />}
       </div>
     </div>
@@ -110,7 +110,7 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
       <Group gap={8}><State of={r} />{r.decided_by && !place.root && <Text size="sm">by {r.decided_by_name || <Name id={r.decided_by} />}</Text>}</Group>
       {r.granted && <Text size="sm" fw={600}>{outcomeText(r, zone)}</Text>}
       {review && r.by_call && (
-        <Text size="sm">{r.call ? <>A call{r.call.model && <> to <b>{r.call.model}</b></>} needs about <b>{quantity(capability, r.call.amount)}</b>, more than the budget has left. It waits for this decision.</> : "The budget has refused a call, which waits for this decision."}</Text>
+        <Text size="sm">{r.call ? <>A call{r.call.model && <> to <b>{r.call.model}</b></>} needs about <b>{quantity(capability, r.call.amount)}</b>, more than the budget has left. It waits for this decision.</> : "The budget has refused a call. That call is waiting for this decision."}</Text>
       )}
       {r.reason && <Text size="sm">“{r.reason}”</Text>}
       {r.answer && <Note>Response: {r.answer}</Note>}

@@ -37,7 +37,7 @@ function List() {
   );
   const rest = data?.remainder;
   const hasRest = !!rest && !!data.items.length && Object.values(rest).some((amount) => Number(amount) !== 0);
-  const elsewhere = data?.truncated ? `Further ${kind}s, and outside ${kind}s` : `Outside ${kind}s`;
+  const elsewhere = data?.truncated ? `Other ${kind}s, and spend outside ${kind}s` : `Outside ${kind}s`;
   const restName = Number(rest?.month) < 0 ? `Counted in two ${kind}s` : elsewhere;
   const mayWantProjects = knowsProjects || data?.items.length === 0;
   const besideTeams = mayWantProjects ? ["team", "project"] : ["team"];
@@ -58,7 +58,7 @@ function List() {
       </Head>
       <KnownBills />
       <WeeklySummary />
-      {data?.truncated && <Note mb="xs">These are the first {count(data.items.length, kind)}. Budgets has all.</Note>}
+      {data?.truncated && <Note mb="xs">These are the first {count(data.items.length, kind)}. The Budgets page lists all of them.</Note>}
       <div className="split">
         <Table<Row>
           label={title}

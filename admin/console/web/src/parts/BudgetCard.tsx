@@ -64,7 +64,7 @@ function BudgetDetails({ budget: b, brief }: Props) {
       {b.default && place.root && <div className="note">From a default for everyone</div>}
       {b.default && !place.root && <div className="note">From the default budget <To page="budgets" q={{ view: "defaults", default: b.default }} underline="always">{b.default}</To></div>}
       {b.operator_managed && <div className="note">A cap that the cluster’s operator has set</div>}
-      {b.subject && !b.default && !b.operator_managed && <div className="note">An exception. Delete it to return to the default.</div>}
+      {b.subject && !b.default && !b.operator_managed && <div className="note">This is an exception to a default budget. Delete it to return to the default.</div>}
       {b.allocated && <div className="note">Set aside from the budget or the credits above it</div>}
       {b.policy && <div className="note">From <PolicyLink id={b.policy} /></div>}
       {prepaid ? <CreditBalance of={b} /> : <Bar budget={b} big />}
@@ -114,7 +114,7 @@ function Delete({ budget: b, name, close }: { budget: Balance; name: string; clo
     <Confirm title={`Delete “${name}” of ${b.subject ?? names.name(b.entity)}?`} action="Delete" close={close}
       same={{ cli: `budget delete ${quote(account)} ${quote(b.assignment)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/assignments/${b.assignment}` } }}>
       <ul className="says">
-        <li>{hasCredits(b) ? "Its credit grants must be spent or voided first." : b.limit == null ? "It has no limit." : <><b>{show(b.capability, b.used)}</b> of {show(b.capability, b.limit)} is used.</>} If a default budget covers it, that one applies again.</li>
+        <li>{hasCredits(b) ? "Its credit grants must be spent or voided first." : b.limit == null ? "It has no limit." : <><b>{show(b.capability, b.used)}</b> of {show(b.capability, b.limit)} is used.</>} Any default budget that this budget replaced applies again.</li>
         {left && <li>{left[0] ? <>Of the other budgets that apply, {names.name(left[0].entity)} has the least remaining: <b>{show(b.capability, left[0].available!)}</b>.</> : <b>No other budget shown here limits its {noun(b.capability)}.</b>}</li>}
         <li><Held budgets={[b]} /> The ledger keeps every line.</li>
       </ul>

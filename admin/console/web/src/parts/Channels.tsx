@@ -90,7 +90,7 @@ function ChannelPanel({ of: c, close }: { of: Channel; close: () => void }) {
         </Group>
       )}
       {test.data && <Box role="status" p="xs" variant="light" color={colours[test.data.state]}>{test.data.state === "delivered" ? "Delivered" : "Not delivered"}{last ? `${last.status ? `, with ${last.status}` : ""} after ${last.took_ms} ms${last.answer ? `: ${last.answer}` : ""}` : ""}.</Box>}
-      {rotate.data?.secret && <Box color="teal" variant="light" p="xs">The new secret, shown only now. The old one also signs for one more day.<Copyable text={rotate.data.secret} label="Secret" /></Box>}
+      {rotate.data?.secret && <Box color="teal" variant="light" p="xs">Copy the new secret now: it is not shown again. For one more day, deliveries are also signed with the old secret.<Copyable text={rotate.data.secret} label="Secret" /></Box>}
       <Failure error={error ?? test.error ?? replay.error ?? rotate.error ?? again.error} />
       <div className="section"><h3>Deliveries</h3></div>
       {!data && !error && <Waiting rows={4} />}
@@ -140,8 +140,8 @@ function ChannelForm({ of: c, close }: { of?: Channel; close: (id?: string) => v
         <Form submit={() => create.mutate()}>
           {!c && <SegmentedControl aria-label="By" value={type} onChange={(v) => setType(v as typeof type)} data={[{ value: "slack", label: "Slack" }, { value: "email", label: "Email" }, { value: "webhook", label: "Webhook" }]} />}
           {!c && <TextInput label="Name" placeholder="e.g. finance" description={id !== name.trim() && `It is saved as “${id}”.`} inputWrapperOrder={["label", "input", "description", "error"]} value={name} onChange={(e) => setName(e.currentTarget.value)} error={nameError} required data-autofocus />}
-          {mail ? <TagsInput label="To" placeholder={to.length ? "" : "ada@acme.test"} value={to} onChange={setTo} description="Each gets at most one email a minute" /> : <TextInput label="Address" placeholder={type === "slack" ? "https://hooks.slack.com/services/…" : "https://example.com/bursar"} value={url} onChange={(e) => setURL(e.currentTarget.value)} required />}
-          {mail && <Checkbox label="Also write to those concerned" description="The member or the leads whose budget or spike it is, and those who may decide a request" checked={concerned} onChange={(e) => setConcerned(e.currentTarget.checked)} />}
+          {mail ? <TagsInput label="To" placeholder={to.length ? "" : "ada@acme.test"} value={to} onChange={setTo} description="Each address gets at most one email a minute" /> : <TextInput label="Address" placeholder={type === "slack" ? "https://hooks.slack.com/services/…" : "https://example.com/bursar"} value={url} onChange={(e) => setURL(e.currentTarget.value)} required />}
+          {mail && <Checkbox label="Also write to those concerned" description="Emails the member or team leads whose budget or unusual spend caused the alert, and the people who can approve a request" checked={concerned} onChange={(e) => setConcerned(e.currentTarget.checked)} />}
           {mail && !me.sendsMail && <Warning>This cluster has no mail server, so the channel cannot deliver until an operator starts the nodes with --smtp-url.</Warning>}
           <MultiSelect label="Events" placeholder={hears.length ? "" : "everything"} value={hears} onChange={setHears} data={[...new Set([...Object.keys(events), ...hears])].map((value) => ({ value, label: events[value] ?? nameOfEvent(value) }))} />
           <EntityField label="Only for" placeholder={whole ? "The whole account" : ""} required={!whole} value={entity} onChange={setEntity} />

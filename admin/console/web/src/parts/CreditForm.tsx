@@ -68,13 +68,13 @@ export function CreditForm({ budget: b, close }: { budget: Grantee; close?: () =
       </Group>
       <Group grow align="start" gap={8} mt={8}>
         <Field label="Reason" description="The customer sees it" placeholder="Order 812" maxLength={1000} value={reason} onChange={setReason} />
-        <Field label="Priority" description="The lowest is spent first" inputMode="numeric" value={priority} onChange={setPriority} error={ordered ? undefined : "Enter 0 to 100."} />
+        <Field label="Priority" description="The grant with the lowest number is spent first" inputMode="numeric" value={priority} onChange={setPriority} error={ordered ? undefined : "Enter 0 to 100."} />
       </Group>
       {sells && (
         <Field
           mt={8}
           label="Price"
-          description={`What the customer paid, in ${currency}. 0: free. Empty: unknown.`}
+          description={`What the customer paid, in ${currency}. Enter 0 if the credits were free, or leave it empty if the price is unknown.`}
           inputMode="decimal"
           value={priceText}
           onChange={setPriceText}
@@ -105,12 +105,12 @@ export function LowBalanceForm({ budget: b, close }: { budget: Balance; close: (
   const save = useChange((_: void, account) => editBudget(account, b.assignment, change), close);
   return (
     <form className="limit" onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
-      <Field label="Low balance" description={`Alerts once after each grant, when this much or less remains. Empty: no alert.${b.default ? " It makes this budget an exception from its default." : ""}`}
+      <Field label="Low balance" description={`Alerts once after each grant, when this much or less remains. Leave it empty for no alert.${b.default ? " Setting this makes the budget an exception to its default budget." : ""}`}
         value={text} onChange={setText} unit={b.capability} error={amount === undefined ? "Enter a number, such as 100." : undefined} />
       <Field
         mt={8}
         label="Alert at"
-        description="Percentages used of the live grants. They start again at each grant and renewal."
+        description="Alerts when these percentages of the active grants are used. Each alert can be sent again after a new grant or a renewal."
         placeholder="e.g. 50, 80"
         rightSection="%"
         value={alerts ?? stored?.alert_thresholds?.join(", ") ?? ""}

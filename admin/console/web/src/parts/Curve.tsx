@@ -61,7 +61,7 @@ function Thresholds({ budget: b, now }: { budget: Balance; now: string[] }) {
   if (!may || b.default || b.policy) return <Note>{now.length ? `Alerts at ${now.join("%, ")}%.` : "No alert thresholds."}</Note>;
   return (
     <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
-      <Group gap={8} align="end" mt={8}><TagsInput size="xs" flex={1} label="Alert thresholds (%)" value={text} onChange={setText} error={wrong ? "Whole numbers, such as 80" : undefined} /><Button type="submit" variant="light" loading={save.isPending} disabled={wrong || text.join() === now.join()}>Save</Button></Group>
+      <Group gap={8} align="end" mt={8}><TagsInput size="xs" flex={1} label="Alert thresholds (%)" value={text} onChange={setText} error={wrong ? "Enter whole numbers, such as 80." : undefined} /><Button type="submit" variant="light" loading={save.isPending} disabled={wrong || text.join() === now.join()}>Save</Button></Group>
       <Failure error={save.error} />
       {!wrong && text.join() !== now.join() && <SameBudget id={b.assignment} change={change} />}
     </form>

@@ -38,7 +38,7 @@ function BudgetReplay({ of: body }: { of: Schemas["DefaultSimulation"] }) {
     (account) => post("/v1/accounts/{account}/default-simulations", { account }, body),
     { enabled: asked === wanted, refetchInterval: false, staleTime: 60_000, placeholderData: undefined },
   );
-  if (error) return <div className="note">There is no replay: {error.detail}</div>;
+  if (error) return <div className="note">Past calls could not be replayed: {error.detail}</div>;
   if (!data) {
     return (
       <Text size="sm" c="dimmed" component="div">

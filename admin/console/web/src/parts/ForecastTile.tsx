@@ -15,7 +15,7 @@ import { Boundary } from "./Boundary";
 type Props = { entity?: string; model?: string; capability?: string; limit?: number | null };
 
 const method =
-  "This month so far, plus the 14-day average for each remaining day. The highest day is counted as the second highest";
+  "This month so far, plus the 14-day average for each remaining day. So that one spike does not distort the average, the highest day counts only as much as the second highest";
 
 export function ForecastTile({ entity, model, capability = "usd", limit }: Props) {
   const { data } = useForecast({ entity, model, capability });

@@ -76,7 +76,7 @@ export function LinePanel({ line, close }: { line: Line; close: () => void }) {
           {marks.map(([name, value]) => <Fact key={name} name={name}>{value}</Fact>)}
         </dl>
         <Text size="xs" c="dimmed" mt={6}>Hash, which covers the line and the one before it:</Text>
-        <Copyable text={line.hash ?? "older than the account's chain"} />
+        <Copyable text={line.hash ?? "none: this line is older than the account's hash chain"} />
         <Text size="xs" c="dimmed" mt={6}>Full API record:</Text>
         <Same cli={undefined} call={{ method: "GET", path: `/v1/accounts/${line.account}/ledger?event_id=${encodeURIComponent(line.event_id)}` }} />
       </details>
@@ -132,7 +132,7 @@ function Correct({ line, cost, close }: { line: Line; cost: bigint; close: () =>
     <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
       <Stack gap="xs">
         <SegmentedControl size="xs" aria-label="Correction" value={kind} onChange={(v) => setKind(v as Kind)} data={[{ value: "void", label: "Void" }, { value: "adjust", label: "Change the cost" }, { value: "reprice", label: "Reprice", disabled: line.cost_stated }]} />
-        {kind === "adjust" && <Field label="It cost" leftSection="$" value={usd} onChange={setUsd} error={amount === undefined ? `An amount with at most ${decimalsOf("usd")} decimals` : undefined} />}
+        {kind === "adjust" && <Field label="Correct cost" leftSection="$" value={usd} onChange={setUsd} error={amount === undefined ? `Enter an amount with at most ${decimalsOf("usd")} decimals.` : undefined} />}
         <Field label="Reason" placeholder="Recorded in the ledger" value={reason} onChange={setReason} />
         {after && <Text size="sm" role="status">It will count as {costOfCall(after.usd ?? 0)} instead of {costOfCall(cost)}. The original line is kept; a new one records the difference, and budgets are updated.</Text>}
         <Failure error={preview.error ?? save.error} />

@@ -39,7 +39,7 @@ export function MCPServers() {
     </Group>
   );
   return (
-    <Card title="MCP servers" note={!!items?.length && "health covers the last hour"} tools={tools}>
+    <Card title="MCP servers" note={!!items?.length && "status is based on the last hour"} tools={tools}>
       <Loading of={items} error={error} rows={2} />
       {items?.length === 0 && <Note>None{me.operator ? "" : " of this account’s own"}. Agents call a server’s tools through the gateway with a Bursar key, under the same budgets as their model calls.</Note>}
       {!!items?.length && (

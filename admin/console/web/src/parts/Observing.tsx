@@ -54,9 +54,9 @@ export function SwitchForm({ of, first, close }: { of: Switched; first?: Positio
         onChange={(chosen) => setPosition(chosen)}
       >
         <Stack gap="xs" mt="xs">
-          <Radio value="observe" label="Only record" description="Calls are allowed, with no debt or alert." />
+          <Radio value="observe" label="Only record" description="Calls over a limit are allowed. They create no debt and raise no alert." />
           <Radio value="enforce" label="Refuse calls" />
-          {of.id !== account && <Radio value="follow" label="The same as above it" />}
+          {of.id !== account && <Radio value="follow" label="Same as the level above" />}
         </Stack>
       </Radio.Group>
       <WritePreview write={isChanged && write} only={["stops_callers", "lifts_limit"]} />

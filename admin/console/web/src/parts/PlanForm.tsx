@@ -91,13 +91,13 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
       <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
         <Moment
           label="Billing day"
-          hint={hasPlan(was) ? "Any renewal date" : "If empty, the day the plan begins"}
+          hint={hasPlan(was) ? "Enter any date on which the plan renews" : "If empty, the day the plan begins"}
           value={anchor}
           onChange={(at) => setAnchor(at || was.anchor)}
         />
         <Field
           label="Overage limit"
-          description="Allowed per period once all credits are spent"
+          description="How much more can be used per period after all credits are spent"
           placeholder="None"
           inputMode="decimal"
           value={overage}
@@ -106,7 +106,7 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
         />
         <Field
           label="Own price"
-          description={`Of a seat, in ${currency ?? "your invoice currency"}`}
+          description={`Per seat, in ${currency ?? "your invoice currency"}`}
           placeholder={terms?.price === undefined ? "The plan’s" : `The plan’s: ${priceText(terms.price, currency)}`}
           inputMode="decimal"
           value={price}
@@ -124,7 +124,7 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
         {then && (
           <Moment
             label="Changes on"
-            hint="A past time applies at once"
+            hint="If the time is in the past, the change applies at once"
             value={then.at}
             onChange={(at) => setThen({ ...then, at })}
           />
@@ -132,7 +132,7 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
         {then?.plan && (
           <Seats
             label="Seats after the change"
-            hint="Of the next plan"
+            hint="The number of seats on the next plan"
             value={then.quantity ?? 1}
             onChange={(quantity) => setThen({ ...then, quantity })}
           />

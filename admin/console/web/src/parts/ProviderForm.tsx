@@ -124,7 +124,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
   const asksAddress = !!p || taken || preset === "other" || lacksAddress || !!start.url?.startsWith("http:");
   // The operator chooses these providers' names, so no price list says which prompts are theirs.
   const asksModels = kind === "azure" || !!seller?.selfHosted;
-  const withoutList = seller ? `Those of ${seller.label}` : "All";
+  const withoutList = seller ? `Models from ${seller.label}` : "All";
   const modelHint = asksModels ? "Names and patterns" : `${withoutList}, or names and patterns`;
   const modelList = !aliasesOnly && (
     <TagsInput

@@ -33,7 +33,7 @@ export function useProviderPrice(prefix: string | undefined) {
 
   const about = asks
     ? `What its models cost you, in USD per million tokens. The price may be 0, and applies to ${model}.`
-    : `Budgets that refuse calls block this provider until an operator sets a price for ${model}.`;
+    : `Budgets that are set to “Refuse calls” block calls to this provider until an operator sets a price for ${model}.`;
   const fields = lacksPrice && (
     <Stack gap={4}>
       {asks && (

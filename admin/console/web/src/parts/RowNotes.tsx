@@ -16,7 +16,7 @@ function Moved({ of: e }: { of: Noted }) {
   const ofParent = { entity: e.parent ?? undefined, ...grouping };
   return (
     <p>
-      Moved here on {shortDate(e.moved_at!, zone)}, so earlier usage may count.{" "}
+      Moved here on {shortDate(e.moved_at!, zone)}, so this figure may include usage from before the move.{" "}
       <span role="presentation" onClick={(event) => event.stopPropagation()}>
         <To page={place.root ? "usage" : "explore"} q={ofParent} underline="always">
           Usage

@@ -59,8 +59,8 @@ export function Sinks() {
 const headerOf = (text: string) => [text.slice(0, Math.max(0, text.indexOf(":"))).trim(), text.slice(text.indexOf(":") + 1).trim()] as const;
 
 const withoutContent =
-  "Otherwise it gets each request’s time, key, entities, provider, model, status, latency, usage, cost, metadata and trace headers. " +
-  "It gets the member and tags such as the end user only if the ledger has no pseudonyms for them.";
+  "Without this, the export sends each request’s time, key, entities, provider, model, status, latency, usage, cost, metadata and trace headers. " +
+  "It sends the member, and tags such as the end user, only if the ledger has no pseudonyms for them.";
 
 function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
   const { id: account } = useAccount();
@@ -103,7 +103,7 @@ function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
         <Field label="URL" placeholder={type === "otlp" ? "https://cloud.langfuse.com/api/public/otel/v1/traces" : "https://example.com/calls"} value={url} onChange={setURL} required />
       </Group>
       <TagsInput label="Headers" placeholder={headers.length ? "" : s?.header_names?.length ? `Leave empty to keep: ${s.header_names.join(", ")}` : "Authorization: Basic …"} value={headers} onChange={setHeaders} splitChars={[]}
-        description="Encrypted at rest, and never shown again." error={!headersValid && "Write a name, a colon and the value."} />
+        description="Encrypted at rest, and never shown again." error={!headersValid && "Write each header as Name: value."} />
       <EntityField label="Only requests of" placeholder="Everyone" value={entity} onChange={setEntity} />
       <div><Text size="sm" fw={500} id="part">Sample rate: {percent} %</Text><Slider mt={6} mb={4} aria-labelledby="part" thumbLabel="Sample rate" min={0} max={100} value={percent} onChange={setPercent} label={(v) => `${v} %`} /></div>
       <Check label="Include prompts and responses" description={content ? `Every prompt and response goes to ${url || "that URL"}, with the member’s and the end user’s names. The audit trail records that you chose this.` : withoutContent} checked={content} onChange={setContent} color="orange" />

@@ -48,10 +48,10 @@ function useLeadApproval(team: string, above: Kin[], hasLead: boolean) {
     steps: changes ? [...each.steps, defaultStep(account, everybody.id!, approving, everybody)] : each.steps,
     fields: (
       <>
-        <div>{!each.steps.length && <EachMember chain={above} />}{!!limit && <Text size="sm">The lead may add up to <b>{show("usd", limit)}</b> to that.</Text>}</div>
+        <div>{!each.steps.length && <EachMember chain={above} />}{!!limit && <Text size="sm">The lead may approve up to <b>{show("usd", limit)}</b> more for each member.</Text>}</div>
         <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
           {each.may && each.field("If you change the amount, it applies to this team only.")}
-          {changes && more.field("The lead may add up to", each.unit, "For each member who asks.")}
+          {changes && more.field("The lead may approve up to", each.unit, "The extra amount for each member who asks for more.")}
         </SimpleGrid>
         {offered && <Check label="Let leads approve requests for more" description="This applies to the leads of all teams." checked={delegates} onChange={setDelegates} />}
       </>
@@ -81,8 +81,8 @@ function AddPlace({ kind, close }: { kind: Kind; close: () => void }) {
   const ofTeam = useLeadApproval(id, above, joining.lead.emails.length > 0);
   const approval = kind === "team" ? ofTeam : { valid: true, steps: [], fields: <div><EachMember chain={above} /></div> };
   const noParent = kind === "team"
-    ? "A team belongs to a project here. Add one on the Budgets page first."
-    : "A project belongs to an organization here. Add one on the Budgets page first.";
+    ? "In this account, each team belongs to a project. Add a project on the Budgets page first."
+    : "In this account, each project belongs to an organization. Add an organization on the Budgets page first.";
   const possible = !!parent && (parents.exists || operates);
   const steps = [
     ...(parents.exists ? [] : [typeStep(kind)]), entityStep(account, { id, type: kind, parent: parent ?? "", name: name.trim() }),

@@ -36,7 +36,7 @@ function useWaiting() {
   const bind = put(old ? undefined : `policy bind ${name} ${quote(account)}`, `${path}/bindings`, { keys: bound?.keys ?? [], entities }, { keys: bound?.keys, entities: bound?.entities });
   return {
     on, known: !!policies && (!old || !!bound), steps: [...(on && (!was || !old.wait_own_keys_only) ? [write] : []), ...(on === was ? [] : [bind])],
-    field: <Check label="Members’ calls wait for the decision" description={`A call over a member’s limit asks for more automatically, and waits up to ${policy.wait_for_approval_ms! / 60_000} minutes. Shared keys are refused at once.`} checked={on} onChange={setOn} />,
+    field: <Check label="Members’ calls wait for the decision" description={`A call that exceeds a member’s limit automatically creates a request for more, and waits up to ${policy.wait_for_approval_ms! / 60_000} minutes. Calls with shared keys do not wait: they are refused at once.`} checked={on} onChange={setOn} />,
   };
 }
 
@@ -68,16 +68,16 @@ export function LetLeadsApprove({ close }: { close: () => void }) {
     <TaskForm title="Let leads approve" about="When a member’s budget runs out, their team lead or team admin can add to it. Larger amounts need an owner’s approval." action="Save" close={close}
       valid={everybody.valid && more.valid && waiting.known && lead.valid && slackValid} steps={steps} check={everybody.check}
       invitees={team ? [{ emails: lead.emails, role: { role: "team_lead", entity: team } }] : []}
-      outcome={`Leads can add up to ${show("usd", more.amount ?? 0)} for each member, on the Approvals page.${waiting.on ? " Members’ refused calls wait for their decision." : ""}`}>
+      outcome={`Leads can approve up to ${show("usd", more.amount ?? 0)} more for each member, on the Approvals page.${waiting.on ? " Members’ refused calls wait for their decision." : ""}`}>
       <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
         {forAll && everybody.field}
-        {more.field("A lead may add up to", forAll ? everybody.unit : "a period", ofTeams.length ? "For each member, also in teams with their own limit." : "For each member who asks.")}
+        {more.field("A lead may approve up to", forAll ? everybody.unit : "a period", ofTeams.length ? "The extra amount for each member. It also applies in teams that have their own member limit." : "The extra amount for each member who asks for more.")}
         {team && lead.one("New lead", "Optional. Current leads keep their role.")}
-        {team && <Select {...longPicker} label="Of the team" value={team} onChange={setTeam} data={teams} />}
+        {team && <Select {...longPicker} label="Team to lead" value={team} onChange={setTeam} data={teams} />}
       </SimpleGrid>
-      {!team && <Note>There are no teams yet. “Add a team” names a lead for each.</Note>}
+      {!team && <Note>There are no teams yet. Use “Add a team” to create one and choose its lead.</Note>}
       {waiting.field}
-      <Field label="Slack webhook" description="Optional. Each request is posted there, with a link to decide it." inputWrapperOrder={["label", "input", "description", "error"]} placeholder="https://hooks.slack.com/services/…"
+      <Field label="Slack webhook" description="Optional. Each request is posted to Slack, with a link to approve or deny it." inputWrapperOrder={["label", "input", "description", "error"]} placeholder="https://hooks.slack.com/services/…"
         value={slack} onChange={setSlack} error={!slackValid && "Enter the full URL, starting with https://."} />
     </TaskForm>
   );

@@ -41,7 +41,7 @@ function useAgentProvider(agent: Agent) {
     steps: key ? [create(cli, pathOf(account, "providers", id), provider)] : [],
     check: key ? async () => objectionOf(await testConnection({ account, id, provider })) : undefined,
     field: (
-      <PasswordInput label={`${label} API key`} description={`It is tested, and stored encrypted. Developers never see it.${mayBeMore ? " Leave it empty if the operator has connected a provider." : ""}`} inputWrapperOrder={["label", "input", "description"]}
+      <PasswordInput label={`${label} API key`} description={`The key is tested, then stored encrypted. Developers never see it.${mayBeMore ? " Leave it empty if the operator has connected a provider." : ""}`} inputWrapperOrder={["label", "input", "description"]}
         data-autofocus autoComplete="off" required={!mayBeMore} value={keys[preset] ?? ""} onChange={(e) => setKeys({ ...keys, [preset]: e.currentTarget.value })} visibilityToggleButtonProps={{ "aria-label": "Show what was typed" }} />
     ),
   };

@@ -12,10 +12,10 @@ import { Failure } from "../parts/Say";
 import { useEmails } from "./fields";
 import { moveStep, type Invitees } from "./steps";
 
-const ofAllMembers = "Members move here with their personal keys. Those who are new get an invitation.";
+const ofAllMembers = "Members move here with their personal keys. People who are not members yet get an invitation.";
 const ofSomeMembers =
-  "Members whom you manage move here with their personal keys. Other members get a role here, and their present keys " +
-  "are still charged where they are. Those who are new get an invitation.";
+  "Members whom you manage move here with their personal keys. Other members get a role here, but their existing keys " +
+  "are not moved, and are charged as before. People who are not members yet get an invitation.";
 
 export function useJoining(team: string, hasBudget: boolean, kind: Kind) {
   const { id: account } = useAccount();
@@ -44,7 +44,7 @@ export function useJoining(team: string, hasBudget: boolean, kind: Kind) {
     adminField: hasLead && (
       <Check
         label="Make them a team admin"
-        description="They also manage its policies and its shared keys, which can call in any colleague’s name. They cannot change what the team may spend."
+        description="They also manage its policies and its shared keys, which can make calls in any colleague’s name. They cannot change what the team may spend."
         error={lacksBudget && "Give the team a budget first, so that its keys have a limit."}
         checked={isAdmin}
         onChange={setAdmin}

@@ -40,7 +40,7 @@ export function Defaults() {
           empty={(
             <div className="empty">
               <b>{whole || place.root ? "No default budgets yet" : "No default budgets in your part of the account"}</b>
-              <span>A default gives each {place.root ? "user or team a limit of their own" : "member, key, team or end user a budget of their own, such as $20/day"}. New ones get it automatically.{!whole && " Defaults set at a higher level apply too, but are not listed here."}</span>
+              <span>A default budget gives each {place.root ? "user or team a limit of their own" : "member, key, team or end user a budget of their own, such as $20/day"}. New ones get it automatically.{!whole && " Defaults set at a higher level apply too, but are not listed here."}</span>
               {writes && <Button onClick={() => set({ new: "default" })}>New default</Button>}
             </div>
           )} />

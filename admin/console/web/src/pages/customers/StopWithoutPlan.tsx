@@ -45,7 +45,7 @@ export function StopWithoutPlan() {
       </Button>
       {isOpen && (
         <Confirm title="Stop customers without a plan?" action="Stop them" close={() => setOpen(false)} same={same}>
-          Every customer, now and later, can call only while it has {noun(capability)} from a plan or a grant. To undo
+          Every current and future customer can make calls only while it has {noun(capability)} from a plan or a grant. To undo
           this, delete the default budget “no-plan” under Budgets.
         </Confirm>
       )}

@@ -30,7 +30,7 @@ export function OwnKeys({ label, all }: { label: string; all: Schemas["HomeKey"]
             {statusOf(k) !== "active" && <Status of={statusOf(k)} />}{" "}
             <small>
               {place.name || place.id}
-              {k.owner_without_role && (k.member === member ? " · you no longer have a role there" : " · they no longer have a role there")}
+              {k.owner_without_role && (k.member === member ? " · you no longer have a role in this key’s team" : " · they no longer have a role in this key’s team")}
               {children > 0 && ` · ${count(children, "child key")}`}
               <Expiry of={k} />
             </small>

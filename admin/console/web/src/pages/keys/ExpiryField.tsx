@@ -12,12 +12,12 @@ type Props = { day: string; onChange: (day: string) => void; maxDays?: number };
 export function ExpiryField({ day, onChange, maxDays }: Props) {
   const { zone } = useAccount();
   const [opened] = useState(Date.now);
-  const ifEmpty = maxDays ? `in ${count(maxDays, "day")}, unless rotated` : "never, unless a policy says so";
+  const ifEmpty = maxDays ? `expires in ${count(maxDays, "day")}, unless it is rotated` : "never expires, unless a policy sets an expiry";
   return (
     <Field
       type="date"
       label="Expires"
-      description={`The key expires at the start of that day (${zone}). If empty: ${ifEmpty}.`}
+      description={`The key expires at the start of that day (${zone}). If you leave this empty, the key ${ifEmpty}.`}
       inputWrapperOrder={["label", "input", "description"]}
       max={maxDays && isoDay(new Date(opened + maxDays * dayMS), zone)}
       value={day}

@@ -94,12 +94,12 @@ export function KeyStopped({ of: k, edit }: { of: Key; edit?: () => void }) {
     return (
       <Stopped>
         <b>{isOwn ? "You no longer have" : "Its owner no longer has"} a role where this key is charged,</b> so its calls
-        are refused. It works again when that role returns.{" "}
+        are refused. The key works again when the role is given back.{" "}
         {writes && !k.parent && !k.sign_in && "Hand it over if a service depends on it."}
       </Stopped>
     );
   }
-  if (k.parent) return <Stopped>{says} Its parent key can make another, if that one works.</Stopped>;
+  if (k.parent) return <Stopped>{says} If its parent key still works, use the parent key to create a new child key.</Stopped>;
   if (k.status === "expired") {
     const later = edit && (
       <Anchor component="button" inherit c="inherit" underline="always" onClick={edit}>
@@ -149,10 +149,10 @@ export function MoveKey({ of: k, close }: { of: Key; close: () => void }) {
     >
       <EntityField label="Charge to" placeholder="A team" mb="sm" value={entity} onChange={setEntity} />
       <ul className="says">
-        <li>Its next calls meet the budgets and policies of the new place.</li>
+        <li>From now on, the budgets and policies of the new place apply to its calls.</li>
         {spent && (
           <li className="full">
-            Nothing remains of a budget of {spent.name || spent.id}, so calls that it counts are refused.
+            A budget of {spent.name || spent.id} is used up, so calls that count toward that budget are refused.
           </li>
         )}
         <li>It keeps its secret, its own budgets and policies, and its child keys.</li>

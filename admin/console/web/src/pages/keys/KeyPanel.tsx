@@ -89,8 +89,8 @@ export function KeyPanel({ of: k, limit, placeName, close }: { of: Key; limit?: 
       {k.status === "active" && <StopNotice of={k.stop} />}
       <Failure error={disable.error} />
       <Warnings of={[
-        ...(k.owner_status && k.status === "active" ? ["Its owner has left, but the key still works, because that was before keys stopped with their owners. Revoke it, or hand it over."] : []),
-        ...(k.outlives_policy ? ["Its secret lasts longer than a policy now allows. Rotate it to get one that expires in time."] : []),
+        ...(k.owner_status && k.status === "active" ? ["Its owner has left, but the key still works: they left before Bursar began to stop such keys automatically. Revoke the key, or hand it over."] : []),
+        ...(k.outlives_policy ? ["Its secret lasts longer than a policy now allows. Rotate the key to get a secret that expires within the policy’s limit."] : []),
       ]} />
       <Group gap="lg" className="facts">
         <div><small>Spent this month</small><b><To plain page="ledger" q={calls}><Amount capability="usd" value={total && (total.usage.usd ?? 0)} /></To></b></div>
@@ -98,7 +98,7 @@ export function KeyPanel({ of: k, limit, placeName, close }: { of: Key; limit?: 
         <div><small>Last used</small><b>{k.last_used_at ? fromNow(k.last_used_at) : "Never"}</b></div>
       </Group>
       <dl className="parts">
-        <div><dt>Status</dt><dd><Status of={statusOf(k, limit)} />{k.status === "disabled" && k.disabled_by_lead && <small>by a lead</small>}{k.owner_without_role && <small>its owner has no role there</small>}</dd></div>
+        <div><dt>Status</dt><dd><Status of={statusOf(k, limit)} />{k.status === "disabled" && k.disabled_by_lead && <small>by a lead</small>}{k.owner_without_role && <small>its owner has no role where the key is charged</small>}</dd></div>
         <div><dt>Owner</dt><dd>{k.owner ? <>{k.owner.name || k.owner.email}{k.owner.name && <small>{k.owner.email}</small>}</> : "None (shared key)"}</dd></div>
         {k.parent
           ? <div><dt>Parent key</dt><dd><To page="keys" q={{ key: k.parent }}><Name id={k.parent} /></To></dd></div>
@@ -119,7 +119,7 @@ export function KeyPanel({ of: k, limit, placeName, close }: { of: Key; limit?: 
       {!ended && !k.parent && !place.root && <KeyRules of={k} />}
       {(balances ?? allowances) && <div className="section"><h3>Key budgets</h3>{!ended && !k.parent && <ChangeLimit of={holder} />}</div>}
       {balances ? balances.map((b) => <BudgetCard key={b.assignment} budget={b} />) : allowances && <Allowances all={allowances} />}
-      {(balances ?? allowances)?.length === 0 && <Note>None. The budgets above it apply.</Note>}
+      {(balances ?? allowances)?.length === 0 && <Note>This key has no budget of its own. Higher-level budgets still apply.</Note>}
       {writes && !ended && !k.parent && !k.member && !place.root && <DelegateRotation of={k} />}
       {doing === "edit" && <EditKey of={k} close={() => setDoing(undefined)} />}
       {doing === "rotate" && <Rotate of={k} close={() => setDoing(undefined)} />}
@@ -175,14 +175,14 @@ function Revoke({ of: k, calls, close }: { of: Key; calls?: number; close: () =>
       <Stack gap="sm">
         {revoke.data ? (
           <>
-            <Text size="sm" role="status">“{k.name}” is revoked on {nodes ? <b>{nodes.live} of {count(nodes.nodes, "node")}</b> : "every live node"}. New calls are refused; calls in progress still settle.</Text>
+            <Text size="sm" role="status">“{k.name}” is revoked on {nodes ? <b>{nodes.live} of {count(nodes.nodes, "node")}</b> : "every live node"}. New calls are refused; calls in progress are still charged.</Text>
             <Group justify="end"><Button onClick={close} data-autofocus>Done</Button></Group>
           </>
         ) : (
           <>
             <Text size="sm">
               {k.last_used_at ? <>It was last used <b>{fromNow(k.last_used_at)}</b>{calls !== undefined && ` and made ${count(Number(calls), "call")} this month`}. </> : "It has never been used. "}
-              Revoking is permanent. Calls in progress still settle, and its spend stays in the ledger.
+              Revoking is permanent. Calls in progress are still charged, and the key’s spend stays in the ledger.
             </Text>
             <Failure error={revoke.error} />
             <Group justify="end"><Button variant="default" onClick={close} data-autofocus>Cancel</Button><Button color="red" loading={revoke.isPending} onClick={() => revoke.mutate()}>Revoke</Button></Group>

@@ -78,7 +78,7 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
       />}
       {!chooses && !fixed && (
         <Alert variant="light" p="xs">
-          Your own limit also applies to this key, whatever its budget. For a service, ask an owner or an admin for a shared key.
+          Your own limit also applies to this key, even if the key has a larger budget. To run a service, ask an owner or an admin for a shared key.
         </Alert>
       )}
       {list.fields}

@@ -85,7 +85,7 @@ export function filtersOf(keys: Key[]): Filter<Used>[] {
       options: [
         { value: "shared", label: "Shared keys", has: (k) => !k.member },
         { value: "left", label: "Owners who have left", has: (k) => !!k.owner_status },
-        { value: "no-role", label: "Owners without a role there", has: (k) => !!k.owner_without_role },
+        { value: "no-role", label: "Owners with no role in the key’s team", has: (k) => !!k.owner_without_role },
         ...[...owners].map(([value, label]) => ({ value, label, has: (k: Used) => k.member === value })),
       ],
     },

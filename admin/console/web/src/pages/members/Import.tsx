@@ -44,7 +44,7 @@ export function Import({ close }: { close: () => void }) {
 
 function Form({ done, close }: { done: (result: Result) => void; close: () => void }) {
   const { id: account } = useAccount();
-  const advice = "Delete the columns that are not needed, or save it as CSV.";
+  const advice = "Delete the columns that are not needed, or save the file as CSV.";
   const { file, field } = useUpload(maxFileMiB, ".csv,.tsv,.txt,.xlsx,text/csv", advice);
   const [removes, setRemoves] = useState(false);
   const [reinvite, setReinvite] = useState(false);
@@ -68,8 +68,8 @@ function Form({ done, close }: { done: (result: Result) => void; close: () => vo
       <WrongRows error={preview.error ?? save.error} />
       {preview.data && <Changes of={preview.data} />}
       <Check
-        label="Remove those who are missing"
-        description="Removes members who are not in the file, unless they have another role or SCIM manages them. Their personal keys stop permanently."
+        label="Remove members who are not in the file"
+        description="Their personal keys stop permanently. Members who have a role other than Member, or whom SCIM manages, are kept."
         checked={removes}
         onChange={setRemoves}
       />

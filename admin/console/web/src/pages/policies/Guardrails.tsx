@@ -32,7 +32,7 @@ export function Guardrails() {
   const naming = (g: Guardrail) => policies?.filter((p) => p.guardrails?.includes(g.id!)) ?? [];
   const close = () => { setEditing(undefined); set({ new: undefined }, { replace: true }); };
   return (
-    <Card title="Guardrails" note="a guardrail scans calls once you add it to a policy; health covers the last hour">
+    <Card title="Guardrails" note="a guardrail scans calls once you add it to a policy; its status is based on the last hour">
       <Loading of={data} error={error} rows={2} />
       {data?.items.length === 0 && (
         <Empty title="No guardrails yet">

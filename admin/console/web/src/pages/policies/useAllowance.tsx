@@ -61,11 +61,11 @@ export function useAllowance(was?: PlanAllowance) {
         <PeriodField label="Renews" recurring value={every} onChange={setEvery} />
         <Field
           label="Roll-over"
-          description="The most unused credits kept at renewal"
+          description="How many unused credits can be kept at renewal"
           placeholder="None"
           {...decimal("rollOver")}
         />
-        <Field label="Price" description={`Of a seat, in ${currency}`} placeholder="Unknown" {...decimal("price")} />
+        <Field label="Price" description={`Per seat, in ${currency}`} placeholder="Unknown" {...decimal("price")} />
         <Field
           label="Overage rate"
           description={`The price of each extra credit, in ${currency}`}

@@ -42,8 +42,8 @@ export function Import({ close }: { close: () => void }) {
         {data?.without_price && (
           <Alert color="yellow" variant="light" p="sm" title="Some models in the file have no price">
             {data.without_price.slice(0, maxIgnoredShown).join(", ")}{data.without_price.length > maxIgnoredShown && ", …"}:
-            these entries replace any built-in price, so calls to these models are refused under a dollar budget that
-            refuses calls.
+            these entries replace any built-in price, so calls to these models are refused wherever a dollar budget is set to
+            “Refuse calls”.
           </Alert>
         )}
         <Group justify="end">

@@ -94,13 +94,13 @@ export function PriceForm({ of, close }: { of?: string; close: () => void }) {
           <details className="proof"><summary>Show {others === 1 ? "it" : "them"}</summary><OtherPrices entry={base} /></details>
         </div>
       )}
-      {!isAlias && <TagsInput label="Add or change other prices" description="By price file key. USD per million tokens, characters or pixels; otherwise per unit." placeholder={tags.length ? "" : "output_cost_per_image = 0.04"} splitChars={[]}
-        value={tags} onChange={setTags} error={malformed && "Write the key, =, and a number."} />}
+      {!isAlias && <TagsInput label="Add or change other prices" description="Name each price by its key in the price file. Enter USD per million for tokens, characters and pixels, and USD per item for anything else." placeholder={tags.length ? "" : "output_cost_per_image = 0.04"} splitChars={[]}
+        value={tags} onChange={setTags} error={malformed && "Write each price as: key = number."} />}
       <TextInput type="date" label="Effective from" max={today} value={day} onChange={(e) => setDay(e.currentTarget.value)}
         description={now && !now.used ? "Optional. A model’s first price covers all earlier calls." : `If empty, the new price applies from now, and past calls keep their cost.${mayReprice ? " To reprice past calls, choose an earlier day." : ""}`} />
       <Note>
         The price applies to all accounts, and wins over imported and built-in prices. Calls in the ledger keep their cost until you reprice them.
-        {base.aliases && now?.used?.model === model && ` Its other names keep the old price: ${base.aliases.join(", ")}.`}
+        {base.aliases && now?.used?.model === model && ` The model’s other names keep the old price: ${base.aliases.join(", ")}.`}
       </Note>
       <Failure error={error ?? save.error} />
       <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!ready}>Save</Button></Group>

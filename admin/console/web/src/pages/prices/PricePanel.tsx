@@ -81,7 +81,7 @@ function AllPrices({ entry }: { entry: Entry }) {
           <PriceList all={numbersOf(change)} />
         </div>
       ))}
-      {entry.unimplemented_keys && <Note>Bursar cannot charge these yet, and marks the calls that they apply to as uncertain: {entry.unimplemented_keys.join(", ")}.</Note>}
+      {entry.unimplemented_keys && <Note>Bursar cannot charge these prices yet, so it marks the cost of affected calls as uncertain: {entry.unimplemented_keys.join(", ")}.</Note>}
     </>
   );
 }
@@ -104,7 +104,7 @@ function Remove({ of: { model, hides }, close }: { of: ModelPrice; close: () => 
   return (
     <Confirm title={`Remove the override of “${model}”?`} action="Remove" close={close} change={remove} same={{ cli: `prices unset ${quote(model)}`, call: { method: "DELETE", path: overridePath(model) } }}>
       <ul className="says">
-        <li>{hides[0] ? `Its ${hides[0] === "builtin" ? "built-in" : "imported"} prices apply again, in all accounts.` : <><b>It has no other price under this name.</b> The gateway refuses calls without a price where a dollar budget can refuse calls.</>}</li>
+        <li>{hides[0] ? `Its ${hides[0] === "builtin" ? "built-in" : "imported"} prices apply again, in all accounts.` : <><b>It has no other price under this name.</b> The gateway refuses calls without a price wherever a dollar budget is set to “Refuse calls”.</>}</li>
         <li>Calls that are already in the ledger keep their cost.</li>
       </ul>
     </Confirm>

@@ -18,7 +18,7 @@ export function StandIns() {
   if (!summary || !rows?.length) return null;
   const range = between(summary.from);
   return (
-    <Card title="Charged as a relative" note="these calls use a similar model’s price until their model has one">
+    <Card title="Charged at a similar model’s price" note="until these models have prices of their own">
       <Stack gap="xs">
         <div className="table-scroll unpriced" tabIndex={0} role="group" aria-label="Models with a stand-in price">
           <table>

@@ -18,7 +18,7 @@ export function Pseudonyms() {
   return (
     <Stack gap="xs" mt="lg">
       <Switch label="Use pseudonyms for members and end users" checked={on} disabled={!data || save.isPending || !me.can("account:write")} onChange={() => save.mutate()}
-        description={`New ledger lines and the audit trail store a number such as ~17 instead of a name, so that a person can be erased later. The console and reports still show names; the archive has only numbers.${besides.length ? ` ${on ? "Also on" : "On only"} for ${besides.join(", ")}.` : ""}`} />
+        description={`New ledger lines and the audit trail store a number such as ~17 instead of a name, so that a person can be erased later. The console and reports still show names; the archive has only numbers.${besides.length ? ` ${on ? "Pseudonyms are also used" : "Pseudonyms are currently used only"} for ${besides.join(", ")}.` : ""}`} />
       <Failure error={error ?? save.error} />
       <Group><EraseButton /></Group>
     </Stack>

@@ -93,7 +93,7 @@ function Providers() {
   );
 }
 
-const follows = "When a group moves a member to another team, their personal keys and spend move at their next sign-in. If a member is in several groups, the first one applies.";
+const follows = "When a group moves a member to another team, their personal keys and spend move at their next sign-in. If a member is in several groups, the first of those groups in this list applies.";
 
 function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
   const { id: account } = useAccount();

@@ -114,7 +114,7 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
       </Group>
       {preset && <Field label={preset.owner.label} description={preset.owner.help} placeholder={preset.owner.example} value={owner} onChange={setOwner} error={!!owner && ownerWrong && preset.owner.fix} required />}
       <Field label="Issuer" description={preset?.issuerHelp} placeholder="https://acme.okta.com" value={issuer} onChange={setIssuer} required />
-      <TagsInput label={preset ? "Further claims that must match" : "Claims that must match"} description="Use * to match any text." placeholder={claims.length ? "" : preset?.further ?? "groups=ci"} value={claims} onChange={setClaims} splitChars={[]} error={!claims.every(isPair) && "Write a claim, = and a pattern."} />
+      <TagsInput label={preset ? "Further claims that must match" : "Claims that must match"} description="Use * to match any text." placeholder={claims.length ? "" : preset?.further ?? "groups=ci"} value={claims} onChange={setClaims} splitChars={[]} error={!claims.every(isPair) && "Write each entry as claim=pattern."} />
       <SegmentedControl aria-label="A token acts as" value={asMember ? "member" : "key"} onChange={(v) => setAsMember(v === "member")} data={[{ value: "key", label: "Acts as a key" }, { value: "member", label: "Acts as a member" }]} />
       {asMember ? (
         <Group grow align="start">
@@ -131,7 +131,7 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
         nothingFoundMessage="Create a key first"
         required
       />}
-      <TagsInput label="Tags from claims" description="Each tag value can have a default budget. Callers cannot forge these tags." placeholder={subjects.length ? "" : "job=run_id"} value={subjects} onChange={setSubjects} splitChars={[]} error={!subjects.every(isPair) && "Write a tag, = and a claim."} />
+      <TagsInput label="Tags from claims" description="Each tag value can have a default budget. Callers cannot forge these tags." placeholder={subjects.length ? "" : "job=run_id"} value={subjects} onChange={setSubjects} splitChars={[]} error={!subjects.every(isPair) && "Write each entry as tag=claim."} />
       <JsonInput label="Public keys (JWKS)" description="Only for an issuer that the nodes cannot reach, such as a private Kubernetes cluster." placeholder='{"keys":[…]}' rows={2} value={pasted} onChange={setPasted} error={jwks === null && "Paste a JSON object with keys"} />
       <Failure error={save.error ?? keys.error} />
       <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!complete}>{t ? "Save" : "Create"}</Button></Group>

@@ -84,7 +84,7 @@ export function BillImport({ close }: { close: () => void }) {
           vendor and days.
         </Note>
         {!clear && field}
-        {bills.length > 0 && <Check label="Take these days back instead" checked={clear} onChange={setClear} />}
+        {bills.length > 0 && <Check label="Remove what was booked for these days instead" checked={clear} onChange={setClear} />}
         <SimpleGrid cols={{ base: 2, sm: 4 }}>
           <Autocomplete
             label="Vendor"
@@ -207,12 +207,12 @@ function Preview({ of: x }: { of: Schemas["ImportedBill"] }) {
       <Warnings of={x.warnings} />
       <Listed title="It stops the calls of" count={x.stopped} items={x.stops.map(stopText)} />
       <Listed
-        title={`Unknown people, whose ${show("usd", x.unknown.usd)} go to the account`}
+        title={`Unknown people, whose ${show("usd", x.unknown.usd)} is charged to the account`}
         count={x.unknown.count}
         items={x.unknown.items.map(rowText)}
       />
       <Listed
-        title={`Rows that vanish, with ${show("usd", x.vanished.usd)}`}
+        title={`Rows booked earlier that will be removed, worth ${show("usd", x.vanished.usd)}`}
         count={x.vanished.count}
         items={x.vanished.items.map(rowText)}
       />

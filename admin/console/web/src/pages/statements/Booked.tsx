@@ -77,7 +77,7 @@ export function Booked({ month }: { month: string }) {
         {pager}
         {data?.next && (
           <p className="note">
-            Only the newest {newestEntries} bookings were read. <code>bursar ledger entries</code> lists all.
+            Only the newest {newestEntries} bookings were read. <code>bursar ledger entries</code> lists all of them.
           </p>
         )}
       </Card>

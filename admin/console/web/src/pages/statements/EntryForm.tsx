@@ -90,13 +90,13 @@ function SideFields({ title, side, change }: { title: string; side: Side; change
     <Group grow align="start">
       <EntityField
         label={`${title} team`}
-        placeholder={side.member ? "The person’s own" : "Or any other place"}
+        placeholder={side.member ? "The person’s own team" : "A team or another place"}
         value={side.entity ?? ""}
         onChange={(id) => change({ ...side, entity: id || undefined })}
       />
       <Field
         label={`${title} person`}
-        placeholder="An email, or nobody"
+        placeholder="An email (optional)"
         value={side.member ?? ""}
         onChange={(text) => change({ ...side, member: text.trim() || undefined })}
       />

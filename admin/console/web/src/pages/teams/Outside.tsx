@@ -36,7 +36,7 @@ function Keys({ team, of: { member }, keys }: { team: string; of: TeamMember; ke
   return (
     <>
       <Group justify="space-between" wrap="nowrap" mt={4}>
-        <Text size="sm"><b>{nameOfMember(member)}</b> has {keys.keys ? count(Number(keys.keys), "key") : "their limit and models"} {keys.entity ? <>in <Name id={keys.entity} /></> : "elsewhere"}.{!from && " An owner can move them here."}</Text>
+        <Text size="sm"><b>{nameOfMember(member)}</b> has {keys.keys ? count(Number(keys.keys), "key") : "their limit and models"} {keys.entity ? <>in <Name id={keys.entity} /></> : "elsewhere"}.{!from && " An owner can move this member to this team."}</Text>
         {from && <Button size="compact-xs" variant="default" flex="none" loading={move.isPending} aria-label={`Move here: ${nameOfMember(member)}`} onClick={() => move.mutate(from)}>Move here</Button>}
       </Group>
       <Failure error={move.error} />

@@ -156,7 +156,7 @@ function Members({ team, kind, all, cut, add }: MembersProps) {
         ))}
         {!!others && <li><div className="cut dim">Shared keys and others</div><Amount capability="usd" value={others} /></li>}
       </ul>
-      {cut && <Note>These are the first {maxTeamMembers.toLocaleString("en")}.</Note>}
+      {cut && <Note>Only the first {maxTeamMembers.toLocaleString("en")} members are shown.</Note>}
     </Card>
   );
 }
