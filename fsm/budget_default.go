@@ -296,7 +296,7 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 	}
 	switch {
 	case (d.Type == "") == (d.Subject == ""):
-		f.add("type", "The default must say who gets its budgets. Choose either an entity type, such as team or key, or people or a tag, such as member or end_user.")
+		f.add("type", "The default must say who gets its budgets. Choose either an entity type (such as team or key) or a kind of person or tag (such as member or end_user), but not both.")
 	case d.Subject != "":
 		if err := CheckSubjectName(d.Subject); err != nil {
 			f.add("subject", "A tag's name must have 1 to %[2]d characters from a to z, 0 to 9 and _, such as end_user.", err, MaxSubjectNameBytes)
@@ -311,9 +311,9 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 	case d.Type != TypeKey && t.s.types[d.Type] == nil:
 		f.add("type", "There is no entity type %[1]q. %[2]s", d.Type, t.s.typeAdvice(TypeKey))
 	case d.Max != 0:
-		f.add("max", "Only a default for people or a tag can have a maximum number of values. Leave the maximum out.")
+		f.add("max", "A maximum number of people or tag values applies only to a default budget for people or a tag. Leave the maximum out.")
 	case d.IdleDays != 0:
-		f.add("idle_days", "Only a default for people or a tag can have idle days. Leave them out.")
+		f.add("idle_days", "The number of idle days applies only to a default budget for people or a tag. Leave it out.")
 	}
 	if len(d.Budgets) == 0 || len(d.Budgets) > MaxDefaultBudgets {
 		f.add("budgets", "The default has %d budgets. Give it 1 to %d.", len(d.Budgets), MaxDefaultBudgets)
@@ -349,10 +349,10 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 // admit refuses a default that is one too many, or that leaves it open which of two limits applies.
 func (ds *defaults) admit(version Version, d *Default) *Error {
 	if beside := ds.under[d.Under]; !version.Old(replay.DefaultsAreCountedByAccount) && len(beside) >= MaxDefaults && !slices.Contains(beside, ds.byID[d.ID]) {
-		return conflict("%s has %d defaults, which is the limit. Delete one first.", message.Entity(d.Under), MaxDefaults)
+		return conflict("%s has %d default budgets, which is the limit. Delete one first.", message.Entity(d.Under), MaxDefaults)
 	}
 	if version.Old(replay.DefaultsAreCountedByAccount) && ds.byID[d.ID] == nil && len(ds.byID) >= MaxDefaults {
-		return conflict("The account %q has %d defaults, which is the limit. Delete one first.", d.Account, MaxDefaults)
+		return conflict("The account %q has %d default budgets, which is the limit. Delete one first.", d.Account, MaxDefaults)
 	}
 	for _, other := range ds.under[d.Under] {
 		if other.ID == d.ID || !other.coversSame(d) || other.CustomerManaged != d.CustomerManaged {

@@ -129,8 +129,8 @@ func (t *txn) checkStrandsNoCredits(tn *tenant, d *Default) *Error {
 		}
 		if oldest != nil {
 			a := t.s.assignment(oldest)
-			return conflict("This default would add a budget beside ones that have credits or an overdraft, such as %s, and would refuse their calls. "+
-				"Keep that budget's period, models and who it applies to. For an extra cap, add a separate default with a limit above 0.", message.Budget(a.ID))
+			return conflict("This default would add a second budget that blocks calls paid from an existing budget with credits or an overdraft, such as %s. "+
+				"Keep the existing budget's period, models and who it applies to. For an extra cap, add a separate default with a limit above 0.", message.Budget(a.ID))
 		}
 	}
 	return nil

@@ -64,11 +64,11 @@ func (d *Default) checkCustomerManaged(f *faults) {
 		return
 	}
 	if len(d.ApprovalLimits)+len(d.TeamLimits) > 0 {
-		f.add("customer_managed", "A default that the customer manages cannot have team limits or an amount that leads may approve. Remove those.")
+		f.add("customer_managed", "A default budget that the customer manages cannot have team limits or an approval limit for leads. Remove those settings.")
 	}
 	for i := range d.Budgets {
 		if d.Budgets[i].isLifetime() { // credits could be granted to it
-			f.add(item("budgets", i)+".cadence", "A default that the customer manages must reset. Choose a period, such as a month.")
+			f.add(item("budgets", i)+".cadence", "A default budget that the customer manages must reset. Choose a period, such as a month.")
 		}
 	}
 }
@@ -79,7 +79,7 @@ func (t *txn) checkViewDefault(tn *tenant, d Default) *Error {
 	}
 	old := cmp.Or(tn.defaults.byID[d.ID], &Default{Under: d.Under})
 	if old.Under != d.Under { // also where two customers have chosen one id at once
-		return conflict("A default with the ID %q already exists elsewhere. Choose another ID.", d.ID)
+		return conflict("The ID %q is already used by a default budget in another part of the account. Choose another ID.", d.ID)
 	}
 	if most := max(DefaultMaxValues, old.Max); d.Max > most {
 		return invalid("max", "The maximum number of people or tag values cannot be more than %d here.", most)

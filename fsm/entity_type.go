@@ -100,7 +100,7 @@ func (t *txn) applyPutCapabilities(c PutCapabilities) *Error {
 		f.id(field+".id", "metric's ID", e.ID)
 		f.name(field+".unit", "metric's unit", e.Unit)
 		if e.Unit == "" {
-			f.add(field+".unit", "The metric's unit is missing. Say what one of it is called, such as image.")
+			f.add(field+".unit", "The metric's unit is missing. Enter the name of one unit, such as image.")
 		}
 		if e.Decimals > maxDecimals {
 			f.add(field+".decimals", "The number of decimals must be between 0 and %[2]d.", e.Decimals, maxDecimals)

@@ -159,7 +159,7 @@ func (t *txn) checkBooking(tn *tenant, b *Booking) *Error {
 	f.id("provider", "provider's ID", b.Provider)
 	f.check("reason", nameFault("reason", b.Reason))
 	if b.USD < -MaxAmount || b.USD > MaxAmount {
-		f.add("amount", "The amount must be within %s of zero.", t.s.amounts(CapUSD).text(MaxAmount, ""))
+		f.add("amount", "The amount cannot be more than %s, whether positive or negative.", t.s.amounts(CapUSD).text(MaxAmount, ""))
 	}
 	if len(b.Chain) == 0 {
 		f.add("entity", "The booking does not say who spent the amount. Choose a team or customer.")

@@ -72,7 +72,7 @@ func (t *txn) replace(tn *tenant, todo []correction, e *Event) *Error {
 	case x.event.times > 0: // an operator's word stands
 		return conflict("The call %q has been corrected, so it cannot be replaced.", x.c.Event)
 	case !e.Replaces(&x.event.line.Event):
-		return conflict("The call %q is not an expired reservation of this caller, so it cannot be replaced.", x.c.Event)
+		return conflict("The call %q is not one of this caller's expired reservations, so it cannot be replaced.", x.c.Event)
 	case t.screenEvent(e) != 0:
 		return conflict("The late call %q is already in the ledger, or is too old to be recorded. The charge for its expired reservation stays. To change that charge, correct it in the ledger.", e.ID)
 	}

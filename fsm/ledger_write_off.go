@@ -47,7 +47,7 @@ func (w WriteOff) text() *message.Text {
 }
 
 func (w WriteOff) refusal() *Error {
-	return conflict("This needs ledger %s, which were lost and written off. Choose another time range, or view usage by whole hours, which still includes them.", w.text())
+	return conflict("This request needs ledger %s, but those lines were lost and written off. Choose another time range, or view usage by whole hours: hourly totals still include those calls.", w.text())
 }
 
 type writeOffDocument struct {

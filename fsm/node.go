@@ -153,11 +153,11 @@ func (t *txn) roomForNode() *Error {
 		}
 	}
 	if limit := 2 * t.s.settings.Shares; count >= limit {
-		return Refusal(CodeConflict, "The cluster already has as many nodes as its shares allow. Remove a node, wait for the maximum staleness to pass, then retry.").
+		return Refusal(CodeConflict, "The cluster already has the maximum number of nodes. Remove a node, wait until its hold on budgets has expired (the cluster's maximum staleness), then retry.").
 			WithNumbers(map[string]int64{"nodes": count, "limit": limit})
 	}
 	if len(t.s.nodes) >= 1<<16-1 {
-		return conflict("The cluster has used all of its node numbers, so no node can be added.")
+		return conflict("No node can be added, because 65,535 nodes have joined this cluster over its lifetime, which is the limit. Removed nodes count too.")
 	}
 	return nil
 }

@@ -55,9 +55,9 @@ func (t *txn) applyRestore(c Restore) *Error {
 	case c.Node == "" || len(c.Node) > MaxIDBytes:
 		return invalid("node", "The node's name must have 1 to %d bytes.", MaxIDBytes)
 	case c.InDoubt > DoubtCharged:
-		return invalid("in_doubt", "Amounts in doubt must be handled with wait, free or charge. Choose one of those.")
+		return invalid("in_doubt", "Choose what happens to amounts that may have been spent but are not in the backup: wait, free or charge.")
 	case len(t.s.nodes) >= 1<<16-1:
-		return conflict("The cluster has used all of its node numbers, so no node can be added.")
+		return conflict("No node can be added, because 65,535 nodes have joined this cluster over its lifetime, which is the limit. Removed nodes count too.")
 	}
 	from := restoreDocument{ID: t.s.settings.ClusterID, At: timestamp(t.clockBefore), Nodes: len(t.s.nodes)}
 	t.holdPeriods() // before anything renews

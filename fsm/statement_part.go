@@ -130,7 +130,7 @@ func (t *txn) applyPutBuyer(c PutBuyer) *Error {
 	case before == nil && after == nil:
 		return nil
 	case len(settings.Buyers) > MaxBuyers:
-		return conflict("%d teams or customers have their own billing details, which is the limit. Clear those of one first.", MaxBuyers)
+		return conflict("%d teams or customers have their own billing details, which is the limit. Remove the billing details of another team or customer first.", MaxBuyers)
 	}
 	t.put(invoiceKey(tn.ID), &settings)
 	t.audit(actionBuyerPut, tn.ID, id, before, after)

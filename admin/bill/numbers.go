@@ -116,7 +116,7 @@ func (t *notation) plain(n number, counted bool) (string, error) {
 	case comma && t.mark == ',':
 		return asComma, nil
 	case t.mark != 0:
-		return "", message.New("The file's numbers are read with the decimal separator %q, but this one has another. Correct the number or the decimal separator.", t.mark)
+		return "", message.New("The file's numbers are read with the decimal separator %q, but this number uses a different one. Correct the number or the decimal separator.", t.mark)
 	case t.usual && counted == strings.Contains(n.digits, ","):
 		t.mark = '.'
 		return asPoint, nil

@@ -423,7 +423,7 @@ func (r *reader) unusedOptions() (all []string) {
 	}
 	for _, rate := range r.o.Rates {
 		if !r.converted[rate.Currency] {
-			const format = "The exchange rate for %[1]s is not used, because no amount in the file is marked as %[1]s. If its costs are in %[1]s, add (%[1]s) to their heading."
+			const format = "The exchange rate for %[1]s is not used, because no amount in the file is marked as %[1]s. If its costs are in %[1]s, add (%[1]s) to the cost column's heading."
 			all = append(all, fmt.Sprintf(format, rate.Currency))
 		}
 	}

@@ -106,7 +106,7 @@ func TestBadBillsNameLineColumnAndWhatIsWrong(t *testing.T) {
 		{"", `The file is empty. Its first line must name the columns.`},
 		{"day,model,cost,tokens\n", `Line 1: There is no column "date". The file has "day", "model", "cost", "tokens".`},
 		{"date,date,model,cost,tokens\n", `Line 1: Two columns are called "date". Rename one.`},
-		{header + "2025-10-05,m,1.5,2\n2025-10-05,m,\"1,50\",2\n", `Line 3, column "cost": The value "1,50" cannot be used. The file's numbers are read with the decimal separator '.', but this one has another. Correct the number or the decimal separator.`},
+		{header + "2025-10-05,m,1.5,2\n2025-10-05,m,\"1,50\",2\n", `Line 3, column "cost": The value "1,50" cannot be used. The file's numbers are read with the decimal separator '.', but this number uses a different one. Correct the number or the decimal separator.`},
 		{header + "2025-10-05,m,1.2.3,2\n", `Line 2, column "cost": The value "1.2.3" cannot be used. A number is needed here, such as 1234.56.`},
 		{header + "2025-10-05,m,1,2.5\n", `Line 2, column "tokens": The value "2.5" cannot be used. An amount of tokens must be a whole number.`},
 		{header + "2025-10-05,m,1,-2\n", `Line 2, column "tokens": The value "-2" cannot be used. This amount of usage is negative. Correct it, or map its column to cost.`},

@@ -31,7 +31,7 @@ func (c BindPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 	want := map[string]bool{}
 	var f fsm.Faults
 	if n := len(c.Keys) + len(c.Entities); n > MaxBindings && v.Old(replay.BindingsAreBounded) {
-		f.Add("entities", "The policy would apply to %[1]d keys, teams and customers, and the limit is %[2]d. Apply it to a team or project that contains them instead.", n, MaxBindings)
+		f.Add("entities", "The policy would apply to %[1]d keys, teams and customers, and the limit is %[2]d. Instead, apply it once to a team or project that contains them.", n, MaxBindings)
 		return plan, f.Err()
 	}
 	for i, id := range c.Keys {

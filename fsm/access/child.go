@@ -84,7 +84,7 @@ func (c MakeChild) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 		return p, err
 	}
 	if _, taken := s.ByDigest(c.Digest); taken || v.Entity(parent.Account, c.ID) != nil {
-		return p, conflict("The new key's ID or secret is already in use. Retry to get new ones.")
+		return p, conflict("The ID or secret generated for the new key is already in use. Retry to generate new ones.")
 	}
 	top, limit := parent.TopID(), now-ChildGrace.Milliseconds()
 	if len(s.family(parent.Account, top).ids) >= MaxChildren {

@@ -111,7 +111,7 @@ func (c RequestLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Err
 	r.CreatedAt, r.Denied, r.Approval = v.Now(), false, nil
 	switch {
 	case r.UserCode == "" || s.requests[r.UserCode] != nil || s.LoginRequest(r.Digest) != nil:
-		return p, conflict("The login's code is already in use. Retry to get another.")
+		return p, conflict("The code generated for this login is already in use. Retry to generate another.")
 	case !s.RoomForLoginRequest(r.Host, v.Now()):
 		return p, conflict("Too many logins are waiting for approval. Retry in a few minutes.")
 	}

@@ -62,7 +62,7 @@ func (c MakeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 		return p, err
 	}
 	if _, taken := s.ByDigest(k.Secrets[0].Digest); taken || v.Entity(k.Account, k.ID) != nil {
-		return p, conflict("The new key's ID or secret is already in use. Retry to get new ones.")
+		return p, conflict("The ID or secret generated for the new key is already in use. Retry to generate new ones.")
 	}
 	k.CreatedAt, k.UpdatedAt = v.Now(), v.Now()
 	k.beginLife(s.maxLife(v, k, c.Policies))

@@ -101,7 +101,7 @@ func checkSubscribers(v fsm.ModuleView, old *Policy, next *plan.Allowance) *fsm.
 		}
 		choice.Terms = *next
 		if choice.Quantity > fsm.MostSeats(&choice) {
-			return conflict("A customer on the plan %s has too many seats for so large an allowance or price. Create a second plan.", message.Policy(old.ID))
+			return conflict("A customer on the plan %s has so many seats that this allowance or price would add up to more than Bursar can record. Enter a smaller amount, or create a second plan.", message.Policy(old.ID))
 		}
 	}
 	return nil

@@ -49,7 +49,7 @@ func (c PutPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Err
 	if p.CreatedAt = v.Now(); old != nil {
 		p.CreatedAt, p.Home = old.CreatedAt, old.Home
 	} else if n := s.policyCount[p.Account]; n >= MaxPolicies {
-		e := conflict("The account %s has %d policies, which is the limit. Delete one that applies to nothing.", message.Account(p.Account), n)
+		e := conflict("The account %s has %d policies, which is the limit. Delete an unused policy first.", message.Account(p.Account), n)
 		e.Numbers = map[string]int64{"limit": MaxPolicies}
 		return plan, e
 	}
@@ -107,7 +107,7 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 		}
 		for i, x := range l.items {
 			if len(x) == 0 || len(x) > MaxPatternBytes {
-				f.Add(fmt.Sprintf("%s[%d]", l.field, i), "An entry in the list of %[3]s has %[1]d bytes. Each must have 1 to %[2]d.", len(x), MaxPatternBytes, l.noun)
+				f.Add(fmt.Sprintf("%s[%d]", l.field, i), "An entry in the list of %[3]s has %[1]d bytes. Each entry must have 1 to %[2]d bytes.", len(x), MaxPatternBytes, l.noun)
 			}
 		}
 	}
@@ -117,7 +117,7 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 	CheckTools(&f, p.ToolLists())
 	checkGuardrails(&f, p, v)
 	if p.MaxKeyDays < 0 || p.MaxKeyDays > maxKeyDays {
-		f.Add("max_key_days", "The longest life of a secret must be 1 to %d days, or 0 for no limit.", maxKeyDays)
+		f.Add("max_key_days", "The maximum lifetime of a key's secret must be 1 to %d days, or 0 for no limit.", maxKeyDays)
 	}
 	if p.WaitForApproval < 0 || p.WaitForApproval > MaxWaitForApproval {
 		f.Add("wait_for_approval_ms", "The wait for approval must be from 0 to 30 minutes.")

@@ -100,7 +100,7 @@ func (s *State) CheckImport(v fsm.ModuleView, b *Bill, logins map[string]string)
 	case v.Account(account) == nil:
 		return fsm.Refusal(fsm.CodeNotFound, "There is no account %q.", account)
 	case s.reports[b.Name] != nil:
-		return conflict("The cost report %q is compared with calls that are already in the ledger, so this bill would count twice. If it is for other spend, choose another report name.", b.Name.ID)
+		return conflict("The cost report %q covers calls that are already in the ledger, so importing this bill would count them twice. If the bill is for other spend, choose another report name.", b.Name.ID)
 	case old != nil && old.Vendor != b.Vendor:
 		return conflict("The report %q holds bills from %s. Choose another report name for %s.", b.Name.ID, old.Vendor, b.Vendor)
 	case old == nil && len(s.Bills(account)) >= MaxBills:

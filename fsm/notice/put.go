@@ -72,9 +72,9 @@ func (s *State) roomInPart(v fsm.ModuleView, account, part string) *fsm.Error {
 	}
 	switch {
 	case inPart >= MaxChannelsOfPart:
-		return conflict("There are %d channels in %s, and its admins can add channels only up to %d. %s", inPart, message.Entity(part), MaxChannelsOfPart, advice)
+		return conflict("There are %d channels in %s, and its own admins cannot add any once it has %d. %s", inPart, message.Entity(part), MaxChannelsOfPart, advice)
 	case len(s.accounts[account]) >= MaxChannels-ReservedChannels:
-		return conflict("The account's last %d channels are reserved. %s", ReservedChannels, advice)
+		return conflict("The account is near its limit of channels, and only admins of the whole account can add the last %d. %s", ReservedChannels, advice)
 	}
 	return nil
 }

@@ -63,7 +63,7 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 			next.Removed, next.Status = false, Invited
 		}
 	} else if s.Member(c.Account, c.Member) != nil || fresh && s.persons[person.ID] != nil {
-		return p, conflict("The new member's ID is already in use. Retry to get another.")
+		return p, conflict("The ID generated for the new member is already in use. Retry to generate another.")
 	} else if len(s.in(c.Account).members) >= MaxMembers {
 		return p, conflict("The account %s has had %d members, which is the limit. Removed members count too.", message.Account(c.Account), MaxMembers)
 	}
@@ -95,7 +95,7 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 			next.InvitedAs = new(c.Person.Name)
 		}
 	} else if slices.Equal(next.Grants, old.Grants) && next.EndsAt == old.EndsAt {
-		return p, conflict("%[1]s is already a member, and has these roles.", c.Person.Email, old.ID)
+		return p, conflict("%[1]s is already a member, and already has the roles that you chose.", c.Person.Email, old.ID)
 	}
 	next.UpdatedAt = v.Now()
 	p.Do = func(t *fsm.Txn) {
@@ -115,7 +115,7 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 // given only to somebody who may give all that the member has been promised.
 func (s *State) invitation(v fsm.ModuleView, by *Rights, m *Member, c *Invite) (*Invitation, *fsm.Error) {
 	if c.Invitation.Digest == [32]byte{} || c.Invitation.ExpiresAt <= v.Now() || s.invitations[c.Invitation.Digest] != (place{}) {
-		return nil, conflict("The invitation's link has expired, or is not unique. Retry to get a new one.")
+		return nil, conflict("Bursar could not create a valid invitation link. Send the invitation again.")
 	}
 	if len(m.Grants) == 0 && !s.holds(v, by, Write("member"), pathOf(v, m.Account, m.Account)) {
 		return nil, forbidden("Choose a role, and where it applies. To invite somebody without a role, you need the permission to change members in all of %s.", message.Account(m.Account))
@@ -202,7 +202,7 @@ func (s *State) add(v fsm.ModuleView, by *Rights, m *Member, have, more []Grant)
 		return nil, cmp.Or(refused, err)
 	}
 	if len(out) > MaxGrants {
-		return nil, conflict("A member can have at most %d roles, and this would make %d. Give one role higher up in place of several.", MaxGrants, len(out))
+		return nil, conflict("A member can have at most %d roles, and this would make %d. Instead of giving a role in each of several teams, give it once at a level that contains them.", MaxGrants, len(out))
 	}
 	return out, nil
 }
@@ -219,7 +219,7 @@ func (s *State) checkGrant(v fsm.ModuleView, f *fsm.Faults, field string, by *Ri
 	case e == nil || !s.MayGive(v, by, to, role, g.Entity):
 		return s.mayNotGive(by, to, role, g.Entity)
 	case !role.givenAt(v.Version(), e.Type):
-		f.Add(field+".entity", "The role %[3]s is for the %[4]s level, but %[1]s is at the %[2]s level. Choose another role, or give this one at its level.", message.Entity(e.ID), e.Type, message.Role(role.ID), role.Tier)
+		f.Add(field+".entity", "The role %[3]s is for the %[4]s level, but %[1]s is at the %[2]s level. Choose another role, or give this role at the level that it is for.", message.Entity(e.ID), e.Type, message.Role(role.ID), role.Tier)
 	case s.lacksTeamBudgets(v, by, role, e):
 		return forbidden("To appoint an admin of the team %s, you also need the permission to change its budgets. Ask an owner.", message.Entity(e.ID))
 	}
@@ -230,7 +230,7 @@ func (s *State) mayNotGive(by *Rights, to string, role *Role, entity string) *fs
 	if to != "" && to == by.ID {
 		return forbidden("You cannot give yourself the role %[2]s in %[1]s. Ask another admin.", message.Entity(entity), message.Role(role.ID))
 	}
-	return forbidden("You cannot give or remove the role %s in %s. That needs the permission to change members there, and all that the role allows. Ask an admin above you.", message.Role(role.ID), message.Entity(entity))
+	return forbidden("You cannot give or remove the role %s in %s. That needs the permission to change members there, as well as every permission that the role has. Ask an admin at a higher level.", message.Role(role.ID), message.Entity(entity))
 }
 
 // memberOf returns a person's member in an account, or nil.

@@ -50,7 +50,7 @@ func (c MakeToken) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Err
 		return plan, conflict("You have %d personal tokens for %s, which is the limit. Delete one first.", MaxTokens, message.Account(x.Account))
 	}
 	if x.Digest == [32]byte{} || s.tokens[x.Digest] != nil {
-		return plan, conflict("The token's secret is missing, or is not unique. Retry to get a new one.")
+		return plan, conflict("Bursar could not generate a valid secret for the token. Create the token again.")
 	}
 	x.Epoch, x.CreatedAt = p.Epoch, v.Now()
 	x.Permissions = slices.Compact(slices.Sorted(slices.Values(x.Permissions)))

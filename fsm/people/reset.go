@@ -24,7 +24,7 @@ func (c Reset) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) 
 		return plan, notFound("Nobody signs in with the email address %q. Check its spelling.", c.Email)
 	}
 	if c.Invitation.ExpiresAt <= v.Now() || c.Invitation.Digest == [32]byte{} || s.resets[c.Invitation.Digest] != "" {
-		return plan, conflict("The reset link has expired, or is not unique. Retry to get a new one.")
+		return plan, conflict("Bursar could not create a valid reset link. Request the reset again.")
 	}
 	p := *old
 	p.Password, p.Short, p.TOTP, p.Recovery, p.Passkeys, p.Devices = "", false, nil, nil, nil, nil

@@ -149,7 +149,7 @@ func (c FirstOwner) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 	case c.Person.Password == "":
 		return plan, conflict("The first owner needs a password. Enter one.")
 	case s.ids[c.Member] != nil || s.persons[c.Person.ID] != nil:
-		return plan, conflict("The new member's ID is already in use. Retry to get another.")
+		return plan, conflict("The ID generated for the new member is already in use. Retry to generate another.")
 	}
 	if err := s.checkSession(&x, now); err != nil {
 		return plan, err

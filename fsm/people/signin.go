@@ -121,7 +121,7 @@ func (c *SignIn) signIn(s *State, t *fsm.Txn, p *Person, x *Session) {
 
 func (s *State) checkSession(x *Session, now int64) *fsm.Error {
 	if x.Digest == [32]byte{} || s.sessions[x.Digest] != nil || x.ID == "" || x.ExpiresAt <= now {
-		return conflict("The new session has expired, or its secret is not unique. Sign in again.")
+		return conflict("Bursar could not start a session for you. Sign in again.")
 	}
 	return nil
 }

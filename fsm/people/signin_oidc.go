@@ -80,7 +80,7 @@ func (s *State) identified(v fsm.ModuleView, provider *Provider, c *SignInOIDC) 
 	}
 	if old == nil {
 		if s.persons[c.Person] != nil {
-			return nil, conflict("Your new ID is already in use. Sign in again to get another.")
+			return nil, conflict("The user ID that Bursar generated for you is already in use. Sign in again to generate another.")
 		}
 		old = &Person{ID: c.Person, Email: c.Email, Name: c.Name, CreatedAt: v.Now()}
 		var f fsm.Faults
@@ -116,7 +116,7 @@ func (s *State) admitted(v fsm.ModuleView, provider *Provider, p *Person, c *Sig
 	m := s.memberOf(c.Account, p.ID)
 	switch {
 	case m == nil && s.Member(c.Account, c.Member) != nil:
-		return nil, conflict("Your new ID is already in use. Sign in again to get another.")
+		return nil, conflict("The user ID that Bursar generated for you is already in use. Sign in again to generate another.")
 	case m == nil && len(s.in(c.Account).members) >= MaxMembers:
 		return nil, conflict("The account %s has had %d members, which is the limit. Removed members count too.", message.Account(c.Account), MaxMembers)
 	case m == nil:

@@ -239,7 +239,7 @@ func (r *Reader) fill(ctx context.Context, t *table) error {
 // read adds up the lines of one of a table's filters, except for the segments that it returns for the engine.
 func (r *Reader) read(l *fsm.Ledger, t *table, f *fsm.LedgerFilter) (archived []fsm.Segment, err error) {
 	if until, dropped := l.DroppedUntil(); dropped && f.From <= until {
-		return nil, conflict("This report needs single calls, and retention has removed the calls up to %s. Choose a later start. For earlier times, only hourly, daily and monthly totals by team, by member or by tag remain.", message.Time(until))
+		return nil, conflict("This report needs individual calls, and retention has removed the calls up to %s. Choose a later start. For earlier times, only hourly, daily and monthly totals by team, by member or by tag remain.", message.Time(until))
 	}
 	if t.fitsSubtotals() {
 		return nil, l.Totals(f, t.visit)

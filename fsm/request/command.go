@@ -68,7 +68,7 @@ func (s *State) make(v fsm.ModuleView, r *Request, replace bool) (fsm.Plan, *fsm
 		return fsm.Plan{}, err
 	}
 	if a.Unlimited {
-		return fsm.Plan{}, conflict("There is nothing to ask for, because this budget of %s has no limit on %s.", message.Entity(a.Entity), message.Metric(a.Capability))
+		return fsm.Plan{}, conflict("There is no need to ask for more, because this budget of %s has no limit on %s.", message.Entity(a.Entity), message.Metric(a.Capability))
 	}
 	old := s.pending(r.By, r.Number, v.Now())
 	if old != nil && !replace {

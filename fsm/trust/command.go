@@ -71,7 +71,7 @@ func (s *State) put(v fsm.ModuleView, x *Trust) (p fsm.Plan, err *fsm.Error) {
 		return p, rejection(fsm.CodeConflict, "This issuer and audience are already in use. Have the tokens issued for another audience, such as %q.", "bursar:"+x.Account)
 	}
 	if old == nil && len(s.byAccount[x.Account]) >= MaxTrusts {
-		return p, rejection(fsm.CodeConflict, "The account %s has %d trusts, which is the limit. Delete one, or cover several with a pattern.", message.Account(x.Account), MaxTrusts)
+		return p, rejection(fsm.CodeConflict, "The account %s has %d trusts, which is the limit. Delete one, or replace several with one trust whose claims use a * pattern.", message.Account(x.Account), MaxTrusts)
 	}
 	if x.sameAs(old) {
 		return p, nil

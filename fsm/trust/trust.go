@@ -98,7 +98,7 @@ func (x *Trust) checkForm(f *fsm.Faults, version fsm.Version) {
 	f.Text("member_claim", "claim with the member's email", x.MemberClaim, MaxTextBytes)
 	switch {
 	case (x.Key == "") == (x.MemberClaim == ""):
-		f.Add("key", "The trust needs either a key or the claim with the member's email. Enter exactly one of the two.")
+		f.Add("key", "The trust needs either a key to charge, or the name of the claim that holds the member's email address. Enter exactly one of the two.")
 	case x.Key != "" && x.Entity != "":
 		f.Add("entity", "This trust charges a key, so it cannot also name a team. Remove the team.")
 	case version.Old(replay.TrustsNeedNoOwner) && x.Key != "" && !x.narrowed() && slices.Contains(publicIssuers, x.Issuer):
@@ -132,7 +132,7 @@ func (x *Trust) checkTarget(f *fsm.Faults, v fsm.ModuleView) {
 	case k == nil: // not repeated, because it may be a secret
 		f.Add("key", "There is no such key. Enter a key's ID, and not its secret.")
 	case k.Parent != "":
-		f.Add("key", "A trust cannot use a child key, because it expires by itself. Choose %s instead.", message.Entity(k.Top))
+		f.Add("key", "A trust cannot use a child key, because child keys expire automatically. Choose %s instead.", message.Entity(k.Top))
 	case k.SignIn:
 		f.Add("key", "A trust cannot use a member's sign-in key. Choose another key, or have tokens act as members.")
 	case k.RevokedAt != 0:

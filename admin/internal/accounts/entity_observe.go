@@ -74,7 +74,7 @@ func (h *Handlers) allowMoveToObserved(ctx context.Context, account, id, parent 
 	case !becomesObserved:
 		return nil
 	case api.Caller(ctx).IsView():
-		return api.Forbidden("The limits of %s are not enforced, so you cannot move anything under it. Ask your vendor.", message.Entity(parent))
+		return api.Forbidden("You cannot move anything under %s, because its limits are not enforced. Ask your vendor.", message.Entity(parent))
 	}
 	return h.Allow(ctx, account, "assignment:write", id)
 }

@@ -190,7 +190,7 @@ func (a *API) judgeFilter(rights *people.Rights, rt *Route, r *http.Request, nam
 		}
 	})
 	if len(places) == 0 && rt.Mine {
-		return NeedsRole("You need the permission to %s. Filter by your own email address as the member, or ask an admin for a role that allows this.", rt.Needs.Words())
+		return NeedsRole("You need the permission to %s. To see only your own usage, set the member filter to your email address. Otherwise, ask an admin for a role that allows this.", rt.Needs.Words())
 	}
 	if len(places) == 0 {
 		return lacks(rt.Needs)

@@ -41,7 +41,7 @@ func MayUnbind(v *fsm.View, rights *people.Rights, policy, entity string) error 
 	}
 	chain := access.Chain(v, rights.Account, entity)
 	if from := chain[b.Rank(chain):]; !WritesPoliciesAt(v, rights, from) {
-		return NeedsRole("The policy %s was applied to %s from above. To change or remove it, you need the permission to change policies in %s. Ask an admin there.", message.Policy(policy), message.Entity(entity), message.Entity(from[0]))
+		return NeedsRole("The policy %s was applied to %s at a higher level. To change or remove it, you need the permission to change policies in %s. Ask an admin who has that permission.", message.Policy(policy), message.Entity(entity), message.Entity(from[0]))
 	}
 	return nil
 }
@@ -59,7 +59,7 @@ func MayLeave(v *fsm.View, rights *people.Rights, from, to string) error {
 				return found && MayUnbind(v, rights, b.Policy, id) != nil
 			})
 			if !alsoThere && MayUnbind(v, rights, b.Policy, entity) != nil {
-				return NeedsRole("The policy %s was applied to %s from above, and would no longer apply after this move. Ask an admin above to make the move.", message.Policy(b.Policy), message.Entity(entity))
+				return NeedsRole("The policy %s was applied to %s at a higher level, and would no longer apply after this move. Ask an admin at that level to make the move.", message.Policy(b.Policy), message.Entity(entity))
 			}
 		}
 	}

@@ -319,7 +319,7 @@ func (a *API) screenError(s *Screen, err error) error {
 	isHidden := func(part message.Part) bool { return part.Kind == message.KindMetric && s.Hides(part.ID) }
 	a.machine.View(func(v *fsm.View) {
 		if slices.ContainsFunc(p.Text().Parts, isHidden) || s.hidesText(v, p.Detail) {
-			err = Conflict("This conflicts with a budget that you cannot see here. Contact support.")
+			err = Conflict("This change conflicts with a budget that you cannot see here. Contact support.")
 		}
 	})
 	return err

@@ -250,11 +250,11 @@ func (h *Handlers) allowDefaultInView(ctx context.Context, d *fsm.Default, needs
 	hasHidden := slices.ContainsFunc(d.Budgets, func(b fsm.Assignment) bool { return api.Caller(ctx).Screen().Hides(b.Capability) })
 	switch {
 	case h.AllowBelow(ctx, d.Account, needs, d.Under) != nil: // its error may name another customer
-		return api.Forbidden("This view has no such default. To create one, choose an unused ID and a team or customer in this view.")
+		return api.Forbidden("This view has no such default. To create a default budget, give it an unused ID and set it on a team or customer in this view.")
 	case needs.Reads():
 		return nil
 	case !d.CustomerManaged || hasHidden:
-		return api.Forbidden("Your vendor set this default, so you cannot change it here. Add a stricter one of your own.")
+		return api.Forbidden("Your vendor set this default budget, so you cannot change it here. You can add a stricter default of your own.")
 	}
 	return nil
 }
@@ -302,7 +302,7 @@ func (h *Handlers) deleteDefault(ctx context.Context, in *defaultInput) (*api.Do
 // valueOf returns the spender that a value of a default's subject is.
 func (h *Handlers) valueOf(d *fsm.Default, value string) (fsm.Spender, error) {
 	if d.Subject == "" {
-		return fsm.Spender{}, api.InvalidField("id", "This default is for each %s, so it has no list of users or other values. See its budgets in the budget tree.", d.Type)
+		return fsm.Spender{}, api.InvalidField("id", "This default gives a budget to each %s, not to people or tag values, so it has no list of those. Find its budgets in the budget tree.", d.Type)
 	}
 	return fsm.Spender{Entity: d.Under, Subject: fsm.NormalSubject(h.BookedSubject(d.Account, d.Subject+":"+value))}, nil
 }

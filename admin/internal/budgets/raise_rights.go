@@ -29,7 +29,7 @@ func (h *Handlers) judgeRaise(ctx context.Context, in *createRaiseInput) (asLead
 	case refused == nil:
 		return false, nil
 	case strings.HasPrefix(in.ID, api.DuePrefix):
-		return false, api.Forbidden("You cannot raise this budget, because it does not belong to another member of a team that you lead, or that member has no key yet. Ask for more instead.")
+		return false, api.Forbidden("You cannot raise this budget, because a lead can raise only the budgets of other members of their team who already have a key. Ask for more instead.")
 	case in.Body.Amount < 0 && h.leadMay(ctx, in.Account, in.ID, request.MayLower):
 		return true, nil
 	case in.Body.Amount < 0, !h.leadMay(ctx, in.Account, in.ID, request.MayGive):

@@ -45,7 +45,7 @@ func (h *Handlers) simulateDefault(ctx context.Context, in *simulateDefaultInput
 	bucket, exact := history.Bucket(zone)
 	err = h.readHistory(ctx, d, bucket, history)
 	if errors.Is(err, whatif.ErrTooManySums) {
-		return nil, api.InvalidField("from", "These dates cover too many spenders and periods to simulate: more than %d combinations. Choose a shorter range.", whatif.MaxSums)
+		return nil, api.InvalidField("from", "These dates cover more than %d combinations of spender and period, which is too many to simulate. Choose a shorter range.", whatif.MaxSums)
 	}
 	if err != nil {
 		return nil, err
@@ -80,7 +80,7 @@ func (h *Handlers) proposedDefault(ctx context.Context, in *simulateDefaultInput
 		Budgets: budgets.DomainBudgets([]client.Budget{x.Budget}),
 	}
 	if api.Caller(ctx).Actor().Type == fsm.ActorEmbed { // it may hide some amounts
-		return nil, api.Forbidden("This view cannot simulate defaults. Ask your vendor.")
+		return nil, api.Forbidden("This view cannot simulate default budgets. Ask your vendor.")
 	}
 	if err := cmp.Or(h.Allow(ctx, d.Account, "ledger:read", d.Under), h.Allow(ctx, d.Account, "assignment:read", d.Under)); err != nil {
 		return nil, err

@@ -108,7 +108,7 @@ func (h *Handlers) allowPolicy(ctx context.Context, account, id string, wholeAcc
 	h.Machine().View(func(v *fsm.View) {
 		rights := who.In(account)
 		if err == nil && len(home) > 0 && !api.WritesPoliciesAt(v, rights, home) {
-			err = api.NeedsRole("The policy %s was created above you, in %s, where you need the permission to change policies. To add restrictions, apply a policy of your own.", message.Policy(id), message.Entity(home[0]))
+			err = api.NeedsRole("The policy %s belongs to %s, where you do not have the permission to change policies. To add restrictions, apply a policy of your own.", message.Policy(id), message.Entity(home[0]))
 		}
 		if p := access.Of(v).Policy(account, id); err == nil && api.IsVendorsPlan(v, rights, p) {
 			if appliesUnbound := p.Default || p.Allowance != nil; appliesUnbound {
@@ -133,7 +133,7 @@ func (h *Handlers) withoutForeignNames(ctx context.Context, account, policy stri
 			return id != account && !people.Of(v).Meets(v, who.In(account), "entity:read", id)
 		}
 		if slices.ContainsFunc(places, isForeign) {
-			refused = api.NeedsRole("This change of the policy %s reaches outside your part of the account, where you need the permission to change policies. Ask an owner, or use a policy of your own.", message.Policy(api.Shown(policy)))
+			refused = api.NeedsRole("This change to the policy %s would affect parts of the account where you do not have the permission to change policies. Ask an owner, or use a policy of your own.", message.Policy(api.Shown(policy)))
 		}
 	})
 	return refused

@@ -113,10 +113,10 @@ func checkEntry(v *fsm.View, account string, x *client.ManualEntry) error {
 	if isMove(x) {
 		x.FromEntity, x.FromMember = placeOfEntry(&f, v, account, x.Date, "from_", x.FromEntity, x.FromMember)
 		if x.USD < 0 {
-			f.Add("usd", "The amount to move cannot be negative. To move spend the other way, swap the two sides.")
+			f.Add("usd", "The amount to move cannot be negative. To move spend the other way, swap the source and the destination.")
 		}
 		if x.Entity == x.FromEntity && x.Member == x.FromMember {
-			f.Add("from_entity", "The spend would move to where it already is. Choose a different team or person for one side.")
+			f.Add("from_entity", "The source and the destination of the move are the same. Choose a different team or person for one of them.")
 		}
 	}
 	if err := cmp.Or(f.Err(), v.CheckBookable(account, fsm.Days{First: x.Date, Last: x.Date})); err != nil {

@@ -115,7 +115,7 @@ func (x *billImport) checkErasesNothing(billed map[billRow]int64, booked map[bil
 	infersDays := x.in.From == "" || x.in.To == ""
 	if doubt := x.mayBeOtherBill(billed, booked); doubt != "" {
 		if infersDays {
-			return api.InvalidField("file", "The file would replace the %s already booked for its days. %s To replace them anyway, enter the date range.", dollarText(x.out.Before), doubt)
+			return api.InvalidField("file", "The file would replace the %s already booked for its days. %s To replace that amount anyway, enter the date range.", dollarText(x.out.Before), doubt)
 		}
 		x.say("%s", doubt)
 	}
@@ -131,11 +131,11 @@ func (x *billImport) checkErasesNothing(billed map[billRow]int64, booked map[bil
 		before, after := was.on(day), is.on(day)
 		switch {
 		case isInferred && after > before && len(x.logins) == 0 && lacksSomebody(billed, booked, fsm.Days{First: day, Last: day}):
-			const lacks = "The file lacks people who are booked for %s, so it may cover only part of that day. Export whole days, or enter the date range to replace them anyway."
+			const lacks = "Some people with spend already booked for %s are missing from the file, so it may cover only part of that day. Export whole days, or enter the date range to replace the booked spend anyway."
 			return api.InvalidField("file", lacks, day)
 		case after >= before || before == 0:
 		case isInferred:
-			const shrinks = "The file has %s for %s, but %s is already booked, so it may cover only part of that day. Export whole days, or enter the date range to replace them anyway."
+			const shrinks = "The file has %s for %s, but %s is already booked, so the file may cover only part of that day. Export whole days, or enter the date range to replace the booked spend anyway."
 			return api.InvalidField("file", shrinks, dollarText(after), day, dollarText(before))
 		case i == 0 && x.isPartial:
 			x.say("The file's name covers only part of the date range, but the file replaces all of it. The total falls from %s to %s.", dollarText(before), dollarText(after))

@@ -378,7 +378,7 @@ func domainLayout(field string, x *client.StatementLayout) (fsm.StatementLayout,
 	case x.EntityType == "" && x.Depth == nil:
 		y.Depth = fsm.DefaultLayout().Depth
 	case x.EntityType != "" && x.Depth != nil:
-		return y, api.InvalidField(api.JoinPath(field, "depth"), "A statement's rows go by entity type or by depth. Choose only one of them.")
+		return y, api.InvalidField(api.JoinPath(field, "depth"), "A statement's rows can be grouped by entity type or by depth, but not both. Choose one.")
 	case x.Depth != nil:
 		y.Depth = *x.Depth
 	}

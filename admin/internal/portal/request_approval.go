@@ -79,7 +79,7 @@ func (h *Handlers) decideRequest(ctx context.Context, account, id string, d requ
 			err = h.Allow(ctx, account, people.RequestApprove, x.Entity)
 		}
 		if err == nil && !lead && isSetAbove {
-			err = api.Forbidden("This budget comes from a default or a plan above you, and nothing remains of any approval limit. Leave the request to an owner.")
+			err = api.Forbidden("You cannot approve this request, because its budget comes from a default or a plan set at a higher level, and you have no approval limit left for it. Leave the request to an owner.")
 		}
 	}
 	if err != nil {
@@ -99,7 +99,7 @@ func limitToLead(v *fsm.View, x *request.Request, d request.Decide, upTo int64) 
 		return d, nil
 	}
 	if amount := cmp.Or(d.Amount, x.Amount); amount > upTo {
-		return d, api.Forbidden("You may add up to %s to this budget in this period, so you cannot approve %s. Approve less, or leave the request to an owner.", v.Amount(x.Capability, upTo), v.Amount(x.Capability, amount))
+		return d, api.Forbidden("You may approve at most %s more for this budget in this period, so you cannot approve %s. Approve less, or leave the request to an owner.", v.Amount(x.Capability, upTo), v.Amount(x.Capability, amount))
 	}
 	_, end := v.Period(v.AssignmentByNum(x.Number).Cadence, api.Now())
 	d.Until = min(cmp.Or(d.Until, x.Until), end)

@@ -56,7 +56,7 @@ func TestAProjectsAdminSeesHisPart(t *testing.T) {
 		t.Errorf("the ledger for somebody with two projects: %d %s", r.Status, r.Body)
 	}
 	member := w.Holding(people.Ordinary, "search")
-	if r := w.Call(member, "GET", "/v1/accounts/acme/ledger", ""); r.Status != 403 || !strings.Contains(string(r.Body), "Filter by your own email address as the member") {
+	if r := w.Call(member, "GET", "/v1/accounts/acme/ledger", ""); r.Status != 403 || !strings.Contains(string(r.Body), "set the member filter to your email address") {
 		t.Errorf("the ledger for a member: %d %s", r.Status, r.Body)
 	}
 }

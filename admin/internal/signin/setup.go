@@ -125,7 +125,7 @@ func (h *Handlers) beforeFirstOwner(ctx context.Context, first *people.FirstOwne
 			return err
 		}
 		if heir != nil {
-			return api.Conflict("The owners of the account %q would operate the cluster, and %s could become one. Remove that access first, or choose another account ID.", x.Account, heir)
+			return api.Conflict("The owners of the account %q would become the cluster's operators, and %s has access that could make them an owner. Remove that access first, or choose another account ID.", x.Account, heir)
 		}
 		var f fsm.Faults
 		if f.Name("account_name", "account's name", x.AccountName); f.Err() != nil {

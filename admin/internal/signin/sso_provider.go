@@ -98,7 +98,7 @@ func (h *Handlers) putIdentityProvider(ctx context.Context, in *putIdentityProvi
 	case old != nil && old.Issuer == p.Issuer && old.ClientID == p.ClientID: // else the secret would be told to another
 		p.Sealed = old.Sealed
 	default:
-		return nil, api.InvalidField("client_secret", "Enter the client secret. A new issuer or client ID needs one.")
+		return nil, api.InvalidField("client_secret", "Enter the client secret. It is required whenever the issuer or client ID is new or has changed.")
 	}
 	if old == nil || old.Issuer != p.Issuer || x.ClientSecret != "" { // roles can be changed while the provider is down
 		if err := h.checkIssuer(ctx, in.Account, p.Issuer); err != nil {
