@@ -39,7 +39,7 @@ export function Refusals() {
   const columns = useMemo(() => columnsOf(zone), [zone]);
   return (
     <div className="page fill">
-      <Head title="Refusals" note="the latest of 14 days">
+      <Head title="Refusals" note="the most recent from the last 14 days">
         <EntityFilter />
         <Field size="xs" w={190} aria-label="Request ID" placeholder="Request ID" defaultValue={query.request} onChange={(text) => set({ request: text.trim() || undefined, refusal: undefined }, { replace: true })} />
         <Select size="xs" w={190} aria-label="Reason filter" placeholder="All reasons" clearable value={query.code ?? null} onChange={(v) => set({ code: v ?? undefined, refusal: undefined })} data={Object.entries(codes).map(([value, label]) => ({ value, label }))} />

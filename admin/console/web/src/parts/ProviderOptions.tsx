@@ -47,7 +47,7 @@ export function useProviderOptions(p?: Provider, usualPrefix?: string) {
           {p?.price_factor && (
             <Field
               label="Price factor"
-              description="0.85 is 15% off under Prices → Discounts"
+              description="0.85 is the same as 15% off under Prices → Discounts"
               placeholder="1"
               inputMode="decimal"
               value={factor}

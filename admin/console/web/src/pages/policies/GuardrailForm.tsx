@@ -97,7 +97,7 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
           <NumberInput label="Timeout" placeholder="5,000 ms" suffix=" ms" thousandSeparator min={100} max={60_000} allowDecimal={false} value={g.timeout_ms ?? ""} onChange={(v) => change({ timeout_ms: Number(v) || undefined })} />
           <TagsInput label="Headers" description="Encrypted at rest, and never shown again." placeholder={headers.length ? "" : was?.header_names?.length ? `Leave empty to keep: ${was.header_names.join(", ")}` : "Authorization: Bearer …"}
             value={headers} onChange={setHeaders} splitChars={[]} error={!headersValid && "Write each header as Name: value."} />
-          {bedrock ? <TextInput label="Endpoint" placeholder="The region’s" {...text("url")} />
+          {bedrock ? <TextInput label="Endpoint" placeholder="The region’s default endpoint" {...text("url")} />
             : <JsonInput label="Parameters for the service" description="Sent as additional_provider_specific_params. Not secret." placeholder='{"language":"en"}' rows={2} value={paramsText} onChange={setParamsText} error={params === null && "Write a JSON object."} />}
         </Stack>
       </details>

@@ -114,7 +114,7 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
             {tags("Allowed providers", "All, or e.g. azure-eu", p.providers?.allow, (allow) => ({ providers: { ...p.providers, allow } }))}
             {tags("Blocked providers", "e.g. openrouter", p.providers?.block, (block) => ({ providers: { ...p.providers, block } }))}
           </Pair>
-          <EntitiesField label="Except for these teams" description="The lists of models do not apply to their members and shared keys."
+          <EntitiesField label="Except for these teams" description="This policy’s model lists do not apply to the members and shared keys of these teams."
             type={["team", "project"]} value={p.models_except ?? []} onChange={(ids) => change({ models_except: ids })} />
           {box(
             "Forbid premium service tiers",
@@ -183,9 +183,9 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
         </RuleGroup>
         <RuleGroup id="exceeded" title="When a budget is exceeded" hint="The call is refused at once" of={{ wait_for_approval_ms: p.wait_for_approval_ms, fallbacks: p.fallbacks }}>
           <Pair>
-            <NumberInput label="Wait for approval" placeholder="No: a budget refuses at once" suffix=" minutes" min={0} max={30} decimalScale={1} value={p.wait_for_approval_ms ? p.wait_for_approval_ms / 60_000 : ""}
+            <NumberInput label="Wait for approval" placeholder="No wait: calls are refused at once" suffix=" minutes" min={0} max={30} decimalScale={1} value={p.wait_for_approval_ms ? p.wait_for_approval_ms / 60_000 : ""}
               onChange={(v) => change({ wait_for_approval_ms: Math.round(Number(v) * 60_000) || undefined })} />
-            {!!p.wait_for_approval_ms && box("Only members wait", "Shared keys, such as an application’s, are refused at once.", p.wait_own_keys_only, (on) => ({ wait_own_keys_only: on || undefined }))}
+            {!!p.wait_for_approval_ms && box("Only members wait", "Calls with shared keys, such as an application’s, are refused at once.", p.wait_own_keys_only, (on) => ({ wait_own_keys_only: on || undefined }))}
           </Pair>
           <Fallbacks value={p.fallbacks} onChange={(fallbacks) => change({ fallbacks })} />
         </RuleGroup>
@@ -205,10 +205,10 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
             (on) => ({ confine_objects: on || undefined, share_objects: undefined }),
           )}
         </RuleGroup>
-        <RuleGroup id="unpriced" title="Calls without a price" hint="Refused if a dollar budget that refuses calls applies"
+        <RuleGroup id="unpriced" title="Calls without a price" hint="Refused wherever a dollar budget is set to “Refuse calls”"
           of={{ refuse_unpriced_tools: p.refuse_unpriced_tools, allow_unpriced: p.allow_unpriced }}>
           {box("Refuse hosted tools without a price", "Otherwise they are allowed, and the cost is marked uncertain.", p.refuse_unpriced_tools, (on) => ({ refuse_unpriced_tools: on || undefined }))}
-          {whole && box("Allow calls without a price", "They are allowed even under a dollar budget that refuses calls. Their cost is marked uncertain.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined, refuse_unpriced: undefined }))}
+          {whole && box("Allow calls without a price", "They are allowed even where a dollar budget is set to “Refuse calls”. Their cost is marked uncertain.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined, refuse_unpriced: undefined }))}
         </RuleGroup>
         {mayBecomePlan && (
           <RuleGroup id="plan" title="Plan" hint="No allowance of credits" of={{ allowance: plan.allowance }}>
