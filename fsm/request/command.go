@@ -1,6 +1,7 @@
 package request
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -71,6 +72,9 @@ func (s *State) make(v fsm.ModuleView, r *Request, replace bool) (fsm.Plan, *fsm
 		return fsm.Plan{}, conflict("There is no need to ask for more, because this budget of %s has no limit on %s.", message.Entity(a.Entity), message.Metric(a.Capability))
 	}
 	old := s.pending(r.By, r.Number, v.Now())
+	if old != nil && !replace && cmp.Or(r.View, old.View) != "" { // a view asks as its maker, whose amounts it must not learn
+		return fsm.Plan{}, conflict("A request for more of this budget of %[2]s is already pending. Wait for the decision.", old.ID, message.Entity(a.Entity))
+	}
 	if old != nil && !replace {
 		return fsm.Plan{}, conflict("You have already asked for %[2]s more. Wait for the decision, or withdraw that request.", old.ID, v.Amount(a.Capability, old.Amount))
 	}
