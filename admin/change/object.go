@@ -1,8 +1,10 @@
 package change
 
 import (
-	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
+	"errors"
 	"reflect"
 	"strings"
 )
@@ -12,13 +14,21 @@ type Object = map[string]any
 
 // Decode returns an empty object for anything but an object.
 func Decode(data []byte) (o Object) {
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.UseNumber()
-	if d.Decode(&o) != nil || o == nil {
+	if jsonv2.Unmarshal(data, &o, exactNumbers) != nil || o == nil {
 		return Object{}
 	}
 	return o
 }
+
+// exactNumbers decodes as json.Decoder.UseNumber does, without that decoder's copies of the text.
+var exactNumbers = jsonv2.JoinOptions(json.DefaultOptionsV1(), jsonv2.WithUnmarshalers(jsonv2.UnmarshalFromFunc(
+	func(d *jsontext.Decoder, into *any) error {
+		if d.PeekKind() == '0' {
+			*into = json.Number("")
+		}
+		return errors.ErrUnsupported // the usual decoding goes on, into that type
+	},
+)))
 
 // Encode writes a wire type, or a part of an Object.
 func Encode(value any) json.RawMessage {
