@@ -23,7 +23,7 @@ type accountCmd struct {
 	Get      accountGetCmd      `cmd:"" help:"Show an account."`
 	SignIn   accountSignInCmd   `cmd:"" help:"Set an account's sign-in requirement: SSO or 2FA."`
 	Set      accountSetCmd      `cmd:"" help:"Change an account's gateway settings, support message or pseudonyms."`
-	Freeze   accountFreezeCmd   `cmd:"" help:"Freeze an account: refuse all its checks. Usage is still recorded."`
+	Freeze   accountFreezeCmd   `cmd:"" help:"Freeze an account, so that all its calls are refused. Usage is still recorded."`
 	Unfreeze accountUnfreezeCmd `cmd:"" help:"Unfreeze an account."`
 
 	Export    accountExportCmd    `cmd:"" help:"Write an account's ledger, statements, audit trail and configuration into a directory."`
@@ -51,7 +51,7 @@ type accountCreateCmd struct {
 	Name     string `arg:"" optional:"" help:"Display name. Default: the ID."`
 	Timezone string `help:"IANA time zone for usage totals, such as Europe/Berlin. It cannot be changed once the ledger has lines." placeholder:"ZONE"`
 
-	Pseudonymize []string `env:"-" help:"Whose names are replaced by pseudonyms in the ledger and the audit trail, so that they can be erased later; or none. Default: member,end_user." placeholder:"SUBJECT"`
+	Pseudonymize []string `env:"-" help:"Kinds of people whose names are replaced by pseudonyms in the ledger and the audit trail, so that the names can be erased later. Give none to keep real names. Default: member,end_user." placeholder:"SUBJECT"`
 	AdminFlags
 }
 
@@ -117,7 +117,7 @@ func (c *accountSignInCmd) Run(ctx context.Context, k *kong.Context) error {
 		if changes := s.changes; changes.terminal && !c.Yes && changes.asking == nil {
 			changes.confirm = func() error {
 				stopsNobody := len(changes.asking) == 0
-				return confirm(k, stopsNobody, "Save this requirement? Logins that do not meet it are signed out.")
+				return confirm(k, stopsNobody, "Save this requirement? Anyone whose sign-in does not meet it will be signed out.")
 			}
 		}
 		return table(s, accountColumns).one(s.RequireSignIn(ctx, c.Account, require))
@@ -126,7 +126,7 @@ func (c *accountSignInCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type accountSetCmd struct {
 	Account        string `arg:"" help:"ID of the account."`
-	DetectSubjects *bool  `negatable:"" env:"-" help:"Detect the end user (end_user) in request bodies, and the session and thread in coding agents' headers. If a request sends Bursar-Subjects, a detected end user is used only if it has budgets. On for new accounts."`
+	DetectSubjects *bool  `negatable:"" env:"-" help:"Detect the end user (end_user) in request bodies, and the session and thread in coding agents' headers. If a request sends Bursar-Subjects, a detected end user is used only if that user has budgets. Detection is on for new accounts."`
 
 	EndUserHeader *string `env:"-" help:"Request header that names the end user (end_user), such as X-OpenWebUI-User-Email; '' for none." placeholder:"HEADER"`
 	MemberHeader  *string `env:"-" help:"Request header that names the member who makes a call, as Bursar-Member does; '' for none." placeholder:"HEADER"`
@@ -134,11 +134,11 @@ type accountSetCmd struct {
 	HelpText *string `env:"-" help:"One line that tells people where to get help. It is added to refusals and shown on the console's Home page; '' for none." placeholder:"TEXT"`
 	HelpURL  *string `env:"-" help:"A link that follows the help text; '' for none." placeholder:"URL"`
 
-	AlignBudgets *bool `negatable:"" env:"-" help:"Cannot be turned off: a new budget always uses the account's time zone and counts usage so far in its period."`
+	AlignBudgets *bool `negatable:"" env:"-" help:"This flag has no effect: a new budget always uses the account's time zone and counts usage so far in its period."`
 
 	RefuseUnknownEntities *bool `negatable:"" env:"-" help:"Refuse a check that has no API key and names no existing entity. Otherwise such a check is allowed with a warning."`
 
-	Pseudonymize []string `list:"adds" env:"-" help:"Whose names are replaced by pseudonyms in new ledger lines and audit entries, so that they can be erased later, such as member,end_user; or none." placeholder:"SUBJECT"`
+	Pseudonymize []string `list:"adds" env:"-" help:"Kinds of people, such as member,end_user, whose names are replaced by pseudonyms in new ledger lines and audit entries, so that the names can be erased later. Give none to keep real names." placeholder:"SUBJECT"`
 	AdminFlags
 	changeFlags[client.Account]
 }
@@ -269,7 +269,7 @@ func (c *clusterScrubCmd) Run(ctx context.Context, k *kong.Context) error {
 		case s.Format == OutputJSON:
 			return WriteJSON(s.Out, scrub)
 		case scrub.RequestedIndex == 0:
-			_, err = fmt.Fprintln(s.Out, "Nothing was erased or purged, so no node has had to scrub its disk.")
+			_, err = fmt.Fprintln(s.Out, "Nothing was erased or purged, so no node has had to remove data from its disk.")
 			return err
 		}
 		fmt.Fprintf(s.Out, "The latest erasure or purge was at %s, at log index %d.\n\n", at(scrub.RequestedAt), scrub.RequestedIndex)

@@ -35,7 +35,7 @@ const (
 type accountExportCmd struct {
 	Account   string `arg:"" help:"ID of the account."`
 	Directory string `arg:"" help:"Directory to write; it must be new or empty." placeholder:"DIR"`
-	Cluster   bool   `env:"-" help:"Also write cluster.yaml, with what all accounts share: types, metrics, providers, prices and discounts. For operators."`
+	Cluster   bool   `env:"-" help:"Also write cluster.yaml, with the settings that all accounts share: entity types, metrics, providers, prices and discounts. For operators."`
 	AdminFlags
 }
 
@@ -79,7 +79,7 @@ func (c *accountExportCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		noteWriteOffs(ctx, s, k.Stderr, c.Account, client.LedgerFilter{})
 		if !c.Cluster {
-			fmt.Fprintln(k.Stderr, "Shared providers, prices and discounts are not in this export; an operator adds them with --cluster.")
+			fmt.Fprintln(k.Stderr, "Shared providers, prices and discounts are not in this export; an operator can include them with --cluster.")
 		}
 		return e.report()
 	})

@@ -53,7 +53,7 @@ func (b *specBuilder) creditGrants(ctx context.Context) {
 		return mapped(all, func(d client.CreditDebit) debitRecord { return debitRecord{x.Assignment, d} }), unlessGone(err)
 	})
 	if live := slices.DeleteFunc(grants, func(g grantRecord) bool { return g.Remaining == 0 && g.RenewsAt == nil }); len(live) > 0 {
-		b.notApplied("credit grants that can be spent or will renew (%d): records/credit-grants.ndjson has what remains of each", len(live))
+		b.notApplied("credit grants that still have a balance or will renew (%d); their balances are in records/credit-grants.ndjson", len(live))
 	}
 	slices.Sort(holders)
 	b.plans(ctx, slices.Compact(holders))
@@ -153,7 +153,7 @@ func (b *specBuilder) plans(ctx context.Context, entities []string) {
 		all, err := client.Collect(b.s.PeriodTotals(ctx, b.Account, p.Entity))
 		return mapped(all, func(x client.PeriodTotal) totalRecord { return totalRecord{p.Entity, x} }), unlessGone(err)
 	})
-	b.notApplied("customers' plans (%d): records/plans.ndjson has each one's terms, period and balance", len(plans))
+	b.notApplied("customers' plans (%d); their terms, periods and balances are in records/plans.ndjson", len(plans))
 }
 
 // closedPeriods returns those of each customer, newest first.

@@ -86,7 +86,7 @@ func (b *specBuilder) allocationsOfCredits(ctx context.Context, stored []client.
 		}
 	}
 	if len(found) > 0 {
-		b.notApplied("allocations of credits (%d), which the file has as ordinary limits", len(found))
+		b.notApplied("allocations of credits (%d), which are exported as ordinary limits instead", len(found))
 	}
 	return found
 }
@@ -234,7 +234,7 @@ func (b *specBuilder) markKey(k *client.Key, entry fileObject) {
 func (b *specBuilder) trust(_ context.Context, t *client.Trust) fileObject {
 	lacksKey := t.Key != "" && b.keyNames[t.Key] == ""
 	if lacksKey || t.Unsafe != "" {
-		b.notApplied("trust %s, which is unsafe or uses a key that is not exported", t.ID)
+		b.notApplied("trusted issuer %s, which is unsafe or uses a key that is not exported", t.ID)
 		return nil
 	}
 	o := objectIn(b.form, *t)

@@ -133,16 +133,16 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 			return errors.Join(writeJSONLines(w, "entity_type", types), writeJSONLines(w, "capability", capabilities), writeJSONLines(w, "account", head),
 				writeJSONLines(w, "entity", entities), writeJSONLines(w, "assignment", budgets))
 		}))
-		e.notApplied("entities and budgets, which are too many: apply %s first", exportTree)
+		e.notApplied("entities and budgets, because there are too many for one YAML file; apply %s first", exportTree)
 	}
 	if guardrails := parts[exportGuardrails]; len(guardrails) > 0 {
 		guardrails["name"], guardrails["timezone"] = account.Name, account.Timezone // it creates the account
 		guardrails["pseudonymize"] = own["pseudonymize"]
-		b.writePart(exportGuardrails, guardrails, "the guardrails that have secrets: set the variables of %s, and apply it first")
+		b.writePart(exportGuardrails, guardrails, "the guardrails that have secrets: set the environment variables that %s uses, and apply that file first")
 	}
 	apart := strings.Join(slices.Sorted(maps.Keys(services)), ", ")
-	b.writePart(exportServices, services, "what %s has ("+apart+"): set its variables, and apply it too")
-	b.writePart(exportMembers, parts[exportMembers], "members and their roles: %s invites them")
+	b.writePart(exportServices, services, "the settings in %s ("+apart+"): set the environment variables that this file uses, and apply it too")
+	b.writePart(exportMembers, parts[exportMembers], "members and their roles: apply %s to invite them")
 	if b.leftMembers > 0 {
 		e.notApplied("members who are suspended, or have their roles only from groups or in archived teams (%d)", b.leftMembers)
 	}

@@ -31,7 +31,7 @@ func (r alertRow) says() string {
 			x.Model += ", " + client.SpendDriver{ID: x.Driver}.Reason()
 		}
 		if x.New {
-			x.Who += " (new, against the average spender)"
+			x.Who += " (new, so compared with the average spender)"
 		}
 		return strings.TrimSuffix(fmt.Sprintf("%s: %s today, usually %s, %s", x.Who, dollars(x.Spent), dollars(x.Usual), x.Model), ", ")
 	}
@@ -61,7 +61,7 @@ func (r alertRow) says() string {
 		case x.Overage > 0:
 			words = amount(x.Overage) + " of overage, to be invoiced"
 		case r.ExhaustedAt != nil:
-			words += "; overage from " + at(r.ExhaustedAt) + " at this pace"
+			words += "; overage starts at " + at(r.ExhaustedAt) + " at this pace"
 		}
 		if x.Grant != "" {
 			words = fmt.Sprintf("%s of %s expired; %s", amount(x.Expired), x.Grant, words)

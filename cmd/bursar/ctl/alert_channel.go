@@ -72,7 +72,7 @@ type channelSetCmd struct {
 	channelRef
 	Webhook string   `names:"type to to_concerned url" xor:"type" help:"Webhook URL. Requests to it are signed." placeholder:"URL"`
 	Slack   string   `names:"type to to_concerned url" xor:"type" help:"Slack incoming webhook URL." placeholder:"URL"`
-	Email   []string `names:"type url to" xor:"type" help:"Email recipients. Each gets at most one email a minute." placeholder:"ADDRESS"`
+	Email   []string `names:"type url to" xor:"type" help:"Email recipients. Each recipient gets at most one email a minute." placeholder:"ADDRESS"`
 	Events  []string `list:"selects" help:"Send only these alert types, or groups such as budget.*. Default: all except summary.weekly." placeholder:"EVENT"`
 	Entity  string   `help:"Only alerts for this entity and its descendants."`
 	Disable bool     `names:"status" xor:"status" help:"Disable the channel."`
@@ -132,7 +132,7 @@ func (c *channelDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type channelRotateCmd struct {
 	channelRef
-	Overlap time.Duration `help:"How long requests are also signed with the old secret, such as 24h. Default: no overlap." placeholder:"DURATION"`
+	Overlap time.Duration `help:"How long webhook requests are still signed with the old secret as well as the new one, such as 24h. Default: no overlap." placeholder:"DURATION"`
 	AdminFlags
 }
 

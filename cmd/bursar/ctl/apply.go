@@ -26,10 +26,10 @@ type applyCmd struct {
 	File     string    `short:"f" required:"" help:"YAML or JSON with entity_types, capabilities, providers and accounts, or NDJSON (.ndjson, .jsonl) of any size; - reads standard input." placeholder:"FILE"`
 	Lines    bool      `help:"Read the file as NDJSON, whatever its name."`
 	DryRun   bool      `help:"Print what would be created or changed, and write nothing."`
-	Prune    pruneFlag `env:"-" help:"Also remove budgets, shared keys, defaults and policy bindings of the file's entities that are missing from the file's lists. Add other kinds with commas, as in --prune=channels."`
+	Prune    pruneFlag `env:"-" help:"For the entities in the file, also remove any budgets, shared keys, default budgets and policy bindings that the file's lists leave out. To remove other kinds too, name them, separated by commas, as in --prune=channels."`
 	Yes      bool      `short:"y" env:"-" help:"Do not ask for confirmation."`
-	ExitCode bool      `env:"-" help:"With --dry-run: exit with 4 if there is anything to create, change or prune."`
-	FromLine int       `help:"Resume an NDJSON file at this line. An interrupted run prints the number." default:"1" placeholder:"N"`
+	ExitCode bool      `env:"-" help:"With --dry-run: exit with code 4 if there is anything to create, change or prune."`
+	FromLine int       `help:"Resume an NDJSON file at this line. An interrupted run prints the line number to use." default:"1" placeholder:"N"`
 	AdminFlags
 }
 
@@ -181,9 +181,9 @@ func (c *applyCmd) others(ctx context.Context, s *Conn, file *configuration) ([]
 	switch {
 	case err == nil:
 	case needsAll:
-		return nil, message.New("Bursar could not list what exists besides the file's entries: %w", err)
+		return nil, message.New("Bursar could not check which existing items are missing from the file: %w", err)
 	default:
-		fmt.Fprintln(s.warnings, "note: could not check what exists besides the file's entries:", visible(err.Error()))
+		fmt.Fprintln(s.warnings, "note: could not check which existing items are missing from the file:", visible(err.Error()))
 	}
 	return all, nil
 }
@@ -196,7 +196,7 @@ func readConfiguration(path string) (*yaml.Node, error) {
 	defer in.Close()
 	text, err := input.ReadAll(in, maxConfiguration)
 	if refused, ok := errors.AsType[*input.Error](err); ok && refused.IsTooLarge {
-		return nil, message.New("%w\nSplit the file, or give entities and budgets as NDJSON.", err)
+		return nil, message.New("%w\nSplit the file, or move its entities and budgets to an NDJSON file.", err)
 	}
 	if err != nil {
 		return nil, err

@@ -71,7 +71,7 @@ func (c *fileCheck) list(ctx context.Context, k *kind, entries []any) {
 	for _, entry := range entries { // a parent may come after its child
 		if g, ok := entry.(*client.Guardrail); ok && c.marks.cannotCreate(g) && known.lacks(g.ID) {
 			const format = "This guardrail cannot be created without its whole URL and its secrets, so calls would not be scanned. " +
-				"Give them here, or first apply an export's %s."
+				"Add them to this file, or first apply the file %s from your export."
 			c.add(c.in()+"guardrail "+g.ID, message.New(format, exportGuardrails))
 		}
 		if id := idOf(entry); id != "" {
@@ -259,7 +259,7 @@ func (c *fileCheck) retention(_ context.Context, where string, r *client.Retenti
 		return
 	}
 	if days := *r.Days; days < fsm.MinRetentionDays || days > fsm.MaxRetentionDays {
-		c.add(where, message.New("A retention cannot be %d days. Use %d to %d, or leave days out.", days, fsm.MinRetentionDays, fsm.MaxRetentionDays))
+		c.add(where, message.New("The retention period cannot be %d days. Use %d to %d days, or leave out the field days.", days, fsm.MinRetentionDays, fsm.MaxRetentionDays))
 	}
 }
 

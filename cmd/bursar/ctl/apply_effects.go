@@ -81,7 +81,7 @@ func (d *dryRun) warnOfEffects(ctx context.Context) {
 		}
 		if unseen > 0 {
 			const format = "Callers may lose a limit or their access: %d of the removals could not be previewed. " +
-				"A preview needs a token that can write, and covers the last %d removals."
+				"Previews need a token with write access, and cover only the last %d removals."
 			d.previews.print([]client.WriteWarning{{Detail: fmt.Sprintf(format, unseen, maxCombined)}})
 		}
 	}

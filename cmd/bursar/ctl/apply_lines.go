@@ -161,7 +161,7 @@ func (r *lineReader) take(l *configurationLine) error {
 		r.caps.caps = append(r.caps.caps, *l.Capability)
 		return r.added(&r.caps, len(r.caps.caps))
 	case r.account == "":
-		return message.New("This line must come after its account. Begin the file with {\"account\": {\"id\": …}}.")
+		return message.New("This line must come after the line that names its account. Begin the file with {\"account\": {\"id\": …}}.")
 	case l.Entity != nil:
 		r.entities.entities = append(r.entities.entities, *l.Entity)
 		return r.added(&r.entities, len(r.entities.entities))

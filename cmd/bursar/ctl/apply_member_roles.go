@@ -216,7 +216,7 @@ func (b *specBuilder) member(_ context.Context, m *client.Member) fileObject {
 		}
 	}
 	if was := cmp.Or(m.Team, b.Account); was != cmp.Or(entry.Team, b.Account) {
-		b.notApplied("the membership of %s in team %s, because they have no permanent role there in %s", m.Email, was, exportMembers)
+		b.notApplied("the membership of %s in team %s, because they have no permanent role in that team in %s", m.Email, was, exportMembers)
 	}
 	return objectIn(b.form, entry)
 }

@@ -29,7 +29,7 @@ type idpSetCmd struct {
 	ID          string   `arg:"" help:"ID of the provider, of your choice."`
 	Issuer      string   `needed:"" help:"Issuer URL, such as https://login.acme.test." placeholder:"URL"`
 	ClientID    string   `name:"client-id" needed:"" help:"OAuth client ID." placeholder:"ID"`
-	SecretFile  string   `names:"client_secret" help:"File with the client's secret; - reads standard input. Omit it to keep the stored one." placeholder:"FILE"`
+	SecretFile  string   `names:"client_secret" help:"File with the client's secret; - reads standard input. Omit this flag to keep the stored secret." placeholder:"FILE"`
 	Domain      []string `names:"domains" help:"Email domain whose users may sign in through this provider, such as acme.test; repeatable." placeholder:"DOMAIN"`
 	GroupsClaim string   `help:"Claim that lists a person's groups." default:"groups"`
 	Group       []string `names:"roles" help:"Give a group a role on an entity, such as eng=project_admin=chatbot; repeatable." sep:"none" placeholder:"GROUP=ROLE=ENTITY"`

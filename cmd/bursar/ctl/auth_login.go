@@ -20,7 +20,7 @@ import (
 
 type loginCmd struct {
 	URL         string `arg:"" optional:"" help:"URL of a gateway or the console. Default: the current context's URL."`
-	Account     string `env:"-" help:"Account to suggest on the approval page, and to use for SSO." placeholder:"ID"`
+	Account     string `env:"-" help:"Account to suggest on the page where you approve the login. Its SSO is used to sign you in." placeholder:"ID"`
 	GatewayOnly bool   `env:"-" help:"Limit the login to AI calls, with no access to the control plane."`
 	NoBrowser   bool   `help:"Print the link without opening it."`
 }
@@ -122,7 +122,7 @@ func (c *logoutCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type printTokenCmd struct {
-	Control bool `env:"-" help:"Print the control plane token instead. Never give it to an agent." xor:"token"`
+	Control bool `env:"-" help:"Print your token for the control plane (the admin API) instead of the token for AI calls. Never give it to an agent." xor:"token"`
 	OfRun   bool `env:"-" help:"Inside bursar run, print the run's API key instead." xor:"token"`
 }
 

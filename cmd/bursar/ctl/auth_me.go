@@ -114,8 +114,8 @@ var myTokenColumns = []column[client.PersonalToken]{
 type myTokenCreateCmd struct {
 	Name      string        `arg:"" help:"Name that says what the token is for."`
 	Account   string        `required:"" help:"Account that the token can access." placeholder:"ID"`
-	May       []string      `help:"Permission, such as ledger:read; repeatable. Default: all of yours." placeholder:"PERMISSION"`
-	ExpiresIn time.Duration `help:"How long until it expires, such as 720h." default:"720h"`
+	May       []string      `help:"Permission, such as ledger:read; repeatable. Default: all the permissions that you have." placeholder:"PERMISSION"`
+	ExpiresIn time.Duration `help:"How long until the token expires, such as 720h." default:"720h"`
 	personFlags
 }
 
@@ -239,7 +239,7 @@ func (c *myPasswordCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type myCodesCmd struct {
-	On  myCodesOnCmd  `cmd:"" help:"Enable 2FA: prints the secret for an authenticator app, asks for its first code, and prints recovery codes."`
+	On  myCodesOnCmd  `cmd:"" help:"Enable 2FA: prints the secret for an authenticator app, asks for a code from the app, and prints recovery codes."`
 	Off myCodesOffCmd `cmd:"" help:"Disable 2FA."`
 }
 
@@ -252,7 +252,7 @@ func (c *myCodesOnCmd) Run(ctx context.Context, k *kong.Context) error {
 			return err
 		}
 		fmt.Fprintf(k.Stderr, "Add this to your authenticator app:\n\n  %s\n  %s\n\n", offer.Secret, offer.URI)
-		code, err := askSecret(k, "Code that it shows: ")
+		code, err := askSecret(k, "Code shown in the app: ")
 		if err != nil {
 			return err
 		}

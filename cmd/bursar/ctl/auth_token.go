@@ -52,7 +52,7 @@ type tokenCreateCmd struct {
 	Account     string        `xor:"scope" help:"Limit the token to this account."`
 	AllAccounts bool          `xor:"scope" env:"-" help:"Give the token access to all accounts. If you use a context, this flag or --account is required, except for the role backup."`
 	ExpiresAt   moment        `xor:"expiry" help:"Expiry time. Default: never." placeholder:"TIME"`
-	ExpiresIn   time.Duration `xor:"expiry" help:"How long it lasts, such as 720h." placeholder:"DURATION"`
+	ExpiresIn   time.Duration `xor:"expiry" help:"How long the token lasts, such as 720h." placeholder:"DURATION"`
 	AdminFlags
 }
 
@@ -120,5 +120,5 @@ func accessTokensOf(ctx context.Context, s *Conn, member string) string {
 	if len(names) == 0 {
 		return ""
 	}
-	return "These access tokens that they created are revoked too, so any backend that uses one stops working: " + strings.Join(names, ", ") + "."
+	return "The following access tokens, which this person created, are revoked too, so any backend that uses one stops working: " + strings.Join(names, ", ") + "."
 }

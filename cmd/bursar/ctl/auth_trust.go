@@ -58,7 +58,7 @@ type trustSetCmd struct {
 	Claim       map[string]string `sets:"claims" env:"-" mapsep:"none" help:"A claim that must match, such as repository_owner_id=123456; repeatable." placeholder:"NAME=PATTERN"`
 	Key         string            `names:"member_claim key" env:"-" xor:"target" needed:"or --member-claim" help:"ID of the API key that the issuer's tokens act as." placeholder:"key_…"`
 	MemberClaim string            `names:"key member_claim" env:"-" xor:"target" help:"Claim that holds a member's email, such as email. The token then acts as that member." placeholder:"NAME"`
-	Entity      string            `env:"-" help:"With --member-claim: the team or project that all calls are charged to. Default: the one in which each member has their role." placeholder:"ID"`
+	Entity      string            `env:"-" help:"With --member-claim: the team or project that all calls are charged to. Default: the team or project in which the member has a role." placeholder:"ID"`
 	Subject     map[string]string `sets:"subjects" env:"-" mapsep:"none" help:"Tag calls with the value of a claim, such as job=run_id; repeatable." placeholder:"NAME=CLAIM"`
 	JWKSFile    string            `names:"jwks" name:"jwks-file" env:"-" help:"File with the issuer's public keys, if the nodes cannot fetch them; - reads standard input." placeholder:"FILE"`
 	AdminFlags
@@ -102,7 +102,7 @@ func parseKeySet(text []byte) (set *client.KeySet, err error) {
 func putTrust(ctx context.Context, s *Conn, account string, t client.Trust) (client.Trust, error) {
 	t, err := s.PutTrust(ctx, account, t)
 	if err == nil && t.CreatedAt != nil && len(t.SigningKeys) == 0 {
-		fmt.Fprintf(s.warnings, "bursar: warning: trust %s: the nodes could not fetch the issuer's keys. They retry with each token; bursar refusals then shows why they fail.\n", visible(t.ID))
+		fmt.Fprintf(s.warnings, "bursar: warning: trust %s: the nodes could not fetch the issuer's keys. The nodes retry whenever a token from this issuer arrives; if that fails too, run bursar refusals to see why.\n", visible(t.ID))
 	}
 	return t, err
 }
@@ -198,7 +198,7 @@ func keyNamed(ctx context.Context, s *Conn, account, name string) (string, error
 			return k.ID, nil
 		}
 	}
-	return "", UsageError{message.New("The trust's key is neither in the file nor in the cluster. Give it as ENTITY/NAME, or by its ID (key_…).")}
+	return "", UsageError{message.New("The trusted issuer's API key is neither in the file nor in the cluster. Give it as ENTITY/NAME, or by its ID (key_…).")}
 }
 
 func (w *fileWriter) trust(ctx context.Context, t *trustEntry) error {

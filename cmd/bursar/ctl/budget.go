@@ -22,7 +22,7 @@ type assignmentCmd struct {
 	Get    assignmentGetCmd    `cmd:"" help:"Show a budget."`
 	Delete assignmentDeleteCmd `cmd:"" help:"Delete a budget. The ledger is kept."`
 
-	Overspend overspendCmd `cmd:"" help:"Show by how much calls exceeded their reservations and the limit in this period, by cause."`
+	Overspend overspendCmd `cmd:"" help:"Show how much calls spent beyond their reservations and beyond a budget's limit in this period, grouped by cause."`
 }
 
 // assignmentRow is an assignment, with the capability that says how to write its amounts.
@@ -111,9 +111,9 @@ type assignmentSetCmd struct {
 	Scope    []string   `names:"-" help:"Apply only to calls that are charged to all of these entities." placeholder:"ENTITY"`
 	Models   []string   `names:"-" help:"Count only these models, such as claude-opus-*." placeholder:"PATTERN"`
 	Subject  subject    `names:"-" help:"Apply only to one member, end user, session or tag, such as member:ada@example.com." placeholder:"NAME:VALUE"`
-	Backfill bool       `negatable:"" help:"Count usage so far this period. Only for a new budget. Default: on, unless it never resets."`
+	Backfill bool       `negatable:"" help:"Make a new budget count the usage from earlier in the current period. Default: on, unless the budget never resets."`
 
-	GuaranteeAllocations *bool `negatable:"" help:"Keep amounts allocated from this budget for the budgets that received them; other calls share only the rest. If never set, the first allocation turns it on."`
+	GuaranteeAllocations *bool `negatable:"" help:"Reserve each amount allocated from this budget for the budget that received it, so that other calls can spend only the unallocated rest. Unless you set this flag yourself, it is turned on by the first allocation."`
 
 	Options budgetOptions `embed:"" envprefix:"BURSAR_"`
 	AdminFlags

@@ -60,7 +60,7 @@ func resets(t *time.Time) string {
 
 type balanceListCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	Leases  bool   `help:"Also show each node's lease: the part of the budget that it may spend on its own."`
+	Leases  bool   `help:"Also show each node's lease: the part of the budget that the node may spend without asking the other nodes."`
 	assignmentFilterFlags
 	AdminFlags
 }

@@ -31,7 +31,7 @@ func (s *Conn) resolveCadence(ctx context.Context, account string, want client.C
 	}
 	if i := change.MeantCadence(want, existing, aligned, anchorIn); i >= 0 {
 		if meant := existing[i]; want.Anchor != nil && at(anchorIn(meant.Timezone)) != at(meant.Anchor) { // release 0.5.0 read the date in UTC
-			fmt.Fprintf(s.warnings, "warning: the existing budget keeps its anchor %s, which is not midnight in %s. To correct it, delete the budget and set it again.\n",
+			fmt.Fprintf(s.warnings, "warning: the existing budget's periods are still counted from %s, which is not midnight in %s. To correct this, delete the budget and set it again.\n",
 				at(meant.Anchor), meant.Timezone)
 		}
 		return existing[i]
@@ -128,7 +128,7 @@ func (s *Conn) readCadences(ctx context.Context, account string, budgets []clien
 	if len(budgets) > maxReadSingly || slices.ContainsFunc(budgets, func(a client.Assignment) bool { return a.Subject != "" }) {
 		defaults, err := storedAs[client.Default](ctx, s, "defaults", account)
 		if err != nil && !isHidden(err) {
-			return nil, message.New("No time zone was given, and that of the default budget could not be read: %w", err)
+			return nil, message.New("No time zone was given, and the default budget's time zone could not be read: %w", err)
 		}
 		for _, d := range defaults {
 			key := [2]string{d.Subject, d.Under}

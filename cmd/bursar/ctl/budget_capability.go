@@ -44,7 +44,7 @@ type capabilitySetCmd struct {
 	Unit       string `help:"Name of its unit, such as image or second."`
 	Decimals   int    `help:"Decimal places that amounts may have." default:"0"`
 	rateFlags
-	FeatureRate []string `names:"feature_rates" sep:"none" placeholder:"FEATURE=RATE" help:"Price of a feature in this metric: images=10 charges 10 for each image. Repeatable."`
+	FeatureRate []string `names:"feature_rates" sep:"none" placeholder:"FEATURE=RATE" help:"Price of a feature, in units of this metric. For example, images=10 charges 10 units for each image. Repeatable."`
 	AdminFlags
 	changeFlags[client.Capability]
 }

@@ -20,7 +20,7 @@ type creditCmd struct {
 	List      creditListCmd      `cmd:"" help:"List a budget's credit grants, newest first."`
 	Void      creditVoidCmd      `cmd:"" help:"Take away what remains of a grant, and end its renewals."`
 	End       creditEndCmd       `cmd:"" help:"Stop renewing a grant. Its remaining credits last until the end of its current period."`
-	Debit     creditDebitCmd     `cmd:"" help:"Take credits back, even if already spent, such as after a chargeback. The balance may go below zero."`
+	Debit     creditDebitCmd     `cmd:"" help:"Take credits back, for example after a chargeback, even if they were already spent. The balance may go below zero."`
 	Debits    creditDebitsCmd    `cmd:"" help:"List a budget's debits, newest first."`
 	Refund    creditRefundCmd    `cmd:"" help:"Give a call's credits back. The provider's cost stays in the ledger. Safe to repeat."`
 	Statement creditStatementCmd `cmd:"" help:"Show a month's credit statement: opening balance, granted, used, expired, voided, debited and closing balance. With --by: revenue and margin."`
@@ -60,13 +60,13 @@ type creditGrantCmd struct {
 	Amount string `arg:"" help:"How much is granted, such as 1000 or 25.00."`
 
 	ID       string        `required:"" env:"-" help:"An ID of your choice, such as a payment ID. Repeating the grant with the same ID changes nothing." placeholder:"ID"`
-	Priority int           `default:"50" help:"Spending order, from 0 to 100. The lowest priority is spent first, then the earliest to expire, then the oldest."`
+	Priority int           `default:"50" help:"Order in which grants are spent, from 0 to 100. The grant with the lowest number is spent first; ties go to the grant that expires first, then to the oldest."`
 	Until    moment        `xor:"until" help:"When the credits expire; if omitted, never." placeholder:"TIME"`
 	For      time.Duration `xor:"until" help:"How long the credits last from now or from --as-of, such as 8760h." placeholder:"DURATION"`
 	Renews   string        `help:"Renew the grant each period, such as month or 30d: unused credits expire, and the amount is granted again." placeholder:"PERIOD"`
-	Anchor   moment        `help:"With --renews: any one renewal time; the others follow from it. Default: the start of each calendar period." placeholder:"TIME"`
+	Anchor   moment        `help:"With --renews: the time of one renewal, from which all other renewals are counted. Default: the start of each calendar period." placeholder:"TIME"`
 	Timezone string        `help:"With --renews: the IANA time zone of the renewals. Default: UTC." placeholder:"ZONE"`
-	Price    priceFlag     `help:"What the credits were sold for, in the account's invoice currency. 0: they are free. Default: unknown." placeholder:"PRICE"`
+	Price    priceFlag     `help:"What the credits were sold for, in the account's invoice currency. Give 0 for free credits. Default: unknown." placeholder:"PRICE"`
 	AsOf     moment        `env:"-" help:"When the grant was first made, if you are repeating it after a restore." placeholder:"TIME"`
 	Reason   string        `help:"Reason, which the customer sees." placeholder:"TEXT"`
 	AdminFlags
@@ -255,11 +255,11 @@ var creditStatementColumns = []column[creditStatementRow]{
 type creditStatementCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Month   string `arg:"" optional:"" help:"The month, such as 2026-12. Default: this month."`
-	By      string `help:"Show revenue, model cost and margin, with losses first: by customer, plan, grant, feature, model, subject:NAME or metadata:KEY." placeholder:"GROUP"`
+	By      string `help:"Show revenue, model cost and margin, with losses first, grouped by customer, plan, grant, feature, model, subject:NAME or metadata:KEY." placeholder:"GROUP"`
 	assignmentFilterFlags
 
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
-	Output string   `short:"o" help:"Output format: table, json or csv. CSV has all rows, in money and in credits, by customer unless --by is given." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
+	Output string   `short:"o" help:"Output format: table, json or csv. CSV includes every row, with amounts in both money and credits. It is grouped by customer unless --by is given." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
 	TokenFlags
 }
 

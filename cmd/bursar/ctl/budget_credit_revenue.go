@@ -25,7 +25,7 @@ func (s *Conn) writeRevenue(ctx context.Context, account string, q client.Revenu
 	}
 	s.printWarnings(report.Warnings...)
 	if report.Next != nil {
-		s.printWarnings(fmt.Sprintf("only %d of %d rows are shown, but the total covers all; -o csv has every row", len(report.Items), report.Rows))
+		s.printWarnings(fmt.Sprintf("only %d of %d rows are shown, but the total includes all rows; add -o csv to get every row", len(report.Items), report.Rows))
 	}
 	if s.Format == OutputJSON {
 		return WriteJSON(s.Out, report)

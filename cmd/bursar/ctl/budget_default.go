@@ -16,16 +16,16 @@ import (
 )
 
 type defaultCmd struct {
-	Set    defaultSetCmd    `cmd:"" help:"Give each member, key, end user, session, tag value or entity of a type its own budgets."`
+	Set    defaultSetCmd    `cmd:"" help:"Create or change a default budget, which gives a separate budget to each member, key, end user, session, tag value or entity of one type."`
 	Team   defaultTeamCmd   `cmd:"" help:"Override a default budget's limit for each member of one team."`
 	List   defaultListCmd   `cmd:"" help:"List an account's default budgets."`
 	Get    defaultGetCmd    `cmd:"" help:"Show a default budget."`
-	Delete defaultDeleteCmd `cmd:"" help:"Delete a default and the budgets that it created. Exceptions and the ledger are kept."`
-	Values defaultValuesCmd `cmd:"" help:"List the end users, sessions or tag values that a default covers, with their usage."`
+	Delete defaultDeleteCmd `cmd:"" help:"Delete a default budget and the individual budgets that it created. Budgets set as exceptions to it are kept, and so is the ledger."`
+	Values defaultValuesCmd `cmd:"" help:"List the end users, sessions or tag values that a default budget covers, with their usage."`
 	Admit  defaultAdmitCmd  `cmd:"" help:"Give an end user, session or tag value its default budgets before its first call, so that you can grant it credits."`
-	Forget defaultForgetCmd `cmd:"" help:"Remove an end user, session or tag value from a default, with its budgets and exceptions."`
+	Forget defaultForgetCmd `cmd:"" help:"Remove an end user, session or tag value from a default budget, and delete its individual budgets and exceptions."`
 
-	Simulate defaultSimulateCmd `cmd:"" help:"Help choose a limit: show the median and 95th percentile of past usage, and who would have reached a default budget."`
+	Simulate defaultSimulateCmd `cmd:"" help:"Help choose a limit: show the median and 95th percentile of past usage, and who would have reached a proposed limit."`
 }
 
 func defaultColumns(ctx context.Context, s *Conn) []column[client.Default] {
@@ -117,7 +117,7 @@ func (s *Conn) putDefault(ctx context.Context, account string, d client.Default)
 			_, err = first(s.Defaults(ctx, account), 1)
 		}
 		if err != nil && !errors.Is(err, client.ErrNotFound) {
-			return was, message.New("No time zone was given, and that of the default budget could not be read: %w", err)
+			return was, message.New("No time zone was given, and the default budget's time zone could not be read: %w", err)
 		}
 	}
 	s.inheritCadences(ctx, account, d.Budgets, was.Budgets)
@@ -145,13 +145,13 @@ type defaultSetCmd struct {
 	Under    string        `help:"Apply only below this entity, such as a team." placeholder:"ENTITY"`
 	Budget   []string      `names:"budgets" sep:"none" needed:"" help:"A budget, such as usd=20/day or usd=5/day@claude-opus-*; repeatable." placeholder:"METRIC=LIMIT/PERIOD"`
 	Options  budgetOptions `embed:"" envprefix:"BURSAR_"`
-	Max      int           `help:"Maximum number of end users, sessions or tag values. Default: 100,000." placeholder:"N"`
+	Max      int           `help:"Maximum number of end users, sessions or tag values that get a budget from this default budget. Default: 100,000." placeholder:"N"`
 	IdleDays int           `help:"Forget an end user, session or tag value after this many days without spend. Default: 35." placeholder:"N"`
 
-	ApprovalLimit map[string]string `names:"approval_limits" help:"With --type or --subject member: the most that team leads may add to each budget per period, such as usd=50; repeatable." placeholder:"METRIC=AMOUNT"`
+	ApprovalLimit map[string]string `names:"approval_limits" help:"With --type or --subject member: the most that team leads may approve on top of each budget in one period, such as usd=50; repeatable." placeholder:"METRIC=AMOUNT"`
 
-	CustomerManaged bool  `negatable:"" help:"Let customers change or exceed this default in embedded views. Otherwise it is the most that they can set."`
-	Backfill        *bool `negatable:"" env:"-" help:"Count usage so far this period in each new budget. On unless turned off when the default is created."`
+	CustomerManaged bool  `negatable:"" help:"Let customers change this default budget, or set higher limits, in embedded views. Otherwise its limit is the highest that they can set."`
+	Backfill        *bool `negatable:"" env:"-" help:"Make each new budget count the usage from earlier in the current period. This is on unless you turn it off when you create the default budget."`
 	AdminFlags
 	changeFlags[client.Default]
 }
@@ -213,13 +213,13 @@ type defaultDeleteCmd struct {
 }
 
 func (c *defaultDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
-	question := fmt.Sprintf("Delete default %s and the budgets that it created?", c.ID)
+	question := fmt.Sprintf("Delete default budget %s and the budgets that it created?", c.ID)
 	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error { return s.DeleteDefault(ctx, c.Account, c.ID) })
 }
 
 type defaultValuesCmd struct {
 	defaultArgs
-	Prefix string `help:"Only values that begin with this." placeholder:"TEXT"`
+	Prefix string `help:"Only end users, sessions or tag values that begin with this text." placeholder:"TEXT"`
 	AdminFlags
 }
 

@@ -64,7 +64,7 @@ func (s *Conn) printSimulatedDefault(ctx context.Context, x *client.DefaultSimul
 	}
 	fmt.Fprintf(s.Out, "A limit of %s would have stopped %d of %d.\n", formatAmount(*x.Budget.Limit, decimals), out.Stopped, out.Spenders)
 	if out.Exempt > 0 {
-		fmt.Fprintf(s.Out, "Another %d exceeded it, but it would not apply to them.\n", out.Exempt)
+		fmt.Fprintf(s.Out, "Another %d exceeded that limit, but would be exempt from it.\n", out.Exempt)
 	}
 	if len(out.Items) == 0 {
 		return nil

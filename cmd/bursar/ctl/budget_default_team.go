@@ -16,9 +16,9 @@ import (
 
 type defaultTeamCmd struct {
 	defaultArgs
-	Team   string   `arg:"" help:"ID of the team, or of a project with the teams in it."`
-	Limits []string `arg:"" optional:"" sep:"none" help:"Each member's new limit for one of the default's budgets, such as usd=50/day."`
-	Remove bool     `env:"-" help:"Return the team's members to the default's limits."`
+	Team   string   `arg:"" help:"ID of the team. A project's ID covers all teams in that project."`
+	Limits []string `arg:"" optional:"" sep:"none" help:"The limit that each member of the team gets in place of the default budget's limit, such as usd=50/day."`
+	Remove bool     `env:"-" help:"Remove the team's own limits, so that its members get the default budget's limits again."`
 	AdminFlags
 }
 
@@ -66,7 +66,7 @@ func (c *defaultTeamCmd) edit(ctx context.Context, s *Conn, stored client.Defaul
 		}
 		if len(cadencesLike(b, stored.Budgets)) == 0 {
 			kinds := mapped(stored.Budgets, func(b client.Budget) string { return change.BudgetOf(change.ObjectOf(b)).Kind() })
-			return w, UsageError{message.New("%s matches no budget of the default %s. Give a limit for one that it has: %s.", text, c.ID, change.Some(kinds))}
+			return w, UsageError{message.New("%s matches none of the limits in default budget %s. Use the metric and period of one of these: %s.", text, c.ID, change.Some(kinds))}
 		}
 		limits = append(limits, client.TeamLimit{Entity: c.Team, Capability: b.Capability, Limit: b.Limit, Cadence: b.Cadence, Models: b.Models})
 	}
@@ -77,7 +77,7 @@ func (c *defaultTeamCmd) edit(ctx context.Context, s *Conn, stored client.Defaul
 	}
 	own := slices.DeleteFunc(stored.TeamLimits, func(l client.TeamLimit) bool { return l.Entity != c.Team })
 	if len(own) == 0 {
-		fmt.Fprintf(s.warnings, "warning: default %s has no limit for %s\n", c.ID, visible(c.Team))
+		fmt.Fprintf(s.warnings, "warning: default budget %s has no separate limit for team %s\n", c.ID, visible(c.Team))
 	}
 	w.From = change.Encode(change.Object{"team_limits": own})
 	return w, nil

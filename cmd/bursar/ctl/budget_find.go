@@ -133,6 +133,6 @@ func (s *Conn) admitToOnlyDefault(ctx context.Context, account, subject string) 
 	if _, err := s.PutSubjectValue(ctx, account, defaults[0].ID, value); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.warnings, "warning: %s has never made a call, so check the spelling; it now has the budgets of default %s\n", visible(value), visible(defaults[0].ID))
+	fmt.Fprintf(s.warnings, "warning: %s has never made a call, so check the spelling; it has now been given the default budget %s\n", visible(value), visible(defaults[0].ID))
 	return nil
 }

@@ -15,12 +15,12 @@ import (
 // are for the budgets of the same command. Each command embeds them with a prefix for their variables.
 type budgetOptions struct {
 	Timezone        string `option:"cadence.timezone" env:"TIMEZONE" help:"IANA time zone in which the budget resets, such as Europe/Berlin. Default: the time zone of the budget being changed or replaced, or else the account's." placeholder:"ZONE"`
-	Anchor          moment `option:"cadence.anchor" env:"ANCHOR" help:"Any one time at which the budget resets; a date is read in the budget's time zone. Default: unchanged for an existing budget, or else the start of each calendar period." placeholder:"TIME"`
+	Anchor          moment `option:"cadence.anchor" env:"ANCHOR" help:"The time of one reset, from which all the budget's periods are counted. A date is read in the budget's time zone. Default: unchanged for an existing budget, or else the start of each calendar period." placeholder:"TIME"`
 	Hard            bool   `option:"enforcement" env:"HARD" xor:"enforcement" help:"Hard limit: refuse calls at the limit (the default)."`
 	Soft            bool   `option:"enforcement" env:"SOFT" xor:"enforcement" help:"Soft limit: allow calls past the limit, and mark the overage."`
 	AlertThresholds []int  `option:"alert_thresholds" list:"whole" env:"ALERT_THRESHOLDS" help:"Percentages of the limit at which to alert." placeholder:"PERCENT"`
 	CarryOver       string `option:"carry_over.max" env:"CARRY_OVER" help:"Carry unused budget over to the next period, up to this amount." placeholder:"AMOUNT"`
-	Debt            bool   `option:"carry_over.debt" env:"DEBT" help:"Deduct overage from the next period."`
+	Debt            bool   `option:"carry_over.debt" env:"DEBT" help:"Deduct any amount spent over the limit from the next period's budget."`
 	LowBalance      string `option:"low_balance" env:"LOW_BALANCE" help:"For a budget that never resets and takes credit grants: alert when this much or less remains." placeholder:"AMOUNT"`
 }
 
@@ -103,7 +103,7 @@ func (s *Conn) budgetsWith(ctx context.Context, texts []string, o *budgetOptions
 
 // budgetFlags are budgets as a person writes them.
 type budgetFlags struct {
-	Budget []string `names:"budgets" sep:"none" help:"A budget of its own, such as usd=5.00/month or usd=2/5h, or for some models as usd=5.00/month@claude-opus-*; repeatable." placeholder:"METRIC=LIMIT/PERIOD"`
+	Budget []string `names:"budgets" sep:"none" help:"A budget to add, such as usd=5.00/month or usd=2/5h. To count only some models, write usd=5.00/month@claude-opus-*. Repeatable." placeholder:"METRIC=LIMIT/PERIOD"`
 }
 
 // parseBudgets reads the flags --budget.

@@ -41,8 +41,8 @@ func raiseTable(s *Conn, c client.Capability) printer[client.Raise, raiseRow] {
 
 // endFlags say when a raise ends.
 type endFlags struct {
-	Until moment        `xor:"until" help:"When it ends; if omitted, when the budget resets." placeholder:"TIME"`
-	For   time.Duration `xor:"until" help:"How long it lasts, such as 72h." placeholder:"DURATION"`
+	Until moment        `xor:"until" help:"When the raise ends. Default: when the budget next resets." placeholder:"TIME"`
+	For   time.Duration `xor:"until" help:"How long the raise lasts, such as 72h." placeholder:"DURATION"`
 }
 
 func (f *endFlags) time() (*time.Time, error) {
@@ -59,7 +59,7 @@ func (f *endFlags) time() (*time.Time, error) {
 type raiseCreateCmd struct {
 	budgetRef
 	Amount  string `arg:"" help:"How much is added to the limit, such as 250.00."`
-	Tighten bool   `help:"Lower the limit by the amount instead."`
+	Tighten bool   `help:"Lower the limit by the amount instead of raising it."`
 	Reason  string `help:"Reason, shown with the budget." placeholder:"TEXT"`
 	ID      string `env:"-" help:"An ID of your choice, such as a ticket number. Repeating the command with the same ID raises the limit only once." placeholder:"ID"`
 	endFlags

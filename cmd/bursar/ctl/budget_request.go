@@ -18,8 +18,8 @@ import (
 type requestCmd struct {
 	Create   requestCreateCmd   `cmd:"" help:"Request a temporary raise of a budget."`
 	List     requestListCmd     `cmd:"" help:"List the requests that you made or can approve."`
-	Spend    requestSpendCmd    `cmd:"" help:"Show what the owner of the budget in a request has spent today and this month, by model."`
-	Approve  requestApproveCmd  `cmd:"" help:"Approve a request, for the requested amount or another. It takes effect on every node at once."`
+	Spend    requestSpendCmd    `cmd:"" help:"For one request, show what the budget's owner has spent today and this month, by model."`
+	Approve  requestApproveCmd  `cmd:"" help:"Approve a request, for the requested amount or a different amount. The raise takes effect on every node at once."`
 	Deny     requestDenyCmd     `cmd:"" help:"Deny a request."`
 	Withdraw requestWithdrawCmd `cmd:"" help:"Withdraw your own request."`
 }
@@ -85,8 +85,8 @@ type requestCreateCmd struct {
 	Account    string `arg:"" help:"ID of the account."`
 	Assignment string `arg:"" optional:"" help:"ID of the budget, from bursar member home or bursar key balance. Default: your own budget with the least remaining."`
 	Amount     string `arg:"" optional:"" help:"Extra amount to request, such as 250.00."`
-	More       string `name:"amount" help:"Extra amount to request, as an alternative to the argument." env:"-" placeholder:"AMOUNT"`
-	Capability string `help:"The budget's metric, such as usd. Used to choose among your own budgets, or for a budget that you cannot view." default:"usd" env:"-"`
+	More       string `name:"amount" help:"Extra amount to request, if you do not give it as an argument." env:"-" placeholder:"AMOUNT"`
+	Capability string `help:"The budget's metric, such as usd. Give it to choose among your own budgets, or if you are not allowed to view the budget." default:"usd" env:"-"`
 	Reason     string `help:"Reason, shown to the approver." placeholder:"TEXT"`
 	endFlags
 	AdminFlags
@@ -166,7 +166,7 @@ type requestRef struct {
 type requestApproveCmd struct {
 	requestRef
 	Amount string        `help:"Approve this amount instead of the requested one, such as 250.00." placeholder:"AMOUNT"`
-	For    time.Duration `help:"How long it lasts from now, such as 72h. Default: as requested." placeholder:"DURATION"`
+	For    time.Duration `help:"How long the raise lasts from now, such as 72h. Default: as requested." placeholder:"DURATION"`
 	AdminFlags
 }
 

@@ -21,7 +21,7 @@ import (
 // callFlags describe a call.
 type callFlags struct {
 	Account  string   `arg:"" optional:"" help:"ID of the account."`
-	Entities []string `arg:"" optional:"" name:"entity" help:"Entities that make the call."`
+	Entities []string `arg:"" optional:"" name:"entity" help:"Entities, such as a team or a customer, that the call is charged to."`
 
 	Key    string            `help:"The caller's API key, instead of account and entities." placeholder:"bk_…"`
 	Usage  map[string]string `short:"u" mapsep:"," help:"Amounts, such as tokens=1200 or usd=0.25; if omitted, one request of unknown cost." placeholder:"METRIC=AMOUNT"`
@@ -123,7 +123,7 @@ func showDecision(ctx context.Context, s *Conn, d *client.CheckResponse) error {
 	if d.Detail != "" {
 		fmt.Fprintf(s.Out, "why: %s\n", visible(d.Detail))
 	} else if d.Code == client.CodeUngoverned && len(d.Warnings) == 0 {
-		fmt.Fprintln(s.Out, "why: no budget applies; if one should, compare the entity IDs with bursar tree")
+		fmt.Fprintln(s.Out, "why: no budget applies; if one should, check the entity IDs against the output of bursar tree")
 	}
 	if d.Reservation != "" {
 		fmt.Fprintf(s.Out, "reservation: %s until %s\n", visible(d.Reservation), at(d.ExpiresAt))
@@ -137,7 +137,7 @@ func showDecision(ctx context.Context, s *Conn, d *client.CheckResponse) error {
 			continue
 		}
 		if w.Code == string(client.CodeEntityUnknown) {
-			fmt.Fprintf(s.Out, "warning: %s: %s does not exist, so only a default budget can limit it; compare the entity IDs with bursar tree\n", w.Code, visible(w.Entity))
+			fmt.Fprintf(s.Out, "warning: %s: %s does not exist, so only a default budget can limit it; check the entity IDs against the output of bursar tree\n", w.Code, visible(w.Entity))
 			continue
 		}
 		if w.Code == client.WarningEntityForeign {

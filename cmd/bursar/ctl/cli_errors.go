@@ -99,9 +99,9 @@ func hint(err error) string {
 	case errors.Is(err, io.ErrUnexpectedEOF) && !answered:
 		return "The response was cut off. The node's log says why, for example which ledger segment it cannot read."
 	case errors.Is(err, client.ErrUnavailable) && !answered:
-		return "Is a node listening there? --admin and --endpoint (BURSAR_ADMIN, BURSAR_ENDPOINT) set the addresses."
+		return "Is a node listening at that address? --admin and --endpoint (BURSAR_ADMIN, BURSAR_ENDPOINT) set the addresses."
 	case answered && (p.Code == "http_404" || p.Reason == "path_unknown"):
-		return "Is that the right port? By default --admin (the control plane) has 7080, and --endpoint (the data plane) 7070."
+		return "Is that the right port? By default, --admin (the control plane) uses port 7080, and --endpoint (the data plane) uses port 7070."
 	case answered && p.Reason == "key_unknown":
 		return "Name a key by its ID (key_…), which bursar key list shows."
 	case errors.Is(err, client.ErrUnauthorized):

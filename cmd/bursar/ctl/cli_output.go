@@ -182,9 +182,9 @@ func recentOf[T any](s *Conn, limit int, read func(limit int) ([]T, error)) (ite
 	items, err = read(max(limit, min(limit+1, maxRecent)))
 	switch {
 	case len(items) > limit:
-		fmt.Fprintf(s.warnings, "note: there are more rows than the %d shown; --limit takes up to %d\n", limit, maxRecent)
+		fmt.Fprintf(s.warnings, "note: there are more rows than the %d shown; raise --limit to see more, up to %d\n", limit, maxRecent)
 	case len(items) == maxRecent:
-		fmt.Fprintf(s.warnings, "note: there may be more rows than the %d shown; --code narrows the list\n", limit)
+		fmt.Fprintf(s.warnings, "note: there may be more rows than the %d shown; use --code to narrow the list\n", limit)
 	default:
 		return items, false, err
 	}

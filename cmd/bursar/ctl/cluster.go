@@ -19,13 +19,13 @@ import (
 
 type clusterCmd struct {
 	Status    clusterStatusCmd    `cmd:"" default:"1" help:"Show the nodes."`
-	Remove    clusterRemoveCmd    `cmd:"" help:"Remove a node. One that runs lets its calls end and gives its leases back first."`
-	Forfeit   clusterForfeitCmd   `cmd:"" help:"Forfeit a lost node's leases, once its disk is known to be gone."`
+	Remove    clusterRemoveCmd    `cmd:"" help:"Remove a node. A running node first finishes its calls and returns its leases (its shares of budgets)."`
+	Forfeit   clusterForfeitCmd   `cmd:"" help:"Give up the shares of budgets (leases) that a lost node still holds. Use this only once you know that its disk is gone."`
 	Transfer  clusterTransferCmd  `cmd:"" help:"Transfer leadership to another node."`
 	Scrub     clusterScrubCmd     `cmd:"" help:"Show which nodes have removed the bytes of erased and purged data from their disks."`
-	ResetTime clusterResetTimeCmd `cmd:"" help:"Set the cluster's time back to its nodes' clocks, after a wrong clock has moved it ahead."`
+	ResetTime clusterResetTimeCmd `cmd:"" help:"Reset the cluster's time to match the nodes' clocks, after a wrong clock has moved it into the future."`
 
-	ResumePeriods clusterResumePeriodsCmd `cmd:"" help:"After a restore and the resending of events, give customers back what they are short of, and let plans' periods close."`
+	ResumePeriods clusterResumePeriodsCmd `cmd:"" help:"After you restore a backup and resend the usage events, give customers back any credits that they lost, and let billing periods close again."`
 }
 
 type nodeRow struct {
@@ -68,7 +68,7 @@ func (c *clusterStatusCmd) Run(ctx context.Context, k *kong.Context) error {
 		row := func(m client.ClusterNode) nodeRow {
 			inDoubt := usageText(ctx, s, m.InDoubt)
 			if m.Status == "live" && inDoubt != "" {
-				inDoubt += " (of the removed node of this name)"
+				inDoubt += " (left by a removed node with the same name)"
 			}
 			return nodeRow{ClusterNode: m, inDoubt: inDoubt}
 		}
@@ -126,10 +126,10 @@ func restoreText(c *client.Cluster) (s string) {
 		s += "\nA restore has discarded these secrets. Enter them again:\n  " + strings.Join(mapped(c.DiscardedSecrets, visible), "\n  ") + "\n"
 	}
 	if len(c.PausedRetentions) > 0 {
-		s += "\nA restore has paused the retention of " + visible(strings.Join(c.PausedRetentions, ", ")) + ". To resume it: bursar retention set.\n"
+		s += "\nA restore has paused the retention of " + visible(strings.Join(c.PausedRetentions, ", ")) + ". To resume deleting old ledger lines, run bursar retention set.\n"
 	}
 	if until := c.PeriodsHeldUntil; until != nil {
-		s += "\nAfter a restore, no plan's period closes until " + until.Format(time.RFC3339) + ". Once the events are sent again: bursar cluster resume-periods.\n"
+		s += "\nAfter a restore, no plan's period closes until " + until.Format(time.RFC3339) + ". Once you have resent the usage events, run bursar cluster resume-periods.\n"
 	}
 	return s
 }
@@ -151,16 +151,16 @@ func upgradeText(version int, nodes []client.ClusterNode) string {
 	case !begun:
 		return ""
 	case len(behind) == 0:
-		return " It rises once all nodes are up."
+		return " The version will increase once all nodes are up."
 	}
-	return " It rises once these nodes are upgraded or removed: " + strings.Join(behind, ", ") + "."
+	return " The version will increase once these nodes are upgraded or removed: " + strings.Join(behind, ", ") + "."
 }
 
 type clusterRemoveCmd struct {
 	Node string `arg:"" help:"ID of the node."`
 	Yes  bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 
-	AcceptLoss bool `env:"-" help:"Remove it even if it may have the last copies of sealed ledger lines. The command first prints which."`
+	AcceptLoss bool `env:"-" help:"Remove the node even if it may hold the only copies of some older ledger lines. The command first lists what could be lost."`
 	AdminFlags
 }
 
@@ -216,8 +216,8 @@ func (c *clusterRemoveCmd) awaitStop(ctx context.Context, k *kong.Context, s *Co
 
 type clusterForfeitCmd struct {
 	Node   string `arg:"" help:"ID of the node."`
-	Charge bool   `xor:"what" required:"" help:"Count its leases as used, because they may have been spent. Prepaid credits are released."`
-	Free   bool   `xor:"what" required:"" help:"Release its leases: they are known not to have been spent."`
+	Charge bool   `xor:"what" required:"" help:"Count the budget that the node had leased as used, because the node may have spent it. Prepaid credits are released."`
+	Free   bool   `xor:"what" required:"" help:"Make the budget that the node had leased available again. Use this if you know that the node did not spend it."`
 	Yes    bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
 }
@@ -268,7 +268,7 @@ Only dead and removed nodes of that name are affected. A node that comes back se
 }
 
 type clusterTransferCmd struct {
-	To string `arg:"" optional:"" help:"ID of the node; the most suitable if omitted."`
+	To string `arg:"" optional:"" help:"ID of the node that becomes the leader. Default: the most suitable node."`
 	AdminFlags
 }
 

@@ -106,7 +106,7 @@ func (c *clusterResumePeriodsCmd) summary(compared int, all []client.BalanceDiff
 			open++
 		}
 	}
-	text := fmt.Sprintf("Balances compared: %d. Given back: %d. Gained: %d. Left for you: %d.", compared, short, gained, open)
+	text := fmt.Sprintf("Balances compared: %d. Given back: %d. Gained: %d. Needing your attention: %d.", compared, short, gained, open)
 	if c.DryRun {
 		text += " This was a dry run: nothing was granted or resumed."
 	}
@@ -145,7 +145,7 @@ func decodeBalanceFile(in io.Reader) (*balanceFile, error) {
 		return nil, message.New("The file has more than one JSON object.")
 	}
 	if f.Account == "" || f.Credits == nil {
-		return nil, message.New("The file lacks the account or its credits. It may be from Bursar 0.9 or earlier.")
+		return nil, message.New("The file does not name an account, or does not list its credits. It may be from Bursar 0.9 or earlier.")
 	}
 	return f, nil
 }

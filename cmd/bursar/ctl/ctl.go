@@ -5,7 +5,7 @@ package ctl
 // Stdout and Stderr it writes to; the root binds the former with
 // kong.BindTo(ctx, (*context.Context)(nil)).
 type Commands struct {
-	Account    accountCmd    `cmd:"" group:"Configure:" help:"Accounts: the tenants."`
+	Account    accountCmd    `cmd:"" group:"Configure:" help:"Accounts: the separate tenants of a cluster."`
 	EntityType entityTypeCmd `cmd:"" group:"Configure:" help:"Entity types, such as org, team or project."`
 	Capability capabilityCmd `cmd:"" aliases:"metric" group:"Configure:" help:"Metrics: what budgets count, such as dollars or tokens."`
 	Entity     entityCmd     `cmd:"" group:"Configure:" help:"Entities: an account's teams, projects and customers."`

@@ -21,8 +21,8 @@ type entityCmd struct {
 	Plan      entityPlanCmd      `cmd:"" help:"Show a customer's plan, or set, change, pause or cancel it."`
 	Periods   entityPeriodsCmd   `cmd:"" help:"List the closed billing periods of one customer or all customers, with their overage."`
 	Paid      entityPaidCmd      `cmd:"" help:"Record or list what a customer paid for each billing period."`
-	Policies  entityPoliciesCmd  `cmd:"" help:"Show an entity's policies, or replace them in one step. Budgets that match the old ones keep their usage."`
-	Archive   entityArchiveCmd   `cmd:"" help:"Archive an entity and its descendants: their checks are refused."`
+	Policies  entityPoliciesCmd  `cmd:"" help:"Show an entity's policies, or replace them in one step. A new policy's budget that matches a replaced budget keeps that budget's usage."`
+	Archive   entityArchiveCmd   `cmd:"" help:"Archive an entity and its descendants, so that their calls are refused."`
 	Unarchive entityUnarchiveCmd `cmd:"" help:"Restore an archived entity."`
 }
 
@@ -44,7 +44,7 @@ type entitySetCmd struct {
 	Name     string            `help:"Display name."`
 	Metadata map[string]string `help:"Your own metadata." placeholder:"KEY=VALUE"`
 	Observe  bool              `names:"observe" xor:"observe" env:"-" help:"Do not enforce the limits of this entity and its descendants; only record what they would have refused."`
-	Enforce  bool              `names:"observe" xor:"observe" env:"-" help:"Enforce the limits of this entity and its descendants, even if a parent only observes."`
+	Enforce  bool              `names:"observe" xor:"observe" env:"-" help:"Enforce the limits of this entity and its descendants, even if a parent is set to --observe."`
 	AdminFlags
 	changeFlags[client.Entity]
 }

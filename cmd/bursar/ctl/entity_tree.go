@@ -25,7 +25,7 @@ const maxDrawnRows = 500
 
 type treeCmd struct {
 	Account        string   `arg:"" help:"ID of the account."`
-	Rows           string   `help:"What each row shows: entities (with what each can spend) or budgets. Default: entities for a table at a terminal, otherwise budgets." enum:"entities,budgets," default:"" placeholder:"ROWS"`
+	Rows           string   `help:"What each row shows: entities (with what each can spend) or budgets. Default: entities when a table is printed to a terminal, otherwise budgets." enum:"entities,budgets," default:"" placeholder:"ROWS"`
 	EntityTypes    []string `help:"Only entities of these types." placeholder:"TYPE"`
 	Capabilities   []string `help:"Only these metrics." placeholder:"METRIC"`
 	Search         string   `help:"Only entities with this text in their ID or name." placeholder:"TEXT"`
@@ -94,7 +94,7 @@ func describeNotes(r treeRow) string {
 		notes = append(notes, "moved here "+r.movedAt.UTC().Format(time.RFC3339)+"; bursar usage shows what was charged here")
 	}
 	if b := r.balance; b != nil && b.CountsFrom != nil {
-		notes = append(notes, "the limit counts from "+b.CountsFrom.UTC().Format(time.RFC3339))
+		notes = append(notes, "the limit counts only usage since "+b.CountsFrom.UTC().Format(time.RFC3339))
 	}
 	if b := r.balance; b != nil && b.Counting {
 		notes = append(notes, "earlier usage is still being counted")

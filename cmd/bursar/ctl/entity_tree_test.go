@@ -13,7 +13,7 @@ func TestARowOfTheTreeHasItsNotes(t *testing.T) {
 	for want, row := range map[string]treeRow{
 		"": {},
 		"moved here 2027-04-14T09:00:00Z; bursar usage shows what was charged here": {movedAt: &at},
-		"the limit counts from 2027-04-14T09:00:00Z":                                {balance: late},
+		"the limit counts only usage since 2027-04-14T09:00:00Z":                    {balance: late},
 		"earlier usage is still being counted":                                      {balance: &balanceRow{Balance: client.Balance{Counting: true}}},
 	} {
 		if got := describeNotes(row); got != want {

@@ -35,8 +35,8 @@ var mcpServerColumns = []column[client.MCPServer]{
 
 // secretFlags give the secrets of an MCP server or a guardrail.
 type secretFlags struct {
-	CredentialFile string            `names:"credential" help:"File with the credential; - reads standard input. Omit it to keep the stored one, if the URL is unchanged." placeholder:"FILE"`
-	Header         map[string]string `names:"headers" xor:"headers" mapsep:"none" help:"Header to send with each request; repeatable. A VALUE of $NAME is read from the environment. Omit it to keep the stored ones." placeholder:"NAME=VALUE"`
+	CredentialFile string            `names:"credential" help:"File with the credential; - reads standard input. If you omit this flag and the URL is unchanged, the stored credential is kept." placeholder:"FILE"`
+	Header         map[string]string `names:"headers" xor:"headers" mapsep:"none" help:"Header to send with each request; repeatable. A VALUE of $NAME is read from the environment. Omit this flag to keep the stored headers." placeholder:"NAME=VALUE"`
 	NoHeaders      bool              `names:"headers" xor:"headers" help:"Remove the stored headers."`
 }
 
@@ -63,10 +63,10 @@ type mcpServerRef struct {
 
 type mcpServerSetCmd struct {
 	mcpServerRef
-	URL        string            `name:"url" needed:"" help:"Its Streamable HTTP endpoint." placeholder:"URL"`
+	URL        string            `name:"url" needed:"" help:"URL of the server's Streamable HTTP endpoint." placeholder:"URL"`
 	Price      map[string]string `names:"prices" mapsep:"none" help:"Dollars for each call of a tool, such as search=0.005; repeatable. '*=0' declares the other tools free." placeholder:"TOOL=DOLLARS"`
 	FreeErrors bool              `help:"Do not charge for tool calls that return an error (isError)."`
-	TimeoutMS  int64             `name:"timeout-ms" help:"Milliseconds that the server may be silent during a request. Default: 120000." placeholder:"MS"`
+	TimeoutMS  int64             `name:"timeout-ms" help:"How long to wait for data from the server during a request, in milliseconds. Default: 120000." placeholder:"MS"`
 	secretFlags
 	AdminFlags
 	changeFlags[client.MCPServer]
@@ -86,7 +86,7 @@ func (c *mcpServerSetCmd) Run(ctx context.Context, k *kong.Context) (err error) 
 }
 
 type mcpServerListCmd struct {
-	Account string `help:"List this account's own servers. Default: the cluster's." placeholder:"ID"`
+	Account string `help:"List this account's own servers. Default: the servers that all accounts share." placeholder:"ID"`
 	AdminFlags
 }
 

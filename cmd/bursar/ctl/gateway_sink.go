@@ -13,7 +13,7 @@ import (
 )
 
 type sinkCmd struct {
-	Set    sinkSetCmd    `cmd:"" help:"Export logs of an account's AI calls: metadata, and content only with --content."`
+	Set    sinkSetCmd    `cmd:"" help:"Export logs of an account's AI calls. The logs hold metadata; prompts and responses are included only with --content."`
 	List   sinkListCmd   `cmd:"" help:"List log exports."`
 	Health sinkHealthCmd `cmd:"" help:"Show the errors and the dropped records of log exports in the last hour."`
 	Delete sinkDeleteCmd `cmd:"" help:"Delete a log export."`
@@ -34,7 +34,7 @@ type sinkSetCmd struct {
 	ID      string            `arg:"" help:"ID of the log export, of your choice."`
 	Type    string            `needed:"" enum:",http,otlp" default:"" help:"Export format: http (JSON) or otlp (OpenTelemetry spans)." placeholder:"TYPE"`
 	URL     string            `name:"url" needed:"" help:"Destination URL; for OTLP it ends with /v1/traces." placeholder:"URL"`
-	Header  map[string]string `names:"headers" help:"Header to send, such as X-Key=VALUE; repeatable. Omit it to keep the stored ones." placeholder:"NAME=VALUE"`
+	Header  map[string]string `names:"headers" help:"Header to send, such as X-Key=VALUE; repeatable. Omit this flag to keep the stored headers." placeholder:"NAME=VALUE"`
 	Entity  string            `help:"Only calls of this entity and its descendants." placeholder:"ID"`
 	Sample  float64           `help:"Sample rate, from 0 (no calls) to 1 (all)." default:"1"`
 	Content bool              `names:"privacy" negatable:"" help:"Include prompts and responses, and real names where the ledger has pseudonyms."`

@@ -29,7 +29,7 @@ type importLiteLLMCmd struct {
 	Account     string   `arg:"" help:"ID of the account to import into. It is created if it does not exist."`
 	Files       []string `arg:"" help:"LiteLLM's config.yaml or a ConfigMap with it, and the responses of its list endpoints, in any order; - reads standard input."`
 	DryRun      bool     `help:"Only show what would be imported, and what Bursar has no counterpart for."`
-	NoProviders bool     `help:"Skip providers, guardrails and MCP servers, such as when LiteLLM will keep calling them."`
+	NoProviders bool     `help:"Do not import providers, guardrails and MCP servers, for example if LiteLLM will keep calling them."`
 
 	SharedProviders bool `help:"Import deployments that use the machine's cloud identity, even though the cluster's other accounts can then call them too."`
 	AdminFlags

@@ -132,7 +132,7 @@ func (m *migration) compareKeys(ctx context.Context) error {
 		case !ok:
 			m.newKeys = append(m.newKeys, k)
 		case match.Account != m.account:
-			m.problem(k.Where, "is key %s of account %s already; a secret belongs to one account", match.Key, match.Account)
+			m.problem(k.Where, "is key %s of account %s already; the same secret cannot be used in two accounts", match.Key, match.Account)
 		default:
 			if m.keys[k.SHA256] = have[match.Key]; k.Disabled && have[match.Key].Status == string(access.Active) {
 				m.note(litellm.Unlimited, k.Where, "is blocked in LiteLLM, but active here: run `%s`", input.Command("key disable %s %s", m.account, match.Key))
@@ -195,7 +195,7 @@ func (m *migration) chooseType(usual string, types []client.EntityType, have map
 		}
 		return
 	}
-	m.problem("entity type litellm-"+usual, "does not allow LiteLLM's tree; allow any parent for it")
+	m.problem("entity type litellm-"+usual, "does not allow the parent types that LiteLLM's hierarchy needs; change it to allow any parent")
 }
 
 // ownBalances returns the account's budgets in usd that an import could have made, by litellm.Identity.

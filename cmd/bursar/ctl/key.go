@@ -19,7 +19,7 @@ type keyCmd struct {
 	Create   keyCreateCmd   `cmd:"" help:"Create an API key. Its secret is printed only once."`
 	List     keyListCmd     `cmd:"" help:"List an account's API keys."`
 	Get      keyGetCmd      `cmd:"" help:"Show an API key."`
-	Search   keySearchCmd   `cmd:"" help:"Find a key by its secret or its hint."`
+	Search   keySearchCmd   `cmd:"" help:"Find a key by its secret, or by the shortened form of the secret (its hint)."`
 	Set      keySetCmd      `cmd:"" help:"Change a key's name, expiry or budgets."`
 	Rotate   keyRotateCmd   `cmd:"" help:"Rotate a key's secret. The new one is printed only once."`
 	Disable  keyDisableCmd  `cmd:"" help:"Disable a key until it is enabled again."`
@@ -58,7 +58,7 @@ var keyColumns = []column[client.Key]{
 			return k.Owner.Email + " (" + k.OwnerStatus + ")"
 		}
 		if k.OwnerWithoutRole {
-			return k.Owner.Email + " (no role there)"
+			return k.Owner.Email + " (no role in the key's team)"
 		}
 		return k.Owner.Email
 	}},
@@ -88,7 +88,7 @@ type keyRef struct {
 // expiryFlags say when something ends.
 type expiryFlags struct {
 	ExpiresAt moment        `xor:"expiry" help:"Expiry time. Default: never." placeholder:"TIME"`
-	ExpiresIn time.Duration `names:"expires_at" xor:"expiry" help:"How long it lasts, such as 720h." placeholder:"DURATION"`
+	ExpiresIn time.Duration `names:"expires_at" xor:"expiry" help:"How long the key lasts, such as 720h." placeholder:"DURATION"`
 }
 
 func (f *expiryFlags) time() (*time.Time, error) {
@@ -109,7 +109,7 @@ type keyCreateCmd struct {
 	Policy  []string `help:"Policies to bind to the key." placeholder:"POLICY"`
 	Own     bool     `help:"Make it your personal key, whose calls count toward your budgets. Always on if your role allows only personal keys (key:own)."`
 
-	LeadsMayRotate bool `env:"-" help:"Let the leads of its team rotate it, which shows them the new secret."`
+	LeadsMayRotate bool `env:"-" help:"Let the leads of the key's team rotate the key. A lead who rotates it sees the new secret."`
 
 	expiryFlags
 	budgetFlags
@@ -185,11 +185,11 @@ func (c *keyGetCmd) Run(ctx context.Context, k *kong.Context) error {
 type keySetCmd struct {
 	keyRef
 	Name         string   `help:"New name."`
-	Policy       []string `names:"policies" list:"adds" xor:"policy" help:"Policies to bind to it." placeholder:"POLICY"`
-	NoPolicy     bool     `names:"policies" xor:"policy" help:"Unbind all its policies."`
+	Policy       []string `names:"policies" list:"adds" xor:"policy" help:"Policies to bind to the key." placeholder:"POLICY"`
+	NoPolicy     bool     `names:"policies" xor:"policy" help:"Unbind all policies from the key."`
 	NeverExpires bool     `names:"expires_at" xor:"expiry" help:"Remove the key's expiry date, unless a policy's --max-key-days set it."`
 
-	LeadsMayRotate bool `env:"-" help:"Let the leads of the key's team rotate it, which shows them the new secret. Turn off with --leads-may-rotate=false."`
+	LeadsMayRotate bool `env:"-" help:"Let the leads of the key's team rotate the key. A lead who rotates it sees the new secret. Turn off with --leads-may-rotate=false."`
 
 	expiryFlags
 	budgetFlags

@@ -83,7 +83,7 @@ func (f *holderFlags) useLogin(ctx context.Context, line *commandLine) (string, 
 	case c.Gateway == "":
 		return "", UsageError{message.New("The gateway's address is unknown. To set it, run: %s", input.Command("context set %s --gateway-url URL", c.name))}
 	case given && f.gateway() != known:
-		return "", UsageError{message.New("Your login is for the gateway %s, not %s. Unset BURSAR_GATEWAY_URL and leave out --gateway-url, or log in there.", known, f.gateway())}
+		return "", UsageError{message.New("Your login is for the gateway %s, not %s. Unset BURSAR_GATEWAY_URL and leave out --gateway-url, or log in to that other gateway.", known, f.gateway())}
 	}
 	f.GatewayURL, f.login = c.Gateway, c
 	return c.gatewayToken(ctx)
@@ -150,7 +150,7 @@ func allowanceTable(ctx context.Context, s *Conn) printer[client.Allowance, allo
 type keyBalanceCmd struct {
 	Line  bool   `help:"Print only the dollar budget with the least remaining, on one line, for a status bar." env:"-"`
 	Model string `help:"With --line: only budgets that apply to this model. Default: the model in Claude Code's JSON on standard input." env:"-" placeholder:"MODEL"`
-	InRun bool   `help:"With --line: also show what this run has cost. bursar run sets it." env:"BURSAR_IN_RUN"`
+	InRun bool   `help:"With --line: also show what this run has cost. bursar run turns this on automatically." env:"BURSAR_IN_RUN"`
 	keyHolderFlags
 }
 
@@ -181,7 +181,7 @@ var childColumns = []column[client.ChildKey]{
 
 type childCreateCmd struct {
 	Name string        `arg:"" help:"Name of the key."`
-	TTL  time.Duration `help:"How long it lasts, at most 720h." default:"1h" env:"-" placeholder:"DURATION"`
+	TTL  time.Duration `help:"How long the child key lasts, at most 720h." default:"1h" env:"-" placeholder:"DURATION"`
 	budgetFlags
 	keyHolderFlags
 }

@@ -42,8 +42,8 @@ type ledgerListCmd struct {
 	Subject      subject `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
 	Capability   string  `help:"Only lines that used this metric."`
 	EventID      string  `aliases:"request-id" help:"Only this event. For a gateway call, the event ID is its Bursar-Request-Id header." placeholder:"ID"`
-	Unattributed bool    `help:"Only unattributed events: none of their entities exists."`
-	Unpriced     bool    `help:"Only events whose model, or some of whose usage, had no price."`
+	Unattributed bool    `help:"Only unattributed events, which name no existing entity."`
+	Unpriced     bool    `help:"Only events that had no price for their model or for part of their usage."`
 	Uncertain    bool    `help:"Only events whose cost may be wrong."`
 	Basis        string  `help:"Only events whose usage was determined this way: told (reported by the provider), counted (estimated) or held (the reserved amount)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
 	OldestFirst  bool    `help:"Oldest first."`
@@ -203,10 +203,10 @@ func (c *ledgerRejectedCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		for _, n := range all.Nodes {
 			if n.Since == nil {
-				fmt.Fprintf(s.Out, "%s did not respond: its rejected events are missing.\n", n.Node)
+				fmt.Fprintf(s.Out, "%s did not respond, so the events that it rejected are not listed.\n", n.Node)
 				continue
 			}
-			fmt.Fprintf(s.Out, "The counts of %s begin at %s.\n", n.Node, at(n.Since))
+			fmt.Fprintf(s.Out, "Node %s has been counting rejected events since %s.\n", n.Node, at(n.Since))
 		}
 		return nil
 	})

@@ -32,9 +32,9 @@ const (
 type billRange struct {
 	Account string `required:"" help:"ID of the account." placeholder:"ID"`
 	From    moment `help:"First day of the range. For an import, the default is the file's first day." env:"-" placeholder:"DATE"`
-	To      moment `help:"Day after the last day of the range. For an import, the default is the day after the file's last." env:"-" placeholder:"DATE"`
+	To      moment `help:"Day after the last day of the range. For an import, the default is the day after the last date in the file." env:"-" placeholder:"DATE"`
 	Report  string `help:"ID of the report, to keep two workspaces of one vendor separate. Default: the vendor's name." env:"-" placeholder:"ID"`
-	DryRun  bool   `help:"Write nothing; show the total, unknown people, earlier rows that would be removed, and who would be blocked by a budget."`
+	DryRun  bool   `help:"Write nothing; only show the total, people who match no member, earlier rows that would be removed, and who would be blocked by a budget."`
 	AdminFlags
 }
 
@@ -52,7 +52,7 @@ type billImportCmd struct {
 	ExchangeRate []string          `help:"What one unit of the file's currency is worth in USD, such as EUR=1.08." placeholder:"CURRENCY=USD"`
 	CostUnit     string            `help:"Unit of the costs in the file: ${enum}." enum:"usd,cent,micro,nano" default:"usd"`
 	CreditPrice  string            `env:"-" help:"Price of one credit in dollars, for a ChatGPT export." placeholder:"USD"`
-	Exempt       bool              `env:"-" negatable:"" help:"Show these costs in reports, but charge them to no budget, such as for seat fees. Later imports of the report keep this setting."`
+	Exempt       bool              `env:"-" negatable:"" help:"Show these costs in reports, but do not count them against any budget. This suits seat fees, for example. Later imports of the report keep this setting."`
 }
 
 // Help is shown below the flags' summary.
@@ -207,12 +207,12 @@ func (c *billRange) print(s *Conn, x *client.ImportedBill) error {
 	}
 	s.warnOfBooking(x.Stops, x.Warnings)
 	if more := x.Stopped - len(x.Stops); more > 0 {
-		fmt.Fprintf(s.warnings, "warning: It exhausts %d more budgets.\n", more)
+		fmt.Fprintf(s.warnings, "warning: This import also exhausts %d more budgets.\n", more)
 	}
-	summary := fmt.Sprintf("%s for %s from %s to %s, in place of %s. Rows: %d new, %d changed, %d unchanged, %d vanished.",
+	summary := fmt.Sprintf("%s for %s from %s to %s, in place of %s. Rows: %d new, %d changed, %d unchanged, %d removed.",
 		dollars(x.Total), x.Report, x.FirstDay, x.LastDay, dollars(x.Before), x.Added, x.Changed, x.Unchanged, x.Vanished.Count)
 	if x.Exempt {
-		summary += " It counts against no budget."
+		summary += " These costs do not count against any budget."
 	}
 	form := "Booked %s\n"
 	if c.DryRun {
@@ -225,7 +225,7 @@ func (c *billRange) print(s *Conn, x *client.ImportedBill) error {
 func (s *Conn) warnOfBooking(stops []client.StoppedBudget, warnings []string) {
 	for _, b := range stops {
 		who := visible(cmp.Or(b.Member, b.Entity))
-		fmt.Fprintf(s.warnings, "warning: This stops the calls of %s, at %s of %s (%s).\n", who, dollars(b.Used), dollars(b.Limit), b.Period)
+		fmt.Fprintf(s.warnings, "warning: This stops the calls of %s, whose budget is then at %s of %s (%s).\n", who, dollars(b.Used), dollars(b.Limit), b.Period)
 	}
 	for _, text := range warnings {
 		fmt.Fprintf(s.warnings, "warning: %s\n", visible(text))

@@ -37,7 +37,7 @@ func (d *signedDollars) Decode(k *kong.DecodeContext) error {
 
 type ledgerBookCmd struct {
 	Account    string        `arg:"" help:"ID of the account."`
-	Amount     signedDollars `required:"" env:"-" help:"Dollars; negative for a refund." placeholder:"USD"`
+	Amount     signedDollars `required:"" env:"-" help:"Amount in dollars; negative for a refund." placeholder:"USD"`
 	Provider   string        `required:"" env:"-" help:"Provider or vendor that billed or refunded the amount." placeholder:"ID"`
 	Reason     string        `required:"" env:"-" help:"Reason, recorded on the ledger's lines." placeholder:"TEXT"`
 	Entity     string        `aliases:"team" env:"-" help:"Team or other entity to charge. Default: the member's team." placeholder:"ID"`

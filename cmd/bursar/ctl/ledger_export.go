@@ -35,8 +35,8 @@ type ledgerExportCmd struct {
 	Member       string  `help:"Only for this member."`
 	Subject      subject `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
 	Capability   string  `help:"Only lines that used this metric." placeholder:"ID"`
-	Unattributed bool    `help:"Only unattributed events: none of their entities exists."`
-	Unpriced     bool    `help:"Only events whose model, or some of whose usage, had no price."`
+	Unattributed bool    `help:"Only unattributed events, which name no existing entity."`
+	Unpriced     bool    `help:"Only events that had no price for their model or for part of their usage."`
 	Uncertain    bool    `help:"Only events whose cost may be wrong."`
 	Basis        string  `help:"Only events whose usage was determined this way: told (reported by the provider), counted (estimated) or held (the reserved amount)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
 	From         moment  `help:"Only at or after this time." placeholder:"TIME"`
@@ -57,7 +57,7 @@ type ExportReport struct {
 func (c *ledgerExportCmd) Run(ctx context.Context, k *kong.Context) error {
 	format := cmp.Or(c.Format, strings.TrimPrefix(strings.ToLower(filepath.Ext(c.File)), "."))
 	if !slices.Contains([]string{formatParquet, outputCSV, outputNDJSON}, format) {
-		return UsageError{message.New("The format cannot be told from the name %s. Add --format parquet, csv or ndjson.", c.File)}
+		return UsageError{message.New("The file name %s does not show which format to write. Add --format parquet, csv or ndjson.", c.File)}
 	}
 	if err := NotThere(c.File, c.Force); err != nil {
 		return err

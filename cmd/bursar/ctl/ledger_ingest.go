@@ -26,10 +26,10 @@ const (
 // ingestCmd records one event from its flags, or many from a file.
 type ingestCmd struct {
 	callFlags
-	File        string            `short:"f" help:"Events to record, one JSON object a line, or the output of bursar ledger list -o ndjson; - reads standard input. Events need ids, so that repeating the file counts nothing twice. Amounts are in the smallest unit, as in the API: usd in nano-dollars." placeholder:"FILE"`
+	File        string            `short:"f" help:"Events to record, one JSON object a line, or the output of bursar ledger list -o ndjson; - reads standard input. Each event needs an id, so that nothing is counted twice if you send the file again. Amounts are in the smallest unit, as in the API: usd in nano-dollars." placeholder:"FILE"`
 	ID          string            `name:"id" help:"ID of the event. Default: a generated one."`
-	At          moment            `help:"When it happened; now if omitted." placeholder:"TIME"`
-	Reservation string            `help:"Reservation that it settles." placeholder:"ID"`
+	At          moment            `help:"When the usage happened. Default: now." placeholder:"TIME"`
+	Reservation string            `help:"ID of the reservation that this event settles." placeholder:"ID"`
 	Metadata    map[string]string `help:"Your own metadata." placeholder:"KEY=VALUE"`
 	Part        []string          `sep:"none" help:"Usage of another model in the same call, in addition to --usage, such as claude-opus-4-8:input_tokens=900,output_tokens=40; repeatable." placeholder:"MODEL:METRIC=AMOUNT,…"`
 	dataFlags

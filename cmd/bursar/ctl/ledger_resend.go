@@ -107,7 +107,7 @@ func (r *ledgerResend) send(ctx context.Context, l *client.LedgerLine) error {
 		r.tooOld++
 		return nil
 	case l.Kind != fsm.KindUsage:
-		r.skip(l.EventID, "this %s line of %s is not a call, so it cannot be resent; if the backup is older, book it again", visible(l.Kind), l.SettledAt.Format(time.RFC3339))
+		r.skip(l.EventID, "this %s line, recorded at %s, is not a call, so it cannot be resent; if the backup was taken before then, book it again", visible(l.Kind), l.SettledAt.Format(time.RFC3339))
 		return nil
 	case correction != nil && correction.Replaced:
 		r.skip(l.EventID, "this line is an expired reservation; the call's later usage report is sent instead")
@@ -165,21 +165,21 @@ func (r *ledgerResend) skip(event, format string, args ...any) {
 
 // nameTheRest says what no event could carry. The recorders are closed.
 func (r *ledgerResend) nameTheRest(ctx context.Context) {
-	const repeat = "repeat it with `bursar credit refund`, `ledger adjust` or `ledger void`"
+	const repeat = "make that change again with `bursar credit refund`, `ledger adjust` or `ledger void`"
 	for _, c := range r.corrections.WithoutCall() {
-		r.skip(c.ID, "the file has a correction of %s, but not the call that it corrects; if the backup is older, %s", c.At.Format(time.RFC3339), repeat)
+		r.skip(c.ID, "the file has a correction made at %s, but not the call that it corrects; if the backup was taken before then, %s", c.At.Format(time.RFC3339), repeat)
 	}
 	slices.SortStableFunc(r.unsent, func(a, b correctedCall) int { return a.At.Compare(b.At) })
 	for _, c := range r.unsent {
-		what := "correction of " + c.At.Format(time.RFC3339)
+		what := "correction made at " + c.At.Format(time.RFC3339)
 		if c.Void {
-			what = "void of " + c.At.Format(time.RFC3339)
+			what = "void made at " + c.At.Format(time.RFC3339)
 		}
 		switch agrees := r.ledgerAgrees(ctx, c); {
 		case r.cannotRead:
 			r.skip(c.ID, "its %s cannot be resent; if the restored ledger lacks it, %s", what, repeat)
 		case !agrees:
-			r.skip(c.ID, "the ledger has the call without its %s; %s", what, repeat)
+			r.skip(c.ID, "the ledger has the call, but its %s is missing; %s", what, repeat)
 		case c.Void:
 			r.skip(c.ID, "the call was voided")
 		}
@@ -204,7 +204,7 @@ func (r *ledgerResend) lookUp(ctx context.Context, read func(context.Context) er
 	r.cannotRead = true
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	fmt.Fprintf(r.progress, "Warning: entities and corrections are not checked, so a missing entity's calls become unattributed: %v\n", err)
+	fmt.Fprintf(r.progress, "Warning: entities and corrections could not be checked, so calls of an entity that no longer exists will be recorded as unattributed: %v\n", err)
 	return nil
 }
 

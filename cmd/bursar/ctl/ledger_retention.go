@@ -15,7 +15,7 @@ import (
 type retentionCmd struct {
 	Show     retentionShowCmd     `cmd:"" help:"Show an account's ledger retention, what was dropped, and the ledger's size on disk."`
 	Set      retentionSetCmd      `cmd:"" help:"Keep an account's ledger lines for a number of days. Older ones are dropped once they are in a finalized statement."`
-	Exported retentionExportedCmd `cmd:"" help:"Verify an export and acknowledge that its lines are kept elsewhere."`
+	Exported retentionExportedCmd `cmd:"" help:"Verify an exported ledger file, and record that its lines are stored elsewhere."`
 }
 
 // retentionRow is what a table shows.
@@ -42,7 +42,7 @@ var retentionColumns = []column[retentionRow]{
 
 func showRetention(s *Conn, account string, r client.Retention, err error) error {
 	if r.Paused {
-		fmt.Fprintln(s.warnings, "A restore has paused this retention. Nothing is dropped until you run bursar retention set.")
+		fmt.Fprintln(s.warnings, "Retention has been paused since a backup was restored. No ledger lines are dropped until you run bursar retention set.")
 	}
 	return tableOf(s, retentionColumns, func(r client.Retention) retentionRow { return retentionRow{r, account} }).one(r, err)
 }

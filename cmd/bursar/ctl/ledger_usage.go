@@ -19,7 +19,7 @@ import (
 type usageCmd struct {
 	Account    string      `arg:"" help:"ID of the account."`
 	By         []dimension `aliases:"group-by" help:"Group by one of: an entity type such as team, entity, entity_type, key, member, spender (the member, or else the key), provider, priced_feature, subject:NAME or metadata:KEY. You can also group by model and by metric (or capability)." enum:"entity,entity_type,key,member,spender,provider,priced_feature,subject:NAME,metadata:KEY,model,capability,cause,metric,TYPE" placeholder:"DIMENSION"`
-	Every      string      `aliases:"bucket" help:"Total by minute, hour, day or month, in the account's time zone. minute covers the last hour, or up to 25 hours with --from." enum:"minute,hour,day,month" default:"day"`
+	Every      string      `aliases:"bucket" help:"Show totals per minute, hour, day or month, in the account's time zone. Totals per minute cover the last hour, or up to 25 hours with --from." enum:"minute,hour,day,month" default:"day"`
 	Entity     string      `help:"Only usage charged to this entity. With --by entity, show the entity and its descendants." placeholder:"ID"`
 	EntityType string      `help:"Only entities of this type." placeholder:"TYPE"`
 	Member     string      `help:"Only for this member."`
@@ -29,13 +29,13 @@ type usageCmd struct {
 	From       moment      `help:"Only at or after this time. A date is read in the account's time zone." placeholder:"TIME"`
 	To         moment      `help:"Only before this time." placeholder:"TIME"`
 	Period     string      `help:"Only the current or previous billing period of --entity." enum:"current,previous," default:"" env:"-" placeholder:"PERIOD"`
-	Exact      bool        `help:"Trim the first and last totals to --from and --to. Table output always does this." env:"-"`
+	Exact      bool        `help:"Count only usage between --from and --to, instead of rounding these times to whole periods. Table output always does this." env:"-"`
 	Limit      int         `help:"Maximum rows. Default: all." placeholder:"N"`
 	insightFlags
 	level string // the entity type that --by has named
 
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
-	Output string   `short:"o" help:"Output format: table, json or csv. CSV has all rows, in dollars or the metric of --capability, trimmed to the hours of --from and --to." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
+	Output string   `short:"o" help:"Output format: table, json or csv. CSV includes every row, in dollars or in the metric given with --capability, and applies --from and --to to the hour." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
 	TokenFlags
 }
 

@@ -49,7 +49,7 @@ const nothingSpent = "Nothing was spent with these filters in that time."
 var causeWords = map[string]string{
 	"idle":     "the cache expired during a pause",
 	"switched": "another model or provider",
-	"other":    "the prompt changed, or the provider lost it",
+	"other":    "the prompt changed, or the provider lost its cache",
 }
 
 var lifetimeWords = map[string]string{

@@ -19,8 +19,8 @@ import (
 const rowsFolder = "state.rows"
 
 type ledgerWriteOffCmd struct {
-	Segment string `arg:"" help:"Name of the lost segment, as 'bursar ledger segments' lists it."`
-	Reason  string `required:"" env:"-" help:"How it was lost, for the audit trail." placeholder:"TEXT"`
+	Segment string `arg:"" help:"Name of the lost ledger file (segment), as 'bursar ledger segments' lists it."`
+	Reason  string `required:"" env:"-" help:"How the file was lost, for the audit trail." placeholder:"TEXT"`
 	Account string `env:"-" help:"ID of the segment's account. Default: taken from the segment's folder name." placeholder:"ID"`
 	Yes     bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags

@@ -20,7 +20,7 @@ type memberCmd struct {
 	Spend   memberSpendCmd   `cmd:"" help:"List members with their spend today and this month, their limit and their last call."`
 	Roles   memberRolesCmd   `cmd:"" help:"Change a member's roles."`
 	Move    memberMoveCmd    `cmd:"" help:"Move a member to another team or project, with their own keys and logins."`
-	Team    memberTeamCmd    `cmd:"" help:"List a team's members, and their keys that spend outside it."`
+	Team    memberTeamCmd    `cmd:"" help:"List a team's members, and any of their keys that are charged to other teams."`
 	Home    memberHomeCmd    `cmd:"" help:"Show your own budgets and spend."`
 	Explain memberExplainCmd `cmd:"" help:"Explain whether a member has a permission on an entity, and why."`
 	Suspend memberSuspendCmd `cmd:"" help:"Suspend a member and stop their own API keys, on every node. Their roles are kept."`

@@ -56,7 +56,7 @@ func erasureText(x *client.Erasure, who string) string {
 	}
 	fmt.Fprintf(&text, "%s: %s.\n", removed, strings.Join(counts, ", "))
 	if x.Pseudonym != nil {
-		fmt.Fprintf(&text, "Their usage stays in the ledger as %s.\n", *x.Pseudonym)
+		fmt.Fprintf(&text, "Their usage stays in the ledger under the pseudonym %s.\n", *x.Pseudonym)
 	}
 	text.WriteString("Not removed:\n")
 	for _, what := range x.Remaining {

@@ -15,8 +15,8 @@ import (
 
 type memberMoveCmd struct {
 	memberRef
-	From   string `arg:"" help:"ID of the team or project that they leave."`
-	To     string `arg:"" help:"ID of the team or project that they join."`
+	From   string `arg:"" help:"ID of the team or project that the member leaves."`
+	To     string `arg:"" help:"ID of the team or project that the member joins."`
 	DryRun bool   `env:"-" help:"Only show the member's limits and models before and after the move."`
 	AdminFlags
 }

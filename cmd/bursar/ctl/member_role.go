@@ -55,7 +55,7 @@ type roleSetCmd struct {
 	Account string   `arg:"" help:"ID of the account."`
 	ID      string   `arg:"" name:"role" help:"ID of the role, of your choice."`
 	Name    string   `help:"Display name." placeholder:"NAME"`
-	Tier    string   `needed:"" help:"Where it can be granted: account, org, project or another entity type." placeholder:"TYPE"`
+	Tier    string   `needed:"" help:"The level at which the role can be granted: account, org, project or another entity type." placeholder:"TYPE"`
 	Allow   []string `names:"permissions" needed:"" help:"Permissions, such as key:read,key:write." placeholder:"PERMISSION"`
 	AdminFlags
 	changeFlags[client.Role]

@@ -85,19 +85,19 @@ type entityPlanCmd struct {
 	Plan             *string   `arg:"" optional:"" help:"ID of the plan: a policy with an allowance. With no plan and no flags, the current plan is shown."`
 	Cancel           bool      `names:"plan" help:"Cancel the plan, so that its allowance no longer renews. Remaining credits last until the period ends, and credit packs are kept."`
 	Quantity         *int64    `names:"quantity" help:"Number of seats. Default: 1." placeholder:"N"`
-	Anchor           string    `names:"anchor" help:"The start of any one of the customer's billing periods. Changing it starts a full new period. Default: unchanged, or else now." placeholder:"TIME"`
+	Anchor           string    `names:"anchor" help:"The start of one billing period, from which the customer's other periods are counted. Changing it starts a full new period. Default: unchanged, or else now." placeholder:"TIME"`
 	ExtendTo         moment    `names:"extend_to" help:"Move the end of the current period, and any scheduled change, to this time, such as to extend a trial. No credits are granted." placeholder:"TIME"`
 	Then             *string   `names:"then" xor:"then" help:"Schedule a change to this plan at the time in --at." placeholder:"PLAN"`
 	ThenCancel       bool      `names:"then" xor:"then" help:"Schedule a cancellation at the time in --at."`
 	NoThen           bool      `names:"then" xor:"then" help:"Remove the scheduled change."`
 	ThenQuantity     int64     `names:"then" help:"Number of seats after the scheduled change. Default: 1, or --quantity for a plan that starts later." placeholder:"N"`
-	ThenOverageLimit string    `names:"then" help:"Overage limit after the scheduled change. Default: unchanged, or 0 if overage then has no price." placeholder:"AMOUNT"`
+	ThenOverageLimit string    `names:"then" help:"Overage limit after the scheduled change. Default: unchanged, or 0 if the new plan has no overage price." placeholder:"AMOUNT"`
 	At               string    `names:"then" help:"When the scheduled change happens: a time, or period-end (the default)." placeholder:"TIME"`
 	Paused           bool      `negatable:"" help:"Pause the plan: no allowance, renewals or overage. Credit packs can still be spent."`
 	OverageLimit     string    `names:"overage_limit" help:"How far the balance may go below zero in each period." placeholder:"AMOUNT"`
 	Price            priceFlag `help:"Price per seat for this customer, instead of the plan's price." placeholder:"PRICE"`
-	Used             string    `names:"used" help:"Credits that the customer has already used in the current period. Counted only once, with the customer's first plan." placeholder:"AMOUNT"`
-	AsOf             moment    `names:"as_of" help:"When this change happened in your billing system. A change older than the last one is ignored." placeholder:"TIME"`
+	Used             string    `names:"used" help:"Credits that the customer has already used in the current period. This applies only when the customer gets their first plan." placeholder:"AMOUNT"`
+	AsOf             moment    `names:"as_of" help:"When this change happened in your billing system. The change is ignored if a more recent change has already been applied." placeholder:"TIME"`
 	AdminFlags
 	changeFlags[client.EntityPlan]
 }
@@ -179,7 +179,7 @@ func (c *entityPlanCmd) complete(ctx context.Context, s *Conn, want, stored *cli
 		}
 	}
 	if terms.Capability == "" && c.OverageLimit+c.Used != "" {
-		return UsageError{message.New("--overage-limit and --used need a plan that has an allowance, and that you may read. See `bursar policy list`.")}
+		return UsageError{message.New("--overage-limit and --used need a plan with an allowance, and you need permission to read that plan. See `bursar policy list`.")}
 	}
 	if want.OverageLimit, err = s.flagAmount(ctx, terms.Capability, "--overage-limit", c.OverageLimit); err != nil {
 		return err

@@ -26,7 +26,7 @@ type policyCmd struct {
 	Delete    policyDeleteCmd    `cmd:"" help:"Delete a policy with its bindings and the budgets that it created."`
 	Bind      policyBindCmd      `cmd:"" help:"Bind a policy to entities and keys, or unbind it with --remove."`
 	Bindings  policyBindingsCmd  `cmd:"" help:"Show what a policy is bound to."`
-	Simulate  policySimulateCmd  `cmd:"" help:"Replay the ledger against proposed policies and budgets."`
+	Simulate  policySimulateCmd  `cmd:"" help:"Show which past calls would have been refused under proposed policies and budgets."`
 	Effective policyEffectiveCmd `cmd:"" help:"Show the effective policy of a key or an entity, and which limit is strictest."`
 }
 
@@ -116,7 +116,7 @@ type policySetCmd struct {
 	AllowProvider []string `sets:"providers.allow" help:"Send calls only to the providers with these IDs, such as azure-eu." placeholder:"ID"`
 	BlockProvider []string `sets:"providers.block" help:"Send no calls to these providers." placeholder:"ID"`
 	AllowTool     []string `sets:"tools.allow" help:"Allow only these MCP tools, such as exa/search or exa/*." placeholder:"SERVER/TOOL"`
-	BlockTool     []string `sets:"tools.block" help:"Block these MCP tools, such as '*/delete_*'. hosted:mcp blocks the MCP servers that providers call by themselves." placeholder:"SERVER/TOOL"`
+	BlockTool     []string `sets:"tools.block" help:"Block these MCP tools, such as '*/delete_*'. Give hosted:mcp to block MCP servers that a provider calls directly, without the gateway." placeholder:"SERVER/TOOL"`
 	Guardrail     []string `sets:"guardrails" list:"adds" help:"Scan calls with this guardrail; repeatable." placeholder:"ID"`
 	AllowIP       []string `sets:"ips.allow" name:"allow-ip" help:"Allow only these IP addresses, such as 10.0.0.0/8." placeholder:"RANGE"`
 	BlockIP       []string `sets:"ips.block" name:"block-ip" help:"Block these IP addresses." placeholder:"RANGE"`
@@ -127,9 +127,9 @@ type policySetCmd struct {
 	Concurrent    int64    `help:"Concurrency limit: the maximum number of calls in progress (open reservations)." placeholder:"N"`
 	Observe       bool     `sets:"mode=observe" xor:"mode" help:"Do not enforce the policy; only record what it would have refused."`
 	Enforce       bool     `sets:"mode=enforce" xor:"mode" env:"-" help:"Enforce the policy, which is the default. Undoes --observe."`
-	Strict        bool     `help:"Have the provider enforce hard limits: the gateway reserves each call's full output limit, lowers that limit to what the budgets can pay for, and refuses anything without a price."`
+	Strict        bool     `help:"Have the provider enforce hard limits: the gateway reserves the cost of each call's maximum output, lowers that maximum to what the budgets can pay for, and refuses anything without a price."`
 	FullHolds     bool     `sets:"holds=full" help:"Reserve the maximum cost of each AI call, streams included, instead of its typical cost: the full output limit, and all input at the uncached price."`
-	Default       bool     `help:"Make it the account's default policy, which applies to every call after all other policies. Its budgets are shared by the whole account; for a budget per member or key, see bursar default."`
+	Default       bool     `help:"Make this policy the account's default policy, which applies to every call after all other policies. Its budgets are shared by the whole account; for a budget per member or key, see bursar default."`
 
 	AllowUnpriced       bool `undoes:"refuse_unpriced" help:"Allow calls whose model, tier or speed has no price, even under a hard dollar budget."`
 	RefuseUnpriced      bool `undoes:"allow_unpriced" help:"Refuse calls without a price under a hard dollar budget, which is the default. Undoes --allow-unpriced."`
@@ -139,7 +139,7 @@ type policySetCmd struct {
 	ConfineObjects      bool `undoes:"share_objects" help:"Keep files, batches and stored responses private to their project (the default), even if another policy shares them."`
 	NoConfineObjects    bool `sets:"share_objects" undoes:"confine_objects" help:"Let keys use the files, batches and stored responses of other projects."`
 
-	NamedEntities string `help:"What happens when a call names an entity outside its key's branch of the tree: own refuses the call, and any charges that entity. By default the call is allowed, and that entity is not charged." placeholder:"own|any"`
+	NamedEntities string `help:"What happens when a call names an entity outside its key's branch of the tree: 'own' refuses the call, and 'any' charges that entity. By default the call is allowed, and that entity is not charged." placeholder:"own|any"`
 
 	MaxKeyDays int `help:"Maximum lifetime of new keys and rotated secrets, in days. To find existing keys that last longer, run bursar key list --outliving." placeholder:"DAYS"`
 
@@ -413,7 +413,7 @@ func (c *refusalsCmd) Run(ctx context.Context, k *kong.Context) error {
 				Code: c.Code, RequestID: c.RequestID, To: c.To.Time, Limit: limit,
 			})
 			if err == nil && len(found) == 0 && c.RequestID != "" {
-				fmt.Fprintln(s.warnings, "warning: no node remembers a refusal with this id; the call was served or is too old, or the node that refused it is down")
+				fmt.Fprintln(s.warnings, "warning: no node remembers a refusal with this id; either the call was not refused, the refusal is too old, or the node that refused it is down")
 				fmt.Fprintf(s.warnings, "To find a served call: %s\n", input.Command("ledger list %s --event-id %s", c.Account, c.RequestID))
 			}
 			return found, err
@@ -429,7 +429,7 @@ type entityPoliciesCmd struct {
 	Account  string   `arg:"" help:"ID of the account."`
 	Entity   string   `arg:"" help:"ID of the entity."`
 	Policies []string `names:"policies" arg:"" optional:"" name:"policy" help:"Policies to bind to the entity. If omitted, its current policies are shown."`
-	None     bool     `names:"policies" env:"-" help:"Unbind all its policies, and delete the budgets that came with them."`
+	None     bool     `names:"policies" env:"-" help:"Unbind all policies from the entity, and delete the budgets that those policies gave it."`
 	AdminFlags
 	changeFlags[client.EntityPolicies]
 }

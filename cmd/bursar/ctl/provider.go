@@ -69,25 +69,25 @@ type providerSetCmd struct {
 	BaseURL            string            `name:"base-url" help:"Base URL: with /v1 for OpenAI, without for Anthropic. Optional for cloud providers." placeholder:"URL"`
 	Region             string            `help:"For bedrock and bedrock_mantle: the AWS region. For vertex: the location. For azure: the data zone whose prices apply (global, us, eu, us-gov)." placeholder:"NAME"`
 	Project            string            `help:"For vertex: the Google Cloud project. For azure: the resource name, instead of --base-url." placeholder:"NAME"`
-	CredentialFile     string            `names:"credential" help:"File with the API key, or a cloud's credential as JSON; - reads standard input. Omit it to keep the stored one, if kind and base URL are unchanged." placeholder:"FILE"`
-	Models             []string          `list:"selects" help:"Models that it serves, such as gpt-*. Default: those of its preset, or else all." placeholder:"PATTERN"`
+	CredentialFile     string            `names:"credential" help:"File with the API key, or a cloud's credential as JSON; - reads standard input. If you omit this flag and the kind and base URL are unchanged, the stored credential is kept." placeholder:"FILE"`
+	Models             []string          `list:"selects" help:"Models that the provider serves, such as gpt-*. Default: the preset's models, or all models if there is no preset." placeholder:"PATTERN"`
 	Alias              map[string]string `sets:"aliases" help:"Model alias, such as fast=gpt-4o-mini; repeatable." placeholder:"NAME=MODEL"`
-	AliasesOnly        bool              `help:"Serve only the aliases, which may end with a star, as in groq/*=*. Calls for those names then go only to the providers that match them most closely."`
+	AliasesOnly        bool              `help:"Serve only the model names given with --alias. An alias may end with a star, as in groq/*=*. A call for such a name then goes only to the providers whose alias matches it most closely."`
 	Translate          bool              `help:"Translate Chat Completions, Responses and Messages calls if the provider does not support that API."`
 	APIs               []string          `name:"apis" list:"selects" help:"For openai, azure and bedrock_mantle: which APIs the server supports, chat or responses. Default: both." placeholder:"API"`
 	GPTAPI             string            `name:"gpt-api" enum:",openai,converse" default:"" help:"For bedrock with --translate: how GPT models are called, openai (Bedrock's OpenAI API) or converse (translated). Default: unchanged, or openai for a new provider." placeholder:"API"`
 	WebSockets         []string          `name:"websockets" help:"For openai and azure: which APIs are also served over WebSocket, responses or realtime. Default: none." placeholder:"API"`
 	Quirk              map[string]string `sets:"quirks" mapsep:"none" help:"Adapt translated calls to this server, such as family=kimi-k2 or supports_user_after_tool=false; repeatable." placeholder:"NAME=VALUE"`
 	Priority           int               `help:"Routing order: providers with a lower number are tried first."`
-	Weight             int               `help:"Share of requests among providers with the same priority, from 1 to 1000. Default: 1. If none has a weight, they are tried in order." placeholder:"N"`
-	OnHangup           string            `enum:",cancel,drain,finish" default:"" help:"When a client disconnects: cancel the stream, drain it while the budgets allow, or finish it. Default: drain for bedrock, bedrock_mantle, vertex and gemini, else cancel." placeholder:"MODE"`
+	Weight             int               `help:"Share of requests among providers with the same priority, from 1 to 1000. Default: 1. If none of these providers has a weight, they are tried in order." placeholder:"N"`
+	OnHangup           string            `enum:",cancel,drain,finish" default:"" help:"What to do with a stream when its client disconnects: cancel (stop it), drain (keep reading it while the budgets allow) or finish (read it to the end). Default: drain for bedrock, bedrock_mantle, vertex and gemini, else cancel." placeholder:"MODE"`
 	FirstByteTimeoutMS int64             `name:"first-byte-timeout-ms" help:"Milliseconds without a response after which an attempt has failed, and the next provider is tried. Default: 900000 (15 minutes)." placeholder:"MS"`
 	PricePrefix        string            `help:"Look up PREFIX/MODEL in the price book before MODEL. Default: the provider's ID, then its kind." placeholder:"PREFIX"`
 	PriceAs            map[string]string `help:"Charge a model at the prices of this price book entry, such as prod-chat=azure/eu/gpt-4o; repeatable." placeholder:"MODEL=ENTRY"`
-	PriceFactor        string            `help:"Multiply its prices, such as 0.85 for a discount of 15 percent." placeholder:"DECIMAL"`
-	StandInPrices      *bool             `negatable:"" help:"Charge a model without a price at the most similar model's price, and correct the charges when its own price arrives. Default: on with a hosted preset."`
-	OwnPrices          *bool             `negatable:"" help:"Never use a vendor's prices for a model just because the name is the same. Default: unchanged, or on for a new self-hosted provider."`
-	Header             map[string]string `names:"headers" xor:"headers" mapsep:"none" help:"Header to send with each request; repeatable. A VALUE of $NAME is read from the environment. Omit it to keep the stored ones." placeholder:"NAME=VALUE"`
+	PriceFactor        string            `help:"Multiply the provider's prices by this factor, such as 0.85 for a discount of 15 percent." placeholder:"DECIMAL"`
+	StandInPrices      *bool             `negatable:"" help:"If a model has no price, charge it at the price of the most similar model, and correct the charges once its own price is known. Default: on with a hosted preset."`
+	OwnPrices          *bool             `negatable:"" help:"Do not charge this provider's models at the prices of a vendor's models that have the same names. Default: unchanged, or on for a new self-hosted provider."`
+	Header             map[string]string `names:"headers" xor:"headers" mapsep:"none" help:"Header to send with each request; repeatable. A VALUE of $NAME is read from the environment. Omit this flag to keep the stored headers." placeholder:"NAME=VALUE"`
 	NoHeaders          bool              `names:"headers" xor:"headers" help:"Remove the stored headers."`
 	providerBudgetFlags
 	AdminFlags
@@ -155,8 +155,8 @@ func (c *providerSetCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type providerListCmd struct {
-	Account       string `help:"List this account's own providers. Default: the cluster's." placeholder:"ID"`
-	BudgetAccount string `help:"Show what is left of this account's budgets. Default: --account, or the only account." placeholder:"ID"`
+	Account       string `help:"List this account's own providers. Default: the providers that all accounts share." placeholder:"ID"`
+	BudgetAccount string `help:"Show what is left of this account's budget for each provider. Default: --account, or the only account." placeholder:"ID"`
 	AdminFlags
 }
 
@@ -168,7 +168,7 @@ func (c *providerListCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type providerRouteCmd struct {
-	Account string `arg:"" help:"ID of the account that calls."`
+	Account string `arg:"" help:"ID of the account that makes the calls."`
 	Model   string `arg:"" help:"The model, as a client names it."`
 	AdminFlags
 }

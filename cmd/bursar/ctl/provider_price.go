@@ -96,8 +96,8 @@ func (s *Conn) warnOfMissingPrices(models []string) {
 	if len(models) > most {
 		names += " and more"
 	}
-	fmt.Fprintf(s.warnings, "warning: the file has no price for %s. Such an entry hides the built-in price, and gateways refuse the model "+
-		"under a hard dollar budget. Give it input_cost_per_token and output_cost_per_token, in dollars for one token.\n", names)
+	fmt.Fprintf(s.warnings, "warning: the file has no price for %s. An entry without a price overrides the built-in price, and gateways refuse the model "+
+		"under a hard dollar budget. Give each such model input_cost_per_token and output_cost_per_token, in dollars for one token.\n", names)
 }
 
 func readPriceMap(path string) (json.RawMessage, error) {
@@ -199,7 +199,7 @@ func (c *pricesListCmd) models(ctx context.Context, s *Conn, book client.PriceBo
 }
 
 type pricesShowCmd struct {
-	Model string `arg:"" help:"Model, by any name that a call may give it."`
+	Model string `arg:"" help:"Name of the model. Any name that works in a call works here."`
 	versionFlag
 	AdminFlags
 }

@@ -24,8 +24,8 @@ type pricesSetCmd struct {
 	Out         string            `help:"USD for a million output tokens." placeholder:"USD"`
 	Cached      string            `help:"USD for a million tokens read from a cache." placeholder:"USD"`
 	CacheWrite  string            `help:"USD for a million tokens written to a cache." placeholder:"USD"`
-	Price       map[string]string `help:"Any other key of a price map, in USD for one unit, such as output_cost_per_image=0.04; repeatable." placeholder:"KEY=USD"`
-	Fact        map[string]string `help:"A fact that translation between APIs needs, such as max_output_tokens=8192 or supports_reasoning=true; repeatable." placeholder:"KEY=VALUE"`
+	Price       map[string]string `help:"Any other kind of price, named as in LiteLLM's price map, in USD for one unit, such as output_cost_per_image=0.04; repeatable." placeholder:"KEY=USD"`
+	Fact        map[string]string `help:"A property of the model that the gateway needs to translate calls between APIs, such as max_output_tokens=8192 or supports_reasoning=true; repeatable." placeholder:"KEY=VALUE"`
 	AliasOf     string            `help:"Use the prices of this model instead." placeholder:"MODEL"`
 	EffectiveAt moment            `help:"Apply the prices to events from this time on. Default: now, or all past events too if the model never had a price." placeholder:"TIME"`
 	AdminFlags
@@ -226,7 +226,7 @@ func setKey(entry map[string]any, key string, value any) {
 }
 
 type pricesUnsetCmd struct {
-	Model string `arg:"" help:"Model, written as in its override."`
+	Model string `arg:"" help:"Name of the model, exactly as it was given to bursar prices set."`
 	AdminFlags
 }
 

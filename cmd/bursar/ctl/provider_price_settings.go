@@ -48,8 +48,8 @@ type pricesRefreshCmd struct {
 	From   string `xor:"source" env:"-" help:"Refresh from the price map at this URL." placeholder:"URL"`
 	Off    bool   `xor:"source,now,take" env:"-" help:"Stop the refresh. The prices stay as they are."`
 
-	Now      bool   `xor:"now" env:"-" help:"Refresh at once. If the daily refresh is off, turn it on from the public price map."`
-	TakeOver string `xor:"take" env:"-" help:"Like --now, but also replace imported prices: all, or unknown (only those whose importer is not recorded)." placeholder:"WHICH"`
+	Now      bool   `xor:"now" env:"-" help:"Refresh the prices now. If the daily refresh is off, this also turns it on, with the public price map as its source."`
+	TakeOver string `xor:"take" env:"-" help:"Like --now, but also replace prices that were imported manually. Give all for all of them, or unknown for only the prices with no record of who imported them." placeholder:"WHICH"`
 	AdminFlags
 }
 

@@ -14,9 +14,9 @@ import (
 // reconcileCmd compares the ledger with a provider's bill; docs/ledger.md is its manual.
 type reconcileCmd struct {
 	Account     string   `arg:"" help:"ID of the account."`
-	ProviderCSV []string `name:"provider-csv" required:"" sep:"none" help:"The provider's bill, CSV or .xlsx; several files add up; - reads standard input." placeholder:"FILE"`
+	ProviderCSV []string `name:"provider-csv" required:"" sep:"none" help:"The provider's bill, CSV or .xlsx. Several files are added together; - reads standard input." placeholder:"FILE"`
 
-	Provider     []string `help:"Compare only the calls of this provider, and those without a provider whose model is on the bill; repeatable. Default: all calls." env:"-" placeholder:"ID"`
+	Provider     []string `help:"Compare only this provider's calls, plus calls that have no recorded provider and use a model that is on the bill; repeatable. Default: all calls." env:"-" placeholder:"ID"`
 	Map          []string `help:"Map a field to a column of the bill, such as cost=Amount. Fields: date, model, cost, currency, end, or a metric's ID. Not needed for exports of OpenAI, Anthropic, OpenRouter, Azure, AWS, Google and FOCUS." placeholder:"KEY=COLUMN"`
 	Delimiter    string   `help:"CSV delimiter to try first: ${enum}. The header row decides which is used." enum:"comma,semicolon,tab" default:"comma"`
 	DateFormat   string   `help:"Form of dates that are not ISO 8601, such as DD.MM.YYYY." placeholder:"FORM"`
@@ -25,7 +25,7 @@ type reconcileCmd struct {
 	CostUnit     string   `help:"Unit of the costs in the bill: ${enum}." enum:"usd,cent,micro,nano" default:"usd"`
 	Timezone     string   `help:"Time zone of the dates in the provider's bill." default:"UTC" placeholder:"ZONE"`
 
-	Alias  []string `sep:"none" help:"Compare models that match PATTERN, in the bill and the ledger, under NAME. The first match applies." placeholder:"PATTERN=NAME"`
+	Alias  []string `sep:"none" help:"Treat all models that match PATTERN, in both the bill and the ledger, as one model called NAME. The first match applies." placeholder:"PATTERN=NAME"`
 	Only   []string `help:"Compare only models that match one of these patterns, such as gpt-*." placeholder:"PATTERN"`
 	Where  []string `sep:"none" help:"Read only rows of the bill with this value in the column." placeholder:"COLUMN=VALUE"`
 	Entity string   `help:"Compare only what was charged to this entity and its descendants." placeholder:"ID"`

@@ -19,7 +19,7 @@ const costReportPoll = 500 * time.Millisecond
 type costReportCmd struct {
 	Set     costReportSetCmd     `cmd:"" help:"Reconcile the ledger daily with OpenAI's or Anthropic's cost report."`
 	List    costReportListCmd    `cmd:"" help:"List cost reports and their status."`
-	Run     costReportRunCmd     `cmd:"" help:"Reconcile now and show the result. Exits with 1 if a day differs or the run fails."`
+	Run     costReportRunCmd     `cmd:"" help:"Reconcile now and show the result. Exits with code 1 if the ledger and the report differ on any day, or if the run fails."`
 	Show    costReportShowCmd    `cmd:"" help:"Show a reconciliation run by day and model."`
 	History costReportHistoryCmd `cmd:"" help:"List the last 30 runs."`
 	Delete  costReportDeleteCmd  `cmd:"" help:"Delete a cost report with its admin key and runs."`
@@ -48,11 +48,11 @@ type costReportName struct {
 type costReportSetCmd struct {
 	Name         costReportName `embed:""`
 	Kind         string         `needed:"" enum:",openai,anthropic" default:"" help:"Provider of the report: openai or anthropic." placeholder:"KIND"`
-	AdminKeyFile string         `names:"admin_key" help:"File with the organization's admin key; - reads standard input. Omit it to keep the stored one." placeholder:"FILE"`
+	AdminKeyFile string         `names:"admin_key" help:"File with the organization's admin key; - reads standard input. Omit this flag to keep the stored key." placeholder:"FILE"`
 	BaseURL      string         `name:"base-url" help:"Base URL: with /v1 for OpenAI, without for Anthropic. Default: the provider's public API." placeholder:"URL"`
-	Providers    []string       `help:"Providers whose requests the report covers. Default, unless --models is given: the provider with the same ID as the report." placeholder:"ID"`
+	Providers    []string       `help:"Providers whose requests the report covers. If neither this flag nor --models is given, the report covers the provider that has the same ID as the report." placeholder:"ID"`
 	Models       []string       `help:"Also cover events of these models that did not go through a gateway, such as gpt-*." placeholder:"PATTERN"`
-	Tolerance    string         `help:"Allowed difference between a day's totals. Default: 1.00." placeholder:"USD"`
+	Tolerance    string         `help:"Allowed difference between the ledger's and the report's totals for one day, in dollars. Default: 1.00." placeholder:"USD"`
 	AdminFlags
 	changeFlags[client.CostReport]
 }
@@ -68,7 +68,7 @@ func (c *costReportSetCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type costReportListCmd struct {
-	Account string `help:"Use this account's reports. Default: the cluster's." placeholder:"ID"`
+	Account string `help:"Use this account's reports. Default: the reports for the whole cluster." placeholder:"ID"`
 	AdminFlags
 }
 

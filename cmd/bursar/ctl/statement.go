@@ -28,7 +28,7 @@ type statementCmd struct {
 	List     statementListCmd     `cmd:"" help:"List an account's finalized statements, latest first."`
 	Show     statementShowCmd     `cmd:"" help:"Show a finalized statement, or write it as PDF, HTML, CSV or JSON."`
 	Preview  statementPreviewCmd  `cmd:"" help:"Preview a statement without finalizing it."`
-	Finalize statementFinalizeCmd `cmd:"" help:"Finalize a month. It never changes again; later events go into the next statement."`
+	Finalize statementFinalizeCmd `cmd:"" help:"Finalize a month's statement. It never changes again; later events go into the next statement."`
 	Settings statementSettingsCmd `cmd:"" help:"Show or set an account's invoice settings: seller and buyer, numbering, currency and exchange rate, markups, tax, delay before a month closes, and layout."`
 	Buyer    statementBuyerCmd    `cmd:"" help:"Show or set the billing name and address for an org's part of each statement."`
 }
@@ -225,7 +225,7 @@ func printPayable(w io.Writer, s *client.Statement) error {
 type statementShowCmd struct {
 	Account   string `arg:"" help:"ID of the account."`
 	Statement string `arg:"" help:"The month, such as 2026-10."`
-	Entity    string `help:"Only this entity's part, such as an org's. Default: all that you may read." placeholder:"ENTITY" env:"-"`
+	Entity    string `help:"Show only the part of the statement for this entity, such as an org. Default: every part that you may read." placeholder:"ENTITY" env:"-"`
 	documentFlags
 }
 
@@ -238,7 +238,7 @@ func (c *statementShowCmd) Run(ctx context.Context, k *kong.Context) error {
 // layoutFlags say which lines share a row.
 type layoutFlags struct {
 	EntityType  string  `help:"Group rows by entities of this type." xor:"rows" placeholder:"TYPE"`
-	Depth       *int    `help:"Group rows by entities at this depth below the account's root; 0: the whole account." xor:"rows" placeholder:"N"`
+	Depth       *int    `help:"Group rows by entities at this depth below the account's root. Give 0 to total the whole account." xor:"rows" placeholder:"N"`
 	MergeModels *bool   `negatable:"" help:"Combine all models into one row."`
 	GroupBy     *string `help:"Group the rows by cost center (metadata:KEY) or by a tag (subject:NAME); '' for neither." placeholder:"GROUP"`
 }
@@ -308,7 +308,7 @@ type statementFinalizeCmd struct {
 	Month   string `arg:"" optional:"" help:"The month, such as 2026-10. Default: the next month to be finalized."`
 	Number  string `help:"Invoice number. Default: the account's next number." placeholder:"NUMBER"`
 
-	OpeningBalance bool `help:"Let the first statement skip earlier months with usage, such as a trial. They are never invoiced." env:"-"`
+	OpeningBalance bool `help:"Finalize the account's first statement even though earlier months have usage, such as from a trial. Those months are never invoiced." env:"-"`
 
 	layoutFlags
 	documentFlags

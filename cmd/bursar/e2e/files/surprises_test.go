@@ -79,7 +79,7 @@ func TestAnOwnExportUndoesNothingOfCustomers(t *testing.T) {
 	}
 	asCustomer(11)
 	s.must(fmt.Sprintf(guardrail, 2))
-	contains(t, s.apply(0, file), "guardrail pii was not changed, because a new address needs its secrets too")
+	contains(t, s.apply(0, file), "guardrail pii was not changed, because its secrets must be given again when its address changes")
 
 	fresh := start(t)
 	fresh.must(`PUT / {"name":"Acme"}`, fmt.Sprintf(guardrail, 1))

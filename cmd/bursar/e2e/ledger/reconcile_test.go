@@ -122,7 +122,7 @@ func TestReconcileIsExactInEveryTimeZone(t *testing.T) {
 	if err := c.Call(http.MethodPost, "http://"+c.Nodes[0].HTTP+"/v1/ingest", map[string]any{"events": []client.Event{bad}}, nil); err != nil {
 		t.Fatal(err)
 	}
-	if out := c.Must("ledger", "rejected", e2e.Account, "--admin", admin); !strings.Contains(out, "evt-bad") || !strings.Contains(out, "capability_unknown: 1") || !strings.Contains(out, "The counts of "+c.Nodes[0].Name+" begin at") {
+	if out := c.Must("ledger", "rejected", e2e.Account, "--admin", admin); !strings.Contains(out, "evt-bad") || !strings.Contains(out, "capability_unknown: 1") || !strings.Contains(out, "Node "+c.Nodes[0].Name+" has been counting rejected events since") {
 		t.Errorf("a rejected event is not listed:\n%s", out)
 	}
 	run := func(want int, args ...string) string {

@@ -184,7 +184,7 @@ accounts:
 	for name, wants := range map[string][]string{
 		"account.yaml":                 {"end_user_header: X-User", `low_balance: "0.25"`, `low_balance: "1.50"`, "buyers:\n      globex:\n        name: Globex Ltd\n"},
 		"records/credit-grants.ndjson": {`"subject":"end_user:u-17"`, `"id":"pay_812"`, `"remaining":50000000000`},
-		"manifest.json":                {"credit grants that can be spent or will renew (1)"},
+		"manifest.json":                {"credit grants that still have a balance or will renew (1)"},
 	} {
 		text := string(readFile(t, filepath.Join(dir, name)))
 		for _, want := range wants {
