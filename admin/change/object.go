@@ -23,10 +23,12 @@ func Decode(data []byte) (o Object) {
 // exactNumbers decodes as json.Decoder.UseNumber does, without that decoder's copies of the text.
 var exactNumbers = jsonv2.JoinOptions(json.DefaultOptionsV1(), jsonv2.WithUnmarshalers(jsonv2.UnmarshalFromFunc(
 	func(d *jsontext.Decoder, into *any) error {
-		if d.PeekKind() == '0' {
-			*into = json.Number("")
+		if d.PeekKind() != '0' {
+			return errors.ErrUnsupported // the usual decoding goes on
 		}
-		return errors.ErrUnsupported // the usual decoding goes on, into that type
+		digits, err := d.ReadValue()
+		*into = json.Number(digits)
+		return err
 	},
 )))
 
