@@ -280,9 +280,9 @@ func TestAQuoteSaysWhatHasNoPrice(t *testing.T) {
 		`"price_as":["cloud/own"],` + advisor:                       "1290 true cloud/own <nil> <nil> <nil>",
 		`"service_tier":"ultrafast"`:                                "12 false small service_tier small ultrafast",
 		`"service_tier":"turbo","alternatives":[{"model":"large"}]`: "120 false small service_tier small turbo",
-		`"speed":"fast"`:                                            "12 false small speed small fast",
-		`"speed":"fast","alternatives":[{"model":"new"}]`:           "12 false small model new <nil>",
-		`"parts":[{"usage":{"file_searches":1}}]`:                   "12 false small usage small file_searches",
+		`"speed":"fast"`: "12 false small speed small fast",
+		`"speed":"fast","alternatives":[{"model":"new"}]`: "12 false small model new <nil>",
+		`"parts":[{"usage":{"file_searches":1}}]`:         "12 false small usage small file_searches",
 	} {
 		j := n.post("/v1/quote", `{"model":"small",`+tenAndOne+","+more+"}").json
 		if got := fmt.Sprintln(j["usd"], j["priced"], j["price_model"], j["unpriced"], j["unpriced_model"], j["unpriced_name"]); got != want+"\n" {

@@ -268,7 +268,7 @@ func TestNextGatewayFinishesWhatACrashLeft(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		go io.Copy(io.Discard, a.Body) // until hangUp: Close would wait for this reader's lock, which stops virtual time
+		go io.Copy(io.Discard, a.Body)                                 // until hangUp: Close would wait for this reader's lock, which stops virtual time
 		time.Sleep(time.Second + journal.FlushEvery/10)                // just after the journal has been written
 		left, err := os.ReadFile(filepath.Join(dir, journal.FileName)) // as kill -9 would leave it
 		if err != nil {

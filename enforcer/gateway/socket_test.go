@@ -305,12 +305,12 @@ func TestOnlyKnownMessagesReachTheProvider(t *testing.T) {
 	withSockets(t, 0, func(t *testing.T, r *socketRig) {
 		p := r.dial("/v1/responses")
 		for frame, want := range map[string]string{
-			`{"type":"response.inject"}`:                             "cannot tell what they cost",
-			`{"type":"content_part_buffer.create"}`:                  "cannot tell what they cost",
-			`{"type":"response.interrupt","type":"response.create"}`: "both",
-			`{"Type":"response.create"}`:                             "Send it as",
-			`{"model":"m"}`:                                          "'type'",
-			`[`:                                                      "not a JSON object",
+			`{"type":"response.inject"}`:                                    "cannot tell what they cost",
+			`{"type":"content_part_buffer.create"}`:                         "cannot tell what they cost",
+			`{"type":"response.interrupt","type":"response.create"}`:        "both",
+			`{"Type":"response.create"}`:                                    "Send it as",
+			`{"model":"m"}`:                                                 "'type'",
+			`[`:                                                             "not a JSON object",
 			`{"type":"response.create","model":"m","input":tru}`:            "not a JSON object",
 			`{"type":"response.create","input":"x"}`:                        "'model'",
 			`{"type":"response.create","model":"m","background":true}`:      "background",

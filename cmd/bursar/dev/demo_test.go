@@ -16,11 +16,11 @@ func TestASlowClusterNeverFailsAStep(t *testing.T) {
 	for failure, wantTries := range map[error]int{
 		&client.Problem{Status: http.StatusTooManyRequests}:    slowFor,
 		&client.Problem{Status: http.StatusServiceUnavailable}: slowFor,
-		client.ErrUnavailable:                                  slowFor,
-		client.ErrOutcomeUnknown:                               slowFor,
-		context.DeadlineExceeded:                               slowFor,
-		&client.Problem{Status: http.StatusBadRequest}:         5,
-		errors.New("no space left on device"):                  5,
+		client.ErrUnavailable:                          slowFor,
+		client.ErrOutcomeUnknown:                       slowFor,
+		context.DeadlineExceeded:                       slowFor,
+		&client.Problem{Status: http.StatusBadRequest}: 5,
+		errors.New("no space left on device"):          5,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			demo, tries := demoTenant{log: slog.New(slog.DiscardHandler)}, 0

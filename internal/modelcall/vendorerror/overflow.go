@@ -19,13 +19,13 @@ var overflowWords = regexp.MustCompile(`(?i)` + strings.Join([]string{
 	`tokens in request more than max tokens allowed|number of input tokens exceeds`,
 	`(input|prompt) token count.{0,40}exceeds`, // Gemini, GitHub Copilot
 	`input tokens exceed the configured limit`, // OpenAI
-	`too many input tokens`,                // Bedrock
-	`exceeded model token limit`,           // Kimi
-	`reduce the length of the messages`,    // Groq
-	`range of input length should be`,      // DashScope
-	`context window exceeds limit`,         // MiniMax
-	`current length is \d+ while limit is`, // Cerebras
-	`tokens \+ .max_new_tokens. must be`,   // TGI, Together
+	`too many input tokens`,                    // Bedrock
+	`exceeded model token limit`,               // Kimi
+	`reduce the length of the messages`,        // Groq
+	`range of input length should be`,          // DashScope
+	`context window exceeds limit`,             // MiniMax
+	`current length is \d+ while limit is`,     // Cerebras
+	`tokens \+ .max_new_tokens. must be`,       // TGI, Together
 	`(prompt|input)( length)?( \(?[\d,]+( tokens)?\)?)? exceeds (the )?max(imum)?( allowed)?( input| model)? length`,
 }, "|"))
 

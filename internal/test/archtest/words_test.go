@@ -23,13 +23,13 @@ var usualWords = map[string]string{
 	`who is told|hears? of`:                                               "channels, events",
 	`hangs? up`:                                                           "disconnects",
 	`hangs? (under|below)`:                                                "parent, descendants",
-	`company's own sign-in|one-time codes|turned codes on`: "SSO, 2FA",
-	`nobody known`:           "unattributed",
-	`calls at once`:          "concurrency",
-	`try again`:              "retry",
-	`mend`:                   "fix",
-	`for good\b|for a while`: "permanently, temporarily",
-	`he|his|him|himself|whoever|somebody who`: "you, they, or the role",
+	`company's own sign-in|one-time codes|turned codes on`:                "SSO, 2FA",
+	`nobody known`:                                                        "unattributed",
+	`calls at once`:                                                       "concurrency",
+	`try again`:                                                           "retry",
+	`mend`:                                                                "fix",
+	`for good\b|for a while`:                                              "permanently, temporarily",
+	`he|his|him|himself|whoever|somebody who`:                             "you, they, or the role",
 }
 
 // unread matches sources whose strings users do not read.
