@@ -58,7 +58,9 @@ function List() {
       </Head>
       <KnownBills />
       <WeeklySummary />
-      {data?.truncated && <Note mb="xs">These are the first {count(data.items.length, kind)}. The Budgets page lists all of them.</Note>}
+      {data?.truncated && (
+        <Note mb="xs">These are the first {count(data.items.length, kind)}. The Budgets page lists all of them.</Note>
+      )}
       <div className="split">
         <Table<Row>
           label={title}

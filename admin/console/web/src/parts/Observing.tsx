@@ -54,7 +54,11 @@ export function SwitchForm({ of, first, close }: { of: Switched; first?: Positio
         onChange={(chosen) => setPosition(chosen)}
       >
         <Stack gap="xs" mt="xs">
-          <Radio value="observe" label="Only record" description="Calls over a limit are allowed. They create no debt and raise no alert." />
+          <Radio
+            value="observe"
+            label="Only record"
+            description="Calls over a limit are allowed. They create no debt and raise no alert."
+          />
           <Radio value="enforce" label="Refuse calls" />
           {of.id !== account && <Radio value="follow" label="Same as the level above" />}
         </Stack>

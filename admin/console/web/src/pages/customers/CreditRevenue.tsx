@@ -78,8 +78,8 @@ export function CreditRevenue({ month, entity }: { month: string; entity?: strin
       {cursor.pager(data?.next)}
       {data && (
         <Text size="sm" mt={8}>
-          Customers that have never had a plan or credits are left out. Their model cost is not in the total, so
-          your real margin is lower than shown.{" "}
+          Customers that have never had a plan or credits are left out. Their model cost is not in the total, so your
+          real margin is lower than shown.{" "}
           <To page="customers" q={{ metric: "usd" }} underline="always">
             See each customer’s cost this month
           </To>
@@ -106,7 +106,9 @@ function notesOf(report: Report): string[] {
     notes.push(`The total and the export include all ${report.rows.toLocaleString("en")} rows.`);
   if (report.total.prices !== "known") notes.push("Credits without a price add cost but no revenue.");
   if (isOfFeatures)
-    notes.push("A call's feature comes from its “feature” tag or metadata. Overage counts as revenue when its billing period ends.");
+    notes.push(
+      "A call's feature comes from its “feature” tag or metadata. Overage counts as revenue when its billing period ends.",
+    );
   return notes;
 }
 

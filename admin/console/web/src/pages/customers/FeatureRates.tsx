@@ -38,7 +38,9 @@ export function FeatureRates({ metric, rates, change }: Props): ReactNode {
           </Button>
         </Group>
       ))}
-      {rates.length > 0 && <Note>A call with one of these features is charged the feature’s price instead of the call’s cost.</Note>}
+      {rates.length > 0 && (
+        <Note>A call with one of these features is charged the feature’s price instead of the call’s cost.</Note>
+      )}
       {operates && next && (
         <Group>
           <Button variant="default" onClick={() => change([...rates, [next, ""]])}>

@@ -45,8 +45,8 @@ export function StopWithoutPlan() {
       </Button>
       {isOpen && (
         <Confirm title="Stop customers without a plan?" action="Stop them" close={() => setOpen(false)} same={same}>
-          Every current and future customer can make calls only while it has {noun(capability)} from a plan or a grant. To undo
-          this, delete the default budget “no-plan” under Budgets.
+          Every current and future customer can make calls only while it has {noun(capability)} from a plan or a grant.
+          To undo this, delete the default budget “no-plan” under Budgets.
         </Confirm>
       )}
     </>

@@ -12,7 +12,9 @@ type Props = { day: string; onChange: (day: string) => void; maxDays?: number };
 export function ExpiryField({ day, onChange, maxDays }: Props) {
   const { zone } = useAccount();
   const [opened] = useState(Date.now);
-  const ifEmpty = maxDays ? `expires in ${count(maxDays, "day")}, unless it is rotated` : "never expires, unless a policy sets an expiry";
+  const ifEmpty = maxDays
+    ? `expires in ${count(maxDays, "day")}, unless it is rotated`
+    : "never expires, unless a policy sets an expiry";
   return (
     <Field
       type="date"

@@ -99,7 +99,8 @@ export function KeyStopped({ of: k, edit }: { of: Key; edit?: () => void }) {
       </Stopped>
     );
   }
-  if (k.parent) return <Stopped>{says} If its parent key still works, use the parent key to create a new child key.</Stopped>;
+  if (k.parent)
+    return <Stopped>{says} If its parent key still works, use the parent key to create a new child key.</Stopped>;
   if (k.status === "expired") {
     const later = edit && (
       <Anchor component="button" inherit c="inherit" underline="always" onClick={edit}>

@@ -191,9 +191,9 @@ export function MemberActions({ of: m }: { of: Member }) {
           close={done}
           same={same("revoke-keys")}
         >
-          Use this if a device was lost or stolen. All their personal keys, sessions, logins and personal tokens end permanently.{" "}
-          {name} stays a member, and can sign in and create new keys. Their password keeps working, and so do any shared keys and
-          service tokens whose secrets they know.
+          Use this if a device was lost or stolen. All their personal keys, sessions, logins and personal tokens end
+          permanently. {name} stays a member, and can sign in and create new keys. Their password keeps working, and so
+          do any shared keys and service tokens whose secrets they know.
           <EndingTokens of={m} />
         </Confirm>
       )}
@@ -205,8 +205,8 @@ export function MemberActions({ of: m }: { of: Member }) {
           then={() => set({ person: undefined, member: undefined })}
           same={{ ...same("remove"), call: { method: "DELETE", path } }}
         >
-          {name} loses the roles that you manage, and their personal keys that depend on those roles stop working. Those keys work again if {name} gets a
-          role in the same place again. {name} stays a member of the account.
+          {name} loses the roles that you manage, and their personal keys that depend on those roles stop working. Those
+          keys work again if {name} gets a role in the same place again. {name} stays a member of the account.
         </Confirm>
       )}
       {doing === "remove" && !m.outlasts_removal && (
@@ -221,8 +221,8 @@ export function MemberActions({ of: m }: { of: Member }) {
             "Its link stops working. You can invite them again later."
           ) : (
             <>
-              <WhatEnds member={m} /> <b>{count(roles, "role is", "roles are")}</b> removed. Inviting them again does not restore
-              their roles or keys. Changes made by {name} stay in the audit trail, under their name.
+              <WhatEnds member={m} /> <b>{count(roles, "role is", "roles are")}</b> removed. Inviting them again does
+              not restore their roles or keys. Changes made by {name} stay in the audit trail, under their name.
             </>
           )}
           <EndingTokens of={m} />

@@ -114,8 +114,8 @@ function Row({ of: d, per, change, remove }: RowProps) {
       </RowButton>
       {!hasWrongLimit(d) && (
         <Text size="xs" c="dimmed" w="100%">
-          After a pause, up to {quantity(d.capability, burstOf(d))} can be used at once, so the most allowed in any one {d.every} is{" "}
-          {quantity(d.capability, BigInt(amountOf(d, "limit")!) + BigInt(burstOf(d)))}.
+          After a pause, up to {quantity(d.capability, burstOf(d))} can be used at once, so the most allowed in any one{" "}
+          {d.every} is {quantity(d.capability, BigInt(amountOf(d, "limit")!) + BigInt(burstOf(d)))}.
         </Text>
       )}
     </Group>

@@ -84,7 +84,9 @@ export function BillImport({ close }: { close: () => void }) {
           vendor and days.
         </Note>
         {!clear && field}
-        {bills.length > 0 && <Check label="Remove what was booked for these days instead" checked={clear} onChange={setClear} />}
+        {bills.length > 0 && (
+          <Check label="Remove what was booked for these days instead" checked={clear} onChange={setClear} />
+        )}
         <SimpleGrid cols={{ base: 2, sm: 4 }}>
           <Autocomplete
             label="Vendor"

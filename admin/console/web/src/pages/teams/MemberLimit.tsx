@@ -31,7 +31,9 @@ export function MemberLimit({ chain, close }: { chain: Kin[]; close: () => void 
         <EachMember chain={chain} />
         <SharedLimits chain={chain} />
       </div>
-      {limit.field("Also applies to new members. Usage so far still counts, and members with an individual limit keep it.")}
+      {limit.field(
+        "Also applies to new members. Usage so far still counts, and members with an individual limit keep it.",
+      )}
       {limit.reset && (
         <Button variant="light" loading={reset.isPending} onClick={() => reset.mutate(limit.reset!)}>
           Return to {usual}

@@ -25,7 +25,9 @@ export function WeeklySummary() {
       <Switch
         mb="sm"
         label="Email me a weekly summary"
-        description={me.sendsMail ? "On Mondays at 08:00" : "No summary is sent until an operator sets up a mail server"}
+        description={
+          me.sendsMail ? "On Mondays at 08:00" : "No summary is sent until an operator sets up a mail server"
+        }
         checked={subscribed}
         disabled={!data}
         onChange={(e) => save.mutate(e.currentTarget.checked)}

@@ -42,7 +42,8 @@ function durationsOf({ may, total, prepaid, policy, cadence, resetsAt }: Limit):
 function beyondLead({ may, capability, resetsAt }: Limit, by: bigint, duration: Duration): string | undefined {
   if (may.sets || by === 0n) return undefined;
   if (by < 0n) return may.lowers ? undefined : "You can only raise this limit";
-  if (!may.gives) return "You can only lower this limit. To raise it, ask for more, or have an owner let leads approve requests";
+  if (!may.gives)
+    return "You can only lower this limit. To raise it, ask for more, or have an owner let leads approve requests";
   if (may.upTo !== undefined && by > may.upTo) return `You can add up to ${show(capability, may.upTo)}`;
   return duration === "date" && resetsAt ? "You can raise this limit only until the budget resets" : undefined;
 }
