@@ -336,10 +336,10 @@ func TestAConflictSaysItsNumbersAndTheWayOut(t *testing.T) {
 		{"a full parent", "POST", entities + "/bob/unarchive", "", map[string]any{"limit": 100.0, "allocated": 70.0, "requested": 40.0, "available": 30.0}, "Allocate less"},
 		{"a cut below the parts", "PUT", assignments, pool("69"), map[string]any{"limit": 100.0, "allocated": 70.0, "requested": 69.0, "available": 30.0}, "Lower or delete the allocations below it"},
 		{"no limit to carve from", "PUT", assignments, pool("null"), map[string]any{"allocated": 70.0}, "Give that budget a limit"},
-		{"nothing to carve from", "PUT", assignments, allocate("carol", 1), map[string]any{"allocated": 1.0}, "Create one there"},
-		{"a move away from it", "POST", entities + "/alice/move", `{"parent":"team-b"}`, map[string]any{"allocated": 70.0}, "Create one there"},
+		{"nothing to carve from", "PUT", assignments, allocate("carol", 1), map[string]any{"allocated": 1.0}, "Give one of its parents a budget"},
+		{"a move away from it", "POST", entities + "/alice/move", `{"parent":"team-b"}`, map[string]any{"allocated": 70.0}, "Give one of its parents a budget"},
 		{"a cycle", "POST", entities + "/team-a/move", `{"parent":"alice"}`, nil, "Choose a parent other than"},
-		{"backfill too late", "PUT", assignments, strings.Replace(pool("100"), `"month"`, `"month","backfill":true`, 1), nil, "Save it without earlier usage"},
+		{"backfill too late", "PUT", assignments, strings.Replace(pool("100"), `"month"`, `"month","backfill":true`, 1), nil, "Turn off counting earlier usage"},
 		{"a built-in", "PUT", "/v1/capabilities", `{"capabilities":[{"id":"usd","unit":"USD","decimals":2}]}`, map[string]any{"decimals": 9.0, "requested": 2.0}, "Choose another ID"},
 		{"a live node", "POST", "/v1/cluster/nodes/n2/forfeit", `{"charge":true}`, nil, "remove it"},
 	} {

@@ -322,7 +322,7 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 	for _, q := range d.ApprovalLimits {
 		switch field := "approval_limits." + q.Capability; {
 		case d.Type != "" && t.old(replay.OnlyMembersHaveApprovalLimits), d.Type == "" && d.Subject != SubjectMember:
-			f.add(field, "Leads cannot approve requests under this default. Remove the amount that leads may approve.")
+			f.add(field, "Leads cannot approve requests for more budget under this kind of default budget. Remove the amount that leads may approve.")
 		case !slices.ContainsFunc(d.Budgets, func(b Assignment) bool { return b.Capability == q.Capability }):
 			f.add(field, "The amount that leads may approve is in %s, but none of the default's budgets counts %[1]s. Remove the amount, or add a budget for %[1]s.", message.Metric(q.Capability))
 		case q.Amount < 1 || q.Amount > MaxAmount:

@@ -129,8 +129,8 @@ func (t *txn) checkStrandsNoCredits(tn *tenant, d *Default) *Error {
 		}
 		if oldest != nil {
 			a := t.s.assignment(oldest)
-			return conflict("This default would add a second budget that blocks calls paid from an existing budget with credits or an overdraft, such as %s. "+
-				"Keep the existing budget's period, models and who it applies to. For an extra cap, add a separate default with a limit above 0.", message.Budget(a.ID))
+			return conflict("An existing budget, such as %s, has credits or an overdraft. This default would add a second budget beside it, which would block the calls that it pays for. "+
+				"Do not change the period, the models or who gets the budget. For an extra cap, add a separate default with a limit above 0.", message.Budget(a.ID))
 		}
 	}
 	return nil

@@ -46,7 +46,7 @@ func (t *txn) checkGrantsNotToView() *Error {
 	}
 	r, _ := t.assignmentNamed(t.s.accounts[c.Account], c.Assignment) // the command reports a missing one
 	if r != nil && r.terms.OfView && r.terms.Cadence.Every == EveryNever {
-		return conflict("%s was set by the customer in an embedded view, so it cannot hold credits yet. First set it yourself, with a limit of 0 that never resets.", message.Budget(c.Assignment))
+		return conflict("%s was set by the customer in an embedded view, so it cannot hold credits yet. First save this budget yourself, with a limit of 0 that never resets.", message.Budget(c.Assignment))
 	}
 	return nil
 }

@@ -87,7 +87,7 @@ func (s *state) isPrepaid(a *Assignment) bool {
 func (r *relocation) plan() *Error {
 	for _, a := range r.left {
 		if r.t.s.isPrepaid(a) {
-			return conflict("The member has credits in %s, which would stay behind and no longer limit them. Grant their credits at a level above both teams, then delete %s.", message.Entity(a.Entity), message.Budget(a.ID))
+			return conflict("The member has credits in %s, which would not move with them, and so would no longer limit their spending. Grant their credits at a level above both teams, then delete %s.", message.Entity(a.Entity), message.Budget(a.ID))
 		}
 		if isOwn := a.Default == "" && a.Policy == ""; isOwn && a.Leased() {
 			if err := r.planOwnLimit(a); err != nil {
@@ -102,7 +102,7 @@ func (r *relocation) plan() *Error {
 		}
 		takesCut := func(b *Assignment) bool { return b.Leased() && b.HasPeriodsLike(a) }
 		if !slices.Contains(r.own, a) && !slices.ContainsFunc(r.budgetsAt(r.gained...), takesCut) {
-			return conflict("The member's limit in %[1]s is temporarily lowered, and %[2]s has no matching limit to lower. Move them once their usual limit applies again.", message.Entity(a.Entity), message.Entity(r.move.To), a.ID)
+			return conflict("The member's limit in %[1]s is temporarily lowered, and the reduction would be lost because %[2]s has no matching limit. Move the member once their usual limit applies again.", message.Entity(a.Entity), message.Entity(r.move.To), a.ID)
 		}
 		r.cuts = append(r.cuts, cut)
 	}

@@ -119,7 +119,7 @@ func (p *entityPut) place(f *faults, i int, e *Entity) {
 	}
 	switch depth := p.depth(e); {
 	case depth == 0:
-		f.add(p.field(i, "parent"), "With the parent %[1]q, %[2]q would be under itself. Choose another parent.", e.Parent, e.ID)
+		f.add(p.field(i, "parent"), "With the parent %[1]q, %[2]q would be placed under itself in the hierarchy. Choose another parent.", e.Parent, e.ID)
 	case depth > MaxDepth:
 		f.add(p.field(i, "parent"), "Under %s, the hierarchy would be %d levels deep, and the limit is %d. Choose a parent higher up.", message.Entity(e.Parent), depth, MaxDepth)
 	}
@@ -173,7 +173,7 @@ func (p *entityPut) checkExisting(e *Entity) *Error {
 	case e.Type != old.Type:
 		return conflict("The ID %q already exists with the type %q, and a type cannot be changed. Choose another ID.", e.ID, old.Type)
 	case e.Parent != old.Parent:
-		return conflict("The ID %[1]q already exists under %[2]s. Move it to put it under %[3]s, or choose another ID.", e.ID, message.Entity(old.Parent), message.Entity(e.Parent), p.tn.ID, e.ID)
+		return conflict("The ID %[1]q already exists under %[2]s. Move the existing one under %[3]s, or choose another ID.", e.ID, message.Entity(old.Parent), message.Entity(e.Parent), p.tn.ID, e.ID)
 	}
 	return nil
 }

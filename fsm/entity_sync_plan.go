@@ -99,7 +99,7 @@ func (p *syncPlanner) readRows() *Error {
 		old := cmp.Or(p.stored(row.ID), &Entity{})
 		switch {
 		case old.Type == TypeKey:
-			f.add(item("entities", i)+".id", "%s is an API key, which follows the team or customer that it belongs to. Leave it out of the list.", message.Entity(row.ID))
+			f.add(item("entities", i)+".id", "%s is an API key, which is moved and archived with the team or customer that it belongs to. Leave it out of the list.", message.Entity(row.ID))
 		case old.ID == p.Under && old.ID != "":
 			f.add(item("entities", i)+".id", "The list includes %s itself, but this sync changes only what is under it. Leave it out of the list.", message.Entity(p.Under))
 		case p.tn.within(p.Under, old.ID) && old.ID != "":

@@ -70,9 +70,9 @@ func (t *txn) replace(tn *tenant, todo []correction, e *Event) *Error {
 	case len(todo) > 1 || x.c.Kind != KindVoid || e.Account != tn.ID:
 		return invalid("replacement", "A replacement needs exactly one correction, which voids a call of the same account.")
 	case x.event.times > 0: // an operator's word stands
-		return conflict("The call %q has been corrected, so it cannot be replaced.", x.c.Event)
+		return conflict("The call %q has been corrected, so a late usage report cannot replace it.", x.c.Event)
 	case !e.Replaces(&x.event.line.Event):
-		return conflict("The call %q is not one of this caller's expired reservations, so it cannot be replaced.", x.c.Event)
+		return conflict("The call %q is already in the ledger. A late usage report can replace it only if it is the charge for an expired reservation that the same caller made.", x.c.Event)
 	case t.screenEvent(e) != 0:
 		return conflict("The late call %q is already in the ledger, or is too old to be recorded. The charge for its expired reservation stays. To change that charge, correct it in the ledger.", e.ID)
 	}

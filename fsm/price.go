@@ -203,13 +203,13 @@ func (t *txn) checkPrices(c *PutPrices) *Error {
 		return err
 	}
 	if len(c.Entries) == 0 {
-		return invalid("prices", "The price map has no models. Add at least one.")
+		return invalid("prices", "The price file has no models. Add at least one.")
 	}
 	if _, err := price.NewBook(c.Entries); err != nil {
 		return priceError(err)
 	}
 	if !slices.IsSortedFunc(c.Entries, func(a, b price.Entry) int { return cmp.Compare(a.Name, b.Name) }) {
-		return invalid("prices", "The price map's models are out of order. Sort them by name.")
+		return invalid("prices", "The price file's models are out of order. Sort them by name.")
 	}
 	if len(t.s.prices) >= MaxPriceVersions {
 		err := conflict("Prices have been imported %d times, and the limit is %d. Set the prices of single models instead.", len(t.s.prices), MaxPriceVersions)
@@ -224,7 +224,7 @@ func (t *txn) checkPrices(c *PutPrices) *Error {
 func priceError(err error) *Error {
 	faults, ok := errors.AsType[price.Faults](err)
 	if !ok {
-		return invalid("prices", "The price catalog cannot be read: %v.", err)
+		return invalid("prices", "The built-in prices cannot be read: %v.", err)
 	}
 	all := faults.Text()
 	e := &Error{Code: CodeInvalid, Message: all.Error(), Text: all}

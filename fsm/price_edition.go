@@ -198,7 +198,7 @@ func (k *books) catalog(get getter, r *PriceRevision) (*price.Book, error) {
 		if ok, err := get(priceCatalogKey(r.Revision), &text); err != nil {
 			return nil, err
 		} else if !ok {
-			return nil, notFound("Revision %d of the prices has no built-in catalog.", r.Revision)
+			return nil, notFound("Revision %d of the prices does not include the built-in prices.", r.Revision)
 		}
 		entries, err := price.ParseCompact(text)
 		if err != nil {

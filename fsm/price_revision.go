@@ -121,7 +121,7 @@ func (t *txn) checkOverrides(r *PriceRevision) *Error {
 		}
 	}
 	if len(globs) > price.MaxGlobs {
-		return conflict("Price overrides have used %d model patterns, which is the limit. Import this pattern in a price map instead.", price.MaxGlobs)
+		return conflict("Price overrides have used %d model patterns, which is the limit. Import this pattern in a price file instead.", price.MaxGlobs)
 	}
 	return nil
 }
@@ -152,7 +152,7 @@ func (t *txn) applyPutPriceCatalog(c PutPriceCatalog) *Error {
 			return priceError(err)
 		}
 		if r.Catalog.Models = len(entries); len(entries) == 0 {
-			return invalid("catalog", "The price catalog has no models.")
+			return invalid("catalog", "The list of built-in prices has no models.")
 		}
 	}
 	if err := t.revise(&r, actionCatalogPut, "builtin", before); err != nil {
@@ -166,7 +166,7 @@ func (t *txn) applyPutPriceCatalog(c PutPriceCatalog) *Error {
 func (t *txn) revise(r *PriceRevision, action, target string, before *PriceRevision) *Error {
 	n := len(t.s.revisions)
 	if n >= MaxPriceRevisions {
-		err := conflict("Price overrides and the catalog have been changed %d times, which is the limit. Import a price map instead.", n)
+		err := conflict("Price overrides and the built-in prices have been changed %d times in all, which is the limit. To change more prices, import a price file.", n)
 		err.Numbers = map[string]int64{"limit": MaxPriceRevisions, "have": int64(n)}
 		return err
 	}

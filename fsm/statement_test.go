@@ -115,7 +115,7 @@ func TestTheCloseLagIsNamed(t *testing.T) {
 	d.must(PutInvoice{Account: "acme", Settings: InvoiceSettings{Currency: "USD", Capability: CapUSD, CloseLagMS: 25 * dayMS}})
 	c := finalize(d.draft(t, StatementQuery{}))
 	err := d.refuse(CodeConflict, c)
-	if !strings.Contains(err.Message, "October 2026 cannot be finalized until 26 November 2026, 00:00 UTC. That is 600 hours after it ends") || err.Numbers["close_lag_ms"] != 25*dayMS {
+	if !strings.Contains(err.Message, "October 2026 cannot be finalized until 26 November 2026, 00:00 UTC. Bursar waits 600 hours after a month ends") || err.Numbers["close_lag_ms"] != 25*dayMS {
 		t.Errorf("%v %v", err, err.Numbers)
 	}
 	d.now = ms(t, "2026-11-26T00:00:00Z") - 1001

@@ -29,7 +29,7 @@ func newAllowance(file io.Reader, o *Options) (*allowance, io.Reader) {
 		why := fmt.Sprintf("The file unpacks to more than %d bytes. %s", o.MaxBytes, o.remedy())
 		return &allowance{left: int64(o.MaxBytes), exceeded: &FormatError{Why: why}}, file
 	}
-	why := fmt.Sprintf("The file unpacks to more than %d times its size. Shorten the long texts that it repeats.", maxExpansion)
+	why := fmt.Sprintf("The file unpacks to more than %d times its size. Shorten any long text that is repeated in many cells.", maxExpansion)
 	a := &allowance{left: firstAllowanceBytes, exceeded: &FormatError{Why: why}}
 	return a, countingReader{file, func(n int) error {
 		a.left += int64(n) * maxExpansion

@@ -233,7 +233,7 @@ func workbookWith(rows string, parts map[string]string) string {
 
 func TestWorkbooks(t *testing.T) {
 	for in, want := range map[string]string{
-		workbookOf(sheetXML): `columns|2026-03-01 m usd=1.125|2026-03-02  usd=0.1|Some rows name no model (1). To compare whole days, add the model alias *=all.|Only the sheet "Data" was read, of 2 sheets in the file.`,
+		workbookOf(sheetXML): `columns|2026-03-01 m usd=1.125|2026-03-02  usd=0.1|Some rows name no model (1). To compare each day's total for all models, add the model alias *=all.|Only the sheet "Data" was read, of 2 sheets in the file.`,
 		workbookOf(strings.Replace(sheetXML, "<v>0.10000000000000001</v>", "", 1)): `Line 5, column "Cost": The value "a formula that was never calculated"`,
 		workbookOf(sheetXML)[:200]:                                        "The file is not a readable .xlsx",
 		workbookOf(sheetXML + `<row><c t="s"><v>9</v></c></row>`):         "is missing",

@@ -89,8 +89,8 @@ func (s *Sheet) AddLedger(ctx context.Context, l Ledger, zone period.Zone) error
 	if err != nil || dropped < starts[0] {
 		return err
 	}
-	const lacksLines = "The day %s starts partway through an hour in the account's time zone, so comparing it needs individual ledger lines, but retention has removed the lines up to %s. " +
-		"Compare later days only."
+	const lacksLines = "The day %s starts partway through an hour in the account's time zone, so hourly totals cannot be used for it. " +
+		"Its individual ledger lines are needed, but retention has removed those up to %s. Compare later days only."
 	_, day := s.Days.Day(starts[0])
 	return LedgerError{message.New(lacksLines, s.Days.Label(day), message.Time(dropped))}
 }

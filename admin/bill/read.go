@@ -441,7 +441,7 @@ func (r *reader) notes() (notes []string) {
 		notes = append(notes, fmt.Sprintf("Dates such as %s are read month first, as this provider writes them. If a spreadsheet has changed them, set the date format to DD/MM/YYYY.", r.usual.applied))
 	}
 	if r.unnamed > 0 {
-		notes = append(notes, fmt.Sprintf("Some rows name no model (%d). To compare whole days, add the model alias *=all.", r.unnamed))
+		notes = append(notes, fmt.Sprintf("Some rows name no model (%d). To compare each day's total for all models, add the model alias *=all.", r.unnamed))
 	}
 	if zone := r.m.zone; zone != "" && zone != r.o.Days.Zone.String() {
 		notes = append(notes, fmt.Sprintf("This provider's days follow the time zone %s. Set that as the bill's time zone.", zone))

@@ -123,13 +123,13 @@ func (m Mapping) with(vendor string, pairs []string) (*Mapping, error) {
 	for _, pair := range pairs {
 		key, column, _ := strings.Cut(pair, "=")
 		if columns[key] == nil || column == "" {
-			return nil, message.New("%s cannot be mapped. Write KEY=COLUMN, once each for member, cost, date, model or currency.", shown(pair))
+			return nil, message.New("%s cannot be mapped. Write KEY=COLUMN, where KEY is member, cost, date, model or currency. Use each key only once.", shown(pair))
 		}
 		*columns[key] = column
 		delete(columns, key)
 	}
 	if strings.Count(amount, "+") >= maxTerms {
-		return nil, message.New("The cost adds up more than %d columns. Add them up in the file instead.", maxTerms)
+		return nil, message.New("The cost can be the sum of at most %d columns. Add a column with the total to the file, and map the cost to that column.", maxTerms)
 	}
 	if amount != "" {
 		m.Amounts = cost(amount)
@@ -169,7 +169,7 @@ func (r *reader) personRow() (_ *Row, err error) {
 func (r *reader) skipUnbilled(x *Row, kind string) error {
 	hasCost := r.amounts(x) == nil && x.Amounts[0].Sign() != 0 // its cost may be a word, such as Included
 	if hasCost && !r.m.unbilled.MatchString(kind) {
-		const unknown = "It does not say whether the row is billed. Choose the billed rows with a filter such as %s=VALUE."
+		const unknown = "This value does not show whether the row was billed. Choose the billed rows with a filter such as %s=VALUE."
 		return r.wrong(r.at.kind, unknown, r.h.names[r.at.kind])
 	}
 	r.skip(skipUnbilled, r.line).cost.Add(&x.Amounts[0])

@@ -22,7 +22,7 @@ func (azureKind) validate(p *Provider, bad func(field, format string, a ...any))
 	const maxResource = 63 // of a label in a host name
 	switch {
 	case p.BaseURL != "" || p.Project == "":
-		p.validateURL("https://NAME.services.ai.azure.com, or the resource's name as its project", bad)
+		p.validateURL("https://NAME.services.ai.azure.com. Alternatively, leave the URL out and set the project to the Azure resource's name", bad)
 	case !provider.FitsPath(p.Project, "") || strings.ContainsAny(p.Project, "._@") || len(p.Project) > maxResource:
 		bad("project", "The Azure resource's name must have at most %d letters, digits and dashes.", maxResource)
 	}

@@ -40,8 +40,8 @@ func notFound(ref provider.Reference) error {
 		return &noObjectError{ref.Param, "No " + string(ref.Kind) + " with id '" + ref.ID + "' was found." + objectsArePrivate}
 	}
 	const most = 256 // bytes of the id
-	return &noObjectError{ref.Param, "'" + ref.ID[:min(len(ref.ID), most)] + "' in " + ref.Param + " was not found. At a provider that several accounts share, an account can use only the objects that it has " +
-		"created through the gateway. For other objects, add a provider to the account, or have the operator grant them with --gateway-objects." + objectsArePrivate}
+	return &noObjectError{ref.Param, "'" + ref.ID[:min(len(ref.ID), most)] + "' in " + ref.Param + " was not found. When several accounts share a provider, each can use only the files and other objects that it has " +
+		"created through the gateway. To use one that was created elsewhere, give the account its own provider, or ask the operator to allow that ID with --gateway-objects." + objectsArePrivate}
 }
 
 // place returns the providers that a call may go to, in the order in which they are tried. It sets request.Past.

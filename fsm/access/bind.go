@@ -157,7 +157,7 @@ func (b *binder) room(p *Policy, entity string) *fsm.Error {
 	if _, found := b.s.findBinding(p.Account, Binding{Policy: p.ID, Entity: entity}); found || n < MaxBound {
 		return nil
 	}
-	e := conflict("The policy %[4]s cannot be applied to %[2]s, which has %[1]d policies and can have at most %[3]d. Remove one, or apply this one higher up.", n, message.Entity(entity), MaxBound, message.Policy(p.ID))
+	e := conflict("The policy %[4]s cannot be applied to %[2]s, which has %[1]d policies and can have at most %[3]d. Remove one, or apply this one to a parent team or customer.", n, message.Entity(entity), MaxBound, message.Policy(p.ID))
 	e.Numbers = map[string]int64{"limit": MaxBound}
 	return e
 }

@@ -35,7 +35,7 @@ func (c ChangeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 		return p, fixed(old, "expiry and policies")
 	}
 	if c.Disabled != nil && !*c.Disabled && old.Stopped() && old.RevokedAt == 0 {
-		return p, conflict("The key %s has stopped, because its owner is %s. To use it again, hand it over to somebody else.", message.Entity(old.ID), old.OwnerStatus)
+		return p, conflict("The key %s has stopped, because its owner is %s. To use the key again, give it a new owner.", message.Entity(old.ID), old.OwnerStatus)
 	}
 	if c.Disabled != nil && !*c.Disabled && old.OwnerRole == RoleLost && old.RevokedAt == 0 {
 		return p, conflict("The key %s has stopped, because its owner has no role in %s. Give them a role there, move them, or hand the key over.", message.Entity(old.ID), message.Entity(old.Entity))

@@ -79,7 +79,7 @@ func checkAllowance(f *fsm.Faults, a *plan.Allowance, v fsm.ModuleView) {
 	case a.Cadence.Anchored:
 		f.Add("allowance.cadence.anchor", "A plan cannot set the date on which its allowance renews. Set that date for each customer when you give them the plan.")
 	case f.Err() == nil && fsm.MostSeats(&plan.Choice{Terms: *a}) == 0:
-		f.Add("allowance", "The allowance or its price is too large to add up over ten years. Enter a smaller amount or price.")
+		f.Add("allowance", "The allowance or its price is too large: its total over ten years would be more than Bursar can record. Enter a smaller amount or price.")
 	}
 }
 
@@ -101,7 +101,7 @@ func checkSubscribers(v fsm.ModuleView, old *Policy, next *plan.Allowance) *fsm.
 		}
 		choice.Terms = *next
 		if choice.Quantity > fsm.MostSeats(&choice) {
-			return conflict("A customer on the plan %s has so many seats that this allowance or price would add up to more than Bursar can record. Enter a smaller amount, or create a second plan.", message.Policy(old.ID))
+			return conflict("A customer on the plan %s has so many seats that the allowance or price for all of them would be more than Bursar can record. Enter a smaller amount, or create a second plan.", message.Policy(old.ID))
 		}
 	}
 	return nil

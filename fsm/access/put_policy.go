@@ -129,7 +129,7 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 		f.Add("confine_objects", "A policy cannot both keep stored objects private and share them between teams. Choose one.")
 	}
 	if p.Strict && p.AllowUnpriced {
-		f.Add("strict", "A policy with strict limits cannot allow calls without a price. Turn one of them off.")
+		f.Add("strict", "A policy with strict limits cannot allow calls without a price, because their cost cannot be counted against a limit. Turn off one of the two settings.")
 	}
 	if len(p.RateLimits) > MaxRateLimits {
 		f.Add("rate_limits", "The policy has %d rate limits. Keep at most %d.", len(p.RateLimits), MaxRateLimits)
@@ -174,7 +174,7 @@ func checkRateLimit(f *fsm.Faults, field string, l *RateLimit, v fsm.ModuleView)
 		f.Add(field+".limit", "A rate limit cannot be negative, or more than %[3]s.", l.Limit, fsm.MaxAmount, v.Amount(l.Capability, fsm.MaxAmount))
 	}
 	if l.Burst < 0 || l.Burst > fsm.MaxAmount {
-		f.Add(field+".burst", "The burst cannot be negative, or more than %[3]s. Leave it empty to make it equal to the rate limit.", l.Burst, fsm.MaxAmount, v.Amount(l.Capability, fsm.MaxAmount))
+		f.Add(field+".burst", "The burst must be between 0 and %[3]s. Leave it empty to make it equal to the rate limit.", l.Burst, fsm.MaxAmount, v.Amount(l.Capability, fsm.MaxAmount))
 	}
 	switch l.Per {
 	case "", PerKey, PerBinding, PerMember:
@@ -190,10 +190,10 @@ func checkBudget(f *fsm.Faults, field string, b *fsm.Assignment, v fsm.ModuleVie
 		f.Add(field+".capability", "There is no metric %q. Choose an existing metric, or create it first.", b.Capability)
 	}
 	if b.Limit < 0 || b.Limit > fsm.MaxAmount {
-		f.Add(field+".limit", "A budget's limit cannot be negative, or more than %[3]s. For no limit, leave it empty.", b.Limit, fsm.MaxAmount, v.Amount(b.Capability, fsm.MaxAmount))
+		f.Add(field+".limit", "A budget's limit must be between 0 and %[3]s. For no limit, leave it empty.", b.Limit, fsm.MaxAmount, v.Amount(b.Capability, fsm.MaxAmount))
 	}
 	if len(b.Scope) > 0 || b.Mode != fsm.Cap {
-		f.Add(field, "A policy's budget cannot have a scope or be allocated. Create such a budget outside the policy.")
+		f.Add(field, "A policy's budget cannot have a scope, and cannot be an allocation from another budget. Create such a budget outside the policy.")
 	}
 	f.Cadence(field+".cadence", b.Cadence)
 	f.Models(field+".models", b.Models)

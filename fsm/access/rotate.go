@@ -91,7 +91,7 @@ func (c RotateKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 }
 
 const notDelegated = "Rotating this key reveals its new secret, so you need the permission to change keys. " +
-	"Ask an admin to rotate it or, if it is a shared key, to let team leads rotate it."
+	"Ask an admin to rotate it. If it is a shared key, an admin can also let team leads rotate it."
 
 // checkDelegation refuses to let leads have the secret of a key that is not shared.
 func (k *Key) checkDelegation(f *fsm.Faults) {

@@ -108,7 +108,7 @@ func (s *State) put(v fsm.ModuleView, x Settings) (fsm.Plan, *fsm.Error) {
 	case old == nil:
 		f.Add("admin_key", "The admin key is missing. Enter the provider's admin key.")
 	case x.Kind != old.Settings.Kind || x.BaseURL != old.Settings.BaseURL:
-		f.Add("admin_key", "The stored admin key is never sent to another URL or provider. Enter the admin key again.")
+		f.Add("admin_key", "The stored admin key is a secret, so it is never sent to another URL or provider. Enter the admin key again.")
 	default:
 		x.Sealed = old.Settings.Sealed
 	}

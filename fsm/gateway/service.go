@@ -214,12 +214,12 @@ func (x *Service) succeed(old *Service, moved bool, f *fsm.Faults) {
 	x.CreatedAt, moved = old.CreatedAt, moved || x.URL != old.URL
 	if x.Sealed == nil && len(old.Sealed) > 0 {
 		if x.Sealed = old.Sealed; moved {
-			f.Add("credential", "The saved credential is not sent to a different address. Enter it again. If none is needed, delete this service and add it again.")
+			f.Add("credential", "The saved credential is a secret, so it is not sent to a different address. Enter it again. If none is needed, delete this service and add it again.")
 		}
 	}
 	if x.SealedHeaders == nil && len(old.Headers) > 0 {
 		if x.SealedHeaders, x.Headers = old.SealedHeaders, old.Headers; moved {
-			f.Add("headers", "The saved headers are not sent to a different address. Enter them again, or clear them.")
+			f.Add("headers", "The saved headers may contain secrets, so they are not sent to a different address. Enter them again, or clear them.")
 		}
 	}
 }

@@ -145,7 +145,7 @@ func (a *account) fileAddresses(old, next *Member) {
 	a.index.Store(nil)
 }
 
-var errAddressTaken = conflict("This email address belongs to somebody else. Choose another, or ask an owner to remove and erase that member.")
+var errAddressTaken = conflict("This email address belongs to somebody else. Choose another, or ask an owner to remove the member who has it and erase their data.")
 
 // readdress gives the next form of a member an address in lower case.
 func (s *State) readdress(next *Member, email string) *fsm.Error {
@@ -160,7 +160,7 @@ func (s *State) readdress(next *Member, email string) *fsm.Error {
 		all = append(slices.Clone(all), email)
 	}
 	if len(all) > maxAddresses {
-		return conflict("%s has had %d email addresses, which is the limit. Go back to one of them.", message.Member(next.ID), maxAddresses)
+		return conflict("%s has had %d email addresses, which is the limit. Choose one of the earlier addresses.", message.Member(next.ID), maxAddresses)
 	}
 	next.Addresses, next.Address = all, email
 	return nil

@@ -122,7 +122,7 @@ func (s *State) invitation(v fsm.ModuleView, by *Rights, m *Member, c *Invite) (
 	}
 	for _, g := range m.Grants {
 		if role := s.roleAt(v, m.Account, g.Role); role == nil || !s.MayGive(v, by, m.ID, role, g.Entity) {
-			return nil, forbidden("%s is already invited, with roles that you cannot give. Add more roles once they have accepted the invitation.", c.Person.Email)
+			return nil, forbidden("%s is already invited, with roles that you are not allowed to give, so you cannot change the invitation. Add more roles once they have accepted it.", c.Person.Email)
 		}
 	}
 	inv := c.Invitation
@@ -230,7 +230,7 @@ func (s *State) mayNotGive(by *Rights, to string, role *Role, entity string) *fs
 	if to != "" && to == by.ID {
 		return forbidden("You cannot give yourself the role %[2]s in %[1]s. Ask another admin.", message.Entity(entity), message.Role(role.ID))
 	}
-	return forbidden("You cannot give or remove the role %s in %s. That needs the permission to change members there, as well as every permission that the role has. Ask an admin at a higher level.", message.Role(role.ID), message.Entity(entity))
+	return forbidden("You cannot give or remove the role %s in %s. Doing so needs the permission to change members at that level, and also every permission that the role has. Ask an admin at a higher level.", message.Role(role.ID), message.Entity(entity))
 }
 
 // memberOf returns a person's member in an account, or nil.

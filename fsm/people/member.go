@@ -246,7 +246,7 @@ func (s *State) Accept(v fsm.ModuleView, m *Member) (*Member, *fsm.Error) {
 		return g.Source == "" && (role == nil || !s.MayGive(v, s.rights(v, m.Account, By{ID: g.By}), m.ID, role, g.Entity))
 	})
 	if len(m.Grants) > 0 && len(next.Grants) == 0 {
-		return nil, conflict("This invitation is no longer valid, because its sender can no longer give its roles. Ask for a new invitation.")
+		return nil, conflict("This invitation is no longer valid, because its sender is no longer allowed to give the roles that it offers. Ask for a new invitation.")
 	}
 	return &next, nil
 }
@@ -260,12 +260,12 @@ func (s *State) acceptLink(v fsm.ModuleView, m *Member) (*Member, *fsm.Error) {
 	}
 	by := s.rights(v, m.Account, By{ID: m.Invitation.By})
 	if slices.ContainsFunc(next.Grants, func(g Grant) bool { return s.mayTake(v, by, g) != nil }) {
-		return nil, conflict("This invitation has roles that its sender cannot give. Ask for a new invitation.")
+		return nil, conflict("This invitation offers roles that its sender is not allowed to give. Ask for a new invitation.")
 	}
 	next.Unproven = !s.Rules(v, by)
 	if s.isInvitedByBackend(v, m) {
 		if next.holdsOwner() {
-			return nil, conflict("This invitation would let you operate the cluster, so it cannot come from an account's access token. Ask an owner for a new invitation.")
+			return nil, conflict("This invitation would let you operate the cluster, so it must come from an owner, but it was created with an account's access token. Ask an owner for a new invitation.")
 		}
 		next.Unproven = true
 	}

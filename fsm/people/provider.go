@@ -129,7 +129,7 @@ func (c PutProvider) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.E
 	}
 	by := s.rights(v, p.Account, c.By)
 	if !s.Rules(v, by) {
-		return plan, forbidden("An identity provider can sign in as any member of %s, so you need an owner's permissions to set one. Ask an owner.", message.Account(p.Account))
+		return plan, forbidden("An identity provider could let somebody sign in as any member of %s, so you need an owner's permissions to set one up. Ask an owner.", message.Account(p.Account))
 	}
 	var f fsm.Faults
 	f.ID("id", "identity provider's ID", p.ID)

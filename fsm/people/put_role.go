@@ -86,7 +86,7 @@ func (s *State) checkRole(v fsm.ModuleView, r, old *Role) *fsm.Error {
 		return err
 	}
 	if n := len(s.in(r.Account).roles); old == nil && n >= MaxRoles {
-		return conflict("The account %s has %d roles, which is the limit. Delete one that nobody has.", message.Account(r.Account), n)
+		return conflict("The account %s has %d roles, which is the limit. Delete a role that no member has.", message.Account(r.Account), n)
 	}
 	return nil
 }
@@ -100,14 +100,14 @@ func (s *State) mayWriteRole(v fsm.ModuleView, by *Rights, r *Role, before []Per
 	}
 	for _, p := range r.Permissions {
 		if !slices.Contains(before, p) && !s.holds(v, by, p, root) {
-			return forbidden("You cannot let a role %[3]s, because you do not have that permission yourself for the whole account %[2]s. Ask an owner.", p, message.Account(r.Account), p.Words())
+			return forbidden("You cannot give a role the permission to %[3]s, because you do not have that permission yourself for the whole account %[2]s. Ask an owner.", p, message.Account(r.Account), p.Words())
 		}
 	}
 	for _, id := range s.MemberIDs(r.Account) { // in order, so that every replica names the same entity
 		m := s.Member(r.Account, id)
 		for _, g := range m.Grants {
 			if g.Role == r.ID && !s.MayGive(v, by, m.ID, r, g.Entity) {
-				return forbidden("Members have this role in %s, where you are not allowed to give some of its permissions, so you cannot make this change. Create another role instead.", message.Entity(g.Entity))
+				return forbidden("Members have this role in %s, and you are not allowed to give some of the role's permissions at that level, so you cannot make this change. Create another role instead.", message.Entity(g.Entity))
 			}
 		}
 	}

@@ -70,7 +70,7 @@ func (s *State) MayEndSuspension(v fsm.ModuleView, by *Rights, m *Member) *fsm.E
 		return nil
 	}
 	if from := suspendedFrom(v, m); s.highestPlace(v, by, from) == "" {
-		return forbidden("An admin above you suspended %s. To resume or remove them, or hand over their keys, you need the permission to change members in %s.", message.Member(m.ID), message.Entity(from[0].ID))
+		return forbidden("An admin at a higher level suspended %s. To resume or remove this member, or give their keys a new owner, you need the permission to change members in %s.", message.Member(m.ID), message.Entity(from[0].ID))
 	}
 	return nil
 }

@@ -149,13 +149,13 @@ func NewLayer(kind Layer, entries []Entry) (*Book, error) {
 		if strings.Contains(e.Name, "*") {
 			b.globs = append(b.globs, m)
 		} else if b.names[e.Name] != nil {
-			faults.add(e.Name, "", "It is in the price map twice. Keep only one entry.")
+			faults.add(e.Name, "", "It is in the price file twice. Keep only one entry.")
 		} else {
 			b.names[e.Name] = m
 		}
 	}
 	if len(b.globs) > MaxGlobs {
-		faults.add(b.globs[MaxGlobs].Name, "", "It is one of %d names with a star, and the limit is %d. Remove some.", len(b.globs), MaxGlobs)
+		faults.add(b.globs[MaxGlobs].Name, "", "It is one of %d model names with a wildcard (*), and the limit is %d. Remove some of them.", len(b.globs), MaxGlobs)
 	}
 	for i := range entries {
 		for _, alias := range entries[i].Aliases {

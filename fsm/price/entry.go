@@ -60,7 +60,7 @@ func (e *Entry) check(f *Faults) {
 		if problem := nameProblem(a); problem != nil {
 			f.add(e.Name, "aliases", "One of its aliases is wrong. %s", problem)
 		} else if strings.Contains(a, "*") {
-			f.add(e.Name, "aliases", "The alias %q has a star, which only a model's own name may have. Write the alias in full.", a)
+			f.add(e.Name, "aliases", "The alias %q has a wildcard (*), which only a model's own name may have. Write the alias in full.", a)
 		}
 	}
 	if len(e.Provider) > MaxNameBytes {

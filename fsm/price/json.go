@@ -20,7 +20,7 @@ func Document(data []byte) ([]byte, error) {
 		return nil, Faults{{Line: lineAt(data, at), Syntax: true, Message: message.New(format, args...)}}
 	}
 	if len(data) > MaxMapBytes {
-		return nil, Faults{{Message: message.New("It is larger than %d MiB. Split it, and merge the pieces one by one.", MaxMapBytes>>20)}}
+		return nil, Faults{{Message: message.New("It is larger than %d MiB. Split it, and import the pieces one at a time, merging each with the existing prices.", MaxMapBytes>>20)}}
 	}
 	for at := 0; at < len(data); {
 		r, size := utf8.DecodeRune(data[at:])

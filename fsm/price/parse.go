@@ -33,7 +33,7 @@ func (f Fault) where() *message.Text {
 	}
 	switch {
 	case f.Model == "":
-		return message.New("The price map has an error%s.", onLine)
+		return message.New("The price file has an error%s.", onLine)
 	case f.Field == "":
 		return message.New("The model %.300q has an error%s.", f.Model, onLine)
 	}

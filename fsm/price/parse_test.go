@@ -30,7 +30,7 @@ func TestMalformedMapNamesModelAndField(t *testing.T) {
 		{"negative", `{"m": {"input_cost_per_token_flex": -1e-06}}`, "m", "input_cost_per_token_flex", "cannot be negative"},
 		{"too many digits", `{"m": {"input_cost_per_token": 0.1234567890123456789}}`, "m", "input_cost_per_token", "significant digits"},
 		{"too large", `{"m": {"input_cost_per_token_above_200k_tokens": 1e7}}`, "m", "input_cost_per_token_above_200k_tokens", "at most 1000000 dollars"},
-		{"model twice", `{"m": {}, "m": {}}`, "m", "", "is in the price map twice"},
+		{"model twice", `{"m": {}, "m": {}}`, "m", "", "is in the price file twice"},
 		{"field twice", `{"m": {"input_cost_per_token": 1, "input_cost_per_token": 2}}`, "m", "input_cost_per_token", "is given twice"},
 		{"search price", `{"m": {"search_context_cost_per_query": {"search_context_size_low": "x"}}}`, "m", "search_context_cost_per_query.search_context_size_low", "must be a number"},
 		{"search size twice", `{"m": {"search_context_cost_per_query": {"search_context_size_low": 1, "search_context_size_low": 1}}}`, "m", "search_context_cost_per_query.search_context_size_low", "is given twice"},
@@ -38,7 +38,7 @@ func TestMalformedMapNamesModelAndField(t *testing.T) {
 		{"provider", `{"m": {"litellm_provider": 5}}`, "m", "litellm_provider", "must be a string"},
 		{"aliases", `{"m": {"aliases": "n"}}`, "m", "aliases", "must be a list of names"},
 		{"alias of two", `{"m": {"aliases": ["x"]}, "n": {"aliases": ["x"]}}`, "n", "aliases", `"x" is already a name of the model "m"`},
-		{"alias with a star", `{"m": {"aliases": ["x*"]}}`, "m", "aliases", "has a star"},
+		{"alias with a star", `{"m": {"aliases": ["x*"]}}`, "m", "aliases", "has a wildcard"},
 		{"empty name", `{"": {}}`, "", "", "name cannot be empty"},
 		{"long name", `{"` + strings.Repeat("m", 257) + `": {}}`, strings.Repeat("m", 257), "", "has 257 bytes"},
 		{"control character", `{"a\u0000b": {}}`, "a\x00b", "", "control character"},
@@ -77,7 +77,7 @@ func TestTooManyGlobsAreRefused(t *testing.T) {
 	for i := range MaxGlobs + 1 {
 		entries = append(entries, Entry{Name: fmt.Sprintf("m%d/*", i)})
 	}
-	if _, err := NewBook(entries); err == nil || !strings.Contains(err.Error(), "names with a star") {
+	if _, err := NewBook(entries); err == nil || !strings.Contains(err.Error(), "names with a wildcard") {
 		t.Fatal(err)
 	}
 	if _, err := NewBook(entries[1:]); err != nil {

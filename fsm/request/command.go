@@ -73,7 +73,7 @@ func (s *State) make(v fsm.ModuleView, r *Request, replace bool) (fsm.Plan, *fsm
 	}
 	old := s.pending(r.By, r.Number, v.Now())
 	if old != nil && !replace && cmp.Or(r.View, old.View) != "" { // a view asks as its maker, whose amounts it must not learn
-		return fsm.Plan{}, conflict("A request for more of this budget of %[2]s is already pending. Wait for the decision.", old.ID, message.Entity(a.Entity))
+		return fsm.Plan{}, conflict("A request to raise this budget of %[2]s is already pending. Wait for the decision.", old.ID, message.Entity(a.Entity))
 	}
 	if old != nil && !replace {
 		return fsm.Plan{}, conflict("You have already asked for %[2]s more. Wait for the decision, or withdraw that request.", old.ID, v.Amount(a.Capability, old.Amount))
@@ -110,7 +110,7 @@ func check(v fsm.ModuleView, r *Request, capability string) *fsm.Error {
 		f.Add("amount", "The amount to ask for must be more than 0, and at most %[3]s.", r.Amount, fsm.MaxAmount, v.Amount(capability, fsm.MaxAmount))
 	}
 	if r.Until <= v.Now() {
-		f.Add("until", "The end date is in the past. Choose until when you need the extra amount.")
+		f.Add("until", "The end date is in the past. Choose the date until which you need the extra budget.")
 	}
 	f.Text("reason", "reason", r.Reason, fsm.MaxReasonBytes)
 	return f.Err()

@@ -76,7 +76,7 @@ func (x *Trust) checkForm(f *fsm.Faults, version fsm.Version) {
 		}
 	}
 	required("issuer", "issuer", x.Issuer, "Enter the value of the tokens' iss claim.")
-	required("audience", "audience", x.Audience, "Enter one, so that tokens for other applications are refused.")
+	required("audience", "audience", x.Audience, "Enter the value of the tokens' aud claim, so that tokens for other applications are refused.")
 	if len(x.Claims) > MaxClaims {
 		f.Add("claims", "The trust has %d claims. Keep at most %d.", len(x.Claims), MaxClaims)
 	}
@@ -134,13 +134,13 @@ func (x *Trust) checkTarget(f *fsm.Faults, v fsm.ModuleView) {
 	case k.Parent != "":
 		f.Add("key", "A trust cannot use a child key, because child keys expire automatically. Choose %s instead.", message.Entity(k.Top))
 	case k.SignIn:
-		f.Add("key", "A trust cannot use a member's sign-in key. Choose another key, or have tokens act as members.")
+		f.Add("key", "A trust cannot use a member's sign-in key. Choose another key, or charge each call to the member that its token names.")
 	case k.RevokedAt != 0:
 		f.Add("key", "This key is revoked. Choose another key.")
 	}
 	signsIn := func(p *people.Provider) bool { return p.Issuer == x.Issuer && p.ClientID == x.Audience }
 	if !x.narrowed() && slices.ContainsFunc(people.Of(v).Providers(x.Account), signsIn) {
-		f.Add("audience", "The audience is the client ID of this account's SSO, so everybody who signs in could act as the key. Add claims that must match, or have tokens act as members.")
+		f.Add("audience", "The audience is the client ID of this account's SSO, so everybody who signs in through SSO could make calls that are charged to this key. Add claims that a token must match, or charge each call to the member that its token names.")
 	}
 }
 

@@ -253,7 +253,7 @@ func (h *Handlers) signInRule(ctx context.Context, account string, x *client.Sig
 	case who.Person() != nil:
 		return nil, api.Forbidden("A personal token cannot change the sign-in requirement, because you could lock yourself out. Sign in to change it.")
 	case set.Require.Loosens(old) && !isOperatorsToken:
-		return nil, api.Forbidden("A token that a member has created cannot loosen the sign-in requirement. Sign in to the console as an owner, or use the root token.")
+		return nil, api.Forbidden("The sign-in requirement cannot be made less strict with a token that a member created. Sign in to the console as an owner, or use the root token.")
 	}
 	return set, h.AllowForOperators(ctx, people.Body(*set)) // before the request writes anything else
 }

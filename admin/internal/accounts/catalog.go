@@ -157,7 +157,7 @@ func domainDerivation(i int, x *client.FromCost) (d *fsm.Derivation, err error) 
 	rate := func(field, text string) fsm.CostRate {
 		r, ok := fsm.ParseCostRate(text)
 		if !ok && err == nil {
-			err = api.InvalidField(fmt.Sprintf("capabilities[%d].from_cost.%s", i, field), "%q is not a valid rate. Enter the units for one dollar as a decimal such as 100 or 0.5, with at most 9 digits on each side of the point.", api.Shown(text))
+			err = api.InvalidField(fmt.Sprintf("capabilities[%d].from_cost.%s", i, field), "%q is not a valid rate. Enter how many units equal one dollar, as a decimal such as 100 or 0.5, with at most 9 digits on each side of the point.", api.Shown(text))
 		}
 		return r
 	}

@@ -64,7 +64,7 @@ func (h *Handlers) warningsOfLivePlans(ctx context.Context, account string, enti
 		if len(warnings) == maxPlanWarnings {
 			return append(warnings, "More customers have plans that continue to renew.")
 		}
-		const format = "The plan %s of %s continues, and each renewal counts as sold. To end that, cancel the plan."
+		const format = "The plan %s of %s continues, and each renewal counts as sold. To stop the renewals, cancel the plan."
 		warnings = append(warnings, h.Words(ctx, account, message.New(format, message.Policy(plan), message.Entity(id))))
 	}
 	return warnings

@@ -66,7 +66,7 @@ func closedToken(closed closedAccount) error {
 	if closed.lack == people.LacksSSO {
 		way = "SSO"
 	}
-	const format = "The account %q requires %s, and this token was created without it. Sign in with %[2]s, and create another token."
+	const format = "The account %q requires %s, and this token was created in a session that did not use that sign-in method. Sign in with %[2]s, and create another token."
 	p := NewProblem(http.StatusUnauthorized, CodeUnauthorized, format, closed.member.Account, way)
 	p.Reason = string(closed.lack)
 	return p

@@ -353,8 +353,8 @@ func (a *API) AccountsSeen(ctx context.Context, search string) []string {
 func (a *API) AllowForOperators(ctx context.Context, body fsm.Body) (err error) {
 	a.machine.View(func(v *fsm.View) {
 		if people.Of(v).OpensCluster(body) && !Caller(ctx).Operates(v) {
-			err = Forbidden("The owners of this account operate the cluster, so only an operator may make an owner or change SSO, SCIM or the sign-in rule. " +
-				"Use an owner's login or the root token.")
+			err = Forbidden("The owners of this account operate the cluster, so only an operator may make somebody an owner, " +
+				"or change SSO, SCIM or the sign-in requirement. Sign in as an owner, or use the root token.")
 		}
 	})
 	return err

@@ -89,7 +89,7 @@ func (s *Screen) HidesBudget(a *fsm.Assignment) bool {
 // AllowUsage refuses a caller who may know present balances, but no earlier usage.
 func (s *Screen) AllowUsage() error {
 	if s != nil && !s.usage {
-		return Forbidden("This embedded view does not have the permission to see sums of usage. Ask your vendor for access.")
+		return Forbidden("This embedded view does not have the permission to see usage totals. Ask your vendor for access.")
 	}
 	return nil
 }
@@ -129,7 +129,7 @@ func (a *API) screenRequest(who *Identity, rt *Route, query url.Values, body []b
 		return s.AllowUsage()
 	}
 	if !s.opens(rt) {
-		return Forbidden("This can show costs, and this view is not allowed to see costs in dollars. Ask your vendor for access.")
+		return Forbidden("The response could include costs in dollars, which this view is not allowed to show. Ask your vendor for access.")
 	}
 	ids := []string{who.target}
 	eachText(doc, "assignment", func(id string) { ids = append(ids, id) })
@@ -141,7 +141,7 @@ func (a *API) screenRequest(who *Identity, rt *Route, query url.Values, body []b
 	var err error
 	eachText(doc, "capability", func(id string) {
 		if s.Hides(id) && who.key != nil {
-			err = Forbidden("This key pays in credits, so it cannot use dollars as a metric. Use a metric of its balance.")
+			err = Forbidden("This key pays in credits, so it cannot use dollars as a metric. Use the metric that its balance is counted in.")
 		} else if s.Hides(id) {
 			err = Forbidden("The metric %q is not available in this embedded view. Choose another metric.", Shown(id))
 		}

@@ -130,17 +130,17 @@ func (h *Handlers) checkChangesNoLimit(ctx context.Context, budget *fsm.Assignme
 		return api.Forbidden("To give credits that renew, you need the permission to change budgets. Give them once, or ask an owner.")
 	}
 	if price, _ := plan.ParsePrice(g.Price); price.Millionths > 0 { // the caller refuses one that cannot be read
-		return api.Forbidden("Credits with a price are a sale, for which you need the permission to change budgets. Leave the price out, or ask an owner.")
+		return api.Forbidden("Giving credits with a price records a sale, so you need the permission to change budgets. Leave the price out, or ask an owner.")
 	}
 	g.Price = cmp.Or(g.Price, "0")
 	h.Machine().View(func(v *fsm.View) {
 		if !v.IsForCredits(budget) {
-			err = api.Forbidden("%s is a limit, and to raise it you need the permission to change budgets. Give the credits to a prepaid balance instead.", message.Budget(budget.ID))
+			err = api.Forbidden("%s is a spending limit, not a prepaid balance. Credits would raise that limit, so you need the permission to change budgets. Give the credits to a prepaid balance instead.", message.Budget(budget.ID))
 			return
 		}
 		giver := people.Of(v).Member(budget.Account, api.Caller(ctx).By(budget.Account).ID)
 		if giver != nil && request.SpendsFrom(v, giver, budget) {
-			err = api.Forbidden("You cannot give credits to %s, because your own calls spend from it. Ask an owner.", message.Budget(budget.ID))
+			err = api.Forbidden("You cannot give credits to %s, because your own calls would spend them. Ask an owner.", message.Budget(budget.ID))
 		}
 	})
 	return err

@@ -61,7 +61,7 @@ func (h *Handlers) simulateDefault(ctx context.Context, in *simulateDefaultInput
 		h.addStopped(&out, d, history.Stopped(budget.Limit))
 	}
 	if usual.Spenders == 0 {
-		out.Warnings = append(out.Warnings, "Nothing in this time would have counted against the budget. Check the type or the subject, and the models.")
+		out.Warnings = append(out.Warnings, "No calls in this date range would have counted against the budget. Check the type or the subject, and the models.")
 	}
 	if !exact {
 		out.Warnings = append(out.Warnings, "The periods do not begin on the hour in "+zone.Name+", so an hour's usage counts in the period in which the hour begins.")

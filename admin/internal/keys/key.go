@@ -169,7 +169,7 @@ func (h *Handlers) putKey(ctx context.Context, in *putKeyInput) (*api.Response[c
 		return nil, err
 	}
 	if x.Entity != "" && x.Entity != now.Body.Entity {
-		return nil, api.Conflict("The key belongs to %s, and editing it cannot change that. Move the key to charge it to %s.", message.Entity(now.Body.Entity), message.Entity(x.Entity))
+		return nil, api.Conflict("The key belongs to %s, and editing the key cannot change that. To charge its calls to %s, move the key.", message.Entity(now.Body.Entity), message.Entity(x.Entity))
 	}
 	if stops(x.Status) && now.Body.Status == string(access.Active) {
 		return nil, api.Conflict("Editing a key does not change its status. Leave the status out, and disable or revoke the key instead.")

@@ -131,7 +131,7 @@ func (h *Handlers) allowAllowance(ctx context.Context, next *access.Policy) erro
 		}
 	})
 	if h.Allow(ctx, next.Account, "assignment:write", customers...) != nil {
-		return api.Forbidden("To change the allowance of the plan %s, you need the permission to change budgets above each of its customers. Ask an owner.", message.Policy(next.ID))
+		return api.Forbidden("To change the allowance of the plan %s, you need the permission to change budgets at a level above every customer on that plan. Ask an owner.", message.Policy(next.ID))
 	}
 	return nil
 }

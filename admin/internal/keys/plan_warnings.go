@@ -35,15 +35,15 @@ func firstPlanWarnings(ctx context.Context, v *fsm.View, account string, given *
 			warn("The prepaid budget of %s has a soft limit, so calls continue without credits. Make it a hard limit to stop them.", message.Entity(a.Entity))
 		}
 		if a.Limit > 0 && given.OverageLimit == 0 {
-			warn("The prepaid budget allowed an overdraft of %s, and now allows none. To keep it, set an overage limit.", v.Amount(a.Capability, a.Limit))
+			warn("The prepaid budget allowed an overdraft of %s, and now allows none. To keep allowing an overdraft, set an overage limit.", v.Amount(a.Capability, a.Limit))
 		}
 		for _, g := range cmp.Or(v.Budget(a, 0).Credits, new(fsm.Credits)).Grants {
 			mayBeOfInvoice := g.Renews == nil && g.Until-api.Now() <= end-start
 			switch {
 			case g.WillRenew() && !plan.SameLength(*g.Renews, terms.Cadence):
-				warn("A grant of %s renews at another interval, and continues beside the plan. End its renewals if the plan replaces it.", v.Amount(a.Capability, g.Amount))
+				warn("A grant of %s renews at another interval, and continues in addition to the plan. If the plan replaces that grant, stop the grant's renewals.", v.Amount(a.Capability, g.Amount))
 			case mayBeOfInvoice && given.Anchor == nil:
-				warn("An earlier grant of %s counts as a pack, on top of the plan. If it was this period's allowance, debit that amount.", v.Amount(a.Capability, g.Amount))
+				warn("An earlier grant of %s counts as extra credits, on top of the plan. If that grant was this period's allowance, debit that amount.", v.Amount(a.Capability, g.Amount))
 			}
 		}
 	}
@@ -73,7 +73,7 @@ func planWarnings(ctx context.Context, v *fsm.View, account string, given, store
 		warnings = append(warnings, api.WordsIn(ctx, v, account, format, args...))
 	}
 	if given.Used != nil && *given.Used != *cmp.Or(stored.Used, new(int64)) {
-		warn("The earlier usage was not counted, because only a customer's first plan can bring it in. Record it as an event instead.")
+		warn("The earlier usage was not counted, because it can be entered only with a customer's first plan. Record it as a usage event instead.")
 	}
 	if then := given.Then; then != nil && then.Plan != "" && then.Quantity == 0 && given.Quantity > 1 {
 		warn("The scheduled change has no number of seats, so the seats will drop from %d to 1. Enter a number to keep more.", given.Quantity)
@@ -81,7 +81,7 @@ func planWarnings(ctx context.Context, v *fsm.View, account string, given, store
 	if then := stored.Then; then != nil && then.OverageLimit == nil && stored.OverageLimit > 0 {
 		swaps := stored.Plan != "" && then.Plan != "" && then.Plan != stored.Plan
 		if swaps && !access.LosesOveragePrice(v, account, given.Entity, then.Plan) {
-			warn("The scheduled change names no overage limit, so the plan %s will allow the same overage. Set it to 0 to end the overage.", message.Policy(then.Plan))
+			warn("The scheduled change names no overage limit, so the plan %s will allow the same overage. To end the overage, set the overage limit to 0.", message.Policy(then.Plan))
 		}
 	}
 	if then := stored.Then; then != nil && stored.Period != nil && then.At.After(stored.Period.End) {

@@ -93,7 +93,7 @@ func (h *Handlers) allowTrust(ctx context.Context, x *trust.Trust) (err error) {
 		return h.Allow(ctx, x.Account, "key:write", x.Key)
 	}
 	if h.AllowOwner(ctx, x.Account) != nil {
-		return api.Forbidden("Only an owner can set a member claim, because it lets the issuer spend as any member. Ask an owner.")
+		return api.Forbidden("Only an owner can set a member claim, because it lets the issuer make calls in any member's name. Ask an owner.")
 	}
 	return nil
 }
@@ -111,14 +111,14 @@ func (h *Handlers) keysOfTrust(ctx context.Context, x *trust.Trust, sent *client
 		return nil, nil
 	}
 	if jwt.CheckURL(x.Issuer) != nil {
-		return nil, api.InvalidField("issuer", "The issuer is not an https URL, so its keys cannot be fetched. Correct it, or enter its keys as a JWKS.")
+		return nil, api.InvalidField("issuer", "The issuer is not an https URL, so its public keys cannot be fetched. Correct the URL, or paste the keys as a JWKS document.")
 	}
 	if h.Tokens() == nil {
 		return nil, nil
 	}
 	published, err := h.Tokens().Fetch(ctx, x.Account, x.Issuer)
 	if trusted.IsProhibited(err) {
-		return nil, api.InvalidField("issuer", "The issuer is not a public https address, so its keys cannot be fetched. Enter them as a JWKS, or ask your operator to add it to --outbound-allow.")
+		return nil, api.InvalidField("issuer", "The issuer is not a public https address, so its keys cannot be fetched. Paste the keys as a JWKS document, or ask your operator to add the issuer's address to --outbound-allow.")
 	}
 	return published, nil
 }

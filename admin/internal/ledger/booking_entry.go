@@ -107,7 +107,7 @@ func checkEntry(v *fsm.View, account string, x *client.ManualEntry) error {
 		f.Add("date", "The date cannot be in the future. Choose today, %s, or an earlier day.", today)
 	}
 	if x.USD == 0 || x.USD < -fsm.MaxAmount || x.USD > fsm.MaxAmount {
-		f.Add("usd", "The amount cannot be 0, or more than %s in either direction.", dollarText(fsm.MaxAmount))
+		f.Add("usd", "Enter a positive or negative amount of at most %s. It cannot be 0.", dollarText(fsm.MaxAmount))
 	}
 	x.Entity, x.Member = placeOfEntry(&f, v, account, x.Date, "", x.Entity, x.Member)
 	if isMove(x) {

@@ -88,7 +88,7 @@ func (x *billImport) check(v *fsm.View) error {
 	x.zone = v.Zone(x.account)
 	x.today = todayIn(x.zone)
 	if in.Clear == (in.File != "") {
-		return api.InvalidField("file", "Choose either a file to import or days to take back, but not both.")
+		return api.InvalidField("file", "Choose either a file to import or days whose imported spend to remove, but not both.")
 	}
 	if err := x.readRange(); err != nil {
 		return err
@@ -142,7 +142,7 @@ func (x *billImport) checkLogins(v *fsm.View) error {
 		}
 	}
 	if len(strangers) > 0 {
-		x.say("These logins are mapped to people who are not members, so they stay unattributed or with their earlier member: %s.", change.Some(strangers))
+		x.say("These logins are mapped to people who are not members, so their spend stays unattributed, or stays with the member that they were mapped to before: %s.", change.Some(strangers))
 	}
 	return nil
 }

@@ -138,7 +138,7 @@ func (x *billImport) checkErasesNothing(billed map[billRow]int64, booked map[bil
 			const shrinks = "The file has %s for %s, but %s is already booked, so the file may cover only part of that day. Export whole days, or enter the date range to replace the booked spend anyway."
 			return api.InvalidField("file", shrinks, dollarText(after), day, dollarText(before))
 		case i == 0 && x.isPartial:
-			x.say("The file's name covers only part of the date range, but the file replaces all of it. The total falls from %s to %s.", dollarText(before), dollarText(after))
+			x.say("The file's name covers only part of the date range, but the import replaces the spend booked for the whole range. The total falls from %s to %s.", dollarText(before), dollarText(after))
 		case i == 0 && was[fsm.Days{First: day, Last: day}] != 0:
 			x.say("The total of the first day, %s, falls from %s to %s. If the export starts partway through that day, export the whole day.", day, dollarText(before), dollarText(after))
 		}

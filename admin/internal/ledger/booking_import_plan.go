@@ -49,7 +49,7 @@ func (x *billImport) readLedger(ctx context.Context) (map[billRow][]*bookedRow, 
 	for _, seq := range slices.Sorted(maps.Keys(open)) {
 		b := open[seq].lines[0].Booking()
 		if !x.days.Holds(b.Days) {
-			const split = "The report %q has %s to %s booked from a file without dates, so those days cannot be split. Choose a date range that includes all of them."
+			const split = "The report %q has one total for %s to %s, from a file without dates, so those days can only be replaced together. Choose a date range that includes all of them."
 			return nil, api.Conflict(split, b.Provider, b.Days.First, b.Days.Last)
 		}
 		name := names.Name(fsm.SubjectMember, b.Member)
@@ -88,7 +88,7 @@ func (x *billImport) differences(billed map[billRow]int64, booked map[billRow][]
 		})
 	}
 	if effects.skipped != "" {
-		const skipped = "A budget of %s does not count this bill, because it resets within these days. Import the days before and after the reset separately."
+		const skipped = "A budget of %s does not count this bill, because the budget resets during the days that the bill covers. Import the days before and after the reset separately."
 		x.say(skipped, effects.skipped)
 	}
 	stops := effects.stops()

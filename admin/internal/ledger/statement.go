@@ -366,7 +366,7 @@ func (h *Handlers) finalized(s *fsm.Statement, number string, layout *fsm.Statem
 	case number != "" && number != s.Invoice.Number:
 		return nil, api.Conflict("The statement for %s is already finalized with the invoice number %q, which cannot be changed.", message.Month(s.ID), s.Invoice.Number)
 	case layout != nil && *layout != s.Layout:
-		return nil, api.Conflict("The statement for %s is already finalized with a different layout, which cannot be changed. To see other rows, preview the month.", message.Month(s.ID))
+		return nil, api.Conflict("The statement for %s is already finalized with a different layout, which cannot be changed. To see the month in another layout, preview it.", message.Month(s.ID))
 	}
 	return &stated{Statement: s, format: "json", index: h.Applied()}, nil
 }

@@ -64,7 +64,7 @@ func mustHaveBilled(v *fsm.View, account, entity string) error {
 func refuseArrival(ctx context.Context, entity string) error {
 	from, err := api.VisibleFrom(ctx, entity, 0)
 	if err == nil && from > 0 {
-		return api.Forbidden("%s has history outside this view, so it has no statement of its own here. Open the customer's statement instead, and group its rows by entity type.", message.Entity(entity))
+		return api.Forbidden("%s has past usage outside this view, so it has no statement of its own here. Open the customer's statement instead, and group its rows by entity type.", message.Entity(entity))
 	}
 	return err
 }

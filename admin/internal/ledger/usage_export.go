@@ -175,7 +175,7 @@ func (x *usageExport) check(ctx context.Context) error {
 	first, second := x.levels[0], x.levels[1]
 	oneIsOfModels := (first.by == fsm.ByModel) != (second.by == fsm.ByModel)
 	if !oneIsOfModels && (first.entityType == "" || !second.isOfTree()) {
-		return api.InvalidField("group_by", "An export by %s cannot be divided by %s. Divide it by model, by tool, by a tag that you do not filter by, or by a lower level, such as teams by project.", first.title, second.title)
+		return api.InvalidField("group_by", "An export by %s cannot be broken down by %s. Break it down by model, by tool, by a tag that you do not filter by, or by a lower level, such as teams by project.", first.title, second.title)
 	}
 	return nil
 }

@@ -53,6 +53,6 @@ func (x *usageExport) partsBySubject(ctx context.Context, pass *report.Pass, spa
 }
 
 func (x *usageExport) tooManyValues() error {
-	const format = "The export cannot be divided by %s, which has more than %d values. Group by that tag first, or choose a smaller team or customer."
+	const format = "The export cannot be broken down by %s, which has more than %d values. Group by that tag first, or choose a smaller team or customer."
 	return api.InvalidField("group_by", format, x.dividingSubject(), maxDividingValues)
 }

@@ -276,7 +276,7 @@ func (h *Handlers) writeImport(ctx context.Context, p *importPlan, deadline time
 		_ = writers.Wait() // each row has its own error
 	}
 	if n := failed.Load(); n > 0 {
-		p.sheet.notes = append(p.sheet.notes, fmt.Sprintf("Some rows failed (%d in all). Repeat the import to write them.", n))
+		p.sheet.notes = append(p.sheet.notes, fmt.Sprintf("Some rows failed (%d in all). Repeat the import to retry those rows.", n))
 	}
 	return nil
 }

@@ -258,7 +258,7 @@ type partialRemoval struct {
 }
 
 // otherAccessRemains names no place, because the caller may not know of it.
-const otherAccessRemains = "Only the roles that you manage are removed. Other access remains, which an owner must end."
+const otherAccessRemains = "Only the roles that you manage are removed. The member keeps their other access until an owner removes it."
 
 func (h *Handlers) removeMember(ctx context.Context, in *api.ObjectInput) (*removal, error) {
 	who := api.Caller(ctx)

@@ -121,7 +121,7 @@ func (h *Handlers) mayHandOut(ctx context.Context, t *fsm.Token) error {
 	ok := false
 	h.Machine().View(func(v *fsm.View) { ok = people.Of(v).MayHandOut(v, rights, t.Role) })
 	if !ok {
-		return api.Forbidden("An access token with the role %s has permissions that you cannot give. Ask an owner.", t.Role)
+		return api.Forbidden("An access token with the role %s would have permissions that you are not allowed to give to others. Ask an owner.", t.Role)
 	}
 	return nil
 }

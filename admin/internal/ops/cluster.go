@@ -93,7 +93,7 @@ type resetTimeInput struct{ Body client.ResetTime }
 // resetTime asks for the caller's clock as a witness: the nodes' own may all be behind.
 func (h *Handlers) resetTime(ctx context.Context, in *resetTimeInput) (*api.Response[client.Cluster], error) {
 	if here := time.UnixMilli(api.Now()); here.Sub(in.Body.Now).Abs() > time.Minute {
-		return nil, api.InvalidField("now", "Your clock says %s, but this node's says %s. They must agree within a minute. Synchronize the wrong one with NTP.",
+		return nil, api.InvalidField("now", "Your clock says %s, but this node's says %s. They must agree within a minute. Use NTP to correct the clock that is wrong.",
 			in.Body.Now.UTC().Format(time.RFC3339), here.UTC().Format(time.RFC3339))
 	}
 	if err := h.Propose(ctx, fsm.ResetTime{}); err != nil {

@@ -42,7 +42,7 @@ type createRequestInput struct {
 func (h *Handlers) createRequest(ctx context.Context, in *createRequestInput) (*api.Response[client.Request], error) {
 	// Each child could have a pending request of its own, so one key could fill the account's list.
 	if key := api.Caller(ctx).Key(); key != nil && key.Parent != "" {
-		return nil, api.Forbidden("A child key cannot ask for more. Send the request with its top-level parent key.")
+		return nil, api.Forbidden("A child key cannot ask for more budget. Send the request with its top-level parent key.")
 	}
 	budget, err := h.askedFor(ctx, in.Account, &in.Body)
 	if err != nil {

@@ -54,7 +54,7 @@ func (p *run) compareKeys(ctx context.Context, before, after *rulesInEffect) {
 		}
 		switch {
 		case was.canCall() && is.lostRole:
-			const format = "Calls of %s are refused at once, because %s has no role in %s any more. They are accepted again if the role returns."
+			const format = "Calls of %s are refused at once, because %s has no role in %s any more. They are accepted again if the role is given back."
 			p.note(found("stops_callers", fmt.Sprintf(format, whoMark, is.owner, p.scope.Spender(is.key.Entity, ""))), key)
 		case was.canCall() && is.status != access.Active:
 			f := found("stops_callers", "Calls of "+whoMark+" are refused at once, as "+string(is.status)+".")
@@ -81,7 +81,7 @@ func (p *run) countHiddenKeys(ctx context.Context, before, after *rulesInEffect)
 	}
 	if hidden > 0 {
 		w := client.WriteWarning{Code: "stops_callers", OfCallers: true}
-		p.warn(w, "Personal keys that are refused at once, because their owner has no role there any more: %d.", hidden)
+		p.warn(w, "Personal keys that are refused at once, because their owner no longer has a role in the key's team: %d.", hidden)
 	}
 }
 
@@ -161,7 +161,7 @@ func (p *run) warnOfReceivers(ctx context.Context) {
 	}
 	var channels, sinks []string
 	p.real.Machine().View(func(v *fsm.View) { channels, sinks = api.ReceiversSetBy(ctx, v, p.account, p.id) })
-	const format = "%s go on sending to receivers that this member has chosen: %s. Change or delete any whose receiver the member controls."
+	const format = "%s keep sending to destinations that this member chose: %s. Change or delete any that send to a destination which the member controls."
 	if len(channels) > 0 {
 		p.warn(client.WriteWarning{Code: "goes_on"}, format, "Alert channels", strings.Join(channels, ", "))
 	}

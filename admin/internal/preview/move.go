@@ -119,7 +119,7 @@ func (p *run) describeMove(before, after *memberTerms) {
 	who, stops := "", client.WriteWarning{Code: "stops_callers"}
 	p.box.View(func(v *fsm.View) { who = people.Of(v).Email(p.account, p.id) })
 	if !after.isTheirTeam {
-		p.warn(client.WriteWarning{Code: "no_effect"}, "This moves a second role of %s. They keep their team, with its limit and models, until they are moved from there.", who)
+		p.warn(client.WriteWarning{Code: "no_effect"}, "This moves only an additional role of %s. They stay in their main team, with its limit and models, until you move them out of that team.", who)
 	}
 	if before.isHidden || after.isHidden {
 		return

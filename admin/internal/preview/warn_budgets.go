@@ -253,7 +253,7 @@ func (p *run) warnOfTerms(ctx context.Context, before, after, given object) {
 		inOtherZone := byCalendar && b.Cadence.Timezone != p.scope.Zone.String()
 		followsCustomer := b.Cadence.Anchor != nil && change.At(sent, "cadence.anchor") == nil
 		if isNew && inOtherZone && !followsCustomer && change.At(sent, "cadence.timezone") == nil {
-			p.warn(client.WriteWarning{Code: "other_zone"}, "The new %s resets in %s, but the account's reports are in %s. It follows its pool, or the default that it replaces.", name, b.Cadence.Timezone, p.scope.Zone)
+			p.warn(client.WriteWarning{Code: "other_zone"}, "The new %s resets in %s, but the account's reports are in %s. It takes its time zone from the budget that it is allocated from, or from the default budget that it replaces.", name, b.Cadence.Timezone, p.scope.Zone)
 		}
 		startsAtZeroUnasked := p.kind == kindDefault && after["backfill"] != true && given["backfill"] != false
 		if isNew && startsAtZeroUnasked && b.Cadence.Every != string(fsm.EveryNever) {

@@ -63,7 +63,7 @@ func (p *run) warnOfTakenModels(ctx context.Context, before, after []gateway.Pro
 	// To change a priority or a list is to ask for this.
 	warning := client.WriteWarning{Code: "takes_models", Expected: len(before) == len(after)}
 	for _, loser := range sortedKeys(taken) {
-		p.warn(warning, "%s takes the calls of %s from %s. To prevent that, give %s a higher priority number or a list of models.",
+		p.warn(warning, "%s will receive the calls to %s that now go to %s. To prevent that, give %s a higher priority number or a list of models.",
 			p.id, change.Some(taken[loser]), loser, p.id)
 	}
 }

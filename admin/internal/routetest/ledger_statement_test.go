@@ -158,7 +158,7 @@ func TestStatementsRefuseWhatTheyCannotState(t *testing.T) {
 	}
 	check("POST", statementsPath, `{"month":"2026-01"}`, 409, "", "no usage by the end of January 2026")
 	check("POST", "/v1/accounts/globex/statements", "", 409, "", "has no usage yet")
-	check("POST", statementsPath, `{"month":"`+month+`"}`, 409, "", "24 hours after it ends")
+	check("POST", statementsPath, `{"month":"`+month+`"}`, 409, "", "24 hours after a month ends")
 	p.Must("POST", statementsPath, `{"number":"X-1"}`)
 	check("POST", statementsPath, `{"month":"2026-04"}`, 409, "", "Finalize March 2026 first")
 	check("POST", statementsPath, `{"month":"2026-01"}`, 409, "", "statements begin with a later month")

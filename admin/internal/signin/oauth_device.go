@@ -176,7 +176,7 @@ func (h *Handlers) refreshLogin(ctx context.Context, r *oauthRequest) (any, erro
 	case wrong != nil:
 		return nil, badGrant(http.StatusUnauthorized, wrong.Message)
 	case l.TooQuick(api.Now()):
-		return nil, &oauthError{http.StatusTooManyRequests, "slow_down", "This login is refreshed too often. Keep each token until it expires."}
+		return nil, &oauthError{http.StatusTooManyRequests, "slow_down", "This login's token is being refreshed too often. Use each token until it expires."}
 	}
 	return h.issueTokens(ctx, r, actor, familyOf(token), http.StatusUnauthorized, func(t access.LoginTokens) access.Command {
 		return access.RefreshLogin{Refresh: api.TokenDigest(token), Tokens: t}

@@ -156,7 +156,7 @@ func (h *Handlers) denyLogin(ctx context.Context, in *loginRequestInput) (*api.D
 // myLogins returns the caller's logins in the accounts that the caller reaches, newest first.
 func myLogins(v *fsm.View, who *api.Identity) (all []*access.Login, err error) {
 	if who.Person() == nil || who.Session() == nil && who.Login() == nil {
-		return nil, api.Forbidden("An access token has no logins. Sign in as a member, in the console or with bursar login.")
+		return nil, api.Forbidden("Only members have logins, and this request uses an access token. Sign in as a member, in the console or with bursar login.")
 	}
 	for _, r := range who.Rights() {
 		all = append(all, access.Of(v).Logins(r.Account, r.ID, api.Now())...)

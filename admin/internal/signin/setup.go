@@ -125,7 +125,7 @@ func (h *Handlers) beforeFirstOwner(ctx context.Context, first *people.FirstOwne
 			return err
 		}
 		if heir != nil {
-			return api.Conflict("The owners of the account %q would become the cluster's operators, and %s has access that could make them an owner. Remove that access first, or choose another account ID.", x.Account, heir)
+			return api.Conflict("The owners of the account %q would become the cluster's operators, and %s has access that they could use to become an owner. Remove that access first, or choose another account ID.", x.Account, heir)
 		}
 		var f fsm.Faults
 		if f.Name("account_name", "account's name", x.AccountName); f.Err() != nil {
@@ -179,7 +179,7 @@ func accountOfSetup(x *client.Setup, old *fsm.Account, hasLines bool) (fsm.PutAc
 		return put, nil
 	}
 	if hasLines {
-		return put, api.InvalidField("pseudonyms", "Pseudonyms cannot cover the calls that the account %q has already recorded. Finish the setup without them, then turn them on for new calls under Settings.", x.Account)
+		return put, api.InvalidField("pseudonyms", "Pseudonyms cannot cover the calls that the account %q has already recorded. Finish the setup without pseudonyms, then turn pseudonyms on for new calls under Settings.", x.Account)
 	}
 	put.Pseudonymize = &fsm.Pseudonymize{Subjects: slices.Concat(covered, missing)}
 	return put, nil

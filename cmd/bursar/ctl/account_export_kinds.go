@@ -234,7 +234,7 @@ func (b *specBuilder) markKey(k *client.Key, entry fileObject) {
 func (b *specBuilder) trust(_ context.Context, t *client.Trust) fileObject {
 	lacksKey := t.Key != "" && b.keyNames[t.Key] == ""
 	if lacksKey || t.Unsafe != "" {
-		b.notApplied("trusted issuer %s, which is unsafe or uses a key that is not exported", t.ID)
+		b.notApplied("trusted issuer %s, because it accepts tokens that strangers can get, or charges a key that is not in this export", t.ID)
 		return nil
 	}
 	o := objectIn(b.form, *t)

@@ -25,7 +25,7 @@ type clusterCmd struct {
 	Scrub     clusterScrubCmd     `cmd:"" help:"Show which nodes have removed the bytes of erased and purged data from their disks."`
 	ResetTime clusterResetTimeCmd `cmd:"" help:"Reset the cluster's time to match the nodes' clocks, after a wrong clock has moved it into the future."`
 
-	ResumePeriods clusterResumePeriodsCmd `cmd:"" help:"After you restore a backup and resend the usage events, give customers back any credits that they lost, and let billing periods close again."`
+	ResumePeriods clusterResumePeriodsCmd `cmd:"" help:"Let billing periods close again after a restore from backup, and return to customers any credits that the restore lost. Resend the usage events before you run this."`
 }
 
 type nodeRow struct {

@@ -295,7 +295,7 @@ func (g *boundaryGame) remove(at int, place string) {
 	}
 	r := g.as(g.admins[place], "DELETE /members/"+w.id, nil)
 	namesOtherPlace := slices.ContainsFunc(projects, func(p string) bool { return !manages(place, p) && strings.Contains(string(r.body), p) })
-	if r.status != want || namesOtherPlace || want == http.StatusOK && !strings.Contains(string(r.body), "Other access remains") {
+	if r.status != want || namesOtherPlace || want == http.StatusOK && !strings.Contains(string(r.body), "keeps their other access") {
 		g.t.Errorf("the removal should get %d, and gets %d %s", want, r.status, r.body)
 	}
 	switch want {
@@ -398,7 +398,7 @@ func TestALeadsRemovalSparesAKeyThatWorksElsewhereWithoutARole(t *testing.T) {
 		o.put("/members/"+ada.id+"/roles", object{"roles": []object{{"role": "member", "entity": "data"}}})
 		o.version = fsm.Version12
 		o.restartAt(time.Now(), true)
-		if r := o.as(lead, "DELETE /members/"+ada.id, nil); !strings.Contains(string(r.body), "Other access remains") {
+		if r := o.as(lead, "DELETE /members/"+ada.id, nil); !strings.Contains(string(r.body), "keeps their other access") {
 			t.Errorf("the removal gets %d %s", r.status, r.body)
 		}
 		o.wantCode("after the lead's removal", ada.keys[0], "")
@@ -422,8 +422,8 @@ func TestThePreviewNamesTheKeysThatLoseTheirRole(t *testing.T) {
 		}{
 			{"chatbot", "PUT /members/" + w.id + "/roles", object{"roles": []object{}}, "has no role in chatbot"},
 			{"chatbot", "DELETE /members/" + w.id, nil, "has no role in chatbot"},
-			{"chatbot", "DELETE /members/" + w.id, nil, "Other access remains"},
-			{"labs", "PUT /members/" + w.id + "/roles", object{"roles": []object{}}, "no role there any more: 1."},
+			{"chatbot", "DELETE /members/" + w.id, nil, "keeps their other access"},
+			{"labs", "PUT /members/" + w.id + "/roles", object{"roles": []object{}}, "no longer has a role in the key's team: 1."},
 			{"office", "PUT /roles/contractor", object{"name": "C", "tier": "project", "permissions": []string{"request:write"}}, "has no role in chatbot"},
 			{"office", "DELETE /identity-providers/idp", nil, "has no role in search"},
 			{"office", "DELETE /identity-providers/idp", nil, "lose a role at once: 1 (" + w.email},

@@ -127,7 +127,7 @@ func (x *sightRun) tryRoute(a asker, r *route, phase string) {
 }
 
 var (
-	permissionRefusal = regexp.MustCompile(`^(You need the permission to [^.]+\. Ask an admin for a role|This view does not allow you to|Only the cluster's operators|This can show costs)`)
+	permissionRefusal = regexp.MustCompile(`^(You need the permission to [^.]+\. Ask an admin for a role|This view does not allow you to|Only the cluster's operators|The response could include costs)`)
 	permissionInPlace = regexp.MustCompile(`^You need the permission to [^.]+ (in|where) `)
 )
 

@@ -132,7 +132,7 @@ test("a project's admin ends only their part of somebody's access", async ({ pag
   await expect(dialog).toContainText("are refused at once");
   await dialog.getByRole("button", { name: "Cancel" }).click();
   await chooseAction(page, "Remove");
-  await expect(dialog).toContainText("Other access remains");
+  await expect(dialog).toContainText("keeps their other access");
   await expect(dialog).toContainText("At search");
   await expect(dialog).not.toContainText(/shop/i);
   await dialog.getByRole("button", { name: "Remove" }).click();

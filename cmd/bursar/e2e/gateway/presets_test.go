@@ -49,7 +49,7 @@ func TestPresetsServeTheirOwnModelsFromLaunchDayOn(t *testing.T) {
 	g.MustBursar(0, "budget", "set", "acme", "acme", "usd", "20", "--every", "never")
 	add("openai", "preset:openai")
 	add("together", `preset:together.*\n$`) // and no warning
-	add("groq", "groq takes the calls of .*openai/gpt-oss-120b.* from together")
+	add("groq", "groq will receive the calls to .*openai/gpt-oss-120b.* that now go to together")
 	add("deepseek", "preset:deepseek")
 	add("ollama", "Without a list of models")
 	says(`groq .*\ntogether `, "provider", "route", "acme", "openai/gpt-oss-120b")
