@@ -195,7 +195,7 @@ func (s *state) planErasure(store reader, c Erase) (*Erasure, *Error) {
 	subject, value, _ := strings.Cut(c.Subject, ":")
 	for _, err := range []error{CheckSubjectName(subject), CheckSubjectValue([]byte(value))} {
 		if err != nil {
-			return nil, invalid("subject", "%s Name the person as in end_user:u-17 or member:ada@example.com.", err)
+			return nil, invalid("subject", "%s Enter the person as TAG:VALUE, such as end_user:u-17 or member:ada@example.com.", err)
 		}
 	}
 	x := &Erasure{Account: tn.ID, Subject: subject, Value: normalValue(subject, value), s: s, store: store, renamed: map[string]bool{}}
