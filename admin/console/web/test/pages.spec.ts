@@ -55,7 +55,7 @@ test("a token signs in, a wrong one is told why, and nothing of it is stored", a
   await expect.poll(() => barriers(page)).toEqual([]);
   await page.getByLabel("Token", { exact: true }).fill("bt_wrong");
   await page.getByRole("button", { name: "Sign in" }).click();
-  await expect(page.getByRole("alert")).toContainText("not known");
+  await expect(page.getByRole("alert")).toContainText("The token is unknown");
   await page.getByLabel("Token", { exact: true }).fill(token);
   await page.keyboard.press("Enter");
   await expect(page.getByRole("heading", { level: 1, name: "Overview" })).toBeVisible();

@@ -106,7 +106,7 @@ test("an empty install works with the root token, a failed connection names its 
   }
   await screen(page, "Connect a provider", "9-failed");
   await page.getByRole("radio", { name: "Demo" }).click();
-  const detail = "this node has no master key to encrypt the secret with";
+  const detail = "This node has no master key to encrypt the secret with.";
   await page.route("**/v1/providers/demo", (r) => r.fulfill({ status: 503, json: { status: 503, code: "unavailable", detail } }), { times: 1 });
   await button(page, "Test and save").click();
   await expect(page.getByRole("alert")).toHaveText("This node has no master key to encrypt the secret with."); // and no word of a leader
