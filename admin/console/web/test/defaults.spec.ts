@@ -28,7 +28,7 @@ test("a default gives each end user a budget for some models; one gets an except
   await details.getByRole("button", { name: "Change limit" }).click();
   await dialog.getByLabel("New limit").fill("9");
   await dialog.getByRole("button", { name: "Save" }).click();
-  await expect(details).toContainText(/An exception.*Remaining\$7\.50/);
+  await expect(details).toContainText(/This is an exception to a default budget\..*Remaining\$7\.50/);
   expect([await check(call("u-17", 5)), await check(call("v-1", 1))]).toMatchObject([{ allowed: true }, { allowed: false }]);
 
   await details.getByRole("button", { name: "Close" }).click();

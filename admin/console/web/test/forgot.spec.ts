@@ -13,7 +13,7 @@ test("the sign-in page asks for a reset mail, and a bad link says so", async ({ 
   await page.getByLabel("New password").fill("correct horse battery staple");
   await expect(page).not.toHaveURL(/rst_/); // the secret does not stay in the address
   await page.getByRole("button", { name: "Change password" }).click();
-  await expect(page.getByRole("alert")).toHaveText("The reset link is invalid, was used, or has expired. Request another.");
+  await expect(page.getByRole("alert")).toHaveText("The reset link is invalid, was already used, or has expired. Request a new one.");
   await page.getByRole("button", { name: "Back to sign-in" }).click();
   await expect(page.getByRole("heading", { name: "Sign in to Bursar" })).toBeVisible();
 });

@@ -27,7 +27,7 @@ test("segments that are short of copies show, and a removal that loses lines nee
   await page.route((u) => u.pathname.endsWith("/remove"), (route) => {
     const { search } = new URL(route.request().url());
     removals.push(search);
-    return route.fulfill(search ? { json: {} } : { status: 409, json: { status: 409, code: "conflict", detail: "no verified copy is left of lines 1 to 200", numbers: { segments_lost: 1 } } });
+    return route.fulfill(search ? { json: {} } : { status: 409, json: { status: 409, code: "conflict", detail: "No verified copy is left of lines 1 to 200.", numbers: { segments_lost: 1 } } });
   });
   await signIn(page, "/acme/cluster");
   const tile = page.getByRole("region", { name: "Under-replicated" });
