@@ -177,13 +177,13 @@ func TestATakenIDAdvisesAMoveOnlyWithinItsCustomer(t *testing.T) {
 		`{"id":"ops","type":"team","parent":"two"}`:                                       "two-ops",
 		`{"id":"rnd","type":"team","parent":"new"},{"id":"new","type":"customer"}`:        "new-rnd",
 		`{"id":"rnd","type":"team","parent":"x"},{"id":"x","type":"team","parent":"two"}`: "two-rnd",
-		`{"id":"rnd","type":"team","parent":"eng"}`:                                       "Move it",
-		`{"id":"rnd","type":"team","parent":"x"},{"id":"x","type":"team","parent":"one"}`: "Move it",
-		`{"id":"one","type":"customer","parent":"ops"}`:                                   "Move it",
+		`{"id":"rnd","type":"team","parent":"eng"}`:                                       "Move the existing one",
+		`{"id":"rnd","type":"team","parent":"x"},{"id":"x","type":"team","parent":"one"}`: "Move the existing one",
+		`{"id":"one","type":"customer","parent":"ops"}`:                                   "Move the existing one",
 	} {
 		r := p.Call(p.Root, "PUT", path, `{"entities":[`+entities+`]}`)
 		text := string(r.Body)
-		if r.Status != 409 || !strings.Contains(text, advice) || strings.Contains(strings.ToLower(text), "move") != (advice == "Move it") {
+		if r.Status != 409 || !strings.Contains(text, advice) || strings.Contains(strings.ToLower(text), "move") != (advice == "Move the existing one") {
 			t.Errorf("%s: %d %s, want the advice %s", entities, r.Status, text, advice)
 		}
 	}
