@@ -337,7 +337,11 @@ func TestABudgetsLastCentsBuyAnAnswerAndNoMore(t *testing.T) {
 		"at a spare":            {limit: 10_000, usd: mostCostOf(3000), firstUSD: costOf(100), failsFrom: 100},
 		"beyond the hold":       {limit: 64_000, usd: mostCostOf(40_000), failsFrom: 100, short: 3},
 	}
-	for seed := *firstSeed; seed < *firstSeed+uint64(cmp.Or(*seeds, suite.Size(3, 40))); seed++ {
+	count := suite.Size(3, 40)
+	if testing.Short() { // with the race detector, all would outlast the package's deadline
+		count = 3
+	}
+	for seed := *firstSeed; seed < *firstSeed+uint64(cmp.Or(*seeds, count)); seed++ {
 		cases[fmt.Sprint(seed)] = drawLastCents(rand.New(rand.NewPCG(seed, 2)))
 	}
 	for name, c := range cases {
