@@ -337,11 +337,7 @@ func TestABudgetsLastCentsBuyAnAnswerAndNoMore(t *testing.T) {
 		"at a spare":            {limit: 10_000, usd: mostCostOf(3000), firstUSD: costOf(100), failsFrom: 100},
 		"beyond the hold":       {limit: 64_000, usd: mostCostOf(40_000), failsFrom: 100, short: 3},
 	}
-	count := suite.Size(3, 40)
-	if testing.Short() { // with the race detector, all would outlast the package's deadline
-		count = 3
-	}
-	for seed := *firstSeed; seed < *firstSeed+uint64(cmp.Or(*seeds, count)); seed++ {
+	for seed := *firstSeed; seed < *firstSeed+uint64(cmp.Or(*seeds, suite.Size(3, 40))); seed++ {
 		cases[fmt.Sprint(seed)] = drawLastCents(rand.New(rand.NewPCG(seed, 2)))
 	}
 	for name, c := range cases {
@@ -421,7 +417,11 @@ func TestABurstWaitsForSlowCallsThatRunAtTheirLimits(t *testing.T) {
 
 func TestGenerousLimitsCutNoStreamWhileTheBudgetHasRoom(t *testing.T) {
 	t.Parallel()
-	for seed := *firstSeed; seed < *firstSeed+uint64(cmp.Or(*seeds, suite.Size(2, 20))); seed++ {
+	count := suite.Size(2, 20)
+	if testing.Short() { // with the race detector, all would outlast the package's deadline
+		count = 2
+	}
+	for seed := *firstSeed; seed < *firstSeed+uint64(cmp.Or(*seeds, count)); seed++ {
 		random := rand.New(rand.NewPCG(seed, 1))
 		streams, others, length := 1+random.IntN(15), oneOf(random, 10, 30), oneOf[int64](random, 1500, 3000)
 		usd := 2*(int64(streams)*mostCostOf(length)+int64(others)*mostCostOf(300)) + random.Int64N(costOf(4096))
