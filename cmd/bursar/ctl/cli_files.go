@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
@@ -87,9 +88,13 @@ func readSecret(flag, file string) (string, error) {
 	return secret, nil
 }
 
-// NotThere refuses to write over an existing file, unless force is set. It is called before
+// NotThere refuses to write into a missing folder, or over an existing file unless force is set. It is called before
 // anything is fetched.
 func NotThere(path string, force bool) error {
+	folder := filepath.Dir(path)
+	if _, err := os.Stat(folder); errors.Is(err, os.ErrNotExist) {
+		return UsageError{message.New("There is no folder %q. Create it first.", folder)}
+	}
 	if _, err := os.Lstat(path); err == nil && !force {
 		return UsageError{message.New("%s already exists. To replace it, add --force.", path)}
 	}

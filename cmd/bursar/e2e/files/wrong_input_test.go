@@ -20,10 +20,16 @@ var interactive = regexp.MustCompile(`^(login|logout|run|context|setup|account e
 // place matches what says where an error is, such as a flag, a file or a field's path.
 var place = regexp.MustCompile(`^(\S+( \S+){0,2}: )+`)
 
-// usualArgument returns an argument that names something which exists.
+// namesFile reports whether an argument is a path. Each gets one in a missing folder, so that no command writes a file.
+func namesFile(arg *kong.Positional) bool { return arg.Name == "file" || arg.Name == "files" }
+
+// usualArgument returns an argument that names something which exists, unless it is a file.
 func usualArgument(command string, arg *kong.Positional) string {
 	usual := map[string]string{"account": "acme", "entity": "web", "key": "KEY1", "member": "MEMBER", "policy": "a", "capability": "usd", "type": "project"}
 	first, _, _ := strings.Cut(command, " ")
+	if namesFile(arg) {
+		return "DIR/missing/file"
+	}
 	if arg.Name == "assignment" && (first == "credit" || first == "raise") { // these take the budget's owner
 		return usual["entity"]
 	}
@@ -50,15 +56,19 @@ func wrongLines(command *kong.Node) (ofArguments, ofFlags []string) {
 	for _, arg := range command.Positional {
 		usual = append(usual, usualArgument(name, arg))
 	}
-	for i := range usual {
-		for _, wrong := range []string{"nowhere", "no,such!"} {
+	for i, arg := range command.Positional {
+		wrongs := []string{"nowhere", "no,such!"}
+		if namesFile(arg) {
+			wrongs = usual[i : i+1]
+		}
+		for _, wrong := range wrongs {
 			ofArguments = append(ofArguments, name+" "+strings.Join(slices.Replace(slices.Clone(usual), i, i+1, wrong), " "))
 		}
 	}
 	for _, flag := range command.Flags {
 		isOfConnection := slices.Contains([]string{"admin", "endpoint", "token", "token-file", "gateway"}, flag.Name)
-		namesFile := flag.Tag.Type == "path" || flag.PlaceHolder == "FILE" || flag.PlaceHolder == "DIR"
-		if !flag.IsBool() && !isOfConnection && !namesFile {
+		takesFile := flag.Tag.Type == "path" || flag.PlaceHolder == "FILE" || flag.PlaceHolder == "DIR"
+		if !flag.IsBool() && !isOfConnection && !takesFile {
 			ofFlags = append(ofFlags, name+" "+strings.Join(usual, " ")+" --"+flag.Name+"=no,such!")
 		}
 	}
