@@ -77,7 +77,7 @@ func TestTheNamesOfAMessageAreBounded(t *testing.T) {
 		members[i] = 0
 	}
 	body, _ := json.Marshal(map[string]any{"id": 1, "method": "ping", "params": members})
-	if _, err := Read(body, nil); err == nil || !strings.Contains(err.Message, "65536 members") {
+	if _, err := Read(body, nil); err == nil || !strings.Contains(err.Message, "65536 fields") {
 		t.Error(err)
 	}
 }
