@@ -34,8 +34,8 @@ func TestATextReadsWithIDsUntilItIsRendered(t *testing.T) {
 }
 
 func TestOtherWordsGetPlainArguments(t *testing.T) {
-	text := New("%s is wrong. %s", Entity("web"), New("It is 100%% over by %[2]s.", 7, Metric("usd")), Time(5))
-	former := map[string]string{"%s is wrong. %s": "entity %q %s", "It is 100%% over by %[2]s.": "is 100%% over by %d"}
+	text := New("%[1]s is wrong. %[2]s", Entity("web"), New("It is 100%% over by %[2]s.", 7, Metric("usd")), Time(5))
+	former := map[string]string{"%[1]s is wrong. %[2]s": "entity %q %s", "It is 100%% over by %[2]s.": "is 100%% over by %d"}
 	if got := text.Reworded(func(format string) string { return former[format] }); got != `entity "web" is 100% over by 7` {
 		t.Error(got)
 	}
