@@ -3,16 +3,17 @@ package change
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"maps"
 	"reflect"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // ErrNotSet says that a resource lacks the field that was to be removed.
-var ErrNotSet = errors.New("This field is not set, so there is nothing to remove.")
+var ErrNotSet error = message.New("This field is not set, so there is nothing to remove.")
 
 // Merged returns a copy of a resource with the named fields of given. Unlike Merge, it returns the whole resource.
 func (s *Setting) Merged(stored, given Object, only []string) Object {
@@ -59,7 +60,7 @@ func Choose(names []string, typed string) (string, error) {
 	case len(longer) == 1:
 		return longer[0], nil
 	case len(longer) > 1:
-		return "", fmt.Errorf("Several items match: %s. Name one in full.", Some(longer))
+		return "", message.New("Several items match: %s. Name one in full.", Some(longer))
 	}
 	return "", noSuchItem(names)
 }
@@ -68,7 +69,7 @@ func noSuchItem(names []string) error {
 	if len(names) == 0 {
 		return ErrNotSet
 	}
-	return fmt.Errorf("There is no such item. Choose from %s.", Some(names))
+	return message.New("There is no such item. Choose from %s.", Some(names))
 }
 
 // Remove takes the field at a path, which Find must know, out of a resource. If item is not empty, it takes only that
@@ -78,7 +79,7 @@ func (s *Setting) Remove(o Object, path, item string) error {
 	f := s.Field(name)
 	switch {
 	case f.Identifies:
-		return errors.New("This field identifies the item, so it cannot be removed.")
+		return message.New("This field identifies the item, so it cannot be removed.")
 	case f.Secret:
 		return f.removeSecret(o, item)
 	case isNested && f.Shape == Map:
@@ -116,7 +117,7 @@ func (s *Setting) removeInside(o Object, path, item string) error {
 
 func (s *Setting) removeItem(o Object, item string) error {
 	if s.Shape == Value || s.Shape == Group {
-		return errors.New("This field has no items. Name the field alone.")
+		return message.New("This field has no items. Name the field alone.")
 	}
 	if entries, isMap := o[s.Name].(Object); isMap {
 		if _, exists := entries[item]; !exists {
@@ -143,7 +144,7 @@ func (s *Setting) removeItem(o Object, item string) error {
 // removeSecret removes one secret header, or all if name is empty. A write can only replace any other secret.
 func (s *Setting) removeSecret(o Object, name string) error {
 	if s.Shape != Map {
-		return errors.New("A secret cannot be removed by itself. Replace it, or delete the item that uses it.")
+		return message.New("A secret cannot be removed by itself. Replace it, or delete the item that uses it.")
 	}
 	shown := s.Tag("shownBy")
 	names := Texts(o[shown])

@@ -13,6 +13,7 @@ import (
 
 // NewKey writes a private key to a file that does not exist yet, and returns its public key.
 func NewKey(path string) (public string, err error) {
+	//lint:ignore SA1019 A post-quantum public key has 2,000 characters, and cannot share a backup with the keys that users have.
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		return "", err
@@ -27,6 +28,7 @@ func NewKey(path string) (public string, err error) {
 
 // Recipients reads public keys. Its error repeats none, in case it is a private one.
 func Recipients(keys []string) ([]age.Recipient, error) {
+	//lint:ignore SA1019 The keys that users have are X25519.
 	all, err := age.ParseRecipients(strings.NewReader(strings.Join(keys, "\n")))
 	if err != nil {
 		return nil, errors.New("give public keys, age1…, as `bursar backups keygen` prints one")
