@@ -3,7 +3,6 @@ package ledger
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/costreport"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type createEntryInput struct {
@@ -180,8 +180,11 @@ func (h *Handlers) entryWarnings(ctx context.Context, entry *costreport.Entry) (
 	}
 	if spent < -b.USD {
 		const negative = "%s has spent only %s at %s in that month, so reports will show a negative sum. No budget goes below zero."
-		who := strings.TrimPrefix(b.Member+" in "+b.Chain[0], " in ")
-		warnings = append(warnings, fmt.Sprintf(negative, who, dollarText(spent), b.Provider))
+		who := message.New("%s", message.Entity(b.Chain[0]))
+		if b.Member != "" {
+			who = message.New("%s in %s", b.Member, who)
+		}
+		warnings = append(warnings, h.Words(ctx, account, message.New(negative, who, dollarText(spent), b.Provider)))
 	}
 	return warnings, nil
 }

@@ -26,7 +26,7 @@ test("a bill and a refund are booked, and the refund is reversed", async ({ page
   await form.getByRole("combobox", { name: "Provider" }).fill("claude");
   await form.getByLabel("Amount").fill("12.50");
   await form.getByLabel("Reason").fill("Outage");
-  await expect(form).toContainText("Web has spent only $0.00");
+  await expect(form).toContainText('"web" has spent only $0.00');
   await book();
   await expect(total).toContainText("$47.50");
   await page.getByRole("button", { name: "Reverse" }).click();

@@ -35,7 +35,7 @@ export function StopWithoutPlan() {
   const body = { type: "customer", budgets: [{ capability, limit: 0, cadence: "never" }] };
   const write = put(["accounts", account, "defaults", "no-plan"], body);
   const same = {
-    cli: `default set ${quote(account)} no-plan --type customer --budget ${capability}=0/never`,
+    cli: `default set ${quote(account)} no-plan --type customer --budget ${quote(`${capability}=0/never`)}`,
     call: { ...write, create_only: true },
   };
   return (
