@@ -89,7 +89,7 @@ type Embed struct {
 	Token       string     `json:"token,omitempty" readOnly:"true"`
 	ExpiresAt   *time.Time `json:"expires_at,omitempty" readOnly:"true"`
 
-	Capabilities []string `json:"capabilities,omitempty" maxItems:"32" doc:"the only ones that the page shows; if omitted, all, but usd only with ledger:read"`
+	Capabilities []string `json:"capabilities,omitempty" maxItems:"32" doc:"the only metrics that the page shows; if omitted, all but dollars"`
 
 	UserName string `json:"user_name,omitempty" maxLength:"256" doc:"name or email address of the person who gets the token. The audit trail shows it with their changes, until end_user: and this name is erased"`
 

@@ -23,9 +23,9 @@ import (
 
 // Screen is what an embedded view may see. The nil screen hides nothing.
 type Screen struct {
-	named []string // the capabilities that the token names; empty: all
+	named []string // the capabilities that the token names; empty: all but dollars
 	calls bool     // it has ledger:read
-	costs bool     // it has ledger:read, and dollars are not hidden from it
+	costs bool     // it has ledger:read, and names dollars
 	usage bool     // it has usage:read, or ledger:read
 
 	creatorOnly []people.Permission // as Only in the rights of who has made it
@@ -33,12 +33,8 @@ type Screen struct {
 
 func screenOf(v *fsm.View, t *embed.Token) *Screen {
 	s := &Screen{named: t.Capabilities, calls: slices.Contains(t.Only, "ledger:read")}
-	showsDollars := len(s.named) == 0 || slices.Contains(s.named, fsm.CapUSD)
-	s.costs = s.calls && showsDollars
+	s.costs = s.calls && slices.Contains(s.named, fsm.CapUSD)
 	s.usage, s.creatorOnly = people.UsageRead.IsAmong(t.Only), creatorOnly(v, t)
-	if s.costs && len(s.named) == 0 {
-		return nil
-	}
 	return s
 }
 

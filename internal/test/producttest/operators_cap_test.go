@@ -150,7 +150,7 @@ func TestACustomersTrialsDoNotFindTheVendorsAmountByHalving(t *testing.T) {
 		x := newCappedTenant(t, 0)
 		limit := 100_002 + dice.IntN(800_000)
 		x.do("PUT "+markedPath+"/assignments", object{"assignments": []object{{"entity": "acme", "capability": "usd", "limit": limit, "cadence": "month"}}})
-		embed := object{"entity": "hooli", "permissions": []string{"ledger:read", "assignment:read"}}
+		embed := object{"entity": "hooli", "permissions": []string{"ledger:read", "assignment:read"}, "capabilities": []string{"usd"}}
 		view := decoded[client.Embed](x.do("POST "+markedPath+"/embeds", embed)).Token
 		answer := func(usd int) string {
 			d := decoded[client.CheckResponse](x.as(view, "POST /check", object{"entities": []string{"hooli"}, "usage": object{"usd": usd}}))

@@ -245,14 +245,15 @@ func (w *markedWorld) addAskers() {
 	view := func(name string, top *markedPart, permissions []people.Permission, capabilities ...string) {
 		embed := object{"entity": top.id, "permissions": permissions, "capabilities": append([]string{}, capabilities...), "ttl_ms": 3_600_000}
 		token := decoded[client.Embed](w.do("POST "+markedPath+"/embeds", embed)).Token
-		seesCosts := slices.Contains(permissions, "ledger:read") && len(capabilities) == 0
+		seesCosts := slices.Contains(permissions, "ledger:read") && slices.Contains(capabilities, "usd")
 		w.askers = append(w.askers, asker{name: name, top: w.customer, sign: httpCall{token: token}, isCustomer: true, seesCosts: seesCosts})
 	}
 	withoutLedger := slices.DeleteFunc(slices.Clone(people.Permissions), func(p people.Permission) bool { return p == "ledger:read" })
 	view("a user's view", user, withoutLedger)
 	view("a view without the ledger", w.customer, withoutLedger, "credits")
 	view("a view of credits", w.customer, people.Permissions, "credits")
-	view("a view of everything", w.customer, people.Permissions)
+	view("a view that names no metric", w.customer, people.Permissions)
+	view("a view of everything", w.customer, people.Permissions, "usd", "credits", "tokens", "requests")
 	for _, held := range []struct {
 		role string
 		at   *markedPart
