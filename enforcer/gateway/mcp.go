@@ -41,7 +41,7 @@ const (
 type MCPServer struct {
 	client.MCPServer
 	Own        bool   // it is the account's, and not the cluster's
-	SessionKey []byte // binds its sessions to API keys; all gateways must have the same
+	SessionKey []byte // binds its sessions and tasks to API keys; all gateways must have the same
 	Discarded  bool   // a restore has discarded its secrets, so its messages are refused
 }
 
@@ -110,7 +110,7 @@ func (x *mcpExchange) try() error {
 	return x.screenMessage()
 }
 
-// read finds the caller, the server, the message and its session.
+// read finds the caller, the server, the message, its session and its tasks.
 func (x *mcpExchange) read() (err error) {
 	g, r := x.g, x.r
 	if err := g.checkMCPRequest(r); err != nil {
@@ -145,7 +145,20 @@ func (x *mcpExchange) read() (err error) {
 			return mcpError(http.StatusNotFound, "This API key has no such session at this server. Send initialize again.")
 		}
 	}
-	return nil
+	return x.openTasks()
+}
+
+// openTasks gives the message the server's own ids of the tasks that it names.
+func (x *mcpExchange) openTasks() error {
+	opened, bad := x.sessions().Tasks().Open(&x.message, x.body, x.r.Header)
+	if bad != nil {
+		return bad
+	}
+	if opened == nil {
+		return nil
+	}
+	x.body = opened
+	return x.memory.Grow(int64(len(opened)))
 }
 
 // checkMCPRequest refuses what its method and headers rule out.

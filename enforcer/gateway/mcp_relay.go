@@ -128,6 +128,7 @@ func (x *mcpExchange) send(ctx context.Context) (*http.Response, error) {
 	}
 	set("Content-Type", "application/json", x.body != nil)
 	set(mcp.HeaderSession, x.session, x.session != "")
+	set(mcp.HeaderName, mcp.Encoded(x.message.Task), x.message.Task != "" && out.Header.Get(mcp.HeaderName) != "")
 	set("Authorization", "Bearer "+x.server.Credential, x.server.Credential != "")
 	for name, value := range x.server.Headers {
 		out.Header.Set(name, value)
@@ -292,12 +293,15 @@ func (y *mcpRelay) pass(message []byte, reply mcp.Reply, status int) ([]byte, er
 	var masked []byte
 	var err error
 	if y.message.Discovers() { // a mask in a version or a schema would break the client
-		masked, err = mcp.EditInstructions(message, scan)
+		masked, err = mcp.EditInstructions(mcp.WithoutTaskList(message), scan)
 	} else {
 		masked, err = scan(message)
 	}
 	if masked != nil {
 		message, err = masked, y.copies.Resize(2*int64(len(masked)))
+	}
+	if err == nil { // after the scan, whose masks could break a bound id
+		message, err = y.sessions().Tasks().Bind(message, reply)
 	}
 	isErrorReply := reply == mcp.ToolError || reply == mcp.ProtocolError
 	if isErrorReply || status/100 != 2 {

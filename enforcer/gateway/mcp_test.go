@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/gateway/internal/mcp"
 )
 
 const (
@@ -373,4 +375,70 @@ func TestAnMCPServersErrorDoesNotQuoteItsURL(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Each message is of revision 2025-11-25, or of the extension for 2026-07-28.
+func TestOnlyTheKeyThatStartedATaskReachesIt(t *testing.T) {
+	t.Parallel()
+	const related = `"_meta":{"io.modelcontextprotocol/related-task":{"taskId":"job-1"}}`
+	fromServer := []string{
+		`{"method":"notifications/subscriptions/acknowledged","params":{"notifications":{"taskIds":["job-1"]}}}`,
+		`{"method":"notifications/tasks","params":{"taskId":"job-1"}}`,
+		`{"id":1,"method":"elicitation/create","params":{` + related + `}}`,
+		`{"id":2,"method":"tasks/get","params":{"taskId":"the-clients-own"}}`,
+		`{"id":8,"result":{"task":{"taskId":"job-1"},` + related + `}}`,
+		`{"id":7,"result":{"resultType":"task","taskId":"job-1"}}`,
+	}
+	withMCP(t, streaming(false, fromServer...), func(r *mcpRig) {
+		_, _, stream := r.send(toolCall)
+		id := regexp.MustCompile(`[^"]*job-1`).FindString(stream)
+		for _, message := range fromServer {
+			if want := strings.ReplaceAll(message, "job-1", id); id == "job-1" || !strings.Contains(stream, want) {
+				r.Fatalf("the client got %s, want %s with a bound id", stream, want)
+			}
+		}
+		ofAnotherKey := mcp.Sessions{Secret: r.server.SessionKey, Account: "acme", Key: "another"}
+		foreign, _ := ofAnotherKey.Tasks().Bind([]byte(`{"result":{"taskId":"job-1"}}`), mcp.Result)
+		for _, message := range []string{
+			`{"id":7,"method":"tasks/get","params":{"taskId":"job-1"}}`,
+			`{"id":7,"method":"tasks/result","params":{"taskId":"job-1"}}`,
+			`{"id":7,"method":"tasks/update","params":{"taskId":"job-1"}}`,
+			`{"id":7,"method":"Tasks/Cancel","params":{"TASKID":"job-1"}}`,
+			`{"id":7,"method":"subscriptions/listen","params":{"notifications":{"taskIds":["job-1"]}}}`,
+			`{"id":7,"method":"subscriptions/listen","params":{"notifications":{"task_ids":["job-1"]}}}`,
+			`{"id":7,"method":"ping","params":{` + related + `}}`,
+		} {
+			_, before := r.requests()
+			for _, other := range []string{"job-1", regexp.MustCompile(`[^"]*job-1`).FindString(string(foreign))} {
+				if status, _, body := r.send(strings.ReplaceAll(message, "job-1", other)); status != 200 || !strings.Contains(body, `"code":-32602`) {
+					r.Errorf("%s with the id %s: %d %s", message, other, status, body)
+				}
+			}
+			r.send(strings.ReplaceAll(message, "job-1", id), "Mcp-Name", id)
+			heard, bodies := r.requests()
+			if !slices.Equal(bodies[len(before):], []string{message}) {
+				r.Fatalf("the server got %q, want only %s", bodies[len(before):], message)
+			}
+			if name := heard[len(before)].Header.Get("Mcp-Name"); strings.Contains(message, `"tasks/`) && name != "job-1" {
+				r.Errorf("%s came with Mcp-Name: %s", message, name)
+			}
+		}
+		r.send(`{"id":1,"result":{` + strings.ReplaceAll(related, "job-1", id) + `}}`)
+		if _, bodies := r.requests(); bodies[len(bodies)-1] != `{"id":1,"result":{`+related+`}}` {
+			r.Errorf("the server got the response %s", bodies[len(bodies)-1])
+		}
+		r.ledger()
+	})
+}
+
+func TestNoCallerListsAServersTasks(t *testing.T) {
+	t.Parallel()
+	withMCP(t, replying(200, `{"id":7,"result":{"capabilities":{"tasks":{"list":{},"cancel":{}}}}}`), func(r *mcpRig) {
+		if _, _, body := r.send(`{"id":7,"method":"initialize"}`); !strings.Contains(body, `"tasks":{"cancel":{}}`) {
+			r.Errorf("the server offers %s", body)
+		}
+		if _, _, body := r.send(`{"id":7,"method":"tasks/list"}`); !strings.Contains(body, `"code":-32601`) {
+			r.Errorf("the list is %s", body)
+		}
+	})
 }

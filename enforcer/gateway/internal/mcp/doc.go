@@ -9,5 +9,6 @@
 //	list.go     a client that asks a server for its tools
 //	events.go   server-sent events
 //	session.go  session ids that belong to one API key
+//	task.go     task ids that belong to one API key
 //	json.go     walks over valid JSON
 package mcp

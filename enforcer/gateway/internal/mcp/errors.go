@@ -10,6 +10,7 @@ import (
 const (
 	codeParse          = -32700
 	codeInvalidRequest = -32600
+	codeNoMethod       = -32601
 	CodeInvalidParams  = -32602 // also that of a tool which does not exist for the caller
 	CodeInternal       = -32603
 	codeHeaderMismatch = -32020

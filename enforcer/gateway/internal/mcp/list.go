@@ -150,7 +150,6 @@ func (l *Lister) ask(ctx context.Context, method string, params object, result a
 		Result json.RawMessage
 		Error  struct{ Code int }
 	}
-	const codeNoMethod = -32601
 	switch err := jsonbound.Unmarshal(message, &reply, maxListValues); {
 	case err != nil:
 		return ErrMalformed

@@ -27,19 +27,19 @@ var requests = []struct {
 	code       int
 }{
 	{body: callOfSearch, permission: "s/search"},
-	{body: callOfSearch, header: http.Header{headerMethod: {"tools/call"}, headerName: {"=?base64?c2VhcmNo?="}}, permission: "s/search"},
+	{body: callOfSearch, header: http.Header{headerMethod: {"tools/call"}, HeaderName: {"=?base64?c2VhcmNo?="}}, permission: "s/search"},
 	{body: ` {"id":"a", "\u006dethod" : "tools\/call", "params":{"arguments":{"name":"x","Name":"}\\"},"name":"s\u0065arch"}} `, permission: "s/search"},
 	{body: `{"id":1,"method":"initialize"}`, permission: "s/"},
 	{body: `{"method":"notifications/cancelled"}`, permission: "s/"},
 	{body: `{"id":1,"result":{}}`, permission: "s/"},
 	{body: `{"id":1,"method":"tasks/get"}`, permission: "s/"},
-	{body: `{"id":1,"method":"resources/read","params":{"uri":"file:///a"}}`, header: http.Header{headerName: {"file:///a"}}, permission: "s/method:resources/read"},
+	{body: `{"id":1,"method":"resources/read","params":{"uri":"file:///a"}}`, header: http.Header{HeaderName: {"file:///a"}}, permission: "s/method:resources/read"},
 	{body: `{"id":1,"method":"search"}`, permission: "s/method:search"},
 	{body: `{"id":1,"method":"notifications/run"}`, permission: "s/method:notifications/run"},
 
 	{body: callOfSearch, header: http.Header{headerMethod: {"tools/list"}}, code: codeHeaderMismatch},
-	{body: callOfSearch, header: http.Header{headerName: {"delete"}}, code: codeHeaderMismatch},
-	{body: callOfSearch, header: http.Header{headerName: {"search", "delete"}}, code: codeHeaderMismatch},
+	{body: callOfSearch, header: http.Header{HeaderName: {"delete"}}, code: codeHeaderMismatch},
+	{body: callOfSearch, header: http.Header{HeaderName: {"search", "delete"}}, code: codeHeaderMismatch},
 	{body: `{"id":1,"result":{}}`, header: http.Header{headerMethod: {"tools/call"}}, code: codeHeaderMismatch},
 	{body: "[" + callOfSearch + "]", code: codeInvalidRequest},
 	{body: callOfSearch + callOfSearch, code: codeParse},
@@ -203,12 +203,17 @@ func TestTheClosestPriceCounts(t *testing.T) {
 }
 
 func TestASessionBelongsToOneKeyAtOneServer(t *testing.T) {
-	own := Sessions{[]byte("secret"), "acme", "key_1"}
+	own := Sessions{Secret: []byte("secret"), Account: "acme", Key: "key_1"}
 	bound := own.Bind("a.b")
 	if id, ok := own.Open(bound); id != "a.b" || !ok {
 		t.Errorf("its key gets %q, %v", id, ok)
 	}
-	for _, other := range []Sessions{{[]byte("other"), "acme", "key_1"}, {own.Secret, "globex", "key_1"}, {own.Secret, "acme", "key_2"}} {
+	for _, other := range []Sessions{
+		{Secret: []byte("other"), Account: "acme", Key: "key_1"},
+		{Secret: own.Secret, Account: "globex", Key: "key_1"},
+		{Secret: own.Secret, Account: "acme", Key: "key_2"},
+		own.Tasks().ids,
+	} {
 		if _, ok := other.Open(bound); ok {
 			t.Errorf("%s opens it", other)
 		}

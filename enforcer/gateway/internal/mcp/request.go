@@ -23,10 +23,10 @@ import (
 const (
 	HeaderSession   = "Mcp-Session-Id"
 	HeaderVersion   = "Mcp-Protocol-Version"
+	HeaderName      = "Mcp-Name"
 	HeaderLastEvent = "Last-Event-Id"
 	headerParam     = "Mcp-Param-" // and the name of an argument, which the header mirrors
 	headerMethod    = "Mcp-Method"
-	headerName      = "Mcp-Name"
 )
 
 const (
@@ -45,6 +45,7 @@ type Request struct {
 	Method  string // empty: it is a response
 	Tool    string // that it calls; empty: it calls none
 	Cancels []byte // the id of the request that it cancels; nil: it cancels none
+	Task    string // the server's id of the task that it asks about, which Tasks.Open sets; empty: there is none
 }
 
 // Read reads the body of a POST. If it fails, the request still has the id that the error is for.
@@ -118,22 +119,33 @@ func isName(s string) bool {
 
 // checkHeaders refuses headers that contradict the body. Whether they are required is the server's business.
 func (r *Request) checkHeaders(h http.Header, name, uri []byte) *Error {
-	mirrors := func(header, want string) *Error {
-		if values := h[header]; len(values) > 1 || len(values) == 1 && Decoded(values[0]) != want {
-			return badRequest(codeHeaderMismatch, "The header %s does not match the body, which has %.64q. Send the same in both.", header, want)
-		}
-		return nil
-	}
-	if err := mirrors(headerMethod, r.Method); err != nil {
+	if err := checkMirror(h, headerMethod, r.Method); err != nil {
 		return err
 	}
 	switch r.Method {
 	case methodCall, "prompts/get":
-		return mirrors(headerName, jsonscan.Text(name))
+		return checkMirror(h, HeaderName, jsonscan.Text(name))
 	case "resources/read":
-		return mirrors(headerName, jsonscan.Text(uri))
+		return checkMirror(h, HeaderName, jsonscan.Text(uri))
 	}
 	return nil
+}
+
+func checkMirror(h http.Header, header, want string) *Error {
+	if values := h[header]; len(values) > 1 || len(values) == 1 && Decoded(values[0]) != want {
+		return badRequest(codeHeaderMismatch, "The header %s does not match the body, which has %.64q. Send the same in both.", header, want)
+	}
+	return nil
+}
+
+// Encoded returns the value of a header that mirrors a text of the body.
+func Encoded(text string) string {
+	needsEncoding := strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' })
+	looksEncoded := Decoded(text) != text
+	if needsEncoding || looksEncoded {
+		return "=?base64?" + base64.StdEncoding.EncodeToString([]byte(text)) + "?="
+	}
+	return text
 }
 
 // Decoded returns the value of a header that mirrors the body, which may be written as =?base64?…?=.
@@ -166,7 +178,7 @@ func MirroredArguments(h http.Header) []byte {
 // Forwarded reports whether a server gets a client's header as it is. name is in canonical form.
 func Forwarded(name string) bool {
 	switch name {
-	case "Accept", "User-Agent", "Traceparent", "Tracestate", HeaderVersion, headerMethod, headerName:
+	case "Accept", "User-Agent", "Traceparent", "Tracestate", HeaderVersion, headerMethod, HeaderName:
 		return true
 	}
 	return strings.HasPrefix(name, headerParam)

@@ -12,13 +12,15 @@ import (
 type Sessions struct {
 	Secret       []byte // the server's, which all gateways have
 	Account, Key string
+
+	kind string // keeps the MAC of a task from opening a session; empty for a session
 }
 
 // Bind returns the id that the client gets for the server's.
 func (s Sessions) Bind(id string) string {
 	const macBytes = 16
 	mac := hmac.New(sha256.New, s.Secret)
-	mac.Write([]byte(s.Account + "\x00" + s.Key + "\x00" + id))
+	mac.Write([]byte(s.Account + "\x00" + s.Key + "\x00" + s.kind + id))
 	return base64.RawURLEncoding.EncodeToString(mac.Sum(nil)[:macBytes]) + "." + id
 }
 
