@@ -21,10 +21,11 @@ const Package = "github.com/bursar-dev/bursar/cmd/bursar"
 
 // Exit codes of the program.
 const (
-	ExitDone    = 0
-	ExitFailed  = 1
-	ExitUsage   = 2
-	ExitRemoved = 3
+	ExitDone       = 0
+	ExitFailed     = 1
+	ExitUsage      = 2
+	ExitIncomplete = 3 // of a backup that lacks segments
+	ExitRemoved    = 3
 )
 
 // What the program shows to the outside. To import these would link the whole server into each test program.

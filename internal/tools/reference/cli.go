@@ -9,7 +9,7 @@ import (
 )
 
 const cliIntroduction = "A flag can also be set in the environment, as `BURSAR_` and its name (`--data-dir` is `BURSAR_DATA_DIR`), " +
-	"or in a [settings file](settings.md). The exit code is 0 for success, 1 for failure and 2 for wrong usage. `serve` exits with 3 once its node is removed."
+	"or in a [settings file](settings.md). The exit code is 0 for success, 1 for failure and 2 for wrong usage. `serve` exits with 3 once its node is removed, and a command that makes or reads a backup if that lacks ledger segments."
 
 var flagHead = []string{"Flag", "Variable", "Default", "Description"}
 

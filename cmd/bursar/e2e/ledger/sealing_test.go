@@ -94,7 +94,7 @@ func TestSealedLinesSurviveKillsAnArchiveOutageAndSalvage(t *testing.T) {
 	loseFiles()
 	file := filepath.Join(t.TempDir(), "salvaged")
 	salvage := []string{"salvage", file, "--data-dir", c.Nodes[0].Dir, "--data-dir", c.Nodes[1].Dir}
-	if code, output := c.Command(salvage...); code != e2e.ExitDone || !strings.Contains(output, segments[0].Name) {
+	if code, output := c.Command(salvage...); code != e2e.ExitIncomplete || !strings.Contains(output, segments[0].Name) {
 		t.Errorf("salvage without the archive: exit code %d\n%s", code, output)
 	}
 	p := e2e.Launch(t, filepath.Join(t.TempDir(), "log"), credentials[1:], slices.Concat(salvage, archive, []string{"--force"})...)

@@ -80,11 +80,16 @@ func TestALostSegmentStaysLocalAndIsWrittenOff(t *testing.T) {
 	loseSegment(t, c, archive, lost)
 	store, key := t.TempDir(), filepath.Join(t.TempDir(), "key")
 	public, _, _ := c.Bursar(0, "backups", "keygen", key)
-	says(e2e.ExitDone, lost, "backups", "run", "--to", store, "--encrypt-to", strings.TrimSpace(public))
-	says(e2e.ExitDone, lost, "restore", "--check", "--backup-key-file", key, store)
-	says(e2e.ExitDone, lost, "backup", filepath.Join(t.TempDir(), "backup"))
+	says(e2e.ExitIncomplete, lost, "backups", "run", "--to", store, "--encrypt-to", strings.TrimSpace(public))
+	says(e2e.ExitIncomplete, lost, "restore", "--check", "--backup-key-file", key, store)
+	says(e2e.ExitDone, lost, "restore", "--check", "--allow-missing", "--backup-key-file", key, store)
+	says(e2e.ExitIncomplete, lost, "restore", "--segments-only", "--segment", lost, "--archive", "file://"+t.TempDir(), "--backup-key-file", key, store)
+	file := filepath.Join(t.TempDir(), "backup")
+	says(e2e.ExitIncomplete, lost, "backup", file)
+	says(e2e.ExitDone, lost, "restore", "--node-id", "n1", "--data-dir", t.TempDir(), file)
 
 	says(e2e.ExitDone, "is written off", writeOff...)
+	says(e2e.ExitDone, file, "backup", "--force", file)
 	if got := send(events[1], event(201, time.Now())); got.Accepted != 1 || len(got.Rejected) != 1 || got.Rejected[0].Index != 0 {
 		t.Errorf("an event of the written-off segment and a new one: %+v", got)
 	}

@@ -9,6 +9,10 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 3
+      # Exit code 3: the backup is stored, but the cluster has lost a segment. Retries would only push older backups out.
+      podFailurePolicy:
+        rules:
+          - {action: FailJob, onExitCodes: {operator: In, values: [3]}}
       # A pod that never starts must not block later backups.
       activeDeadlineSeconds: 7200
       template:
