@@ -23,8 +23,10 @@ setupLink: false
 
 # A Secret with master-key (32 bytes), gossip-key, root-token, gateway-token and backup-token.
 # Default: generated at the install, and kept by upgrades and by an uninstall.
-# Tools that only run `helm template`, such as Argo CD, cannot keep it: set this and peerTLS.existingSecret.
+# `helm template`, which Argo CD runs, needs this and peerTLS.existingSecret.
 existingSecret: ""
+# Let `helm template` print both Secrets with new keys, for you to create once. Give it only on that command line.
+printNewSecrets: false
 
 peerTLS:
   # A Secret with tls.crt, tls.key and ca.crt, for mTLS between nodes. The certificate is for servers and

@@ -87,6 +87,7 @@ func TestTheChartInARealAPIServer(t *testing.T) {
 			t.Errorf("%v: accepted %v, and %q is not in %s", values, ok, want, out)
 		}
 	}
+	mustHelm(t, release("bursar", "--dry-run=server")...) // as --create-namespace does, it renders before the namespace exists
 	kubectl("create", "namespace", namespace)
 	kubectl("label", "namespace", namespace, "pod-security.kubernetes.io/enforce=restricted")
 	kinds := fmt.Sprintf(monitoringKind, "servicemonitor", "ServiceMonitor") + fmt.Sprintf(monitoringKind, "prometheusrule", "PrometheusRule")

@@ -26,6 +26,8 @@ const everything = "backup.enabled=true,backup.s3.url=s3://b/p,backup.s3.existin
 	"ingress.enabled=true,ingress.tlsSecret=web,publicURL=https://bursar.example.com,gatewayURL=https://ai.example.com," +
 	"monitoring.serviceMonitor=true,monitoring.prometheusRule=true,monitoring.labels.release=prometheus,tls.existingSecret=https,image.pullSecrets={pull}"
 
+const newSecrets = "--set=printNewSecrets=true"
+
 // helm runs Helm without the user's configuration. It returns standard output, or standard error if it fails.
 func helm(t *testing.T, args ...string) (out string, ok bool) {
 	t.Helper()
@@ -52,12 +54,12 @@ func mustHelm(t *testing.T, args ...string) string {
 
 func render(t *testing.T, args ...string) manifest {
 	t.Helper()
-	return parse(mustHelm(t, append([]string{"template", "bursar", chart}, args...)...))
+	return parse(mustHelm(t, append([]string{"template", "bursar", chart, newSecrets}, args...)...))
 }
 
 func TestTheChartPassesLintAndHasTheAlertRules(t *testing.T) {
 	t.Parallel()
-	mustHelm(t, "lint", "--strict", chart, "--set", everything)
+	mustHelm(t, "lint", "--strict", chart, newSecrets, "--set", everything)
 	var want struct{ Groups []any }
 	if err := yaml.Unmarshal(must(os.ReadFile(deploy+"monitoring/alerts.yaml")), &want); err != nil {
 		t.Fatal(err)
@@ -70,7 +72,7 @@ func TestTheChartPassesLintAndHasTheAlertRules(t *testing.T) {
 func TestTheChartScrapesOnlyNodesWithItsToken(t *testing.T) {
 	t.Parallel()
 	const credentials = `credentials: {name: "scrape", key: token}`
-	if text := mustHelm(t, "template", "bursar", chart, "--set", everything, "--set", "monitoring.existingSecret=scrape"); strings.Count(text, credentials) != 1 {
+	if text := mustHelm(t, "template", "bursar", chart, newSecrets, "--set", everything, "--set", "monitoring.existingSecret=scrape"); strings.Count(text, credentials) != 1 {
 		t.Errorf("not exactly one ServiceMonitor has the token:\n%s", text)
 	}
 }
@@ -82,7 +84,7 @@ func TestTheChartsUserCanBeChangedOrLeftToThePlatform(t *testing.T) {
 		"user.id=1000680000,user.group=0": "runAsUser: 1000680000 runAsGroup: 0 fsGroup: 0",
 		"user.id=null,user.group=null":    "",
 	} {
-		words := strings.Join(strings.Fields(mustHelm(t, "template", "bursar", chart, "--set", everything, "--set", values)), " ")
+		words := strings.Join(strings.Fields(mustHelm(t, "template", "bursar", chart, newSecrets, "--set", everything, "--set", values)), " ")
 		context := strings.TrimSpace("runAsNonRoot: true "+want) + " fsGroupChangePolicy"
 		if pods := strings.Count(words, "runAsNonRoot"); pods == 0 || strings.Count(words, context) != pods {
 			t.Errorf("with %s, not all of %d pods have %q", values, pods, context)
@@ -107,6 +109,24 @@ func TestTheChartNamesAWrongValue(t *testing.T) {
 		if out, ok := helm(t, "template", chart, "--set", values); ok || !strings.Contains(out, want) {
 			t.Errorf("%s: accepted %v, and %q is not in %.300s", values, ok, want, out)
 		}
+	}
+}
+
+// Argo CD applies what helm template prints, at each sync.
+func TestARenderingWithoutAClusterReplacesNoKey(t *testing.T) {
+	t.Parallel()
+	for _, values := range []string{"image.tag=one", "existingSecret=bursar", "peerTLS.existingSecret=bursar-peer"} {
+		if out, ok := helm(t, "template", chart, "--set", values); ok || !strings.Contains(out, "Set existingSecret and peerTLS.existingSecret") {
+			t.Errorf("%s: accepted %v: %.300s", values, ok, out)
+		}
+	}
+	secrets := slices.Sorted(maps.Keys(render(t, "--show-only", "templates/secrets.yaml")))
+	if !slices.Equal(secrets, []string{"Secret/bursar", "Secret/bursar-peer"}) {
+		t.Errorf("the manual's command creates %v", secrets)
+	}
+	sync := []string{"template", "bursar", chart, "--set", everything, "--set", "existingSecret=bursar,peerTLS.existingSecret=bursar-peer"}
+	if diff := cmp.Diff(mustHelm(t, sync...), mustHelm(t, sync...)); diff != "" {
+		t.Errorf("two renderings differ: %s", diff)
 	}
 }
 
@@ -160,7 +180,7 @@ func (s *site) onLoopback(more ...string) []string {
 func TestTheRestoreJobTakesTheNodesArchive(t *testing.T) {
 	t.Parallel()
 	const values = "restore.enabled=true,restore.keySecret=k,existingSecret=s,backup.s3.url=s3://b/p,backup.s3.region=eu-west-1,archive.url=s3://ledger/p"
-	job := mustHelm(t, "template", chart, "--show-only", "templates/restore.yaml", "--set", values+",archive.region=us-east-2,restore.extraArgs={--set-aside}")
+	job := mustHelm(t, "template", chart, newSecrets, "--show-only", "templates/restore.yaml", "--set", values+",archive.region=us-east-2,restore.extraArgs={--set-aside}")
 	for _, flag := range []string{"--archive=s3://ledger/p", "--archive-s3-region=us-east-2", "--s3-region=eu-west-1", "--set-aside"} {
 		if !strings.Contains(job, `- "`+flag+`"`) {
 			t.Errorf("no %s in %s", flag, job)

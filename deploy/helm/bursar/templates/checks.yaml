@@ -48,3 +48,11 @@
 {{- end }}
 {{- end }}
 {{- end }}
+
+{{- /* Without an API server, lookup finds nothing, so each rendering would replace the keys. With one, even an empty list has fields. */}}
+{{- $generatesSecrets := not (and .Values.existingSecret .Values.peerTLS.existingSecret) }}
+{{- if and $generatesSecrets (not .Values.printNewSecrets) }}
+{{- if not (lookup "v1" "Secret" $namespace "") }}
+{{- fail "This rendering cannot see the cluster's Secrets, so it would replace the master key and the nodes' certificate. Set existingSecret and peerTLS.existingSecret, as \"The chart's secrets\" in docs/operations.md shows. For a preview, use --dry-run=server." }}
+{{- end }}
+{{- end }}
