@@ -35,6 +35,8 @@ type identityFields struct {
 	// Promised is the founder to whose cluster this node has promised itself. A node promises once,
 	// so that two clusters cannot both count on it.
 	Promised string `json:"promised,omitempty"`
+	// YieldedTo is the cluster for which this node has given up the one that it had founded. It starts no more.
+	YieldedTo string `json:"yielded_to,omitempty"`
 
 	// The rest tells nodes with one name apart; see membership_reused_name.go.
 	Number fsm.NodeNum            `json:"number,omitempty"`

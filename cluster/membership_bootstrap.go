@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/bursar-dev/bursar/cluster/peer"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // The hazard: two clusters, each sure to be the only one. Raft prevents that once every node agrees
@@ -99,6 +100,27 @@ func (n *Node) mayForm(names []string, found []*introduction, asked int) bool {
 	}
 	// One node is enough, but there may be others. Give them time to appear.
 	return time.Since(n.join.began) > joinPatience
+}
+
+// yieldToFormerCluster stops the node for good if it has founded a second cluster after losing its disk. An empty disk
+// looks like a first start, so only a call of the former cluster tells, which comes every second. A cluster that has an
+// account or another node is in use, and a forgotten node of its predecessor must not stop it.
+func (n *Node) yieldToFormerCluster(caller peer.Hello) {
+	isCalledAsMember := caller.Want == n.cfg.Name && !caller.Fresh
+	hasFoundedAlone := n.identity.get().Promised == n.cfg.Name && len(n.nodes.Load().nodes) == 1 && n.cfg.BootstrapExpect == 1
+	if !isCalledAsMember || !hasFoundedAlone {
+		return
+	}
+	if accounts, _, err := n.machine.ListAccounts("", 1); err != nil || len(accounts) > 0 {
+		return
+	}
+	err := n.identity.update(func(v *identityFields) { v.YieldedTo = caller.Cluster })
+	n.fail(errors.Join(secondClusterError(caller.Cluster), err))
+}
+
+func secondClusterError(former string) error {
+	return message.New("This node began a new cluster on an empty disk, but it is a member of the running cluster %s. "+
+		"Empty its data directory, and start it with --bootstrap-expect 0 and --join. If you want a new cluster, stop the old one's nodes first.", former)
 }
 
 // whoseTurn returns the node that founds the cluster: one that has a promise already, or the one

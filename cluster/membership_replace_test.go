@@ -256,6 +256,44 @@ func TestAFounderWithANewDiskJoinsTheClusterThatCallsIt(t *testing.T) {
 	})
 }
 
+func TestAFounderGivesUpAnUnusedSecondClusterOnceItsOwnCallsIt(t *testing.T) {
+	for _, isInUse := range []bool{false, true} {
+		inBubble(t, 0, func(r *rig) {
+			founder := r.add("n1", 1, nil)
+			founder.start()
+			r.settle(1)
+			r.startNew("n2")
+			r.startNew("n3")
+			r.settle(3)
+			former := founder.node.Status().ClusterID
+			founder.crash()
+			founder.wipe()
+			r.isolate(founder)
+			founder.start()
+			time.Sleep(2 * joinPatience)
+			if isInUse {
+				if _, err := founder.node.ProposeQuick(r.within(time.Second), tester, fsm.PutAccount{ID: "acme"}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			r.net.HealAll()
+			if isInUse {
+				time.Sleep(20 * time.Second)
+				if err := founder.node.Err(); err != nil {
+					t.Errorf("a cluster with an account is stopped: %v", err)
+				}
+				founder.close()
+				return
+			}
+			r.failsWith(founder, former)
+			r.isolate(founder)
+			if err := founder.open(); err == nil || !strings.Contains(err.Error(), former) {
+				t.Errorf("its next start ends with %v", err)
+			}
+		})
+	}
+}
+
 func TestAReplacementThatEndsAfterTheDemotionIsFinished(t *testing.T) {
 	inBubble(t, 3, func(r *rig) {
 		r.startReplacing()

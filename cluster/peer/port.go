@@ -40,6 +40,7 @@ type Port struct {
 	Compatible func(name string, reads uint8) error               // returns why the other end of a connection is refused; may be nil
 	Current    func(name string, number fsm.NodeNum) error        // returns why raft must not dial a node; may be nil
 	Welcome    func(h Hello)                                      // is called for every accepted caller
+	Foreign    func(h Hello)                                      // is called for a refused caller of another cluster; may be nil
 	Serve      func(ctx context.Context, c net.Conn, from Caller) // handles a request connection
 
 	network   Network
@@ -206,6 +207,9 @@ func (t *Port) judge(p Purpose, h *Hello, state *tls.ConnectionState) error {
 		return fmt.Errorf("this is node %q, not %q", me.Name, h.Want)
 	}
 	if h.Cluster != "" && me.Cluster != "" && h.Cluster != me.Cluster {
+		if t.Foreign != nil {
+			t.Foreign(*h)
+		}
 		return &ForeignCluster{Theirs: h.Cluster, Ours: me.Cluster}
 	}
 	if err := t.compatible(h.Name, h.Reads); err != nil {

@@ -157,7 +157,7 @@ func checkHealing(r *Report, nodes []*nodeState) {
 			manual = append(manual, n.name())
 		}
 		if founds, _ := n.gauge("bursar_may_found_cluster"); founds == 1 {
-			r.Check("bootstrap", n.name()).Warn("if it starts with an empty disk, it creates a second cluster unless another node contacts it within 5 s",
+			r.Check("bootstrap", n.name()).Warn("if it starts with an empty disk, it rejoins by itself only if another node contacts it within 5 s",
 				"in its configuration, set bootstrap-expect: 0, and set join to the other nodes' gossip addresses")
 		}
 	}
