@@ -229,7 +229,7 @@ func (n *Node) endStarting(turns *sync.WaitGroup) {
 	turns.Wait()
 }
 
-// ensureRootToken keeps /readyz red until the cluster has a root token.
+// ensureRootToken keeps /readyz red until the cluster has a root token. Then it adds one, if that is requested.
 func (n *Node) ensureRootToken(ctx context.Context) error {
 	r := &rootToken{given: n.C.RootToken, others: n.C.FirstTokens, dir: n.C.DataDir, machine: n.Machine, cluster: n.cluster, log: n.log}
 	r.first = func(ctx context.Context) error { // so that a new cluster has prices when it is ready
@@ -239,7 +239,14 @@ func (n *Node) ensureRootToken(ctx context.Context) error {
 		return fmt.Errorf("looking for a root token: %w", err)
 	}
 	n.gate.set(causeToken, nil)
-	return nil
+	for {
+		err := r.addIfRequested(ctx)
+		if err == nil || ctx.Err() != nil {
+			return nil
+		}
+		n.log.Warn("the root token that "+newRootTokenFile+" requests is not in place yet", "error", err)
+		pause.For(ctx, rootTokenRetry)
+	}
 }
 
 // countSegments keeps /readyz red until the node's metrics say how much of the history it lacks. It does not wait for

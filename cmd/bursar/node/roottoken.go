@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/oklog/ulid/v2"
 
 	"github.com/bursar-dev/bursar/admin"
@@ -25,9 +26,11 @@ const (
 	firstServiceEnv   = "BURSAR_FIRST_SERVICE_TOKEN"
 	firstBackupEnv    = "BURSAR_FIRST_BACKUP_TOKEN"
 	RootTokenFile     = "root-token"
+	newRootTokenFile  = "new-root-token"
 	MinRootTokenBytes = 16
 	maxRootTokenBytes = 512
 	rootTokenPoll     = 200 * time.Millisecond
+	rootTokenRetry    = 5 * time.Second
 	rootTokenPage     = 100
 )
 
@@ -156,11 +159,7 @@ func (r *rootToken) create(ctx context.Context) error {
 		return err
 	}
 	for _, t := range r.others {
-		done, err := r.has(func(stored fsm.Token) bool { return stored.Digest == admin.TokenDigest(t.Secret) }) // by an earlier attempt
-		if !done && err == nil {
-			err = r.put(ctx, ulid.Make().String(), t)
-		}
-		if err != nil {
+		if err := r.putOnce(ctx, t); err != nil {
 			return fmt.Errorf("%s: %w", t.Name, err)
 		}
 	}
@@ -174,7 +173,7 @@ func (r *rootToken) putRoot(ctx context.Context) error {
 	if r.given != "" {
 		return r.put(ctx, id, FirstToken{Name: RootTokenEnv, Role: fsm.RoleRoot, Secret: r.given})
 	}
-	secret, err := r.secretOnDisk()
+	secret, err := secretInFile(r.path())
 	if err != nil {
 		return err
 	}
@@ -198,10 +197,43 @@ func (r *rootToken) put(ctx context.Context, id string, t FirstToken) error {
 	return err
 }
 
-// secretOnDisk returns the token in the file, which an earlier attempt may have left. If there is
+// addIfRequested adds a root token if the data directory has newRootTokenFile, for an operator who has lost theirs. Anyone
+// who can create that file can already change the replica. The file becomes RootTokenFile, so it is used once.
+func (r *rootToken) addIfRequested(ctx context.Context) error {
+	request := filepath.Join(r.dir, newRootTokenFile)
+	if _, err := os.Stat(request); errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	secret, err := secretInFile(request)
+	if err != nil {
+		return err
+	}
+	if _, err := r.cluster.Barrier(ctx); err != nil {
+		return err
+	}
+	if err := r.putOnce(ctx, FirstToken{Name: newRootTokenFile, Role: fsm.RoleRoot, Secret: secret}); err != nil {
+		return err
+	}
+	if err := os.Rename(request, r.path()); err != nil {
+		return err
+	}
+	r.log.Warn("a root token was added, because the data directory had "+newRootTokenFile, "file", r.path())
+	return durable.SyncDir(vfs.Default, r.dir)
+}
+
+// putOnce proposes a token, unless an earlier attempt has stored it.
+func (r *rootToken) putOnce(ctx context.Context, t FirstToken) error {
+	isStored, err := r.has(func(stored fsm.Token) bool { return stored.Digest == admin.TokenDigest(t.Secret) })
+	if isStored || err != nil {
+		return err
+	}
+	return r.put(ctx, ulid.Make().String(), t)
+}
+
+// secretInFile returns the token in a file, which an earlier attempt may have left. If there is
 // none, it makes one.
-func (r *rootToken) secretOnDisk() (string, error) {
-	data, err := os.ReadFile(r.path())
+func secretInFile(path string) (string, error) {
+	data, err := os.ReadFile(path)
 	if secret := strings.TrimSpace(string(data)); err == nil && len(secret) >= MinRootTokenBytes {
 		return secret, nil
 	}
@@ -209,7 +241,7 @@ func (r *rootToken) secretOnDisk() (string, error) {
 		return "", err
 	}
 	secret, _ := admin.NewToken()
-	return secret, durable.WritePrivate(r.path(), []byte(secret+"\n"))
+	return secret, durable.WritePrivate(path, []byte(secret+"\n"))
 }
 
 func (r *rootToken) path() string { return filepath.Join(r.dir, RootTokenFile) }

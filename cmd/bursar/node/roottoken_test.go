@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -59,5 +60,39 @@ func TestADeposedLeaderMakesNoSecondRootToken(t *testing.T) {
 	}
 	if _, err := os.Stat(deposed.path()); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the deposed leader keeps a token that does not work: %v", err)
+	}
+}
+
+func TestAFileInTheDataDirectoryAddsOneRootToken(t *testing.T) {
+	replica := newReplica(t, fsm.LatestVersion)
+	r := &rootToken{dir: t.TempDir(), machine: replica.Machine, cluster: replica, log: slog.New(slog.DiscardHandler), first: func(context.Context) error { return nil }}
+	start := func(want int) {
+		t.Helper()
+		if err := errors.Join(r.ensure(t.Context()), r.addIfRequested(t.Context())); err != nil {
+			t.Fatal(err)
+		}
+		if tokens, _, err := replica.ListTokens("", "", rootTokenPage); len(tokens) != want {
+			t.Fatalf("%d tokens, want %d: %v", len(tokens), want, err)
+		}
+	}
+	start(1)
+	request := filepath.Join(r.dir, newRootTokenFile)
+	if err := errors.Join(os.Remove(r.path()), os.WriteFile(request, nil, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	start(2)
+	start(2)
+	if err := os.Rename(r.path(), request); err != nil { // as after a crash before the rename
+		t.Fatal(err)
+	}
+	start(2)
+
+	secret, _ := os.ReadFile(r.path())
+	digest := admin.TokenDigest(strings.TrimSpace(string(secret)))
+	if works, err := r.has(func(k fsm.Token) bool { return k.Digest == digest && k.Role == fsm.RoleRoot }); !works {
+		t.Errorf("the file does not have a root token: %v", err)
+	}
+	if info, err := os.Stat(r.path()); err != nil || info.Mode().Perm() != ModePrivate {
+		t.Errorf("others can read the token: %v, %v", info, err)
 	}
 }
