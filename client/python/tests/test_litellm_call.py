@@ -1,5 +1,6 @@
 """What needs no LiteLLM. cmd/bursar/e2e/litellm runs the callback in a real proxy."""
 
+import base64
 import hashlib
 from types import SimpleNamespace
 
@@ -44,3 +45,21 @@ def test_a_request_is_tagged_whatever_its_caller_sent_as_metadata():
     data = {"litellm_metadata": {call.TAG: "chosen"}, "metadata": {}}
     assert call.put_tag(data) == call.metadata(data, call.TAG) != "chosen"
     assert data["metadata"] == {}
+
+
+def test_a_request_without_a_model_is_free_only_if_it_manages_what_is_stored() -> None:
+    for managing in ("acreate_file", "afile_content", "aget_responses", "acancel_batch", "avideo_content"):
+        assert call.is_free({}, managing)
+    for working in ("acreate_batch", "asearch", "avideo_remix", "agenerate_content", "pass_through_endpoint", "anew"):
+        assert not call.is_free({}, working)
+    assert call.is_free({"model": "chat"}, "aretrieve_batch")
+
+
+def test_a_batch_is_one_event_under_each_of_its_ids() -> None:
+    def encoded(text: str) -> str:
+        return base64.urlsafe_b64encode(text.encode()).decode().rstrip("=")
+
+    routed = "batch_" + encoded("litellm:batch_1;model,listed")
+    managed = encoded("litellm_proxy;model_id:7;llm_batch_id:batch_1")
+    assert len({call.batch_event_id(name) for name in ("batch_1", routed, managed)}) == 1
+    assert call.batch_event_id("batch_1") != call.batch_event_id("batch_2")

@@ -1,8 +1,11 @@
 """What a request to a LiteLLM proxy is to Bursar: whose it is, the most that it can use, and what it has used."""
 
+import base64
 import hashlib
 import re
 from collections.abc import Mapping
+from contextlib import suppress
+from types import SimpleNamespace
 from typing import Any
 
 from ._backlog import new_event_id
@@ -17,6 +20,25 @@ OUTPUT_FIELDS = ("max_tokens", "max_completion_tokens", "max_output_tokens")
 MEDIA_TOKENS = 5_000  # for an image or a file, whose size in bytes says little
 TOKENS_PER_VALUE = 4  # for the markup around a message or a field
 MAX_SUBJECT_BYTES = 256
+# The call types that only manage what a provider has stored, such as afile_content, alist_batches and avideo_status.
+MANAGING = re.compile(r"(^a?|_)(list|get|retrieve|delete|cancel|update|file|status|video_content)(_|$)")
+# The provider's id of a batch, in the two kinds of id that LiteLLM makes of it.
+WRAPPED_BATCH_ID = re.compile(r"(?:^litellm:|^litellm_proxy.*;llm_batch_id:)([^;]+)")
+
+
+def is_free(data: Fields, call_type: str) -> bool:
+    """Whether a request starts no work at a provider. Reading a batch is free, although it tells the batch's cost."""
+    only_manages = bool(MANAGING.search(call_type)) and not data.get("model")
+    return only_manages or call_type.endswith("retrieve_batch")
+
+
+def batch_event_id(batch_id: str) -> str:
+    """The same for every read of a batch, under any of its ids, so that the batch counts once."""
+    with suppress(ValueError):  # it is the provider's own id
+        decoded = base64.urlsafe_b64decode(batch_id.removeprefix("batch_") + "==").decode()
+        if wrapped := WRAPPED_BATCH_ID.match(decoded):
+            return batch_event_id(wrapped[1])
+    return "litellm-batch-" + hashlib.sha256(batch_id.encode()).hexdigest()[:32]
 
 
 def entity_id(kind: str, name: str) -> str:
@@ -39,6 +61,13 @@ def metadata(data: Fields, name: str) -> object:
     """Callers may send any JSON in either field."""
     fields = (data.get("litellm_metadata"), data.get("metadata"))
     return next((field[name] for field in fields if isinstance(field, Mapping) and field.get(name)), None)
+
+
+def logged_auth(params: Fields) -> SimpleNamespace:
+    """The caller to whom LiteLLM's own spend log gives a call."""
+    names = ("org_id", "team_id", "project_id", "user_id", "end_user_id")
+    ids = {name: metadata(params, f"user_api_key_{name}") for name in names}
+    return SimpleNamespace(api_key=metadata(params, "user_api_key_hash"), **ids)
 
 
 def secret_of(auth: Any, data: Fields) -> str | None:

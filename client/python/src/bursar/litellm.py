@@ -7,7 +7,8 @@ It reads BURSAR_ENDPOINT (one or more, with commas), BURSAR_TOKEN and BURSAR_ACC
 
 Invariant: no request reaches a provider without a reservation for the most that it can cost there, and each
 reservation ends once. It is released only if the provider produced nothing. If LiteLLM does not say what a request
-cost, or the proxy dies, the reserved amount is charged.
+cost, or the proxy dies, the reserved amount is charged. A batch's cost is not known in advance: it starts only while
+budget is left, and is charged when LiteLLM reads its results.
 """
 
 import asyncio
@@ -28,7 +29,7 @@ from ._core import log
 from ._litellm_call import TAG, Fields
 from .async_client import AsyncClient, AsyncReservation
 from .errors import BursarError, DeniedError, ProblemError
-from .wire import Caller, CheckRequest, EventDetails, Usage
+from .wire import Caller, CheckRequest, Event, EventDetails, Usage
 
 TTL_SECONDS = 60
 WAIT_MS = 5_000  # for a decision; a busy proxy is late, and a check that is given up may leave a reservation behind
@@ -64,8 +65,8 @@ class BursarCallback(CustomLogger):
     async def async_pre_call_hook(
         self, user_api_key_dict: Any, cache: Any, data: dict[str, Any], call_type: str
     ) -> None:
-        if not (data.get("model") or "pass_through" in call_type):
-            return  # it manages files or stored responses
+        if call.is_free(data, call_type):
+            return
         deployments = _deployments(str(data.get("model") or ""), user_api_key_dict.team_id)
         need = max((_most(data, d, call_type) for d in deployments), key=lambda c: c["usage"].get("usd", 0))
         models = {_plain(d["litellm_params"]) for d in deployments}
@@ -134,17 +135,53 @@ class BursarCallback(CustomLogger):
 
     async def async_log_success_event(self, kwargs: Fields, response_obj: Any, start_time: Any, end_time: Any) -> None:
         """LiteLLM calls this for a stream whose client has disconnected, too, with an estimate."""
-        if not (r := self._take({**kwargs["litellm_params"], "litellm_call_id": kwargs.get("litellm_call_id")})):
-            return
         logged = kwargs.get("standard_logging_object") or {}
         usage = call.usage_of(logged.get("prompt_tokens"), logged.get("completion_tokens"), kwargs.get("response_cost"))
-        if kwargs.get("cache_hit"):
+        call_type = str(kwargs.get("call_type"))
+        if call_type.endswith("retrieve_batch"):
+            await self._charge_batch(kwargs, response_obj, usage)
+            return
+        if not (r := self._take({**kwargs["litellm_params"], "litellm_call_id": kwargs.get("litellm_call_id")})):
+            return
+        if kwargs.get("cache_hit") or call_type.endswith("create_batch"):
             await _end(r, {"requests": 1}, "told")
         elif not usage["input_tokens"] and "usd" not in usage:
             await _end(r, r.held, "held")
         else:
             disconnected = call.metadata(kwargs["litellm_params"], "client_disconnected")
             await _end(r, usage, "counted" if disconnected else "told")
+
+    async def _charge_batch(self, kwargs: Fields, batch: Any, usage: Usage) -> None:
+        """LiteLLM reports a finished batch's whole cost at each read."""
+        is_final = kwargs.get("polled_batch_cost_is_final", True)
+        has_usage = usage["input_tokens"] or "usd" in usage
+        if not (is_final and has_usage):
+            return
+        auth = call.logged_auth(kwargs["litellm_params"])
+        charge: Event = {
+            "id": call.batch_event_id(kwargs.get("polled_batch_id") or batch.id),
+            "usage": {**usage, "requests": 0},  # its creation has counted as the request
+            "service_tier": "batch",
+        }
+        if model := _plain(_deployments(str(kwargs.get("model") or ""), auth.team_id)[0]["litellm_params"]):
+            charge["model"] = model
+        event: Event = {**charge, **await self._payer(auth, kwargs)}
+        try:
+            self._client.record(event)
+        except BursarError as error:
+            log.error("event %s was not recorded: %s", event["id"], error)
+
+    async def _payer(self, auth: Any, data: Fields) -> Caller:
+        """Who pays for usage without a reservation: the key if Bursar says that it knows it, or else its entities."""
+        if secret := call.secret_of(auth, data):
+            caller: Caller = {"account": self._account, "key": secret, **call.subjects_of(auth)}
+            nothing: CheckRequest = {"usage": {"requests": 0}, "quiet": True, "wait_ms": WAIT_MS}
+            request: CheckRequest = {**nothing, **caller}
+            with suppress(BursarError):
+                decision = await self._client.check(**request)
+                if decision["code"] != "key_unknown":
+                    return caller
+        return {**call.place_of(auth, self._account), **call.subjects_of(auth)}
 
     async def async_post_call_failure_hook(
         self, request_data: Fields, original_exception: Exception, user_api_key_dict: Any, traceback_str: Any = None

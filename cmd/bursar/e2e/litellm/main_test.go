@@ -72,8 +72,31 @@ func (p *provider) seen() (prompts []string, billed int64) {
 	return p.prompts, p.billed
 }
 
+// serveBatch has batches that are named after their input files. Each has finished at its first read, with one line of
+// 1,000 tokens in and 1,000 out.
+func serveBatch(w http.ResponseWriter, r *http.Request, body []byte) {
+	const batch = `{"id":%q,"object":"batch","endpoint":"/v1/chat/completions","input_file_id":"in","completion_window":"24h","created_at":1,%s}`
+	w.Header().Set("Content-Type", "application/json")
+	switch id, isRead := strings.CutPrefix(r.URL.Path, "/v1/batches/"); {
+	case isRead:
+		fmt.Fprintf(w, batch, id, `"status":"completed","output_file_id":"out"`)
+	case r.Method == http.MethodPost:
+		var in struct {
+			File string `json:"input_file_id"`
+		}
+		_ = json.Unmarshal(body, &in) // the test's own request
+		fmt.Fprintf(w, batch, "batch_"+in.File, `"status":"validating"`)
+	default:
+		fmt.Fprint(w, `{"custom_id":"1","response":{"status_code":200,"body":{"model":"gpt-4o-mini","usage":{"prompt_tokens":1000,"completion_tokens":1000,"total_tokens":2000}}}}`)
+	}
+}
+
 func (p *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
+	if strings.HasPrefix(r.URL.Path, "/v1/batches") || strings.HasPrefix(r.URL.Path, "/v1/files") {
+		serveBatch(w, r, body)
+		return
+	}
 	var in struct {
 		Model     string
 		Stream    bool

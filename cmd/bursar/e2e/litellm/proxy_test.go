@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"crypto/rand"
 	"crypto/sha256"
+	"encoding/base64"
 	"fmt"
 	"io"
 	"net/http"
@@ -60,6 +61,7 @@ func newProxyRig(t *testing.T) *proxyRig {
 	source, _ := filepath.Abs("../../../../client/python/src")
 	r.proxy = e2e.LaunchProgram(t, program, filepath.Join(r.Dir, "litellm.log"), append([]string{
 		"PYTHONPATH=" + source, "LITELLM_MASTER_KEY=sk-" + rand.Text() + rand.Text(), "PROVIDER_URL=" + r.provider.url, "BURSAR_ACCOUNT=acme", "BURSAR_TOKEN=" + token.Token,
+		"OPENAI_API_BASE=" + r.provider.url, "OPENAI_BASE_URL=" + r.provider.url, "OPENAI_API_KEY=sk-provider", // for requests without a model
 		fmt.Sprintf("BURSAR_ENDPOINT=http://%s,http://%s,http://%s", r.Nodes[0].HTTP, r.Nodes[1].HTTP, r.Nodes[2].HTTP),
 	}, offline...), "--config", "testdata/config.yaml", "--host", "127.0.0.1", "--port", strconv.Itoa(port))
 	t.Cleanup(func() {
@@ -193,6 +195,54 @@ func TestALimitHoldsExactlyInALiteLLMProxy(t *testing.T) {
 			t.Errorf("status %d, and %d for more than the limit", fits, over)
 		}
 		r.settles(t, "team:listed", 8*150+1000*600, e2e.ReadyWithin)
+	})
+	t.Run("batch", func(t *testing.T) {
+		const cost = (1000*150 + 1000*600) / 2
+		secret := r.team(t, "batch")
+		create := func(secret, file string) int {
+			return r.send(t, "/v1/batches", secret, `{"input_file_id":"`+file+`","endpoint":"/v1/chat/completions","completion_window":"24h"}`)
+		}
+		read := func(secret, id string) {
+			request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, r.url+"/v1/batches/"+id, nil)
+			request.Header.Set("Authorization", "Bearer "+secret)
+			response, err := http.DefaultClient.Do(request)
+			if err != nil || response.StatusCode != http.StatusOK {
+				t.Fatalf("reading %s: %v, %v", id, response, err)
+			}
+			response.Body.Close()
+		}
+		if status := create(secret, "a"); status != http.StatusOK {
+			t.Fatalf("status %d", status)
+		}
+		read(secret, "batch_a")
+		read(secret, "batch_a")
+		read(secret, "batch_"+base64.RawURLEncoding.EncodeToString([]byte("litellm:batch_a;model,listed")))
+		r.settles(t, "team:batch", cost, e2e.ReadyWithin)
+
+		r.In(t).MustBursar(0, "budget", "set", "acme", "team:batch", "usd", "0.0001", "--every", "never")
+		if status := create(secret, "b"); status != http.StatusTooManyRequests {
+			t.Errorf("a spent budget starts a batch with status %d", status)
+		}
+		read(secret, "batch_earlier")
+		r.settles(t, "team:batch", 2*cost, e2e.ReadyWithin)
+
+		// This key is Bursar's, and LiteLLM has it in another team.
+		export := filepath.Join(t.TempDir(), "keys.json")
+		row := fmt.Sprintf(`[{"token":"%x","key_alias":"batches","max_budget":0.0001}]`, sha256.Sum256([]byte(secretOf("imported"))))
+		if err := os.WriteFile(export, []byte(row), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		r.In(t).MustBursar(0, "import", "litellm", "acme", export)
+		if status := create(secretOf("imported"), "c"); status != http.StatusOK {
+			t.Fatalf("status %d", status)
+		}
+		read(secretOf("imported"), "batch_c")
+		e2e.Eventually(t, e2e.ReadyWithin, func() error {
+			if status := create(secretOf("imported"), "d"); status != http.StatusTooManyRequests {
+				return fmt.Errorf("the key's budget is not charged: status %d", status)
+			}
+			return nil
+		})
 	})
 	t.Run("fallback to a costlier model", func(t *testing.T) {
 		secret := r.team(t, "fallback")
