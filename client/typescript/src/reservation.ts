@@ -191,10 +191,15 @@ export class Reservation {
       });
       throw error;
     }
-    if (this.#detached && !this.#reported) return result; // another process settles it
+    if (this.#isHandedOver()) return result;
     if (!this.#ended) this.report(undefined);
     await this.close();
     return result;
+  }
+
+  /** Whether another process settles the reservation, so that the end of a block must leave it. */
+  #isHandedOver(): boolean {
+    return this.#detached && !this.#reported;
   }
 
   #enterBlock(): void {
@@ -319,10 +324,13 @@ export class Reservation {
     await ending;
   }
 
-  /** `await using` reads this at the beginning of its block, and so starts the renewal. */
+  /**
+   * `await using` reads this at the beginning of its block, and so starts the renewal. JavaScript does not say how the
+   * block has ended. One without a report is taken to have thrown, or every call that a provider refuses would be charged.
+   */
   get [Symbol.asyncDispose](): () => Promise<void> {
     this.#enterBlock();
-    return () => this.close();
+    return () => (this.#isHandedOver() ? Promise.resolve() : this.close());
   }
 
   /** Gives a report to the recorder, or ends the reservation without one. Returns false if no node responds. */

@@ -176,6 +176,25 @@ test("await using renews a reservation, and a bare or a detached one is not rene
   });
 });
 
+test("await using charges a response without usage, and neither a failed call nor a detached reservation", async () => {
+  const blocks = [
+    [(r) => r.report(undefined), { releases: 0, charged: 1 }],
+    [() => Promise.reject(new Error("the provider has refused")), { releases: 1, charged: 0 }],
+    [(r) => r.detach(), { releases: 0, charged: 0 }],
+  ];
+  for (const [block, want] of blocks) {
+    const using = async (client) => {
+      await using reservation = await client.reserve(call);
+      await block(reservation);
+    };
+    for (const run of [using, (client) => client.withReservation(call, block)]) {
+      const { client, seen, events } = setUp();
+      await timed(() => run(client).catch(() => {}));
+      assert.deepEqual({ releases: count(seen, "release"), charged: events().length }, want);
+    }
+  }
+});
+
 test("a reservation that is gone is logged, and not renewed again", async () => {
   const logged = [];
   const gone = (r) => (r.verb === "extend" ? problem(410, "reservation_expired") : undefined);
