@@ -107,8 +107,7 @@ func (n *Node) mayForm(names []string, found []*introduction, asked int) bool {
 // account or another node is in use, and a forgotten node of its predecessor must not stop it.
 func (n *Node) yieldToFormerCluster(caller peer.Hello) {
 	isCalledAsMember := caller.Want == n.cfg.Name && !caller.Fresh
-	hasFoundedAlone := n.identity.get().Promised == n.cfg.Name && len(n.nodes.Load().nodes) == 1 && n.cfg.BootstrapExpect == 1
-	if !isCalledAsMember || !hasFoundedAlone {
+	if !isCalledAsMember || !n.isLoneFounder() {
 		return
 	}
 	if accounts, _, err := n.machine.ListAccounts("", 1); err != nil || len(accounts) > 0 {
@@ -116,6 +115,12 @@ func (n *Node) yieldToFormerCluster(caller peer.Hello) {
 	}
 	err := n.identity.update(func(v *identityFields) { v.YieldedTo = caller.Cluster })
 	n.fail(errors.Join(secondClusterError(caller.Cluster), err))
+}
+
+// isLoneFounder reports whether this node has begun a cluster by itself, which no other node has joined.
+func (n *Node) isLoneFounder() bool {
+	hasFounded := n.cfg.BootstrapExpect == 1 && n.identity.get().Promised == n.cfg.Name
+	return hasFounded && len(n.nodes.Load().nodes) <= 1 && len(n.configuration().Servers) <= 1
 }
 
 func secondClusterError(former string) error {

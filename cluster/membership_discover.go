@@ -180,6 +180,11 @@ func (n *Node) admits(p peer.Purpose, h peer.Hello) error {
 	if err := n.Err(); err != nil {
 		return err
 	}
+	// The port cannot tell another cluster from a lone founder's own until that has an id.
+	if isForeign := h.Cluster != "" && h.Cluster != n.identity.get().Cluster; isForeign && n.isLoneFounder() {
+		n.yieldToFormerCluster(h)
+		return errors.New("this node is founding another cluster")
+	}
 	if p != peer.ForRaft {
 		return nil // handle judges each request
 	}

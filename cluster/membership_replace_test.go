@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -292,6 +293,32 @@ func TestAFounderGivesUpAnUnusedSecondClusterOnceItsOwnCallsIt(t *testing.T) {
 			}
 		})
 	}
+}
+
+// It has forgotten its log and its votes, so as a voter it could elect a node that lacks acknowledged writes.
+func TestAFounderThatIsCalledWhileItFoundsDoesNotVoteWithAnEmptyLog(t *testing.T) {
+	inBubble(t, 0, func(r *rig) {
+		founder := r.add("n1", 1, nil)
+		founder.start()
+		r.settle(1)
+		second := r.startNew("n2")
+		r.startNew("n3")
+		r.settle(3)
+		former := founder.node.Status().ClusterID
+		founder.crash()
+		founder.wipe()
+		r.isolate(founder)
+		founder.config.HeartbeatTimeout = 10 * time.Second // so that it has not elected itself yet
+		founder.start()
+		r.eventually(20*time.Second, "the others have a leader", func() bool {
+			return !founder.node.fresh() && !slices.Contains([]string{"", "n1"}, second.node.leader())
+		})
+		if id := founder.node.Status().ClusterID; id != "" {
+			t.Fatalf("it has already founded %s", id)
+		}
+		r.net.HealAll()
+		r.failsWith(founder, former)
+	})
 }
 
 func TestAReplacementThatEndsAfterTheDemotionIsFinished(t *testing.T) {
