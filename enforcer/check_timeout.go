@@ -2,9 +2,9 @@ package enforcer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/internal/pause"
@@ -41,30 +41,46 @@ const NoLeader = "this node has had no leader"
 
 // Reasons why a check was not decided.
 var (
-	errUndecided   = fmt.Errorf("%w: the cluster did not decide within wait_ms; retry", ErrUnavailable)
-	errLeaderless  = fmt.Errorf("%w: %s for %v, and cannot check the budget; retry on another node", ErrUnavailable, NoLeader, leaderSilence)
-	errRateUnknown = fmt.Errorf("%w: the leader did not say in time whether the rate limit allows the call", ErrUnavailable)
-	errNoDefaults  = fmt.Errorf("%w: the caller's default budgets could not be set up", ErrUnavailable)
+	errUndecided   = unavailable(ReasonTimeout, "the cluster did not decide within wait_ms; retry")
+	errLeaderless  = unavailable(ReasonNoLeader, "%s for %v, and cannot check the budget; retry on another node", NoLeader, leaderSilence)
+	errRateUnknown = unavailable(ReasonTimeout, "the leader did not say in time whether the rate limit allows the call")
+	errNoDefaults  = unavailable(ReasonTimeout, "the caller's default budgets could not be set up")
 	errCrowded     = fmt.Errorf("%w: too many checks wait for a decision on this node; retry on another node", ErrUnavailable)
-	errQueueFull   = fmt.Errorf("%w: too many checks wait for one budget; retry", ErrUnavailable)
-	errInDoubt     = fmt.Errorf("%w: what is left of a budget is with a node that is down, which may have spent it; retry later", ErrUnavailable)
+	errQueueFull   = unavailable(ReasonTimeout, "too many checks wait for one budget; retry")
+	errInDoubt     = unavailable(ReasonLeaseUnreachable, "what is left of a budget is with a node that is down, which may have spent it; retry later")
 )
+
+// Reason tells callers why a call was not decided. An error has it in its chain, also if it comes from another node.
+type Reason string
+
+// The reasons, as a problem of the data plane has them.
+const (
+	ReasonNoLeader         Reason = "no_leader"
+	ReasonTimeout          Reason = "timeout"
+	ReasonLeaseUnreachable Reason = "lease_unreachable"
+	ReasonStale            Reason = "stale"
+)
+
+func (r Reason) Error() string { return string(r) }
+
+// unavailableError is ErrUnavailable with a reason.
+type unavailableError struct {
+	reason Reason
+	words  string
+}
+
+func unavailable(reason Reason, format string, args ...any) error {
+	return &unavailableError{reason: reason, words: ErrUnavailable.Error() + ": " + fmt.Sprintf(format, args...)}
+}
+
+func (e *unavailableError) Error() string { return e.words }
+
+func (e *unavailableError) Unwrap() []error { return []error{ErrUnavailable, e.reason} }
 
 // UnavailableReason returns the code of why a call was not decided, or nothing if callers need not tell it from others.
 func UnavailableReason(err error) string {
-	// Of another node's error, only the text arrives.
-	is := func(reason error) bool { return strings.Contains(err.Error(), reason.Error()) }
-	switch {
-	case is(errLeaderless):
-		return "no_leader"
-	case is(errUndecided), is(errQueueFull), is(errRateUnknown), is(errNoDefaults), is(errNotEnded):
-		return "timeout"
-	case is(errInDoubt):
-		return "lease_unreachable"
-	case is(errStale):
-		return "stale"
-	}
-	return ""
+	reason, _ := errors.AsType[Reason](err)
+	return string(reason)
 }
 
 // wait returns how long the call may wait.

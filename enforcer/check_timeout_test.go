@@ -145,9 +145,9 @@ func TestAMissingLeaseIsReportedInTheWordsThatGatewaysKnow(t *testing.T) {
 	}
 }
 
-func TestAnUndecidedCallHasAReasonAlsoFromAnotherNode(t *testing.T) {
+func TestAnUndecidedCallHasAReason(t *testing.T) {
 	for err, want := range map[error]string{errLeaderless: "no_leader", errUndecided: "timeout", errInDoubt: "lease_unreachable", errQueueFull: "timeout", errCrowded: ""} {
-		forwarded := fmt.Errorf("%w: node n2: %s", ErrUnavailable, err.Error())
+		forwarded := fmt.Errorf("%w: ask another node: %w", ErrUnavailable, err)
 		if own, other := UnavailableReason(err), UnavailableReason(forwarded); own != want || other != want {
 			t.Errorf("%v has the reasons %q and %q, want %q", err, own, other, want)
 		}

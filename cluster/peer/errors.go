@@ -38,6 +38,10 @@ const (
 	codeRefused
 	codeRejoin
 	codeRemoved
+	codeNoLeader
+	codeTimeout
+	codeLeaseUnreachable
+	codeStale
 )
 
 // sentinels has an error for each code. If several match, the first one counts.
@@ -55,6 +59,10 @@ var sentinels = []struct {
 	{codeRemoved, ErrRemoved},
 	{codeUnknownOutcome, context.DeadlineExceeded},
 	{codeUnknownOutcome, context.Canceled},
+	{codeNoLeader, enforcer.ReasonNoLeader},
+	{codeTimeout, enforcer.ReasonTimeout},
+	{codeLeaseUnreachable, enforcer.ReasonLeaseUnreachable},
+	{codeStale, enforcer.ReasonStale},
 }
 
 // wireError is an error on its way to the caller.

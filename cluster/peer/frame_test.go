@@ -133,6 +133,12 @@ func TestErrorsMeanTheSameOnBothSides(t *testing.T) {
 			t.Errorf("%v of this side counts as a peer's", err)
 		}
 	}
+	for _, reason := range []enforcer.Reason{enforcer.ReasonNoLeader, enforcer.ReasonTimeout, enforcer.ReasonLeaseUnreachable, enforcer.ReasonStale} {
+		got := toWire(errors.Join(enforcer.ErrUnavailable, reason)).fromWire("n1")
+		if enforcer.UnavailableReason(got) != string(reason) || NotDone(got) {
+			t.Errorf("the reason %s arrives as %q", reason, enforcer.UnavailableReason(got))
+		}
+	}
 	rejection := &fsm.Error{Code: fsm.CodeConflict, Message: "m", Fields: []fsm.FieldError{{Field: "f", Message: "x"}}, Numbers: map[string]int64{"limit": 7}}
 	var got *fsm.Error
 	if !errors.As(toWire(rejection).fromWire("n1"), &got) || !cmp.Equal(got, rejection) {
