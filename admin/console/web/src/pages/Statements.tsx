@@ -198,14 +198,14 @@ function Finalize({ of: s, settings, month, close }: { of: Statement; settings?:
   const [opensWithBalance, setOpensWithBalance] = useState(false);
   const skipsUsage = hasEarlierLines(s);
   const body = { month, layout: s.layout, opening_balance: opensWithBalance || undefined };
-  const rows = entity_type ? `each ${entity_type}` : depth ? `each part of the account at level ${depth}` : "the account";
+  const rows = entity_type ? `each ${entity_type}` : depth ? `each team or customer at level ${depth}` : "the account";
   const save = useChange((_: void, a) => post("/v1/accounts/{account}/statements", { account: a }, body), close);
   return (
     <Modal opened onClose={close} title={`Finalize ${monthName(month)}?`}>
       <Stack gap="sm">
         <Text size="sm">It comes to <b><Billed of={s.invoice} /></b>{s.invoice.exchange_rate && ` at ${exchangeRate(s.invoice)}`}, and never changes again. Calls of {monthName(month)} that arrive later, and corrections, are recorded in the next statement as adjustments.</Text>
         <InvoiceFacts of={s.invoice} settings={settings} />
-        <Text size="sm">It keeps the layout on screen: <b>{group_by ? `grouped by ${groupName(group_by)}, ` : ""}rows for {rows}{merge_models ? "" : " and model"}</b>. The buyer, number, note, layout, markups and tax cannot be changed afterwards. {noReissue}</Text>
+        <Text size="sm">It keeps the layout on screen: <b>rows for {rows}{merge_models ? "" : ", split by model"}{group_by ? `, grouped by ${groupName(group_by)}` : ""}</b>. The buyer, number, note, layout, markups and tax cannot be changed afterwards. {noReissue}</Text>
         {skipsUsage && (
           <Checkbox
             label={`Never invoice the usage from before ${monthName(month)}`}

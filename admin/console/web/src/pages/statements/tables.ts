@@ -33,7 +33,8 @@ export function subtotalsOf(s: Statement) {
   const columns: SubtotalColumn[] = [];
   if (differsFromCost) columns.push({ name: "Cost", field: "cost" });
   if (hasMarkup) columns.push({ name: "Markup", field: "markup" });
-  columns.push({ name: currency, field: "amount" });
+  const isInDollars = !exchange_rate && s.invoice.capability === "usd";
+  columns.push({ name: isInDollars ? "USD" : currency, field: "amount" });
 
   const rows = s.subtotals.map((t): Subtotal => ({ name: t.name || t.group || "Unassigned", ...split(s, t) }));
   if (Number(payable.rounding) !== 0) rows.push({ name: "Rounding", amount: payable.rounding });
