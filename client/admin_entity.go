@@ -165,10 +165,12 @@ type Kin struct {
 
 // Stop says why every call of a key, a member, an entity or a provider is refused now.
 type Stop struct {
-	Code   Code       `json:"code" doc:"of the refusal: account_frozen, entity_archived, key_revoked, key_expired, key_disabled, member_blocked or budget_exhausted. The last is for a hard budget of which every call of a model needs some, and that has nothing left; also if each provider has such a budget"`
+	Code   Code       `json:"code" doc:"of the refusal: account_frozen, entity_archived, key_revoked, key_expired, key_disabled, member_blocked or budget_exhausted. The last is for a hard budget of which every call of a model needs some, and that has nothing left"`
 	Reason string     `json:"reason" doc:"a sentence for people"`
 	Entity string     `json:"entity,omitempty" doc:"the archived entity to restore first, or the entity that has the budget"`
 	Until  *time.Time `json:"until,omitempty" doc:"when the budget resets or its credits renew; absent: the stop does not end by itself"`
+
+	GatewayOnly bool `json:"gateway_only,omitempty" doc:"the budgets of all providers are used up, so only calls through the gateway are refused"`
 }
 
 // Found is one answer of a search.

@@ -14,8 +14,8 @@ import (
 )
 
 // A stop says why every call of a spender is refused now. The enforcer judges the account, the entities and the key.
-// After that comes a hard budget that is used up, if every call of a model needs some of it, or the budgets
-// of all providers.
+// After that comes a hard budget that is used up, if every call of a model needs some of it. Last come the budgets
+// of all providers, which stop only the gateway's calls.
 //
 // Reservations do not count: they end by themselves, and asking the nodes for them would let a node that is down fail
 // every list of keys.
@@ -44,13 +44,10 @@ func StopAt(ctx context.Context, a *api.API, v *fsm.View, account, entity string
 	if stop := stopByStatus(ctx, v, account, entity); stop != nil {
 		return stop
 	}
-	own := usedUp(ctx, v, account, held)
-	ofProviders := stopByProviders(ctx, a, v, account)
-	providersLastLonger := own != nil && ofProviders != nil && outlasts(ofProviders, own)
-	if own == nil || providersLastLonger {
-		return ofProviders
+	if stop := usedUp(ctx, v, account, held); stop != nil {
+		return stop
 	}
-	return own
+	return stopByProviders(ctx, a, v, account)
 }
 
 // stopByStatus returns the stop that holds whatever the budgets have left, or nil.
@@ -126,7 +123,11 @@ func stopByProviders(ctx context.Context, a *api.API, v *fsm.View, account strin
 			return nil
 		}
 	}
-	if isDisclosed := first != nil && first.Entity != ""; isDisclosed {
+	if first == nil {
+		return nil
+	}
+	first.GatewayOnly = true
+	if isDisclosed := first.Entity != ""; isDisclosed {
 		first.Reason = "The budgets of all providers are used up."
 	}
 	return first

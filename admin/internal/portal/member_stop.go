@@ -26,7 +26,9 @@ func (h *Handlers) stopOfMember(ctx context.Context, v *fsm.View, m *people.Memb
 	readsAll := reads == nil || api.Caller(ctx).Is(m.ID)
 	var first *client.Stop
 	note := func(stop *client.Stop, place string) {
-		if first == nil && (readsAll || reads(place)) {
+		isReadable := readsAll || reads(place)
+		allowsMore := first != nil && stop.GatewayOnly && !first.GatewayOnly
+		if isReadable && (first == nil || allowsMore) {
 			first = stop
 		}
 	}

@@ -95,6 +95,9 @@ func TestAKeyIsStoppedOnceNoProviderHasBudgetLeft(t *testing.T) {
 		if strings.Contains(got, `"reason":"The budgets of all providers are used up.","entity":"acme","until":"`) != stopped {
 			t.Errorf("%s, stopped should be %v: %s", when, stopped, got)
 		}
+		if strings.Contains(got, `"gateway_only":true`) != stopped {
+			t.Errorf("%s, gateway_only should be %v: %s", when, stopped, got)
+		}
 	}
 	p.Must("PUT", "/v1/providers/trial", `{"kind":"demo","models":["demo"]}`)
 	closeProvider("trial", "day")

@@ -176,8 +176,8 @@ const states: Record<string, State> = {
     stop: async (c) => {
       for (const id of ["first", "second"]) await useUpProvider(c, id);
     },
-    says: "The budgets of all providers are used up. Calls are refused until",
-    of: ["customer", "sharedKey", "personalKey", "person", "team"],
+    says: "The budgets of all providers are used up. Calls through the gateway are refused until",
+    of: ["customer", ...inTeam],
     code: "budget_exhausted",
     atGateway: true,
   },
@@ -221,6 +221,7 @@ for (const [name, { stop, says, of, code, back, removes, atGateway }] of Object.
     await stop(c);
     const stoppedCall = (thing: Thing) => (atGateway ? codeAtGateway(c, thing) : call(thing));
     for (const thing of of) await expect.poll(() => stoppedCall(thing), thing).toBe(code);
+    if (atGateway) for (const thing of of) expect(await call(thing), thing).toBe("ok");
     await open(`/${c.account}/profile`);
 
     for (const thing of all.filter((other) => !of.includes(other))) {
@@ -234,13 +235,16 @@ for (const [name, { stop, says, of, code, back, removes, atGateway }] of Object.
       const text = page.getByRole("row", { name: row });
       const stopped = /stopped|at its limit|disabled|revoked|expired/i;
       await expect(text).toBeVisible();
-      await (of.includes(thing) ? expect(text, thing) : expect(text, thing).not).toContainText(stopped);
+      const isStopped = of.includes(thing) && !atGateway;
+      await (isStopped ? expect(text, thing) : expect(text, thing).not).toContainText(stopped);
+      if (atGateway && thing !== "place") await expect(text, thing).toContainText(/no provider/i);
     }
     const hasHome = !removes && back !== "Reinstate";
     if (hasHome) {
       await c.ada.goto(`${url}/console/#/${c.account}/home`);
       const remaining = c.ada.getByRole("region", { name: "Remaining" });
-      await expect(remaining).toContainText(of.includes("person") ? /Stopped|\$0\.00/ : /\$1,[45]/);
+      const hasNothing = of.includes("person") && !atGateway;
+      await expect(remaining).toContainText(hasNothing ? /Stopped|\$0\.00/ : /\$1,[45]/);
       if (of.includes("person")) await expect(notice(c.ada)).toContainText(says);
       await expect(notice(c.ada).getByRole("button")).toHaveCount(0);
       await expect(notice(c.ada)).toHaveCount(of.includes("person") ? 1 : 0);

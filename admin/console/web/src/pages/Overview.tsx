@@ -33,7 +33,7 @@ import { RangePicker, useSpan, useZoom } from "../parts/RangePicker";
 import { Ranking } from "../parts/Ranking";
 import { Empty, Failure, Loading, Waiting } from "../parts/Say";
 import { AllObserving } from "../parts/Observing";
-import { Archived } from "../parts/Stopped";
+import { StopBesideBudgets } from "../parts/Stopped";
 import { useTypesInUse } from "../parts/useTypes";
 import { Tasks } from "../tasks";
 import { grouping, only } from "./explore/groups";
@@ -98,7 +98,7 @@ const Page = ({ children, range }: { children: ReactNode; range?: string }) => (
       <PlacePicker permission="ledger:read" />
       {range && <RangePicker standard={range} />}
     </Head>
-    <Archived entity={useScope("ledger:read")} />
+    <StopBesideBudgets entity={useScope("ledger:read")} />
     <AllObserving />
     <KnownBills />
     <Tasks />

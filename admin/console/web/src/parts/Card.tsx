@@ -3,7 +3,7 @@ import type { ReactNode } from "react";
 import { place } from "../place";
 import { Precision } from "./Amount";
 import { Boundary } from "./Boundary";
-import { Archived, Frozen } from "./Stopped";
+import { Frozen, StopBesideBudgets } from "./Stopped";
 
 /** The head of a page: its name, what chooses what is shown, and what stops all calls. */
 export function Head({ title, note, children }: { title: string; note?: ReactNode; children?: ReactNode }) {
@@ -11,7 +11,7 @@ export function Head({ title, note, children }: { title: string; note?: ReactNod
     <>
       <header className="head"><Title order={1} size="h3">{title}</Title>{note && <div className="head-note">{note}</div>}<div className="head-tools">{children}</div></header>
       <Frozen />
-      {place.root && <Archived entity={place.root} />}
+      {place.root && <StopBesideBudgets entity={place.root} />}
     </>
   );
 }

@@ -24,7 +24,7 @@ import { SpendableList } from "./Spendable";
 import { usageOf } from "../api/plans";
 import { Observing } from "./Observing";
 import { PlanCard } from "./Plan";
-import { Archived } from "./Stopped";
+import { StopBesideBudgets } from "./Stopped";
 
 function RefusedLately({ id }: { id: string }) {
   const { refused } = useRefusals({ entity: id });
@@ -47,7 +47,7 @@ export function EntityPanel({ id, close }: { id: string; close: () => void }) {
   const above = data?.items.slice(0, -1).reverse().filter((k) => k.budgets.length) ?? [];
   return (
     <Beside title={self?.name || name} sub={self && <>{kindOf(self)} {self.type !== "key" && <code>{self.id}</code>}</>} tools={self && self.type !== "key" && <EntityMenu of={self} />} close={close}>
-      {id !== place.root && <Archived entity={id} />}
+      {id !== place.root && <StopBesideBudgets entity={id} />}
       <Observing entity={id} />
       <Loading of={data} error={error} />
       {data && self && (

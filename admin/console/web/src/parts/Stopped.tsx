@@ -48,6 +48,12 @@ export type Stop = Schemas["Stop"];
 
 export const isUsedUp = (stop?: Stop) => stop?.code === "budget_exhausted";
 
+/** A customer in an embedded view knows of no gateway. */
+export function whatIsRefused(stop: Stop): string {
+  if (!stop.gateway_only) return "Calls are refused";
+  return place.root ? "Some calls are refused" : "Calls through the gateway are refused";
+}
+
 /** What the server says of an entity, a key or a person. The head of every page says that the account is frozen. */
 export function StopNotice({ of: stop }: { of?: Stop }) {
   const { zone } = useAccount();
@@ -62,13 +68,15 @@ export function StopNotice({ of: stop }: { of?: Stop }) {
   };
   return (
     <Stopped back={archived ? restore : undefined}>
-      <b>{stop.reason}</b> Calls are refused{stop.until && ` until ${dayAndTime(stop.until, zone)}`}.
+      <b>{stop.reason}</b> {whatIsRefused(stop)}
+      {stop.until && ` until ${dayAndTime(stop.until, zone)}`}.
     </Stopped>
   );
 }
 
-/** For a page that says by itself what an entity can spend. */
-export function Archived({ entity }: { entity?: string }) {
+/** For a page that says by itself what an entity can spend: the stops that its own budgets do not explain. */
+export function StopBesideBudgets({ entity }: { entity?: string }) {
   const stop = useChain(entity).data?.items.at(-1)?.stop;
-  return stop?.code === "entity_archived" && <StopNotice of={stop} />;
+  const isUnexplained = stop?.code === "entity_archived" || !!stop?.gateway_only;
+  return isUnexplained && <StopNotice of={stop} />;
 }

@@ -10,7 +10,7 @@ import { budgetName, noun, quantity } from "../../api/words";
 import { Amount } from "../../parts/Amount";
 import { Bar } from "../../parts/Bar";
 import { CreditOutlook, GrantList } from "../../parts/Credits";
-import { isUsedUp, type Stop } from "../../parts/Stopped";
+import { isUsedUp, whatIsRefused, type Stop } from "../../parts/Stopped";
 
 type Spendable = Pick<Allowance, "capability" | "remaining" | "soft" | "models" | "of" | "name" | "resets_at" | "unmet">;
 
@@ -36,13 +36,13 @@ function Raised({ of: a }: { of: Allowance }) {
 export function Remaining({ of, stop }: { of: Spendable[]; stop?: Stop }) {
   const [least] = of.filter((a) => a.capability === "usd" && a.remaining != null && !a.soft && !a.unmet && !a.models?.length).sort((a, b) => Number(a.remaining) - Number(b.remaining));
   const hasNoDollars = isUsedUp(stop) && least?.remaining === 0;
-  const isStopped = !!stop && !hasNoDollars;
+  const isStopped = !!stop && !stop.gateway_only && !hasNoDollars;
   const note = least && `${least.of === "shared" ? `Shared by ${least.name} · ` : ""}${least.resets_at ? `Resets ${fromNow(least.resets_at)}` : "Does not reset"}`;
   return (
     <section className="tile" aria-label="Remaining">
       <h2>Remaining</h2>
       <strong className={isStopped || least?.remaining === 0 ? "full" : undefined}>{isStopped ? "Stopped" : least ? <Amount short capability="usd" value={least.remaining} /> : "No limit"}</strong>
-      <span className="note">{isStopped ? "Calls are refused" : (note ?? "No budget refuses calls")}</span>
+      <span className="note">{stop && !hasNoDollars ? whatIsRefused(stop) : (note ?? "No budget refuses calls")}</span>
     </section>
   );
 }

@@ -34,14 +34,17 @@ export type Key = Schemas["Key"];
 
 export const atLimit = "at its limit";
 
+const noProvider = "no provider";
+
 /** A key's status, as its calls meet it. */
 export function statusOf(k: Pick<Key, "id" | "status" | "stop">, limit?: KeyLimit) {
   if (k.status !== "active") return k.status;
+  if (k.stop?.gateway_only) return limit?.isRefusing ? atLimit : noProvider;
   if (k.stop) return isUsedUp(k.stop) && k.stop.entity === k.id ? atLimit : "stopped";
   return limit?.isRefusing ? atLimit : k.status;
 }
 
-const colours: Record<string, string> = { active: "teal", [atLimit]: "red", stopped: "red", disabled: "orange", expired: "gray", revoked: "red" };
+const colours: Record<string, string> = { active: "teal", [atLimit]: "red", stopped: "red", [noProvider]: "orange", disabled: "orange", expired: "gray", revoked: "red" };
 export const Status = ({ of }: { of?: string }) => <Badge size="sm" variant="light" color={colours[of ?? ""] ?? "gray"}>{of}</Badge>;
 
 /** Marks a key whose owner has left: in red if it still works. */
@@ -89,7 +92,6 @@ export function KeyPanel({ of: k, limit, placeName, close }: { of: Key; limit?: 
       {k.status === "active" && <StopNotice of={k.stop} />}
       <Failure error={disable.error} />
       <Warnings of={[
-        ...(k.owner_status && k.status === "active" ? ["Its owner has left, but the key still works: they left before Bursar began to stop such keys automatically. Revoke the key, or hand it over."] : []),
         ...(k.outlives_policy ? ["Its secret lasts longer than a policy now allows. Rotate the key to get a secret that expires within the policy’s limit."] : []),
       ]} />
       <Group gap="lg" className="facts">

@@ -27,7 +27,7 @@ const spent = (amount: number | null) => (amount === null ? none : <span classNa
 function Limit({ of: r }: { of: Row }) {
   const keyless = useRoles().filter((role) => !role.permissions?.includes("key:own")).map((role) => role.id);
   const isAtOwnLimit = isUsedUp(r.stop) && r.limit !== null && Number(r.used) >= Number(r.limit);
-  if (r.stop && !isAtOwnLimit) return <span className="full" title={r.stop.reason}>Stopped</span>;
+  if (r.stop && !isAtOwnLimit) return <span className="full" title={r.stop.reason}>{r.stop.gateway_only ? "No provider" : "Stopped"}</span>;
   if (r.today === null || !r.member.id) return none;
   if (r.limit === null && !r.last_call && r.member.roles?.every((held) => keyless.includes(held.role))) return <span className="dim">No personal keys</span>;
   if (r.limit === null && r.member.status === "invited") return none; // a lead is not told until they accept

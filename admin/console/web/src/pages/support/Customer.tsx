@@ -104,7 +104,8 @@ export function Customer({ id }: { id: string }) {
 /** The chain ends at the customer. */
 function NoBalance({ chain }: { chain: Kin[] }) {
   const customer = chain.at(-1)!;
-  const canCall = !customer.stop && !customer.archived;
+  const isStopped = !!customer.stop && !customer.stop.gateway_only;
+  const canCall = !isStopped && !customer.archived;
   const limiting = chain.findLast((above) => above.budgets.some(limitsAll));
   return (
     <Card title={canCall && !limiting ? "Its calls are not limited" : "No balance yet"}>
