@@ -35,7 +35,7 @@ test("a call waits at its limit, the member's lead approves on a phone, and it g
   await expect.poll(pending).toHaveLength(1);
   const last = waiting;
   await ada.goto(`${url}/console/#/${account}/home`);
-  await expect(ada.getByText(/Asking Ada Lovelace/)).toBeVisible(); // everybody who joins has that name
+  await expect(ada.getByText(/The request was sent to Ada Lovelace/)).toBeVisible(); // everybody who joins has that name
 
   await phone.goto(`${url}/console/#/${account}/requests?request=${(await pending())[0]!.id}`);
   await expect(phone.getByText("As their lead you can approve up to $5.00")).toBeVisible();

@@ -56,7 +56,7 @@ test("a plan is made, set, edited and cancelled, and a new budget follows its pe
 
   await page.getByRole("button", { name: "New budget" }).last().click();
   await field("Limit").fill("20");
-  await expect(form).toContainText("It resets on the billing day of globex");
+  await expect(form).toContainText("This budget resets on the billing day of globex");
   await submit("Create");
   expect(await ask(`${base}/balances?entity=globex&capability=usd`)).toMatchObject({ items: [{ resets_at: end }] });
 

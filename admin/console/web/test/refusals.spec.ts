@@ -18,7 +18,7 @@ test("why bob was refused: the proof, the level that is full, and a limit that l
   await expect(dialog.getByText(/bursar budget set/)).not.toContainText("--replace"); // the command keeps what the form keeps
   await expect(dialog.getByText("It would have refused")).toBeVisible(); // the button has its final place then
   await dialog.getByRole("button", { name: "Save" }).click(); // what is proposed has room
-  await expect(details.getByRole("status").filter({ hasText: "It would pass now" })).toBeVisible();
+  await expect(details.getByRole("status").filter({ hasText: "The call would be allowed now" })).toBeVisible();
   await expect(details).toContainText("is $25.00 now");
   const [budget] = (await ask("/v1/accounts/acme/balances?entity=bob")).items;
   expect(budget.limit).toBe(25_000_000_000);

@@ -97,7 +97,7 @@ test("a team is added below a project, and its end says what stops", async ({ op
   expect(await ask(`/v1/accounts/acme/entities/${name}`)).toMatchObject({ parent: "chatbot", type: "team", archived: false });
   await details.getByRole("button", { name: `More for ${name}` }).click();
   await page.getByRole("menuitem", { name: "Archive" }).click();
-  await expect(dialog).toContainText("No call came from here");
+  await expect(dialog).toContainText("No call was charged to it");
   await dialog.getByRole("button", { name: "Archive" }).click();
   await expect(details).toContainText("archived");
 });

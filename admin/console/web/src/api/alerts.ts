@@ -18,8 +18,8 @@ export const events: Record<string, string> = {
   "token.expiring": "Access token expiring",
   "key.expiring": "API key expiring",
   "capacity.*": "All of Bursar’s capacity limits",
-  "capacity.low": "A limit of Bursar is near",
-  "capacity.full": "A limit of Bursar is reached",
+  "capacity.low": "A capacity limit is almost reached",
+  "capacity.full": "A capacity limit is reached",
   "credit.*": "All credit events", "credit.low": "Low credit balance", "credit.expired": "Credits expired",
   "credit.period_closed": "Billing period closed",
   "credit.allocations_short": "Credits short of allocations",
@@ -27,9 +27,9 @@ export const events: Record<string, string> = {
 
 const others: Record<string, string> = {
   "request.created": "has a request for more", "request.approved": "had a request approved", "request.denied": "had a request denied", "key.created": "has a new key", "key.revoked": "had a key revoked", "key.exposed": "had a key exposed in a request to a model: rotate it", "member.invited": "has a new member",
-  "key.owner_left": "has keys that an upgrade stopped, because their owners have left or no longer have a role where the keys are charged",
+  "key.owner_left": "has keys that stopped working after a Bursar upgrade, because their owners have left or lost their role in the key’s team",
   "key.expiring": "has a key that expires soon",
-  "trust.unsafe": "has a trust that an upgrade stopped, because it accepted tokens from outside your company: give it a claim that names your company",
+  "trust.unsafe": "has a JWT trust that stopped working after a Bursar upgrade, because it accepted tokens from outside your company: add a required claim that names your company",
   "price.missing": "has calls that are refused for lack of a price: set one on the Prices page", "price.changed": "had large price changes in the daily refresh: see the audit log",
   "member.locked": "has a member who is locked out", "statement.finalized": "has a final statement", "provider.failing": "has a failing provider", "backup.failed": "could not back up the cluster",
   "reconciliation.differs": "has a provider’s bill that differs from the ledger", "reconciliation.failed": "cannot read a provider’s cost report",

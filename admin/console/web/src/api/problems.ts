@@ -8,7 +8,7 @@ const withoutQuorum = ["no_leader", "unreachable", "timeout"];
 
 function adviceFor(error: Problem): string | undefined {
   if (error.code === "unreachable") return "The page resumes automatically once the node is back.";
-  if (withoutQuorum.includes(error.reason ?? "")) return "The Cluster page shows the nodes.";
+  if (withoutQuorum.includes(error.reason ?? "")) return "See which nodes are down on the Cluster page.";
   return undefined;
 }
 

@@ -63,9 +63,9 @@ export const timesOf = ({ count }: Refused) => (count.endsWith("+") ? count : `$
 /** Each code as a person says it. */
 export const codes: Record<string, string> = {
   budget_exhausted: "Budget exceeded", exceeds_limit: "Larger than the limit", rate_limited: "Rate limited", model_blocked: "Model not allowed", tool_blocked: "Tool not allowed", ip_blocked: "IP not allowed",
-  member_blocked: "Member not allowed", entity_blocked: "Named place not allowed", key_unknown: "Key unknown", key_revoked: "Key revoked", key_expired: "Key expired", key_disabled: "Key disabled", account_frozen: "Account frozen", entity_archived: "Archived",
+  member_blocked: "Member not allowed", entity_blocked: "Named team not allowed", key_unknown: "Key unknown", key_revoked: "Key revoked", key_expired: "Key expired", key_disabled: "Key disabled", account_frozen: "Account frozen", entity_archived: "Archived",
   tier_blocked: "Service tier not allowed",
-  entity_unknown: "Place does not exist",
+  entity_unknown: "Unknown team or customer",
   model_unpriced: "Model has no price", no_provider: "No provider for the model", provider_blocked: "Provider not allowed", provider_failed: "Provider failed", too_many_subjects: "Too many tags",
   guardrail_blocked: "Blocked by a guardrail", guardrail_unavailable: "Guardrail unavailable", guardrail_unsupported: "Cannot be scanned", invalid_request: "Invalid request",
 };

@@ -44,7 +44,7 @@ export const nameOfItem = (i: Pick<TopItem, "id" | "name" | "owner"> & Booked, n
 export const totalOf = (t: Top) => t.overall ?? t.total;
 
 function remainderName(t: Top, none: string) {
-  if (t.warning) return `${none}, or moved (the ledger lines needed to tell which are not available)`;
+  if (t.warning) return `${none}, or moved (Bursar cannot tell which, because the ledger lines are not available)`;
   return Number(t.remainder?.events) < 0 ? "Counted in two groups" : none;
 }
 

@@ -19,7 +19,7 @@ const reasons: [RegExp, string][] = [
   [/^usage\.(?:missing|estimated)$/, "The provider reported no usage, so the cost is an estimate"],
   [/^usage\.total_tokens$/, "The provider’s token counts do not add up to its total"],
   [/^usage\.cached_tokens$/, "The provider’s count of cached tokens is inconsistent with its count of input tokens"],
-  [/^usage\.cost$/, "The provider stated a cost that could not be read as dollars"],
+  [/^usage\.cost$/, "The provider reported a cost that could not be read as dollars"],
   [/^usage\.(.+)/, "The provider reported usage that Bursar cannot price: “$1”"],
   [/^service_tier\.(.+)/, "The provider used an unknown service tier, “$1”"],
   [/^speed\.(.+)/, "The provider used an unknown speed, “$1”"],

@@ -20,8 +20,8 @@ import { quote, Same } from "../parts/Same";
 type Member = Schemas["ClusterNode"];
 const colours: Record<string, string> = { live: "teal", dead: "red", drained: "orange", removed: "gray" };
 const why: Record<string, string> = {
-  live: "", dead: "is not responding. Restart it to recover the budget amounts that it had leased. If its disk is lost, start an empty node. With replace-after set, the new node replaces the lost one automatically; otherwise, remove the lost node first.",
-  drained: "was shut down cleanly. You can restart it at any time.", removed: "has been removed from the cluster. The amounts that it had leased can be spent again when their budgets reset, or when replace-after releases them.",
+  live: "", dead: "is not responding. The share of each budget that it had reserved cannot be spent until you restart it. If its disk is lost, start an empty node instead. With replace-after set, the new node replaces the lost one automatically; otherwise, remove the lost node first.",
+  drained: "was shut down cleanly. You can restart it at any time.", removed: "has been removed from the cluster. The share of each budget that it had reserved can be spent again when the budget resets, or when the replace-after setting releases it.",
 };
 
 const statuses = { ok: "Healthy", degraded: "Degraded", unavailable: "Unavailable" };
@@ -47,7 +47,7 @@ export function Cluster() {
             <section className="tile" aria-label="Health"><h2>Health</h2><strong className={health && tones[health.status]}>{health ? statuses[health.status] : "–"}</strong><span className="note">{health && (health.status === "unavailable" ? "Calls fail" : redundancy(health))}</span></section>
             <section className="tile" aria-label="Leader"><h2>Leader</h2><strong>{data.leader ?? "None"}</strong><span className="note">term {String(data.term)}</span></section>
             <section className="tile" aria-label="Log"><h2>Log</h2><strong>{Number(data.commit).toLocaleString("en")}</strong><span className="note">entries committed</span></section>
-            <section className="tile" aria-label="In doubt"><h2>In doubt</h2><strong>{!data.leader ? "Unknown" : doubtful.length ? counted(doubtful.length, "node") : "Nothing"}</strong><span className="note">{!data.leader ? "The cluster has no leader" : doubtful.length ? "Leases that cannot be spent" : "Every amount is accounted for"}</span></section>
+            <section className="tile" aria-label="In doubt"><h2>In doubt</h2><strong>{!data.leader ? "Unknown" : doubtful.length ? counted(doubtful.length, "node") : "Nothing"}</strong><span className="note">{!data.leader ? "The cluster has no leader" : doubtful.length ? "Their share of budgets cannot be spent" : "Every amount is accounted for"}</span></section>
             <History of={data.segments} />
           </div>
           <section className="card" aria-label="Nodes">
@@ -57,7 +57,7 @@ export function Cluster() {
                 <tbody>{members.map((m) => <Row key={m.id} of={m} commit={Number(data.commit)} led={!!data.leader} />)}</tbody>
               </table>
             </div>
-            {doubtful.filter((m) => m.status === "live").map((m) => <Text key={m.id} size="sm" mt="sm"><b>{m.id}</b> has replaced an earlier node with the same name. The amounts that the earlier node had leased cannot be spent until their budgets reset.</Text>)}
+            {doubtful.filter((m) => m.status === "live").map((m) => <Text key={m.id} size="sm" mt="sm"><b>{m.id}</b> has replaced an earlier node with the same name. The share of each budget that the earlier node had reserved cannot be spent until the budget resets.</Text>)}
             {members.filter((m) => why[m.status]).map((m) => <Text key={m.id} size="sm" mt="sm"><b>{m.id}</b> {why[m.status]}</Text>)}
           </section>
           {data.leader && <Deletions />}
@@ -89,9 +89,9 @@ function Leases({ nodes }: { nodes: string[] }) {
   const { data, error } = useAsk(["leases"], (account) => get("/v1/accounts/{account}/tree", { account }, { sort_by: "utilization", order: "desc", limit: fullest }));
   const rows = data?.items.filter((b) => Object.values(b.leased).some(Boolean));
   return (
-    <Card title="Leases" note={`what each node can grant without the leader, for this account’s ${data?.next ? `${fullest} most used ` : ""}budgets`}>
+    <Card title="Leases" note={`the share of a budget that each node can spend without asking the leader, for this account’s ${data?.next ? `${fullest} most used ` : ""}budgets`}>
       <Failure error={error} />
-      {rows?.length === 0 && <Note>None. A node takes a lease when it checks a call.</Note>}
+      {rows?.length === 0 && <Note>None yet. A node reserves a share of a budget (a lease) when it first checks a call against that budget.</Note>}
       {!!rows?.length && (
         <div className="table-scroll" tabIndex={0}><table>
           <thead><tr><th scope="col">Budget</th>{nodes.map((n) => <th key={n} scope="col">{n}</th>)}</tr></thead>
@@ -156,8 +156,8 @@ function Act({ what, of: m, close }: { what: Doing; of: Member; close: () => voi
   }, close);
   const losesHistory = Number((act.error as Partial<Problem> | null)?.numbers?.segments_lost) > 0;
   const says = {
-    lead: ["Transfer leadership", `${m.id} becomes the leader. Checks continue meanwhile; writes pause briefly.`],
-    remove: ["Remove", m.status === "live" ? `${m.id} gives its leases back, waits for its calls in progress to finish, and stops.` : `${m.id} leaves the cluster. The amounts that it has leased stay in doubt, and cannot be spent until their budgets reset.`],
+    lead: ["Transfer leadership", `${m.id} becomes the leader. Calls are still checked meanwhile, but changes pause briefly.`],
+    remove: ["Remove", m.status === "live" ? `${m.id} returns its unused share of each budget, waits for its calls in progress to finish, and stops.` : `${m.id} leaves the cluster. Bursar cannot tell how much of its share of each budget was used, so that share cannot be spent until the budget resets.`],
     forfeit: ["Forfeit", "Do this only if the node's disk is gone, and a budget cannot wait until it resets. Amounts are summed over all budgets."],
   }[what] as [string, string];
   const cli = what === "remove" ? `cluster remove ${quote(m.id)}${acceptLoss ? " --accept-loss" : ""}` : what === "lead" ? `cluster transfer ${quote(m.id)}` : `cluster forfeit ${quote(m.id)}${charge === "true" ? " --charge" : " --free"}`;
@@ -170,7 +170,7 @@ function Act({ what, of: m, close }: { what: Doing; of: Member; close: () => voi
           <Radio.Group value={charge} onChange={setCharge} label="Its leases">
             <Stack gap={6} mt={6}>
               <Radio value="false" label="Release them" description={<Amounts of={m.in_doubt} />} />
-              <Radio value="true" label="Count them as used, without a ledger line" description={<><Amounts of={m.in_doubt_chargeable} />. Leases on prepaid credits, and on budgets without calls, are released instead.</>} />
+              <Radio value="true" label="Count them as used, without a ledger line" description={<><Amounts of={m.in_doubt_chargeable} />. Its share of prepaid credits, and of budgets without calls, is released instead.</>} />
             </Stack>
           </Radio.Group>
         )}

@@ -93,8 +93,8 @@ function Warnings({ budgets, shared }: { budgets: Allowance[]; shared?: Activity
   return (
     <Alert role="note" color="orange" variant="light" p="sm" flex="none" mb="sm">
       {waiting
-        ? <>Your calls are waiting for {quantity(waiting.capability!, waiting.amount ?? 0)} more. {waiting.review!.may_raise ? "You can change the limit yourself" : `Asking ${approversOf(waiting)}`}. <To page="requests" q={{ request: waiting.id }} underline="always">View the request</To></>
-        : shared ? <>Calls are waiting for {quantity(shared.capability, shared.amount)} more for {shared.budget_name}. Asking {anyOf(shared.approvers ?? []) || "an administrator"}.</>
+        ? <>Your calls are waiting for {quantity(waiting.capability!, waiting.amount ?? 0)} more. {waiting.review!.may_raise ? "You can change the limit yourself" : `The request was sent to ${approversOf(waiting)}`}. <To page="requests" q={{ request: waiting.id }} underline="always">View the request</To></>
+        : shared ? <>Calls are waiting for {quantity(shared.capability, shared.amount)} more for {shared.budget_name}. The request was sent to {anyOf(shared.approvers ?? []) || "an administrator"}.</>
         : <>You have used {String(BigInt(low!.used!) * 100n / BigInt(low!.limit!))}% of your {budgetName(low!).toLowerCase()}.</>}
     </Alert>
   );

@@ -117,7 +117,7 @@ export function PolicyPanel({ of: p, close }: { of: Policy; close: () => void })
           />
         ))}
       </dl>
-      {bound.data && !all.length && !p.default && <Note>{me.holds("policy:read") ? `Nothing. It has no effect until ${p.allowance ? "you set it as a customer’s plan" : "you apply it to a team or a key"}.` : "Nothing that you can see."}</Note>}
+      {bound.data && !all.length && !p.default && <Note>{me.holds("policy:read") ? `Nothing. It has no effect until ${p.allowance ? "you set it as a customer’s plan" : "you apply it to a team or a key"}.` : "This policy applies to no team or key that you can see."}</Note>}
       {binds && !p.allowance && <BindTo policy={p} />}
       {bound.data && <Replay id={p.id!} policy={p} bindings={bound.data} />}
       {edits && (

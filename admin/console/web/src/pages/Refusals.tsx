@@ -112,7 +112,7 @@ function RefusalPanel({ of: r, close }: { of: Refused; close: () => void }) {
           <>It was refused by <PolicyLink id={r.policy} />{!isKeyRules(r.policy) && ` of ${names.name(r.bound_to)}`}{r.detail ? <>: {r.detail}</> : "."}</>
         ) : r.provider ? (
           <>A call for {r.model} failed at <b>{r.provider}</b>: {r.detail}. The latest failed call had the request ID {r.request_id}.</>
-        ) : (r.detail ?? "The key or the account does not accept calls.")}
+        ) : (r.detail ?? "Calls with this key or in this account are not allowed.")}
       </Text>
       <Help />
       {d && hasCredits(d) && <CreditBalance of={d} />}
@@ -162,7 +162,7 @@ function Now({ refusal: r, children }: { refusal: Refused; children: ReactNode }
       <div className="section"><h3>The same call now</h3><SmallButton loading={again.isFetching && !d} onClick={() => void again.refetch()}>Check again</SmallButton></div>
       <Loading of={d} error={again.error} rows={3} />
       {d && (d.allowed
-        ? <Alert role="status" my={8} p="xs" color="teal" variant="light" icon={<IconCheck size={16} />}>It would pass now.</Alert>
+        ? <Alert role="status" my={8} p="xs" color="teal" variant="light" icon={<IconCheck size={16} />}>The call would be allowed now.</Alert>
         : <Alert role="status" my={8} p="xs" color="red" variant="light">It would be refused again: {d.denied_by ? <>the budget of <Holder of={d.denied_by} /> is exceeded</> : d.detail || codes[d.code] || d.code}{d.code === "rate_limited" && d.retry_after_ms ? <>. Retry {fromNow(new Date(Date.now() + Number(d.retry_after_ms)))}</> : ""}.</Alert>)}
       {children}
       {!!d?.chain?.length && (

@@ -100,7 +100,7 @@ function PasswordForm({ invitation: token, of: invited, then, forgot }: Props & 
       )}
       <PasswordInput
         label="Password"
-        description={invited.signs_in ? "The one that you already use for Bursar" : "At least 15 characters"}
+        description={invited.signs_in ? "Enter your existing Bursar password" : "At least 15 characters"}
         autoComplete={invited.signs_in ? "current-password" : "new-password"}
         value={password}
         onChange={(e) => setPassword(e.currentTarget.value)}

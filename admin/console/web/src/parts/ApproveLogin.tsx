@@ -31,7 +31,7 @@ export function ApproveLogin({ query }: { query: URLSearchParams }) {
         <Stack gap="sm" component="form" onSubmit={(e) => { e.preventDefault(); setCode(typed.trim()); }}>
           <Title order={1} size="h3">Approve a login</Title>
           {me && !me.person ? <Text size="sm" role="alert">Only a member can approve a login. Sign out, then sign in with your email or SSO.</Text> : <Failure error={request.error} />}
-          <Field label="Code" description="Your terminal shows it." placeholder="XXXX-XXXX" autoComplete="off" autoFocus value={typed} onChange={setTyped} />
+          <Field label="Code" description="Enter the code that your terminal shows." placeholder="XXXX-XXXX" autoComplete="off" autoFocus value={typed} onChange={setTyped} />
           <Button type="submit" size="sm" disabled={!typed.trim()}>Continue</Button>
         </Stack>
       )}

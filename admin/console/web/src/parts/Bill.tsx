@@ -114,7 +114,7 @@ function Differences({ of: r }: { of: Schemas["Reconciliation"] }) {
   return (
     <>
       <Alert role="status" p="xs" variant="light" color={r.beyond_tolerance ? "orange" : "teal"}>
-        {r.beyond_tolerance ? `${r.beyond_tolerance} of ${r.compared} daily sums ${r.beyond_tolerance === 1 ? "differs" : "differ"}.` : r.compared ? "The bill agrees with the ledger." : "Nothing was compared."}
+        {r.beyond_tolerance ? `${r.beyond_tolerance} of ${r.compared} daily sums ${r.beyond_tolerance === 1 ? "differs" : "differ"}.` : r.compared ? "The bill agrees with the ledger." : "The bill had no rows that could be compared with the ledger."}
         {r.items.length < r.beyond_tolerance && ` The first ${r.items.length} are listed.`}{r.left_out > 0 && ` Rows of the bill that were left out: ${r.left_out}.`}
       </Alert>
       {r.notes?.map((note) => <Text key={note} size="xs" c="dimmed" mt={4}>{note}</Text>)}

@@ -63,12 +63,12 @@ function BudgetDetails({ budget: b, brief }: Props) {
       </header>
       {b.default && place.root && <div className="note">From a default for everyone</div>}
       {b.default && !place.root && <div className="note">From the default budget <To page="budgets" q={{ view: "defaults", default: b.default }} underline="always">{b.default}</To></div>}
-      {b.operator_managed && <div className="note">A cap that the cluster’s operator has set</div>}
+      {b.operator_managed && <div className="note">The cluster’s operator has set this limit</div>}
       {b.subject && !b.default && !b.operator_managed && <div className="note">This is an exception to a default budget. Delete it to return to the default.</div>}
-      {b.allocated && <div className="note">Set aside from the budget or the credits above it</div>}
+      {b.allocated && <div className="note">This amount is set aside from a higher-level budget or credit balance</div>}
       {b.policy && <div className="note">From <PolicyLink id={b.policy} /></div>}
       {prepaid ? <CreditBalance of={b} /> : <Bar budget={b} big />}
-      {prepaid && b.limit != null && ownLimit > 0n && <Note>It may be overdrawn by {show(b.capability, ownLimit)}.</Note>}
+      {prepaid && b.limit != null && ownLimit > 0n && <Note>The balance may be overdrawn by up to {show(b.capability, ownLimit)}.</Note>}
       {prepaid && Number(b.in_doubt) > 0 && <Note>{show(b.capability, b.in_doubt)} cannot be spent while a node is down.</Note>}
       {isForCredits && mayGrant && !granting && !brief && <SmallButton mt={6} onClick={() => setGranting(true)}>Grant credits</SmallButton>}
       {granting && <CreditForm budget={b} close={() => setGranting(false)} />}

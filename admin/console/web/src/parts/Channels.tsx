@@ -74,11 +74,11 @@ function ChannelPanel({ of: c, close }: { of: Channel; close: () => void }) {
   const last = test.data?.attempts.at(-1);
   return (
     <Beside title={c.id} sub={goes(c)} close={close}>
-      {c.status === "disabled" && <Box color="red" variant="light" p="xs">It is disabled{c.reason ? `: ${c.reason}` : ""}. {may && <Button size="compact-xs" variant="light" loading={again.isPending} onClick={() => again.mutate()}>Enable</Button>}</Box>}
-      {c.failing && <Box color="red" variant="light" p="xs">It is failing: {c.failing}.</Box>}
+      {c.status === "disabled" && <Box color="red" variant="light" p="xs">This channel is disabled{c.reason ? `: ${c.reason}` : ""}. {may && <Button size="compact-xs" variant="light" loading={again.isPending} onClick={() => again.mutate()}>Enable</Button>}</Box>}
+      {c.failing && <Box color="red" variant="light" p="xs">This channel is failing: {c.failing}.</Box>}
       {c.dropped_at && (
         <Box color="orange" variant="light" p="xs">
-          It has dropped {count(Number(c.dropped), "undelivered alert")}, the latest on {shortDate(c.dropped_at, zone)}.
+          This channel has dropped {count(Number(c.dropped), "undelivered alert")}, the latest on {shortDate(c.dropped_at, zone)}.
         </Box>
       )}
       {may && (
@@ -139,9 +139,9 @@ function ChannelForm({ of: c, close }: { of?: Channel; close: (id?: string) => v
       ) : (
         <Form submit={() => create.mutate()}>
           {!c && <SegmentedControl aria-label="By" value={type} onChange={(v) => setType(v as typeof type)} data={[{ value: "slack", label: "Slack" }, { value: "email", label: "Email" }, { value: "webhook", label: "Webhook" }]} />}
-          {!c && <TextInput label="Name" placeholder="e.g. finance" description={id !== name.trim() && `It is saved as “${id}”.`} inputWrapperOrder={["label", "input", "description", "error"]} value={name} onChange={(e) => setName(e.currentTarget.value)} error={nameError} required data-autofocus />}
+          {!c && <TextInput label="Name" placeholder="e.g. finance" description={id !== name.trim() && `The channel’s ID will be “${id}”.`} inputWrapperOrder={["label", "input", "description", "error"]} value={name} onChange={(e) => setName(e.currentTarget.value)} error={nameError} required data-autofocus />}
           {mail ? <TagsInput label="To" placeholder={to.length ? "" : "ada@acme.test"} value={to} onChange={setTo} description="Each address gets at most one email a minute" /> : <TextInput label="Address" placeholder={type === "slack" ? "https://hooks.slack.com/services/…" : "https://example.com/bursar"} value={url} onChange={(e) => setURL(e.currentTarget.value)} required />}
-          {mail && <Checkbox label="Also write to those concerned" description="Emails the member or team leads whose budget or unusual spend caused the alert, and the people who can approve a request" checked={concerned} onChange={(e) => setConcerned(e.currentTarget.checked)} />}
+          {mail && <Checkbox label="Also email the people involved" description="Emails the member or team leads whose budget or unusual spend caused the alert, and the people who can approve a request" checked={concerned} onChange={(e) => setConcerned(e.currentTarget.checked)} />}
           {mail && !me.sendsMail && <Warning>This cluster has no mail server, so the channel cannot deliver until an operator starts the nodes with --smtp-url.</Warning>}
           <MultiSelect label="Events" placeholder={hears.length ? "" : "everything"} value={hears} onChange={setHears} data={[...new Set([...Object.keys(events), ...hears])].map((value) => ({ value, label: events[value] ?? nameOfEvent(value) }))} />
           <EntityField label="Only for" placeholder={whole ? "The whole account" : ""} required={!whole} value={entity} onChange={setEntity} />

@@ -47,7 +47,7 @@ export function WhatStops({ entity }: { entity: string }) {
   const keys = Number(used.data.groups), calls = Number(used.data.total.events);
   return (
     <ul className="says">
-      <li>{calls ? <><b>{calls.toLocaleString("en")} calls</b> came from here in the last {days} days{keys ? <>, with <b>{keys} {keys === 1 ? "key" : "keys"}</b></> : null}. Further calls are refused.</> : `No call came from here in the last ${days} days.`}</li>
+      <li>{calls ? <><b>{calls.toLocaleString("en")} calls</b> were charged to it in the last {days} days{keys ? <>, with <b>{keys} {keys === 1 ? "key" : "keys"}</b></> : null}. Further calls are refused.</> : `No call was charged to it in the last ${days} days.`}</li>
       <li><Held budgets={own.data?.items.at(-1)?.budgets ?? []} /></li>
     </ul>
   );

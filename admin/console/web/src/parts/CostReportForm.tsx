@@ -41,7 +41,7 @@ export function CostReportForm({ of: r, close }: { of?: CostReport; close: () =>
       <PasswordInput label="Admin key" description="The provider’s admin key, not an API key. Encrypted at rest, and never shown again." placeholder={r && "Leave empty to keep the stored one"} autoComplete="off" value={key} onChange={(e) => setKey(e.currentTarget.value)} />
       {!r && me.operates && <Check label="Only this account’s own providers" description="Otherwise the report covers the cluster’s shared providers, across all accounts." checked={own} onChange={setOwn} />}
       <TagsInput label="Providers" description="The providers whose calls this bill covers." data={known.filter((p) => p.own === own).map((p) => p.id!)} value={providers} onChange={setProviders} />
-      <TagsInput label="Models" description="Also count events of these models that did not go through a gateway." placeholder={kind === "openai" ? "gpt-*" : "claude-*"} value={models} onChange={setModels} />
+      <TagsInput label="Models" description="Usage of these models that applications reported directly, without the gateway, is compared too." placeholder={kind === "openai" ? "gpt-*" : "claude-*"} value={models} onChange={setModels} />
       <Group grow align="start">
         <Field label="Tolerance in USD a day" inputMode="decimal" value={tolerance} onChange={setTolerance} />
         <Field label="Base URL" placeholder="The provider’s public API" value={url} onChange={setURL} />

@@ -81,8 +81,8 @@ export function CreditForm({ budget: b, close }: { budget: Grantee; close?: () =
           error={isPriceWrong ? "Enter a number, such as 19.99." : undefined}
         />
       )}
-      {!!amount && Number(b.overdraft) > 0 && <Text size="sm" mt={8} role="status">It first pays the overdraft of {quantity(b.capability, b.overdraft!)}.</Text>}
-      {!b.assignment && <Text size="sm" mt={8}>From now on, its calls stop when its balance is spent.</Text>}
+      {!!amount && Number(b.overdraft) > 0 && <Text size="sm" mt={8} role="status">This grant first pays off the overdraft of {quantity(b.capability, b.overdraft!)}.</Text>}
+      {!b.assignment && <Text size="sm" mt={8}>From now on, calls are refused once the credit balance is spent.</Text>}
       <Failure error={grant.error} />
       <Group gap={8} mt={10} justify="end">
         {close && <Button variant="default" onClick={close}>Cancel</Button>}
@@ -105,7 +105,7 @@ export function LowBalanceForm({ budget: b, close }: { budget: Balance; close: (
   const save = useChange((_: void, account) => editBudget(account, b.assignment, change), close);
   return (
     <form className="limit" onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
-      <Field label="Low balance" description={`Alerts once after each grant, when this much or less remains. Leave it empty for no alert.${b.default ? " Setting this makes the budget an exception to its default budget." : ""}`}
+      <Field label="Low balance" description={`Alerts once after each grant, when this much or less remains. Leave it empty for no alert.${b.default ? " If you set this, later changes to the default budget no longer affect this budget." : ""}`}
         value={text} onChange={setText} unit={b.capability} error={amount === undefined ? "Enter a number, such as 100." : undefined} />
       <Field
         mt={8}

@@ -201,7 +201,8 @@ function GrantActions({ budget: b, grant: g, takenBack }: GrantProps & { takenBa
           close={close}
           same={{ cli: `credit end ${names}`, call: { method: "POST", path: `${path}/end` } }}
         >
-          The {remaining} that remain can be spent until {dayOf(g.renews_at ?? "", zone)}. It cannot be undone.
+          The remaining {remaining} can be spent until {dayOf(g.renews_at ?? "", zone)}. Ending the renewals cannot be
+          undone.
         </Confirm>
       )}
       {doing === "void" && (

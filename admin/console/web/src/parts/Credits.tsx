@@ -70,7 +70,7 @@ function Assigned({ of: b }: { of: Balance }) {
   return (
     <Text size="sm" className={isOver ? "warm" : undefined} mb={4}>
       <b>{show(b.capability, b.assigned)}</b> of {show(b.capability, total)} assigned.
-      {isOver && " The credits can run out before a limit does."}
+      {isOver && " The limits add up to more than the credits, so the credits can run out first."}
     </Text>
   );
 }

@@ -39,7 +39,7 @@ export function Deletions() {
           ))}</tbody>
         </table></div>
       )}
-      {all.length > shown && <Note mt="sm">For the others, run <code>bursar account deletions</code>.</Note>}
+      {all.length > shown && <Note mt="sm">To see all deletions, run <code>bursar account deletions</code>.</Note>}
     </Card>
   );
 }

@@ -58,7 +58,7 @@ export function Erase({ firstKind, close }: { firstKind: string; close: () => vo
         <Form submit={() => preview.mutate()}>
           <Text size="sm">Removes a name from {name}, on every node. Amounts, statements and hashes stay. You see what changes before you confirm.</Text>
           <Select label="Who" value={kind} onChange={(v) => setKind(v ?? kind)} data={[{ value: "member", label: "A former member" }, { value: "end_user", label: "An end user" }]} />
-          <Field label={kind === "member" ? "Email" : "End user"} description={kind === "member" ? "Remove the member first." : "Exactly as calls send it, such as u-17."}
+          <Field label={kind === "member" ? "Email" : "End user"} description={kind === "member" ? "You can erase a member only after removing them from the account." : "Exactly as calls send it, such as u-17."}
             data-autofocus required withAsterisk={false} autoComplete="off" value={value} onChange={setValue} />
           <SaveButtons save={preview} label="Review" close={close} />
           {same}

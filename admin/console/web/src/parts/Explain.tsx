@@ -29,7 +29,7 @@ export function Explain({ member, name }: { member: string; name: string }) {
       <Failure error={error} />
       {data && (
         <Alert role="status" mt={8} p="xs" variant="light" color={data.allowed ? "teal" : "red"} title={data.allowed ? "Yes" : "No"}>
-          {data.allowed && <Text size="sm">{name} is {held.join(", ")}, and that allows it.</Text>}
+          {data.allowed && <Text size="sm">{name} has this permission as {held.join(", ")}.</Text>}
           {!data.allowed && data.decided_by === "place" && <Text size="sm">{place(asked)} is at {data.place.path.map(place).join(" › ")}, where {name} has no role{held.length ? <>: only {held.join(", ")}</> : ""}.</Text>}
           {!data.allowed && data.decided_by === "role" && (
             <Text size="sm">This permission needs a role at <b>{place(data.role.at)}</b>{data.role.given_by.length ? <>: {data.role.given_by.map((r) => nameOfRole(r, data.role.at)).join(" or ")}</> : ""}. {name} {held.length ? `is ${held.join(", ")}` : "has no active role"}.</Text>

@@ -27,7 +27,7 @@ export function FollowsPeriod({ entity, budgets }: { entity: string; budgets: { 
   if (!self?.period || !budgets.some((b) => followsPeriod(self, b.cadence))) return null;
   return (
     <Note>
-      It resets on the billing day of <Name id={self.period.customer} />, whose period is{" "}
+      This budget resets on the billing day of <Name id={self.period.customer} />, whose period is{" "}
       {periodText(self.period, zone)}.
     </Note>
   );

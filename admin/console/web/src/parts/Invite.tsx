@@ -59,7 +59,7 @@ function useGrant() {
         <Select label="Role" value={option} onChange={(v) => v && setOption(v)} data={options} />
         {whole ? <TextInput label="At" value={accountName || account} readOnly /> : <EntityField label="At" placeholder={`a ${tiers?.filter((t) => !unused.includes(t)).join(" or ") || "place"}`} type={tiers} value={entity} onChange={setEntity} required />}
       </Group>
-      {place?.budgets.length === 0 && <Warnings of={["Give this team a budget: its admin can create shared keys, and members’ limits do not apply to those."]} />}
+      {place?.budgets.length === 0 && <Warnings of={["Give this team a budget. A team admin can create shared keys, and per-member limits do not apply to shared keys."]} />}
       {says.length > 0 && <Text size="xs" c="dimmed">May {says.slice(0, 6).join(", ")}{says.length > 6 ? ` and ${says.length - 6} more` : ""}.</Text>}
     </>
   );
@@ -95,7 +95,7 @@ export function Invite({ close }: { close: () => void }) {
               </Alert>
               <Copyable text={new URL(link, `${node}/`).href} label="Secret" />
             </>
-          ) : <Text size="sm">{made.invitation ? <>An email with a link is on its way. The link works once, and expires {fromNow(made.invitation.expires_at)}.</> : <>{made.email} was a member already, and may act as {nameAtPlace(grant.role, grant.entity)} at <Name id={grant.entity} /> from now on.</>}</Text>}
+          ) : <Text size="sm">{made.invitation ? <>An email with a link is on its way. The link works once, and expires {fromNow(made.invitation.expires_at)}.</> : <>{made.email} was a member already, and now has the role {nameAtPlace(grant.role, grant.entity)} at <Name id={grant.entity} />.</>}</Text>}
           <Group justify="end"><Button onClick={done} data-autofocus>Done</Button></Group>
         </Stack>
       </Modal>

@@ -27,7 +27,7 @@ export function LineCost({ line }: { line: Line }) {
       {!line.parts ? <div><PartCost at={line.at} part={line} total={total} /></div>
         : line.usage.usd !== undefined && <dl className="parts total"><div><dt>{total}</dt><dd>{dollars(line.usage.usd)}</dd></div></dl>}
       <Overrun line={line} />
-      {line.cost_stated && <Note>The provider stated this cost. It does not come from the price book, and cannot be repriced.</Note>}
+      {line.cost_stated && <Note>The provider reported this cost. It does not come from Bursar’s prices, so the call cannot be repriced.</Note>}
     </>
   );
 }

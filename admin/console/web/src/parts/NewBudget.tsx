@@ -53,7 +53,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   const call = { ...put(["accounts", account, "assignments"], body), create_only: true };
   const creation = useCreation(toJSON([entity, budget.capability, budget.cadence, budget.models]));
   const taken = creation.taken && (
-    <Taken says="It already has a budget with this metric and period." by="budget" page="budgets" q={{ entity }} />
+    <Taken says="A budget with this metric and period already exists here." by="budget" page="budgets" q={{ entity }} />
   );
   const create = useChange(async (_: void, account) => {
     await creation.send(call);
@@ -82,7 +82,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
       {limit !== undefined && <AlreadyUsed entity={entity} budgets={[budget]} backfill={wanted} />}
       <SaveButtons save={create} label="Create" disabled={!entity || limit === undefined || refused || !thresholdsOf(draft)} close={close} />
       <Text size="xs" c="dimmed">
-        Everything below it shares this budget, and budgets above it apply too.
+        This is one shared budget for everything under your selection. Higher-level budgets apply too.
         To give each {place.root ? "user" : "member, key"} or team its own, use a <To page="budgets" q={{ view: "defaults" }}>default budget</To>.
       </Text>
       <Same cli={cli + (more?.cli ?? "")} further={more?.calls} call={call} />

@@ -118,7 +118,9 @@ export function AllObserving() {
       {all.slice(0, shownOnOverview).map((e) => (
         <Banner key={e.id} of={{ ...e, name: e.name ?? "" }} />
       ))}
-      {others > 0 && <Note>{`${data?.next ? "At least " : ""}${others} more are set to “Only record”.`}</Note>}
+      {others > 0 && (
+        <Note>{`${data?.next ? "At least " : ""}${others} more teams or customers are set to “Only record”.`}</Note>
+      )}
     </>
   );
 }

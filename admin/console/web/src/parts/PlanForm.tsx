@@ -97,7 +97,7 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
         />
         <Field
           label="Overage limit"
-          description="How much more can be used per period after all credits are spent"
+          description="The extra amount that the customer can use in each period after its credits run out"
           placeholder="None"
           inputMode="decimal"
           value={overage}
@@ -147,7 +147,7 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
       )}
       {canExtend && (
         <Check
-          label="Extend the present period to that day"
+          label="Extend the current period to that day"
           description="Adds no credits. Use it to extend a trial, for example. The next change waits until that day."
           checked={extend}
           onChange={setExtend}

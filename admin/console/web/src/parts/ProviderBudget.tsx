@@ -91,7 +91,7 @@ export function useProviderBudget(stored: string | undefined, own: boolean) {
         unit="usd"
         value={entered ?? wasText}
         onChange={setEntered}
-        error={!valid && "Write an amount such as 500."}
+        error={!valid && "Enter an amount, such as 500."}
       />
       <Select
         w={150}

@@ -185,7 +185,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
               onChange={(v) => setGPTAPI(v === "converse" ? v : "openai")}
               data={[
                 { value: "openai", label: "OpenAI’s, unchanged" },
-                { value: "converse", label: "Converse, without reasoning effort and prompt cache" },
+                { value: "converse", label: "Converse (no reasoning effort or prompt caching)" },
               ]}
             />
           )}
@@ -205,7 +205,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
           <Group grow align="start">
             <NumberInput label="Priority" description="Lowest is tried first" allowDecimal={false} value={priority} onChange={setPriority} />
             <NumberInput label="Weight" description="Share of calls among providers of equal priority" placeholder="None" min={1} max={1000} allowDecimal={false} value={weight} onChange={setWeight} />
-            <Select label="On disconnect" description="Choose Drain if the provider bills the whole response anyway" value={finish} onChange={(v) => setFinish(v as typeof finish)}
+            <Select label="On disconnect" description="Choose “Drain the stream” if the provider bills the whole response even after a client disconnects" value={finish} onChange={(v) => setFinish(v as typeof finish)}
               data={[{ value: "cancel", label: "Cancel the stream" }, { value: "drain", label: "Drain the stream" }, { value: "finish", label: "Finish the stream" }]} />
           </Group>
           <NumberInput label="First byte timeout (ms)" placeholder="900000" min={1} max={7200000} allowDecimal={false} value={timeout} onChange={setFirstByteTimeout} />

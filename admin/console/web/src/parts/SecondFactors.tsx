@@ -63,7 +63,9 @@ export function EnableApp({ offer: given, onEnabled, done, main }: EnableProps) 
         <Text size="sm" fw={600}>
           2FA is on. Keep these recovery codes
         </Text>
-        <Text size="sm">Each signs you in once if the app is lost. They are shown only now.</Text>
+        <Text size="sm">
+          If you lose your authenticator app, each code signs you in once. The codes are shown only now.
+        </Text>
         <ul className="recovery" aria-label="Secret">
           {confirm.data.recovery_codes.map((recovery) => (
             <li key={recovery}>{recovery}</li>

@@ -49,7 +49,7 @@ export function Sinks() {
       {editing && <SinkForm of={editing === "new" ? undefined : editing} close={() => setEditing(undefined)} />}
       {deleting && (
         <Confirm title={`Delete the export “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} same={{ cli: `sink delete ${quote(account)} ${quote(deleting.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/sinks/${deleting.id}` } }}>
-          {new URL(deleting.url).host} gets no more requests. It keeps what it has received.
+          {new URL(deleting.url).host} receives no more request logs. It keeps those that it has already received.
         </Confirm>
       )}
     </Card>
@@ -59,8 +59,8 @@ export function Sinks() {
 const headerOf = (text: string) => [text.slice(0, Math.max(0, text.indexOf(":"))).trim(), text.slice(text.indexOf(":") + 1).trim()] as const;
 
 const withoutContent =
-  "Without this, the export sends each request’s time, key, entities, provider, model, status, latency, usage, cost, metadata and trace headers. " +
-  "It sends the member, and tags such as the end user, only if the ledger has no pseudonyms for them.";
+  "When this is off, the export sends only each request’s time, key, team or customer, provider, model, status, latency, usage, cost, metadata and trace headers. " +
+  "The member and tags, such as the end user, are left out if the ledger uses pseudonyms for them.";
 
 function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
   const { id: account } = useAccount();

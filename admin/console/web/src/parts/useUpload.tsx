@@ -26,7 +26,7 @@ export function useUpload(maxMiB: number, accept: string, advice: string) {
       </FileButton>
       <Text size="sm">{file?.name}</Text>
       {file && file.content === undefined && (
-        <Warning role="alert">{`This file has more than ${maxMiB} MiB. ${advice}`}</Warning>
+        <Warning role="alert">{`This file is larger than ${maxMiB} MiB. ${advice}`}</Warning>
       )}
     </Group>
   );

@@ -14,9 +14,9 @@ export function AddMembers({ team, kind, name, close }: Props) {
   const appoints = useMayBelow("member:write", chain?.at(-2)?.id);
   return (
     <TaskForm title={`Add members to ${name}`} about={`They spend from the ${kind}’s budget from now on.`} action="Add" close={close}
-      valid={joining.valid && joining.anybody} steps={joining.steps} invitees={joining.invitees} outcome={`${name} has its new members.`} next={kind === "team" && <Outside team={team} />}>
+      valid={joining.valid && joining.anybody} steps={joining.steps} invitees={joining.invitees} outcome={`The members were added to ${name}.`} next={kind === "team" && <Outside team={team} />}>
       {joining.field}
-      {appoints && joining.lead.one(`New ${lead}`, `Optional. Present ${lead}s stay.`)}
+      {appoints && joining.lead.one(`New ${lead}`, `Optional. Current ${lead}s keep their role.`)}
       {joining.adminField}
     </TaskForm>
   );

@@ -32,7 +32,7 @@ function useAgentProvider(agent: Agent) {
   const { preset, model, serves } = agents[agent], { label, kind, url, hangup } = presets[preset]!;
   const { data: routes } = useRoutes(items, [model]);
   const serving = (routes?.[0] ?? []).filter(serves).map((a) => a.provider.id);
-  if (serving.length) return { valid: true, steps: [], field: <Text size="sm">Its calls go to <To page="providers">{serving.join(", ")}</To>.</Text> };
+  if (serving.length) return { valid: true, steps: [], field: <Text size="sm">The agent’s calls go to <To page="providers">{serving.join(", ")}</To>.</Text> };
   const key = keys[preset]?.trim(), id = items?.some((p) => p.own && p.id === preset) ? `${preset}-agents` : preset;
   const provider: Schemas["Provider"] = { preset, kind, base_url: url, on_hangup: hangup, credential: key };
   const cli = `provider set ${quote(id)}${flags({ preset, account, "credential-file": "-" })}`;

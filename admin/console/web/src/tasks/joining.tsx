@@ -44,7 +44,7 @@ export function useJoining(team: string, hasBudget: boolean, kind: Kind) {
     adminField: hasLead && (
       <Check
         label="Make them a team admin"
-        description="They also manage its policies and its shared keys, which can make calls in any colleague’s name. They cannot change what the team may spend."
+        description="A team admin also manages the team’s policies and shared keys, which can make calls in any colleague’s name. They cannot change the team’s budget."
         error={lacksBudget && "Give the team a budget first, so that its keys have a limit."}
         checked={isAdmin}
         onChange={setAdmin}

@@ -122,7 +122,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
         value={lead} onChange={setLead} error={wrongLead && "Enter an amount above 0, such as 50."} />}
       {"subject" in who && !place.root && (
         <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
-          <NumberInput label="Maximum count" description="The most budgets that this default creates. After that, calls that would need a new budget are refused" placeholder="100,000" min={1} max={10_000_000} thousandSeparator="," allowDecimal={false} hideControls value={max} onChange={setMax} />
+          <NumberInput label="Maximum count" description="This default creates at most this many budgets. After that, calls that would need a new one are refused" placeholder="100,000" min={1} max={10_000_000} thousandSeparator="," allowDecimal={false} hideControls value={max} onChange={setMax} />
           <NumberInput label="Idle days" description="A budget is removed after this many days without spend" placeholder="35" min={1} max={3650} allowDecimal={false} hideControls value={idle} onChange={setIdle} />
         </SimpleGrid>
       )}

@@ -92,7 +92,7 @@ function DefaultPanel({ of: d, close }: { of: Default; close: () => void }) {
       {doing === "edit" && <DefaultForm of={d} close={() => setDoing(undefined)} />}
       {doing === "delete" && (
         <Confirm title={place.root ? "Delete this default?" : `Delete “${d.id}”?`} action="Delete" close={() => setDoing(undefined)} then={close} same={{ cli: `default delete ${quote(account)} ${quote(d.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/defaults/${d.id}` } }}>
-          Budgets that were set as exceptions are kept, and so is the ledger.
+          Limits that were changed individually are kept, and so is the ledger.
         </Confirm>
       )}
     </Beside>

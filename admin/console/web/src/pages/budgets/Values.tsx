@@ -87,7 +87,7 @@ export function ValuePanel({ of: d, subject, close }: { of: Default; subject: st
       {forgetting && (
         <Confirm title={`Forget ${value}?`} action="Forget" close={() => setForgetting(false)} then={close}
           same={{ cli: `default forget ${quote(account)} ${quote(d.id!)} ${lastArgument(value)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/defaults/${d.id}/subjects?${new URLSearchParams({ value }).toString()}` } }}>
-          Its budgets and exceptions are deleted, so <b>its next call starts with a full budget</b>. The ledger keeps its calls.
+          Its budgets, including any custom limits, are deleted, so <b>its next call starts with a full budget</b>. The ledger keeps its calls.
         </Confirm>
       )}
     </Beside>

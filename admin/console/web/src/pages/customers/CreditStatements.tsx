@@ -37,7 +37,11 @@ export function CreditStatements({ month, entity }: { month: string; entity?: st
   });
   const nameOf = useDistinctNames(data?.items.map((s) => s.entity) ?? []);
   return (
-    <Card title="Prepaid credits" note="Usage counts on the day it settled. A negative balance is an overdraft." wide>
+    <Card
+      title="Prepaid credits"
+      note="Usage counts on the day that the call was charged. A negative balance is an overdraft."
+      wide
+    >
       <Loading of={data} error={error} rows={4} />
       {data?.items.length === 0 && (
         <Note>

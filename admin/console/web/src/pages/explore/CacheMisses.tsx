@@ -114,7 +114,7 @@ export function CacheMisses() {
           id={(g) => g.id ?? ""}
           texts={(g) => [g.id, labelOf(by, g)]}
           sortBy="excess_usd"
-          empty="No coding agent has missed its cache in this range."
+          empty="No coding agent had a prompt cache miss in this date range."
           selected={(g) => g === open}
           onSelect={(g) => set(g && !g.id ? { by: "key", group: undefined } : { group: g?.id ?? undefined })}
         />

@@ -31,7 +31,7 @@ export function DelegateRotation({ of: k }: { of: Key }) {
     <>
       <Check
         label="Team leads may rotate it"
-        description="A lead who rotates it gets the new secret."
+        description="A lead who rotates the key sees its new secret."
         checked={!!k.leads_may_rotate}
         disabled={change.isPending}
         onChange={(on) => change.mutate(on)}
@@ -76,7 +76,7 @@ export function KeyStopped({ of: k, edit }: { of: Key; edit?: () => void }) {
       <b>This key is {k.status},</b> so its calls are refused.
     </>
   );
-  if (k.status === "revoked") return <Stopped>{says} That is final: create a new key.</Stopped>;
+  if (k.status === "revoked") return <Stopped>{says} Revoking cannot be undone, so create a new key.</Stopped>;
   if (k.owner_status) {
     const owner = (
       <To page="members" q={{ person: k.member! }} c="inherit" underline="always">
@@ -150,7 +150,9 @@ export function MoveKey({ of: k, close }: { of: Key; close: () => void }) {
     >
       <EntityField label="Charge to" placeholder="A team" mb="sm" value={entity} onChange={setEntity} />
       <ul className="says">
-        <li>From now on, the budgets and policies of the new place apply to its calls.</li>
+        <li>
+          From now on, the key’s calls fall under the budgets and policies of the team or customer that you move it to.
+        </li>
         {spent && (
           <li className="full">
             A budget of {spent.name || spent.id} is used up, so calls that count toward that budget are refused.

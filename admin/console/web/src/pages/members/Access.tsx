@@ -109,7 +109,8 @@ export function Access({ of: m }: { of: Member }) {
       {remove.question}
       {hasLeftTeam && held.length > 0 && (
         <Text size="sm" className="warm">
-          The member limit and the model rules of <Name id={m.team} /> apply to them until they are moved.
+          The per-member limit and the model rules of <Name id={m.team} /> apply to this member until you move them to
+          another team.
         </Text>
       )}
       {m.second_factor && (
@@ -206,7 +207,7 @@ export function MemberActions({ of: m }: { of: Member }) {
           same={{ ...same("remove"), call: { method: "DELETE", path } }}
         >
           {name} loses the roles that you manage, and their personal keys that depend on those roles stop working. Those
-          keys work again if {name} gets a role in the same place again. {name} stays a member of the account.
+          keys work again if {name} gets those roles back. {name} stays a member of the account.
         </Confirm>
       )}
       {doing === "remove" && !m.outlasts_removal && (

@@ -62,7 +62,7 @@ export function Move({ member, homes, close }: Props & { homes: string[]; close:
         />
       </SimpleGrid>
       <Text size="sm">Their personal keys and logins move with them and keep working. Today’s usage still counts toward their limit. Past calls stay with {name(from)}.</Text>
-      {member.roles?.some((r) => r.entity === from && r.source) && <Text size="sm" className="warm">A group gives them a role in {name(from)}, so they can still create keys in that team. To prevent that, change their group too.</Text>}
+      {member.roles?.some((r) => r.entity === from && r.source) && <Text size="sm" className="warm">An SSO or SCIM group gives them a role in {name(from)}, so they can still create keys in that team. To prevent that, change their group too.</Text>}
       {chain && <div><SharedLimits chain={chain} /></div>}
       <WritePreview write={!!to && writeOf(step)} without={["changes_models"]} />
       <SaveButtons save={save} label="Move" disabled={!to} close={close} />

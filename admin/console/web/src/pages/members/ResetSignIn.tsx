@@ -27,7 +27,7 @@ export function ResetSignIn({ of: member, close }: { of: Schemas["Member"]; clos
   }
   const { link } = reset.data;
   return (
-    <Modal opened onClose={close} title={`The sign-in of ${name} is reset`} closeOnClickOutside={!link}>
+    <Modal opened onClose={close} title={`The password and 2FA of ${name} were reset`} closeOnClickOutside={!link}>
       <Stack gap="sm">
         <Text size="sm">
           {link ? "No mail was sent, so give them this link yourself." : "A link is on its way by mail."} It lets them

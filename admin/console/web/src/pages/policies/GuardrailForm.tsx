@@ -58,7 +58,7 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
     check: async (a) => {
       const failed = objectionOf(await testGuardrail(a, id, body));
       const passes = g.fail_open || g.mode === "observe";
-      return failed && { ...failed, says: <>{failed.says} <b>Until it works, calls under this guardrail {passes ? "are allowed without a scan" : "are refused"}.</b></> };
+      return failed && { ...failed, says: <>{failed.says} <b>Until the scanning service works, calls under this guardrail {passes ? "are allowed without a scan" : "are refused"}.</b></> };
     },
     save: (a) => form.save(["accounts", a, "guardrails", id]),
   });

@@ -143,7 +143,7 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
           )}
           {whole && box(
             "Let keys charge any team that they name",
-            "For a backend that makes calls on behalf of other teams, or charges them to a label.",
+            "For a backend that makes calls on behalf of other teams, or charges calls to a label.",
             p.named_entities === "any",
             (on) => ({ named_entities: on ? "any" : undefined }),
           )}
@@ -200,7 +200,7 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
           )}
           {box(
             "Keep stored objects private",
-            "Other teams’ keys cannot use them, even if another policy allows it.",
+            "Other teams’ keys cannot use a team’s files, batches or stored responses, even if another policy allows it.",
             p.confine_objects,
             (on) => ({ confine_objects: on || undefined, share_objects: undefined }),
           )}
@@ -208,7 +208,7 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
         <RuleGroup id="unpriced" title="Calls without a price" hint="Refused wherever a dollar budget is set to “Refuse calls”"
           of={{ refuse_unpriced_tools: p.refuse_unpriced_tools, allow_unpriced: p.allow_unpriced }}>
           {box("Refuse hosted tools without a price", "Otherwise they are allowed, and the cost is marked uncertain.", p.refuse_unpriced_tools, (on) => ({ refuse_unpriced_tools: on || undefined }))}
-          {whole && box("Allow calls without a price", "They are allowed even where a dollar budget is set to “Refuse calls”. Their cost is marked uncertain.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined, refuse_unpriced: undefined }))}
+          {whole && box("Allow calls without a price", "Calls without a price are allowed even where a dollar budget is set to “Refuse calls”. Their cost is marked uncertain.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined, refuse_unpriced: undefined }))}
         </RuleGroup>
         {mayBecomePlan && (
           <RuleGroup id="plan" title="Plan" hint="No allowance of credits" of={{ allowance: plan.allowance }}>
@@ -233,7 +233,7 @@ function HostedMCP({ tools = {}, onChange }: { tools: Policy["tools"]; onChange:
   const { allow = [], block = [] } = tools, everything = (list: string[]) => list.includes("*");
   const implied = everything(block) || (allow.length > 0 && !everything(allow) && !allow.includes(hostedMCP));
   return (
-    <Check label="Refuse hosted MCP tools" description={implied ? "The tool lists above already refuse them." : "Providers call these MCP servers directly, bypassing the gateway."} disabled={implied} checked={implied || block.includes(hostedMCP)}
+    <Check label="Refuse hosted MCP tools" description={implied ? "The tool lists above already refuse hosted MCP tools." : "Providers call these MCP servers directly, bypassing the gateway."} disabled={implied} checked={implied || block.includes(hostedMCP)}
       onChange={(on) => onChange({ allow, block: on ? [...block, hostedMCP] : block.filter((item) => item !== hostedMCP) })} />
   );
 }

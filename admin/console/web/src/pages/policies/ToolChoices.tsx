@@ -41,7 +41,7 @@ export function ToolChoices({ value: lists = {}, onChange }: { value?: Lists; on
       )}
       <Failure error={listing.error} />
       {objection && <Objected to={objection} />}
-      {listing.data?.ok && !listing.data.tools?.length && <Note>It lists no tools.</Note>}
+      {listing.data?.ok && !listing.data.tools?.length && <Note>This server lists no tools.</Note>}
       {!!listing.data?.tools?.length && (
         <ul className="tool-list" aria-label="Tools">
           {listing.data.tools.map((t) => (

@@ -20,7 +20,7 @@ export function StandIns() {
   return (
     <Card title="Charged at a similar model’s price" note="until these models have prices of their own">
       <Stack gap="xs">
-        <div className="table-scroll unpriced" tabIndex={0} role="group" aria-label="Models with a stand-in price">
+        <div className="table-scroll unpriced" tabIndex={0} role="group" aria-label="Models with a fallback price">
           <table>
             <tbody>
               {rows.map((r) => (

@@ -106,7 +106,7 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
   const nameError = isTaken && <Taken by="trust" page="settings" q={{ show: "trusts" }} close={close} />;
   return (
     <FormDialog title={t ? `Edit “${t.id}”` : "New trust"} size="lg" close={close} submit={() => save.mutate()}>
-      {t?.unsafe && <Alert color="red" title="Strangers can spend through this trust">{t.unsafe}</Alert>}
+      {t?.unsafe && <Alert color="red" title="People outside your company can spend through this trust">{t.unsafe}</Alert>}
       {!t && <SegmentedControl aria-label="Tokens come from" value={source} onChange={choose} data={[...Object.entries(trustPresets).map(([value, { label }]) => ({ value, label })), { value: "other", label: "Other" }]} />}
       <Group grow align="start">
         {!t && <Field label="Name" placeholder="ci" value={id} onChange={setID} error={nameError} required data-autofocus />}
@@ -124,7 +124,7 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
       ) : <Select
         {...longPicker}
         label="Key"
-        description="Its budgets and policies apply."
+        description="This key’s budgets and policies apply to the calls."
         value={key}
         onChange={setKey}
         data={key && !choices.some((c) => c.value === key) ? [key, ...choices] : choices}

@@ -23,7 +23,7 @@ export function Setup() {
     <div className="page">
       <div className="wizard">
         <Head title="Set up Bursar" />
-        {me.holds("account:write") ? <Wizard /> : me.known && <Empty title="Only an owner of the account can do the setup" />}
+        {me.holds("account:write") ? <Wizard /> : me.known && <Empty title="Only an owner of the account can run the setup" />}
       </div>
     </div>
   );

@@ -115,7 +115,7 @@ export function BillImport({ close }: { close: () => void }) {
           />
         )}
         <Check
-          label="Count it against no budget"
+          label="Do not count it toward budgets"
           description="For fees that people cannot influence, such as seats. Reports still include them."
           disabled={clear}
           checked={exempt ?? !!preview.data?.exempt}
@@ -207,7 +207,7 @@ function Preview({ of: x }: { of: Schemas["ImportedBill"] }) {
         , in place of {show("usd", x.before)}. Rows: {x.added} new, {x.changed} changed, {x.unchanged} unchanged.
       </Alert>
       <Warnings of={x.warnings} />
-      <Listed title="It stops the calls of" count={x.stopped} items={x.stops.map(stopText)} />
+      <Listed title="This import stops the calls of" count={x.stopped} items={x.stops.map(stopText)} />
       <Listed
         title={`Unknown people, whose ${show("usd", x.unknown.usd)} is charged to the account`}
         count={x.unknown.count}

@@ -90,7 +90,7 @@ function SideFields({ title, side, change }: { title: string; side: Side; change
     <Group grow align="start">
       <EntityField
         label={`${title} team`}
-        placeholder={side.member ? "The person’s own team" : "A team or another place"}
+        placeholder={side.member ? "The person’s own team" : "A team or customer"}
         value={side.entity ?? ""}
         onChange={(id) => change({ ...side, entity: id || undefined })}
       />

@@ -34,7 +34,7 @@ export function Outcome({ limit, limits, change }: Props) {
   if (lasts) {
     says.push(`The limit becomes ${limitText({ ...limit, cadence, limit: amount })}.`);
     if (isNew && limit.total !== undefined) says.push(`It replaces ${limitText({ ...limit, limit: limit.total })}.`);
-    if (isNew && temporary) says.push("Its temporary changes and carry-over end.");
+    if (isNew && temporary) says.push("The old limit’s temporary changes and carry-over end.");
     if (limit.default) says.push("Later changes to the default no longer affect this limit.");
     if (total !== amount) says.push(`For now it is ${quantity(capability, total)}, because of a temporary change.`);
   } else {
@@ -62,7 +62,7 @@ export function Outcome({ limit, limits, change }: Props) {
     <>
       <Result>{says.join(" ")}</Result>
       {canReplay && <WhatIf of={{ entity, capability, cadence, scope, models, limit: amount, since }} />}
-      {!soft && remaining === 0n && <Warning>That much is already used, so calls are refused.</Warning>}
+      {!soft && remaining === 0n && <Warning>Usage has already reached this limit, so calls are refused.</Warning>}
       {tighter && (
         <Warning>
           Only <b>{quantity(capability, tighter.remaining)}</b> can be spent, because {tighter.name} also applies.
