@@ -74,7 +74,7 @@ func (t *txn) applyPutAccount(c PutAccount) *Error {
 	case tn.Name == c.Name && tn.Timezone == c.Timezone && tn.Pseudonyms == pseudonyms && keepsSwitches:
 		return nil
 	case tn.Timezone != c.Timezone && tn.ledgerSeq > 0:
-		err := conflict("The time zone of %[1]s can no longer be changed, because its usage is already totaled by day in the time zone %[2]q.", message.Account(c.ID), tn.Zone(), tn.ledgerSeq)
+		err := conflict("The time zone of %[1]s can no longer be changed, because its usage is already totaled by day in the time zone %[2]q. To reset a budget in another time zone, set the time zone on that budget.", message.Account(c.ID), tn.Zone(), tn.ledgerSeq)
 		err.Numbers = map[string]int64{"lines": int64(tn.ledgerSeq)}
 		return err
 	}

@@ -142,7 +142,7 @@ func (p prospect) checkOnePeriod(a, balance *Assignment) *Error {
 		}
 		for _, other := range others {
 			if other.Num != a.Num && other.Mode == Allocated && newTerms(other).CountsSameCalls(newTerms(a)) {
-				const format = "The same budget for %[2]s would be allocated twice, because the allocations of %[1]s and %[3]s have different periods. Give both allocations the same period, or make one a cap."
+				const format = "%[1]s and %[3]s would both be allocated %[2]s from the same budget, but for different periods. Give both allocations the same period, or make one a cap (an independent limit)."
 				return conflict(format, message.Entity(a.Entity), message.Metric(a.Capability), message.Entity(other.Entity))
 			}
 		}

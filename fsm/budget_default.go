@@ -172,7 +172,7 @@ func (t *txn) applyDeleteDefault(c DeleteDefault) *Error {
 	}
 	d := tn.defaults.byID[c.ID]
 	if d == nil {
-		return notFound("There is no default %[2]q.", c.Account, c.ID)
+		return notFound("There is no default budget with the ID %[2]q.", c.Account, c.ID)
 	}
 	tn.defaults.remove(d)
 	t.del(defaultKey(tn.ID, d.ID))
@@ -292,11 +292,11 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 	case under == nil:
 		f.add("under", "There is no team or customer with the ID %[1]q. Check the ID, or set the default for the whole account.", d.Under, tn.ID)
 	case t.isKey(under.Type) && (d.Type != "" || tn.isChildKey(under)):
-		f.add("under", "This default cannot be set under the key %s. Choose the team or customer that the key belongs to.", message.Entity(d.Under))
+		f.add("under", "A default budget cannot be set on %s, because that is an API key. Choose the team or customer that the key belongs to.", message.Entity(d.Under))
 	}
 	switch {
 	case (d.Type == "") == (d.Subject == ""):
-		f.add("type", "The default must say who gets its budgets. Choose either an entity type (such as team or key) or a kind of person or tag (such as member or end_user), but not both.")
+		f.add("type", "A default budget must say who gets it. Choose either an entity type (such as team or key) or a kind of person or tag (such as member or end_user), but not both.")
 	case d.Subject != "":
 		if err := CheckSubjectName(d.Subject); err != nil {
 			f.add("subject", "A tag's name must have 1 to %[2]d characters from a to z, 0 to 9 and _, such as end_user.", err, MaxSubjectNameBytes)
@@ -306,7 +306,7 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 			f.add("max", "The maximum number of people or tag values must be between 1 and %[2]d.", d.Max, MaxValues)
 		}
 		if d.IdleDays < 1 || d.IdleDays > MaxIdleDays {
-			f.add("idle_days", "The number of idle days must be between 1 and %[2]d.", d.IdleDays, MaxIdleDays)
+			f.add("idle_days", "The number of idle days, after which an unused budget of a person or tag is removed, must be between 1 and %[2]d.", d.IdleDays, MaxIdleDays)
 		}
 	case d.Type != TypeKey && t.s.types[d.Type] == nil:
 		f.add("type", "There is no entity type %[1]q. %[2]s", d.Type, t.s.typeAdvice(TypeKey))
@@ -316,21 +316,21 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 		f.add("idle_days", "The number of idle days applies only to a default budget for people or a tag. Leave it out.")
 	}
 	if len(d.Budgets) == 0 || len(d.Budgets) > MaxDefaultBudgets {
-		f.add("budgets", "The default has %d budgets. Give it 1 to %d.", len(d.Budgets), MaxDefaultBudgets)
+		f.add("budgets", "A default must define 1 to %[2]d budgets, and this one defines %[1]d.", len(d.Budgets), MaxDefaultBudgets)
 		return f.err()
 	}
 	for _, q := range d.ApprovalLimits {
 		switch field := "approval_limits." + q.Capability; {
 		case d.Type != "" && t.old(replay.OnlyMembersHaveApprovalLimits), d.Type == "" && d.Subject != SubjectMember:
-			f.add(field, "Leads cannot approve requests for more budget under this kind of default budget. Remove the amount that leads may approve.")
+			f.add(field, "Team leads cannot approve requests for more under this kind of default budget. Remove the approval limit for leads, or use a default budget for members.")
 		case !slices.ContainsFunc(d.Budgets, func(b Assignment) bool { return b.Capability == q.Capability }):
-			f.add(field, "The amount that leads may approve is in %s, but none of the default's budgets counts %[1]s. Remove the amount, or add a budget for %[1]s.", message.Metric(q.Capability))
+			f.add(field, "The approval limit for team leads is in %s, but this default has no budget in %[1]s. Remove the approval limit, or add a budget for %[1]s.", message.Metric(q.Capability))
 		case q.Amount < 1 || q.Amount > MaxAmount:
-			f.add(field, "The amount that leads may approve must be more than 0 and at most %[3]s.", q.Amount, MaxAmount, t.s.amounts(q.Capability).text(MaxAmount, ""))
+			f.add(field, "The amount that team leads may approve must be more than 0 and at most %[3]s.", q.Amount, MaxAmount, t.s.amounts(q.Capability).text(MaxAmount, ""))
 		}
 	}
 	if d.Backfill && d.Subject != "" && t.old(replay.BudgetsStartAtZero) {
-		f.add("backfill", "A default for people or a tag cannot count earlier usage until every node is upgraded. Start its budgets at zero, or finish the upgrade.")
+		f.add("backfill", "A default budget for people or a tag cannot count earlier usage until every node is upgraded. Start its budgets at zero, or finish the upgrade.")
 	}
 	t.checkTeamLimits(&f, tn, d)
 	d.checkCustomerManaged(&f)

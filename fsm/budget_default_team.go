@@ -128,11 +128,11 @@ func (d *Default) BudgetOf(l TeamLimit) *Assignment {
 func (t *txn) checkTeamLimits(f *faults, tn *tenant, d *Default) {
 	const list = "team_limits"
 	if len(d.TeamLimits) > 0 && d.Subject != SubjectMember {
-		f.add(list, "Only a default for members can have limits by team. Remove the team limits.")
+		f.add(list, "Only a default budget for members can have limits by team. Remove the team limits.")
 		return
 	}
 	if len(d.TeamLimits) > MaxTeamLimits {
-		f.add(list, "The default has %d team limits, and can have at most %d. Set one limit on a project instead of on each of its teams.", len(d.TeamLimits), MaxTeamLimits)
+		f.add(list, "The default budget has %d team limits, and can have at most %d. Set one limit on a project instead of on each of its teams.", len(d.TeamLimits), MaxTeamLimits)
 		return
 	}
 	for i, l := range d.TeamLimits {
@@ -141,9 +141,9 @@ func (t *txn) checkTeamLimits(f *faults, tn *tenant, d *Default) {
 		first := slices.IndexFunc(d.TeamLimits, func(o TeamLimit) bool { return compareTeamLimits(o, l) == 0 })
 		switch {
 		case !isBelow || t.isKey(team.Type):
-			f.add(field+".entity", "There is no team or customer with the ID %q under %s. Choose one that the default covers.", l.Entity, message.Entity(d.Under))
+			f.add(field+".entity", "There is no team or customer with the ID %q under %s. Choose one that the default budget applies to.", l.Entity, message.Entity(d.Under))
 		case l.Budget < 0 || l.Budget >= len(d.Budgets):
-			f.add(field, "The limit for %s matches none of the default's budgets. Give the limit the same metric, period and models as one of those budgets, or remove it.", message.Entity(l.Entity))
+			f.add(field, "The team limit for %s does not match any budget of this default. Give it the same metric, period and models as one of the default's budgets, or remove it.", message.Entity(l.Entity))
 		case l.Limit < 0 || l.Limit > MaxAmount:
 			f.add(field+".limit", "The team's limit must be between 0 and %[3]s, or unlimited.", l.Limit, MaxAmount, t.s.amounts(d.Budgets[l.Budget].Capability).text(MaxAmount, ""))
 		case first < i:

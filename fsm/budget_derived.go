@@ -113,12 +113,12 @@ func (t *txn) checkDerivations(f *faults, items []Capability) {
 		case old.Builtin:
 			f.add(field, "The metric %q is built in, so it cannot be derived from cost. Define a metric of your own, such as credits.", c.ID)
 		case len(d.Exceptions) > MaxRateExceptions:
-			f.add(field+".exceptions", "The rate has %d exceptions. List at most %d, or use patterns such as claude-opus-*.", len(d.Exceptions), MaxRateExceptions)
+			f.add(field+".exceptions", "The metric's conversion rate has %d exceptions. List at most %d, or use patterns such as claude-opus-*.", len(d.Exceptions), MaxRateExceptions)
 		default:
 			for n, x := range d.Exceptions {
 				at := item(field+".exceptions", n) + ".models"
 				if f.models(at, x.Models); len(x.Models) == 0 {
-					f.add(at, "An exception to the rate names no model. Name at least one, or remove the exception.")
+					f.add(at, "An exception to the metric's conversion rate names no model. Name at least one model, or remove the exception.")
 				}
 			}
 		}

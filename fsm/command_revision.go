@@ -44,7 +44,7 @@ func (t *txn) checkRevision() *Error {
 
 // staleSince refuses a command that was made from what its actor had read at an index.
 func staleSince(index uint64) *Error {
-	err := conflict("Another request changed the same thing while this one was in progress. Retry.")
+	err := conflict("Another request changed the same data while yours was in progress, so your change was not saved. Retry.")
 	err.Numbers = map[string]int64{numberStaleRevision: int64(index)}
 	return err
 }

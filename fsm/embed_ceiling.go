@@ -118,7 +118,7 @@ func (s *state) checkCeiling(a, ceiling *Assignment) *Error {
 	if !a.exceeds(ceiling) {
 		return nil
 	}
-	const format = "Your vendor allows at most %s, including raises. Set a hard limit of no more than that, and leave the carry-over as your vendor set it."
+	const format = "Your vendor allows a limit of at most %s, including temporary raises. Set a hard limit within that amount, and do not change the carry-over setting."
 	return forbidden(format, (&View{s: s}).Amount(ceiling.Capability, ceiling.Limit))
 }
 

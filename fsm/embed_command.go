@@ -46,14 +46,14 @@ func (t *txn) checkGrantsNotToView() *Error {
 	}
 	r, _ := t.assignmentNamed(t.s.accounts[c.Account], c.Assignment) // the command reports a missing one
 	if r != nil && r.terms.OfView && r.terms.Cadence.Every == EveryNever {
-		return conflict("%s was set by the customer in an embedded view, so it cannot hold credits yet. First save this budget yourself, with a limit of 0 that never resets.", message.Budget(c.Assignment))
+		return conflict("%s was set by the customer in an embedded view, so it cannot hold credits yet. First take it over by saving it yourself, with a limit of 0 that never resets.", message.Budget(c.Assignment))
 	}
 	return nil
 }
 
 func (ds *defaults) checkNotVendors(id string) *Error {
 	if ds.ofVendor[id] != nil {
-		return forbidden("Your vendor set the default %q, so you cannot change it here. Ask your vendor.", id)
+		return forbidden("Your vendor set the default budget %q, so you cannot change it here. Ask your vendor.", id)
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func (t *txn) checkViewForgets(tn *tenant, c ForgetValues) *Error {
 			isVendors := r.terms.Default == "" && !r.terms.OfView
 			limits := isVendors || t.s.isGoverned(tn, r)
 			if limits && c.Force {
-				return forbidden("Your vendor set a budget of %q, so you cannot remove it here. Ask your vendor.", sp.Subject)
+				return forbidden("Your vendor set a budget for %q, so you cannot remove that person or tag here. Ask your vendor.", sp.Subject)
 			}
 		}
 	}

@@ -87,7 +87,7 @@ func (s *state) isPrepaid(a *Assignment) bool {
 func (r *relocation) plan() *Error {
 	for _, a := range r.left {
 		if r.t.s.isPrepaid(a) {
-			return conflict("The member has credits in %s, which would not move with them, and so would no longer limit their spending. Grant their credits at a level above both teams, then delete %s.", message.Entity(a.Entity), message.Budget(a.ID))
+			return conflict("The member has credits in %s that cannot move with them, so after the move the credits would no longer limit their spending. Grant the credits at a level above both teams instead, and then delete %s.", message.Entity(a.Entity), message.Budget(a.ID))
 		}
 		if isOwn := a.Default == "" && a.Policy == ""; isOwn && a.Leased() {
 			if err := r.planOwnLimit(a); err != nil {

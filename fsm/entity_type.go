@@ -178,7 +178,7 @@ func room[T any](kind *message.Text, have, put map[string]T, limit int) *Error {
 	if total <= limit {
 		return nil
 	}
-	err := conflict("The cluster would have %[1]d %[2]s, and can have at most %[3]d. Use the existing ones.", total, kind, limit)
+	err := conflict("The cluster would have %[1]d %[2]s, and can have at most %[3]d. Reuse an existing one instead of adding another.", total, kind, limit)
 	err.Numbers = map[string]int64{"limit": int64(limit), "have": int64(len(have)), "requested": int64(total - len(have))}
 	return err
 }

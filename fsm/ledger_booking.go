@@ -123,10 +123,10 @@ func (v *View) CheckBookable(account string, d Days) *Error {
 	start, _ := zone.Day(first)
 	kept := int64(tn.mark.Retention.Days)
 	if kept > 0 && first < v.s.now-kept*msPerDay {
-		return conflict("Nothing can be booked on %s, because the account keeps its ledger for only %d days. Book later days only.", d.First, kept)
+		return conflict("Nothing can be booked on %s, because the account keeps its ledger for only %d days. Book the amount on a later day.", d.First, kept)
 	}
 	if tn.refusesNew(start) {
-		return conflict("Nothing can be booked on %s, because ledger lines of that day were removed by retention or written off. Book later days only.", d.First)
+		return conflict("Nothing can be booked on %s, because that day's ledger lines have passed the retention period or were written off as lost. Book the amount on a later day.", d.First)
 	}
 	return nil
 }

@@ -72,9 +72,9 @@ func (t *txn) replace(tn *tenant, todo []correction, e *Event) *Error {
 	case x.event.times > 0: // an operator's word stands
 		return conflict("The call %q has been corrected, so a late usage report cannot replace it.", x.c.Event)
 	case !e.Replaces(&x.event.line.Event):
-		return conflict("The call %q is already in the ledger. A late usage report can replace it only if it is the charge for an expired reservation that the same caller made.", x.c.Event)
+		return conflict("The call %q is already in the ledger, and this late usage report cannot replace it. A late report can only replace the charge for the same caller's expired reservation.", x.c.Event)
 	case t.screenEvent(e) != 0:
-		return conflict("The late call %q is already in the ledger, or is too old to be recorded. The charge for its expired reservation stays. To change that charge, correct it in the ledger.", e.ID)
+		return conflict("The late usage report for the call %q is already in the ledger, or is too old to be recorded. The amount charged when the call's reservation expired stays. To change that amount, correct the call in the ledger.", e.ID)
 	}
 	t.correct(tn, &todo[0])
 	t.settleEvent(e, settlement{replaces: todo[0].event.line.Seq})

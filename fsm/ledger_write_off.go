@@ -61,7 +61,7 @@ type writeOffDocument struct {
 func (t *txn) applyWriteOffSegment(c WriteOffSegment) *Error {
 	var f faults
 	if f.check("reason", nameFault("reason", c.Reason)); c.Reason == "" {
-		f.add("reason", "The reason is missing. Say how the segment was lost.")
+		f.add("reason", "The reason is missing. Say how this segment (a file of the ledger's archive) was lost.")
 	}
 	if err := f.err(); err != nil {
 		return err

@@ -153,7 +153,7 @@ func (t *txn) roomForNode() *Error {
 		}
 	}
 	if limit := 2 * t.s.settings.Shares; count >= limit {
-		return Refusal(CodeConflict, "The cluster already has the maximum number of nodes. Remove a node, wait until its shares of budgets have expired (the cluster's maximum staleness), then retry.").
+		return Refusal(CodeConflict, "The cluster already has the maximum number of nodes. Remove a node, wait until the budget reserved for it is released (after the cluster's maximum staleness), then retry.").
 			WithNumbers(map[string]int64{"nodes": count, "limit": limit})
 	}
 	if len(t.s.nodes) >= 1<<16-1 {

@@ -18,7 +18,7 @@ func (t *txn) applyRemoveNode(c RemoveNode) *Error {
 		return notFound("The cluster has no node named %q.", c.Name)
 	}
 	if c.ReplacedBy != "" && !n.Dead {
-		return conflict("The node %q is running again, so it is not replaced.", c.Name)
+		return conflict("The node %q is running again, so it was not replaced and stays in the cluster.", c.Name)
 	}
 	from, audited := n.document(), n.Removing
 	n = t.change(n)
@@ -90,7 +90,7 @@ func (t *txn) applyFreeLeases(c FreeLeases) *Error {
 		return nil
 	}
 	if t.s.now < t.s.settings.FreesAt(n) {
-		return conflict("The budget amounts that the node %q holds cannot be freed yet, because its reservations may still be open. Retry later.", n.Name)
+		return conflict("The budget reserved for the node %q cannot be released yet, because calls that it allowed may still be in progress. Retry later.", n.Name)
 	}
 	n = t.change(n)
 	n.Freed, n.FreedAll = true, !t.old(replay.FreeingSkipsBudgetsThatReset)

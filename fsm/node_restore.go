@@ -112,7 +112,7 @@ func (t *txn) applyEndDoubt(EndDoubt) *Error {
 	case t.s.settings == nil || t.s.settings.DoubtUntil == 0:
 		return nil
 	case t.s.now < t.s.settings.DoubtUntil:
-		return conflict("Reservations of the cluster that was backed up may be open until %[2]s. Retry after that.", timestamp(t.s.settings.DoubtUntil), message.Time(t.s.settings.DoubtUntil))
+		return conflict("Calls that were allowed before the restore may still be in progress until %[2]s. Retry after that time.", timestamp(t.s.settings.DoubtUntil), message.Time(t.s.settings.DoubtUntil))
 	}
 	s := *t.s.settings
 	s.DoubtUntil = 0

@@ -33,7 +33,7 @@ func (GuardRestore) kind() kind { return kindGuardRestore }
 
 func (t *txn) applyGuardRestore(c GuardRestore) *Error {
 	if t.s.settings == nil || t.s.settings.FirstNode == 0 {
-		return conflict("This applies only to a cluster that was restored from a backup, and this one was not.")
+		return conflict("This action is only for a cluster that was restored from a backup, and this cluster was not restored.")
 	}
 	s := *t.s.settings
 	s.Lineage = s.Lineage.with(c.From, c.Index)

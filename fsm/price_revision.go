@@ -112,7 +112,7 @@ func (t *txn) checkOverrides(r *PriceRevision) *Error {
 		return priceError(err)
 	}
 	if len(r.Override.Aliases) > 0 { // two overrides could claim one
-		return invalid("aliases", "A price override cannot list aliases. Give each alias an override of its own that uses this model's prices.")
+		return invalid("aliases", "A price override cannot list aliases. For each alias, add a separate override that uses this model's prices.")
 	}
 	globs := map[string]bool{}
 	for _, other := range append(slices.Clip(t.s.revisions), *r) {
@@ -121,7 +121,7 @@ func (t *txn) checkOverrides(r *PriceRevision) *Error {
 		}
 	}
 	if len(globs) > price.MaxGlobs {
-		return conflict("Price overrides have used %d model patterns, which is the limit. Import this pattern in a price file instead.", price.MaxGlobs)
+		return conflict("Price overrides have already used %d model names with a wildcard (*), which is the limit. Import this one in a price file instead.", price.MaxGlobs)
 	}
 	return nil
 }

@@ -88,7 +88,7 @@ func (c *Pseudonymize) check(f *faults) {
 		return
 	}
 	if len(c.Subjects) > MaxPseudonymized {
-		f.add("pseudonymize", "The list of subjects to pseudonymize has %d entries. Keep at most %d.", len(c.Subjects), MaxPseudonymized)
+		f.add("pseudonymize", "The list of tags (subjects) to pseudonymize has %d entries. Keep at most %d.", len(c.Subjects), MaxPseudonymized)
 		return
 	}
 	for i, name := range c.Subjects {

@@ -183,9 +183,9 @@ func (t *txn) checkLayout(f *faults, field string, y StatementLayout) {
 	case y.EntityType != "" && y.EntityType != TypeAccount && t.s.types[y.EntityType] == nil:
 		f.add(below(field, "entity_type"), "There is no entity type %q. Choose one such as team or project.", y.EntityType)
 	case y.EntityType != "" && y.Depth != 0:
-		f.add(below(field, "depth"), "The layout has both an entity type and a depth for the statement's rows. Remove one of them.")
+		f.add(below(field, "depth"), "A statement's rows can be grouped by entity type or by depth in the hierarchy, but not by both. Remove one of them from the layout.")
 	case y.Depth < 0 || y.Depth >= MaxDepth:
-		f.add(below(field, "depth"), "The depth of a statement's rows must be from 0 to %[2]d.", y.Depth, MaxDepth-1)
+		f.add(below(field, "depth"), "The hierarchy depth by which a statement's rows are grouped must be from 0 to %[2]d.", y.Depth, MaxDepth-1)
 	}
 }
 

@@ -87,7 +87,7 @@ func checkRates(f *faults, s *InvoiceSettings) {
 		}
 		m.Rate = 0
 		if j, twice := seen[m]; twice {
-			f.add(field, "Markup %[2]d is already for the same team or customer and model. Keep only one of them.", j, j+1)
+			f.add(field, "This team or customer already has a markup for this model, in entry %[2]d of the list. Keep only one of them.", j, j+1)
 		}
 		seen[m] = i
 	}

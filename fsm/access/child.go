@@ -78,7 +78,7 @@ func (c MakeChild) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 		return p, forbidden("This key is not active, so it cannot create child keys. Use an active key.")
 	}
 	if t := c.Trusted; t != nil && t.Trust != "" && !trustsOf(v).Has(t.Account, t.Trust) {
-		return p, forbidden("This token cannot create child keys, because the trust that accepted its issuer was deleted.")
+		return p, forbidden("This token cannot create child keys, because its issuer is no longer trusted: the trust was deleted. Ask an admin to trust the issuer again.")
 	}
 	if err := cmp.Or(c.check(), s.mayHaveChild(v, parent)); err != nil {
 		return p, err
@@ -166,7 +166,7 @@ func (s *State) mayHaveChild(v fsm.ModuleView, parent *Key) *fsm.Error {
 		}
 	}
 	if parent.Depth >= MaxChildDepth {
-		e := conflict("Child keys can be nested at most %d levels deep. Create this one with a parent of the key that you used.", MaxChildDepth)
+		e := conflict("Child keys can be nested at most %d levels deep. Create the new key from a key higher up, such as the parent of the key that you used.", MaxChildDepth)
 		e.Numbers = map[string]int64{"limit": MaxChildDepth}
 		return e
 	}

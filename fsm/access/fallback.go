@@ -31,7 +31,7 @@ func checkFallbacks(f *fsm.Faults, all []Fallback) {
 		if !isName(x.From) {
 			f.Add(field+".from", "The model to fall back from must be a name or a pattern such as claude-opus-*, of 1 to %d bytes, with no spaces around it.", MaxPatternBytes)
 		} else if first := slices.IndexFunc(all, func(y Fallback) bool { return strings.EqualFold(y.From, x.From) }); first < i {
-			f.Add(field+".from", "Fallback %[2]d is already for this model. Keep only one.", first, first+1)
+			f.Add(field+".from", "This model already has a fallback, in entry %[2]d of the list. Keep only one.", first, first+1)
 		}
 		if !isName(x.To) || strings.Contains(x.To, "*") {
 			f.Add(field+".to", "The model to fall back to must be one name of 1 to %d bytes, with no * and no spaces around it.", MaxPatternBytes)

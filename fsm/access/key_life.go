@@ -96,7 +96,7 @@ func (k *Key) changeExpiry(f *fsm.Faults, at, life int64) {
 	isLater := orForever(at) > orForever(k.ExpiresAt)
 	k.ExpiresAt, k.Renews, k.ChosenExpiry = at, false, 0
 	if isLater && k.outlives(life) {
-		const format = "A policy allows a key's secret to be used for at most %d days, so this key must expire by %s. Choose an earlier date, or rotate the key first."
+		const format = "A policy allows a key's secret to be used for at most %d days, so this key must expire by %s. Choose an earlier expiry date, or first rotate the key to give it a new secret."
 		f.Add("expires_at", format, life/dayMS, message.Time(k.secretSince()+life))
 	}
 }

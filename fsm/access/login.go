@@ -133,7 +133,7 @@ func (s *State) MayRefresh(v fsm.ModuleView, l *Login, now int64) *fsm.Error {
 	case k != nil && !MaySpendAt(v, m.KeyRights(), k.Entity):
 		return forbidden("Your roles no longer let you make AI calls in %s. Ask an admin for a role there.", message.Entity(k.Entity))
 	case k != nil && s.Standing(k, now) != Active:
-		return forbidden("The key of this login is %s. Log in again, or ask an admin.", s.Standing(k, now))
+		return forbidden("The API key that this login uses is %s. Log in again, or ask an admin.", s.Standing(k, now))
 	}
 	return nil
 }
@@ -243,7 +243,7 @@ func (c BeginLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error
 	var k *Key
 	if parent := s.Key(a.Account, a.Key); parent != nil {
 		if v.Entity(a.Account, c.Key) != nil || len(s.family(a.Account, parent.ID).ids) >= MaxChildren {
-			return p, conflict("Your logins have %d child keys, which is the limit. End some logins, and retry in a minute.", MaxChildren)
+			return p, conflict("You have too many active logins: each uses a child key, and the limit is %d. End some logins, and retry in a minute.", MaxChildren)
 		}
 		if err := s.roomForKey(a.Account); err != nil {
 			return p, err

@@ -91,7 +91,7 @@ func (s *State) roomForKey(account string) *fsm.Error {
 	if n < MaxKeys {
 		return nil
 	}
-	e := conflict("The account %s has had %d keys, which is the limit. Rotate an existing key instead of creating one.", message.Account(account), n)
+	e := conflict("%[2]d keys have been created in the account %[1]s, which is the limit. Revoked keys count too. Rotate an existing key instead of creating one.", message.Account(account), n)
 	e.Numbers = map[string]int64{"limit": MaxKeys}
 	return e
 }

@@ -120,13 +120,13 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 		f.Add("max_key_days", "The maximum lifetime of a key's secret must be 1 to %d days, or 0 for no limit.", maxKeyDays)
 	}
 	if p.WaitForApproval < 0 || p.WaitForApproval > MaxWaitForApproval {
-		f.Add("wait_for_approval_ms", "The wait for approval must be from 0 to 30 minutes.")
+		f.Add("wait_for_approval_ms", "The time that a call waits for approval must be from 0 to 30 minutes.")
 	}
 	if p.RefuseUnpriced && p.AllowUnpriced {
 		f.Add("refuse_unpriced", "A policy cannot both allow and refuse calls without a price. Choose one.")
 	}
 	if p.ConfineObjects && p.ShareObjects {
-		f.Add("confine_objects", "A policy cannot both keep stored objects private and share them between teams. Choose one.")
+		f.Add("confine_objects", "A policy cannot both keep objects stored at a provider (such as files) private and share them between teams. Choose one.")
 	}
 	if p.Strict && p.AllowUnpriced {
 		f.Add("strict", "A policy with strict limits cannot allow calls without a price, because their cost cannot be counted against a limit. Turn off one of the two settings.")
@@ -179,7 +179,7 @@ func checkRateLimit(f *fsm.Faults, field string, l *RateLimit, v fsm.ModuleView)
 	switch l.Per {
 	case "", PerKey, PerBinding, PerMember:
 	default:
-		f.Add(field+".per", "A rate limit cannot be counted per %q. Choose key, binding or member.", l.Per)
+		f.Add(field+".per", "A rate limit cannot be counted per %q. Choose key, binding or member. With binding, all calls of the team or customer that has the policy count together.", l.Per)
 	}
 }
 
@@ -193,7 +193,7 @@ func checkBudget(f *fsm.Faults, field string, b *fsm.Assignment, v fsm.ModuleVie
 		f.Add(field+".limit", "A budget's limit must be between 0 and %[3]s. For no limit, leave it empty.", b.Limit, fsm.MaxAmount, v.Amount(b.Capability, fsm.MaxAmount))
 	}
 	if len(b.Scope) > 0 || b.Mode != fsm.Cap {
-		f.Add(field, "A policy's budget cannot have a scope, and cannot be an allocation from another budget. Create such a budget outside the policy.")
+		f.Add(field, "A policy's budget cannot have a scope, and cannot be allocated from another budget. Remove those settings, or create the budget directly on a team or customer.")
 	}
 	f.Cadence(field+".cadence", b.Cadence)
 	f.Models(field+".models", b.Models)

@@ -36,7 +36,7 @@ func (c RotateKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	now := v.Now()
 	var f fsm.Faults
 	if c.OverlapMS < 0 || c.OverlapMS > MaxOverlap.Milliseconds() {
-		f.Add("overlap_ms", "The old secret can keep working for 0 to %[3]d days. Choose an overlap in that range.", c.OverlapMS, MaxOverlap.Milliseconds(), int(MaxOverlap.Hours()/24))
+		f.Add("overlap_ms", "The overlap, during which the old secret keeps working, must be from 0 to %[3]d days.", c.OverlapMS, MaxOverlap.Milliseconds(), int(MaxOverlap.Hours()/24))
 	}
 	if err := f.Err(); err != nil {
 		return p, err

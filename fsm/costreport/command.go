@@ -133,7 +133,7 @@ func (r *Report) document() any {
 
 func (s *State) record(v fsm.ModuleView, r Report, result *Result) (fsm.Plan, *fsm.Error) {
 	if result.Revision != r.Revision {
-		return fsm.Plan{}, conflict("The cost report was changed during the run. Run it again.")
+		return fsm.Plan{}, conflict("The cost report's settings were changed while it was running. Run it again.")
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		run := &result.Run

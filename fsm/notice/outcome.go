@@ -142,7 +142,7 @@ func (s *State) test(v fsm.ModuleView, x *Test) (fsm.Plan, *fsm.Error) {
 		return fsm.Plan{}, conflict("The channel %q is disabled: %s. Enable it first.", x.ID, l.channel.Disabled)
 	}
 	if l.channel.Type == Email && len(l.channel.To) == 0 {
-		return fsm.Plan{}, conflict("The channel %q has no address to send a test to, because it emails only the members whom an alert concerns. Test a channel that lists an address.", x.ID)
+		return fsm.Plan{}, conflict("The channel %q has no address to send a test to, because it emails only the members affected by each alert. Add an email address to it, or test another channel.", x.ID)
 	}
 	to := l.channel.Listed(v)
 	if l.channel.Type == Email && len(to) == 0 {

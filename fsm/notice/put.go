@@ -63,7 +63,7 @@ func (s *State) put(v fsm.ModuleView, c *Channel, part string) (fsm.Plan, *fsm.E
 
 // roomInPart refuses a new channel with which a part of an account would crowd out the others.
 func (s *State) roomInPart(v fsm.ModuleView, account, part string) *fsm.Error {
-	const advice = "Delete one, or ask an admin of the whole account to add this one."
+	const advice = "Delete a channel, or ask an admin of the whole account to add this one."
 	inPart := 0
 	for _, l := range s.accounts[account] {
 		if v.Within(account, l.channel.place(), part) {
@@ -72,7 +72,7 @@ func (s *State) roomInPart(v fsm.ModuleView, account, part string) *fsm.Error {
 	}
 	switch {
 	case inPart >= MaxChannelsOfPart:
-		return conflict("There are %d channels in %s, and its own admins cannot add any once it has %d. %s", inPart, message.Entity(part), MaxChannelsOfPart, advice)
+		return conflict("There are %d channels in %s, and its own admins can add channels only while it has fewer than %d. %s", inPart, message.Entity(part), MaxChannelsOfPart, advice)
 	case len(s.accounts[account]) >= MaxChannels-ReservedChannels:
 		return conflict("The account is near its limit of channels, and only admins of the whole account can add the last %d. %s", ReservedChannels, advice)
 	}
@@ -97,7 +97,7 @@ func (c *Channel) check(f *fsm.Faults, v fsm.ModuleView) {
 			f.Add("to", "Only an email channel can have recipients. Remove them, or choose the type email.")
 		}
 		if c.Concerned {
-			f.Add("to_concerned", "Only an email channel can notify the members whom an alert concerns. Turn that off, or choose the type email.")
+			f.Add("to_concerned", "Only an email channel can notify the members affected by an alert. Turn that off, or choose the type email.")
 		}
 	case Email:
 		if len(c.To) == 0 && !c.Concerned || len(c.To) > MaxPeople {
@@ -147,7 +147,7 @@ func (s *State) rotate(v fsm.ModuleView, r *Rotate) (fsm.Plan, *fsm.Error) {
 	}
 	var f fsm.Faults
 	if r.OverlapMS < 0 || r.OverlapMS > MaxOverlap.Milliseconds() {
-		f.Add("overlap_ms", "The old secret can keep working for 0 to %[3]d days. Choose an overlap in that range.", r.OverlapMS, MaxOverlap.Milliseconds(), int(MaxOverlap.Hours()/24))
+		f.Add("overlap_ms", "The overlap, during which the old secret keeps working, must be from 0 to %[3]d days.", r.OverlapMS, MaxOverlap.Milliseconds(), int(MaxOverlap.Hours()/24))
 	}
 	if err := f.Err(); err != nil {
 		return fsm.Plan{}, err

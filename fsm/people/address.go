@@ -160,7 +160,7 @@ func (s *State) readdress(next *Member, email string) *fsm.Error {
 		all = append(slices.Clone(all), email)
 	}
 	if len(all) > maxAddresses {
-		return conflict("%s has had %d email addresses, which is the limit. Choose one of the earlier addresses.", message.Member(next.ID), maxAddresses)
+		return conflict("%s has already used %d different email addresses, which is the limit. Choose one that they used before.", message.Member(next.ID), maxAddresses)
 	}
 	next.Addresses, next.Address = all, email
 	return nil

@@ -46,7 +46,7 @@ func (s *State) setEnd(v fsm.ModuleView, by *Rights, next *Member, at int64) *fs
 	}
 	switch {
 	case next.ID == by.ID:
-		return forbidden("You cannot change your own end date. Ask another admin.")
+		return forbidden("You cannot change your own end date (the date on which your access ends). Ask another admin.")
 	case at == 0:
 		next.EndsAt, next.EndSetFrom = 0, ""
 		return nil
@@ -62,7 +62,7 @@ func (s *State) setEnd(v fsm.ModuleView, by *Rights, next *Member, at int64) *fs
 // mayChangeEnd refuses somebody who stands lower than whoever has set a member's end date.
 func (s *State) mayChangeEnd(v fsm.ModuleView, by *Rights, m *Member) *fsm.Error {
 	if m.EndsAt != 0 && s.highestPlace(v, by, pathOrRoot(v, m.Account, m.EndSetFrom)) == "" {
-		return forbidden("The end date of %s was set by an admin at a higher level than yours. Ask an admin at that level to change it.", message.Member(m.ID))
+		return forbidden("The date on which access ends for %s was set by an admin at a higher level than yours. Ask an admin at that level to change it.", message.Member(m.ID))
 	}
 	return nil
 }

@@ -219,7 +219,7 @@ func (s *State) checkGrant(v fsm.ModuleView, f *fsm.Faults, field string, by *Ri
 	case e == nil || !s.MayGive(v, by, to, role, g.Entity):
 		return s.mayNotGive(by, to, role, g.Entity)
 	case !role.givenAt(v.Version(), e.Type):
-		f.Add(field+".entity", "The role %[3]s is for the %[4]s level, but %[1]s is at the %[2]s level. Choose another role, or give this role at the level that it is for.", message.Entity(e.ID), e.Type, message.Role(role.ID), role.Tier)
+		f.Add(field+".entity", "The role %[3]s can be given only at the %[4]s level, but %[1]s is at the %[2]s level. Choose another role, or give this one at the %[4]s level.", message.Entity(e.ID), e.Type, message.Role(role.ID), role.Tier)
 	case s.lacksTeamBudgets(v, by, role, e):
 		return forbidden("To appoint an admin of the team %s, you also need the permission to change its budgets. Ask an owner.", message.Entity(e.ID))
 	}
@@ -230,7 +230,7 @@ func (s *State) mayNotGive(by *Rights, to string, role *Role, entity string) *fs
 	if to != "" && to == by.ID {
 		return forbidden("You cannot give yourself the role %[2]s in %[1]s. Ask another admin.", message.Entity(entity), message.Role(role.ID))
 	}
-	return forbidden("You cannot give or remove the role %s in %s. Doing so needs the permission to change members at that level, and also every permission that the role has. Ask an admin at a higher level.", message.Role(role.ID), message.Entity(entity))
+	return forbidden("You cannot give or remove the role %s in %s. That needs the permission to change members there, and you must also have all of the role's permissions yourself. Ask an admin at a higher level.", message.Role(role.ID), message.Entity(entity))
 }
 
 // memberOf returns a person's member in an account, or nil.

@@ -28,9 +28,9 @@ func (c Cadence) Check(fault func(field, format string, args ...any)) {
 	}
 	switch {
 	case c.Count < 0 || c.Count > c.Every.MaxCount():
-		fault("count", "For the period %[3]q, the count must be between 1 and %[2]d. Change the count, or choose another period.", c.Count, c.Every.MaxCount(), c.Every)
+		fault("count", "For the period %[3]q, the count must be between 1 and %[2]d. The count is how many of those units one period lasts. Change it, or choose another unit.", c.Count, c.Every.MaxCount(), c.Every)
 	case c.Count > 1 && c.Every == EveryNever:
-		fault("count", "A period that never resets cannot have a count. Leave the count out.")
+		fault("count", "A period that never resets cannot have a count, such as the 3 in every 3 months. Leave the count out.")
 	}
 	if _, err := Location(c.Timezone); err != nil {
 		fault("timezone", "There is no time zone %q. Use a name such as Europe/Berlin or UTC.", c.Timezone)

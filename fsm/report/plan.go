@@ -161,21 +161,21 @@ func (p *plan) filter() error {
 	case p.dimension == byFeature && q.Feature != "":
 		p.value = q.Feature
 	case p.dimension == bySpender && q.EntityType != "":
-		return invalid("entity_type", "Usage by spender cannot be filtered by entity type. Remove that filter.")
+		return invalid("entity_type", "Usage by member or key (spender) cannot be filtered by entity type. Remove that filter.")
 	case p.dimension == bySpender && q.Spender.IsKey:
 		p.value = keySpender + q.Spender.ID
 	case p.dimension == bySpender && q.Spender.ID != "":
 		p.value = memberSpender + modelname.Fold(q.Spender.ID)
 	case p.dimension == fsm.SumBySubject || q.Subject != "":
 		if q.Entity != "" || q.EntityType != "" || q.Member != "" || p.byValue && p.dimension != fsm.SumBySubject || q.Subject != "" && !strings.HasPrefix(q.Subject, p.stem) {
-			return invalid("subject", "Usage by tag cannot be combined with this filter or grouping. Remove one of them, or look at the calls in the ledger.")
+			return invalid("subject", "A report that groups or filters by tag cannot also group or filter by something else, such as a team, a member or another tag. Remove one of the two, or look at the calls in the ledger.")
 		}
 		p.dimension = fsm.SumBySubject
 		p.value = fsm.FoldedSubject(q.Subject)
 	case p.dimension == fsm.SumByMember:
 		p.value = modelname.Fold(q.Member)
 	case q.Member != "" && (p.byValue || q.Entity != ""):
-		return invalid("member", "One member's usage cannot be grouped or filtered by team or entity type here. Remove the member, or the other filter or grouping.")
+		return invalid("member", "A report on one member cannot also be grouped or filtered by team or entity type. Remove the member filter, or the other filter or grouping.")
 	case q.Member != "":
 		p.dimension, p.value = fsm.SumByMember, modelname.Fold(q.Member)
 	case p.dimension == fsm.SumByType || q.EntityType != "" && !p.byValue:
@@ -187,7 +187,7 @@ func (p *plan) filter() error {
 	}
 	switch {
 	case q.Entity != "" && p.dimension != fsm.SumByEntity:
-		return invalid("entity", "The usage of one team or customer cannot be grouped by entity type or member here. Remove the filter or the grouping.")
+		return invalid("entity", "A report on one team or customer cannot be grouped by entity type or member. Remove the filter or the grouping.")
 	case q.EntityType != "" && p.dimension == fsm.SumByMember:
 		return invalid("entity_type", "Usage by member cannot be filtered by entity type. Remove that filter, or look at the calls in the ledger.")
 	}

@@ -221,9 +221,9 @@ func (r *Reader) fill(ctx context.Context, t *table) error {
 	if errors.Is(err, fsm.ErrTooManyLines) {
 		advice := "Choose a shorter time range, or ask an operator to set up ClickHouse (--clickhouse-url)."
 		if t.needsMetadata() {
-			advice = "Choose a shorter time range, such as a month or a week. After an upgrade, wait until older lines have been summed."
+			advice = "Choose a shorter time range, such as a month or a week. After an upgrade, wait until Bursar has totaled the older ledger lines."
 		} else if r.engine != nil {
-			advice = "Choose a shorter time range, or wait until the lines have been archived."
+			advice = "Choose a shorter time range, or wait until the ledger lines have been archived."
 		}
 		return invalid("from", "This report would have to read more than %d old ledger lines. %s", r.MaxLines, advice)
 	}

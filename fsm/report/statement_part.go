@@ -25,7 +25,7 @@ func StatementPart(ctx context.Context, m *fsm.Machine, whole *fsm.Statement, en
 		return nil, err
 	}
 	if sum.lines.Count != whole.Lines.Count {
-		return nil, conflict("The statement for %s has no separate part for %s, and retention or a write-off has removed the ledger lines needed to make one. Open the whole statement instead.", message.Month(whole.ID), message.Entity(entity))
+		return nil, conflict("The statement for %s does not list %s separately, and the ledger lines needed to do so were removed by retention or written off as lost. Open the whole statement instead.", message.Month(whole.ID), message.Entity(entity))
 	}
 	part, err := sum.part(entity)
 	if err != nil {

@@ -175,7 +175,7 @@ var verbs = map[Status]string{Approved: "approve", Denied: "deny", Withdrawn: "w
 func (c *Decide) raise(v fsm.ModuleView, r *Request) (*fsm.RaiseLimit, *fsm.Error) {
 	a := v.AssignmentByNum(r.Number)
 	if a == nil {
-		return nil, conflict("The budget of %[2]s that this request is for was deleted. Deny the request.", r.ID, message.Entity(r.Entity))
+		return nil, conflict("This request is for a budget of %[2]s that was deleted. Deny the request.", r.ID, message.Entity(r.Entity))
 	}
 	if limit := v.LimitOf(a); limit != r.Limit || a.Unlimited {
 		err := conflict("The budget has changed since this request was made: its limit was %[1]s, and is now %[4]s. Deny the request. The requester can ask again if they still need more.",

@@ -102,7 +102,7 @@ func (x *Trust) Unsafe() string {
 	if !public || namesItsBearer || slices.ContainsFunc(x.Claims, fixesOwner) {
 		return ""
 	}
-	return fmt.Sprintf("Anybody can get a token from %[2]s, so the trust needs a claim that says whose tokens to accept, such as %[1]s. One of these claims must contain the full name or ID of your organization or user at that issuer, before any wildcard (*): %[3]s.",
+	return fmt.Sprintf("Anybody can get a token from %[2]s, so the trust needs a claim that says whose tokens to accept, such as %[1]s. Put the full name or ID of your organization or user, before any wildcard (*), in one of these claims: %[3]s.",
 		issuer.example, x.Issuer, strings.Join(slices.Sorted(maps.Keys(issuer.owners)), ", "))
 }
 

@@ -82,14 +82,14 @@ func (x *Trust) checkForm(f *fsm.Faults, version fsm.Version) {
 	}
 	for _, c := range x.Claims {
 		required("claims", "claim's name", c.Name, "Give each claim a name.")
-		required("claims."+c.Name, "claim's value", c.Value, "Enter one, in which * stands for any text.")
+		required("claims."+c.Name, "claim's value", c.Value, "Enter the value that tokens must have. Use * for any text.")
 	}
 	if len(x.Subjects) > fsm.MaxSubjects {
 		f.Add("subjects", "The trust has %d tags. Keep at most %d.", len(x.Subjects), fsm.MaxSubjects)
 	}
 	for _, s := range x.Subjects {
 		if _, err := fsm.Subjects(nil).With([]byte(s.Name), []byte("x")); s.Name == fsm.SubjectMember {
-			f.Add("subjects.member", "The tag name \"member\" is built in. To identify members, set the claim with the member's email.")
+			f.Add("subjects.member", "The tag name \"member\" is built in. To identify members, name the claim that holds the member's email address instead.")
 		} else if err != nil {
 			f.Add("subjects", "The trust cannot have the tag %.40q. %s", s.Name, err)
 		}
@@ -100,7 +100,7 @@ func (x *Trust) checkForm(f *fsm.Faults, version fsm.Version) {
 	case (x.Key == "") == (x.MemberClaim == ""):
 		f.Add("key", "The trust needs either a key to charge, or the name of the claim that holds the member's email address. Enter exactly one of the two.")
 	case x.Key != "" && x.Entity != "":
-		f.Add("entity", "This trust charges a key, so it cannot also name a team. Remove the team.")
+		f.Add("entity", "This trust charges its calls to a key, so it cannot also name a team to charge. Remove the team.")
 	case version.Old(replay.TrustsNeedNoOwner) && x.Key != "" && !x.narrowed() && slices.Contains(publicIssuers, x.Issuer):
 		f.Add("claims", "Anybody can get a token from %s, so the trust needs a claim that says whose tokens to accept, such as sub=repo:acme/*.", x.Issuer)
 	}
@@ -134,7 +134,7 @@ func (x *Trust) checkTarget(f *fsm.Faults, v fsm.ModuleView) {
 	case k.Parent != "":
 		f.Add("key", "A trust cannot use a child key, because child keys expire automatically. Choose %s instead.", message.Entity(k.Top))
 	case k.SignIn:
-		f.Add("key", "A trust cannot use a member's sign-in key. Choose another key, or charge each call to the member that its token names.")
+		f.Add("key", "A trust cannot use the key that a member's logins use. Choose another key, or charge each call to the member that its token names.")
 	case k.RevokedAt != 0:
 		f.Add("key", "This key is revoked. Choose another key.")
 	}
