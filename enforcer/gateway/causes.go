@@ -66,10 +66,27 @@ func (s statusError) explain(cause vendorerror.Cause) string {
 	return s.Error()
 }
 
-// causeOf says why a provider has failed. Callers and tenants read it, so it has nothing of the error's or
+// remedies say what to do about the failures whose remedy depends on the kind of service.
+type remedies struct {
+	redirect string
+	address  string
+	// unknown is for a failure without a known cause. It may be empty.
+	unknown string
+}
+
+// causeOf says why a provider has failed.
+func causeOf(err error) string {
+	return causeWith(err, remedies{
+		redirect: "Check the base URL",
+		address:  "Check the base URL, or allow its network with --provider-allow (--outbound-allow for an account's own provider)",
+		unknown:  "The gateway's log has the error",
+	})
+}
+
+// causeWith says why a service has failed, and what to do. Callers and tenants read it, so it has nothing of the error's or
 // the response's own text, which may name an address or a part of a credential. For the same reason it does
 // not tell a private name from an unknown one.
-func causeOf(err error) string {
+func causeWith(err error, remedy remedies) string {
 	refused, signIn := errors.AsType[*credential.Error](err)
 	status, responded := errors.AsType[statusError](err)
 	fault := faultOf(err)
@@ -83,14 +100,15 @@ func causeOf(err error) string {
 	case errors.Is(err, bodies.ErrLongEvent):
 		return bodies.ErrLongEvent.Error()
 	case errors.Is(err, errRedirect):
-		return "it responds with a redirect, which is not followed; check the base URL"
+		return errRedirect.Error() + ". " + remedy.redirect
 	case fault.isAboutAddress():
-		return "its host has no public address" + fault.orUnresolved() +
-			"; check the base URL, or allow its network with --provider-allow (--outbound-allow for an account's own provider)"
+		return "its host has no public address. " + remedy.address + fault.orUnresolved()
 	case fault.cause != "":
 		return fault.words
+	case remedy.unknown == "":
+		return "the connection failed or broke off"
 	}
-	return "the connection failed or broke off; the gateway's log has the error"
+	return "the connection failed or broke off. " + remedy.unknown
 }
 
 // connectionFault is why a request has got no response.
@@ -112,7 +130,7 @@ func (f connectionFault) orUnresolved() string {
 	if !f.proxyMayResolve {
 		return ""
 	}
-	return "; if only your proxy can resolve host names, start Bursar with --outbound-allow unresolved"
+	return ". If only your proxy can resolve host names, start Bursar with --outbound-allow unresolved"
 }
 
 // faultOf names the cause of a failed connection, for calls and for tests. It repeats nothing of the error's text.
@@ -129,25 +147,25 @@ func faultOf(err error) connectionFault {
 	fault := func(cause, words string) connectionFault { return connectionFault{cause: cause, words: words} }
 	switch {
 	case refusal == http.StatusProxyAuthRequired:
-		return fault(client.CauseUnreachable, "the proxy requires a password (HTTP 407); give it in HTTPS_PROXY and HTTP_PROXY, as http://USER:PASSWORD@HOST:PORT")
+		return fault(client.CauseUnreachable, "the proxy requires a password (HTTP 407). Put the password in HTTPS_PROXY and HTTP_PROXY, as http://USER:PASSWORD@HOST:PORT")
 	case proxyRefuses:
-		return fault(client.CauseUnreachable, fmt.Sprintf("the proxy does not connect to it (HTTP %d); check the address, and that the proxy allows it", int(refusal)))
+		return fault(client.CauseUnreachable, fmt.Sprintf("the proxy does not connect to it (HTTP %d). Check the address, and that the proxy allows it", int(refusal)))
 	case operation == "proxyconnect" && tlsFault(err) != "":
 		return fault(client.CauseTLS, "TLS to the proxy failed: "+tlsFault(err))
 	case operation == "proxyconnect":
-		return fault(client.CauseUnreachable, "there is no connection to the proxy; check HTTPS_PROXY and HTTP_PROXY, or name the host in NO_PROXY")
+		return fault(client.CauseUnreachable, "there is no connection to the proxy. Check HTTPS_PROXY and HTTP_PROXY, or name the host in NO_PROXY")
 	case unresolved:
 		return connectionFault{cause: client.CauseDNS, proxyMayResolve: proxyMayResolve}
 	case outbound.IsProhibited(err):
 		return connectionFault{cause: client.CausePrivateAddress, proxyMayResolve: proxyMayResolve}
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return fault(client.CauseRefused, "it refused the connection; check the port, and that the server is running")
+		return fault(client.CauseRefused, "it refused the connection. Check the port, and that the server is running")
 	case errors.Is(err, context.DeadlineExceeded) || hasTimedOut:
 		return fault(client.CauseTimeout, "it did not respond in time")
 	case tlsFault(err) != "":
 		return fault(client.CauseTLS, tlsFault(err))
 	case operation == "dial":
-		return fault(client.CauseUnreachable, "there is no route to it; check the address and the network")
+		return fault(client.CauseUnreachable, "there is no route to it. Check the address and the network")
 	}
 	return connectionFault{}
 }
@@ -164,10 +182,10 @@ func tlsFault(err error) string {
 		return "its TLS certificate has expired or is not valid yet"
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return "its TLS certificate is not trusted; if a private authority or a proxy has signed it, give that authority with --ca-file"
+		return "its TLS certificate is not trusted. If a private authority or a proxy signed it, give the signer's certificate with --ca-file"
 	}
 	if e, ok := errors.AsType[*net.OpError](err); ok && e.Op == "remote error" {
-		return "it refused the TLS handshake; it may require a client certificate or another host name"
+		return "it refused the TLS handshake. It may require a client certificate or another host name"
 	}
 	return ""
 }

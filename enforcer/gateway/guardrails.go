@@ -134,12 +134,12 @@ func (g *Gateway) countScan(ctx context.Context, who client.CheckRequest) error 
 }
 
 // whyUnscanned is causeOf for a guardrail's service, which only --outbound-allow lets be private.
+// It does not refer to the log, which lacks the error because that may quote the service.
 func whyUnscanned(err error) string {
-	cause := causeOf(err)
-	if before, _, ok := strings.Cut(cause, "check the base URL"); ok {
-		return before + "check its URL, or allow its network with --outbound-allow"
-	}
-	return strings.TrimSuffix(cause, "; the gateway's log has the error") // an error may quote the service
+	return causeWith(err, remedies{
+		redirect: "Check its URL",
+		address:  "Check its URL, or allow its network with --outbound-allow",
+	})
 }
 
 // scanned reports a scan to metrics, the log and the list of refusals. None of them gets a text or a service's reason.
@@ -191,7 +191,7 @@ func (g *Gateway) screenRequest(c *call, reserved route) (masked bool, err error
 		err = request.ReadHeader(c.r.Header.Get, c.r.URL.RawQuery)
 	}
 	if err != nil {
-		return false, badBody("A guardrail has masked this request, and it is no longer valid: %v", err)
+		return false, badBody("This request is no longer valid after a guardrail masked part of its text: %v", err)
 	}
 	c.request, c.asked, c.bodyBytes = request, request, int64(len(body))
 	return true, nil
@@ -224,7 +224,7 @@ func mostScanned(s *guardrail.Screen) int64 { return s.Memory.Largest() / (1 + g
 // refuseUnscannable returns the refusal of a response over mostScanned, or nil if its guardrails only observe.
 func refuseUnscannable(s *guardrail.Screen, size int64) error {
 	return s.Unsupported(guardrail.Response, fmt.Sprintf(
-		"it may be as large as %d MiB, and this gateway scans at most %d MiB; ask for fewer images or choices, or set a lower output limit",
+		"it may be as large as %d MiB, and this gateway scans at most %d MiB. Ask for fewer images or choices, or set a lower output limit",
 		size>>20, mostScanned(s)>>20))
 }
 
@@ -304,13 +304,13 @@ func (g *Gateway) screenObject(c *objectCall) (err error) {
 	}
 	switch submits := c.method == http.MethodPost && c.object == nil; {
 	case submits && c.kind == provider.ObjectBatch:
-		const why = "batches are not scanned; send the batch's requests one by one"
+		const why = "batches are not scanned. Send the batch's requests one by one"
 		if err := c.screen.Unsupported(guardrail.Request, why); err != nil {
 			return err
 		}
 		return c.screen.Unsupported(guardrail.Response, why)
 	case submits && c.kind == provider.ObjectFile:
-		return c.screen.Unsupported(guardrail.Request, "uploaded files are not scanned; send the text in a message")
+		return c.screen.Unsupported(guardrail.Request, "uploaded files are not scanned. Send the text in a message")
 	case c.object != nil && (strings.HasSuffix(c.path, "/content") || strings.HasSuffix(c.path, "/results")):
 		return c.screen.Unsupported(guardrail.Response, "files and the results of batches are not scanned")
 	case c.kind == provider.ObjectConversation && len(c.body) > 0:
