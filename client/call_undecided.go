@@ -80,7 +80,7 @@ func whyUndecided(err error) string {
 	case wasSlow(err):
 		return ", because its cluster is slow to commit"
 	case isInDoubt(err):
-		return ", because the rest of a budget is leased to a node that is down"
+		return ", because the remaining budget is held by a node that is down"
 	case !answered:
 		return ", because no node responds"
 	case p.Reason == "stale":

@@ -42,7 +42,7 @@ func TestClusterWaitOutlastsAnElectionAndASlowLeaderOnly(t *testing.T) {
 		{"no_leader", 5 * time.Second, 0, "has no leader"},
 		{"timeout", time.Minute, 10 * time.Second, "is slow to commit"},
 		{"stale", 5 * time.Second, 10 * time.Second, "has lost contact"},
-		{"lease_unreachable", 5 * time.Second, 10 * time.Second, "leased to a node that is down"},
+		{"lease_unreachable", 5 * time.Second, 10 * time.Second, "held by a node that is down"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			node := &electing{until: time.Now().Add(c.lasts), reason: c.reason}

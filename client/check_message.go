@@ -36,7 +36,7 @@ func explainRefusal(why *CheckResponse) string {
 	case why.Detail == stillReservedAhead:
 		return stillReservedAhead
 	case why.Foreign: // the key's holder may not read that entity
-		return "This request is also charged to somebody else, and their budget or policy refuses it."
+		return "This request is also charged to somebody else, such as another team or customer, and their budget or policy refuses it."
 	case d != nil && why.AboveCustomer:
 		return serviceLimitReached
 	case why.Code == CodeProviderBlocked && len(why.Derived) > 0: // who pays in credits does not learn the provider
@@ -58,7 +58,7 @@ func explainRefusal(why *CheckResponse) string {
 	case mayBeToken && why.Detail != "":
 		return "This token is refused: " + why.Detail + "."
 	case why.Code == CodeTooManySubjects && why.Detail != "":
-		return "Too many tag values to give this request a budget: " + why.Detail + "."
+		return "This call is refused, because " + why.Detail + "."
 	case d == nil && why.Code == CodeModelUnpriced && why.Detail != "":
 		return why.Detail
 	case d == nil:
@@ -72,10 +72,10 @@ var reasons = map[Code]string{
 	CodeKeyUnknown:     "Bursar does not know this API key. Use a Bursar key, which begins with bk_.",
 	CodeKeyRevoked:     "This API key has been revoked. Use another key.",
 	CodeKeyExpired:     "This API key has expired. Use another key.",
-	CodeKeyDisabled:    "This API key is disabled.",
+	CodeKeyDisabled:    "This API key is disabled. Use another key, or ask an admin to enable it.",
 	CodeAccountFrozen:  "The account is frozen.",
 	CodeEntityArchived: "This call is refused, because it is charged to an archived team, project or customer.",
-	CodeEntityUnknown:  "This request names an entity that does not exist.",
+	CodeEntityUnknown:  "This request names a team, customer or other entity that does not exist. Check the IDs that it sends.",
 	CodeModelBlocked:   "This API key may not use this model.",
 	CodeTierBlocked:    "This API key may not use this service tier.",
 	CodeToolBlocked:    "This API key may not use this tool.",

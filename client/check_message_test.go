@@ -51,7 +51,7 @@ func TestARefusalNamesItsBudgetInWords(t *testing.T) {
 		"This key's rules refuse this call: it is full.": func(why *CheckResponse, _ *Denial) {
 			*why = CheckResponse{Code: CodeRateLimited, Policy: "rules-key_01", Detail: "it is full"}
 		},
-		"Too many tag values to give this request a budget: it is full.": func(why *CheckResponse, _ *Denial) {
+		"This call is refused, because it is full.": func(why *CheckResponse, _ *Denial) {
 			*why = CheckResponse{Code: CodeTooManySubjects, Detail: "it is full"}
 		},
 	} {

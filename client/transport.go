@@ -122,7 +122,7 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	e := provider.Find(req.URL.Path)
 	if e == nil {
-		return Refusal(req, dialect, provider.NotFound, "", "Bursar cannot price POST "+req.URL.Path+", so the request is not sent."), nil
+		return Refusal(req, dialect, provider.NotFound, "", "Bursar cannot price POST "+req.URL.Path+", so the request was not sent to the provider."), nil
 	}
 	body, err := readBody(req, MaxBodyOf(e))
 	if err != nil {

@@ -97,7 +97,7 @@ func (g *Governed) unboundedCost(ctx context.Context, q Quote) (refusal func(bud
 			}
 			remedy := "An operator can add a price with `bursar prices set`, or allow such calls in a policy."
 			if q.Unpriced == UnpricedModel {
-				remedy += " With fallback prices turned on, a hosted provider charges a new model like the most similar one that has a price."
+				remedy += " With fallback prices turned on, Bursar prices a hosted provider's new model like the most similar model that has a price."
 			}
 			return unpriced(d, "%s, so this call cannot be checked against a hard dollar budget. %s", what, remedy)
 		}, nil
@@ -178,7 +178,7 @@ func lacksPrice(q Quote, r *provider.Request) string {
 
 // toolsPriced refuses a request that offers a hosted tool without a price.
 func (g *Governed) toolsPriced(ctx context.Context) error {
-	const refusal = "The hosted tool %q has no price for the model %q, and a policy refuses requests that offer such a tool. Leave it out, or have an operator add its price with `bursar prices set`."
+	const refusal = "The hosted tool %q has no price for the model %q, and a policy refuses requests with unpriced tools. Leave the tool out, or have an operator add its price with `bursar prices set`."
 	main := g.main
 	for _, tool := range g.request.Tools {
 		if tool.Free {

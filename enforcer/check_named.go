@@ -17,7 +17,7 @@ import (
 // chain, so they need no rule of their own. A foreign name that does join can only tighten; see mayLoosen.
 
 // foreignNameDetail explains CodeEntityBlocked. It repeats no name, and is the same whether or not the entity exists.
-const foreignNameDetail = "the call names somebody that its key may not charge; an owner can change this policy to let its keys name anybody"
+const foreignNameDetail = "the call names a team or customer that its key may not charge. An owner can change the policy to let keys name anybody"
 
 // addName adds an entity that a call or an event names, unless the call's key may not charge it.
 func (sc *scratch) addName(e *Enforcer, cat *catalog, ap *accountPlans, id []byte) {

@@ -106,7 +106,7 @@ func (sc *scratch) ownerLeft(code Code) string {
 		switch k := at.key(); {
 		case code != CodeKeyDisabled || k == nil:
 		case !k.Stopped() && k.OwnerRole == access.RoleLost:
-			return "its owner no longer has a role in the team or project that it is charged to"
+			return "its owner no longer has a role in the team or project that pays for the key"
 		case !k.Stopped():
 		case k.OwnerStatus == access.OwnerRemoved:
 			return "its owner was removed from the account"

@@ -214,7 +214,7 @@ func (sc *scratch) compileValue(e *Enforcer, ap *accountPlans, under *compiled, 
 			sc.wouldRefuse = cmp.Or(sc.wouldRefuse, &Decision{Code: CodeTooManySubjects})
 			return
 		case value.Full:
-			sc.full = fmt.Sprintf("the tag %s has %d values, the most that its default budget allows; an admin can allow more values, or have idle ones expire sooner", p.name, value.Values)
+			sc.full = fmt.Sprintf("the tag %s already has %d different values, which is the most that its default budget allows. An admin can allow more values, or make unused values expire sooner", p.name, value.Values)
 			return
 		case value.IdleFrom <= now || v.Behind(ap.id, sp):
 			sc.ready, sc.behind = behind, append(sc.behind, sp)

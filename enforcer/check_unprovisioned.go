@@ -18,7 +18,7 @@ import (
 // A check is refused if a name differs only in case from an id, or if no name exists and its account says so. A refusal
 // needs a proof, as a budget's does: the entity may have been created through another node a moment ago.
 
-const noEntityDetail = "none of the call's entities exists, and the account refuses unknown entities; create one first, or name its customer"
+const noEntityDetail = "none of the call's entities exists, and the account refuses unknown entities. Create the entity first, or also name the customer that it belongs to"
 
 // namesNoEntity reports whether none of the entities that a call names exists. A key is an entity.
 func (sc *scratch) namesNoEntity() bool {
@@ -81,7 +81,7 @@ func (sc *scratch) misspeltDetail(e *Enforcer, cat *catalog, ap *accountPlans, u
 		sc.path = sc.path[:sc.named[last]]
 		sc.named = sc.named[:last]
 		if !isForeign {
-			return fmt.Sprintf("the entity %q does not exist, but %q does; IDs are case-sensitive", name, id)
+			return fmt.Sprintf("the entity %q does not exist, but %q does. IDs are case-sensitive", name, id)
 		}
 	}
 	return ""

@@ -19,8 +19,8 @@ import (
 const forwardSlack = 500 * time.Millisecond
 
 // timeClosedDetail rejects an event that cannot be told from a duplicate.
-const timeClosedDetail = "The event's time is in a period whose ledger lines were dropped by retention, or are lost. " +
-	"It cannot be recorded, because it may already have been charged."
+const timeClosedDetail = "The event cannot be recorded, because it may already have been charged. " +
+	"Bursar cannot tell, because the ledger lines of that time were dropped by retention, or are lost."
 
 // errOriginBusy keeps an event from being accepted by a node that cannot know what its reservation holds.
 var errOriginBusy = fmt.Errorf("%w: the node that made the reservation has too many events waiting; retry", ErrUnavailable)

@@ -200,7 +200,7 @@ func (e *Enforcer) unclaimSealed(recs []recording) (outage error) {
 			case unknown[i] != nil:
 				if !e.ship.tryPark(shipments[i]) {
 					e.ship.unclaim(shipments[i], 0)
-					outage = fmt.Errorf("%w: the sealed lines of an old event's time cannot be read", ErrUnavailable)
+					outage = fmt.Errorf("%w: the ledger lines from this old event's time cannot be read, so the event cannot be checked for duplicates", ErrUnavailable)
 				}
 			case x.Seq == 0:
 			case fsm.SameBody(x.Hash, events[i].Hash):

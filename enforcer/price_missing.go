@@ -148,7 +148,7 @@ func whyUnpriced(c *Call, d *Decision, p *CallPart, cost price.Cost, counted boo
 	case counted:
 		why += ". A strict policy does not use the provider's fallback prices"
 	case cost.Model == "" && len(c.Provider) > 0:
-		why += ". With fallback prices turned on, a hosted provider charges a new model at the price of the most similar one, if there is one"
+		why += ". With fallback prices turned on, Bursar prices a hosted provider's new model like the most similar model that has a price, if there is any"
 	}
 	return why
 }

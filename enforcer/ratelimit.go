@@ -313,7 +313,7 @@ func (l *limiter) reached(e *Enforcer, c *rate.Claim) string {
 		return fmt.Sprintf("the concurrency limit of %d calls is reached", l.limit.Burst)
 	}
 	if c.Amount > l.limit.Burst { // only requests can: an estimate takes the burst at most
-		return fmt.Sprintf("%d %s exceed the %d that the rate limit allows at once", c.Amount, l.rule.Capability, l.limit.Burst)
+		return fmt.Sprintf("the call needs %d %s, which is more than the %d that the rate limit allows at once", c.Amount, l.rule.Capability, l.limit.Burst)
 	}
 	decimals := 0
 	if !l.request {

@@ -50,7 +50,7 @@ const (
 )
 
 func errExtension(field string, n int) error {
-	return &RequestError{Field: field, Message: fmt.Sprintf("The call's models, alternatives, price_as and subjects take %d bytes, and a reservation keeps at most %d. Name fewer models.", n, maxExtensionBytes)}
+	return &RequestError{Field: field, Message: fmt.Sprintf("The call's models, alternatives, price_as and subjects take %d bytes together, and the limit for a reservation is %d. Name fewer models.", n, maxExtensionBytes)}
 }
 
 func (c *Conditions) empty() bool {

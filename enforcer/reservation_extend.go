@@ -54,7 +54,7 @@ var errStaleRow = errors.New("the reservation has changed")
 var errOver = errors.New("the reservation is over")
 
 // errFixed says that a reservation has to stay as it is.
-var errFixed = fmt.Errorf("%w: after a restart of its node, this reservation cannot be extended; make a new one", ErrUnavailable)
+var errFixed = fmt.Errorf("%w: after a restart of its node, this reservation cannot be extended. Make a new one", ErrUnavailable)
 
 const (
 	changeWait = forwardWait / 2 // for another change of the same reservation

@@ -24,7 +24,7 @@ const (
 )
 
 // errNotEnded answers a release whose entry has not been seen. The node goes on sending it.
-var errNotEnded = unavailable(ReasonTimeout, "the release is not committed yet; retry to confirm it")
+var errNotEnded = unavailable(ReasonTimeout, "the release is not committed yet. Retry to confirm it")
 
 // How a reservation ends whose time has come, and one that no caller was told of. Only the first may turn out to
 // live on, because another node has extended its row.

@@ -31,7 +31,7 @@ func (e *Enforcer) shrink(ctx context.Context, g *growth, remove []fsm.Quantity,
 	for _, q := range remove {
 		i := slices.IndexFunc(c.Usage, func(u Usage) bool { return string(u.Capability) == q.Capability })
 		if i < 0 || c.Usage[i].Amount < q.Amount {
-			return &RequestError{Field: "remove", Message: fmt.Sprintf("The field remove has more %s than the reservation holds. Remove at most what the check and its additions have named.", q.Capability)}
+			return &RequestError{Field: "remove", Message: fmt.Sprintf("The field remove has more %s than the reservation holds. Remove at most the amount that was reserved.", q.Capability)}
 		}
 		c.Usage[i].Amount -= q.Amount
 	}

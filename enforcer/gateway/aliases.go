@@ -150,7 +150,7 @@ func (p *Provider) validateAliases(bad func(field, format string, a ...any)) {
 		return
 	}
 	if len(p.Models) > 0 {
-		bad("models", "A provider that serves only aliases cannot list models. Make each model an alias, such as gpt-4o=gpt-4o.")
+		bad("models", "A provider that serves only aliases cannot list models. Remove the list, and add an alias for each model, such as gpt-4o=gpt-4o.")
 	}
 	if len(p.Aliases) == 0 {
 		bad("aliases", "A provider that serves only aliases needs at least one alias.")

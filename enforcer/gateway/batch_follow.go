@@ -102,7 +102,7 @@ func (bs *batches) add(b *batch) error {
 	case bs.open == nil:
 		return client.ErrUnavailable
 	case len(bs.open[b.Account]) >= maxOpenBatches:
-		return badBody("The account has %d batches in progress at this gateway, which is the limit. Wait until one has ended.", maxOpenBatches)
+		return badBody("The account has %d batches in progress at this gateway, which is the limit. Retry when a batch has ended.", maxOpenBatches)
 	}
 	bs.put(b)
 	return nil

@@ -53,7 +53,7 @@ func (p *Provider) validatePrices(bad func(field, format string, a ...any)) {
 		bad("price_prefix", "The price prefix must be written as in the price book, such as azure/eu. It can have at most %d bytes, with no spaces and no slash at either end.", maxPricePrefix)
 	}
 	if len(p.PriceAs) > maxPriceAs {
-		bad("price_as", "%d models are priced as other models. Keep at most %d.", len(p.PriceAs), maxPriceAs)
+		bad("price_as", "The provider lists %d models that use another model's price. List at most %d.", len(p.PriceAs), maxPriceAs)
 		return
 	}
 	for _, model := range slices.Sorted(maps.Keys(p.PriceAs)) {
@@ -73,7 +73,7 @@ func CheckHeaders(headers map[string]string) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(headers)) {
 		if canonical := http.CanonicalHeaderKey(name); slices.Contains(ownHeaders, canonical) {
-			return fmt.Errorf("%s is set by the gateway; leave it out", canonical)
+			return fmt.Errorf("%s is set by the gateway. Leave it out", canonical)
 		}
 	}
 	return nil

@@ -16,7 +16,7 @@ import (
 
 // errIssuerFailed takes the place of a spare's 400, after which an agent would not retry.
 var errIssuerFailed = &badProviderError{message: "A provider has failed, and no other can read this conversation's " +
-	"encrypted content, such as a compaction. Retry the request."}
+	"encrypted content, such as its compacted history. Retry the request."}
 
 // issuerSearch is what a call does once a provider has refused its encrypted content. Package failover has the rules.
 type issuerSearch struct {
@@ -204,7 +204,7 @@ func (g *Gateway) endSearch(
 	}
 	if spent := c.rounds.refusal; spent != nil && s.NeedsIssuer() { // a budget has kept a possible issuer out
 		kept.yields = true
-		decisionOf(spent).Detail = "No other provider can read this conversation's encrypted content, such as a compaction."
+		decisionOf(spent).Detail = "No other provider can read this conversation's encrypted content, such as its compacted history."
 		return first, spent
 	}
 	s.first = nil

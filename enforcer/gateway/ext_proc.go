@@ -50,7 +50,7 @@ func (g *Gateway) serveExtProc(w http.ResponseWriter, grpc *http.Request) {
 	defer func() { s.End(why) }()
 	defer g.survive()
 	if grpc.URL.Path != extproc.Path || grpc.ProtoMajor != 2 {
-		why = &extproc.Error{Code: extproc.Unimplemented, Message: "this port serves only " + extproc.Path + ", over HTTP/2"}
+		why = &extproc.Error{Code: extproc.Unimplemented, Message: "This port serves only " + extproc.Path + ", over HTTP/2."}
 		return
 	}
 	e := &envoyCall{g: g, ctx: grpc.Context(), stream: s, token: lastWord(grpc.Header.Get("Authorization")), providerID: grpc.Header.Get(metadataProviderID)}
@@ -75,7 +75,7 @@ type envoyCall struct {
 func (e *envoyCall) serve() (err error) {
 	g, w := e.g, e.stream
 	if e.token == "" {
-		return &extproc.Error{Code: extproc.Unauthenticated, Message: "send a service token in the gRPC metadata key authorization"}
+		return &extproc.Error{Code: extproc.Unauthenticated, Message: "Envoy sent no token. Configure it to send a service token in the gRPC metadata key authorization."}
 	}
 	if e.r, err = w.Request(); err != nil {
 		return err
@@ -101,7 +101,7 @@ func (e *envoyCall) serve() (err error) {
 	case headersHaveSecret(r.Header), headersHaveOwnKey(r):
 		g.refuse(w, r, dialect, provider.BadRequest, "", secretInHeader)
 	case r.Header.Get("Upgrade") != "" || r.Method == http.MethodConnect:
-		g.refuseWebSocket(w, r, "Bursar cannot meter a WebSocket through Envoy. Use HTTP.")
+		g.refuseWebSocket(w, r, "Bursar cannot measure the usage of a WebSocket through Envoy. Use HTTP.")
 	case r.Method == http.MethodGet:
 		return e.pass(who, dialect)
 	case r.Method != http.MethodPost || endpoint == nil:
@@ -309,7 +309,7 @@ func (p *proxyTokens) verify(ctx context.Context, c *client.Client, token, accou
 	switch {
 	case isRefusal(err):
 		delete(p.good, digest)
-		return &extproc.Error{Code: extproc.PermissionDenied, Message: "the gRPC metadata key authorization needs a service token for the caller's account: " + err.Error()}
+		return &extproc.Error{Code: extproc.PermissionDenied, Message: "The gRPC metadata key authorization needs a service token for the caller's account: " + err.Error()}
 	case err != nil && !known:
 		return err
 	case p.good == nil || len(p.good) >= maxIdentities:

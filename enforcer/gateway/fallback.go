@@ -82,7 +82,7 @@ func (g *Gateway) reportUnseen(who *client.CheckRequest, model string, err error
 	} else if d := decisionOf(err); d.Code == client.CodeModelUnpriced && d.Message == "" { // a node words its own refusals, and lists them
 		g.report(*who, model, d.Code, d.Detail)
 	} else if d.Code == client.CodeProviderBlocked {
-		g.report(*who, model, d.Code, fmt.Sprintf("every provider of the model is blocked; policy %q says: %s", d.Policy, d.Detail))
+		g.report(*who, model, d.Code, fmt.Sprintf("Every provider of the model is blocked. The policy %q says: %s.", d.Policy, d.Detail))
 	} else if isProvidersBudget(err) {
 		g.report(*who, model, d.Code, client.RefusalMessage(d))
 	}

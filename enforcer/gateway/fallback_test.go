@@ -65,7 +65,7 @@ func TestPoliciesJudgeTheModelsThatAreLeftToTheProvider(t *testing.T) {
 			t.Errorf("%s without a policy: %d %s", tc.param, status, body)
 		}
 		r.node.set(func(n *node) { n.blocks = tc.implied })
-		if status, _, body := r.post(tc.path, tc.body); status != 403 || !strings.Contains(body, "name an allowed one in "+tc.param) {
+		if status, _, body := r.post(tc.path, tc.body); status != 403 || !strings.Contains(body, "Name an allowed model in "+tc.param) {
 			t.Errorf("%s: %d %s", tc.param, status, body)
 		}
 	}

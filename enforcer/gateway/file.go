@@ -183,7 +183,7 @@ func parseFile(text []byte) (*content, error) {
 		}
 		errs = append(errs, validate("provider "+p.ID, p.Headers, p.Validate))
 		if seen[p.ID] {
-			errs = append(errs, fmt.Errorf("provider %s: is listed twice", p.ID))
+			errs = append(errs, fmt.Errorf("provider %s is listed twice", p.ID))
 		}
 		seen[p.ID] = true
 	}

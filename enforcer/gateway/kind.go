@@ -247,7 +247,7 @@ type anthropicKind struct{ makersPrices }
 func (anthropicKind) validate(p *Provider, bad func(field, format string, a ...any)) {
 	p.validateURL("https://api.anthropic.com", bad)
 	if u, err := url.Parse(p.BaseURL); err == nil && strings.HasSuffix(strings.TrimRight(u.Path, "/"), "/v1") {
-		bad("base_url", "Anthropic's base URL must not end with /v1. Remove that part.")
+		bad("base_url", "Anthropic's base URL must not end with /v1. Remove /v1.")
 	}
 	p.unused("region", p.Region, bad)
 	p.unused("project", p.Project, bad)

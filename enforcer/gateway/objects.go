@@ -140,7 +140,7 @@ func (g *Gateway) serveFree(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	why := "It serves only requests whose cost it can calculate, because anything else would bypass budgets."
+	why := "The gateway serves only requests whose cost it can calculate, because anything else would bypass budgets."
 	if rest, twice := strings.CutPrefix(r.URL.EscapedPath(), "/v1/v1/"); twice && provider.Match("/v1/"+rest) != nil {
 		why = "Remove /v1 from the base URL: this client adds it."
 	} else if provider.Match("/v1"+r.URL.EscapedPath()) != nil {

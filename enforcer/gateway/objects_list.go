@@ -64,7 +64,7 @@ func (g *Gateway) listFiles(c *objectCall) error {
 	page := filePage{Object: "list", Data: []json.RawMessage{}, HasMore: true}
 	for seen := 0; page.HasMore && len(page.Data) == 0; { // SDKs stop at an empty page
 		if seen > maxFilesSkipped {
-			return badBody("More than %d objects in a row do not match the filter. List them without a filter.", maxFilesSkipped)
+			return badBody("More than %d objects in a row do not match the filter. The gateway searches no further, so list the objects without a filter.", maxFilesSkipped)
 		}
 		found, err := g.cluster.Objects(c.r.Context(), q)
 		if err != nil {
@@ -78,7 +78,7 @@ func (g *Gateway) listFiles(c *objectCall) error {
 		for i, d := range g.describe(c, some) {
 			if limited, ok := errors.AsType[*rateLimitError](d.err); ok {
 				c.w.Header().Set("Retry-After", limited.retryAfter)
-				g.refuse(c.w, c.r, dialectOf(c.r), provider.TooFast, "", "A provider is limiting requests about "+string(c.kind)+"s. Retry later, or list fewer at once.")
+				g.refuse(c.w, c.r, dialectOf(c.r), provider.TooFast, "", "A provider's rate limit was reached while listing "+string(c.kind)+"s. Retry later, or list fewer at once.")
 				return nil
 			}
 			if d.err != nil {

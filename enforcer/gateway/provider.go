@@ -256,9 +256,9 @@ func noRoute(all []Provider, e *provider.Endpoint, model string) *noProviderErro
 	others := slices.DeleteFunc(candidates(all, e, model), func(r route) bool { return r.speaks(e.Dialect) && !r.lacksAPI(e) && !r.Translate })
 	switch {
 	case e.Path == "/interactions":
-		text += " in the Interactions API, which is not translated. Name a model of a provider of the kind " + e.Cloud + ", or use the model's own API"
+		text += " in the Interactions API, which is not translated. Use a model from a provider of the kind " + e.Cloud + ", or use the model's own API"
 	case len(others) == 0 && slices.ContainsFunc(all, followsBook):
-		text += ". Check the name. If one of your providers does offer it, an operator can enable it with `bursar prices set PROVIDER/MODEL`"
+		text += ". Check the name. If one of your providers does offer it, an operator can enable it by giving it a price with `bursar prices set PROVIDER/MODEL`"
 	case e.Cloud != "" || len(others) == 0:
 	case clientAPI(e) != "" && slices.ContainsFunc(others, func(r route) bool { return !r.Translate && r.providerAPI(clientAPI(e)) != clientAPI(e) }):
 		text += " at " + e.Path + ". A provider offers it in another API. Ask an admin to turn on translation for that provider"

@@ -50,7 +50,7 @@ func (h *nodesHealth) clockError() error {
 	if h.ClockAhead < 0 {
 		side = "behind"
 	}
-	return fmt.Errorf("the gateway's clock is %v %s the cluster's, and the limit is %v: synchronize it with NTP", h.ClockAhead.Abs().Round(time.Second), side, client.MaxClockOffset)
+	return fmt.Errorf("the gateway's clock is %v %s the cluster's, and the limit is %v. Synchronize the clocks with NTP", h.ClockAhead.Abs().Round(time.Second), side, client.MaxClockOffset)
 }
 
 // health may wait for the nodes' answers.

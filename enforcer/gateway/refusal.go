@@ -27,7 +27,7 @@ func (e *gatewayError) Error() string { return e.message }
 var (
 	errJournal = &gatewayError{"journal", "This gateway cannot write its journal of calls, so it cannot send calls to providers. Retry the request. Its operator should check the disk of its data directory."}
 	errSockets = &gatewayError{"sockets", "This gateway cannot open another connection. Retry the request. If this continues, ask the gateway's operator to raise its limit of open files."}
-	errMemory  = &gatewayError{"memory", "Your account's share of this gateway's memory is in use: too many large requests and responses are in progress. Retry the request. If it also fails with no other requests running, the gateway's operator should raise its memory limit."}
+	errMemory  = &gatewayError{"memory", "Your account's share of this gateway's memory is in use, because too many large requests and responses are in progress. Retry the request. If it also fails with no other requests running, the gateway's operator should raise its memory limit."}
 )
 
 func lacksSockets(err error) bool {

@@ -119,5 +119,5 @@ func describeRefusal(resp *http.Response, why error) (client.Code, string) {
 	if bad, ok := errors.AsType[*provider.BodyError](why); ok && bad.Param != "" {
 		detail += fmt.Sprintf(", because of the parameter %.64q", bad.Param)
 	}
-	return code, detail + ". The response that the client received says why."
+	return code, detail + ". The full reason is in the response that the client received, and is not stored here."
 }

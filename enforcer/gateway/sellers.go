@@ -41,7 +41,7 @@ func (p *Provider) validatePreset(bad func(field, format string, a ...any)) {
 		bad("preset", "There is no preset %.40q. Choose one of %s.", p.Preset, strings.Join(preset.IDs(), ", "))
 	}
 	if s := p.identity().Seller; p.hasStandIns() && s != nil && s.SelfHosted {
-		bad("stand_in_prices", "A model that you host cannot have a vendor's fallback prices. Set a price for %s/* instead.", s.PricePrefix)
+		bad("stand_in_prices", "A provider that you host yourself cannot use a vendor's fallback prices. Set a price for %s/* instead.", s.PricePrefix)
 	}
 }
 

@@ -75,7 +75,7 @@ func (s *clientSocket) refusal(why error) errorMessage {
 	w := newRefusalRecorder()
 	switch {
 	case errors.Is(why, socket.ErrIdle), errors.Is(why, socket.ErrDraining):
-		s.g.refuse(w, s.calls, s.endpoint.Dialect, provider.BadRequest, "", "The gateway closes this WebSocket, because "+why.Error()+". Open another.")
+		s.g.refuse(w, s.calls, s.endpoint.Dialect, provider.BadRequest, "", "The gateway is closing this WebSocket, because "+why.Error()+". Open a new connection.")
 		m := w.message()
 		m.Error["code"] = codeSocketEnded
 		return m

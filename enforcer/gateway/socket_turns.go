@@ -185,7 +185,7 @@ func (s *turns) refuseSteering(m provider.Message) error {
 		"steer": map[string]any{paramParent: m.Text(paramParent), "input": json.RawMessage(m.Value("input"))},
 		"error": map[string]string{
 			"type": "invalid_request_error", "code": "steering_not_supported",
-			"message": "Bursar's gateway does not support steering. Send the input with response.create once the response has ended.",
+			"message": "Bursar's gateway does not support steering a response while it runs. Send the input with response.create once the response has ended.",
 		},
 	})
 	if err != nil {

@@ -46,7 +46,7 @@ func (g *Gateway) subjectsOf(r *http.Request, request *provider.Request, account
 		subjects = client.Subjects{}
 	}
 	if subjects[client.SubjectEndUser] = asSubjectValue(user); len(subjects) > client.MaxSubjects {
-		return nil, badBody("The headers %s and %s name more than %d subjects together. Send fewer.", headerSubjects, settings.EndUserHeader, client.MaxSubjects)
+		return nil, badBody("The headers %s and %s name more than %d tags together. Send fewer.", headerSubjects, settings.EndUserHeader, client.MaxSubjects)
 	}
 	return subjects, nil
 }
@@ -90,7 +90,7 @@ func withLimitedSubjects(stated client.Subjects, r *http.Request, request *provi
 		}
 	}
 	if len(stated) > client.MaxSubjects {
-		return nil, badBody("The header %s and the request's end user and session add up to more than %d subjects. Send fewer.", headerSubjects, client.MaxSubjects)
+		return nil, badBody("The header %s and the request's end user and session add up to more than %d tags. Send fewer.", headerSubjects, client.MaxSubjects)
 	}
 	return stated, nil
 }
@@ -124,7 +124,7 @@ func statedSubjects(h http.Header) (subjects client.Subjects, err error) {
 		case secretscan.Contains([]byte(pair)) || secretscan.Contains([]byte(value)):
 			return nil, badBody("The header %s contains a Bursar key or token, which must not go into the ledger. Use another value.", headerSubjects)
 		case !named || !isSubjectName(name):
-			return nil, badBody("In the header %s, %.64q is not name=value with a name of 1 to %d characters from a-z, 0-9 and _.", headerSubjects, pair, client.MaxSubjectNameBytes)
+			return nil, badBody("In the header %s, %.64q is not name=value. Send pairs such as task=42, where the name has 1 to %d characters from a-z, 0-9 and _.", headerSubjects, pair, client.MaxSubjectNameBytes)
 		case name == "member":
 			return nil, badBody("The header %s cannot name a member. Send the member in %s.", headerSubjects, headerMember)
 		case twice:
@@ -132,7 +132,7 @@ func statedSubjects(h http.Header) (subjects client.Subjects, err error) {
 		case undecoded != nil || !isSubjectValue(value):
 			return nil, badBody("In the header %s, the value of %s must be 1 to %d bytes of UTF-8 without control characters, and must use %%25 for a percent sign (%%) and %%2C for a comma.", headerSubjects, name, client.MaxSubjectValueBytes)
 		case len(subjects) == client.MaxSubjects:
-			return nil, badBody("The header %s has more than %d subjects. Send fewer.", headerSubjects, client.MaxSubjects)
+			return nil, badBody("The header %s has more than %d tags. Send fewer.", headerSubjects, client.MaxSubjects)
 		case subjects == nil:
 			subjects = client.Subjects{}
 		}

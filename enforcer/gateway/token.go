@@ -144,7 +144,7 @@ func (g *Gateway) callersSubjects(r *http.Request, request *provider.Request, wh
 	case r.Header.Get(headerSubjects) == "": // they were only detected
 		return who.Subjects, nil
 	}
-	return nil, badBody("The header %s and the token have more than %d subjects together. Send fewer.", headerSubjects, client.MaxSubjects)
+	return nil, badBody("The header %s and the token have more than %d tags together. Send fewer.", headerSubjects, client.MaxSubjects)
 }
 
 // maskOwnToken overwrites the signature of the caller's token in a body, which makes that copy useless.

@@ -51,11 +51,11 @@ func (p *Provider) validateAPIs(bad func(field, format string, a ...any)) {
 func (p *Provider) validateQuirks(bad func(field, format string, a ...any)) {
 	_, namesLimit := p.Quirks[quirkLimitField]
 	if onlyLimitField := namesLimit && len(p.Quirks) == 1; len(p.Quirks) > 0 && !onlyLimitField && !p.Translate {
-		bad("quirks", "Quirks other than %s apply only to a provider that translates. Turn translation on, or remove them.", quirkLimitField)
+		bad("quirks", "The provider's quirks (compatibility settings), except %s, apply only when translation is on. Turn translation on, or remove those quirks.", quirkLimitField)
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Quirks)) {
 		if err := translate.CheckQuirk(name, p.Quirks[name]); err != nil {
-			bad("quirks", "A quirk cannot be used: %v.", err)
+			bad("quirks", "One of the provider's quirks (compatibility settings) is not valid: %v.", err)
 			return
 		}
 	}

@@ -450,7 +450,7 @@ func TestAResponseThatTheGatewayStopsIsBilledInFull(t *testing.T) {
 func TestAProvidersQuirksAreCheckedAndUsed(t *testing.T) {
 	t.Parallel()
 	p := Provider{ID: "p", Kind: KindOpenAI, BaseURL: "https://example.com/v1", Quirks: map[string]string{"call_ids": "short"}}
-	if err := p.Validate(); err == nil || !strings.Contains(err.Error(), "quirks: A quirk cannot be used: call_ids must be one of") || !strings.Contains(err.Error(), "Turn translation on") {
+	if err := p.Validate(); err == nil || !strings.Contains(err.Error(), "quirks: One of the provider's quirks (compatibility settings) is not valid: call_ids must be one of") || !strings.Contains(err.Error(), "Turn translation on") {
 		t.Error(err)
 	}
 	inVirtualTime(t, func(t *testing.T, on network) {

@@ -50,7 +50,7 @@ func Advise(p *access.Policy, book *price.Book) (warnings []string) {
 		}
 	}
 	if p.Default && len(p.Budgets) > 0 {
-		warn("The whole account shares the budgets of a default policy. To give each member or key its own, use a default budget.")
+		warn("The whole account shares the budgets of a default policy. To give each member or key a separate budget, use a default budget.")
 	}
 	for _, x := range slices.Concat(p.IPs.Allow, p.IPs.Block) {
 		if r, err := ParseRange(x); err == nil && strings.Contains(x, "/") && !strings.HasPrefix(x, r.Addr().String()+"/") && !strings.HasPrefix(x, "::ffff:") {

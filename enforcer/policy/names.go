@@ -100,7 +100,7 @@ func CheckNames(list []string) (at int, wrong string) {
 	globs := 0
 	for i, x := range list {
 		if strings.TrimSpace(x) != x || x == "" {
-			return i, fmt.Sprintf("The name %q is empty or has spaces around it. Remove it, or its spaces.", x)
+			return i, fmt.Sprintf("The name %q is empty or has spaces around it. Remove the spaces, or the whole entry.", x)
 		}
 		if star := strings.IndexByte(x, '*'); star >= 0 && strings.Trim(x[star:], "*") != "" {
 			globs++

@@ -273,24 +273,24 @@ func (v Verdict) Detail(f *Facts) string {
 	case ProviderNotAllowed:
 		return fmt.Sprintf("provider %q is not among those allowed", f.Provider)
 	case ProviderMissing:
-		return "the call names no provider, and only some are allowed"
+		return "the call names no provider, and only certain providers are allowed"
 	case TierBlocked:
-		return fmt.Sprintf("the service tier or speed %q is not allowed; use the standard one, or turn off fast mode", f.Premium)
+		return fmt.Sprintf("the service tier or speed %q is not allowed. Use the standard tier, or turn off fast mode", f.Premium)
 	case ModelBlocked:
 		if hidesModel(f) {
-			return fmt.Sprintf("%q may run a model that is blocked; name the model, as in MODEL@preset/NAME", f.Model)
+			return fmt.Sprintf("the preset %q could run a model that is blocked. Name the model too, as in MODEL@preset/NAME", f.Model)
 		}
 		return fmt.Sprintf("model %q is blocked", cmp.Or(f.Alias, f.Model))
 	case ModelNotAllowed:
 		return fmt.Sprintf("model %q is not among those allowed", cmp.Or(f.Alias, f.Model))
 	case ModelMissing:
-		return "the call names no model, and only some are allowed"
+		return "the call names no model, and only certain models are allowed"
 	case IPBlocked:
 		return fmt.Sprintf("%s is blocked", f.address())
 	case IPNotAllowed:
 		return fmt.Sprintf("%s is not among those allowed", f.address())
 	case IPMissing:
-		return "the call names no ip, and only some are allowed"
+		return "the call names no IP address, and only certain addresses are allowed. Send the caller's address in the field ip"
 	case MemberBlocked:
 		return fmt.Sprintf("member %q is denied", f.Member)
 	case MemberNotAllowed:
@@ -300,7 +300,7 @@ func (v Verdict) Detail(f *Facts) string {
 	case ToolNotAllowed:
 		return describeTool(f.Tool) + " is not among the allowed tools"
 	case MemberMissing:
-		return "the call names no member, and only some are allowed"
+		return "the call names no member, and only certain members are allowed"
 	}
 	return ""
 }

@@ -124,7 +124,7 @@ func (s *server) authorized(r *request) *problem {
 	}
 	r.decision.Reset()
 	if len(c.Key) == 0 {
-		r.decision.Code, r.decision.Detail = enforcer.CodeKeyUnknown, "the request has no key: send Authorization: Bearer bk_…, or x-api-key"
+		r.decision.Code, r.decision.Detail = enforcer.CodeKeyUnknown, "the request has no key. Send a Bursar key in the header x-api-key, or as Authorization: Bearer bk_…"
 		r.decision.Index = s.e.Index()
 		return nil
 	}

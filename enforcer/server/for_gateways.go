@@ -32,7 +32,7 @@ const (
 
 func (s *server) setup(r *request) *problem {
 	if r.account != "" {
-		return newProblem(codeForbidden, "Listing providers needs a token for all accounts.")
+		return newProblem(codeForbidden, "This token is limited to one account. To list providers, use a token for all accounts.")
 	}
 	return s.query(r, func(v *fsm.View, q nodeapi.Query) any { return GatewaySetup(v, q.Account) })
 }
@@ -106,7 +106,7 @@ func (s *server) putResponses(r *request) *problem {
 
 func (s *server) failing(r *request) *problem {
 	if r.account != "" { // the cluster remembers each name for a while, so a tenant must not choose them
-		return newProblem(codeForbidden, "Reporting a provider needs a token for all accounts.")
+		return newProblem(codeForbidden, "This token is limited to one account. To report on a provider, use a token for all accounts.")
 	}
 	var q nodeapi.Query
 	if p := r.readJSON(&q); p != nil {

@@ -84,7 +84,7 @@ func (p *requestParser) extend(body []byte, msgpack bool) (*enforcer.ExtendReque
 	case seen&extendRemove != 0 && req.Grows():
 		p.problem("remove", "The field %s cannot be combined with add, as, parts or begun. Send two requests.")
 	case seen&extendRemove != 0 && seen&extendStep == 0:
-		p.problem("step", "The field %s is required with remove, so that a repeated request removes nothing more.")
+		p.problem("step", "The field %s is required with remove, so that a retry does not remove the amount twice.")
 	case seen&extendEstimate != 0 && !req.Grows():
 		p.problem("estimate", "The field %s is allowed only with add, as or parts.")
 	case seen&extendStep != 0 && seen&extendRemove == 0 && !req.Grows():

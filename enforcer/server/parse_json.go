@@ -116,5 +116,5 @@ func malformedJSON(body []byte) error {
 	if errors.As(json.Unmarshal(body, &raw), &syntax) {
 		return fmt.Errorf("%w: it is not valid JSON at byte %d", errMalformed, syntax.Offset)
 	}
-	return fmt.Errorf("%w: an escape is half of a surrogate pair", errMalformed)
+	return fmt.Errorf("%w: a \\u escape in a string is only half of a surrogate pair", errMalformed)
 }

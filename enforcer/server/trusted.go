@@ -83,7 +83,7 @@ func (s *server) admitToken(c *enforcer.Call, d *enforcer.Decision) (refused boo
 	case id.Code != client.CodeOK:
 		d.Code, d.Detail = enforcer.Code(id.Code), id.Detail
 	case !actsAs(c, key, id):
-		d.Code, d.Detail = enforcer.CodeKeyUnknown, "its trust has just changed; retry"
+		d.Code, d.Detail = enforcer.CodeKeyUnknown, "the settings for its issuer have just changed. Retry the request"
 	default:
 		if c.TokenKey = key; len(c.Account) == 0 {
 			c.Account = []byte(id.Account)

@@ -97,7 +97,7 @@ func newAWSKeys(text []byte, o Options) (Source, error) {
 	case err != nil:
 		return nil, err
 	case !isToken(k.ID) || !isToken(k.Secret) || k.Session != "" && !isToken(k.Session):
-		return nil, errors.New("give access_key_id and secret_access_key, without spaces")
+		return nil, errors.New("it needs access_key_id and secret_access_key, without spaces")
 	}
 	keys := credentials.Credentials{AccessKeyID: k.ID, SecretAccessKey: k.Secret, SessionToken: k.Session}
 	return newSigner(func(context.Context) (credentials.Credentials, error) { return keys, nil }, k.role, o)
@@ -116,7 +116,7 @@ func newAWSIdentity(fetch keyFetch) func(text []byte, o Options) (Source, error)
 			role
 		}
 		if strictly(text, &given) != nil {
-			return nil, errors.New("this identity is configured in the server's environment; give only the type, and optionally role_arn and external_id")
+			return nil, errors.New("this identity is configured in the server's environment. Give only the type, and optionally role_arn and external_id")
 		}
 		return newSigner(renewedKeys(o, fetch), given.role, o)
 	}

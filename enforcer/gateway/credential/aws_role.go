@@ -33,7 +33,7 @@ var (
 func (r role) check(region string) error {
 	switch {
 	case !roleARN.MatchString(r.ARN):
-		return errors.New("give a role_arn like arn:aws:iam::111111111111:role/models")
+		return errors.New("it needs a role_arn like arn:aws:iam::111111111111:role/models")
 	case !externalID.MatchString(r.ExternalID), len(r.ExternalID) > maxExternalID:
 		return errors.New("its external_id must be 2 to 1,224 letters, digits or characters of _+=,.@:/-")
 	case !awsRegion.MatchString(region): // it becomes a part of STS's host name

@@ -86,7 +86,7 @@ func Parse(text string, o Options) (Source, error) {
 	}
 	var head typed
 	if json.Unmarshal([]byte(text), &head) != nil {
-		return nil, errors.New(`it is not valid JSON; give a key, or an object with "type"`)
+		return nil, errors.New(`it is not valid JSON. Give an API key, or a JSON object with the field "type"`)
 	}
 	t, known := types[head.Type]
 	if !known {
@@ -96,7 +96,7 @@ func Parse(text string, o Options) (Source, error) {
 		return t.read([]byte(text), o)
 	}
 	if !t.hasOwnSecret {
-		const fix = "so only the cluster's providers can use it; give the account's own credential"
+		const fix = "so only the cluster's providers can use it. Give the account's own credential"
 		return nil, fmt.Errorf("%s is the Bursar server's own identity, %s", strings.ReplaceAll(head.Type, "_", " "), fix)
 	}
 	return t.read([]byte(text), o.withoutMachine())
@@ -132,7 +132,7 @@ func strictly(text []byte, into any, fields ...string) error {
 // checkService returns what is wrong with the URL of a token service. official are the cloud's own.
 func checkService(field, address string, o Options, official ...string) error {
 	if o.Own && !slices.Contains(official, address) {
-		return fmt.Errorf("an account's %s must be %s", field, strings.Join(official, " or "))
+		return fmt.Errorf("for an account's own provider, %s must be %s", field, strings.Join(official, " or "))
 	}
 	if u, err := url.Parse(address); err != nil || u.Host == "" || u.User != nil || u.Scheme != "https" && u.Scheme != "http" {
 		return fmt.Errorf("its %s must be a URL like %s", field, official[0])

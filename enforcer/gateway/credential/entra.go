@@ -84,7 +84,7 @@ func newEntra(text []byte, o Options) (Source, error) {
 		return nil, err
 	}
 	if a.Tenant == "" || a.Client == "" || a.Secret == "" {
-		return nil, errors.New("give tenant_id, client_id and client_secret")
+		return nil, errors.New("it needs tenant_id, client_id and client_secret")
 	}
 	if err := checkService("authority", strings.TrimRight(cmp.Or(a.Authority, authorities[0]), "/"), o, authorities...); err != nil {
 		return nil, err

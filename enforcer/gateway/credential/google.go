@@ -39,7 +39,7 @@ func (a serviceAccount) token(x *exchange) (*oauth2.Token, error) {
 func newServiceAccount(text []byte, o Options) (Source, error) {
 	var a serviceAccount
 	if json.Unmarshal(text, &a) != nil || a.Email == "" || !isRSAKey(a.Key) {
-		return nil, errors.New("give the service account's key file as it is, with client_email and an RSA private_key")
+		return nil, errors.New("it must be the service account's key file, unchanged, with client_email and an RSA private_key")
 	}
 	if err := checkService("token_uri", cmp.Or(a.TokenURL, googleTokenURLs[0]), o, googleTokenURLs...); err != nil {
 		return nil, err
@@ -65,7 +65,7 @@ func isRSAKey(text string) bool {
 func newGoogleWorkload(text []byte, o Options) (Source, error) {
 	const variable = "GOOGLE_APPLICATION_CREDENTIALS"
 	if strictly(text, &typed{}) != nil {
-		return nil, errors.New(`workload identity is configured in the server's environment; give {"type":"workload_identity"} alone`)
+		return nil, errors.New(`workload identity is configured in the server's environment. Give {"type":"workload_identity"} alone`)
 	}
 	return newBearer(o.Machine, func(x *exchange) (*oauth2.Token, error) {
 		if o.Getenv(variable) == "" {
@@ -114,7 +114,7 @@ type externalAccount struct {
 
 func (a externalAccount) token(x *exchange) (*oauth2.Token, error) {
 	if a.Source.Executable != nil {
-		return nil, unconfigured("a credential_source that runs a program is not supported; use a file or a URL")
+		return nil, unconfigured("a credential_source that runs a program is not supported. Use a file or a URL")
 	}
 	source, err := externalaccount.NewTokenSource(x.context(), externalaccount.Config{
 		Audience: a.Audience, SubjectTokenType: a.SubjectType, TokenURL: a.ExchangeURL, ServiceAccountImpersonationURL: a.Impersonate,

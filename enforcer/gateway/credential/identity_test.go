@@ -102,7 +102,7 @@ func TestEachIdentitySignsInOrNamesTheCause(t *testing.T) {
 		{"bedrock", withRole(workload, "other"), nil, "STS responded with 403 (AccessDenied); check role_arn, external_id"},
 		{"bedrock", withRole(instance, "acme"), []string{"AWS_EC2_METADATA_DISABLED", "TRUE"}, "AWS_EC2_METADATA_DISABLED is set"},
 		{"bedrock", withRole(instance, "acme"), []string{"AWS_EC2_METADATA_SERVICE_ENDPOINT", "http://v1.test"}, "EC2's metadata service responded with 401"},
-		{"bedrock", workload, []string{"AWS_CONTAINER_CREDENTIALS_FULL_URI", ""}, "on a VM, use the type instance_identity"},
+		{"bedrock", workload, []string{"AWS_CONTAINER_CREDENTIALS_FULL_URI", ""}, "On a VM, use the type instance_identity"},
 		{"azure", instance, nil, "Bearer https://cognitiveservices.azure.com,"},
 		{"azure", instance, []string{"AZURE_CLIENT_ID", "c"}, "Bearer https://cognitiveservices.azure.com,c"},
 		{"azure", instance, []string{"AZURE_AUTHORITY_HOST", "https://login.microsoftonline.us/"}, "Bearer https://cognitiveservices.azure.us,"},
@@ -151,12 +151,12 @@ func TestAnAccountCanUseOnlyItsOwnSecret(t *testing.T) {
 
 func TestRoleThatCannotWorkIsRefused(t *testing.T) {
 	for _, c := range []struct{ text, region, want string }{
-		{`{"type":"instance_identity","role_arn":"models"}`, "eu-west-1", "give a role_arn"},
-		{`{"type":"instance_identity","external_id":"acme"}`, "eu-west-1", "give a role_arn"},
+		{`{"type":"instance_identity","role_arn":"models"}`, "eu-west-1", "needs a role_arn"},
+		{`{"type":"instance_identity","external_id":"acme"}`, "eu-west-1", "needs a role_arn"},
 		{withRole(ownKeys, "a b"), "eu-west-1", "external_id must be"},
 		{withRole(ownKeys, strings.Repeat("a", maxExternalID+1)), "eu-west-1", "external_id must be"},
 		{withRole(ownKeys, "acme"), "s3", "needs an AWS region"},
-		{`{"type":"instance_identity","endpoint":"http://other.test"}`, "eu-west-1", "give only the type"},
+		{`{"type":"instance_identity","endpoint":"http://other.test"}`, "eu-west-1", "Give only the type"},
 	} {
 		_, err := Parse(c.text, Options{Cloud: "bedrock", Region: c.region, Outbound: unused(t), Machine: unused(t)})
 		if !strings.Contains(fmt.Sprint(err), c.want) {

@@ -20,7 +20,7 @@ const (
 	// instanceTimeout is shorter than a connection test, which can then say that the service is silent.
 	instanceTimeout = 5 * time.Second
 	// orInstance ends the advice for a workload identity that is not set up.
-	orInstance = "; on a VM, use the type instance_identity"
+	orInstance = ". On a VM, use the type instance_identity"
 )
 
 // instanceKeys returns the keys of an EC2 instance's role. It never falls back to the service's first version:

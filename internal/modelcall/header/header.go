@@ -26,9 +26,9 @@ func Check(headers map[string]string) error {
 		canonical, value := textproto.CanonicalMIMEHeaderKey(name), headers[name]
 		switch {
 		case !headerName.MatchString(name):
-			return errors.New("a name has characters that a header's name cannot have; give it as X-Name")
+			return errors.New("a name has characters that are not allowed in a header's name. Use a name such as X-Name")
 		case strings.TrimSpace(value) == "":
-			return errors.New("a header has no value; give each a name and a value")
+			return errors.New("a header has no value. Give each header a name and a value")
 		case seen[canonical]:
 			return fmt.Errorf("%s is listed twice", canonical)
 		case strings.ContainsFunc(value, func(r rune) bool { return r < ' ' || r == 0x7f }):
@@ -38,7 +38,7 @@ func Check(headers map[string]string) error {
 		seen[canonical] = true
 	}
 	if len(headers) > maxHeaders || size > maxHeaderBytes {
-		return fmt.Errorf("give at most %d, of %d bytes together", maxHeaders, maxHeaderBytes)
+		return fmt.Errorf("there are too many, or they are too long. Give at most %d headers, of %d bytes together", maxHeaders, maxHeaderBytes)
 	}
 	return nil
 }

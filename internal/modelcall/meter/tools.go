@@ -182,19 +182,19 @@ func Unbounded(r *provider.Request, strict bool) error {
 	}
 	if links := attachment.LinksOf(r.PlainBody(r.Model)); links.Files > 0 {
 		return &provider.BodyError{Param: links.Field, Message: "A strict policy reserves the most that a request can cost, and " + links.Field +
-			" names content of unknown size. Send it in the request, as text or in base64, or use a key without a strict policy."}
+			" names content of unknown size. Send the content in the request, as text or in base64, or use a key without a strict policy."}
 	}
 	return nil
 }
 
-const unboundedFetch = `A strict policy reserves the most that a request can cost, and "web_fetch" may bring in any amount. ` +
+const unboundedFetch = `A strict policy reserves the most that a request can cost, and "web_fetch" may fetch any amount of content. ` +
 	"Set the tool's max_content_tokens, and its max_uses to at most %d, or leave the tool out."
 
 // interactionTools has the Interactions API's names for the tools with a fee.
 var interactionTools = map[string]string{"googleSearch": "google_search", "googleMaps": "google_maps"}
 
 func unlimitedTool(r *provider.Request, name string, hasMaxUses bool) error {
-	remedy := "This API cannot limit it, so leave the tool out, or use a key without that policy."
+	remedy := "This API cannot limit how often the tool runs, so leave the tool out, or use a key without that policy."
 	switch {
 	case r.Endpoint.Path == "/interactions":
 		name = cmp.Or(interactionTools[name], name)

@@ -64,14 +64,14 @@ func ReadBatchOrder(body []byte) (*BatchOrder, error) {
 	}
 	path := unquote(fields["endpoint"])
 	if !slices.Contains(batchPaths, path) {
-		return nil, refuse("endpoint", "endpoint must be one of %s.", strings.Join(batchPaths, ", "))
+		return nil, refuse("endpoint", "The parameter endpoint must be one of %s.", strings.Join(batchPaths, ", "))
 	}
 	o.Endpoint = exactly(path)
 	if m := fields["metadata"]; !isNull(m) && json.Unmarshal(m, &o.metadata) != nil {
-		return nil, refuse("metadata", "metadata is not an object.")
+		return nil, refuse("metadata", "The parameter metadata must be an object.")
 	}
 	if delete(o.metadata, batchMark); len(o.metadata) >= maxBatchMetadata {
-		return nil, refuse("metadata", "metadata has %d pairs. Send at most %d: the gateway adds %s.", len(o.metadata), maxBatchMetadata-1, batchMark)
+		return nil, refuse("metadata", "The parameter metadata has %d pairs. Send at most %d, because the gateway adds the pair %s.", len(o.metadata), maxBatchMetadata-1, batchMark)
 	}
 	return o, nil
 }
@@ -116,13 +116,13 @@ func (b *batchReader) add(place string, entry []byte, bodyName string) error {
 	id := unquote(fields["custom_id"])
 	switch {
 	case id == "" || len(id) > maxCustomID:
-		return refuse("custom_id", "custom_id must be a string of 1 to %d bytes.", maxCustomID)
+		return refuse("custom_id", "The field custom_id must be a string of 1 to %d bytes.", maxCustomID)
 	case b.places[id] != "":
 		return refuse("custom_id", "This custom_id is already used in %s. Give each request its own.", b.places[id])
 	case b.endpoint.Dialect == OpenAI && unquote(fields["method"]) != "POST":
-		return refuse("method", "method must be POST.")
+		return refuse("method", "The field method must be POST.")
 	case b.endpoint.Dialect == OpenAI && unquote(fields["url"]) != b.endpoint.Path:
-		return refuse("url", "url must be the batch's endpoint, %s.", b.endpoint.Path)
+		return refuse("url", "The field url must be the batch's endpoint, %s.", b.endpoint.Path)
 	case isNull(fields[bodyName]):
 		return refuse(bodyName, "Missing required parameter: '%s'.", bodyName)
 	}
@@ -179,7 +179,7 @@ func ReadMessageBatch(body []byte) ([]BatchRequest, error) {
 		return err == nil
 	})
 	if err == nil && len(b.all) == 0 {
-		err = refuse("requests", "requests must be an array of at least one request.")
+		err = refuse("requests", "The parameter requests must be an array of at least one request.")
 	}
 	if err != nil {
 		return nil, err

@@ -25,7 +25,7 @@ func (r *Request) For(model string) (*Request, error) {
 	case err != nil:
 		return nil, err
 	case other.Model != model:
-		return nil, refuse("model", "The model of this request cannot be replaced by %s.", model)
+		return nil, refuse("model", "The gateway cannot rewrite this request to use the model %s.", model)
 	}
 	other.Stream, other.Tier, other.Speed, other.marks = r.Stream, r.Tier, r.Speed, r.marks // a path or a header may have set them
 	if e.kind == realtime {

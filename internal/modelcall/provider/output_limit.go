@@ -118,7 +118,7 @@ func checkLimitName(raw, value []byte, path []string) error {
 	case !isSimilar:
 		return nil
 	case !isLimitName(raw, want):
-		return refuse(name, "A strict policy cannot limit %q, which some parsers read as %q and others ignore. Send it as %[2]q.", name, want)
+		return refuse(name, "The parameter %q is ambiguous: some providers read it as %q and others ignore it. A strict policy needs a reliable output limit, so send it as %[2]q.", name, want)
 	case len(path) == 1:
 		return nil
 	}

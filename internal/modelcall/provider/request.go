@@ -255,7 +255,7 @@ func (names *fieldNames) add(raw []byte, decisive []string) (string, error) {
 		return "", refuse("", "The body has more than %d parameters. Send fewer.", maxNames)
 	}
 	if i := slices.IndexFunc(decisive, func(known string) bool { return known != name && strings.EqualFold(known, name) }); i >= 0 {
-		return "", refuse(name, "The body has %q at its top level, which some parsers read as %q and others ignore. Send it as %[2]q.", name, decisive[i])
+		return "", refuse(name, "The body has %q at its top level, which some providers read as %q and others ignore. Send it as %[2]q.", name, decisive[i])
 	}
 	return name, nil
 }
@@ -463,7 +463,7 @@ func onlyID(object []byte) (id []byte) {
 // readOptions looks for include_usage, which must be there once, too.
 func (r *Request) readOptions() (err error) {
 	if r.part(r.options)[0] != '{' {
-		return refuse("stream_options", "stream_options is not an object. Send an object, or leave it out.")
+		return refuse("stream_options", "The parameter stream_options is not an object. Send an object, or leave it out.")
 	}
 	_ = members(r.part(r.options), func(raw, value []byte) bool {
 		name := unquote(bytes.Join([][]byte{{'"'}, raw, {'"'}}, nil))
@@ -471,7 +471,7 @@ func (r *Request) readOptions() (err error) {
 			return true
 		}
 		if name != "include_usage" || !r.include.empty() {
-			err = refuse("stream_options", "stream_options names include_usage twice, or with capital letters. Send it once.")
+			err = refuse("stream_options", "The parameter stream_options names include_usage twice, or with capital letters. Send it once.")
 			return false
 		}
 		r.include = r.where(value)

@@ -88,7 +88,7 @@ func (n *batchNeed) price(ctx context.Context, t *client.Transport) error {
 			return err
 		}
 		if q.USD > (maxBatchUSD-usd)/size.requests {
-			return &provider.BodyError{TooLarge: true, Message: "The batch may cost more than Bursar can reserve. Lower its output limits."}
+			return &provider.BodyError{TooLarge: true, Message: "The batch may cost more than Bursar can reserve. Lower its requests' output limits, or split the batch."}
 		}
 		usd += q.USD * size.requests
 	}

@@ -46,7 +46,7 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Message }
 
-var errMode = &Error{FailedPrecondition, "set processing_mode as in deploy/envoy-ext-proc.yaml: SEND for all headers and trailers, FULL_DUPLEX_STREAMED for both bodies, and no observability_mode"}
+var errMode = &Error{FailedPrecondition, "Envoy's filter is not configured as Bursar needs. Set processing_mode as in deploy/envoy-ext-proc.yaml: SEND for all headers and trailers, FULL_DUPLEX_STREAMED for both bodies, and no observability_mode."}
 
 // Stream is one HTTP request that Envoy carries. Its methods are for the handler's goroutine; the bodies may be read by others.
 type Stream struct {

@@ -14,7 +14,7 @@ import (
 
 // Why a body cannot be scanned.
 var (
-	errTokens  = errors.New("its input is a list of token ids; send the text")
+	errTokens  = errors.New("its input is a list of token ids. Send the text instead")
 	errTooMany = errors.New("it has more than 100,000 strings")
 )
 

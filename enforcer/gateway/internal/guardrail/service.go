@@ -23,10 +23,10 @@ type responseError string
 func (e responseError) Error() string { return string(e) }
 
 const (
-	errMalformed responseError = "its service's response is not in the expected format; check the guardrail's URL"
+	errMalformed responseError = "its service's response is not in the expected format. Check the guardrail's URL"
 	errTextCount responseError = "the guardrail service returned a different number of texts than it was sent, so its masking cannot be applied"
 	errOversized responseError = "its service's response is too large"
-	errThrottled responseError = "its service kept responding with HTTP 429 until the guardrail timed out; raise the timeout, or the service's quota"
+	errThrottled responseError = "its service kept responding with HTTP 429 until the guardrail timed out. Raise the timeout, or the service's quota"
 )
 
 // Bounds of asking a service.

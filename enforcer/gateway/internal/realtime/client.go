@@ -75,7 +75,7 @@ func (in *Input) readWhole(model Names, id string) error {
 	name := map[string]string{"session.update": "session", "response.create": "response", "conversation.item.create": "item"}[in.kind]
 	part, isObject := whole[name].(map[string]any)
 	if in.Adds, in.Creates = true, name == "response"; !isObject && (whole[name] != nil || !in.Creates) {
-		return &provider.BodyError{Param: name, Message: fmt.Sprintf("%s needs %s as an object.", in.kind, name)}
+		return &provider.BodyError{Param: name, Message: fmt.Sprintf("A message of the type %s needs %s as an object.", in.kind, name)}
 	}
 	if named, ok := part["model"]; ok && named != nil {
 		// OpenAI ignores the model of a session.update, and its Agents SDK always names its own default there.

@@ -44,11 +44,11 @@ func (c chatClient) readRequest(r *request, body value) {
 			r.readOpenAIFormat(field, v, v.get("json_schema"))
 		case "n":
 			if v.count() != 1 {
-				r.refuse(field, "must be 1; make a request for each choice")
+				r.refuse(field, "must be 1. Make a separate request for each choice")
 			}
 		case "modalities":
 			if string(compact(v)) != `["text"]` {
-				r.refuse(field, "asks for output other than text; ask for text only")
+				r.refuse(field, "asks for output other than text. Ask for text only")
 			}
 		case "web_search_options": // also an empty one makes the model search
 			r.unsupported(field)

@@ -32,7 +32,7 @@ func (r *request) translateEmbeddings(w *writer, body value) {
 		}
 	}
 	if r.embedding.inputs = len(inputs); len(inputs) == 0 || slices.ContainsFunc(inputs, func(v value) bool { return !v.isString() }) {
-		r.refuse("input", "must be a text or a list of texts; OpenAI's token IDs mean nothing to another model (in LangChain, set check_embedding_ctx_length=False)")
+		r.refuse("input", "must be a text or a list of texts. OpenAI's token IDs mean nothing to another model. In LangChain, set check_embedding_ctx_length=False")
 		return
 	}
 	form, most := r.target.quirk(quirkEmbeddings), r.target.most(quirkEmbeddingInputs, len(inputs))
@@ -40,7 +40,7 @@ func (r *request) translateEmbeddings(w *writer, body value) {
 		most = 1
 	}
 	if len(inputs) > most && r.err == nil { // one call is one request to the provider, with one line in the ledger
-		r.refuse("input", "has %d texts, but this model accepts only %d per request, and the gateway splits a call into at most %d requests; lower the client's batch size (in LangChain, chunk_size)",
+		r.refuse("input", "has %d texts. This model accepts only %d per request, and the gateway splits a call into at most %d requests. Lower the client's batch size (in LangChain, chunk_size)",
 			len(inputs), most, maxBatchParts)
 		if len(inputs) <= most*maxBatchParts {
 			r.err.Batch = most
@@ -97,7 +97,7 @@ func (r *request) writeBedrockEmbeddings(w *writer, inputs []value, dimensions v
 		w.put(`{"inputText":%`, inputs[0])
 		w.optional("dimensions", dimensions)
 	default:
-		r.refuse("model", "must name a Titan Text, Nova or Cohere model; for other embeddings, use InvokeModel")
+		r.refuse("model", "must name a Titan Text, Nova or Cohere model. For other embeddings, use InvokeModel")
 	}
 	w.put(`}`)
 }

@@ -63,7 +63,7 @@ func (c messagesClient) readRequest(r *request, body value) {
 			r.cache.atEnd = r.readMark(v)
 		case "inference_geo":
 			if v.str() != "global" {
-				r.refuse(field, "cannot be guaranteed by another provider; leave it out")
+				r.refuse(field, "cannot be guaranteed by another provider. Leave it out")
 			}
 		default:
 			r.other(name, v, "context_management", "speed", "diagnostics", "safeguards")
@@ -97,7 +97,7 @@ func (messagesClient) readTools(r *request, tools value) {
 		r.dropOthers(t, "tools", "type", "name", "description", "input_schema", "strict", "cache_control", "eager_input_streaming")
 	}
 	if r.hostedTools && len(r.tools) == 0 { // Claude Code searches by such a request, and would take an invented result for a real one
-		r.refuse("tools", "has only tools that Anthropic itself runs, such as web search; use a model at Anthropic")
+		r.refuse("tools", "has only tools that Anthropic itself runs, such as web search. Use a model at Anthropic")
 	}
 }
 
@@ -155,7 +155,7 @@ func (c messagesClient) readBlock(r *request, blocks []block, b value) []block {
 func (c messagesClient) readSource(r *request, blocks []block, b value) []block {
 	source := b.get("source")
 	if b.get("citations", "enabled").isTrue() {
-		r.refuse("citations", "cannot be translated; leave them out")
+		r.refuse("citations", "cannot be translated. Leave it out")
 	}
 	for _, name := range [...]string{"title", "context"} {
 		if about := b.get(name).text(); len(about) > 0 {

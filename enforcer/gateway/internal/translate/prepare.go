@@ -56,7 +56,7 @@ func (r *request) prepare() {
 	}
 	r.placeResults(len(open))
 	if len(r.turns) == 0 {
-		r.refuse(r.history, "has no user message; add one")
+		r.refuse(r.history, "has no user message. Add one")
 	}
 }
 
@@ -116,7 +116,7 @@ func (r *request) placeResults(calls int) {
 				continue
 			}
 			if b.call.result == nil && i == len(said)-1 {
-				r.refuse(r.history, "ends with a tool call with the id %.64q; send its result", b.call.id)
+				r.refuse(r.history, "ends with a tool call with the id %.64q. Send that tool call's result too", b.call.id)
 				return
 			}
 			if b.call.result == nil {
@@ -199,7 +199,7 @@ func (r *request) endsWithAssistant() bool {
 }
 
 func (r *request) refusePrefill() {
-	r.refuse(r.history, "ends with an assistant message, which this model cannot continue; end it with a user message")
+	r.refuse(r.history, "ends with an assistant message, which this model cannot continue. End the conversation with a user message")
 }
 
 // outputLimit returns the client's limit, or the model's if that is lower; 0: the client has set none.

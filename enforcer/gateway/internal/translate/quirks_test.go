@@ -127,7 +127,7 @@ func TestNoCodecTestsAModelsName(t *testing.T) {
 
 func TestBadQuirksAreNamed(t *testing.T) {
 	for setting, want := range map[string]string{
-		"call_id=any": "give one of cache_points, call_ids,", "call_ids=short": "any, nine_characters, function_index", "supports_root_unions=no": "true, false",
+		"call_id=any": "Give one of cache_points, call_ids,", "call_ids=short": "any, nine_characters, function_index", "supports_root_unions=no": "true, false",
 		"max_stop_sequences=-1": "whole number", "overflow_message= ": "1 to 200 bytes", "family=acme": "such as kimi-k2", "reasoning_issuer=claude": "is not a quirk",
 	} {
 		name, value, _ := strings.Cut(setting, "=")

@@ -107,7 +107,7 @@ func (r *request) addReference(ref reference) {
 		}
 		r.add(assistant, r.carried(ref.token, nil)...)
 	default:
-		r.refuse("input", "refers to a stored item, and the gateway stores none; set store to false, so that the client sends the items themselves "+
+		r.refuse("input", "refers to a stored item, and the gateway stores none. Set store to false, so that the client sends the items themselves "+
 			"(in the Vercel AI SDK, providerOptions.openai.store)")
 	}
 }

@@ -106,7 +106,7 @@ func (r *request) refuse(field, why string, args ...any) {
 	}
 }
 
-func (r *request) unsupported(field string) { r.refuse(field, "cannot be translated; leave it out") }
+func (r *request) unsupported(field string) { r.refuse(field, "cannot be translated. Leave it out") }
 
 const maxDropped = 32
 
@@ -227,7 +227,7 @@ func (r *request) content(v value, readPart func(blocks []block, part value) []b
 }
 
 func (r *request) unknownType(field string, v value) {
-	r.refuse(field, "has the type %q, which cannot be translated; leave that out", label(v.get("type")))
+	r.refuse(field, "has the type %q, which cannot be translated. Leave out the items of that type", label(v.get("type")))
 }
 
 // add appends a message to the conversation. System messages before all others are the system prompt.
@@ -235,7 +235,7 @@ func (r *request) add(by role, blocks ...block) {
 	for _, b := range blocks {
 		ofAssistant := b.kind == callBlock || b.kind == thoughtBlock
 		if b.kind != textBlock && (by == system || ofAssistant != (by == assistant)) {
-			r.refuse(r.history, "has content in a message of the wrong role: only the user sends images, files and tool results")
+			r.refuse(r.history, "has content in a message of the wrong role. Only a user message can contain images, files and tool results")
 		}
 	}
 	if by == system && len(r.turns) == 0 {
@@ -302,7 +302,7 @@ func (r *request) inlineMedia(data text, m media) block {
 		return block{text: escaped(bytes.ToValidUTF8(plain, []byte("\uFFFD")))}
 	}
 	if !m.pdf && !strings.HasPrefix(m.mime, "image/") {
-		r.refuse(r.history, "has a file of the type %.64q; only images, PDFs and text are translated", m.mime)
+		r.refuse(r.history, "has a file of the type %.64q. Only images, PDFs and text can be translated", m.mime)
 	}
 	return block{kind: mediaBlock, media: &m}
 }
@@ -327,13 +327,13 @@ func (r *request) checkURL(m *media) {
 }
 
 func (r *request) refuseURL() {
-	r.refuse(r.history, "refers to an image or a file by a URL, which this model cannot fetch; send its content in base64")
+	r.refuse(r.history, "refers to an image or a file by a URL, which this model cannot fetch. Send the content in base64")
 }
 
 // storedFile refuses a part that names a file at the client's usual provider.
 func (r *request) storedFile(id value) {
 	if id.set() {
-		r.refuse("file_id", "names a stored file, which another API cannot read; send the file's content")
+		r.refuse("file_id", "names a stored file, which another API cannot read. Send the file's content")
 	}
 }
 

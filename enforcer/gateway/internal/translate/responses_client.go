@@ -62,7 +62,7 @@ func (c responsesClient) readRequest(r *request, body value) {
 			}
 		case "previous_response_id", "conversation":
 			if !v.empty() {
-				r.refuse(field, "refers to a conversation stored at OpenAI, which another API cannot read; send the whole conversation in input")
+				r.refuse(field, "refers to a conversation stored at OpenAI, which another API cannot read. Send the whole conversation in input")
 			}
 		default:
 			r.readOpenAIField(name, v, "max_tool_calls", "context_management", "client_metadata")
@@ -188,7 +188,7 @@ func (responsesClient) readPart(r *request, part value) (b block) {
 		b.text = r.text(r.history, part.get("text"))
 	case "encrypted_content": // of an agent_message. Only OpenAI's models encrypt it: https://github.com/openai/codex/issues/37822
 		if b.text = r.text(r.history, part.get("encrypted_content")); bytes.HasPrefix(b.text.decoded(), []byte("gAAAA")) {
-			r.refuse(r.history, "has a message between agents that OpenAI has encrypted; run an agent and its subagents at the same provider")
+			r.refuse(r.history, "has a message between agents that OpenAI has encrypted. Run an agent and its subagents at the same provider")
 		}
 	case "refusal":
 		b.text = r.text(r.history, part.get("refusal"))

@@ -30,7 +30,7 @@ func (r *request) writeStop(w *writer, name string) {
 			}
 			w.put(`%`, sequence)
 		case len(r.stops) == maxOwnStops || len(sequence.word()) > maxOwnStopSize:
-			r.refuse(r.stop.field, "may have at most %d more stop sequences than the model itself supports, and each extra one may have at most %d bytes; send fewer or shorter ones", maxOwnStops, maxOwnStopSize)
+			r.refuse(r.stop.field, "has too many or too long stop sequences. Beyond those that the model itself supports, send at most %d, of at most %d bytes each", maxOwnStops, maxOwnStopSize)
 		default:
 			r.stops = append(r.stops, bytes.Clone(sequence.word()))
 		}
