@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/scim"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelcall/jsonbound"
 )
 
@@ -111,7 +112,26 @@ func (h *Handlers) proposeSCIM(r *http.Request, c people.Command) error {
 	}
 	p := api.ProblemOf(err)
 	h.LogProblem(r.Context(), p, "")
-	return scimError(p)
+	refusal := *p
+	refusal.Detail = h.scimWords(directory(r).account, p.Text())
+	return scimError(&refusal)
+}
+
+// scimWords writes a message for a directory, which knows the addresses of the members that it lists.
+func (h *Handlers) scimWords(account string, text *message.Text) string {
+	return text.Render(func(part message.Part) string {
+		words := part.Words
+		if part.Kind != message.KindMember {
+			return words
+		}
+		h.Machine().View(func(v *fsm.View) {
+			s := people.Of(v)
+			if m := s.Member(account, part.ID); m != nil && s.InDirectory(m) {
+				words = s.Address(m)
+			}
+		})
+		return words
+	})
 }
 
 // scimError converts an error.

@@ -81,6 +81,8 @@ func (p *run) unbound(was, is *caller) (all []finding) {
 		name := cmp.Or(old.Name, old.ID)
 		f := found("unbound", "Policy "+name+" no longer applies to "+whoMark+".")
 		switch {
+		case isKeyRules(old.ID):
+			f.Detail = "The key's own rules no longer apply to " + whoMark + "."
 		case p.kind == kindPlan:
 			f.Detail = "The plan " + name + " no longer applies to " + whoMark + "."
 		case old.at == "" && hasDefault:
@@ -299,8 +301,8 @@ func protections(c *caller) (all []restriction) {
 		}
 	}
 	add(stated.Strict || !lifted.AllowUnpriced, "refusal of calls without a price")
-	add(stated.ConfineObjects || !lifted.ShareObjects, "confinement of objects")
-	add(stated.OwnNames || !lifted.AnyNames, "rule that a key charges only its own")
+	add(stated.ConfineObjects || !lifted.ShareObjects, "ban on using other projects' files, batches and stored responses")
+	add(stated.OwnNames || !lifted.AnyNames, "rule that a key charges only its own team or customer")
 	return all
 }
 

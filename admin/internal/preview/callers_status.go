@@ -57,10 +57,10 @@ func (p *run) compareKeys(ctx context.Context, before, after *rulesInEffect) {
 			const format = "Calls of %s are refused at once, because %s has no role in %s any more. They are accepted again if the role is given back."
 			p.note(found("stops_callers", fmt.Sprintf(format, whoMark, is.owner, p.scope.Spender(is.key.Entity, ""))), key)
 		case was.canCall() && is.status != access.Active:
-			f := found("stops_callers", "Calls of "+whoMark+" are refused at once, as "+string(is.status)+".")
+			f := found("stops_callers", "Calls of "+whoMark+" are refused at once, because the key is "+string(is.status)+".")
 			p.note(f.expectedIf(is.status != access.Expired), key)
 		case was.status != access.Active && is.canCall():
-			f := found("frees_callers", "Calls of "+whoMark+" were refused as "+string(was.status)+", and are accepted again.")
+			f := found("frees_callers", "Calls of "+whoMark+" are accepted again, because the key is no longer "+string(was.status)+".")
 			p.note(f.expectedIf(was.status != access.Expired), key)
 		}
 		if was.key.ExpiresAt != 0 && is.key.ExpiresAt == 0 {
@@ -117,7 +117,7 @@ func (p *run) warnOfLostRoles(ctx context.Context) {
 	}
 	detail := "Members who lose a role at once: " + countAndNames(names, p.readsAll(ctx, "member:read")) + "."
 	if p.kind == "identity_provider" && p.Method == http.MethodPut {
-		detail += " Those who have it through another group get it back at their next sign-in."
+		detail += " Members who also have the role through another group get it back at their next sign-in."
 	}
 	p.warn(client.WriteWarning{Code: "stops_sign_ins", Expected: true}, "%s", detail)
 }
@@ -131,10 +131,10 @@ func (p *run) warnOfLostAccess(ctx context.Context) {
 		case t.kind == "trust":
 			p.warn(stops, "Calls with the tokens of trust %s are refused at once.", t.id)
 			if keys := p.childKeysOf(t.id); len(keys) > 0 {
-				p.warn(stops, "Child keys that its tokens have created are revoked: %s.", countAndNames(keys, p.readsAll(ctx, "key:read")))
+				p.warn(stops, "Child keys that were created with the trust's tokens are revoked: %s.", countAndNames(keys, p.readsAll(ctx, "key:read")))
 			}
 		case t.kind == "mcp_server":
-			p.warn(stops, "Calls of the tools of MCP server %s are refused at once.", t.id)
+			p.warn(stops, "Calls to the tools of MCP server %s are refused at once.", t.id)
 		}
 	}
 }

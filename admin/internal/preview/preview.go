@@ -170,7 +170,7 @@ func (p *run) try(ctx context.Context) error {
 	}
 	for _, w := range p.written(response) {
 		if before[w.id] != nil || after[w.id] != nil {
-			result := p.compare(w.id, before[w.id], after[w.id])
+			result := p.compare(ctx, w.id, before[w.id], after[w.id])
 			p.warnOfLosses(result, before[w.id], after[w.id], w.given)
 			p.warnOfTerms(ctx, before[w.id], after[w.id], w.given)
 			p.warnOfNames(ctx, after[w.id])
@@ -280,7 +280,7 @@ func (p *run) written(response object) (all []written) {
 }
 
 // compare notes how a resource has changed, and returns that.
-func (p *run) compare(id string, before, after object) client.WriteResult {
+func (p *run) compare(ctx context.Context, id string, before, after object) client.WriteResult {
 	result := client.WriteResult{Resource: p.kind, ID: id, Name: id, Action: "change"}
 	resource := after
 	if after == nil {
@@ -289,10 +289,10 @@ func (p *run) compare(id string, before, after object) client.WriteResult {
 	if p.kind == kindKey {
 		result.Name = change.Text(resource["name"]) + " of " + change.Text(resource["entity"])
 	}
-	result.Title = change.Noun(p.kind) + " " + result.Name
 	if p.kind == kindBudget && !p.part {
-		result.Name, result.Title = p.setting.NameOf(resource), p.scope.BudgetWords(change.BudgetOf(resource))
+		result.Name = p.setting.NameOf(resource)
 	}
+	result.Title = p.titleOf(ctx, result.Name, resource)
 	changed := p.scope.Diff(p.setting, before, after)
 	switch {
 	case before == nil && (p.kind == kindBudget || p.kind == kindKey):
@@ -309,6 +309,33 @@ func (p *run) compare(id string, before, after object) client.WriteResult {
 		p.change(result, d, before, after)
 	}
 	return result
+}
+
+// keyRulesPrefix and a key's id begin the id of the policy in which the console keeps that key's rules.
+const keyRulesPrefix = "rules-"
+
+func isKeyRules(policyID string) bool {
+	return strings.HasPrefix(policyID, keyRulesPrefix+access.IDPrefix)
+}
+
+// titleOf names a resource for a sentence. It replaces a generated id by what the caller may read.
+func (p *run) titleOf(ctx context.Context, name string, resource object) string {
+	switch {
+	case p.kind == kindBudget && p.part && resource["capability"] == nil:
+		return "budget"
+	case p.kind == kindBudget:
+		return p.scope.BudgetWords(change.BudgetOf(resource))
+	case p.kind == "member":
+		name = cmp.Or(change.Text(resource["email"]), name)
+	case isKeyRules(name), strings.HasPrefix(name, access.IDPrefix) && p.kind != kindKey:
+		id, _, _ := strings.Cut(strings.TrimPrefix(name, keyRulesPrefix), "-")
+		var key client.Name
+		p.box.View(func(v *fsm.View) { key = api.NewNamer(ctx, v, p.account).Entity(id) })
+		if key.Kind == "key" {
+			name = "of key " + key.Name
+		}
+	}
+	return change.Noun(p.kind) + " " + name
 }
 
 func (p *run) change(of client.WriteResult, d change.Difference, before, after object) {
@@ -355,7 +382,7 @@ func (p *run) defaultPolicy(ctx context.Context) (t *target, now map[string]obje
 func (p *run) compareDisplaced(ctx context.Context, t *target, before map[string]object) error {
 	after, err := p.observe(ctx, t)
 	if len(p.scope.Diff(p.setting, before[t.id], after[t.id])) > 0 {
-		p.compare(t.id, before[t.id], after[t.id])
+		p.compare(ctx, t.id, before[t.id], after[t.id])
 	}
 	return err
 }

@@ -105,7 +105,7 @@ func targetOf(a *api.API, w client.Write, field string) (*target, error) {
 		get = a.OperationAt(http.MethodGet, t.read)
 	}
 	if get == nil {
-		return nil, api.InvalidField(api.JoinPath(field, "path"), "The path %q cannot be read back, so it has no preview. Make the change directly.", w.Path)
+		return nil, api.InvalidField(api.JoinPath(field, "path"), "The path %q has no preview, because the API cannot read what it changes. Make the change directly.", w.Path)
 	}
 	t.kind = kindOf(get.OperationID)
 	t.paged = slices.ContainsFunc(get.Parameters, func(p *huma.Param) bool { return p.Name == "limit" })

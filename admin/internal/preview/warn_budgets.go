@@ -94,7 +94,7 @@ func (p *run) compareBudgets(ctx context.Context, was, is *rulesInEffect) {
 func (p *run) refusal(b *fsm.BudgetState) finding {
 	reason := "nothing remains of the " + p.shortName(b) + ", whose limit is " + p.limit(b)
 	if b.Spender().SubjectName() == fsm.SubjectProvider {
-		return found("stops_callers", "Calls go past "+whoMark+" at once, and are refused if no other provider takes them: "+reason+".")
+		return found("stops_callers", "Calls skip "+whoMark+" from now on, and are refused if no other provider can serve them: "+reason+".")
 	}
 	return found("stops_callers", "Calls of "+whoMark+" are refused at once: "+reason+".")
 }
@@ -130,12 +130,12 @@ func (p *run) effects(ctx context.Context, b *fsm.BudgetState, before, after, hi
 	case twin != nil && before.same(twin) == nil && p.shortName(twin) < name: // both are new, and the twin says it
 	case twin != nil && old == nil:
 		add("second_budget", false, "The "+name+" is a second budget for "+whoMark+": the "+p.shortName(twin)+", with a limit of "+p.limit(twin)+
-			", differs only in its time zone or anchor, and both apply. Give them the same zone and anchor, or delete one.")
+			", differs only in its time zone or start date, and both apply. Give them the same time zone and start date (anchor), or delete one.")
 	case replaced != nil && old == nil && !b.Backfill && !p.keepsUsage(b, replaced):
-		add("second_budget", false, "The "+name+" is a new budget in place of the "+p.shortName(replaced)+", so the usage of "+whoMark+" starts at zero. To keep it, give the same time zone and anchor.")
+		add("second_budget", false, "The "+name+" is a new budget in place of the "+p.shortName(replaced)+", so the usage of "+whoMark+" starts at zero. To keep the usage, keep the same time zone and start date (anchor).")
 	}
 	if old == nil && b.Count.IsUnfinished() {
-		add("counting", false, "The new "+name+" of "+whoMark+" will count the earlier calls of this period, and may then refuse calls. They are too many to count for a preview.")
+		add("counting", false, "The new "+name+" of "+whoMark+" will count the earlier calls of this period, and may then refuse calls. There are too many earlier calls to count in a preview.")
 	}
 	prepaid := isPrepaid(&b.Assignment) && old == nil // credits are still to be granted
 	raised := old == nil && (b.Policy == "" && b.Default == "") || old != nil && (b.Unlimited || b.Limit > old.Limit || old.Leased() && !b.Leased())
@@ -149,7 +149,7 @@ func (p *run) effects(ctx context.Context, b *fsm.BudgetState, before, after, hi
 	case lower != nil && exhausted(lower):
 		add("other_limit_applies", false, "Calls of "+whoMark+" are still refused: nothing remains of the "+p.fullName(lower)+", whose limit is "+p.limit(lower)+".")
 	case raised && exhausted(p.lowerLimit(b, twin, hidden)): // their callers are told as much
-		add("other_limit_applies", false, "Calls of "+whoMark+" are still refused: a limit above still applies. Ask an admin above you to raise it.")
+		add("other_limit_applies", false, "Calls of "+whoMark+" are still refused: a limit above still applies. Ask an admin at a higher level to raise that limit.")
 	case lower != nil:
 		add("other_limit_applies", b.Unlimited || !b.Leased(), "The lower limit of the "+p.fullName(lower)+", "+p.limit(lower)+", still applies to "+whoMark+".")
 	case exhausted(old) && !exhausted(b) && twin == nil:
@@ -216,6 +216,8 @@ func (p *run) fullName(b *fsm.BudgetState) string {
 
 func origin(b *fsm.BudgetState) string {
 	switch {
+	case isKeyRules(b.Policy):
+		return " from the key's own rules"
 	case b.Policy != "":
 		return " from policy " + b.Policy
 	case b.Default != "":
@@ -253,7 +255,7 @@ func (p *run) warnOfTerms(ctx context.Context, before, after, given object) {
 		inOtherZone := byCalendar && b.Cadence.Timezone != p.scope.Zone.String()
 		followsCustomer := b.Cadence.Anchor != nil && change.At(sent, "cadence.anchor") == nil
 		if isNew && inOtherZone && !followsCustomer && change.At(sent, "cadence.timezone") == nil {
-			p.warn(client.WriteWarning{Code: "other_zone"}, "The new %s resets in %s, but the account's reports are in %s. It takes its time zone from the budget that it is allocated from, or from the default budget that it replaces.", name, b.Cadence.Timezone, p.scope.Zone)
+			p.warn(client.WriteWarning{Code: "other_zone"}, "The new %s resets in %s, but the account's reports use the time zone %s. The budget takes its time zone from the budget that it is allocated from, or from the default budget that it replaces.", name, b.Cadence.Timezone, p.scope.Zone)
 		}
 		startsAtZeroUnasked := p.kind == kindDefault && after["backfill"] != true && given["backfill"] != false
 		if isNew && startsAtZeroUnasked && b.Cadence.Every != string(fsm.EveryNever) {

@@ -16,7 +16,7 @@ func (p *run) warnOfLosses(result client.WriteResult, before, after, given objec
 		return
 	}
 	title := result.Title
-	if p.kind == kindBudget && !p.part {
+	if p.kind == kindBudget {
 		title = "the " + title
 	}
 	for _, loss := range p.scope.Losses(p.setting, p.setting.Masked(before), p.setting.Masked(after), given) {

@@ -113,10 +113,13 @@ type modelRule struct {
 
 // policyName returns a policy's name in quotes, or its id if it has no name.
 func policyName(p *access.Policy) string {
-	if p.Name == "" {
-		return p.ID
+	switch {
+	case p.Name != "":
+		return "“" + p.Name + "”"
+	case isKeyRules(p.ID):
+		return "“the key's own rules”"
 	}
-	return "“" + p.Name + "”"
+	return p.ID
 }
 
 // modelRules returns the rules of the sandbox that the caller may read.

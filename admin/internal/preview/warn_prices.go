@@ -37,7 +37,7 @@ func (p *run) tryPrices(ctx context.Context) error {
 		return err
 	}
 	if now := p.priceSettings(); !maps.Equal(settings, now) {
-		p.compare("settings", settings, now)
+		p.compare(ctx, "settings", settings, now)
 	}
 	var discount client.PriceDiscount
 	if json.Unmarshal(response, &discount) == nil && discount.Percent != "" && discount.Models == 0 {
@@ -50,20 +50,20 @@ func (p *run) tryPrices(ctx context.Context) error {
 	var losing []string
 	for _, model := range p.repricedModels(before, after) {
 		if model == p.id && isDiscounted(before, model) && !isDiscounted(after, model) {
-			p.warn(client.WriteWarning{Code: "price_lost"}, "%s loses its discount, because an override gets none.", model)
+			p.warn(client.WriteWarning{Code: "price_lost"}, "%s loses its discount, because discounts do not apply to a price that you set yourself.", model)
 		}
 		from, to := entryOf(before, model), entryOf(after, model)
 		if isSameEntry(from, to) {
 			continue
 		}
-		p.compare(model, pricesOf(from), pricesOf(to))
+		p.compare(ctx, model, pricesOf(from), pricesOf(to))
 		lost := price.Lost(from, to)
 		if len(lost) == 0 {
 			continue
 		}
 		if losing = append(losing, model); len(losing) <= maxLostPrices {
 			p.warn(client.WriteWarning{Code: "price_lost", Keepable: model == p.id && to != nil},
-				"%s loses the prices %s. Such usage is charged at another of its prices, or is unpriced.", model, change.Some(lost))
+				"%s loses the prices %s. Usage of those kinds is then charged at another of the model's prices, or has no price.", model, change.Some(lost))
 		}
 	}
 	if len(losing) > maxLostPrices {

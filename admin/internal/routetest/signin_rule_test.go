@@ -180,16 +180,16 @@ func TestThePreviewOfARuleSaysWhomAndWhatItStops(t *testing.T) {
 	ada.Must(0, "POST", "/v1/accounts/acme/embeds", `{"entity":"acme","permissions":["key:read"]}`)
 	both := []string{
 		"Browser sessions that must sign in again: 2 (ada@acme.test, pat@elsewhere.test).",
-		"Logins from terminals that end, with their keys: 1 (ada@acme.test).",
-		"Personal tokens that stop: 1 (script of ada@acme.test).",
-		"Access tokens that go on working in the API, but do not open the console or loosen this requirement: 1 (backend).",
+		"Terminal logins that end, together with their keys: 1 (ada@acme.test).",
+		"Personal tokens that stop working: 1 (script of ada@acme.test).",
+		"Access tokens that keep working in the API, but can no longer open the console or loosen this requirement: 1 (backend).",
 		"Embed tokens that members have created will stop working (1 in all).",
 	}
 	for rule, want := range map[string][]string{
 		"":              nil,
 		"second_factor": append([]string{"Members who must turn on 2FA before they can go on: 1 (ada@acme.test)."}, both...),
 		"oidc": append([]string{
-			"Members who must sign in with SSO, and never have: 1 (ada@acme.test).",
+			"Members who must sign in with SSO, and have never done so: 1 (ada@acme.test).",
 			"Members who are locked out, because no identity provider has the domain of their address: 1 (pat@elsewhere.test).",
 		}, both...),
 	} {
