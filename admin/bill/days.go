@@ -58,7 +58,7 @@ func (c *Calendar) when(s, layout string) (at int64, err error) {
 	case err != nil:
 		return 0, err
 	case y < firstYear || y > lastYear:
-		return 0, message.New("It would be a date in the year %d. Check the date column and the date format.", y)
+		return 0, message.New("It was read as a date in the year %d. Check the date column and the date format.", y)
 	case moment:
 		return t.UnixMilli(), nil
 	}
@@ -199,7 +199,7 @@ func (r *reader) when(s string) (at int64, err error) {
 		case r.m.monthFirst && r.usual.settles(sep):
 			layout, r.usual.applied = "1/2/2006", cmp.Or(r.usual.applied, parts[0])
 		default:
-			return 0, message.New("It could begin with the month or the day. Set the date format to MM%[1]sDD%[1]sYYYY or DD%[1]sMM%[1]sYYYY.", sep)
+			return 0, message.New("It is unclear whether the month or the day comes first. Set the date format to MM%[1]sDD%[1]sYYYY or DD%[1]sMM%[1]sYYYY.", sep)
 		}
 	}
 	if at, err = r.o.Days.when(text, layout); err == nil {

@@ -38,7 +38,7 @@ func TestProvidersExportsAreKnownByTheirColumns(t *testing.T) {
 		"UsageDate,CostUSD,Cost,Currency\n20260301,1.1,1,EUR\n": "azure|2026-03-01  usd=1.1",
 		"line_item_usage_start_date,line_item_usage_end_date,line_item_line_item_type,line_item_usage_type,line_item_unblended_cost,product\n" +
 			"2026-03-01T01:00:00.000Z,2026-03-01T02:00:00.000Z,Usage,USE1-MP:Units,3,\"{\"\"product_name\"\":\"\"Claude Opus 4.1 (Amazon Bedrock Edition)\"\"}\"\n" +
-			"2026-03-01T00:00:00Z,2026-04-01T00:00:00Z,Tax,,0.6,\n": "aws-cur|2026-03-01 Claude Opus 4.1 usd=3|Skipped taxes and fees for more than a day on line 3 (0.60 USD).",
+			"2026-03-01T00:00:00Z,2026-04-01T00:00:00Z,Tax,,0.6,\n": "aws-cur|2026-03-01 Claude Opus 4.1 usd=3|Skipped taxes and fees that cover more than a day on line 3 (0.60 USD).",
 		"BilledCost,BillingCurrency,ChargePeriodStart,ChargePeriodEnd,SkuId\n4,USD,2026-03-01T00:00Z,2026-03-02T00:00Z,NULL\n": "focus|2026-03-01  usd=4",
 		"usage_start_time,sku.description,cost\n2026-03-01 23:00:00 UTC,g,1\n":                                                 "google-bigquery|2026-03-01 g usd=1",
 		"Invoice \"7\",\nDate,SKU description,Cost ($),Unrounded subtotal ($)\n2026-03-01,g,1,\"1,000.5\"\n,,Subtotal,1\n,,Tax,0\n": "google|2026-03-01 g usd=1000.5|" +

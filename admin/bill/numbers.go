@@ -121,7 +121,7 @@ func (t *notation) plain(n number, counted bool) (string, error) {
 		t.mark = '.'
 		return asPoint, nil
 	}
-	return "", message.New("Its separator could mark decimals or thousands. Set the decimal separator to point or comma.")
+	return "", message.New("It is unclear whether its point or comma marks decimals or thousands. Set the decimal separator to point or comma.")
 }
 
 // Rate is what one unit of a currency is worth in USD.

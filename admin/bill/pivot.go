@@ -132,5 +132,5 @@ func (p *pivotPeriods) check() (note string, err error) {
 	case len(p.firsts) == 1:
 		return fmt.Sprintf("The file's only date, %s, is read as a day. If it stands for a month, %s.", p.firstLabel, fix), nil
 	}
-	return "", &FormatError{Why: "Each row of the file is a month. To get days, " + fix + "."}
+	return "", &FormatError{Why: "Each row of the file is a month, but the comparison needs days. Before you export, " + fix + "."}
 }

@@ -20,7 +20,7 @@ const (
 	skipService  = "services other than AI"
 	skipUnbilled = "rows that are not billed for AI"
 	skipMissing  = "missing amounts"
-	skipCharge   = "taxes and fees for more than a day"
+	skipCharge   = "taxes and fees that cover more than a day"
 )
 
 // skipped is the rows of a file that are not read for one reason.

@@ -148,7 +148,7 @@ func (t *Table) fillDown(cells string, a *allowance) error {
 	text, lastLine := t.Rows[top].Cells[column], lineOf(last)
 	for i := top + 1; i < len(t.Rows) && t.Rows[i].Line <= lastLine; i++ {
 		if err := a.spend(len(text)); err != nil {
-			return &FormatError{Why: fmt.Sprintf("The merged cells %s make the file too large when each of their rows is filled in, so unmerge them. %v", shown(cells), err)}
+			return &FormatError{Why: fmt.Sprintf("The merged cells %s make the file too large, because their value is copied to each of their rows. Unmerge them. %v", shown(cells), err)}
 		}
 		if err := t.put(&t.Rows[i], column, text); err != nil {
 			return err

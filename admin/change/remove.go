@@ -117,7 +117,7 @@ func (s *Setting) removeInside(o Object, path, item string) error {
 
 func (s *Setting) removeItem(o Object, item string) error {
 	if s.Shape == Value || s.Shape == Group {
-		return message.New("This field has no items. Name the field alone.")
+		return message.New("This field has no items to remove. To clear the whole field, name it without a value.")
 	}
 	if entries, isMap := o[s.Name].(Object); isMap {
 		if _, exists := entries[item]; !exists {

@@ -49,7 +49,7 @@ func paragraphs(a *client.Alert) (all []string) {
 			lines = append(lines, changeLine(t.SpendChange)+". "+monthText(t))
 		}
 		if x.Other > 0 {
-			lines = append(lines, "- All other: "+dollars(x.Other))
+			lines = append(lines, "- All others: "+dollars(x.Other))
 		}
 		all = append(all, strings.Join(lines, "\n"))
 	}
@@ -61,17 +61,24 @@ func paragraphs(a *client.Alert) (all []string) {
 		all = append(all, strings.Join(lines, "\n"))
 	}
 	if len(x.Bills) > 0 {
-		lines := []string{"Vendors' bills in these sums"}
+		lines := []string{"Vendors' bills included in these totals"}
 		for _, b := range x.Bills {
-			lines = append(lines, "- "+b.ID+": known through "+cmp.Or(shortDay(b.KnownThrough), "no day yet"))
+			lines = append(lines, "- "+b.ID+": "+billCoverage(shortDay(b.KnownThrough)))
 		}
 		all = append(all, strings.Join(lines, "\n"))
 	}
 	return all
 }
 
+func billCoverage(lastDay string) string {
+	if lastDay == "" {
+		return "no days are imported yet"
+	}
+	return "known through " + lastDay
+}
+
 func changeLine(c client.SpendChange) string {
-	name := []rune(strings.Join(strings.FieldsFunc(cmp.Or(c.Name, c.ID, "Callers who are no members"), unicode.IsControl), " "))
+	name := []rune(strings.Join(strings.FieldsFunc(cmp.Or(c.Name, c.ID, "Callers who are not members"), unicode.IsControl), " "))
 	return fmt.Sprintf("- %s: %s, %s", string(name[:min(len(name), maxNameRunes)]), dollars(c.Spent), changeText(c.Spent-c.Before))
 }
 

@@ -28,10 +28,10 @@ Why it changed
 - fewer calls: down $50.00
 Teams
 - Web Largest changes: $1,200.00, up $550.00. This month $2,900.00 of $3,000.00, forecast $3,300.00, which is over budget.
-- All other: $100.00
+- All others: $100.00
 Largest changes
 - nightly: $542.00, up $540.00
-- Callers who are no members: $0.00, down $5.00`
+- Callers who are not members: $0.00, down $5.00`
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}

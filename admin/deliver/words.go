@@ -76,7 +76,7 @@ func budgetWording(a *client.Alert, n Names) wording {
 		headline = has + " used up " + their + " budget"
 		if hasSomethingLeft(a, 0) {
 			headline = has + " too little of " + their + " budget left for a call"
-			calls = "calls that need more than the rest"
+			calls = "calls that cost more than what is left"
 		}
 		effect = "Until it resets or is raised, " + calls + " are refused."
 		if a.ResetsAt == nil {
@@ -90,14 +90,14 @@ func budgetWording(a *client.Alert, n Names) wording {
 		return wording{}
 	}
 	if a.Enforcement == string(fsm.Soft) || effect == "" {
-		effect = "This budget only warns, and refuses no call."
+		effect = "This budget only warns, and does not refuse calls."
 	}
 	switch {
 	case a.ResetsAt == nil:
 	case a.ResetsAt.After(a.At):
 		effect += " It resets on " + mail.Time(*a.ResetsAt, n.Zone) + "."
 	default: // a node handed on late what was used then
-		effect = "That period ended on " + mail.Time(*a.ResetsAt, n.Zone) + ", so this stops no call now."
+		effect = "That period ended on " + mail.Time(*a.ResetsAt, n.Zone) + ", so no calls are refused because of this now."
 	}
 	if a.HasBookings {
 		budget += ", including booked bills or fees"
@@ -125,7 +125,7 @@ func creditWording(a *client.Alert, n Names) wording {
 	case fsm.EventCreditLow:
 		return say(is+" low on credits", ": %s.", balance)
 	case fsm.EventAllocationsShort:
-		return say(is+" short of credits for "+their+" allocations", ": %s, and the allocations have %s left. They share the balance, and other calls are refused.",
+		return say(is+" short of credits for "+their+" allocations", ": %s, while the allocated budgets still have %s to spend. Those budgets share the balance, and calls outside them are refused.",
 			balance, n.amount(&x.Allocated))
 	case fsm.EventPeriodClosed:
 		var p client.PlanPeriod
@@ -149,7 +149,7 @@ func creditWording(a *client.Alert, n Names) wording {
 		if x.Overage > 0 {
 			return say(is+" in overage", ": %s so far, of at most %s. It is invoiced when the billing period closes.", n.amount(&x.Overage), n.amount(&x.OverageLimit))
 		}
-		return say(is+" out of credits", ", and %s calls go on: %s.", their, balance)
+		return say(is+" out of credits", ", but %s calls are still allowed: %s.", their, balance)
 	}
 	return wording{}
 }
@@ -209,13 +209,13 @@ func accessWording(a *client.Alert, n Names) wording {
 	case fsm.EventKeyExpiring:
 		return expiryWording(a, n, target)
 	case fsm.EventKeyOwnerLeft:
-		return say(n.Entity+" has API keys that stopped at an upgrade", ", because their owners have left or have no role there. Hand over those that are still needed.")
+		return say(n.Entity+" has API keys that stopped working when Bursar was upgraded", ", because their owners have left or no longer have a role there. Give each key that is still needed a new owner.")
 	case fsm.EventMemberInvited:
 		return say(target+" was invited to "+n.Entity, ". They can sign in once they accept.")
 	case fsm.EventMemberLocked:
 		return say(target+" is temporarily locked out", ", after too many failed attempts. Their API keys still work.")
 	case fsm.EventTrustUnsafe:
-		return say("A trust of "+n.Entity+" stopped at an upgrade", ": anybody could get the tokens that %s accepted. Give it a claim that only your own tokens have.", a.Target)
+		return say("A trusted token issuer of "+n.Entity+" was turned off when Bursar was upgraded", ": anybody could get a token that the trust %s accepted. To turn the trust on again, make it require a claim that only your own tokens have.", a.Target)
 	}
 	return wording{}
 }
@@ -237,14 +237,14 @@ func spikeWording(a *client.Alert, n Names) wording {
 	}
 	usual := "on a usual day"
 	if x.New {
-		usual = "on an average spender's day"
+		usual = "a day for the average member or key"
 	}
-	return say(has+" spent "+dollars(x.Spent)+" today", ", against %s %s%s. This stops no call. If it is a surprise, look for an agent in a loop or a leaked key.", dollars(x.Usual), usual, model)
+	return say(has+" spent "+dollars(x.Spent)+" today", ", compared with %s %s%s. No calls are refused because of this. If the spend is unexpected, look for an agent in a loop or a leaked key.", dollars(x.Usual), usual, model)
 }
 
 var cacheRemedies = map[string]string{
 	"idle":     " The cache expires between calls. In Claude Code, ENABLE_PROMPT_CACHING_1H=1 keeps it for an hour.",
-	"switched": " The calls change their model or provider, and each has a cache of its own.",
+	"switched": " The calls switch between models or providers, which do not share a cache.",
 	"other":    " Look for a hook, a tool or a proxy that changes the start of the prompt.",
 }
 
@@ -260,7 +260,7 @@ func cacheWording(a *client.Alert, n Names) wording {
 	if x.Provider != "" {
 		where += " at " + x.Provider
 	}
-	return say(whose+" is failing", ": most of a conversation's latest calls to %s missed it, which cost about %s extra. This stops no call.%s",
+	return say(whose+" is failing", ": most of a conversation's latest calls to %s missed the cache, which cost about %s extra. No calls are refused because of this.%s",
 		where, dollars(x.Excess), cacheRemedies[x.Cause])
 }
 
@@ -285,9 +285,9 @@ func operationsWording(a *client.Alert, n Names) wording {
 		return say("Calls of the model "+a.Target+" are refused", ", because it lacks a price and a hard budget applies. "+
 			"An operator can fix that with `bursar prices set MODEL --in USD --out USD`, or get newer prices with `bursar prices refresh --now`.")
 	case fsm.EventPriceChanged:
-		return say("The daily refresh of prices needs a look", ": %s. To see a model's prices, run: bursar prices show MODEL", details.Summary)
+		return say("The daily refresh of prices needs your review", ": %s. To see a model's prices, run: bursar prices show MODEL", details.Summary)
 	case fsm.EventCertificateExpiring:
-		return say("Renew the "+details.Name+" certificate of "+details.Node, ". It is valid until %s, and no connection that needs it works after that. To see how, run: bursar doctor",
+		return say("Renew the "+details.Name+" certificate of "+details.Node, ". It is valid until %s, and connections that use it will fail after that. For instructions, run: bursar doctor",
 			mail.Time(details.ExpiresAt, n.Zone))
 	case fsm.EventTokenExpiring:
 		return say("The access token "+details.Name+" expires on "+mail.Time(details.ExpiresAt, n.Zone), ". Give the programs that use it a new one from `bursar token create`, and then revoke %s.", a.Target)
@@ -298,9 +298,9 @@ func operationsWording(a *client.Alert, n Names) wording {
 	case fsm.EventNodeLost:
 		var loss fsm.Loss
 		_ = json.Unmarshal(a.Details, &loss) // the cluster has written them
-		return say("The node "+loss.Node+" was lost", ", and %s. If its disk still exists, start it once to hand them over.", loss.Gap())
+		return say("The node "+loss.Node+" was lost", ", and %s. If its disk still exists, start the node once, so that it can add those calls to the ledger.", loss.Gap())
 	case fsm.EventBackupFailed:
-		return say("A backup of the cluster failed", ". Calls go on. To see why, run: bursar backups status")
+		return say("A backup of the cluster failed", ". AI calls are not affected. To see why it failed, run: bursar backups status")
 	case fsm.EventReconciliationDiffers:
 		return say("The ledger differs from the cost report "+a.Target, ". Spend may have bypassed Bursar. The days and models are on the Providers page.")
 	case fsm.EventReconciliationFailed:

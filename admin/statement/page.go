@@ -171,7 +171,7 @@ func (p *printer) proof() []fact {
 	}
 	facts := []fact{{"Ledger lines", lines}, {"Read up to line", strconv.FormatUint(s.ThroughSeq, 10)}, {"SHA-256 of the lines' hashes", s.Lines.Hash}}
 	if s.Lines.Late > 0 {
-		facts = append(facts, fact{"Of them, settled after the period", strconv.FormatUint(s.Lines.Late, 10)})
+		facts = append(facts, fact{"Lines settled after the period", strconv.FormatUint(s.Lines.Late, 10)})
 	}
 	for _, note := range writtenOff(s) {
 		facts = append(facts, fact{"Written off", note})

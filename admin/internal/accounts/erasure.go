@@ -49,7 +49,7 @@ func (h *Handlers) erase(ctx context.Context, in *eraseInput) (*api.Response[cli
 	h.Machine().View(func(v *fsm.View) {
 		for _, n := range v.Nodes() {
 			if mayHaveEvents := n.RemovedAt == 0 && (n.Dead || n.Drained); mayHaveEvents {
-				preview.Remaining = append(preview.Remaining, "events that a node accepted before it went down: one with the name brings it back, so erase again when all nodes are up")
+				preview.Remaining = append(preview.Remaining, "events that a node accepted before it went down (they can bring the person's name back, so erase again when all nodes are up)")
 				return
 			}
 		}
@@ -81,7 +81,7 @@ func wireErasure(p *fsm.ErasurePreview, ofMember bool) client.Erasure {
 	}
 	out.Remaining = append(out.Remaining, p.Remaining...)
 	if ofMember { // said of every member, so that no account learns who belongs to another
-		out.Remaining = append(out.Remaining, "the person's sign-in, if another account has them too", "IP addresses and browsers in the audit trail")
+		out.Remaining = append(out.Remaining, "the person's sign-in, if they also belong to another account", "IP addresses and browsers in the audit trail")
 	}
 	out.Remaining = append(out.Remaining, "whatever callers put into event ids and metadata", "backups, exports, and what sinks and alert channels have received")
 	return out

@@ -37,7 +37,7 @@ func MayUnbind(v *fsm.View, rights *people.Rights, policy, entity string) error 
 		return nil
 	}
 	if IsVendorsPlan(v, rights, access.Of(v).Policy(rights.Account, policy)) {
-		return Forbidden("The plan %s of %s is your vendor's, so you cannot change or leave it here. Ask your vendor.", message.Policy(policy), message.Entity(entity))
+		return Forbidden("Your vendor has set the plan %s for %s, so you cannot change or cancel it here. Ask your vendor.", message.Policy(policy), message.Entity(entity))
 	}
 	chain := access.Chain(v, rights.Account, entity)
 	if from := chain[b.Rank(chain):]; !WritesPoliciesAt(v, rights, from) {

@@ -39,7 +39,7 @@ func (rt *Route) admit(v *fsm.View, who *Identity, account string) error {
 	case rt.Writes() && role != fsm.RoleAdmin && role != fsm.RoleRoot:
 		return wrongToken("An access token with the role %s cannot change anything. Use a token with the role admin.", role)
 	case rt.Reach == OfAll && who.Bound() != "":
-		return wrongToken("This concerns the whole cluster, but your access token is for one account. Use a token that covers all accounts.")
+		return wrongToken("This request is about the whole cluster, but your access token is for one account. Use a token that covers all accounts.")
 	case rt.Reach == OfAccount && who.In(account) == nil:
 		return NoAccount(account)
 	}
@@ -65,7 +65,7 @@ func (rt *Route) admitOther(v *fsm.View, who *Identity, account string) error {
 			who.MarkJudged()
 			return nil
 		}
-		return Forbidden("Only the cluster's operators can do this. Ask one, or use an access token that covers all accounts.")
+		return Forbidden("Only the cluster's operators can do this. Ask an operator, or use an access token that covers all accounts.")
 	case OfAny:
 		return nil
 	}

@@ -139,5 +139,5 @@ func (s Sight) mayNot(needs people.Permission, entity string) error {
 	if s.Entity("entity:read", entity) || s.who.hasNamed(entity) {
 		return MayNot(needs, entity)
 	}
-	return NeedsRole("This belongs to another part of the account, where you need the permission to %s. %s", needs.Words(), askForRole)
+	return NeedsRole("This item belongs to another part of the account, where you do not have the permission to %s. %s", needs.Words(), askForRole)
 }

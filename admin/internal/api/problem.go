@@ -183,7 +183,7 @@ func Forbidden(format string, args ...any) *Problem {
 // learn what is above it, so it reads other words.
 func NeedsRole(format string, args ...any) *Problem {
 	p := Forbidden(format, args...)
-	p.viewText = message.New("This view does not allow this. Ask your vendor.")
+	p.viewText = message.New("You cannot do this in this view. Ask your vendor.")
 	return p
 }
 

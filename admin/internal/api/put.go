@@ -229,7 +229,7 @@ func (p *put) refusal() error {
 			if p.isPlural() {
 				subject = "there are " + p.noun + " already"
 			}
-			return NewProblem(http.StatusPreconditionFailed, codeExists, "Nothing was saved, because %s. Use edit instead of create.", subject)
+			return NewProblem(http.StatusPreconditionFailed, codeExists, "Nothing was saved, because %s. Edit what exists instead of creating it again.", subject)
 		}
 	}
 	return nil

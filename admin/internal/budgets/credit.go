@@ -104,8 +104,8 @@ func (h *Handlers) putCreditGrant(ctx context.Context, in *putCreditGrantInput) 
 }
 
 // RepeatRemedy ends a warning about a plan or a grant that is repeated after a restore.
-const RepeatRemedy = "Calls that were paid for may be invoiced as overage, and the balance may differ. " +
-	"Ask your operator to compare the balances from before the restore, which gives back what is missing. " +
+const RepeatRemedy = "Calls that credits had already paid for may now be invoiced as overage, and the balance may be wrong. " +
+	"Ask your operator to compare the balances with those from before the restore, which returns any missing credits. " +
 	"Check this customer's closed periods against your invoices before you bill them."
 
 // RepeatWarnings says so if a write that is repeated after a restore does not count as it first did.
@@ -115,7 +115,7 @@ func RepeatWarnings(ctx context.Context, v *fsm.View, account string, gap fsm.Re
 	case gap.IsLate:
 		return []string{api.WordsIn(ctx, v, account, "Because of the restore, this change counts only from %s. %s", from, RepeatRemedy)}
 	case gap.HasUndatedCalls:
-		return []string{api.WordsIn(ctx, v, account, "This change counts from %s, but some later calls may count as made before it. %s", from, RepeatRemedy)}
+		return []string{api.WordsIn(ctx, v, account, "This change counts from %s, but some later calls may be counted as if they were made before then. %s", from, RepeatRemedy)}
 	}
 	return nil
 }
@@ -336,7 +336,7 @@ func (h *Handlers) putValue(ctx context.Context, in *putValueInput) (*api.Respon
 		}
 	})
 	if !value.Known {
-		return nil, api.Conflict("The default %q has reached its maximum of %d users or other values. Raise that maximum, or remove one that you no longer need.", d.ID, value.Max)
+		return nil, api.Conflict("The default %q already gives budgets to %d users or tag values, which is its maximum. Raise that maximum, or remove a user or value that you no longer need.", d.ID, value.Max)
 	}
 	index, balances, err := h.BalancesOf(ctx, budgets)
 	return &api.Response[client.SubjectValue]{Index: index, Body: client.SubjectValue{

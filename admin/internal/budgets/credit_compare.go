@@ -95,7 +95,7 @@ func (h *Handlers) compare(ctx context.Context, was *client.CreditPosition, a *f
 	d := client.BalanceDifference{Account: was.Account, Entity: was.Entity, Subject: was.Subject, Capability: was.Capability}
 	if a == nil {
 		d.Missing = max(0, was.Balance)
-		d.Problem, d.Detail = "no_budget", "The customer has no prepaid budget. Set its first plan or grant again."
+		d.Problem, d.Detail = "no_budget", "The customer has no prepaid budget. Set its plan again, or repeat its first credit grant."
 		h.Machine().View(func(v *fsm.View) {
 			if v.Entity(was.Account, was.Entity) == nil {
 				d.Problem, d.Detail = "no_customer", "The customer does not exist. Create it again."
@@ -123,7 +123,7 @@ func (h *Handlers) compare(ctx context.Context, was *client.CreditPosition, a *f
 	}
 	mayGetTwice := d.Problem != "" || d.Gained > 0
 	if mayGetTwice && d.Returned > 0 && !isDryRun {
-		details = append(details, "When you repeat a lost sale, void the grant "+credit.ReturnedPrefix+"… that replaced it.")
+		details = append(details, "If you enter a sale again that the restore lost, void the grant that replaced it, whose ID begins with "+credit.ReturnedPrefix+".")
 	}
 	d.Detail = strings.Join(details, " ")
 	return d, nil
@@ -137,13 +137,13 @@ func (h *Handlers) describe(problem credit.Problem, was *client.CreditPosition, 
 	case credit.OtherPlan:
 		return h.describePlan(was)
 	case credit.MoreOverage:
-		return "The customer's restored periods have " + h.amountText(was, short.NewOverage) + " more overage than before. Do not invoice that."
+		return "The customer's restored periods have " + h.amountText(was, short.NewOverage) + " more overage than before the restore. Do not invoice the difference."
 	case credit.LostRefund:
-		return "The customer has a new refund, but a change that the restore lost has not been repeated. Repeat the customer's sales and the file's latest_refunds, or check the new refund."
+		return "The customer's new refund may be wrong, because the restore lost an earlier sale or refund. Enter the customer's lost sales again, and the refunds under latest_refunds in the file, or check the new refund by hand."
 	case credit.NoRenewal:
 		return "One of the customer's grants no longer renews. Grant it again."
 	case credit.LowerLimit:
-		return "The customer's permitted overdraft was " + h.amountText(was, was.Overdraft) + ". Set its limit or its raise again."
+		return "The customer's permitted overdraft was " + h.amountText(was, was.Overdraft) + " before the restore, and is lower now. Set the limit of its prepaid budget again, or repeat the temporary raise."
 	}
 	return h.amountText(was, short.EndsEarlier) + " expire earlier than before. Compare the customer's grants with the file."
 }
@@ -160,16 +160,16 @@ func (h *Handlers) makeWhole(ctx context.Context, a *fsm.Assignment, was *credit
 func (h *Handlers) describePlan(was *client.CreditPosition) string {
 	p := was.Plan
 	if p.Plan == "" {
-		return "The customer's plan was cancelled. Cancel it again, unless it has changed since."
+		return "The customer's plan was cancelled before the restore. Cancel it again, unless the customer has changed plans since."
 	}
-	words := fmt.Sprintf("The customer's plan was %q × %d, with a period until %s and then %s", p.Plan, p.Quantity, message.Time(p.PeriodEnd.UnixMilli()), h.amountText(was, p.NextAllowance))
+	words := fmt.Sprintf("The customer's plan was %q × %d before the restore, with a period that ends on %s and a next allowance of %s", p.Plan, p.Quantity, message.Time(p.PeriodEnd.UnixMilli()), h.amountText(was, p.NextAllowance))
 	if p.Paused {
-		words += ", paused"
+		words += ". The plan was paused"
 	}
 	if p.OverageLimit > 0 {
-		words += ", overage up to " + h.amountText(was, p.OverageLimit)
+		words += ". Overage was allowed up to " + h.amountText(was, p.OverageLimit)
 	}
-	return words + ". Set it again, unless it has changed since."
+	return words + ". Set the plan again, unless the customer has changed it since."
 }
 
 func (h *Handlers) amountText(of *client.CreditPosition, amount int64) (text string) {

@@ -83,8 +83,8 @@ type putDefaultInput struct {
 	Body    client.Default
 }
 
-const keptForCustomer = "Customers can still change this default and go beyond it in their embedded views, because that setting was left out. " +
-	`To take it back, set "customer_managed" to false.`
+const keptForCustomer = "Customers can still change this default and exceed it in their embedded views, because the request did not turn that off. " +
+	`To turn it off, set "customer_managed" to false.`
 
 const backfillsOnlyNew = "Budgets that this default has already created keep their present usage. " +
 	"To have them count the whole period, delete the default and create it again."
@@ -302,7 +302,7 @@ func (h *Handlers) deleteDefault(ctx context.Context, in *defaultInput) (*api.Do
 // valueOf returns the spender that a value of a default's subject is.
 func (h *Handlers) valueOf(d *fsm.Default, value string) (fsm.Spender, error) {
 	if d.Subject == "" {
-		return fsm.Spender{}, api.InvalidField("id", "This default gives a budget to each %s, not to people or tag values, so it has no people or tag values to list. Find its budgets in the budget tree.", d.Type)
+		return fsm.Spender{}, api.InvalidField("id", "This default has no people or tag values to list, because it gives a budget to each %s. Find its budgets in the budget tree.", d.Type)
 	}
 	return fsm.Spender{Entity: d.Under, Subject: fsm.NormalSubject(h.BookedSubject(d.Account, d.Subject+":"+value))}, nil
 }

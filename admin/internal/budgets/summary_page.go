@@ -125,7 +125,7 @@ func (h *Handlers) newSummaryPage(ctx context.Context, in *accountSummariesInput
 		return nil, api.BadCursor()
 	}
 	if c.Order != p.summaryOrder {
-		return nil, api.InvalidField("after", "The cursor in \"after\" is for another metric, period or order. Start again from the first page.")
+		return nil, api.InvalidField("after", "The cursor in \"after\" is for another metric, period or sort order. Start again from the first page.")
 	}
 	p.after = &c.At
 	return p, nil

@@ -198,10 +198,10 @@ func (q *treeQuery) continueAfter(cursor string) error {
 		return wrong
 	}
 	if c.SortBy != q.sortBy || c.Descending != q.descending {
-		return api.InvalidField("after", "The cursor in \"after\" is for another order. Start again from the first page.")
+		return api.InvalidField("after", "The cursor in \"after\" is for another sort order. Start again from the first page.")
 	}
 	if c.OfEntities != q.ofEntities {
-		return api.InvalidField("after", "The cursor in \"after\" is for another kind of rows. Start again from the first page.")
+		return api.InvalidField("after", "The cursor in \"after\" is from a different list. Start again from the first page.")
 	}
 	q.after = &c.At
 	return nil

@@ -94,7 +94,7 @@ func allowTrial(ctx context.Context, v *fsm.View, account string, x *client.Tria
 			for _, id := range access.Chain(v, account, cmp.Or(v.Entity(account, named), &fsm.Entity{ID: account}).ID) {
 				hasBudgets := slices.Contains(v.SubjectNames(account, id), name) || screen.HidesSubject(name)
 				if hasBudgets && !sight.Budget(&fsm.Assignment{Entity: id, Subject: name + ":" + x.Subjects[name]}) {
-					return api.Forbidden("You may not see the budgets of the subject %q. Leave it out.", api.Shown(name))
+					return api.Forbidden("You may not see the budgets that are set for the tag %q. Leave that tag out.", api.Shown(name))
 				}
 			}
 		}

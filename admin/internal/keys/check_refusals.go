@@ -45,7 +45,7 @@ func (h *Handlers) listRefusals(ctx context.Context, in *listRefusalsInput) (*ap
 		return nil, err
 	}
 	if api.Caller(ctx).Screen().HidesSubject(in.Subject) {
-		return nil, api.InvalidField("subject", "This embedded view cannot filter by that subject. Leave it out.")
+		return nil, api.InvalidField("subject", "This embedded view cannot filter by that tag. Leave the filter out.")
 	}
 	from, err := in.cursor()
 	if err != nil {

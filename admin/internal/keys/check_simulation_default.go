@@ -45,7 +45,7 @@ func (h *Handlers) simulateDefault(ctx context.Context, in *simulateDefaultInput
 	bucket, exact := history.Bucket(zone)
 	err = h.readHistory(ctx, d, bucket, history)
 	if errors.Is(err, whatif.ErrTooManySums) {
-		return nil, api.InvalidField("from", "These dates cover more than %d combinations of spender and period, which is too many to simulate. Choose a shorter range.", whatif.MaxSums)
+		return nil, api.InvalidField("from", "These dates would need more than %d totals, one for each person, team or key in each period, which is too many to simulate. Choose a shorter range.", whatif.MaxSums)
 	}
 	if err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func (h *Handlers) simulateDefault(ctx context.Context, in *simulateDefaultInput
 		h.addStopped(&out, d, history.Stopped(budget.Limit))
 	}
 	if usual.Spenders == 0 {
-		out.Warnings = append(out.Warnings, "No calls in this date range would have counted against the budget. Check the type or the subject, and the models.")
+		out.Warnings = append(out.Warnings, "No calls in this date range would have counted against the budget. Check who gets the budget, and which models it covers.")
 	}
 	if !exact {
 		out.Warnings = append(out.Warnings, "The periods do not begin on the hour in "+zone.Name+", so an hour's usage counts in the period in which the hour begins.")
@@ -110,7 +110,7 @@ func checkProposedDefault(v *fsm.View, d *fsm.Default) error {
 	case v.Entity(d.Account, d.Under) == nil:
 		return api.InvalidField("under", "There is no team or customer %.128q.", d.Under)
 	case (d.Type == "") == (d.Subject == ""):
-		return api.InvalidField("type", "Choose who gets this budget: either a type such as team or key, or a subject such as member, but not both.")
+		return api.InvalidField("type", "Choose who gets this budget: either a type such as team or key, or a subject such as member or a tag's name, but not both.")
 	case unknownType:
 		return api.InvalidField("type", "There is no entity type %.128q.", d.Type)
 	case v.Capability(b.Capability) == nil:

@@ -39,7 +39,7 @@ type putEntityPlanInput struct {
 
 func (h *Handlers) putEntityPlan(ctx context.Context, in *putEntityPlanInput) (*api.Response[client.EntityPlan], error) {
 	if in.Body.Entity != "" && in.Body.Entity != in.ID {
-		return nil, api.InvalidField("entity", "The body names the customer %q, but the path has %q. Leave it out of the body.", api.Shown(in.Body.Entity), api.Shown(in.ID))
+		return nil, api.InvalidField("entity", "The body names the customer %q, but the path has %q. Leave the customer out of the body.", api.Shown(in.Body.Entity), api.Shown(in.ID))
 	}
 	if _, err := h.readPlan(in.Account, in.ID); err != nil {
 		return nil, err
@@ -120,7 +120,7 @@ func (h *Handlers) allowAllowance(ctx context.Context, next *access.Policy) erro
 	}
 	isVendors := next.Allowance != nil || next.Default // a new default policy displaces the vendor's
 	if api.Caller(ctx).IsView() && isVendors {
-		return api.Forbidden("An embedded view cannot change a plan's allowance or the default policy. Set it from your backend.")
+		return api.Forbidden("An embedded view cannot change a plan's allowance or the default policy. Make this change from your backend.")
 	}
 	var customers []string
 	h.Machine().View(func(v *fsm.View) {

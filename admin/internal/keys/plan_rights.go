@@ -145,7 +145,7 @@ func (c *planChange) allowPending() error {
 	}
 	for _, id := range successors {
 		if id != pending && !c.isFromAbove(id) {
-			const format = "%s is scheduled to move to the plan %s, and that change was made at a higher level. Keep that change, or ask an admin who can change policies in %s."
+			const format = "%s is scheduled to move to the plan %s, and an admin at a higher level scheduled that change. Keep the scheduled change, or ask an admin who can change policies in %s."
 			return api.Forbidden(format, message.Entity(c.item.Entity), message.Policy(pending), message.Entity(c.chain[rank]))
 		}
 	}

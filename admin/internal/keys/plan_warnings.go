@@ -48,7 +48,7 @@ func firstPlanWarnings(ctx context.Context, v *fsm.View, account string, given *
 		}
 	}
 	if a := limitBelow(v, account, given.Entity, terms); a != nil {
-		warn("Existing budgets, such as that of %s, keep their own periods. To have one follow the plan, delete it and set it again.", message.Entity(a.Entity))
+		warn("Existing budgets within this customer, such as the budget of %s, keep their own periods. To make a budget reset with the plan, delete the budget and set it again.", message.Entity(a.Entity))
 	}
 	return warnings
 }
@@ -87,14 +87,14 @@ func planWarnings(ctx context.Context, v *fsm.View, account string, given, store
 	if then := stored.Then; then != nil && stored.Period != nil && then.At.After(stored.Period.End) {
 		if start, end := v.Period(api.DomainCadence(*stored.Cadence), then.At.UnixMilli()); start != then.At.UnixMilli() {
 			warn("The scheduled change is not at the end of a period, so the plan %s renews before it, with credits until %s. "+
-				"To end them with the change, make its date the billing day.",
+				"To end those credits with the change, set the billing day to the date of the change.",
 				message.Policy(stored.Plan), message.Time(end))
 		}
 	}
 	if given.Anchor != nil && stored.Cadence != nil {
 		zone, err := period.Location(cmp.Or(stored.Cadence.Timezone, "UTC"))
 		if err == nil && given.Anchor.In(zone).Day() != given.Anchor.Day() {
-			warn("The plan's periods follow the time zone %s, where this billing day is %s. For local billing days, give the allowance a time zone.",
+			warn("The plan's periods follow the time zone %s, where this billing day is %s. To bill by your local date, set a time zone in the plan's allowance.",
 				zone, given.Anchor.In(zone).Format("2 January at 15:04"))
 		}
 	}
@@ -116,7 +116,7 @@ func periodWarnings(ctx context.Context, v *fsm.View, account string, before, af
 	}
 	const refills = "A new billing day closes the period early, and grants the whole allowance of the plan %s again. " +
 		"For more days without more credits, extend the current period instead."
-	const waits = "The credits of the plan %s begin only on %s, when the period of %s ends. To begin at once, set the billing day to now."
+	const waits = "The credits of the plan %s begin only on %s, when the current period of the plan %s ends. To start them at once, set the billing day to now."
 	const usualExtension = 90 * 24 * time.Hour // a longer one may have a mistyped year
 	isNewPeriod := after.Period.ID != before.Period.ID
 	closesEarly := isNewPeriod && after.Period.Start.Before(before.Period.End)
@@ -158,7 +158,7 @@ func (h *Handlers) repeatWarnings(ctx context.Context, account string, put *fsm.
 		case !isIgnored:
 			warnings = budgets.RepeatWarnings(ctx, v, account, v.PlanRepeatGap(account, put))
 		case v.WasLost(put.AsOf):
-			warnings = []string{"This change does not count at all, unless you have already sent it since the restore. " + budgets.RepeatRemedy}
+			warnings = []string{"This change was ignored, although the restore lost it. That is harmless only if you have already sent it again since the restore. " + budgets.RepeatRemedy}
 		}
 	})
 	return warnings

@@ -112,7 +112,7 @@ func (h *Handlers) allowPolicy(ctx context.Context, account, id string, wholeAcc
 		}
 		if p := access.Of(v).Policy(account, id); err == nil && api.IsVendorsPlan(v, rights, p) {
 			if appliesUnbound := p.Default || p.Allowance != nil; appliesUnbound {
-				err = api.Forbidden("The plan %s is your vendor's, so you cannot change it here. Ask your vendor.", message.Policy(id))
+				err = api.Forbidden("Your vendor manages the plan %s, so you cannot change it here. Ask your vendor.", message.Policy(id))
 			}
 		}
 		for i := 0; i < len(bound) && err == nil; i++ {

@@ -102,7 +102,7 @@ func (h *Handlers) closedWarnings(ctx context.Context, account string, days fsm.
 		first, _ := days.Noons(l.Zone())
 		_, latest, err := l.Billing()
 		if latest != nil && first < latest.To {
-			warnings = append(warnings, days.First+" is in a closed month. Its statement stays, and the next one has this as an adjustment.")
+			warnings = append(warnings, days.First+" is in a closed month. That month's statement does not change, and the next statement shows this amount as an adjustment.")
 		}
 		return err
 	})

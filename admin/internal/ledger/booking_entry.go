@@ -179,7 +179,7 @@ func (h *Handlers) entryWarnings(ctx context.Context, entry *costreport.Entry) (
 		}
 	}
 	if spent < -b.USD {
-		const negative = "%s has spent only %s at %s in that month, so reports will show a negative sum. No budget goes below zero."
+		const negative = "%s has spent only %s at %s in that month, so reports will show a negative total. Budgets never count less than zero."
 		who := message.New("%s", message.Entity(b.Chain[0]))
 		if b.Member != "" {
 			who = message.New("%s in %s", b.Member, who)

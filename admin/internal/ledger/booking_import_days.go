@@ -138,7 +138,7 @@ func (x *billImport) checkErasesNothing(billed map[billRow]int64, booked map[bil
 			const shrinks = "The file has %s for %s, but %s is already booked, so the file may cover only part of that day. Export whole days, or enter the date range to replace the booked spend anyway."
 			return api.InvalidField("file", shrinks, dollarText(after), day, dollarText(before))
 		case i == 0 && x.isPartial:
-			x.say("The file's name covers only part of the date range, but the import replaces the spend booked for the whole range. The total falls from %s to %s.", dollarText(before), dollarText(after))
+			x.say("The dates in the file's name cover only part of the date range, but the import replaces the spend booked for the whole range. The total falls from %s to %s.", dollarText(before), dollarText(after))
 		case i == 0 && was[fsm.Days{First: day, Last: day}] != 0:
 			x.say("The total of the first day, %s, falls from %s to %s. If the export starts partway through that day, export the whole day.", day, dollarText(before), dollarText(after))
 		}
@@ -148,7 +148,7 @@ func (x *billImport) checkErasesNothing(billed map[billRow]int64, booked map[bil
 		return api.InvalidField("file", gap, x.days.First, x.days.Last, emptied)
 	}
 	if len(x.in.Where) > 0 && lacksSomebody(billed, booked, x.days) {
-		x.say("The filter leaves out people who are booked for these days, so their amounts are removed.")
+		x.say("The filter leaves out people who already have spend booked for these days, so that spend is removed.")
 	}
 	return nil
 }
@@ -204,9 +204,9 @@ func (x *billImport) mayBeOtherBill(billed map[billRow]int64, booked map[billRow
 	changesKind := bill.IsVendor(x.bill.Vendor) && x.finished().Mapped != x.bill.Mapped
 	switch {
 	case 2*lacks > had && len(x.logins) == 0:
-		return "This file lacks most of the people that the report " + x.bill.Name.ID + " has for these days. If it is for a second workspace, give it another report name."
+		return "This file lacks most of the people that the report " + x.bill.Name.ID + " has for these days. If the file is for a second workspace, give it another report name."
 	case changesKind:
-		return "This file and the previous one are read differently: one has its columns mapped by hand. If one has fees and the other usage, import them under two report names."
+		return "This file may be a different kind of bill from the previous file, because only one of them has its columns mapped by hand. If one has fees and the other has usage, import them under two report names."
 	}
 	return ""
 }

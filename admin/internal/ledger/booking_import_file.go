@@ -164,7 +164,7 @@ func (x *billImport) findVendor() (err error) {
 func (s *billSums) add(row *bill.Row) error {
 	usd, fits := row.NanoUSD(fsm.MaxAmount - s.size)
 	if !fits {
-		return &bill.FormatError{Line: row.Line, Why: "The amounts up to here add up to more than " + dollarText(fsm.MaxAmount) + ". Check that the right column is used for costs."}
+		return &bill.FormatError{Line: row.Line, Why: "The amounts up to this row add up to more than " + dollarText(fsm.MaxAmount) + ". Check that the right column is used for costs."}
 	}
 	if usd == 0 {
 		return nil

@@ -27,7 +27,7 @@ import (
 const (
 	noGroup   = "None"
 	twoGroups = "Counted in two groups"
-	unplaced  = "None, or moved: the ledger lines that would tell are not available"
+	unplaced  = "None, or moved: the ledger lines that would tell which are no longer available"
 )
 
 func (h *Handlers) usageExportRoutes() {

@@ -56,8 +56,8 @@ func (h *Handlers) settleCostCenters(ctx context.Context, p *importPlan) {
 			p.sheet.notes = append(p.sheet.notes, fmt.Sprintf("The sheet's cost center is not used for %s, because %s.", change.Some(names), why))
 		}
 	}
-	skip("another one is already set", func(x *teamCenter) bool { return x.team.Metadata[api.CostCenterKey] != "" })
-	skip("the rows have different ones", func(x *teamCenter) bool { return x.isMixed })
+	skip("a different cost center is already set", func(x *teamCenter) bool { return x.team.Metadata[api.CostCenterKey] != "" })
+	skip("the rows name different cost centers", func(x *teamCenter) bool { return x.isMixed })
 	skip("the cell is too long or not plain text", func(x *teamCenter) bool {
 		var faults fsm.Faults
 		faults.Name("cost center", "cost center", x.center)

@@ -143,7 +143,7 @@ func (p *importPlan) skipFormerAddress(row sheetRow) {
 func (p *importPlan) notes() []string {
 	notes := slices.Clone(p.sheet.notes)
 	if len(p.former) > 0 {
-		const note = "Skipped %s. Each is a member's former address, so use their current one. " +
+		const note = "Skipped %s. Each is a member's former address, so use that member's current address. " +
 			"To give the address to somebody else, an owner must first remove and erase that member."
 		notes = append(notes, fmt.Sprintf(note, change.Some(p.former)))
 	}

@@ -124,7 +124,7 @@ func (s *sheet) read(file string) error {
 		})
 		s.rows[len(s.rows)-1].costCenter = costCenterIn(cell(columnCostCenter))
 	}
-	s.noteLines("Rows of people who have left count as missing", goneLines)
+	s.noteLines("People who are marked as having left count as missing from the file", goneLines)
 	s.noteOtherStatuses(table, statuses)
 	return nil
 }

@@ -22,7 +22,7 @@ func roleWarnings(state *fsm.Machine, account string, given []people.Grant) []st
 	if len(teams) == 0 {
 		return nil
 	}
-	const unbounded = "Give %s a hard budget: a team's admin can create keys whose calls do not count against any member's limit."
+	const unbounded = "Give %s a hard budget, because a team admin can create shared keys whose calls do not count against any member's limit."
 	return []string{fmt.Sprintf(unbounded, change.Some(teams))}
 }
 

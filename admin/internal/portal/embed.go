@@ -26,8 +26,8 @@ func (h *Handlers) embedRoutes() {
 // embedTTL is how long a token lasts if its maker does not say.
 const embedTTL = 15 * time.Minute
 
-const withoutCustomer = "%s belongs to no customer, so the view ignores the limits above it, and its alerts name no customer. " +
-	"Create the view for a customer, or for something below one."
+const withoutCustomer = "%s belongs to no customer, so the embedded view ignores the limits above it, and the view's alerts name no customer. " +
+	"Create the view for a customer, or for a team or project within a customer."
 
 type createEmbedInput struct {
 	Account string `path:"account"`
@@ -45,7 +45,7 @@ func (h *Handlers) createEmbed(ctx context.Context, in *createEmbedInput) (*api.
 		return nil, who.NoAccess(in.Account)
 	}
 	if rights.Within != "" {
-		return nil, api.Forbidden("An embedded view's token cannot create tokens. Use the token that created it.")
+		return nil, api.Forbidden("An embedded view's token cannot create tokens. Use your backend's access token instead.")
 	}
 	secret, digest := api.NewSecret(embed.TokenPrefix)
 	token := embed.Token{

@@ -87,7 +87,7 @@ func (h *Handlers) getHome(ctx context.Context, in *homeInput) (*api.Response[cl
 		return nil, err
 	}
 	if found == nil {
-		return nil, api.NotFound("Only a member of %s has this page. Sign in as one, or use a personal token.", message.Account(in.Account))
+		return nil, api.NotFound("Only members of %s have a home page. Sign in as a member, or use a personal token.", message.Account(in.Account))
 	}
 	return &api.Response[client.Home]{Index: index, Body: out}, nil
 }

@@ -79,7 +79,7 @@ func (h *Handlers) decideRequest(ctx context.Context, account, id string, d requ
 			err = h.Allow(ctx, account, people.RequestApprove, x.Entity)
 		}
 		if err == nil && !lead && isSetAbove {
-			err = api.Forbidden("You cannot approve this request, because its budget comes from a default or a plan set at a higher level, and you may not approve any more for that budget. Leave the request to an owner.")
+			err = api.Forbidden("You cannot approve this request, because its budget comes from a default or a plan set at a higher level, and you are not allowed to increase that budget any further. Leave the request to an owner.")
 		}
 	}
 	if err != nil {

@@ -81,7 +81,7 @@ func TestARowWithAFormerAddressChangesNothingAndCountsAsListed(t *testing.T) {
 	for i, want := range []string{"unchanged", "unchanged", "moved"} {
 		sheet := fmt.Sprintf(`{"remove_missing":true,"members":[{"email":%q,"team":"team-b"}]}`, strings.ToUpper(addresses[i]))
 		r := p.Must("POST", planAccount+"/member-imports", sheet)
-		warns := strings.Contains(string(r.Body), "a member's former address, so use their current one")
+		warns := strings.Contains(string(r.Body), "a member's former address, so use that member's current address")
 		if strings.Join(r.Items("action"), " ") != want || warns != (want == "unchanged") {
 			t.Errorf("%s: want %s in %s", addresses[i], want, r.Body)
 		}

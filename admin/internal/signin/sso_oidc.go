@@ -91,7 +91,7 @@ func (h *Handlers) page(f func(ctx context.Context, b *api.Browser) (to string, 
 			return
 		}
 		if errors.Is(err, errOverage) {
-			showMessage(w, http.StatusOK, "You are signed in, without the roles of your groups", overageAdvice, to)
+			showMessage(w, http.StatusOK, "You are signed in, but without the roles that your groups give you", overageAdvice, to)
 			return
 		}
 		p := api.ProblemOf(err)
