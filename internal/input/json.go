@@ -79,7 +79,7 @@ func respell(text []byte, err error) ([]byte, error) {
 		}
 		return nil, fmt.Errorf("%s: %.40s must be a whole number in range, without a point", kind.Field, number)
 	case kind != nil && IsInteger(kind.Type):
-		return nil, fmt.Errorf("%s: must be a whole number without quotes, and is a JSON %s", kind.Field, kind.Value)
+		return nil, fmt.Errorf("%s: must be a whole number without quotes, not a JSON %s", kind.Field, kind.Value)
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return nil, errors.New("the JSON ends too early: it is cut off, or one record is spread over several lines")
 	case errors.As(err, &when):

@@ -51,7 +51,7 @@ type accountCreateCmd struct {
 	Name     string `arg:"" optional:"" help:"Display name. Default: the ID."`
 	Timezone string `help:"IANA time zone for usage totals, such as Europe/Berlin. It cannot be changed once the ledger has lines." placeholder:"ZONE"`
 
-	Pseudonymize []string `env:"-" help:"Kinds of people whose names are replaced by pseudonyms in the ledger and the audit trail, so that the names can be erased later. Give none to keep real names. Default: member,end_user." placeholder:"SUBJECT"`
+	Pseudonymize []string `env:"-" help:"Store these kinds of people under pseudonyms in the ledger and the audit trail, so that their names can be erased later. Use --pseudonymize=none to store real names. Default: member,end_user." placeholder:"SUBJECT"`
 	AdminFlags
 }
 
@@ -126,19 +126,19 @@ func (c *accountSignInCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type accountSetCmd struct {
 	Account        string `arg:"" help:"ID of the account."`
-	DetectSubjects *bool  `negatable:"" env:"-" help:"Detect the end user (end_user) in request bodies, and the session and thread in coding agents' headers. If a request sends Bursar-Subjects, a detected end user is used only if that user has budgets. Detection is on for new accounts."`
+	DetectSubjects *bool  `negatable:"" env:"-" help:"Tag each call automatically with the end user named in its body, and with the session and thread in a coding agent's headers. If the call has a Bursar-Subjects header, a detected end user is added only if they have budgets. This is on for new accounts."`
 
 	EndUserHeader *string `env:"-" help:"Request header that names the end user (end_user), such as X-OpenWebUI-User-Email; '' for none." placeholder:"HEADER"`
-	MemberHeader  *string `env:"-" help:"Request header that names the member who makes a call, as Bursar-Member does; '' for none." placeholder:"HEADER"`
+	MemberHeader  *string `env:"-" help:"Request header that names the member who makes a call, as an alternative to the Bursar-Member header; '' for none." placeholder:"HEADER"`
 
 	HelpText *string `env:"-" help:"One line that tells people where to get help. It is added to refusals and shown on the console's Home page; '' for none." placeholder:"TEXT"`
-	HelpURL  *string `env:"-" help:"A link that follows the help text; '' for none." placeholder:"URL"`
+	HelpURL  *string `env:"-" help:"Link to a support page, shown after the text of --help-text; '' for none." placeholder:"URL"`
 
 	AlignBudgets *bool `negatable:"" env:"-" help:"This flag has no effect: a new budget always uses the account's time zone and counts usage so far in its period."`
 
-	RefuseUnknownEntities *bool `negatable:"" env:"-" help:"Refuse a check that has no API key and names no existing entity. Otherwise such a check is allowed with a warning."`
+	RefuseUnknownEntities *bool `negatable:"" env:"-" help:"Refuse a budget check that has no API key and names only teams, customers or other entities that do not exist. By default, such a check is allowed with a warning."`
 
-	Pseudonymize []string `list:"adds" env:"-" help:"Kinds of people, such as member,end_user, whose names are replaced by pseudonyms in new ledger lines and audit entries, so that the names can be erased later. Give none to keep real names." placeholder:"SUBJECT"`
+	Pseudonymize []string `list:"adds" env:"-" help:"From now on, store these kinds of people, such as member,end_user, under pseudonyms in the ledger and the audit trail, so that their names can be erased later. Use --pseudonymize=none to store real names." placeholder:"SUBJECT"`
 	AdminFlags
 	changeFlags[client.Account]
 }
@@ -198,7 +198,7 @@ func (c *accountUnfreezeCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type accountDeleteCmd struct {
 	Account  string `arg:"" help:"ID of the account, which must be frozen."`
-	PurgeNow bool   `env:"-" help:"Skip the grace period. Only for an account that is less than a day old."`
+	PurgeNow bool   `env:"-" help:"Purge the account's data now, without a grace period. This works only for an account that is less than a day old."`
 	Yes      bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
 }
@@ -272,7 +272,7 @@ func (c *clusterScrubCmd) Run(ctx context.Context, k *kong.Context) error {
 			_, err = fmt.Fprintln(s.Out, "Nothing was erased or purged, so no node has had to remove data from its disk.")
 			return err
 		}
-		fmt.Fprintf(s.Out, "The latest erasure or purge was at %s, at log index %d.\n\n", at(scrub.RequestedAt), scrub.RequestedIndex)
+		fmt.Fprintf(s.Out, "Personal data was last erased, or an account purged, at %s (Raft log index %d).\n\n", at(scrub.RequestedAt), scrub.RequestedIndex)
 		return table(s, scrubColumns).list(scrub.Nodes, nil)
 	})
 }

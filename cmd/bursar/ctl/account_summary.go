@@ -17,7 +17,7 @@ import (
 
 // summaryFlags select and order a list of customers.
 type summaryFlags struct {
-	Search     string `help:"Only rows with this text in the ID, the name or an entity's metadata." placeholder:"TEXT"`
+	Search     string `help:"Show only rows whose ID, name or metadata contains this text." placeholder:"TEXT"`
 	Capability string `help:"Metric to show amounts in, such as usd or tokens." default:"usd" env:"-" placeholder:"METRIC"`
 	SortBy     string `help:"Sort by id, name, spend, balance or utilization." enum:"id,name,spend,balance,utilization" default:"spend" placeholder:"FIELD"`
 	Order      string `help:"Sort order: asc or desc. Default: desc for spend and utilization, otherwise asc." enum:"asc,desc," default:"" placeholder:"ORDER"`
@@ -103,7 +103,7 @@ func (c *accountSummaryCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type entitySummaryCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	Type    string `help:"Entities of this type, at any depth. Default: those directly below --subtree." env:"-" placeholder:"TYPE"`
+	Type    string `help:"List all entities of this type, such as customer. Default: the direct children of the account, or of the entity in --subtree." env:"-" placeholder:"TYPE"`
 	Subtree string `help:"Only this entity and its descendants." placeholder:"ENTITY"`
 	Period  string `help:"Show spend in each customer's current or previous billing period. Default: this calendar month." enum:"current,previous," default:"" env:"-" placeholder:"PERIOD"`
 	Plan    string `help:"Only customers on this plan." env:"-" placeholder:"POLICY"`

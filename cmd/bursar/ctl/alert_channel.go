@@ -21,8 +21,8 @@ type channelCmd struct {
 	Delete     channelDeleteCmd     `cmd:"" help:"Delete a channel and its delivery history."`
 	Test       channelTestCmd       `cmd:"" help:"Send a test alert and show the result."`
 	Rotate     channelRotateCmd     `cmd:"" help:"Rotate a webhook's secret. The new one is printed only once."`
-	Deliveries channelDeliveriesCmd `cmd:"" help:"List deliveries and their results, newest first."`
-	Replay     channelReplayCmd     `cmd:"" help:"Send an earlier delivery again."`
+	Deliveries channelDeliveriesCmd `cmd:"" help:"List the alerts sent to a channel and whether each was delivered, newest first."`
+	Replay     channelReplayCmd     `cmd:"" help:"Resend an earlier alert to the channel."`
 }
 
 var channelColumns = []column[client.Channel]{
@@ -78,7 +78,7 @@ type channelSetCmd struct {
 	Disable bool     `names:"status" xor:"status" help:"Disable the channel."`
 	Enable  bool     `names:"status" xor:"status" env:"-" help:"Enable the channel again."`
 
-	EmailConcerned bool `names:"to_concerned" help:"Email the people concerned: the member or team leads for a budget or spike alert, the approvers for a new request, and the requester for a decision."`
+	EmailConcerned bool `names:"to_concerned" help:"Email each alert to the people it affects. Budget and spike alerts go to the member or the team leads, budget requests go to the approvers, and decisions go to the requester."`
 
 	AdminFlags
 	changeFlags[client.Channel]

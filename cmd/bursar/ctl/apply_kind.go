@@ -132,7 +132,7 @@ func (s section) entries(k *kind) (all []any) {
 	return all
 }
 
-var errLongList = message.New("One list of existing items is too long, so only part of it was compared with the file. To compare all of it, use --dry-run --prune.")
+var errLongList = message.New("The cluster has so many items of one kind that only some were compared with the file. To compare them all, use --dry-run --prune.")
 
 // collect gathers a list. Beyond the connection's bound, it returns the first items with errLongList.
 func collect[T any](s *Conn, list iter.Seq2[T, error]) (all []T, _ error) {

@@ -100,7 +100,7 @@ func (w *fileWriter) endMembers(ctx context.Context) error {
 		if _, err := w.s.SuspendMember(ctx, w.account, present.ID); err != nil {
 			return fmt.Errorf("%s: %w", m.Email, err)
 		}
-		fmt.Fprintf(w.s.warnings, "warning: %s is now suspended, because their ends_at has passed\n", visible(m.Email))
+		fmt.Fprintf(w.s.warnings, "warning: %s is now suspended, because their end date (ends_at) has passed\n", visible(m.Email))
 	}
 	w.entry = new(*w.entry) // the file itself still lists them
 	w.entry.Members = slices.DeleteFunc(slices.Clone(w.entry.Members), hasEnded)

@@ -16,11 +16,11 @@ import (
 
 const (
 	keptAlways    = "never pruned"
-	keptElsewhere = "the file does not list their entity"
+	keptElsewhere = "not pruned, because the file does not list their entity"
 	keptPrepaid   = "prepaid, so never pruned"
 	keptCustomers = "managed by customers, so never pruned"
 	keptOperators = "set by the operator, so never pruned"
-	keptSetup     = "made by the setup, so never pruned"
+	keptSetup     = "created by the first-time setup, so never pruned"
 	keptInUse     = "in use, so not pruned"
 	keptNamesake  = "an older one has the same name, so not pruned"
 )

@@ -68,7 +68,7 @@ func (w *fileWriter) putEach(ctx context.Context, k *kind) error {
 			continue
 		}
 		if w.marks.cannotCreate(entry) && hasOtherAddress(entry, stored[name]) {
-			const format = "warning: %s %s was not changed, because its secrets must be given again when its address changes; change the address in a file that includes the secrets, such as an export's %s\n"
+			const format = "warning: %s %s was not changed, because its secrets must be given again when its address changes. Change the address in a file that includes the secrets, such as %s from an account export.\n"
 			fmt.Fprintf(w.s.warnings, format, k.noun, visible(name), k.fileOfSecrets())
 			w.differs(k, stored[name], entry, entry)
 			continue

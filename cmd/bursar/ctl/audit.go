@@ -17,8 +17,8 @@ import (
 type auditCmd struct {
 	List       auditListCmd       `cmd:"" default:"1" help:"List who changed what, newest first."`
 	Export     auditExportCmd     `cmd:"" help:"Export the audit trail to a file, oldest entry first."`
-	Checkpoint auditCheckpointCmd `cmd:"" help:"Print a signed checkpoint of an account's audit trail. Store it outside the cluster."`
-	Key        auditKeyCmd        `cmd:"" help:"Print the key that verifies checkpoints."`
+	Checkpoint auditCheckpointCmd `cmd:"" help:"Print a signed checkpoint, with which you can later prove that an account's audit trail was not altered. Store it outside the cluster."`
+	Key        auditKeyCmd        `cmd:"" help:"Print the public key that verifies the audit trail's signed checkpoints."`
 	Verify     auditVerifyCmd     `cmd:"" help:"Verify that no audit entry was changed or removed."`
 }
 

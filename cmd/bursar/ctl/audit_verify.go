@@ -67,9 +67,9 @@ func (c *auditKeyCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type auditVerifyCmd struct {
 	Account    string `help:"Only the trail of this account."`
-	Checkpoint string `help:"Also compare the account's trail with this file, written by bursar audit checkpoint." placeholder:"FILE" type:"existingfile" env:"-"`
-	Trail      string `help:"Verify this file, written by bursar audit export --account, instead of asking a node." placeholder:"FILE" type:"existingfile" env:"-"`
-	Key        string `help:"The key that bursar audit key prints, or a file that holds it. Default: ask a node." placeholder:"KEY" env:"-"`
+	Checkpoint string `help:"Also compare the account's audit trail with this checkpoint file from bursar audit checkpoint." placeholder:"FILE" type:"existingfile" env:"-"`
+	Trail      string `help:"Verify this exported audit trail (from bursar audit export --account) instead of the trail on the cluster." placeholder:"FILE" type:"existingfile" env:"-"`
+	Key        string `help:"Public key that verifies the checkpoint, as bursar audit key prints it, or a file with that key. Default: fetched from the cluster." placeholder:"KEY" env:"-"`
 	AdminFlags
 }
 

@@ -31,9 +31,9 @@ type idpSetCmd struct {
 	ClientID    string   `name:"client-id" needed:"" help:"OAuth client ID." placeholder:"ID"`
 	SecretFile  string   `names:"client_secret" help:"File with the client's secret; - reads standard input. Omit this flag to keep the stored secret." placeholder:"FILE"`
 	Domain      []string `names:"domains" help:"Email domain whose users may sign in through this provider, such as acme.test; repeatable." placeholder:"DOMAIN"`
-	GroupsClaim string   `help:"Claim that lists a person's groups." default:"groups"`
+	GroupsClaim string   `help:"Name of the ID token's claim that lists a person's groups." default:"groups"`
 	Group       []string `names:"roles" help:"Give a group a role on an entity, such as eng=project_admin=chatbot; repeatable." sep:"none" placeholder:"GROUP=ROLE=ENTITY"`
-	MoveKeys    bool     `names:"-" help:"When a member's groups change, move their own keys and logins to their new team or project."`
+	MoveKeys    bool     `names:"-" help:"When a change of groups moves a member to another team or project, move their personal keys and logins with them."`
 	AdminFlags
 	changeFlags[client.IdentityProvider]
 }

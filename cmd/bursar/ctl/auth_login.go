@@ -20,7 +20,7 @@ import (
 
 type loginCmd struct {
 	URL         string `arg:"" optional:"" help:"URL of a gateway or the console. Default: the current context's URL."`
-	Account     string `env:"-" help:"Account to suggest on the page where you approve the login. Its SSO is used to sign you in." placeholder:"ID"`
+	Account     string `env:"-" help:"Account to log in to. It is preselected in the browser, where you sign in with that account's SSO." placeholder:"ID"`
 	GatewayOnly bool   `env:"-" help:"Limit the login to AI calls, with no access to the control plane."`
 	NoBrowser   bool   `help:"Print the link without opening it."`
 }
@@ -122,8 +122,8 @@ func (c *logoutCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type printTokenCmd struct {
-	Control bool `env:"-" help:"Print your token for the control plane (the admin API) instead of the token for AI calls. Never give it to an agent." xor:"token"`
-	OfRun   bool `env:"-" help:"Inside bursar run, print the run's API key instead." xor:"token"`
+	Control bool `env:"-" help:"Print your admin API (control plane) token instead of your token for AI calls. Never give the admin API token to an agent." xor:"token"`
+	OfRun   bool `env:"-" help:"In a program started by bursar run, print that run's temporary API key instead of your token." xor:"token"`
 }
 
 // Help is shown below the flags' summary.
@@ -226,7 +226,7 @@ func writeFacts(k *kong.Context, rows [][2]string) (err error) {
 
 type myLoginCmd struct {
 	List myLoginListCmd `cmd:"" help:"List the programs that are logged in as you."`
-	End  myLoginEndCmd  `cmd:"" help:"End a login and the keys that it created."`
+	End  myLoginEndCmd  `cmd:"" help:"Log out one of your programs, and revoke the keys that its login created."`
 }
 
 var loginColumns = []column[client.Login]{
@@ -256,10 +256,10 @@ func (c *myLoginEndCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type contextCmd struct {
-	List   contextListCmd   `cmd:"" help:"List contexts."`
-	Use    contextUseCmd    `cmd:"" help:"Make a context the current one."`
-	Set    contextSetCmd    `cmd:"" help:"Create or change a context that uses an access token. For a browser login, use bursar login."`
-	Delete contextDeleteCmd `cmd:"" help:"Delete a context, and end its login."`
+	List   contextListCmd   `cmd:"" help:"List your contexts (saved cluster connections)."`
+	Use    contextUseCmd    `cmd:"" help:"Switch to a context (a saved cluster connection) for all later commands."`
+	Set    contextSetCmd    `cmd:"" help:"Create or change a context (a saved cluster connection) that uses an access token. For a browser login, use bursar login."`
+	Delete contextDeleteCmd `cmd:"" help:"Delete a context (a saved cluster connection), and log out of it."`
 }
 
 // contextRow is a context without its tokens.
@@ -322,9 +322,9 @@ func (c *contextSetCmd) Run(ctx context.Context) error {
 		x := cmp.Or(all.Contexts[c.Name], &login.Context{})
 		switch {
 		case x.Login != nil && (c.Admin != "" || c.TokenFile != "" || c.Account != nil):
-			return UsageError{message.New("The context %s belongs to a login, so its cluster, account and token cannot be changed. Choose another name.", c.Name)}
+			return UsageError{message.New("The context %s belongs to a login, so its cluster, account and token cannot be changed. To use other values, create a context with another name.", c.Name)}
 		case c.Name == "" || x.Admin == "" && c.Admin == "":
-			return UsageError{message.New("A new context needs a name and --admin.")}
+			return UsageError{message.New("A new context needs a name and the cluster's address (--admin URL).")}
 		case c.Admin != "":
 			x.Admin = WithScheme([]string{c.Admin})[0]
 		}

@@ -23,9 +23,9 @@ import (
 // meCmd is about what a person signs in with. Only the person may change it, so each command signs in, and
 // out again.
 type meCmd struct {
-	Token    myTokenCmd    `cmd:"" help:"Your personal tokens, for the CLI and programs."`
-	Session  mySessionCmd  `cmd:"" help:"Your browser sessions."`
-	Login    myLoginCmd    `cmd:"" help:"Your logins from terminals and agents."`
+	Token    myTokenCmd    `cmd:"" help:"Manage your personal access tokens, which the CLI and other programs use."`
+	Session  mySessionCmd  `cmd:"" help:"List or end your browser sessions."`
+	Login    myLoginCmd    `cmd:"" help:"List or end the logins that you made from terminals and coding agents."`
 	Password myPasswordCmd `cmd:"" help:"Change your password. All your sessions, logins and personal tokens end."`
 	Email    myEmailCmd    `cmd:"" help:"Change your email address. You keep your keys, limits and history."`
 	Name     myNameCmd     `cmd:"" help:"Change your name."`
@@ -285,7 +285,7 @@ type myCodesOffCmd struct{ personFlags }
 
 func (c *myCodesOffCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.as(ctx, k, func(s *Conn, _ string) error {
-		code, err := askSecret(k, "The next code, or a recovery code: ")
+		code, err := askSecret(k, "Next 2FA code from the app, or a recovery code: ")
 		if err != nil {
 			return err
 		}

@@ -26,7 +26,7 @@ var entityTypeColumns = []column[client.EntityType]{
 }
 
 type capabilityCmd struct {
-	Set  capabilitySetCmd  `cmd:"" help:"Create a metric, or change its rate. Unit and decimals cannot change later."`
+	Set  capabilitySetCmd  `cmd:"" help:"Create a metric (what budgets count, such as credits), or change how it is calculated. Its unit and decimals cannot be changed later."`
 	List capabilityListCmd `cmd:"" help:"List metrics."`
 }
 
@@ -41,7 +41,7 @@ var capabilityColumns = []column[client.Capability]{
 
 type capabilitySetCmd struct {
 	Capability string `arg:"" help:"ID of the metric."`
-	Unit       string `help:"Name of its unit, such as image or second."`
+	Unit       string `help:"Name of the metric's unit, such as image or second."`
 	Decimals   int    `help:"Decimal places that amounts may have." default:"0"`
 	rateFlags
 	FeatureRate []string `names:"feature_rates" sep:"none" placeholder:"FEATURE=RATE" help:"Price of a feature, in units of this metric. For example, images=10 charges 10 units for each image. Repeatable."`
@@ -84,8 +84,8 @@ func (c *capabilityListCmd) Run(ctx context.Context, k *kong.Context) error {
 // rateFlags derive a capability from cost.
 type rateFlags struct {
 	PerUSD     string   `names:"from_cost.rate" name:"per-usd" placeholder:"RATE" xor:"derived" help:"Calculate this metric from a call's cost, at this many units per dollar, rounded up."`
-	ModelRate  []string `names:"from_cost.exceptions" list:"adds" sep:"none" placeholder:"MODELS=RATE" help:"A different rate per dollar for some models, such as 'claude-opus-*=150'. Repeatable; the first match applies."`
-	NotDerived bool     `names:"from_cost" xor:"derived" help:"Stop calculating this metric from cost."`
+	ModelRate  []string `names:"from_cost.exceptions" list:"adds" sep:"none" placeholder:"MODELS=RATE" help:"Override --per-usd for some models. For example, 'claude-opus-*=150' charges 150 units per dollar of their cost. Repeatable; the first match applies."`
+	NotDerived bool     `names:"from_cost" xor:"derived" help:"Stop calculating this metric from each call's dollar cost. Undoes --per-usd."`
 }
 
 var errNoUsualRate = message.New("--model-rate needs --per-usd, which sets the rate of all other models.")

@@ -18,7 +18,7 @@ import (
 type creditCmd struct {
 	Grant     creditGrantCmd     `cmd:"" help:"Grant credits to a budget that never resets. They are available on every node immediately."`
 	List      creditListCmd      `cmd:"" help:"List a budget's credit grants, newest first."`
-	Void      creditVoidCmd      `cmd:"" help:"Take away what remains of a grant, and end its renewals."`
+	Void      creditVoidCmd      `cmd:"" help:"Cancel a credit grant: remove its unused credits, and stop it from renewing."`
 	End       creditEndCmd       `cmd:"" help:"Stop renewing a grant. Its remaining credits last until the end of its current period."`
 	Debit     creditDebitCmd     `cmd:"" help:"Take credits back, for example after a chargeback, even if they were already spent. The balance may go below zero."`
 	Debits    creditDebitsCmd    `cmd:"" help:"List a budget's debits, newest first."`
@@ -57,17 +57,17 @@ func creditTable(s *Conn, c client.Capability) printer[client.CreditGrant, credi
 
 type creditGrantCmd struct {
 	budgetRef
-	Amount string `arg:"" help:"How much is granted, such as 1000 or 25.00."`
+	Amount string `arg:"" help:"Amount of credits to grant, such as 1000 or 25.00."`
 
 	ID       string        `required:"" env:"-" help:"An ID of your choice, such as a payment ID. Repeating the grant with the same ID changes nothing." placeholder:"ID"`
 	Priority int           `default:"50" help:"Order in which grants are spent, from 0 to 100. The grant with the lowest number is spent first; ties go to the grant that expires first, then to the oldest."`
 	Until    moment        `xor:"until" help:"When the credits expire; if omitted, never." placeholder:"TIME"`
 	For      time.Duration `xor:"until" help:"How long the credits last from now or from --as-of, such as 8760h." placeholder:"DURATION"`
 	Renews   string        `help:"Renew the grant each period, such as month or 30d: unused credits expire, and the amount is granted again." placeholder:"PERIOD"`
-	Anchor   moment        `help:"With --renews: the time of one renewal, from which all other renewals are counted. Default: the start of each calendar period." placeholder:"TIME"`
+	Anchor   moment        `help:"With --renews: a date or time on which the grant renews. For example, 2027-01-15 renews a monthly grant on every 15th. Default: the start of each calendar period." placeholder:"TIME"`
 	Timezone string        `help:"With --renews: the IANA time zone of the renewals. Default: UTC." placeholder:"ZONE"`
 	Price    priceFlag     `help:"What the credits were sold for, in the account's invoice currency. Give 0 for free credits. Default: unknown." placeholder:"PRICE"`
-	AsOf     moment        `env:"-" help:"When the grant was first made, if you are repeating it after a restore." placeholder:"TIME"`
+	AsOf     moment        `env:"-" help:"Original time of the grant. Use this when you re-enter a grant that was lost by restoring a backup." placeholder:"TIME"`
 	Reason   string        `help:"Reason, which the customer sees." placeholder:"TEXT"`
 	AdminFlags
 }
@@ -194,7 +194,7 @@ func debitTable(s *Conn, c client.Capability) printer[client.CreditDebit, client
 
 type creditDebitCmd struct {
 	budgetRef
-	Amount string `arg:"" help:"How much is taken, such as 1000 or 25.00."`
+	Amount string `arg:"" help:"Amount of credits to take back, such as 1000 or 25.00."`
 
 	ID     string `required:"" env:"-" help:"An ID of your choice, such as a dispute ID. Repeating the debit with the same ID changes nothing." placeholder:"ID"`
 	Grant  string `env:"-" help:"The grant to debit first. Default: the grants that would be spent last." placeholder:"ID"`

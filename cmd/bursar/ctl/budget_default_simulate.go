@@ -19,12 +19,12 @@ import (
 type defaultSimulateCmd struct {
 	Account  string `arg:"" help:"ID of the account."`
 	Type     string `xor:"each" help:"Apply to each entity of this type, such as team. Use key for each API key."`
-	Subject  string `xor:"each" help:"Try the budget for each member, end_user or session, or for each value of the tag with this name. Default: member." placeholder:"NAME"`
+	Subject  string `xor:"each" help:"Who gets a budget each in the simulation: member (the default), end_user, session, or a tag's name for one budget per value of that tag." placeholder:"NAME"`
 	Under    string `help:"Apply only below this entity, such as a team." placeholder:"ENTITY"`
 	Budget   string `env:"-" default:"usd=unlimited/day" help:"The budget to try, such as usd=15/day or usd=5/day@claude-opus-*." placeholder:"METRIC=LIMIT/PERIOD"`
 	Timezone string `help:"Time zone of the budget's periods. Default: the time zone of a matching default budget, or else the account's." placeholder:"ZONE"`
-	From     moment `help:"Only periods from this time on. Default: the last 30 days." placeholder:"TIME"`
-	To       moment `help:"Only periods before this time." placeholder:"TIME"`
+	From     moment `help:"Simulate only the budget periods from this time on. Default: the last 30 days." placeholder:"TIME"`
+	To       moment `help:"Simulate only the budget periods before this time." placeholder:"TIME"`
 	AdminFlags
 }
 

@@ -24,8 +24,8 @@ type defaultTeamCmd struct {
 
 // Help is shown below the flags' summary.
 func (*defaultTeamCmd) Help() string {
-	return `Each member of the team ml gets $50 a day in place of everybody's limit. Their usage is kept, and a member's own
-exception still wins:
+	return `This gives each member of the team ml $50 a day instead of the limit in the default budget "everybody". Their usage
+so far is kept, and a limit that was set for an individual member still takes precedence:
 
   bursar default team acme everybody ml usd=50/day
 `

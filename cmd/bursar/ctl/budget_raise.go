@@ -15,8 +15,8 @@ import (
 
 type raiseCmd struct {
 	Create raiseCreateCmd `cmd:"" help:"Raise a limit temporarily. It takes effect on every node immediately. To sell credits, use bursar credit grant instead."`
-	List   raiseListCmd   `cmd:"" help:"List a budget's active raises."`
-	End    raiseEndCmd    `cmd:"" help:"End a raise early."`
+	List   raiseListCmd   `cmd:"" help:"List the temporary raises of a budget's limit that are in effect."`
+	End    raiseEndCmd    `cmd:"" help:"End a temporary raise of a limit early."`
 }
 
 // raiseRow is a raise, with the capability that says how to write its amount.

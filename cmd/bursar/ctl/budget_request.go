@@ -17,8 +17,8 @@ import (
 
 type requestCmd struct {
 	Create   requestCreateCmd   `cmd:"" help:"Request a temporary raise of a budget."`
-	List     requestListCmd     `cmd:"" help:"List the requests that you made or can approve."`
-	Spend    requestSpendCmd    `cmd:"" help:"For one request, show what the budget's owner has spent today and this month, by model."`
+	List     requestListCmd     `cmd:"" help:"List the requests for more budget that you made or can approve."`
+	Spend    requestSpendCmd    `cmd:"" help:"Help decide a request for more budget: show what the budget's owner has spent today and this month, by model."`
 	Approve  requestApproveCmd  `cmd:"" help:"Approve a request, for the requested amount or a different amount. The raise takes effect on every node at once."`
 	Deny     requestDenyCmd     `cmd:"" help:"Deny a request."`
 	Withdraw requestWithdrawCmd `cmd:"" help:"Withdraw your own request."`
@@ -85,8 +85,8 @@ type requestCreateCmd struct {
 	Account    string `arg:"" help:"ID of the account."`
 	Assignment string `arg:"" optional:"" help:"ID of the budget, from bursar member home or bursar key balance. Default: your own budget with the least remaining."`
 	Amount     string `arg:"" optional:"" help:"Extra amount to request, such as 250.00."`
-	More       string `name:"amount" help:"Extra amount to request, if you do not give it as an argument." env:"-" placeholder:"AMOUNT"`
-	Capability string `help:"The budget's metric, such as usd. Give it to choose among your own budgets, or if you are not allowed to view the budget." default:"usd" env:"-"`
+	More       string `name:"amount" help:"Extra amount to request, as an alternative to the amount argument." env:"-" placeholder:"AMOUNT"`
+	Capability string `help:"Metric of the budget to raise, such as usd. Use it to choose among your own budgets, or when you are not allowed to view the budget." default:"usd" env:"-"`
 	Reason     string `help:"Reason, shown to the approver." placeholder:"TEXT"`
 	endFlags
 	AdminFlags

@@ -23,8 +23,8 @@ type callFlags struct {
 	Account  string   `arg:"" optional:"" help:"ID of the account."`
 	Entities []string `arg:"" optional:"" name:"entity" help:"Entities, such as a team or a customer, that the call is charged to."`
 
-	Key    string            `help:"The caller's API key, instead of account and entities." placeholder:"bk_…"`
-	Usage  map[string]string `short:"u" mapsep:"," help:"Amounts, such as tokens=1200 or usd=0.25; if omitted, one request of unknown cost." placeholder:"METRIC=AMOUNT"`
+	Key    string            `help:"Check a call made with this API key, instead of naming an account and entities." placeholder:"bk_…"`
+	Usage  map[string]string `short:"u" mapsep:"," help:"Usage of the call, such as tokens=1200 or usd=0.25. Default: one request of unknown cost." placeholder:"METRIC=AMOUNT"`
 	Raw    bool              `help:"Read amounts as integers in the metric's smallest unit, such as nano-dollars for usd."`
 	Model  string            `help:"Model that is called."`
 	Member string            `help:"Member that the call is made for."`
@@ -196,8 +196,8 @@ func showChain(ctx context.Context, s *Conn, chain []client.ChainRow) error {
 }
 
 type reservationCmd struct {
-	Release reservationReleaseCmd `cmd:"" help:"Release a reservation."`
-	Extend  reservationExtendCmd  `cmd:"" help:"Extend a reservation."`
+	Release reservationReleaseCmd `cmd:"" help:"Release a reservation, so that its amount is available in the budgets again."`
+	Extend  reservationExtendCmd  `cmd:"" help:"Postpone the expiry of a reservation, for a call that is still running."`
 }
 
 type reservationReleaseCmd struct {

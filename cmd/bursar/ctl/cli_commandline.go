@@ -128,7 +128,7 @@ func ReportVariables(k *kong.Context) {
 			continue
 		}
 		if f.Envs[at] != envKey || !isOwnSecret(os.Getenv(envKey)) { // that is a credential, and no filter
-			fmt.Fprintf(k.Stderr, "bursar: note: --%s is set by %s\n", f.Name, f.Envs[at])
+			fmt.Fprintf(k.Stderr, "bursar: note: --%s is set by %s in your environment\n", f.Name, f.Envs[at])
 		}
 	}
 }

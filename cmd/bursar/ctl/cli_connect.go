@@ -25,7 +25,7 @@ import (
 
 // TokenFlags give the caller's token.
 type TokenFlags struct {
-	Token     string `help:"Access token. Prefer the environment or a file, which other users of the machine cannot read." env:"BURSAR_TOKEN" placeholder:"bt_…"`
+	Token     string `help:"Access token. Other users of this machine can see command-line arguments, so prefer BURSAR_TOKEN or --token-file." env:"BURSAR_TOKEN" placeholder:"bt_…"`
 	TokenFile string `help:"File that holds the access token." env:"BURSAR_TOKEN_FILE" placeholder:"FILE"`
 }
 
@@ -144,7 +144,7 @@ func (s *Conn) absolute(i *client.Invitation) {
 // are not built in.
 type dataFlags struct {
 	Endpoint []string `help:"Data plane URL of a node; repeatable." env:"BURSAR_ENDPOINT" default:"http://127.0.0.1:7070" placeholder:"URL"`
-	Admin    []string `help:"Control plane URL of a node, to look up the decimals of custom metrics." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
+	Admin    []string `help:"Control plane URL of a node. It is used only to look up how many decimal places a custom metric has." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
 	Output   string   `short:"o" help:"Output format: table or json." env:"BURSAR_OUTPUT" enum:"table,json" default:"table"`
 	TokenFlags
 }

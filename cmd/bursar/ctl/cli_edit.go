@@ -20,8 +20,8 @@ import (
 // changeFlags are the flags of each command that sets a resource of the wire type T.
 type changeFlags[T any] struct {
 	Keep    bool          `env:"-" xor:"keep" help:"Change only the settings that you give, and keep the rest. This is the default."`
-	Replace bool          `env:"-" xor:"keep,remove" help:"Clear every setting that you do not give."`
-	Remove  removeFlag[T] `env:"-" xor:"remove" sep:"none" help:"Clear a setting, or remove one item from it, such as budget=usd/day; repeatable." placeholder:"FIELD[=ITEM]"`
+	Replace bool          `env:"-" xor:"keep,remove" help:"Replace the stored settings: any setting that you leave out of this command is cleared."`
+	Remove  removeFlag[T] `env:"-" xor:"remove" sep:"none" help:"Name of a setting to clear, such as budget, or of one item to remove from a list, such as budget=usd/day; repeatable." placeholder:"FIELD[=ITEM]"`
 }
 
 // removeFlag has the values of --remove, and knows the resource that they are about.
@@ -88,7 +88,7 @@ func (e *edit) checkComplete(given change.Object) error {
 		}
 	}
 	if len(missing) > 0 {
-		return message.New("To create or replace it, add %s.", strings.Join(missing, ", "))
+		return message.New("This command would create or replace an item, but required settings are missing. Add %s.", strings.Join(missing, ", "))
 	}
 	return e.incomplete
 }

@@ -16,8 +16,8 @@ import (
 
 // A bill's errors name settings, in the console's words. These lines name the flags of those settings.
 const (
-	reconcileFlagsHint = "These flags say how to read a bill: --map, --where, --delimiter, --date-format, --decimal, --exchange-rate, --cost-unit and --timezone."
-	importFlagsHint    = "These flags say how to read a bill: --map, --where, --date-format, --decimal, --exchange-rate, --cost-unit, --credit-price, --from and --to."
+	reconcileFlagsHint = "If the bill was misread, describe its format with these flags: --map, --where, --delimiter, --date-format, --decimal, --exchange-rate, --cost-unit and --timezone."
+	importFlagsHint    = "If the bill was misread, describe its format with these flags: --map, --where, --date-format, --decimal, --exchange-rate, --cost-unit, --credit-price, --from and --to."
 )
 
 // explain turns an error of the API into one that a person can act on: the server's messages as they are,
@@ -107,7 +107,7 @@ func hint(err error) string {
 	case errors.Is(err, client.ErrUnauthorized):
 		return "Set BURSAR_TOKEN or --token-file to a valid access token (bt_…). An API key (bk_…) is for the gateway."
 	case answered && p.Reason == "token_role":
-		return "Access tokens: root and admin can write, auditor can read, service can call the data plane, and backup can take backups."
+		return "Use an access token with the right role: root and admin can write, auditor can read, service can call the data plane (checks and usage), and backup can take backups."
 	}
 	return ""
 }

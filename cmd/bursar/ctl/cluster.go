@@ -18,14 +18,14 @@ import (
 )
 
 type clusterCmd struct {
-	Status    clusterStatusCmd    `cmd:"" default:"1" help:"Show the nodes."`
-	Remove    clusterRemoveCmd    `cmd:"" help:"Remove a node. A running node first finishes its calls and returns its leases (its shares of budgets)."`
-	Forfeit   clusterForfeitCmd   `cmd:"" help:"Give up the shares of budgets (leases) that a lost node still holds. Use this only once you know that its disk is gone."`
+	Status    clusterStatusCmd    `cmd:"" default:"1" help:"Show the cluster's nodes and their status."`
+	Remove    clusterRemoveCmd    `cmd:"" help:"Remove a node. A running node first finishes its calls, and returns the unspent budget that was set aside for it (its leases)."`
+	Forfeit   clusterForfeitCmd   `cmd:"" help:"Settle the budget that was set aside for a failed node to spend (its leases), as either used or available again. Use this only once you know that the node's disk is lost."`
 	Transfer  clusterTransferCmd  `cmd:"" help:"Transfer leadership to another node."`
-	Scrub     clusterScrubCmd     `cmd:"" help:"Show which nodes have removed the bytes of erased and purged data from their disks."`
+	Scrub     clusterScrubCmd     `cmd:"" help:"Show which nodes have finished wiping erased personal data and purged accounts from their disks."`
 	ResetTime clusterResetTimeCmd `cmd:"" help:"Reset the cluster's time to match the nodes' clocks, after a wrong clock has moved it into the future."`
 
-	ResumePeriods clusterResumePeriodsCmd `cmd:"" help:"Let billing periods close again after a restore from backup, and return to customers any credits that the restore lost. Resend the usage events before you run this."`
+	ResumePeriods clusterResumePeriodsCmd `cmd:"" help:"Resume billing after restoring a backup: let billing periods close again, and give customers back any credits that they lost in the restore. First resend the usage events recorded since the backup."`
 }
 
 type nodeRow struct {
@@ -120,7 +120,7 @@ func shortText(s *client.SegmentCopies) string {
 // restoreText says that the cluster is a drill, and what a restore has left to do.
 func restoreText(c *client.Cluster) (s string) {
 	if c.Drill {
-		s += "\nThis cluster is a DRILL: it only reads the archive, and sends no backup, alert, mail or log.\n"
+		s += "\nThis cluster is a DRILL (a test restore): it never writes to the archive, and sends no backups, alerts, email or logs.\n"
 	}
 	if len(c.DiscardedSecrets) > 0 {
 		s += "\nA restore has discarded these secrets. Enter them again:\n  " + strings.Join(mapped(c.DiscardedSecrets, visible), "\n  ") + "\n"
@@ -129,7 +129,7 @@ func restoreText(c *client.Cluster) (s string) {
 		s += "\nA restore has paused the retention of " + visible(strings.Join(c.PausedRetentions, ", ")) + ". To resume deleting old ledger lines, run bursar retention set.\n"
 	}
 	if until := c.PeriodsHeldUntil; until != nil {
-		s += "\nAfter a restore, no plan's period closes until " + until.Format(time.RFC3339) + ". Once you have resent the usage events, run bursar cluster resume-periods.\n"
+		s += "\nBecause a backup was restored, no plan's period closes until " + until.Format(time.RFC3339) + ". Once you have resent the usage events, run bursar cluster resume-periods.\n"
 	}
 	return s
 }
@@ -216,8 +216,8 @@ func (c *clusterRemoveCmd) awaitStop(ctx context.Context, k *kong.Context, s *Co
 
 type clusterForfeitCmd struct {
 	Node   string `arg:"" help:"ID of the node."`
-	Charge bool   `xor:"what" required:"" help:"Count the budget that the node had leased as used, because the node may have spent it. Prepaid credits are released."`
-	Free   bool   `xor:"what" required:"" help:"Make the budget that the node had leased available again. Use this if you know that the node did not spend it."`
+	Charge bool   `xor:"what" required:"" help:"Count the budget that was set aside for the node as used, because the node may have spent it. Prepaid credits are made available again."`
+	Free   bool   `xor:"what" required:"" help:"Make the budget that was set aside for the node available again. Use this if you know that the node did not spend it."`
 	Yes    bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
 }
@@ -255,14 +255,15 @@ func (c *clusterForfeitCmd) amountsText(ctx context.Context, s *Conn, m client.C
 
 // Help is shown below the flags' summary.
 func (*clusterForfeitCmd) Help() string {
-	return `A lost node's leases are in doubt: it is unknown how much of them was spent. They come back when their budgets
-reset, or by --replace-after. This command ends the doubt sooner, and first shows the amounts:
+	return `Each node holds leases: parts of budgets that it may spend without asking the others. When a node is lost, nobody knows
+how much of its leases it spent. They are "in doubt", and stay unavailable until their budgets reset or the node is
+replaced (--replace-after). This command settles them sooner, and first shows the amounts:
 
   --charge  count them as used ({"charge": true} in the API), on budgets that have had calls. No ledger line
             explains that usage. Prepaid credits are released, because only ledger lines spend them.
   --free    release them ({"charge": false}). What the node's unrecorded calls have used can be spent again.
 
-The node's reservations in the log stay: any node can settle them, and they end at their own time.
+The node's replicated reservations are kept: any node can settle them, and they expire as usual.
 Only dead and removed nodes of that name are affected. A node that comes back settles its own leases, and needs no forfeit.
 `
 }

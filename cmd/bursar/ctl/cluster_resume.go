@@ -18,7 +18,7 @@ import (
 const positionsAtOnce = 100
 
 type clusterResumePeriodsCmd struct {
-	Balances []string `env:"-" sep:"none" help:"File with the output of bursar balance list ACCOUNT -o json from before the restore. Customers are granted any credits that they lost. Repeat for each account." placeholder:"FILE"`
+	Balances []string `env:"-" sep:"none" help:"File with an account's balances from before the restore, as saved by bursar balance list ACCOUNT -o json. Customers get back any credits that the restore lost. Repeat the flag for each account." placeholder:"FILE"`
 	DryRun   bool     `env:"-" help:"Only compare balances: grant no credits and close no periods."`
 	AdminFlags
 }
@@ -106,7 +106,7 @@ func (c *clusterResumePeriodsCmd) summary(compared int, all []client.BalanceDiff
 			open++
 		}
 	}
-	text := fmt.Sprintf("Balances compared: %d. Given back: %d. Gained: %d. Needing your attention: %d.", compared, short, gained, open)
+	text := fmt.Sprintf("Balances compared: %d. Lost credits given back: %d. Higher than before the restore: %d. Needing your attention: %d.", compared, short, gained, open)
 	if c.DryRun {
 		text += " This was a dry run: nothing was granted or resumed."
 	}

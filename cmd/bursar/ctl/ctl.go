@@ -10,14 +10,14 @@ type Commands struct {
 	Capability capabilityCmd `cmd:"" aliases:"metric" group:"Configure:" help:"Metrics: what budgets count, such as dollars or tokens."`
 	Entity     entityCmd     `cmd:"" group:"Configure:" help:"Entities: an account's teams, projects and customers."`
 	Assignment assignmentCmd `cmd:"" name:"budget" aliases:"assignment" group:"Configure:" help:"Budgets: limits on the spend or usage of entities."`
-	Default    defaultCmd    `cmd:"" group:"Configure:" help:"Default budgets: for each member, key, entity of a type or end user."`
-	Credit     creditCmd     `cmd:"" group:"Configure:" help:"Prepaid credits: packs, trials and allowances."`
+	Default    defaultCmd    `cmd:"" group:"Configure:" help:"Default budgets: automatically give each member, key, team or end user a budget of their own."`
+	Credit     creditCmd     `cmd:"" group:"Configure:" help:"Prepaid credits: grant, debit and refund customers' credits."`
 	Raise      raiseCmd      `cmd:"" group:"Configure:" help:"Temporary raises of a limit."`
 	Request    requestCmd    `cmd:"" group:"Configure:" help:"Requests for more budget, and their approval."`
 	Key        keyCmd        `cmd:"" group:"Configure:" help:"API keys, with their expiry and budgets."`
 	Trust      trustCmd      `cmd:"" group:"Configure:" help:"Trusted issuers, whose JWTs are accepted in place of API keys."`
 	Member     memberCmd     `cmd:"" group:"Configure:" help:"Members: the people of an account."`
-	Role       roleCmd       `cmd:"" group:"Configure:" help:"Roles: what members may do, and where."`
+	Role       roleCmd       `cmd:"" group:"Configure:" help:"Roles: the permissions that members have in the account, a team or a project."`
 	SCIM       scimCmd       `cmd:"" name:"scim" group:"Configure:" help:"SCIM provisioning of members from a directory such as Okta or Entra ID."`
 	Policy     policyCmd     `cmd:"" group:"Configure:" help:"Policies: allowed models, tools and IPs, rate limits and budgets."`
 	Provider   providerCmd   `cmd:"" group:"Configure:" help:"Providers: the model APIs that gateways call."`
@@ -40,21 +40,21 @@ type Commands struct {
 	Usage     usageCmd     `cmd:"" group:"Report and operate:" help:"Usage totals by time and group."`
 	Statement statementCmd `cmd:"" group:"Report and operate:" help:"Monthly statements and invoices."`
 	Reconcile reconcileCmd `cmd:"" group:"Report and operate:" help:"Compare the ledger with a provider's bill."`
-	Alert     alertCmd     `cmd:"" group:"Report and operate:" help:"Alerts: thresholds, exhausted budgets, keys, statements."`
-	Refusals  refusalsCmd  `cmd:"" group:"Report and operate:" help:"The latest refused checks, and why."`
+	Alert     alertCmd     `cmd:"" group:"Report and operate:" help:"Alerts about budget thresholds, exhausted budgets, keys and statements."`
+	Refusals  refusalsCmd  `cmd:"" group:"Report and operate:" help:"Show the most recently refused calls, and why each was refused."`
 	Audit     auditCmd     `cmd:"" group:"Report and operate:" help:"The audit trail: who changed what."`
 	Erase     eraseCmd     `cmd:"" group:"Report and operate:" help:"Erase a member's or end user's personal data. Amounts and ledger hashes are kept."`
-	Cluster   clusterCmd   `cmd:"" group:"Report and operate:" help:"Nodes and their leases."`
+	Cluster   clusterCmd   `cmd:"" group:"Report and operate:" help:"The cluster's nodes: show their status, remove one, or recover from a failure."`
 
 	Run         runCmd         `cmd:"" group:"Call:" help:"Run a command through the gateway with a budget of its own, and print what it cost."`
 	Check       checkCmd       `cmd:"" group:"Call:" help:"Check whether a call is allowed."`
 	Ingest      ingestCmd      `cmd:"" group:"Call:" help:"Record usage events."`
-	Reservation reservationCmd `cmd:"" group:"Call:" help:"Reservations for calls in progress."`
+	Reservation reservationCmd `cmd:"" group:"Call:" help:"Reservations: budget set aside for calls in progress."`
 
 	Login      loginCmd      `cmd:"" group:"Sign in:" help:"Log in through the browser, for AI calls and these commands."`
 	Logout     logoutCmd     `cmd:"" group:"Sign in:" help:"End your login."`
 	Whoami     whoamiCmd     `cmd:"" group:"Sign in:" help:"Show who you are signed in as, and on which cluster."`
-	PrintToken printTokenCmd `cmd:"" group:"Sign in:" help:"Print a short-lived token of your login, for an agent or an SDK."`
+	PrintToken printTokenCmd `cmd:"" group:"Sign in:" help:"Print a short-lived token that lets an agent or an SDK make AI calls as you."`
 	Contexts   contextCmd    `cmd:"" name:"context" group:"Sign in:" help:"Contexts: saved clusters, each with a login or token and a default account."`
 
 	Completion completionCmd `cmd:"" help:"Print a shell completion script."`

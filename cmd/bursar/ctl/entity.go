@@ -21,7 +21,7 @@ type entityCmd struct {
 	Plan      entityPlanCmd      `cmd:"" help:"Show a customer's plan, or set, change, pause or cancel it."`
 	Periods   entityPeriodsCmd   `cmd:"" help:"List the closed billing periods of one customer or all customers, with their overage."`
 	Paid      entityPaidCmd      `cmd:"" help:"Record or list what a customer paid for each billing period."`
-	Policies  entityPoliciesCmd  `cmd:"" help:"Show an entity's policies, or replace them in one step. A new policy's budget that matches a replaced budget keeps that budget's usage."`
+	Policies  entityPoliciesCmd  `cmd:"" help:"Show an entity's policies, or replace them in one step. If an old and a new policy have the same kind of budget, the usage so far carries over."`
 	Archive   entityArchiveCmd   `cmd:"" help:"Archive an entity and its descendants, so that their calls are refused."`
 	Unarchive entityUnarchiveCmd `cmd:"" help:"Restore an archived entity."`
 }
@@ -39,12 +39,12 @@ var entityColumns = []column[client.Entity]{
 type entitySetCmd struct {
 	Account  string            `arg:"" help:"ID of the account."`
 	Entity   string            `arg:"" help:"ID of the entity."`
-	Type     string            `names:"type" arg:"" optional:"" help:"Its entity type. A new entity needs one."`
+	Type     string            `names:"type" arg:"" optional:"" help:"Type of the entity, such as team or customer. Required for a new entity."`
 	Parent   string            `help:"Parent entity. Default: the account's root."`
 	Name     string            `help:"Display name."`
-	Metadata map[string]string `help:"Your own metadata." placeholder:"KEY=VALUE"`
+	Metadata map[string]string `help:"Custom key-value pairs to store with the entity." placeholder:"KEY=VALUE"`
 	Observe  bool              `names:"observe" xor:"observe" env:"-" help:"Do not enforce the limits of this entity and its descendants; only record what they would have refused."`
-	Enforce  bool              `names:"observe" xor:"observe" env:"-" help:"Enforce the limits of this entity and its descendants, even if a parent is set to --observe."`
+	Enforce  bool              `names:"observe" xor:"observe" env:"-" help:"Enforce the limits of this entity and its descendants, even if a parent only records what its limits would refuse (--observe)."`
 	AdminFlags
 	changeFlags[client.Entity]
 }

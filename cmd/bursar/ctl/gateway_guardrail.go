@@ -49,7 +49,7 @@ type guardrailSetCmd struct {
 	Region           string `help:"For bedrock: the AWS region." placeholder:"NAME"`
 	GuardrailID      string `name:"guardrail-id" help:"For bedrock: the guardrail's ID or ARN." placeholder:"ID"`
 	GuardrailVersion string `help:"For bedrock: the guardrail's version number, or DRAFT." placeholder:"VERSION"`
-	Scan             string `enum:"requests,responses,both" default:"requests" help:"What it scans: requests, responses or both." placeholder:"WHAT"`
+	Scan             string `enum:"requests,responses,both" default:"requests" help:"What the guardrail scans: requests, responses or both." placeholder:"WHAT"`
 	Mode             string `enum:"enforce,redact,observe" default:"enforce" help:"What to do with flagged text: enforce (block or mask it as the service says), redact (replace blocked text with a notice and continue) or observe (change nothing)." placeholder:"MODE"`
 	FailOpen         bool   `help:"Allow calls unscanned while the service is failing."`
 	TimeoutMS        int64  `name:"timeout-ms" help:"How long to wait for the service, in milliseconds. Default: 5000." placeholder:"MS"`

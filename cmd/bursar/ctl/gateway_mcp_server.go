@@ -64,7 +64,7 @@ type mcpServerRef struct {
 type mcpServerSetCmd struct {
 	mcpServerRef
 	URL        string            `name:"url" needed:"" help:"URL of the server's Streamable HTTP endpoint." placeholder:"URL"`
-	Price      map[string]string `names:"prices" mapsep:"none" help:"Dollars for each call of a tool, such as search=0.005; repeatable. '*=0' declares the other tools free." placeholder:"TOOL=DOLLARS"`
+	Price      map[string]string `names:"prices" mapsep:"none" help:"Price in dollars of one call to a tool, such as search=0.005; repeatable. Use '*=0' to make all other tools free." placeholder:"TOOL=DOLLARS"`
 	FreeErrors bool              `help:"Do not charge for tool calls that return an error (isError)."`
 	TimeoutMS  int64             `name:"timeout-ms" help:"How long to wait for data from the server during a request, in milliseconds. Default: 120000." placeholder:"MS"`
 	secretFlags

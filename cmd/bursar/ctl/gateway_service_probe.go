@@ -77,7 +77,7 @@ func serviceHealthColumns(title string) []column[client.ServiceHealth] {
 }
 
 type mcpServerHealthCmd struct {
-	Account string `help:"Show this account's requests to any server. Default: all accounts' requests to the cluster's servers." placeholder:"ID"`
+	Account string `help:"Show only this account's requests, to both its own and shared MCP servers. Default: all accounts' requests to the shared servers." placeholder:"ID"`
 	AdminFlags
 }
 

@@ -37,7 +37,7 @@ type sinkSetCmd struct {
 	Header  map[string]string `names:"headers" help:"Header to send, such as X-Key=VALUE; repeatable. Omit this flag to keep the stored headers." placeholder:"NAME=VALUE"`
 	Entity  string            `help:"Only calls of this entity and its descendants." placeholder:"ID"`
 	Sample  float64           `help:"Sample rate, from 0 (no calls) to 1 (all)." default:"1"`
-	Content bool              `names:"privacy" negatable:"" help:"Include prompts and responses, and real names where the ledger has pseudonyms."`
+	Content bool              `names:"privacy" negatable:"" help:"Include prompts and responses in the logs, and people's real names instead of their pseudonyms."`
 
 	Encoding string `enum:"protobuf,json," default:"" help:"For otlp: protobuf or json. Default: the stored encoding, or else protobuf." placeholder:"NAME"`
 	AdminFlags
@@ -64,7 +64,7 @@ func (c *sinkListCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type sinkHealthCmd struct {
-	Account string `arg:"" optional:"" help:"ID of the account. If omitted, shows the log exports that --providers files define for all accounts."`
+	Account string `arg:"" optional:"" help:"ID of the account. If omitted, shows the cluster-wide log exports that are defined in the nodes' --providers files."`
 	AdminFlags
 }
 

@@ -28,10 +28,10 @@ type importCmd struct {
 type importLiteLLMCmd struct {
 	Account     string   `arg:"" help:"ID of the account to import into. It is created if it does not exist."`
 	Files       []string `arg:"" help:"LiteLLM's config.yaml or a ConfigMap with it, and the responses of its list endpoints, in any order; - reads standard input."`
-	DryRun      bool     `help:"Only show what would be imported, and what Bursar has no counterpart for."`
+	DryRun      bool     `help:"Only show what would be imported, and which LiteLLM settings Bursar does not support."`
 	NoProviders bool     `help:"Do not import providers, guardrails and MCP servers, for example if LiteLLM will keep calling them."`
 
-	SharedProviders bool `help:"Import deployments that use the machine's cloud identity, even though the cluster's other accounts can then call them too."`
+	SharedProviders bool `help:"Also import LiteLLM deployments that authenticate with the machine's own cloud credentials. Every account in the cluster can then call them."`
 	AdminFlags
 }
 

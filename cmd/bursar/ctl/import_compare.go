@@ -186,7 +186,7 @@ func (m *migration) chooseType(usual string, types []client.EntityType, have map
 			continue
 		}
 		if id != usual {
-			m.note(litellm.Changed, "entity type "+usual, "does not allow LiteLLM's tree, so the type %s is used", id)
+			m.note(litellm.Changed, "entity type "+usual, "does not allow the parent types that LiteLLM's hierarchy needs, so the type %s is used instead", id)
 		}
 		for i := range m.entities {
 			if m.entities[i].Type == usual {
@@ -290,15 +290,15 @@ func (m *migration) compareProviders(ctx context.Context) error {
 		switch old, ok := have[p.ID]; {
 		case !ok:
 		case !old.AliasesOnly:
-			m.note(litellm.Unlimited, where, "exists without aliases_only, and stays as it is. Other names may reach it, and keys are not limited to their model_name. "+
-				"If an earlier version has imported it, delete the imported providers and policies, and import again")
+			m.note(litellm.Unlimited, where, "exists without aliases_only, and is left unchanged. It may therefore serve model names that config.yaml does not list, and keys are not limited to their allowed models. "+
+				"If an earlier version of Bursar imported it, delete the imported providers and policies, and import again")
 		case old.BaseURL != p.BaseURL || !maps.Equal(old.Aliases, p.Aliases) || old.Priority != p.Priority || old.Weight != p.Weight || !slices.Equal(old.APIs, p.APIs):
-			m.note(litellm.Ignored, where, "exists with another address, priority or weight, or other APIs or aliases, and stays as it is. "+
-				"A name that it lacks may match another provider's pattern. Delete it and import again to replace it")
+			m.note(litellm.Ignored, where, "exists with another address, priority or weight, or other APIs or aliases, and is left unchanged. "+
+				"Calls for a model name that it lacks may go to another provider. To replace it, delete it and import again")
 		}
 	}
 	if len(others) > 0 {
-		m.note(litellm.Unlimited, "the cluster", "has providers for all accounts (%s). They serve the names that match nothing in config.yaml, which LiteLLM refuses",
+		m.note(litellm.Unlimited, "the cluster", "has providers for all accounts (%s). They will serve models that are not in config.yaml, whereas LiteLLM refuses calls for such models",
 			strings.Join(others, ", "))
 	}
 	return err
@@ -316,9 +316,9 @@ func (m *migration) compareGuardrails(ctx context.Context) error {
 		old, ok := have[g.ID]
 		isSame := secreturl.MayBeSame(old.URL, g.URL) && sameJSON(old.Params, g.Params)
 		if ok && len(old.Providers) > 0 && !containsAll(old.Providers, g.Providers) {
-			m.problem("guardrail "+g.ID, "exists for other providers, so calls would pass unscanned; give it the providers %s with `bursar guardrail set`", strings.Join(g.Providers, ", "))
+			m.problem("guardrail "+g.ID, "exists for other providers, so the imported providers' calls would pass unscanned; give it the providers %s with `bursar guardrail set`", strings.Join(g.Providers, ", "))
 		} else if ok && !isSame {
-			m.note(litellm.Ignored, "guardrail "+g.ID, "exists with another address or other parameters, and stays as it is; change it with `bursar guardrail set`")
+			m.note(litellm.Ignored, "guardrail "+g.ID, "exists with another address or other parameters, and is left unchanged; change it with `bursar guardrail set`")
 		}
 	}
 	return err
@@ -349,8 +349,8 @@ func (m *migration) compareMCPServers(ctx context.Context) error {
 	})
 	if unlimited >= 0 && len(lacks) > 0 {
 		m.mcpServers, m.counts[len(m.counts)-1].New = nil, 0
-		m.note(litellm.Refused, m.plan.Keys[unlimited].Where, "exists without its list of MCP tools, so the new MCP servers are left out: it could call all their tools. "+
-			"Add them with `bursar mcp-server set`, and limit the keys with `bursar policy set --allow-tool`")
+		m.note(litellm.Refused, m.plan.Keys[unlimited].Where, "exists without its list of MCP tools, so the new MCP servers are left out. Otherwise this key could call all their tools. "+
+			"Add the servers with `bursar mcp-server set`, and limit the keys with `bursar policy set --allow-tool`")
 	}
 	return err
 }

@@ -149,8 +149,8 @@ func allowanceTable(ctx context.Context, s *Conn) printer[client.Allowance, allo
 
 type keyBalanceCmd struct {
 	Line  bool   `help:"Print only the dollar budget with the least remaining, on one line, for a status bar." env:"-"`
-	Model string `help:"With --line: only budgets that apply to this model. Default: the model in Claude Code's JSON on standard input." env:"-" placeholder:"MODEL"`
-	InRun bool   `help:"With --line: also show what this run has cost. bursar run turns this on automatically." env:"BURSAR_IN_RUN"`
+	Model string `help:"With --line: consider only the budgets that apply to this model. Default: the model that Claude Code passes to its status line on standard input." env:"-" placeholder:"MODEL"`
+	InRun bool   `help:"With --line: also show the cost so far of the command started by bursar run, which sets this flag automatically." env:"BURSAR_IN_RUN"`
 	keyHolderFlags
 }
 

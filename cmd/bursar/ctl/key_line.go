@@ -24,7 +24,7 @@ const (
 	maxStatusInput  = 1 << 20
 	askFromPercent  = 75
 
-	askForMore = "ask for more on Home in the console, or with bursar request create"
+	askForMore = "ask for more on the console's Home page, or with bursar request create"
 )
 
 // printLine succeeds without a balance, too, because a status line shows nothing of a command that fails.

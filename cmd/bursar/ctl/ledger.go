@@ -19,15 +19,15 @@ type ledgerCmd struct {
 	List         ledgerListCmd         `cmd:"" help:"List an account's ledger, newest first."`
 	Export       ledgerExportCmd       `cmd:"" help:"Write a ledger to a file: Parquet, CSV or NDJSON."`
 	Rejected     ledgerRejectedCmd     `cmd:"" help:"List rejected events, which are not in the ledger."`
-	Unattributed ledgerUnattributedCmd `cmd:"" help:"Total the unattributed events, grouped by the unknown entities that they named."`
-	Void         ledgerVoidCmd         `cmd:"" help:"Void an event with a correcting ledger line."`
-	Adjust       ledgerAdjustCmd       `cmd:"" help:"Change an event's amounts with a correcting ledger line."`
-	Reprice      ledgerRepriceCmd      `cmd:"" help:"Reprice events with correcting ledger lines."`
+	Unattributed ledgerUnattributedCmd `cmd:"" help:"Total the usage that was reported for teams, customers or other entities that do not exist, grouped by the unknown ID."`
+	Void         ledgerVoidCmd         `cmd:"" help:"Cancel a usage event by adding a ledger line that reverses it."`
+	Adjust       ledgerAdjustCmd       `cmd:"" help:"Correct a usage event's amounts by adding a correction to the ledger."`
+	Reprice      ledgerRepriceCmd      `cmd:"" help:"Recalculate the cost of past usage events from the price book, and add corrections to the ledger."`
 	Book         ledgerBookCmd         `cmd:"" help:"Make a manual entry: a fee, a refund, or a move of spend between teams or people."`
 	Entries      ledgerEntriesCmd      `cmd:"" help:"List manual entries, newest first."`
 	Reverse      ledgerReverseCmd      `cmd:"" help:"Reverse a manual entry."`
 	Segments     ledgerSegmentsCmd     `cmd:"" help:"List the segment files that hold an account's older ledger lines."`
-	WriteOff     ledgerWriteOffCmd     `cmd:"" help:"Write off a segment file that is permanently lost."`
+	WriteOff     ledgerWriteOffCmd     `cmd:"" help:"Declare a file of older ledger lines (a segment) permanently lost, so that the ledger can be read without it."`
 	SQL          LedgerSQLCmd          `cmd:"" name:"sql" help:"Print SQL views for querying the ledger's archive in ClickHouse or DuckDB."`
 	Verify       LedgerVerifyCmd       `cmd:"" help:"Recompute balances, totals, statements and hashes from the ledger, and report differences."`
 }
@@ -39,16 +39,16 @@ type ledgerListCmd struct {
 	Key          string  `help:"Only for this key." placeholder:"ID"`
 	Model        string  `help:"Only events that used this model."`
 	Member       string  `help:"Only for this member."`
-	Subject      subject `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
+	Subject      subject `help:"Only for this end user, session or tag, such as end_user:u-17." placeholder:"NAME:VALUE"`
 	Capability   string  `help:"Only lines that used this metric."`
 	EventID      string  `aliases:"request-id" help:"Only this event. For a gateway call, the event ID is its Bursar-Request-Id header." placeholder:"ID"`
 	Unattributed bool    `help:"Only unattributed events, which name no existing entity."`
 	Unpriced     bool    `help:"Only events that had no price for their model or for part of their usage."`
 	Uncertain    bool    `help:"Only events whose cost may be wrong."`
-	Basis        string  `help:"Only events whose usage was determined this way: told (reported by the provider), counted (estimated) or held (the reserved amount)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
+	Basis        string  `help:"Filter by the source of an event's usage figures: told (reported by the provider), counted (estimated by Bursar) or held (charged at the amount reserved for the call)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
 	OldestFirst  bool    `help:"Oldest first."`
 	ExactText    bool    `env:"-" help:"In CSV, write text unchanged. By default, text that a spreadsheet would run as a formula is prefixed with an apostrophe."`
-	Parts        bool    `help:"In a table, show the usage of each part of a call below its total."`
+	Parts        bool    `help:"For a call that used several models, show each model's usage below the call's total. Only for table output."`
 	rangeFlags
 
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`

@@ -50,7 +50,7 @@ func (c *correctionFlags) adjust(ctx context.Context, s *Conn, account string, x
 type ledgerVoidCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Event   string `arg:"" help:"ID of the event."`
-	Seq     uint64 `help:"Number of the event's ledger line, needed if two events have the same ID." env:"-" placeholder:"N"`
+	Seq     uint64 `help:"Sequence number of the event's ledger line. Needed only if two events have the same ID." env:"-" placeholder:"N"`
 	ID      string `help:"Idempotency key: a correction with the same ID takes effect only once." placeholder:"ID"`
 	correctionFlags
 }
@@ -65,7 +65,7 @@ func (c *ledgerVoidCmd) Run(ctx context.Context, k *kong.Context) error {
 type ledgerAdjustCmd struct {
 	Account string            `arg:"" help:"ID of the account."`
 	Event   string            `arg:"" help:"ID of the event."`
-	Seq     uint64            `help:"Number of the event's ledger line, needed if two events have the same ID." env:"-" placeholder:"N"`
+	Seq     uint64            `help:"Sequence number of the event's ledger line. Needed only if two events have the same ID." env:"-" placeholder:"N"`
 	Usage   map[string]string `short:"u" mapsep:"," required:"" help:"Corrected amounts, such as tokens=1200 or usd=0.25; other metrics are unchanged." placeholder:"METRIC=AMOUNT"`
 	ID      string            `help:"Idempotency key: a correction with the same ID takes effect only once." placeholder:"ID"`
 	correctionFlags
@@ -167,7 +167,7 @@ func orUnset(t time.Time) *time.Time {
 type creditRefundCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Event   string `arg:"" help:"ID of the event."`
-	Seq     uint64 `help:"Number of the event's ledger line, needed if two events have the same ID." env:"-" placeholder:"N"`
+	Seq     uint64 `help:"Sequence number of the event's ledger line. Needed only if two events have the same ID." env:"-" placeholder:"N"`
 	Reason  string `help:"Reason, recorded on the new ledger line." placeholder:"TEXT"`
 	AdminFlags
 }

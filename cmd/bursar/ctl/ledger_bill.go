@@ -33,21 +33,21 @@ type billRange struct {
 	Account string `required:"" help:"ID of the account." placeholder:"ID"`
 	From    moment `help:"First day of the range. For an import, the default is the file's first day." env:"-" placeholder:"DATE"`
 	To      moment `help:"Day after the last day of the range. For an import, the default is the day after the last date in the file." env:"-" placeholder:"DATE"`
-	Report  string `help:"ID of the report, to keep two workspaces of one vendor separate. Default: the vendor's name." env:"-" placeholder:"ID"`
-	DryRun  bool   `help:"Write nothing; only show the total, people who match no member, earlier rows that would be removed, and who would be blocked by a budget."`
+	Report  string `help:"ID under which the bill is imported. Use different IDs for different workspaces of the same vendor. Default: the vendor's name." env:"-" placeholder:"ID"`
+	DryRun  bool   `help:"Preview without writing anything: show the total, the people in the bill who match no member, previously imported rows that would be removed, and whose budgets would be exceeded."`
 	AdminFlags
 }
 
 type billImportCmd struct {
-	Vendor string `arg:"" help:"The vendor. Optional for chatgpt, claude, copilot and cursor; with --map, any name works."`
+	Vendor string `arg:"" help:"Vendor that issued the bill. Bills from chatgpt, claude, copilot and cursor are recognized automatically. For any other vendor, give a name and use --map."`
 	File   string `arg:"" optional:"" help:"The vendor's export, CSV or .xlsx; - reads standard input."`
 	billRange
 
-	Login        map[string]string `mapsep:"," env:"-" help:"Match a vendor login or another address to a member, such as ada-gh=ada@example.com. The account remembers the match; an empty EMAIL removes it." placeholder:"LOGIN=EMAIL"`
-	Logins       string            `env:"-" help:"Read --login matches from a spreadsheet with the columns login and email." placeholder:"FILE"`
+	Login        map[string]string `mapsep:"," env:"-" help:"Link a user name or email in the bill to a member, such as ada-gh=ada@example.com. The link is saved for later imports. To remove it, leave the email empty." placeholder:"LOGIN=EMAIL"`
+	Logins       string            `env:"-" help:"Spreadsheet with the columns login and email that links the bill's user names to members, as --login does." placeholder:"FILE"`
 	Map          []string          `help:"Map a field to a column of the file, such as cost=Amount. Fields: member, cost, and optionally date, model and currency." placeholder:"KEY=COLUMN"`
-	Where        []string          `sep:"none" help:"Import only rows with this value in the column." placeholder:"COLUMN=VALUE"`
-	DateFormat   string            `help:"Form of dates that are not ISO 8601, such as DD.MM.YYYY." placeholder:"FORM"`
+	Where        []string          `sep:"none" help:"Import only the rows in which the given column has the given value." placeholder:"COLUMN=VALUE"`
+	DateFormat   string            `help:"Format of the file's dates, such as DD.MM.YYYY. Not needed for ISO 8601 dates." placeholder:"FORM"`
 	Decimal      string            `help:"Decimal separator, if the file's numbers are ambiguous: point or comma." placeholder:"point|comma"`
 	ExchangeRate []string          `help:"What one unit of the file's currency is worth in USD, such as EUR=1.08." placeholder:"CURRENCY=USD"`
 	CostUnit     string            `help:"Unit of the costs in the file: ${enum}." enum:"usd,cent,micro,nano" default:"usd"`
@@ -225,7 +225,7 @@ func (c *billRange) print(s *Conn, x *client.ImportedBill) error {
 func (s *Conn) warnOfBooking(stops []client.StoppedBudget, warnings []string) {
 	for _, b := range stops {
 		who := visible(cmp.Or(b.Member, b.Entity))
-		fmt.Fprintf(s.warnings, "warning: This stops the calls of %s, whose budget is then at %s of %s (%s).\n", who, dollars(b.Used), dollars(b.Limit), b.Period)
+		fmt.Fprintf(s.warnings, "warning: This stops the calls of %s, who will then have used %s of %s (%s).\n", who, dollars(b.Used), dollars(b.Limit), b.Period)
 	}
 	for _, text := range warnings {
 		fmt.Fprintf(s.warnings, "warning: %s\n", visible(text))

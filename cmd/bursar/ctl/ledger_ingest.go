@@ -29,15 +29,15 @@ type ingestCmd struct {
 	File        string            `short:"f" help:"Events to record, one JSON object a line, or the output of bursar ledger list -o ndjson; - reads standard input. Each event needs an id, so that nothing is counted twice if you send the file again. Amounts are in the smallest unit, as in the API: usd in nano-dollars." placeholder:"FILE"`
 	ID          string            `name:"id" help:"ID of the event. Default: a generated one."`
 	At          moment            `help:"When the usage happened. Default: now." placeholder:"TIME"`
-	Reservation string            `help:"ID of the reservation that this event settles." placeholder:"ID"`
-	Metadata    map[string]string `help:"Your own metadata." placeholder:"KEY=VALUE"`
+	Reservation string            `help:"ID of the reservation that was made for this call. The event's actual usage replaces the reserved amount." placeholder:"ID"`
+	Metadata    map[string]string `help:"Custom key-value pairs to store with the event." placeholder:"KEY=VALUE"`
 	Part        []string          `sep:"none" help:"Usage of another model in the same call, in addition to --usage, such as claude-opus-4-8:input_tokens=900,output_tokens=40; repeatable." placeholder:"MODEL:METRIC=AMOUNT,…"`
 	dataFlags
 }
 
 func (c *ingestCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.File != "" && (c.Account != "" || len(c.Usage)+len(c.Part) > 0 || c.ID != "") {
-		return UsageError{message.New("--file has complete events, so leave out the account, --usage, --part and --id.")}
+		return UsageError{message.New("With --file, each event is read entirely from the file, so leave out the account, --usage, --part and --id.")}
 	}
 	return c.with(k, func(s *Conn, cl *client.Client) error {
 		if c.File != "" {

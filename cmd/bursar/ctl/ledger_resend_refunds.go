@@ -35,7 +35,7 @@ func (r *ledgerResend) noteRefund(l *client.LedgerLine, c *resend.Correction) {
 
 // nameLateRefunds names the calls that were refunded after their plan's period had ended.
 func (r *ledgerResend) nameLateRefunds(ctx context.Context) {
-	const remedy = "If such a period closes again with less overage than you invoiced, the revenue report will be short by the difference. Add that amount to the period's total: "
+	const remedy = "When a billing period with a late refund closes again, its overage may be less than you invoiced, and the revenue report will be short by the difference. If so, add the difference to the period's total: "
 	byName := func(a, b resend.Name) int { return cmp.Or(cmp.Compare(a.Account, b.Account), cmp.Compare(a.ID, b.ID)) }
 	needsRemedy := false
 	for _, entity := range slices.SortedFunc(maps.Keys(r.refunded), byName) {

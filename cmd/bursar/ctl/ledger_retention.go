@@ -13,8 +13,8 @@ import (
 )
 
 type retentionCmd struct {
-	Show     retentionShowCmd     `cmd:"" help:"Show an account's ledger retention, what was dropped, and the ledger's size on disk."`
-	Set      retentionSetCmd      `cmd:"" help:"Keep an account's ledger lines for a number of days. Older ones are dropped once they are in a finalized statement."`
+	Show     retentionShowCmd     `cmd:"" help:"Show how long an account's ledger lines are kept, which lines were already deleted, and the ledger's size on disk."`
+	Set      retentionSetCmd      `cmd:"" help:"Keep an account's ledger lines for a number of days. Older lines are deleted once they are in a finalized statement."`
 	Exported retentionExportedCmd `cmd:"" help:"Verify an exported ledger file, and record that its lines are stored elsewhere."`
 }
 
@@ -58,9 +58,9 @@ func (c *retentionShowCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type retentionSetCmd struct {
 	accountArg
-	Days          int  `help:"Days to keep a line after it is settled, from 30 to 36500." xor:"days" env:"-" placeholder:"N"`
+	Days          int  `help:"Days to keep a ledger line after it is recorded, from 30 to 36500." xor:"days" env:"-" placeholder:"N"`
 	ForEver       bool `names:"days" help:"Keep all lines." xor:"days" env:"-"`
-	RequireExport bool `help:"Drop lines only after bursar retention exported has confirmed their export." env:"-"`
+	RequireExport bool `help:"Delete old ledger lines only after you have exported them and confirmed the export with bursar retention exported." env:"-"`
 	changeFlags[client.Retention]
 }
 
@@ -81,7 +81,7 @@ func (c *retentionSetCmd) Run(ctx context.Context, k *kong.Context) error {
 // retentionExportedCmd verifies a whole file before it acknowledges the file's lines.
 type retentionExportedCmd struct {
 	accountArg
-	File string `arg:"" help:"NDJSON file from bursar ledger export. It must start at or before the first line whose export is not yet confirmed." placeholder:"FILE" type:"existingfile"`
+	File string `arg:"" help:"NDJSON file from bursar ledger export. There must be no gap between the last confirmed export and this file's first line." placeholder:"FILE" type:"existingfile"`
 }
 
 func (c *retentionExportedCmd) Run(ctx context.Context, k *kong.Context) error {

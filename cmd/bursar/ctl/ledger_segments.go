@@ -48,8 +48,8 @@ func (c *ledgerSegmentsCmd) Run(ctx context.Context, k *kong.Context) error {
 
 // LedgerSQLCmd is `bursar ledger sql`.
 type LedgerSQLCmd struct {
-	Engine     string `help:"clickhouse, duckdb, or both." enum:"clickhouse,duckdb,both" default:"both" env:"-"`
-	Archive    string `help:"The archive's location, as in the nodes' --archive. Default: a placeholder." env:"BURSAR_ARCHIVE" placeholder:"URL"`
+	Engine     string `help:"Database to print SQL for: clickhouse, duckdb, or both." enum:"clickhouse,duckdb,both" default:"both" env:"-"`
+	Archive    string `help:"Location of the ledger's archive, as given to the nodes in --archive. If omitted, the SQL has a placeholder for you to fill in." env:"BURSAR_ARCHIVE" placeholder:"URL"`
 	S3Endpoint string `name:"s3-endpoint" help:"URL of an S3-compatible server. Default: Amazon S3." env:"BURSAR_S3_ENDPOINT,AWS_ENDPOINT_URL_S3" placeholder:"URL"`
 	S3Region   string `name:"s3-region" help:"Region of the bucket." env:"BURSAR_S3_REGION,AWS_REGION" default:"us-east-1" placeholder:"REGION"`
 }

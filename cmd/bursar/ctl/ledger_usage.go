@@ -23,19 +23,19 @@ type usageCmd struct {
 	Entity     string      `help:"Only usage charged to this entity. With --by entity, show the entity and its descendants." placeholder:"ID"`
 	EntityType string      `help:"Only entities of this type." placeholder:"TYPE"`
 	Member     string      `help:"Only for this member."`
-	Subject    subject     `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
+	Subject    subject     `help:"Only for this end user, session or tag, such as end_user:u-17." placeholder:"NAME:VALUE"`
 	Model      string      `help:"Only for this model."`
 	Capability string      `help:"Only for this metric." placeholder:"ID"`
 	From       moment      `help:"Only at or after this time. A date is read in the account's time zone." placeholder:"TIME"`
 	To         moment      `help:"Only before this time." placeholder:"TIME"`
 	Period     string      `help:"Only the current or previous billing period of --entity." enum:"current,previous," default:"" env:"-" placeholder:"PERIOD"`
-	Exact      bool        `help:"Count only usage between --from and --to, instead of rounding these times to whole periods. Table output always does this." env:"-"`
+	Exact      bool        `help:"Count only usage between --from and --to, instead of rounding these times to whole periods. This is always on for table output." env:"-"`
 	Limit      int         `help:"Maximum rows. Default: all." placeholder:"N"`
 	insightFlags
 	level string // the entity type that --by has named
 
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
-	Output string   `short:"o" help:"Output format: table, json or csv. CSV includes every row, in dollars or in the metric given with --capability, and applies --from and --to to the hour." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
+	Output string   `short:"o" help:"Output format: table, json or csv. CSV includes every row, in dollars or in the metric given with --capability. For CSV, --from and --to are rounded to whole hours." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
 	TokenFlags
 }
 

@@ -125,10 +125,10 @@ func (c *usageCmd) printCache(ctx context.Context, s *Conn, f client.UsageFilter
 		return err
 	}
 	if x.Groups > len(x.Items) {
-		fmt.Fprintf(s.Out, "These are the first %d of %d.\n", len(x.Items), x.Groups)
+		fmt.Fprintf(s.Out, "Only the first %d of %d rows are shown.\n", len(x.Items), x.Groups)
 	}
 	if advice := lifetimeAdvice(total); advice != "" {
-		fmt.Fprintf(s.Out, "The analyzed calls would cost %s in Claude Code.\n", advice)
+		fmt.Fprintf(s.Out, "In Claude Code, the analyzed calls would cost %s.\n", advice)
 	}
 	if len(x.Calls) == 0 {
 		return nil

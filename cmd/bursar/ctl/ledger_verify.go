@@ -22,7 +22,7 @@ import (
 
 // LedgerVerifyCmd is `bursar ledger verify`.
 type LedgerVerifyCmd struct {
-	Account string `arg:"" optional:"" help:"ID of the account; if omitted: all accounts."`
+	Account string `arg:"" optional:"" help:"ID of the account. Default: all accounts."`
 	DataDir string `help:"Verify the data directory of a stopped node, instead of a running one." placeholder:"DIR" type:"existingdir" xor:"where" env:"-"`
 	Export  string `help:"Verify a file that ledger list --output ndjson has written." placeholder:"FILE" type:"existingfile" xor:"where" env:"-"`
 	AdminFlags

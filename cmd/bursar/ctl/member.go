@@ -19,19 +19,19 @@ type memberCmd struct {
 	List    memberListCmd    `cmd:"" help:"List an account's members."`
 	Spend   memberSpendCmd   `cmd:"" help:"List members with their spend today and this month, their limit and their last call."`
 	Roles   memberRolesCmd   `cmd:"" help:"Change a member's roles."`
-	Move    memberMoveCmd    `cmd:"" help:"Move a member to another team or project, with their own keys and logins."`
+	Move    memberMoveCmd    `cmd:"" help:"Move a member to another team or project, with their personal keys and logins."`
 	Team    memberTeamCmd    `cmd:"" help:"List a team's members, and any of their keys that are charged to other teams."`
 	Home    memberHomeCmd    `cmd:"" help:"Show your own budgets and spend."`
 	Explain memberExplainCmd `cmd:"" help:"Explain whether a member has a permission on an entity, and why."`
-	Suspend memberSuspendCmd `cmd:"" help:"Suspend a member and stop their own API keys, on every node. Their roles are kept."`
-	Resume  memberResumeCmd  `cmd:"" help:"Reinstate a suspended member and their own API keys."`
+	Suspend memberSuspendCmd `cmd:"" help:"Suspend a member, so that their personal API keys stop working on every node. Their roles are kept."`
+	Resume  memberResumeCmd  `cmd:"" help:"Reinstate a suspended member, so that their personal API keys work again."`
 	EndDate memberEndDateCmd `cmd:"" help:"Set or clear the date on which a member is suspended."`
 	SignOut memberSignOutCmd `cmd:"" help:"End a member's sessions, logins and personal tokens, on every node."`
 
-	RevokeKeys memberRevokeKeysCmd `cmd:"" help:"Revoke all of a member's own keys and access tokens and sign them out, such as after a laptop is stolen. They stay a member."`
+	RevokeKeys memberRevokeKeysCmd `cmd:"" help:"Revoke all of a member's personal keys and access tokens and sign them out, such as after a laptop is stolen. They stay a member."`
 
 	Reset  memberResetCmd  `cmd:"" help:"Reset a person's password and 2FA. For cluster operators."`
-	Remove memberRemoveCmd `cmd:"" help:"Remove a member and all their access, their own API keys included, on every node."`
+	Remove memberRemoveCmd `cmd:"" help:"Remove a member and all their access, including their personal API keys, on every node."`
 }
 
 var memberColumns = []column[client.Member]{
@@ -96,8 +96,8 @@ func (f *roleFlags) held(account string) (roles []client.HeldRole) {
 type memberInviteCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Email   string `arg:"" help:"Email address to invite."`
-	Name    string `help:"Their name." placeholder:"NAME"`
-	EndsAt  moment `env:"-" help:"When the membership ends or, for an existing member, when the added role ends. A date means the start of that day in the account's time zone." placeholder:"TIME"`
+	Name    string `help:"Name of the person to invite." placeholder:"NAME"`
+	EndsAt  moment `env:"-" help:"When a new member's access ends. For an existing member, only the added role ends then. A date means the start of that day in the account's time zone." placeholder:"TIME"`
 	roleFlags
 	AdminFlags
 }

@@ -23,7 +23,7 @@ type memberImportCmd struct {
 	Account       string `arg:"" help:"ID of the account."`
 	File          string `arg:"" help:"CSV or an .xlsx workbook; - reads standard input."`
 	DryRun        bool   `help:"Print who would be invited, moved, unchanged and missing, and write nothing."`
-	RemoveMissing bool   `env:"-" help:"Remove members who are not in the file, unless they have an end date, have a role other than member, or are managed by SCIM."`
+	RemoveMissing bool   `env:"-" help:"Remove members who are not in the file. Members are kept if they have an end date, have a role other than member, or are managed by SCIM."`
 	Reinvite      bool   `env:"-" help:"Create a new invitation link for people in the file who have not accepted yet."`
 	AdminFlags
 }

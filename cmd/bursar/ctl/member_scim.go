@@ -22,7 +22,7 @@ type scimCmd struct {
 type scimConnectCmd struct {
 	accountArg
 	Group    []string `names:"roles" sep:"none" help:"Give a group a role, such as Engineers=project_admin@chatbot; repeatable. Without an entity, the role applies to the whole account." placeholder:"GROUP=ROLE@ENTITY" env:"-"`
-	MoveKeys bool     `names:"-" help:"When a member's groups change, move their own keys and logins to their new team or project."`
+	MoveKeys bool     `names:"-" help:"When a change of groups moves a member to another team or project, move their personal keys and logins with them."`
 	changeFlags[client.Directory]
 }
 

@@ -31,11 +31,11 @@ func (p *priceFlag) UnmarshalText(text []byte) error {
 
 // allowanceFlags make a policy a plan.
 type allowanceFlags struct {
-	Allowance         string    `names:"allowance.capability allowance.amount allowance.cadence.every allowance.cadence.count" help:"Make the policy a plan that gives each seat these credits, such as credits=1000/month. See bursar entity plan." placeholder:"METRIC=AMOUNT/PERIOD"`
+	Allowance         string    `names:"allowance.capability allowance.amount allowance.cadence.every allowance.cadence.count" help:"Turn the policy into a subscription plan that includes these credits per seat, such as credits=1000/month. To put a customer on the plan, use bursar entity plan." placeholder:"METRIC=AMOUNT/PERIOD"`
 	RollOver          string    `names:"allowance.roll_over" help:"Maximum unused credits per seat that roll over to the next period." placeholder:"AMOUNT"`
 	Price             priceFlag `names:"allowance.price" help:"What a seat costs in each period, in the account's invoice currency." placeholder:"PRICE"`
-	OveragePrice      priceFlag `names:"allowance.overage_price" help:"What one credit of overage costs." placeholder:"PRICE"`
-	AllowanceTimezone string    `names:"allowance.cadence.timezone" help:"The IANA time zone of the customers' billing days. Default: UTC." placeholder:"ZONE"`
+	OveragePrice      priceFlag `names:"allowance.overage_price" help:"Price of each credit that a customer uses beyond the plan's included credits (overage)." placeholder:"PRICE"`
+	AllowanceTimezone string    `names:"allowance.cadence.timezone" help:"IANA time zone in which customers' billing periods start and end. Default: UTC." placeholder:"ZONE"`
 }
 
 // read returns the allowance that the flags describe, or nil.
@@ -82,19 +82,19 @@ const periodEnd = "period-end"
 type entityPlanCmd struct {
 	Account          string    `arg:"" help:"ID of the account."`
 	Entity           string    `arg:"" help:"ID of the customer."`
-	Plan             *string   `arg:"" optional:"" help:"ID of the plan: a policy with an allowance. With no plan and no flags, the current plan is shown."`
+	Plan             *string   `arg:"" optional:"" help:"ID of the plan, which is a policy created with --allowance. Omit the plan and all flags to show the customer's current plan."`
 	Cancel           bool      `names:"plan" help:"Cancel the plan, so that its allowance no longer renews. Remaining credits last until the period ends, and credit packs are kept."`
 	Quantity         *int64    `names:"quantity" help:"Number of seats. Default: 1." placeholder:"N"`
-	Anchor           string    `names:"anchor" help:"The start of one billing period, from which the customer's other periods are counted. Changing it starts a full new period. Default: unchanged, or else now." placeholder:"TIME"`
-	ExtendTo         moment    `names:"extend_to" help:"Move the end of the current period, and any scheduled change, to this time, such as to extend a trial. No credits are granted." placeholder:"TIME"`
+	Anchor           string    `names:"anchor" help:"A date or time on which the customer's billing period starts, such as 2027-01-15 for the 15th of every month. Changing it starts a full new period. Default: unchanged, or now for a first plan." placeholder:"TIME"`
+	ExtendTo         moment    `names:"extend_to" help:"Extend the current billing period to this time, for example to lengthen a trial. Any scheduled plan change moves with it. No extra credits are granted." placeholder:"TIME"`
 	Then             *string   `names:"then" xor:"then" help:"Schedule a change to this plan at the time in --at." placeholder:"PLAN"`
 	ThenCancel       bool      `names:"then" xor:"then" help:"Schedule a cancellation at the time in --at."`
-	NoThen           bool      `names:"then" xor:"then" help:"Remove the scheduled change."`
-	ThenQuantity     int64     `names:"then" help:"Number of seats after the scheduled change. Default: 1, or --quantity for a plan that starts later." placeholder:"N"`
+	NoThen           bool      `names:"then" xor:"then" help:"Cancel the plan change or cancellation that is scheduled for this customer."`
+	ThenQuantity     int64     `names:"then" help:"Number of seats after the scheduled plan change. Default: 1, or the value of --quantity if the customer's plan has not started yet." placeholder:"N"`
 	ThenOverageLimit string    `names:"then" help:"Overage limit after the scheduled change. Default: unchanged, or 0 if the new plan has no overage price." placeholder:"AMOUNT"`
 	At               string    `names:"then" help:"When the scheduled change happens: a time, or period-end (the default)." placeholder:"TIME"`
 	Paused           bool      `negatable:"" help:"Pause the plan: no allowance, renewals or overage. Credit packs can still be spent."`
-	OverageLimit     string    `names:"overage_limit" help:"How far the balance may go below zero in each period." placeholder:"AMOUNT"`
+	OverageLimit     string    `names:"overage_limit" help:"Maximum credits that the customer may use beyond their balance in each billing period." placeholder:"AMOUNT"`
 	Price            priceFlag `help:"Price per seat for this customer, instead of the plan's price." placeholder:"PRICE"`
 	Used             string    `names:"used" help:"Credits that the customer has already used in the current period. This applies only when the customer gets their first plan." placeholder:"AMOUNT"`
 	AsOf             moment    `names:"as_of" help:"When this change happened in your billing system. The change is ignored if a more recent change has already been applied." placeholder:"TIME"`
@@ -225,7 +225,7 @@ func (c *entityPlanCmd) complete(ctx context.Context, s *Conn, want, stored *cli
 			return err
 		}
 	case stored.Period == nil || want.Anchor != nil:
-		return UsageError{message.New("With a customer's first plan or with --anchor, --at needs an explicit time, such as the end of the first period.")}
+		return UsageError{message.New("The end of the billing period is not known yet, because this is the customer's first plan or you gave --anchor. Give --at an explicit time, such as the end of the first period.")}
 	default:
 		changesAt = &stored.Period.End
 	}

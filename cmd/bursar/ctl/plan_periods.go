@@ -60,8 +60,8 @@ type entityPaidCmd struct {
 	Account      string    `arg:"" help:"ID of the account."`
 	Entity       string    `arg:"" help:"ID of the customer."`
 	Total        priceFlag `help:"Total paid for the period, after discounts and refunds, excluding tax and overage." placeholder:"PRICE"`
-	OverageTotal priceFlag `help:"What was paid for a closed period's overage." placeholder:"PRICE"`
-	At           moment    `help:"Any time within the period. Default: now." placeholder:"TIME"`
+	OverageTotal priceFlag `help:"Amount that the customer paid for usage beyond the plan (overage) in a billing period that has closed." placeholder:"PRICE"`
+	At           moment    `help:"Any time within the billing period that the payment is for. Default: now." placeholder:"TIME"`
 	AdminFlags
 }
 

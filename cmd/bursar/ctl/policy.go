@@ -27,7 +27,7 @@ type policyCmd struct {
 	Bind      policyBindCmd      `cmd:"" help:"Bind a policy to entities and keys, or unbind it with --remove."`
 	Bindings  policyBindingsCmd  `cmd:"" help:"Show what a policy is bound to."`
 	Simulate  policySimulateCmd  `cmd:"" help:"Show which past calls would have been refused under proposed policies and budgets."`
-	Effective policyEffectiveCmd `cmd:"" help:"Show the effective policy of a key or an entity, and which limit is strictest."`
+	Effective policyEffectiveCmd `cmd:"" help:"Show the combined rules of all policies that apply to a key or an entity, and which limit is strictest."`
 }
 
 // policyTable prints policies. Allowances and limits on the life of keys have a column only where there is one.
@@ -127,24 +127,24 @@ type policySetCmd struct {
 	Concurrent    int64    `help:"Concurrency limit: the maximum number of calls in progress (open reservations)." placeholder:"N"`
 	Observe       bool     `sets:"mode=observe" xor:"mode" help:"Do not enforce the policy; only record what it would have refused."`
 	Enforce       bool     `sets:"mode=enforce" xor:"mode" env:"-" help:"Enforce the policy, which is the default. Undoes --observe."`
-	Strict        bool     `help:"Have the provider enforce hard limits: the gateway reserves the cost of each call's maximum output, lowers that maximum to what the budgets can pay for, and refuses anything without a price."`
-	FullHolds     bool     `sets:"holds=full" help:"Reserve the maximum cost of each AI call, streams included, instead of its typical cost: the full output limit, and all input at the uncached price."`
-	Default       bool     `help:"Make this policy the account's default policy, which applies to every call after all other policies. Its budgets are shared by the whole account; for a budget per member or key, see bursar default."`
+	Strict        bool     `help:"Keep calls from overshooting hard limits: the gateway caps each call's maximum output at what the budgets can pay for, reserves that cost in full, and refuses anything without a price."`
+	FullHolds     bool     `sets:"holds=full" help:"Before each AI call, including streams, reserve its maximum cost instead of its typical cost. The maximum assumes the full output limit and no cached input."`
+	Default       bool     `help:"Make this the account's default policy, which applies to every call, after all other policies. Its budgets are shared by the whole account. To give each member or key a separate budget, use bursar default set."`
 
 	AllowUnpriced       bool `undoes:"refuse_unpriced" help:"Allow calls whose model, tier or speed has no price, even under a hard dollar budget."`
 	RefuseUnpriced      bool `undoes:"allow_unpriced" help:"Refuse calls without a price under a hard dollar budget, which is the default. Undoes --allow-unpriced."`
 	RefuseUnpricedTools bool `help:"Have the gateway refuse requests that offer a hosted tool without a price."`
 	ForbidPremiumTiers  bool `help:"Refuse calls that ask for an expensive service tier: priority, ultrafast or fast mode."`
-	ForbidChildKeys     bool `help:"Forbid child keys, and refuse existing ones."`
+	ForbidChildKeys     bool `help:"Stop key holders from creating temporary keys (child keys) from their key, and refuse calls with existing child keys."`
 	ConfineObjects      bool `undoes:"share_objects" help:"Keep files, batches and stored responses private to their project (the default), even if another policy shares them."`
 	NoConfineObjects    bool `sets:"share_objects" undoes:"confine_objects" help:"Let keys use the files, batches and stored responses of other projects."`
 
-	NamedEntities string `help:"What happens when a call names an entity outside its key's branch of the tree: 'own' refuses the call, and 'any' charges that entity. By default the call is allowed, and that entity is not charged." placeholder:"own|any"`
+	NamedEntities string `help:"What to do when a call asks to charge a team or other entity that its API key does not belong to: 'own' refuses the call, and 'any' charges that entity. By default, the call is allowed but that entity is not charged." placeholder:"own|any"`
 
 	MaxKeyDays int `help:"Maximum lifetime of new keys and rotated secrets, in days. To find existing keys that last longer, run bursar key list --outliving." placeholder:"DAYS"`
 
 	WaitForApproval time.Duration `names:"wait_for_approval_ms" help:"When a budget refuses a gateway call, request more budget automatically and wait this long for approval, such as 9m." placeholder:"DURATION"`
-	WaitOwnKeysOnly bool          `help:"Only members' own keys and logins wait for approval; shared keys are refused at once."`
+	WaitOwnKeysOnly bool          `help:"With --wait-for-approval: only calls with members' personal keys and logins wait. Calls with shared keys are refused at once."`
 
 	allowanceFlags
 	budgetFlags
@@ -357,9 +357,9 @@ type refusalsCmd struct {
 	Entity    string  `help:"Only for this entity and all below it."`
 	Key       string  `help:"Only for the key with this ID." placeholder:"key_…"`
 	Code      string  `help:"Only refusals with this code, such as budget_exhausted."`
-	RequestID string  `name:"request-id" help:"Only the check with this request_id, or the gateway's call with this Bursar-Request-Id." placeholder:"ID"`
+	RequestID string  `name:"request-id" help:"Only the refusal of this request: give a gateway call's Bursar-Request-Id header, or a check's request_id." placeholder:"ID"`
 	Member    string  `help:"Only for this member."`
-	Subject   subject `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
+	Subject   subject `help:"Only for this end user, session or tag, such as end_user:u-17." placeholder:"NAME:VALUE"`
 	To        moment  `help:"Only refusals before this time." placeholder:"TIME"`
 	Limit     int     `default:"20" help:"Maximum rows."`
 	AdminFlags

@@ -26,7 +26,7 @@ type policyRestrictCmd struct {
 
 // Help is shown below the flags' summary.
 func (*policyRestrictCmd) Help() string {
-	return `Only the members and the shared keys of the team ml may call Opus:
+	return `For example, to let only the members and shared keys of the team ml call Opus:
 
   bursar policy restrict acme 'claude-opus-*' --to ml
 

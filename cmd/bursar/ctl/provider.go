@@ -72,21 +72,21 @@ type providerSetCmd struct {
 	CredentialFile     string            `names:"credential" help:"File with the API key, or a cloud's credential as JSON; - reads standard input. If you omit this flag and the kind and base URL are unchanged, the stored credential is kept." placeholder:"FILE"`
 	Models             []string          `list:"selects" help:"Models that the provider serves, such as gpt-*. Default: the preset's models, or all models if there is no preset." placeholder:"PATTERN"`
 	Alias              map[string]string `sets:"aliases" help:"Model alias, such as fast=gpt-4o-mini; repeatable." placeholder:"NAME=MODEL"`
-	AliasesOnly        bool              `help:"Serve only the model names given with --alias. An alias may end with a star, as in groq/*=*. A call for such a name then goes only to the providers whose alias matches it most closely."`
+	AliasesOnly        bool              `help:"Serve only the model names given with --alias. An alias may end with a wildcard, as in groq/*=*. If several providers have a matching alias, only those with the most specific one get the call."`
 	Translate          bool              `help:"Translate Chat Completions, Responses and Messages calls if the provider does not support that API."`
 	APIs               []string          `name:"apis" list:"selects" help:"For openai, azure and bedrock_mantle: which APIs the server supports, chat or responses. Default: both." placeholder:"API"`
 	GPTAPI             string            `name:"gpt-api" enum:",openai,converse" default:"" help:"For bedrock with --translate: how GPT models are called, openai (Bedrock's OpenAI API) or converse (translated). Default: unchanged, or openai for a new provider." placeholder:"API"`
 	WebSockets         []string          `name:"websockets" help:"For openai and azure: which APIs are also served over WebSocket, responses or realtime. Default: none." placeholder:"API"`
-	Quirk              map[string]string `sets:"quirks" mapsep:"none" help:"Adapt translated calls to this server, such as family=kimi-k2 or supports_user_after_tool=false; repeatable." placeholder:"NAME=VALUE"`
+	Quirk              map[string]string `sets:"quirks" mapsep:"none" help:"Compatibility setting for calls that the gateway translates to this provider's API, such as family=kimi-k2 or supports_user_after_tool=false; repeatable." placeholder:"NAME=VALUE"`
 	Priority           int               `help:"Routing order: providers with a lower number are tried first."`
 	Weight             int               `help:"Share of requests among providers with the same priority, from 1 to 1000. Default: 1. If none of these providers has a weight, they are tried in order." placeholder:"N"`
 	OnHangup           string            `enum:",cancel,drain,finish" default:"" help:"What to do with a stream when its client disconnects: cancel (stop it), drain (keep reading it while the budgets allow) or finish (read it to the end). Default: drain for bedrock, bedrock_mantle, vertex and gemini, else cancel." placeholder:"MODE"`
 	FirstByteTimeoutMS int64             `name:"first-byte-timeout-ms" help:"Milliseconds without a response after which an attempt has failed, and the next provider is tried. Default: 900000 (15 minutes)." placeholder:"MS"`
-	PricePrefix        string            `help:"Look up PREFIX/MODEL in the price book before MODEL. Default: the provider's ID, then its kind." placeholder:"PREFIX"`
+	PricePrefix        string            `help:"Prefix for finding this provider's prices: the price book is searched for PREFIX/MODEL first, then for MODEL. Default: the provider's ID, then its kind." placeholder:"PREFIX"`
 	PriceAs            map[string]string `help:"Charge a model at the prices of this price book entry, such as prod-chat=azure/eu/gpt-4o; repeatable." placeholder:"MODEL=ENTRY"`
 	PriceFactor        string            `help:"Multiply the provider's prices by this factor, such as 0.85 for a discount of 15 percent." placeholder:"DECIMAL"`
 	StandInPrices      *bool             `negatable:"" help:"If a model has no price, charge it at the price of the most similar model, and correct the charges once its own price is known. Default: on with a hosted preset."`
-	OwnPrices          *bool             `negatable:"" help:"Do not charge this provider's models at the prices of a vendor's models that have the same names. Default: unchanged, or on for a new self-hosted provider."`
+	OwnPrices          *bool             `negatable:"" help:"Use only prices set for this provider, never the list price of a vendor's model with the same name. Default: unchanged, or on for a new self-hosted provider."`
 	Header             map[string]string `names:"headers" xor:"headers" mapsep:"none" help:"Header to send with each request; repeatable. A VALUE of $NAME is read from the environment. Omit this flag to keep the stored headers." placeholder:"NAME=VALUE"`
 	NoHeaders          bool              `names:"headers" xor:"headers" help:"Remove the stored headers."`
 	providerBudgetFlags
@@ -205,7 +205,7 @@ var providerHealthColumns = []column[client.ProviderHealth]{
 }
 
 type providerHealthCmd struct {
-	Account string `help:"Show this account's requests to any provider. Default: all accounts' requests to the cluster's providers." placeholder:"ID"`
+	Account string `help:"Show only this account's requests, to both its own and shared providers. Default: all accounts' requests to the shared providers." placeholder:"ID"`
 	AdminFlags
 }
 

@@ -26,7 +26,7 @@ type pricesCmd struct {
 	Set      pricesSetCmd      `cmd:"" help:"Override the prices of a model."`
 	Unset    pricesUnsetCmd    `cmd:"" help:"Remove a model's price override."`
 	Import   pricesImportCmd   `cmd:"" help:"Merge a price map in LiteLLM's format into the imported prices."`
-	Discount pricesDiscountCmd `cmd:"" help:"Take a percentage off one seller's prices, or list the discounts."`
+	Discount pricesDiscountCmd `cmd:"" help:"Set a percentage discount on the list prices of one vendor, such as anthropic, or list the discounts."`
 	Refresh  pricesRefreshCmd  `cmd:"" help:"Turn on daily price updates, or show their source."`
 	Versions pricesVersionsCmd `cmd:"" help:"List the versions of the imported prices, newest first."`
 }
@@ -199,7 +199,7 @@ func (c *pricesListCmd) models(ctx context.Context, s *Conn, book client.PriceBo
 }
 
 type pricesShowCmd struct {
-	Model string `arg:"" help:"Name of the model. Any name that works in a call works here."`
+	Model string `arg:"" help:"Name of the model, as you would write it in an API call."`
 	versionFlag
 	AdminFlags
 }

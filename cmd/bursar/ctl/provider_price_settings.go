@@ -15,7 +15,7 @@ import (
 )
 
 type pricesDiscountCmd struct {
-	Name    string `arg:"" optional:"" name:"seller" help:"A seller, such as anthropic, or some of its models, such as 'bedrock/claude-opus-*'. Omit it to list the discounts."`
+	Name    string `arg:"" optional:"" name:"seller" help:"The vendor whose prices are discounted, such as anthropic, or some of its models, such as 'bedrock/claude-opus-*'. Omit it to list the discounts."`
 	Percent string `arg:"" optional:"" help:"Percent off, such as 12.5. 0 ends the discount."`
 	AdminFlags
 }
@@ -49,7 +49,7 @@ type pricesRefreshCmd struct {
 	Off    bool   `xor:"source,now,take" env:"-" help:"Stop the refresh. The prices stay as they are."`
 
 	Now      bool   `xor:"now" env:"-" help:"Refresh the prices now. If the daily refresh is off, this also turns it on, with the public price map as its source."`
-	TakeOver string `xor:"take" env:"-" help:"Like --now, but also replace prices that were imported manually. Give all for all of them, or unknown for only the prices with no record of who imported them." placeholder:"WHICH"`
+	TakeOver string `xor:"take" env:"-" help:"Refresh now, as --now does, and also overwrite manually imported prices: 'all' overwrites every one, and 'unknown' only those with no record of who imported them." placeholder:"WHICH"`
 	AdminFlags
 }
 

@@ -16,10 +16,10 @@ type reconcileCmd struct {
 	Account     string   `arg:"" help:"ID of the account."`
 	ProviderCSV []string `name:"provider-csv" required:"" sep:"none" help:"The provider's bill, CSV or .xlsx. Several files are added together; - reads standard input." placeholder:"FILE"`
 
-	Provider     []string `help:"Compare only this provider's calls, plus calls that have no recorded provider and use a model that is on the bill; repeatable. Default: all calls." env:"-" placeholder:"ID"`
+	Provider     []string `help:"Compare the bill only with this provider's calls; repeatable. Calls with no recorded provider are included if their model is on the bill. Default: all calls." env:"-" placeholder:"ID"`
 	Map          []string `help:"Map a field to a column of the bill, such as cost=Amount. Fields: date, model, cost, currency, end, or a metric's ID. Not needed for exports of OpenAI, Anthropic, OpenRouter, Azure, AWS, Google and FOCUS." placeholder:"KEY=COLUMN"`
-	Delimiter    string   `help:"CSV delimiter to try first: ${enum}. The header row decides which is used." enum:"comma,semicolon,tab" default:"comma"`
-	DateFormat   string   `help:"Form of dates that are not ISO 8601, such as DD.MM.YYYY." placeholder:"FORM"`
+	Delimiter    string   `help:"CSV delimiter to try first: ${enum}. If it does not fit the header row, the others are tried." enum:"comma,semicolon,tab" default:"comma"`
+	DateFormat   string   `help:"Format of the bill's dates, such as DD.MM.YYYY. Not needed for ISO 8601 dates." placeholder:"FORM"`
 	Decimal      string   `help:"Decimal separator, if the file's numbers are ambiguous: point or comma." placeholder:"point|comma"`
 	ExchangeRate []string `help:"What one unit of the bill's currency is worth in USD, such as EUR=1.08." placeholder:"CURRENCY=USD"`
 	CostUnit     string   `help:"Unit of the costs in the bill: ${enum}." enum:"usd,cent,micro,nano" default:"usd"`
@@ -27,7 +27,7 @@ type reconcileCmd struct {
 
 	Alias  []string `sep:"none" help:"Treat all models that match PATTERN, in both the bill and the ledger, as one model called NAME. The first match applies." placeholder:"PATTERN=NAME"`
 	Only   []string `help:"Compare only models that match one of these patterns, such as gpt-*." placeholder:"PATTERN"`
-	Where  []string `sep:"none" help:"Read only rows of the bill with this value in the column." placeholder:"COLUMN=VALUE"`
+	Where  []string `sep:"none" help:"Read only the rows of the bill in which the given column has the given value." placeholder:"COLUMN=VALUE"`
 	Entity string   `help:"Compare only what was charged to this entity and its descendants." placeholder:"ID"`
 	From   date     `help:"Only from this day on, in the provider's time zone." placeholder:"DATE"`
 	To     date     `help:"Only before this day." placeholder:"DATE"`

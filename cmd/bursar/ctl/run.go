@@ -42,9 +42,9 @@ func (s ExitStatus) Error() string { return fmt.Sprintf("exit status %d", int(s)
 
 type runCmd struct {
 	Budget string        `help:"Spending limit for the run, in dollars. Default: only your key's budgets apply." env:"-" placeholder:"USD"`
-	Name   string        `help:"Name of the run's key. Default: the command's name." env:"-"`
-	TTL    time.Duration `help:"Maximum lifetime of the run's key, at most 720h." default:"24h" env:"-" placeholder:"DURATION"`
-	MCP    []string      `name:"mcp" help:"Give Claude Code, Codex or opencode this MCP server of the gateway, under the same budget; repeatable." env:"-" placeholder:"SERVER"`
+	Name   string        `help:"Name of the temporary API key that is created for this run. Default: the command's name." env:"-"`
+	TTL    time.Duration `help:"Maximum lifetime of the run's temporary API key, at most 720h." default:"24h" env:"-" placeholder:"DURATION"`
+	MCP    []string      `name:"mcp" help:"ID of an MCP server on the gateway to connect Claude Code, Codex or opencode to; repeatable. Its tool calls count against the run's budget." env:"-" placeholder:"SERVER"`
 	holderFlags
 	Command []string `arg:"" passthrough:"partial" help:"The command and its arguments, after --."`
 }

@@ -30,7 +30,7 @@ type statementCmd struct {
 	Preview  statementPreviewCmd  `cmd:"" help:"Preview a statement without finalizing it."`
 	Finalize statementFinalizeCmd `cmd:"" help:"Finalize a month's statement. It never changes again; later events go into the next statement."`
 	Settings statementSettingsCmd `cmd:"" help:"Show or set an account's invoice settings: seller and buyer, numbering, currency and exchange rate, markups, tax, delay before a month closes, and layout."`
-	Buyer    statementBuyerCmd    `cmd:"" help:"Show or set the billing name and address for an org's part of each statement."`
+	Buyer    statementBuyerCmd    `cmd:"" help:"Show or set the name and address that an organization is billed under in statements."`
 }
 
 var statementColumns = []column[client.StatementHead]{
@@ -238,7 +238,7 @@ func (c *statementShowCmd) Run(ctx context.Context, k *kong.Context) error {
 // layoutFlags say which lines share a row.
 type layoutFlags struct {
 	EntityType  string  `help:"Group rows by entities of this type." xor:"rows" placeholder:"TYPE"`
-	Depth       *int    `help:"Group rows by entities at this depth below the account's root. Give 0 to total the whole account." xor:"rows" placeholder:"N"`
+	Depth       *int    `help:"Group rows by the entities at this level of the account's hierarchy, where 1 is the top level. Give 0 to total the whole account." xor:"rows" placeholder:"N"`
 	MergeModels *bool   `negatable:"" help:"Combine all models into one row."`
 	GroupBy     *string `help:"Group the rows by cost center (metadata:KEY) or by a tag (subject:NAME); '' for neither." placeholder:"GROUP"`
 }
@@ -277,7 +277,7 @@ type statementPreviewCmd struct {
 	Month   string `arg:"" optional:"" help:"The month, such as 2026-10. Default: the next month to be finalized."`
 	From    moment `help:"Preview from this time on, instead of a month." placeholder:"TIME"`
 	To      moment `help:"With --from: preview up to this time, exclusive." placeholder:"TIME"`
-	Entity  string `help:"Only what is charged to this entity: an organization's or a project's part." placeholder:"ENTITY"`
+	Entity  string `help:"Preview only the part of the statement that is charged to this entity, such as an organization or a project." placeholder:"ENTITY"`
 	layoutFlags
 	documentFlags
 }

@@ -16,14 +16,14 @@ type statementBuyerCmd struct {
 	Address []string `list:"whole" help:"A line of the address; repeatable." sep:"none" placeholder:"LINE" env:"-" xor:"address"`
 	TaxID   string   `help:"Tax number." placeholder:"ID" env:"-" xor:"tax"`
 	Contact string   `help:"An email address, a telephone number or a department." env:"-" xor:"contact"`
-	Clear   bool     `names:"name address tax_id contact" help:"Remove these details, so that the account's buyer is used again." env:"-" xor:"name,address,tax,contact"`
+	Clear   bool     `names:"name address tax_id contact" help:"Remove this entity's billing details, so that its statements use the account's billing details again." env:"-" xor:"name,address,tax,contact"`
 	AdminFlags
 	changeFlags[client.Party]
 }
 
 // Help implements kong's HelpProvider.
 func (*statementBuyerCmd) Help() string {
-	return "Without flags, it shows the buyer. Finalized statements do not change."
+	return "Without flags, this command shows the current billing details. Changes do not affect finalized statements."
 }
 
 var buyerColumns = []column[client.Party]{
