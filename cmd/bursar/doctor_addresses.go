@@ -43,7 +43,7 @@ func (s settingsCheck) reachesNetwork(addr string) bool {
 // addresses checks that other machines can reach the node. Debian and many cloud images map a machine's own name to
 // 127.0.1.1, so the bound address counts, and not its text.
 func (s settingsCheck) addresses(c *serveCmd) {
-	const fix = "give this machine's network address, or correct the name in /etc/hosts"
+	const fix = "Use this machine's network address, or correct its host name in /etc/hosts."
 	for _, port := range []struct {
 		flag, addr string
 		forNodes   bool // other nodes dial it directly
@@ -58,7 +58,7 @@ func (s settingsCheck) addresses(c *serveCmd) {
 		if !ip.IsLoopback() {
 			continue
 		}
-		message := fmt.Sprintf("%s %s binds to %s, which other machines cannot reach", port.flag, port.addr, ip)
+		message := fmt.Sprintf("%s %s binds to %s, which other machines cannot reach.", port.flag, port.addr, ip)
 		switch {
 		case port.forNodes && slices.ContainsFunc(c.Join, s.reachesNetwork):
 			s.check("addresses").Fail(message, fix)

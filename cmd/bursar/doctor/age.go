@@ -18,7 +18,7 @@ const (
 // age reports how old some data is, and warns beyond a limit.
 func (c Check) age(what string, published time.Time, limit time.Duration, fix string) {
 	age := max(0, time.Since(published))
-	message := fmt.Sprintf("%s are from %s, %s old", what, published.UTC().Format(time.DateOnly), count(int(age/day), "day"))
+	message := fmt.Sprintf("%s are from %s, and are %s old.", what, published.UTC().Format(time.DateOnly), count(int(age/day), "day"))
 	if age > limit {
 		c.Warn(message, fix)
 		return
@@ -28,24 +28,24 @@ func (c Check) age(what string, published time.Time, limit time.Duration, fix st
 
 // checkPriceAge judges the list prices. An import without the refresh may have only a contract's few models.
 func checkPriceAge(c Check, layers client.PriceLayers) {
-	const fix = "turn on `bursar prices refresh`, or upgrade Bursar"
+	const fix = "Turn on `bursar prices refresh`, or upgrade Bursar."
 	builtin, imported := layers.Builtin, layers.Imported
 	switch {
 	case imported != nil && layers.RefreshURL != "":
-		c.age("the refreshed prices", imported.CreatedAt, maxPriceAge, "run `bursar prices refresh --now`, and read the leader's log")
+		c.age("The refreshed prices", imported.CreatedAt, maxPriceAge, "Run `bursar prices refresh --now`, and read the leader's log.")
 	case builtin != nil && builtin.PublishedAt != nil:
-		c.age("the built-in prices", *builtin.PublishedAt, maxPriceAge, fix)
+		c.age("The built-in prices", *builtin.PublishedAt, maxPriceAge, fix)
 	case builtin == nil && imported != nil:
-		c.age("the imported prices", imported.CreatedAt, maxPriceAge, "import newer prices, or turn on `bursar prices refresh`")
+		c.age("The imported prices", imported.CreatedAt, maxPriceAge, "Import newer prices, or turn on `bursar prices refresh`.")
 	}
 }
 
 func checkZoneAge(c Check, zones *client.TimeZones) {
 	if zones == nil {
-		c.Skip("the node does not report the version of its time zone rules", "")
+		c.Skip("The node does not report the version of its time zone rules.", "")
 		return
 	}
-	c.age("the time zone rules (version "+zones.Release+")", zones.PublishedAt, maxZoneAge, "upgrade Bursar; if a country has changed its clocks since that date, budgets in its time zone reset at the wrong hour")
+	c.age("The time zone rules (version "+zones.Release+")", zones.PublishedAt, maxZoneAge, "Upgrade Bursar. If a country has changed its clocks since that date, budgets in its time zone reset at the wrong hour.")
 }
 
 // checkTokenExpiries names the access tokens that the alert token.expiring does. It says nothing if there are none.
@@ -56,8 +56,8 @@ func checkTokenExpiries(ctx context.Context, r *Report, admin *client.Admin) {
 	}
 	for _, k := range tokens {
 		if k.ExpiresAt != nil && notice.IsTokenExpiring(*k.CreatedAt, *k.ExpiresAt, time.Now()) {
-			r.Check("tokens", k.ID).Warn(fmt.Sprintf("%q expires on %s", k.Name, k.ExpiresAt.Format(time.DateOnly)),
-				"create a new token with `bursar token create`, switch the programs that use the old token to it, then revoke the old token")
+			r.Check("tokens", k.ID).Warn(fmt.Sprintf("The access token %q expires on %s.", k.Name, k.ExpiresAt.Format(time.DateOnly)),
+				"Create a new token with `bursar token create`, switch the programs that use the old token to it, then revoke the old token.")
 		}
 	}
 }

@@ -17,10 +17,10 @@ func TestPricesAreAsOldAsTheirSource(t *testing.T) {
 		age    string
 		warns  bool
 	}{
-		{client.PriceLayers{Builtin: builtin}, ", 200 days old", true},
-		{client.PriceLayers{Builtin: builtin, Imported: imported}, ", 200 days old", true},
-		{client.PriceLayers{Builtin: builtin, Imported: imported, RefreshURL: "https://prices.example"}, ", 2 days old", false},
-		{client.PriceLayers{Imported: imported}, ", 2 days old", false},
+		{client.PriceLayers{Builtin: builtin}, " are 200 days old", true},
+		{client.PriceLayers{Builtin: builtin, Imported: imported}, " are 200 days old", true},
+		{client.PriceLayers{Builtin: builtin, Imported: imported, RefreshURL: "https://prices.example"}, " are 2 days old", false},
+		{client.PriceLayers{Imported: imported}, " are 2 days old", false},
 	} {
 		var r Report
 		checkPriceAge(r.Check("prices", ""), c.layers)

@@ -40,13 +40,13 @@ func checkAuditedURLs(ctx context.Context, r *Report, admin *client.Admin, accou
 			})
 			c := r.Check("secrets", cmp.Or(account, "cluster"))
 			if err != nil {
-				c.Skip("could not check whether old audit entries expose URLs that may contain secrets: "+err.Error(), "retry with a root token")
+				c.Skip("Old audit entries could not be checked for URLs that contain secrets: "+err.Error(), "Retry with a root token.")
 				break
 			}
 			if len(exposed) > 0 {
 				what := strings.TrimSpace(change.Noun(kind) + " " + strings.Join(exposed, ", "))
-				c.Warn(fmt.Sprintf("old audit entries show the full URL that is still set for %s", what),
-					"if the URL contains a secret token, get a new token from the service, and save the new URL")
+				c.Warn(fmt.Sprintf("Old audit entries show the full URL that %s still uses.", what),
+					"If the URL contains a secret token, get a new token from the service, and save the new URL.")
 			}
 		}
 	}

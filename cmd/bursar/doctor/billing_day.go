@@ -41,10 +41,10 @@ func checkBillingDays(ctx context.Context, c Check, admin *client.Admin, account
 		}
 		named++
 		if named > maxOffDayNamed {
-			c.Warn("more monthly limits do not reset on their customer's billing day", "fix the budgets listed above, and run `bursar doctor` again")
+			c.Warn("More monthly budgets than those listed do not reset on their customer's billing day.", "Fix the budgets listed above, and run `bursar doctor` again.")
 			return
 		}
-		c.Warn(fmt.Sprintf("the monthly budget %s (%s) of %s resets on the 1st, and not on the billing day of %s",
+		c.Warn(fmt.Sprintf("The monthly budget %s (%s) of %s resets on the 1st, and not on the billing day of %s.",
 			b.Assignment, b.Capability, cmp.Or(b.Subject, b.Entity), p.Entity), alignment(account, b))
 	}
 }
@@ -80,12 +80,12 @@ func planFinder(ctx context.Context, admin *client.Admin, account string, lifeti
 }
 
 func alignment(account string, b *client.Balance) string {
-	remove := fmt.Sprintf("to align it, run `%s`", input.Command("budget delete %s %s", account, b.Assignment))
+	remove := fmt.Sprintf("To make the budget reset on the billing day, run `%s`", input.Command("budget delete %s %s", account, b.Assignment))
 	switch {
 	case b.Default != "" || b.Policy != "":
-		return remove + "; the default budget or policy that created it then recreates it, aligned to the billing day and with its usage kept"
+		return remove + ". The default budget or policy that created the budget then recreates it, with its usage kept."
 	case b.Subject != "" || len(b.Scope)+len(b.Models) > 0:
-		return remove + " on the billing day, and set it again"
+		return remove + " on that day, and set it again."
 	}
-	return remove + ", and set it again"
+	return remove + ", and set it again."
 }

@@ -13,9 +13,9 @@ func checkCapacity(ctx context.Context, r *Report, admin *client.Admin) {
 	case err != nil:
 		c.unread(err)
 	case len(capacity.Limits) == 0:
-		c.OK("no account is near its maximum number of keys, members or other objects")
+		c.OK("No account is near its maximum number of keys, members or other objects.")
 	}
 	for _, l := range capacity.Limits {
-		r.Check("capacity", l.Account).Warn(l.Summary, l.Fix)
+		r.Check("capacity", l.Account).Warn("Bursar is at or near one of its own limits: "+l.Summary+".", "To make room, "+l.Fix+".")
 	}
 }

@@ -76,22 +76,22 @@ func Cluster(ctx context.Context, o Options) *Report {
 			}
 			return r
 		}
-		r.Check("quorum", "").Fail("the cluster cannot serve a consistent read: "+err.Error(), "retry; the quorum may just have been lost")
+		r.Check("quorum", "").Fail("The cluster cannot serve a consistent read: "+err.Error(), "Run `bursar doctor` again. A majority of the nodes may just have become unreachable.")
 	}
-	r.Check("quorum", "").Skip("gateway, providers, prices and backups cannot be checked without a quorum", "")
+	r.Check("quorum", "").Skip("The gateway, providers, prices and backups cannot be checked until a majority of the nodes is up.", "")
 	return r
 }
 
 // connect returns nil if the token does not show the cluster.
 func connect(ctx context.Context, c Check, url, token string) (*client.Admin, client.Cluster) {
-	const fix = "set BURSAR_TOKEN or --token-file to a root token, or an admin token for all accounts"
+	const fix = "Set BURSAR_TOKEN or --token-file to a root token, or an admin token for all accounts."
 	if token == "" {
-		c.Warn("no token was given, so quorum, gateway, providers, prices and backups are not checked", fix)
+		c.Warn("No access token was given, so the quorum, gateway, providers, prices and backups are not checked.", fix)
 		return nil, client.Cluster{}
 	}
 	admin, err := client.NewAdmin([]string{url}, token)
 	if err != nil {
-		c.Fail(err.Error(), "correct --admin")
+		c.Fail(err.Error(), "Correct --admin.")
 		return nil, client.Cluster{}
 	}
 	cluster, err := within(ctx, admin.Cluster)
@@ -100,7 +100,7 @@ func connect(ctx context.Context, c Check, url, token string) (*client.Admin, cl
 	}
 	admin.Close()
 	if s := statusOf(err); s == 401 || s == 403 || s == 404 {
-		c.Fail("this token may not read the cluster: "+err.Error(), fix)
+		c.Fail("This token may not read the cluster: "+err.Error(), fix)
 	} else {
 		c.unread(err)
 	}
@@ -110,36 +110,36 @@ func connect(ctx context.Context, c Check, url, token string) (*client.Admin, cl
 // checkRestore reports a drill, and what a restore has left to do.
 func checkRestore(r *Report, cluster client.Cluster) {
 	if cluster.Drill {
-		r.Check("drill", "").Warn("this cluster is a restore drill: it does not write to the archive, and sends no backups, alerts, emails or logs", "do not send it real traffic; for production, restore without --drill")
+		r.Check("drill", "").Warn("This cluster is a restore drill: it does not write to the archive, and sends no backups, alerts, emails or logs.", "Do not send it real traffic. For production, restore without --drill.")
 	}
 	if left := cluster.DiscardedSecrets; len(left) > 0 {
-		r.Check("secrets", "").Fail(fmt.Sprintf("a restore has discarded %s, such as %s", count(len(left), "secret"), left[0]), "run `bursar cluster status` to list them, and enter each one again")
+		r.Check("secrets", "").Fail(fmt.Sprintf("A restore has discarded %s, such as %s.", count(len(left), "secret"), left[0]), "Run `bursar cluster status` to list them, and enter each one again.")
 	}
 	if until := cluster.PeriodsHeldUntil; until != nil && !cluster.Drill {
-		r.Check("periods", "").Warn("after a restore, no plan's period closes until "+until.Format(time.RFC3339),
-			"resend the usage events from after the backup was taken, then run `bursar cluster resume-periods`")
+		r.Check("periods", "").Warn("Because of a restore, no customer's billing period closes until "+until.Format(time.RFC3339)+".",
+			"Resend the usage events that are newer than the backup, then run `bursar cluster resume-periods`.")
 	}
 	if paused := cluster.PausedRetentions; len(paused) > 0 {
-		r.Check("retention", "").Warn(fmt.Sprintf("a restore has paused retention for %s, such as %s", count(len(paused), "account"), paused[0]), "run `bursar retention set` for each account that `bursar cluster status` lists")
+		r.Check("retention", "").Warn(fmt.Sprintf("A restore has paused retention for %s, such as %s.", count(len(paused), "account"), paused[0]), "Run `bursar retention set` for each account that `bursar cluster status` lists.")
 	}
 }
 
 func checkVersions(c Check, cluster client.Cluster, nodes []*nodeState) {
-	const fix = "finish the upgrade: run the same release on every node"
+	const fix = "Finish the upgrade, so that every node runs the same release."
 	versions := distinct(nodes, "bursar_build_info", "version")
 	ahead := slices.IndexFunc(cluster.Members, func(m client.ClusterNode) bool {
 		return m.Status != "removed" && m.Version != nil && *m.Version > cluster.Version
 	})
 	switch {
 	case len(versions) > 1:
-		c.Warn("nodes run "+strings.Join(versions, " and "), fix)
+		c.Warn("The nodes run different releases: "+strings.Join(versions, " and ")+".", fix)
 	case ahead >= 0:
 		m := cluster.Members[ahead]
-		c.Warn(fmt.Sprintf("the cluster is at version %d, but %s already supports version %d", cluster.Version, m.ID, *m.Version), fix)
+		c.Warn(fmt.Sprintf("The cluster is at version %d, but %s already supports version %d.", cluster.Version, m.ID, *m.Version), fix)
 	case len(versions) == 1:
-		c.OK(versions[0])
+		c.OK("The nodes run " + versions[0] + ".")
 	default:
-		c.Skip("no node reports its release", "")
+		c.Skip("No node reports its release.", "")
 	}
 }
 
@@ -155,17 +155,17 @@ func distinct(nodes []*nodeState, metric, label string) []string {
 }
 
 func checkClocks(r *Report, cluster client.Cluster, nodes []*nodeState) {
-	const fix = "synchronize the wrong clock with NTP"
+	const fix = "Synchronize the wrong clock with NTP."
 	before := len(r.Findings)
 	for _, m := range cluster.Members {
 		if m.ClockOffsetMS == nil || m.Status != "live" {
 			continue
 		}
 		c, offset := r.Check("clocks", m.ID), (time.Duration(*m.ClockOffsetMS) * time.Millisecond).Abs()
-		if message := fmt.Sprintf("its clock differs from that of %s by %v", cluster.Node, offset); offset > client.MaxClockOffset {
+		if message := fmt.Sprintf("This node's clock differs from that of %s by %v.", cluster.Node, offset); offset > client.MaxClockOffset {
 			c.Fail(message, fix)
 		} else if offset > clockDrift {
-			c.Warn(message, fix+"; a node stops serving once its clock is off by 5s")
+			c.Warn(message, fix+" A node stops serving once its clock is off by 5 seconds.")
 		}
 	}
 	for _, n := range nodes {
@@ -174,15 +174,15 @@ func checkClocks(r *Report, cluster client.Cluster, nodes []*nodeState) {
 		good, told := n.gauge("bursar_clock_ok")
 		switch ahead := time.Duration(seconds * float64(time.Second)); {
 		case ahead > client.MaxClockOffset:
-			c.Fail(fmt.Sprintf("the cluster's time is %v ahead of this node's clock", ahead.Round(time.Second)), fix+"; if all clocks are right, run `bursar cluster reset-time`")
+			c.Fail(fmt.Sprintf("The cluster's time is %v ahead of this node's clock.", ahead.Round(time.Second)), fix+" If all clocks are right, run `bursar cluster reset-time`.")
 		case told && good == 0:
-			c.Fail("its clock disagrees with the other nodes", fix)
+			c.Fail("This node's clock disagrees with the other nodes' clocks.", fix)
 		case n.clockAhead.Abs() > client.MaxClockOffset: // the only sign if all nodes are wrong alike
-			c.Warn(fmt.Sprintf("its clock differs from this machine's by %v", n.clockAhead.Abs().Round(time.Second)), fix)
+			c.Warn(fmt.Sprintf("This node's clock differs from this machine's by %v.", n.clockAhead.Abs().Round(time.Second)), fix)
 		}
 	}
 	if len(r.Findings) == before {
-		r.Check("clocks", "").OK("they agree")
+		r.Check("clocks", "").OK("The nodes' clocks agree.")
 	}
 }
 
@@ -197,9 +197,9 @@ func checkDistance(c Check, nodes []*nodeState) {
 			}
 		}
 	}
-	message := fmt.Sprintf("the longest round trip is %.1f ms, from %s to %s", longest.Seconds()*1000, from, to)
+	message := fmt.Sprintf("The longest round trip is %.1f ms, from %s to %s.", longest.Seconds()*1000, from, to)
 	if longest > enforcer.MaxRoundTrip {
-		c.Warn(message, fmt.Sprintf("keep nodes within %v of each other, or calls near a budget's limit may get 503", enforcer.MaxRoundTrip))
+		c.Warn(message, fmt.Sprintf("Keep the round trip between nodes below %v. Otherwise calls near a budget's limit may fail with status 503.", enforcer.MaxRoundTrip))
 	} else if longest > 0 {
 		c.OK(message)
 	}

@@ -39,10 +39,10 @@ func checkCredits(ctx context.Context, r *Report, admin *client.Admin, accounts 
 			c.Warn(x.String(), x.fix(id))
 		}
 		if len(twins) > maxTwinsNamed {
-			c.Warn(fmt.Sprintf("%s in all", count(len(twins), "duplicate budget")), "fix the budgets listed above, and run `bursar doctor` again")
+			c.Warn(fmt.Sprintf("The account has %s in all.", count(len(twins), "duplicate budget")), "Fix the budgets listed above, and run `bursar doctor` again.")
 		}
 		if !complete {
-			c.Skip(fmt.Sprintf("only the first %d budgets are checked for duplicates and forfeited credits", maxBudgetsChecked), "")
+			c.Skip(fmt.Sprintf("Only the first %d budgets are checked for duplicates and forfeited credits.", maxBudgetsChecked), "")
 		}
 	}
 }
@@ -107,17 +107,17 @@ func (x twin) strands() bool {
 }
 
 func (x twin) String() string {
-	return fmt.Sprintf("%s has its %s in budget %s, but the duplicate budget %s limits the same calls, and may refuse them",
+	return fmt.Sprintf("The balance of %s (%s) is in budget %s, but the duplicate budget %s limits the same calls, and may refuse them.",
 		cmp.Or(x.credited.Subject, x.credited.Entity), x.credited.Capability, x.credited.Assignment, x.other.Assignment)
 }
 
 func (x twin) fix(account string) string {
 	if x.other.Default == "" {
-		return fmt.Sprintf("void any credits in the duplicate and grant them to the other budget, then run `%s`", input.Command("budget delete %s %s", account, x.other.Assignment))
+		return fmt.Sprintf("Void any credits in the duplicate and grant them to the other budget, then run `%s`.", input.Command("budget delete %s %s", account, x.other.Assignment))
 	}
 	if x.credited.Entity != x.other.Entity {
-		return fmt.Sprintf("run `%s`", input.Command("default set %s %s --under %s", account, x.other.Default, x.credited.Entity))
+		return fmt.Sprintf("Run `%s`.", input.Command("default set %s %s --under %s", account, x.other.Default, x.credited.Entity))
 	}
-	return fmt.Sprintf("set the default budget %s again, with the time zone %s for its limit that never resets; or void the credits, grant them to the duplicate, and delete budget %s",
+	return fmt.Sprintf("Set the default budget %s again, with the time zone %s for its limit that never resets. Or void the credits, grant them to the duplicate, and delete budget %s.",
 		x.other.Default, cmp.Or(x.credited.Cadence.Timezone, "UTC"), x.credited.Assignment)
 }

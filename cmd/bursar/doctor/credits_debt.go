@@ -24,7 +24,7 @@ func checkFinalDebts(ctx context.Context, c Check, admin *client.Admin, account 
 			continue
 		}
 		if checked == maxDebtsChecked || named == maxDebtsNamed {
-			c.Warn("more customers may owe credits", fmt.Sprintf("see `%s`", input.Command("entity summary %s --type customer --capability %s --sort-by balance", account, b.Capability)))
+			c.Warn("More customers than those listed may owe credits.", fmt.Sprintf("List the customers' balances with `%s`.", input.Command("entity summary %s --type customer --capability %s --sort-by balance", account, b.Capability)))
 			return
 		}
 		checked++
@@ -43,7 +43,7 @@ func checkFinalDebts(ctx context.Context, c Check, admin *client.Admin, account 
 			return
 		}
 		owed := ctl.AmountArgument(*b.Overdraft, decimals[b.Capability])
-		c.Warn(fmt.Sprintf("%s owes %s %s since its plan ended, and that amount was not billed as overage in any period", b.Entity, owed, b.Capability),
-			fmt.Sprintf("invoice or waive the amount, then run `%s`", input.Command("credit grant %s %s %s --id INVOICE --price PRICE", account, b.Assignment, owed)))
+		c.Warn(fmt.Sprintf("%s owes %s %s since its plan ended. That amount was never billed as overage.", b.Entity, owed, b.Capability),
+			fmt.Sprintf("Invoice or waive the amount, then run `%s`.", input.Command("credit grant %s %s %s --id INVOICE --price PRICE", account, b.Assignment, owed)))
 	}
 }

@@ -22,7 +22,7 @@ func accountsToCheck(ctx context.Context, r *Report, admin *client.Admin, named 
 				return nil, err
 			}
 			if len(ids) == maxAccountsChecked {
-				r.Check("keys", "").Skip(fmt.Sprintf("only the first %d accounts are checked", maxAccountsChecked), "check the other accounts with --account")
+				r.Check("keys", "").Skip(fmt.Sprintf("Only the first %d accounts are checked.", maxAccountsChecked), "Check the other accounts with --account.")
 				break
 			}
 			ids = append(ids, a.ID)
@@ -43,7 +43,7 @@ func checkCustomerKeys(ctx context.Context, r *Report, admin *client.Admin, acco
 			c.unread(err)
 		}
 		if keys := effective.RestrictedByTeam; len(keys) > 0 {
-			const format = "these keys are outside their owners' teams, but those teams' restrictions on models and providers still apply to them: %s"
+			const format = "These keys are outside their owners' teams, but those teams' restrictions on models and providers still apply to them: %s."
 			r.Check("keys", id).OK(fmt.Sprintf(format, strings.Join(keys, ", ")))
 		}
 	}

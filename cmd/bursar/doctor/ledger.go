@@ -18,17 +18,17 @@ func (n *nodeState) checkLedger(r *Report) {
 	is := func(metric string) float64 { v, _ := n.gauge("bursar_ledger_" + metric); return v }
 	switch c := r.Check("ledger", n.name()); {
 	case is("archive_failing") > 0:
-		c.Fail("the archive cannot be written, so old ledger lines are not moved to it", "check --archive and its credentials, and that the archive belongs to this cluster; under systemd, an archive directory must be listed in ReadWritePaths; the node's log has the error")
+		c.Fail("Old ledger lines are not being archived, because the archive cannot be written.", "Find the error in the node's log. Check --archive and its credentials, and that the archive belongs to this cluster. Under systemd, an archive directory must be listed in ReadWritePaths.")
 	case is("sealing_failing") > 0:
-		c.Fail("old ledger lines are not being sealed into segment files", "the node's log says why; most often a majority of the nodes lacks disk space, or a segment is lost")
+		c.Fail("Old ledger lines are not being moved into the ledger's segment files.", "Find the cause in the node's log. Most often, a majority of the nodes lacks disk space, or a segment file is lost.")
 	case math.IsNaN(segments):
-		c.Warn("the node has not counted its ledger segments yet", "wait until it is ready")
+		c.Warn("The node has not counted the ledger's segment files yet.", "Wait until the node is ready.")
 	case is("segments_missing") > 0:
-		c.Warn(fmt.Sprintf("it lacks %.0f of %.0f ledger segments", is("segments_missing"), segments), "a new node fetches them by itself; if this lasts, its log names the files")
+		c.Warn(fmt.Sprintf("The node lacks %.0f of the ledger's %.0f segment files.", is("segments_missing"), segments), "Wait for the node to fetch the files, as a new node does by itself. If this lasts, find their names in the node's log.")
 	case is("segments_unarchived") > 1: // one is usual, for a moment after it was sealed
-		c.Warn(fmt.Sprintf("%.0f of %.0f segments are not in the archive yet", is("segments_unarchived"), segments), "the leader uploads them; if this lasts, check that every node has the same --archive")
+		c.Warn(fmt.Sprintf("%.0f of the ledger's %.0f segment files are not in the archive yet.", is("segments_unarchived"), segments), "Wait for the leader to upload the files. If this lasts, check that every node has the same --archive.")
 	default:
-		c.OK(fmt.Sprintf("%.0f segments, none missing", segments))
+		c.OK(fmt.Sprintf("None of the ledger's segment files is missing (%.0f in all).", segments))
 	}
 }
 
@@ -39,8 +39,8 @@ const slowScrub = time.Minute
 func (n *nodeState) checkScrub(r *Report) {
 	seconds, _ := n.gauge("bursar_scrub_pending_seconds")
 	if age := time.Duration(seconds) * time.Second; age >= slowScrub {
-		r.Check("scrub", n.name()).Warn(fmt.Sprintf("data that was erased or purged %v ago is still on its disk", age),
-			"removing it takes longer if the cluster stores much data; if this lasts, search the node's log for \"deleted data is still\"")
+		r.Check("scrub", n.name()).Warn(fmt.Sprintf("Data that was erased or purged %v ago is still on this node's disk.", age),
+			"Wait, because removal takes longer in a cluster with much data. If this lasts, search the node's log for \"deleted data is still\".")
 	}
 }
 
@@ -55,23 +55,26 @@ func checkCopies(c Check, nodes []*nodeState, now time.Time) {
 			checked, known = min(checked, is("_checked_timestamp_seconds")), true // NaN wins
 		}
 	}
-	when := "the time of the last full check is unknown"
+	when := "The time of the last full check is unknown."
 	age := now.Sub(time.Unix(int64(checked), 0))
 	if known && !math.IsNaN(checked) {
-		when = fmt.Sprintf("all were checked in the last %v", max(age, 0).Truncate(time.Minute)+time.Minute)
+		when = fmt.Sprintf("All were checked in the last %v.", max(age, 0).Truncate(time.Minute)+time.Minute)
 	}
-	found := fmt.Sprintf("%.0f of %s under-replicated; %s", short, count(int(segments), "segment"), when)
+	found := fmt.Sprintf("The ledger has too few copies of %.0f of %s. %s", short, count(int(segments), "segment file"), when)
+	if short == 0 {
+		found = fmt.Sprintf("No segment file of the ledger lacks a copy (%.0f in all). %s", segments, when)
+	}
 	switch {
 	case !known:
-		c.Warn("it is unknown how many segments are under-replicated", "wait until the nodes are ready; nodes that run release 0.4.0 do not report this")
+		c.Warn("The nodes do not report whether the ledger's segment files have enough copies.", "Wait until the nodes are ready. Nodes that run release 0.4.0 do not report this.")
 	case unavailable > 0:
-		c.Fail(fmt.Sprintf("%s; %.0f have no intact copy that can be reached", found, unavailable), "start the nodes that are down; if that is not possible, find the missing files in the nodes' logs, and recover them from a backup")
+		c.Fail(fmt.Sprintf("%s No intact copy can be reached for %.0f of the files.", found, unavailable), "Start the nodes that are down. If that is not possible, find the missing files in the nodes' logs, and recover them from a backup.")
 	case short > 0:
-		c.Warn(found, "the nodes repair them automatically; until then, do not replace a disk or delete the old archive")
+		c.Warn(found, "Wait for the nodes to make the missing copies. Until then, do not replace a disk or delete the old archive.")
 	case math.IsNaN(checked):
-		c.Warn(found, "wait, since a node checks its files after each start; if this lasts, look for a node that does not respond, or for archive errors in the leader's log")
+		c.Warn(found, "Wait, since a node checks its files after each start. If this lasts, look for a node that does not respond, or for archive errors in the leader's log.")
 	case age > overdueCheck:
-		c.Warn(found, "look for archive errors in the leader's log")
+		c.Warn(found, "Look for archive errors in the leader's log.")
 	default:
 		c.OK(found)
 	}

@@ -16,22 +16,22 @@ const (
 )
 
 // The units in deploy/ give the process copies of its files, which systemd makes at the start.
-const reloaded = "a restart is needed only if systemd passes the files with LoadCredential, as Bursar's systemd units do"
+const reloaded = "A restart is needed only if systemd passes the files with LoadCredential, as Bursar's systemd units do."
 
 // renewals say how to renew a certificate, by its label in the metric.
 var renewals = map[string]string{
-	"peer":    "run `bursar certs --dir DIR --force NODE --days 3650` and copy the files to the node; " + reloaded,
-	"peer_ca": "create a new certificate authority and certificates with `bursar certs`, and add the authority to every node's --tls-ca before any node uses the new certificates",
-	"https":   "replace the files that --https-cert and --https-key point to; " + reloaded,
+	"peer":    "Run `bursar certs --dir DIR --force NODE --days 3650`, and copy the files to the node. " + reloaded,
+	"peer_ca": "Create a new certificate authority and certificates with `bursar certs`, and add the authority to every node's --tls-ca before any node uses the new certificates.",
+	"https":   "Replace the files that --https-cert and --https-key point to. " + reloaded,
 }
 
 // Certificate judges when a certificate ends. use is peer, peer_ca or https.
 func (r *Report) Certificate(subject, use string, end time.Time) {
 	c, left := r.Check("certificates", subject), time.Until(end)
-	message := fmt.Sprintf("the %s certificate expires on %s, in %s", use, end.UTC().Format(time.DateOnly), count(int(left/day), "day"))
+	message := fmt.Sprintf("The %s certificate expires on %s, in %s.", use, end.UTC().Format(time.DateOnly), count(int(left/day), "day"))
 	switch {
 	case left <= 0:
-		c.Fail(fmt.Sprintf("the %s certificate expired on %s", use, end.UTC().Format(time.DateOnly)), renewals[use])
+		c.Fail(fmt.Sprintf("The %s certificate expired on %s.", use, end.UTC().Format(time.DateOnly)), renewals[use])
 	case left < certFail:
 		c.Fail(message, renewals[use])
 	case left < certWarn:
@@ -43,14 +43,14 @@ func (r *Report) Certificate(subject, use string, end time.Time) {
 
 // Disk judges the free space of a data directory.
 func (r *Report) Disk(subject string, freeBytes uint64) {
-	const fix = "enlarge the volume that holds --data-dir, or drop the old ledger lines of finalized statements with `bursar retention set`"
+	const fix = "Enlarge the volume that holds --data-dir, or drop the old ledger lines of finalized statements with `bursar retention set`."
 	c := r.Check("disk", subject)
-	switch message := fmt.Sprintf("%d MiB free; a node stops serving below %d MiB", freeBytes>>20, node.DiskFreeMin>>20); {
+	switch message := fmt.Sprintf("The data directory has only %d MiB free. A node stops serving below %d MiB.", freeBytes>>20, node.DiskFreeMin>>20); {
 	case freeBytes < node.DiskFreeBack:
 		c.Fail(message, fix)
 	case freeBytes < diskLowBytes:
 		c.Warn(message, fix)
 	default:
-		c.OK(fmt.Sprintf("%.1f GiB free", float64(freeBytes)/(1<<30)))
+		c.OK(fmt.Sprintf("The data directory has %.1f GiB free.", float64(freeBytes)/(1<<30)))
 	}
 }

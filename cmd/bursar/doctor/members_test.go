@@ -61,7 +61,7 @@ func TestForfeitedCreditsAreFoundUntilTheyAreReturned(t *testing.T) {
 		grants []client.CreditGrant
 		want   string
 	}{
-		{[]client.CreditGrant{pack}, "`bursar credit grant acme asg_1 999.9979 --id forfeit-return-999997900000`\n\n0 failures, 1 warning"},
+		{[]client.CreditGrant{pack}, "`bursar credit grant acme asg_1 999.9979 --id forfeit-return-999997900000`.\n\n0 failures, 1 warning"},
 		{[]client.CreditGrant{pack, {ID: "forfeit-return-999997900000", Amount: prepaid.Forfeited}}, nothing},
 		{[]client.CreditGrant{{Used: 1e12, Status: "voided"}, {Used: 1e12, ExpiresAt: &past}, {Used: 1e12, Renews: &client.Cadence{Every: "month"}}}, nothing},
 		{[]client.CreditGrant{{Used: 1e12, Status: "voided"}, {Used: 5e9, ExpiresAt: &future}}, " 5.00 --id forfeit-return-5000000000 --until 2099-01-01T00:00:00Z`"},

@@ -75,13 +75,13 @@ func (p page) isStopping() bool {
 // failForeign reports a page that did not come from Bursar.
 func (p page) failForeign(c Check, fix string) {
 	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](p.err); untrusted {
-		fix = "serve a valid certificate for this name, or pass its certificate authority with --ca-file"
+		fix = "Serve a valid certificate for this name, or pass its certificate authority with --ca-file."
 	}
 	if p.err != nil {
-		c.Fail("no response: "+p.err.Error(), fix)
+		c.Fail("This address does not respond: "+p.err.Error(), fix)
 		return
 	}
-	c.Fail(fmt.Sprintf("%s responds with status %d, and does not look like Bursar", p.Request.URL.Path, p.StatusCode), fix)
+	c.Fail(fmt.Sprintf("The server at this address does not look like Bursar: %s responds with status %d.", p.Request.URL.Path, p.StatusCode), fix)
 }
 
 // nodeState is what one control plane tells without a token.
@@ -153,21 +153,21 @@ func (n *nodeState) check(r *Report) bool {
 	c := r.Check("readiness", n.name())
 	switch whyNot, ours := n.readyz.probe(); {
 	case !ours:
-		n.readyz.failForeign(c, "start the node, or correct --admin: it takes the address of --admin-addr, with https:// if the node has --https-cert")
+		n.readyz.failForeign(c, "Start the node, or set --admin to the node's --admin-addr. Begin the address with https:// if the node has --https-cert.")
 		return false
 	case n.readyz.Header.Get(client.HeaderTime) != "":
-		c.Fail("this address is a node's data plane, not its admin port", "give --admin the address of the node's --admin-addr, port 7080 by default")
+		c.Fail("This address is a node's data plane, not its admin port.", "Set --admin to the node's --admin-addr, which has port 7080 by default.")
 		return false
 	case n.readyz.isStopping():
-		c.Warn("it will stop once its calls in progress have ended", "wait until it has stopped, and start it again unless it is being removed")
+		c.Warn("The node will stop once its calls in progress have ended.", "Wait until the node has stopped, and start it again unless it is being removed.")
 	case whyNot != "":
-		c.Fail(whyNot, "fix that cause; the node's log has details")
+		c.Fail(whyNot, "Fix that cause. The node's log has details.")
 	default:
-		c.OK("ready")
+		c.OK("The node is ready.")
 	}
 	if n.id() == "" {
-		r.Check("metrics", n.name()).Skip("its /metrics does not report certificates, disk and master key",
-			"give --admin the node's own address; a node that is starting, or of an earlier release, does not report them")
+		r.Check("metrics", n.name()).Skip("The node's certificates, disk and master key are not checked, because its /metrics does not report them.",
+			"Set --admin to the node's own address. If the node is starting, wait. If it runs an earlier release, upgrade it.")
 		return true
 	}
 	for _, m := range n.metrics["bursar_certificate_expiry_timestamp_seconds"].GetMetric() {
@@ -184,17 +184,17 @@ func (n *nodeState) check(r *Report) bool {
 
 // NoMasterKey adds the finding for a node without --master-key-file.
 func (c Check) NoMasterKey() {
-	c.Warn("no master key is set, so providers' credentials cannot be stored", "give every node the same file of 32 random bytes as --master-key-file")
+	c.Warn("No master key is set, so providers' credentials cannot be stored.", "Give every node the same file of 32 random bytes as --master-key-file.")
 }
 
 func (n *nodeState) checkMasterKey(c Check) {
 	loaded, _ := n.gauge("bursar_master_key_loaded")
 	switch readable, _ := n.gauge("bursar_secrets_readable"); {
 	case readable == 0:
-		c.Fail("it cannot decrypt the cluster's secrets", "give it the same --master-key-file as the other nodes, and restart it")
+		c.Fail("The node cannot decrypt the cluster's secrets.", "Give this node the same --master-key-file as the other nodes, and restart it.")
 	case loaded == 0:
 		c.NoMasterKey()
 	default:
-		c.OK("loaded")
+		c.OK("The master key is loaded.")
 	}
 }

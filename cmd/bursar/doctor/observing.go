@@ -21,15 +21,15 @@ func checkObserving(ctx context.Context, r *Report, admin *client.Admin, account
 			c.unread(err)
 		}
 		for _, e := range observing[:min(len(observing), maxObservingNamed)] {
-			const format = "%s has been in observe mode since %s (%s), so its limits are not enforced"
+			const format = "%s has been in observe mode since %s (%s), so its usage is recorded but its limits are not enforced."
 			days := int(max(0, time.Since(*e.ObserveSince)) / day)
 			report := input.Command("usage %s --by subject:would_refuse", id)
 			enforce := input.Command("entity set %s %s --enforce", id, e.ID)
 			message := fmt.Sprintf(format, e.ID, e.ObserveSince.UTC().Format(time.DateOnly), count(days, "day"))
-			c.Warn(message, fmt.Sprintf("see who would be refused with `%s`, and then run `%s`", report, enforce))
+			c.Warn(message, fmt.Sprintf("See who would be refused with `%s`. To enforce the limits, run `%s`.", report, enforce))
 		}
 		if len(observing) > maxObservingNamed {
-			c.Warn(fmt.Sprintf("a total of %d entities are in observe mode", len(observing)), fmt.Sprintf("`%s` shows them", input.Command("entity list %s", id)))
+			c.Warn(fmt.Sprintf("In all, %d teams, customers or other entities are in observe mode.", len(observing)), fmt.Sprintf("List them with `%s`.", input.Command("entity list %s", id)))
 		}
 	}
 }

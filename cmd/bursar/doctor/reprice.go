@@ -33,8 +33,8 @@ func checkLateChanges(ctx context.Context, c Check, admin *client.Admin, account
 					return
 				}
 				if named[model] {
-					c.Warn(fmt.Sprintf("calls of %q in %s were charged at an old price, because the price change arrived late", model, account),
-						"run `"+repriceCommand(account, model, change)+"`; it corrects budgets and credits too, and --dry-run shows the amounts")
+					c.Warn(fmt.Sprintf("Calls to the model %q in account %s were charged at an old price, because the price change arrived late.", model, account),
+						"Run `"+repriceCommand(account, model, change)+"`, which also corrects budgets and credits. Add --dry-run to see the amounts first.")
 				}
 			}
 		}
@@ -130,8 +130,8 @@ func checkMarkedLines(ctx context.Context, c Check, admin *client.Admin, account
 			}
 			if differs {
 				command := input.Command("ledger reprice %s --model %s", account, sum.Model)
-				c.Warn(fmt.Sprintf("calls of %q in %s were charged without a fee, premium or discount that applies to them", sum.Model, account),
-					"run `"+command+"`; it corrects budgets and credits too, and --dry-run shows the amounts")
+				c.Warn(fmt.Sprintf("Calls to the model %q in account %s were charged without a fee, premium or discount that applies to them.", sum.Model, account),
+					"Run `"+command+"`, which also corrects budgets and credits. Add --dry-run to see the amounts first.")
 			}
 		}
 	}

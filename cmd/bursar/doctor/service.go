@@ -39,11 +39,11 @@ func statusOf(err error) int {
 func (c Check) unread(err error) {
 	switch statusOf(err) {
 	case http.StatusForbidden:
-		c.Skip("this token lacks the permission for this check: "+err.Error(), "use a root token")
+		c.Skip("This token lacks the permission for this check: "+err.Error(), "Use a root token.")
 	case http.StatusNotFound, http.StatusMethodNotAllowed:
-		c.Warn("cannot be checked: "+err.Error(), "check the name")
+		c.Warn("This check could not run: "+err.Error(), "Check the spelling of the name that you gave.")
 	default:
-		c.Fail("cannot be checked: "+err.Error(), "fix the other failures, then retry")
+		c.Fail("This check could not run: "+err.Error(), "Fix the other failures, then run `bursar doctor` again.")
 	}
 }
 
@@ -66,24 +66,24 @@ func checkProviders(ctx context.Context, r *Report, admin *client.Admin, account
 				listModels = input.Command("provider set %s --models NAMES --account %s", p.ID, account)
 			}
 			for _, warning := range p.Warnings {
-				fix := "run `" + listModels + "`"
+				fix := "List the provider's models with `" + listModels + "`."
 				if strings.HasPrefix(warning, seller.NeedsPrice) {
-					fix = "set that price; a price of 0 is allowed"
+					fix = "Set that price. A price of 0 is allowed."
 				}
 				c.Warn(warning, fix)
 			}
 			for _, alias := range p.AliasesWithoutSpare {
-				fix := "give a second provider the same alias"
+				fix := "Give a second provider the same alias."
 				if alias.Command != "" {
-					fix = "if the alias's prompts may be sent to this second provider, run `" + alias.Command + "`"
+					fix = "If the alias's prompts may be sent to this second provider, run `" + alias.Command + "`."
 				}
 				c.Warn(alias.Detail, fix)
 			}
 		}
 	}
 	if len(r.Findings) == before {
-		r.Check("providers", "").Skip("no provider is stored in the cluster; providers that are set in a gateway's file or environment are not tested",
-			"add one with `bursar provider set`, or test an account's own providers with --account")
+		r.Check("providers", "").Skip("No provider is stored in the cluster. Providers that are set in a gateway's file or environment are not tested.",
+			"Add a provider with `bursar provider set`, or test an account's own providers with --account.")
 	}
 }
 
@@ -94,9 +94,9 @@ func checkProvider(ctx context.Context, c Check, admin *client.Admin, account, i
 	case err != nil:
 		c.unread(err)
 	case test.OK:
-		c.OK(fmt.Sprintf("responded in %d ms", test.LatencyMS))
+		c.OK(fmt.Sprintf("The provider responded in %d ms.", test.LatencyMS))
 	default:
-		c.Fail("the connection test failed ("+test.Cause+")", test.Message)
+		c.Fail("The connection test failed ("+test.Cause+").", test.Message)
 	}
 }
 
@@ -107,7 +107,7 @@ func checkPrices(ctx context.Context, c Check, admin *client.Admin, accounts []s
 		return
 	}
 	if layers.Builtin == nil && layers.Imported == nil && layers.Overrides == 0 {
-		c.Warn("no model has a price, so budgets in dollars cannot count requests", "start the nodes with --builtin-prices, or run `bursar prices import`")
+		c.Warn("No model has a price, so budgets in dollars cannot count requests.", "Start the nodes with --builtin-prices, or run `bursar prices import`.")
 		return
 	}
 	checkPriceAge(c, layers)
@@ -116,8 +116,8 @@ func checkPrices(ctx context.Context, c Check, admin *client.Admin, accounts []s
 	}
 	checkMarkedLines(ctx, c, admin, accounts)
 	if layers.UnknownImports > 0 {
-		c.Warn("the daily refresh does not update "+count(layers.UnknownImports, "imported model")+", because the source of those prices is unknown",
-			"import your contract prices again, then let the refresh update the rest with `bursar prices refresh --take-over unknown`")
+		c.Warn("The daily refresh does not update "+count(layers.UnknownImports, "imported model")+", because the source of those prices is unknown.",
+			"Import your contract prices again, then let the refresh update the rest with `bursar prices refresh --take-over unknown`.")
 	}
 	uncertain, err := within(ctx, func(ctx context.Context) (client.Uncertain, error) {
 		return admin.Uncertain(ctx, "", time.Now().Add(-day))
@@ -133,8 +133,8 @@ func checkPrices(ctx context.Context, c Check, admin *client.Admin, accounts []s
 		}
 	}
 	if len(standIns) > 0 {
-		c.Warn("a similar model's price is used as a fallback for "+strings.Join(standIns, ", "),
-			"run `bursar prices refresh --now` or `bursar prices set MODEL`; the cost of those calls is then corrected")
+		c.Warn("These models have no price of their own, so a similar model's price is used: "+strings.Join(standIns, ", ")+".",
+			"Run `bursar prices refresh --now` or `bursar prices set MODEL`. The cost of those calls is then corrected.")
 	}
 	switch unpriced := uncertain.UnpricedModels; {
 	case err != nil:
@@ -144,12 +144,12 @@ func checkPrices(ctx context.Context, c Check, admin *client.Admin, accounts []s
 		for _, m := range unpriced[:min(len(unpriced), maxModelsNamed)] {
 			names = append(names, fmt.Sprintf("%q in %s", m.Model, m.Account))
 		}
-		c.Warn(fmt.Sprintf("%s lacked a price in the last day: %s", atLeast+count(len(unpriced), "model"), strings.Join(names, ", ")),
-			"run `bursar prices set MODEL`, then `bursar ledger reprice ACCOUNT --model MODEL`")
+		c.Warn(fmt.Sprintf("In the last day, %s had no price: %s.", atLeast+count(len(unpriced), "model"), strings.Join(names, ", ")),
+			"Run `bursar prices set MODEL`, then `bursar ledger reprice ACCOUNT --model MODEL`.")
 	case uncertain.Events > 0:
-		c.Warn(atLeast+count(int(uncertain.Events), "event")+" of the last day may differ from the provider's bill", "see `bursar ledger list ACCOUNT --uncertain`")
+		c.Warn("The cost of "+atLeast+count(int(uncertain.Events), "call")+" in the last day may differ from the provider's bill.", "List those calls with `bursar ledger list ACCOUNT --uncertain`.")
 	default:
-		c.OK("no event of the last day lacks a price")
+		c.OK("Every call in the last day had a price.")
 	}
 }
 
@@ -158,13 +158,13 @@ func checkBackups(ctx context.Context, c Check, admin *client.Admin, maxAge time
 	case err != nil:
 		c.unread(err)
 	case s.Error != "":
-		c.Fail("the last backup failed: "+s.Error, "fix that cause; `bursar backups run` retries every five minutes")
+		c.Fail("The last backup failed: "+s.Error, "Fix that cause. `bursar backups run` retries every five minutes.")
 	case s.LastSuccessAt == nil:
-		c.Warn("no backup has been reported", "schedule backups with `bursar backups run --every 6h`")
+		c.Warn("No backup has been reported.", "Schedule backups with `bursar backups run --every 6h`.")
 	case time.Since(*s.LastSuccessAt) > maxAge:
-		c.Fail(fmt.Sprintf("the last backup is %v old, but --backup-age allows at most %v", time.Since(*s.LastSuccessAt).Round(time.Second), maxAge),
-			"check that `bursar backups run` is running and that its token is valid")
+		c.Fail(fmt.Sprintf("The last backup is %v old, but --backup-age allows at most %v.", time.Since(*s.LastSuccessAt).Round(time.Second), maxAge),
+			"Check that `bursar backups run` is running and that its token is valid.")
 	default:
-		c.OK(fmt.Sprintf("the last backup is %v old, in %s", time.Since(*s.LastSuccessAt).Round(time.Second), s.Location))
+		c.OK(fmt.Sprintf("The last backup is %v old, and is stored in %s.", time.Since(*s.LastSuccessAt).Round(time.Second), s.Location))
 	}
 }

@@ -15,7 +15,7 @@ func TestASelfHostedProviderWithoutAPriceIsNamed(t *testing.T) {
 	r := &Report{}
 	checkProviders(t.Context(), r, admin, nil)
 	got := fmt.Sprint(r.Findings)
-	if r.Warnings != 1 || !strings.Contains(got, "set that price") || strings.Contains(got, "--models") {
+	if r.Warnings != 1 || !strings.Contains(got, "Set that price") || strings.Contains(got, "--models") {
 		t.Error(got)
 	}
 }

@@ -22,12 +22,12 @@ func checkSinks(ctx context.Context, r *Report, admin *client.Admin, accounts []
 		}
 		for _, h := range all {
 			c := r.Check("log exports", strings.TrimPrefix(account+"/"+h.ID, "/"))
-			dropped := fmt.Sprintf("%d records were dropped in the last hour", h.Dropped)
+			dropped := fmt.Sprintf("Records that this log export dropped in the last hour: %d.", h.Dropped)
 			switch {
 			case h.Status != "ok":
-				c.Warn("it is failing: "+h.LastError+"; "+dropped, "check the receiver, and the sink's URL and headers")
+				c.Warn("The log export is failing ("+h.LastError+"). "+dropped, "Check the receiver, and the log export's URL and headers.")
 			case h.Dropped > 0:
-				c.Warn(dropped, "if the receiver was down, read those calls from the ledger; if it is slow, lower the sample rate")
+				c.Warn(dropped, "If the receiver was down, read those calls from the ledger. If the receiver is slow, lower the sample rate.")
 			}
 		}
 	}

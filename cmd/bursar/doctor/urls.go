@@ -12,18 +12,18 @@ import (
 
 // NoPublicURL adds the finding for nodes without --public-url.
 func (c Check) NoPublicURL() {
-	c.Warn("no public URL is set, so passkeys, SSO and links in emails do not work", "give every node the console's address as --public-url")
+	c.Warn("No public URL is set, so passkeys, SSO and links in emails do not work.", "Give every node the console's address as --public-url.")
 }
 
 // NoGatewayURL adds the finding for a gateway that listens on all addresses and has no --gateway-url.
 func (c Check) NoGatewayURL() {
-	c.Warn("the console shows members the gateway's listening address, which they cannot reach", "give every node the gateway's public address as --gateway-url")
+	c.Warn("The console shows members the gateway's listening address, which they cannot reach.", "Give every node the gateway's public address as --gateway-url.")
 }
 
 func checkPublicURL(ctx context.Context, r *Report, nodes []*nodeState) {
 	urls := distinct(nodes, "bursar_node_info", "public_url")
 	if len(urls) > 1 {
-		r.Check("public-url", "").Fail(fmt.Sprintf("the nodes have different public URLs: %q", urls), "give every node the same --public-url")
+		r.Check("public-url", "").Fail(fmt.Sprintf("The nodes have different public URLs: %q.", urls), "Give every node the same --public-url.")
 		return
 	}
 	for _, address := range urls {
@@ -32,7 +32,7 @@ func checkPublicURL(ctx context.Context, r *Report, nodes []*nodeState) {
 			c.NoPublicURL()
 			continue
 		}
-		const fix = "point its DNS name and load balancer at the nodes' --admin-addr, or correct --public-url"
+		const fix = "Point this URL's DNS name and load balancer at the nodes' --admin-addr, or correct --public-url."
 		health := fetch(ctx, address, "/healthz")
 		_, ours := health.probe()
 		switch {
@@ -40,11 +40,11 @@ func checkPublicURL(ctx context.Context, r *Report, nodes []*nodeState) {
 			health.failForeign(c, fix)
 			continue
 		case !hasConsole(ctx, address):
-			c.Fail("it does not serve the console", fix)
+			c.Fail("This URL does not serve the console.", fix)
 		case !isLoopback(address) && bytes.Contains(fetch(ctx, address, "/metrics").body, []byte("\nbursar_spend_usd")):
-			c.Warn("anyone who reaches it can read spend at /metrics", "start the nodes without --spend-metrics, and give Prometheus an auditor's token for all accounts")
+			c.Warn("Anyone who can reach this URL can read your spend at /metrics.", "Start the nodes without --spend-metrics, and give Prometheus an auditor's token for all accounts.")
 		default:
-			c.OK("serves the console")
+			c.OK("This URL serves the console.")
 		}
 		checkTLS(r, address, health)
 	}
@@ -54,26 +54,26 @@ func checkGatewayURL(ctx context.Context, r *Report, address string) {
 	c := r.Check("gateway-url", address)
 	switch {
 	case address == "":
-		c.Skip("no gateway is configured on the nodes", "to route AI calls through Bursar, set --gateway-addr, or --gateway-url if the gateways run separately")
+		c.Skip("No gateway is configured on the nodes.", "To route AI calls through Bursar, set --gateway-addr, or --gateway-url if the gateways run separately.")
 		return
 	case net.ParseIP(hostOf(address)).IsUnspecified():
 		c.NoGatewayURL()
 		return
 	}
-	const fix = "start the gateways, point the DNS name and load balancer at their --gateway-addr, or correct --gateway-url"
+	const fix = "Start the gateways, point the DNS name and load balancer at their --gateway-addr, or correct --gateway-url."
 	ready := fetch(ctx, address, "/readyz")
 	switch whyNot, ours := ready.probe(); {
 	case !ours:
 		ready.failForeign(c, fix)
 		return
 	case ready.Header.Get(client.HeaderTime) != "" || hasConsole(ctx, address):
-		c.Fail("it leads to another port of a node, not to a gateway", fix)
+		c.Fail("This URL leads to another port of a node, not to a gateway.", fix)
 	case whyNot != "":
-		c.Fail("not ready: "+whyNot, "fix that cause; the gateway's log has details")
+		c.Fail("The gateway is not ready: "+whyNot, "Fix that cause. The gateway's log has details.")
 	case ready.TLS == nil && !isLoopback(address):
-		c.Warn("API keys and prompts reach it unencrypted", "add TLS with --https-cert or at the load balancer")
+		c.Warn("API keys and prompts reach the gateway unencrypted.", "Add TLS with --https-cert or at the load balancer.")
 	default:
-		c.OK("ready")
+		c.OK("The gateway is ready.")
 	}
 	checkTLS(r, address, ready)
 }

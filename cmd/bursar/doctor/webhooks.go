@@ -33,9 +33,9 @@ func checkWebhooks(ctx context.Context, r *Report, admin *client.Admin, accounts
 }
 
 func checkWebhook(ctx context.Context, c Check, admin *client.Admin, account string, channel *client.Channel) {
-	fix := fmt.Sprintf("repair the receiver; if you use these webhooks to invoice overage, get the missed periods with `%s`", input.Command("entity periods %s --since TIME", account))
+	fix := fmt.Sprintf("Repair the receiver. If you use these webhooks to invoice overage, get the missed periods with `%s`.", input.Command("entity periods %s --since TIME", account))
 	if at := channel.DroppedAt; at != nil && time.Since(*at) < lostWebhookAge {
-		c.Warn(fmt.Sprintf("it has dropped %s, the latest at %s", count(int(channel.Dropped), "webhook"), at.Format(time.RFC3339)), fix)
+		c.Warn(fmt.Sprintf("This channel has dropped %s, the latest at %s.", count(int(channel.Dropped), "webhook"), at.Format(time.RFC3339)), fix)
 	}
 	ctx, cancel := context.WithTimeout(ctx, budgetsTimeout)
 	defer cancel()
@@ -54,7 +54,7 @@ func checkWebhook(ctx context.Context, c Check, admin *client.Admin, account str
 		}
 	}
 	if dead > 0 {
-		c.Warn(fmt.Sprintf("%s could not be delivered after all retries", count(dead, "webhook")), fix)
+		c.Warn(fmt.Sprintf("%s could not be delivered after all retries.", count(dead, "webhook")), fix)
 	}
 }
 
