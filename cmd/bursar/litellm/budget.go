@@ -67,7 +67,7 @@ func (p *planner) withTable(r *row) *row {
 			own.Models = table.AllowedModels
 		}
 	} else if r.BudgetID != "" {
-		p.problem(r.where, "has budget %.60q, which is not in the export; add the response of /budget/list", r.BudgetID)
+		p.problem(r.where, "This row's budget %.60q is not in the export. Add the response of /budget/list.", r.BudgetID)
 	}
 	return &own
 }
@@ -80,13 +80,13 @@ func (p *planner) budgets(r *row) (all []Budget) {
 			return nil
 		}
 		if b.Models = models; len(models) > fsm.MaxModels {
-			p.problem(r.where, "%s names a group of %d models; a budget can have %d", field, len(models), fsm.MaxModels)
+			p.problem(r.where, "%s names a group of %d models, but a budget can cover at most %d.", field, len(models), fsm.MaxModels)
 		}
 		at := slices.IndexFunc(all, func(o Budget) bool { return Identity(o.Assignment) == Identity(b.Assignment) })
 		if at < 0 {
 			at, all = len(all), append(all, b)
 		} else {
-			p.note(Changed, r.where, "%s has the same period as another of its budgets; the lower limit applies", field)
+			p.note(Changed, r.where, "%s has the same period as another budget here, so only the lower limit is imported.", field)
 			all[at].Limit, all[at].Enforcement = new(min(*all[at].Limit, *b.Limit)), ""
 		}
 		return &all[at]
@@ -109,10 +109,10 @@ func (p *planner) budgets(r *row) (all []Budget) {
 		add("model_max_budget", r.PerModel[model], 0, p.grant(r.where, []string{model}).models)
 	}
 	if len(r.Windows)+len(r.PerModel) > 0 {
-		p.note(Unlimited, r.where, "budget_limits and model_max_budget start at zero: the export does not have their spend")
+		p.note(Unlimited, r.where, "The budgets from budget_limits and model_max_budget start with nothing spent, because the export does not include their spend.")
 	}
 	if len(all) > access.MaxBudgets {
-		p.problem(r.where, "has %d budgets; keep at most %d", len(all), access.MaxBudgets)
+		p.problem(r.where, "This row has %d budgets, which is too many. Keep at most %d.", len(all), access.MaxBudgets)
 	}
 	return all
 }
@@ -123,17 +123,17 @@ func (p *planner) budget(where, field string, w window, spend float64) (b Budget
 		return b, false
 	}
 	if *limit < 0 || math.IsNaN(*limit) {
-		p.problem(where, "%s is %v; it must be 0 or more", field, *limit)
+		p.problem(where, "%s is %v, but must be 0 or more.", field, *limit)
 		return b, false
 	}
 	cadence, exact := cadenceOf(duration)
 	if cadence.Every == "" {
-		p.problem(where, "%s has the duration %.40q; use one like 30m, 24h, 7d or 1mo", field, duration)
+		p.problem(where, "%s has the duration %.40q, which is not valid. Write it like 30m, 24h, 7d or 1mo.", field, duration)
 		return b, false
 	}
 	onWire := client.Cadence{Every: string(cadence.Every), Count: int(cadence.Count)}
 	if !exact {
-		p.note(Changed, where, "%s resets every %s, which has no counterpart; the same limit applies per %s", field, duration, strings.Replace(onWire.Period(), "never", "lifetime", 1))
+		p.note(Changed, where, "%s resets every %s, which Bursar does not support. The same limit applies per %s instead.", field, duration, strings.Replace(onWire.Period(), "never", "lifetime", 1))
 	}
 	b = Budget{Where: where, Spent: nanos(spend), Until: p.Now.AddDate(foreverYears, 0, 0), Assignment: client.Assignment{
 		Capability: fsm.CapUSD, Limit: new(nanos(*limit)), Cadence: onWire,
@@ -149,7 +149,7 @@ func (p *planner) budget(where, field string, w window, spend float64) (b Budget
 	case !reset.After(p.Now): // LiteLLM resets some minutes late
 		b.Spent = 0
 	case reset.UnixMilli() > period.MaxTime:
-		p.problem(where, "%s resets after the year 9998", field)
+		p.problem(where, "%s resets after the year 9998. Correct its reset date.", field)
 	case !reset.Equal(b.Until):
 		b.Cadence.Anchor, b.Until = &reset, reset
 	}

@@ -44,15 +44,15 @@ var ownSettings = map[string][]string{
 }
 
 const (
-	useTrust  = "is left out, so callers with a JWT get 401: name their issuer with `bursar trust set`"
-	usePolicy = "is left out, so its guardrails scan no call: name them in a policy, with `bursar policy set --guardrail`"
+	useTrust  = "is left out, so callers with a JWT get status 401. Add their issuer with `bursar trust set`"
+	usePolicy = "is left out, so its guardrails scan no calls. Add them to a policy with `bursar policy set --guardrail`"
 )
 
 // advice says what to do about a setting that is not imported, where Bursar has another way.
 var advice = map[string]string{
 	"general_settings.enable_jwt_auth":   useTrust,
 	"general_settings.litellm_jwtauth":   useTrust,
-	"general_settings.store_model_in_db": "says that LiteLLM's database may have models, guardrails and MCP servers; only those in config.yaml are imported",
+	"general_settings.store_model_in_db": "means that LiteLLM's database may have more models, guardrails and MCP servers. Only those in config.yaml are imported",
 	"policies":                           usePolicy,
 }
 
@@ -66,7 +66,7 @@ func (e *Export) readConfig(name string, text []byte) {
 	}
 	if _, err := input.YAMLLastWins(text, new(map[string]any)); err != nil { // this also bounds what aliases expand to
 		why, _, _ := strings.Cut(err.Error(), "`") // the parser quotes the text after it, which may be a secret
-		e.problem(name, "is neither JSON nor a LiteLLM config.yaml: %s", strings.Join(strings.Fields(why), " "))
+		e.problem(name, "This file is neither JSON nor a LiteLLM config.yaml: %s", strings.Join(strings.Fields(why), " "))
 		return
 	}
 	if !slices.ContainsFunc(e.configs, func(f configText) bool { return f.name == name }) {
@@ -80,14 +80,14 @@ func (p *planner) parseConfigs() {
 		top := &setting{where: c.name}
 		replaced, err := input.YAMLLastWins(c.text, top)
 		if err != nil {
-			p.problem(c.name, "is not a LiteLLM config.yaml: the name of a setting is not text")
+			p.problem(c.name, "This file is not a LiteLLM config.yaml, because the name of a setting is not text.")
 			continue
 		}
 		for _, line := range replaced {
-			p.note(Ignored, c.name, "the setting in line %d is repeated later; the last one counts, as in LiteLLM", line)
+			p.note(Ignored, c.name, "The setting in line %d is repeated later. As in LiteLLM, only the last value counts.", line)
 		}
 		if chart := top.get("proxy_config"); chart != nil && !hasSettings(top.members) {
-			p.note(Ignored, c.name, "has the values of LiteLLM's Helm chart; only proxy_config is read. Give the chart's environment variables to the import")
+			p.note(Ignored, c.name, "This file has the values of LiteLLM's Helm chart, of which only proxy_config is read. Run the import with the chart's environment variables set.")
 			top, chart.where = chart, c.name
 		}
 		for _, part := range listSections {
@@ -114,7 +114,7 @@ func (p *planner) included(f *configFile) (found []*configFile) {
 			})
 		}
 		if len(same) != 1 {
-			p.problem(f.name, "includes other files; name %.200q on the command line, too", path)
+			p.problem(f.name, "This file includes other files. Add %.200q to the command line too.", path)
 			continue
 		}
 		found = append(found, same[0])
@@ -137,7 +137,7 @@ func (p *planner) mergeConfig() {
 	merged := map[*configFile]bool{}
 	for _, root := range roots {
 		if !hasSettings(root.top.members) {
-			p.problem(root.name, "is neither JSON nor a LiteLLM config.yaml: it has no model_list and no settings")
+			p.problem(root.name, "This file is neither JSON nor a LiteLLM config.yaml. It has no model_list and no settings.")
 		}
 		if c.file == "" {
 			c.file = root.name
@@ -150,7 +150,7 @@ func (p *planner) mergeConfig() {
 		}
 	}
 	if i := slices.IndexFunc(c.files, func(f *configFile) bool { return !merged[f] }); i >= 0 {
-		p.problem(c.files[i].name, "is part of an include cycle; remove the main file from every include list")
+		p.problem(c.files[i].name, "This file is part of an include cycle. Remove the main file from every include list.")
 	}
 }
 
@@ -166,7 +166,7 @@ func (p *planner) merge(f *configFile, isIncluded bool) {
 			sections[part] = &setting{kind: yaml.SequenceNode, items: slices.Concat(before.items, value.items), where: f.name}
 		case isIncluded:
 			where, _ := before.locate()
-			p.note(Ignored, where, "%.60q is replaced as a whole by that of %s, as in LiteLLM", part, f.name)
+			p.note(Ignored, where, "The whole section %.60q is replaced by the same section in %s, as in LiteLLM.", part, f.name)
 			dismiss(before)
 			sections[part] = value
 		case before.is(yaml.MappingNode) && value.is(yaml.MappingNode): // LiteLLM reads one main file, so nothing says which of two counts
@@ -175,7 +175,7 @@ func (p *planner) merge(f *configFile, isIncluded bool) {
 			for _, member := range p.members(value) {
 				if old := both.members[member.name]; old != nil {
 					where, path := old.locate()
-					p.note(Ignored, where, "%.80q is replaced by that of %s, which comes later on the command line", path, f.name)
+					p.note(Ignored, where, "The setting %.80q is replaced by the same setting in %s, which comes later on the command line.", path, f.name)
 					dismiss(old)
 				}
 				both.members[member.name] = member
@@ -215,7 +215,7 @@ func (p *planner) readProxySettings() {
 		dismiss(strategy)
 	}
 	if key := top.get("general_settings", "master_key"); key != nil || p.config.file != "" && p.variable("LITELLM_MASTER_KEY") != "" {
-		p.note(Refused, p.config.file, "the master key (master_key) is left out, so callers that send it get 401: give each a key from `bursar key create`")
+		p.note(Refused, p.config.file, "LiteLLM's master key (master_key) is left out, so callers that send it get status 401. Give each of them a key from `bursar key create`.")
 		dismiss(key)
 	}
 }
@@ -228,16 +228,16 @@ func (p *planner) readUserHeaders() {
 		if name := p.text(item.get("header_name")); p.text(item.get("litellm_user_role")) == "customer" {
 			names = append(names, name)
 		} else {
-			p.note(Unlimited, p.config.file, "user_header_mappings: %.60q does not choose a user's budget. To name a member with it, run `bursar account set --member-header`", name)
+			p.note(Unlimited, p.config.file, "The header %.60q in user_header_mappings does not decide whose budget is charged. To identify members by that header, run `bursar account set --member-header`.", name)
 		}
 	}
 	for _, name := range names {
 		switch err := input.CheckUserHeader(name); {
 		case name == "" || strings.EqualFold(name, p.EndUserHeader):
 		case err != nil:
-			p.note(Unlimited, p.config.file, "the header %.60q cannot be used to identify end users: %v", name, err)
+			p.note(Unlimited, p.config.file, "The header %.60q cannot be used to identify end users: %v", name, err)
 		case p.EndUserHeader != "":
-			p.note(Unlimited, p.config.file, "the header %.60q cannot be used to identify end users: an account can have only one such header, and it is %s", name, p.EndUserHeader)
+			p.note(Unlimited, p.config.file, "The header %.60q cannot be used to identify end users. An account can have only one such header, and %s is used.", name, p.EndUserHeader)
 		default:
 			p.EndUserHeader = name
 		}

@@ -157,7 +157,7 @@ func (p *planner) useEntra(x *client.Provider, d *deployment) {
 			"scope": p.textOr(d.param("azure_scope"), "AZURE_SCOPE"), "authority": p.variable("AZURE_AUTHORITY_HOST"),
 		})
 	} else if hasOwnPrincipal {
-		p.problem(d.where, "needs tenant_id, client_id and client_secret together")
+		p.problem(d.where, "This deployment needs all three of tenant_id, client_id and client_secret.")
 	} else {
 		p.useAzureIdentity(x, d)
 	}

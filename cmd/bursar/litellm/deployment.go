@@ -61,7 +61,7 @@ func (p *planner) readDeployments() {
 		}
 		d.name, d.written = p.text(item.get("model_name")), p.text(d.param("model"))
 		if len(p.Problems) == problems && (d.name == "" || d.written == "") {
-			p.problem(d.where, "needs model_name and litellm_params.model")
+			p.problem(d.where, "This deployment needs both model_name and litellm_params.model.")
 		}
 		if len(p.Problems) > problems || !p.isLoaded(d) {
 			dismiss(item)
@@ -88,7 +88,7 @@ func (p *planner) isLoaded(d *deployment) bool {
 	}
 	environment := p.variable("LITELLM_ENVIRONMENT")
 	if environment == "" {
-		p.wrong(supported, `: the environment variable "LITELLM_ENVIRONMENT" is not set; run this with LiteLLM's environment`)
+		p.wrong(supported, ` needs the environment variable "LITELLM_ENVIRONMENT", which is not set. Run the import with LiteLLM's environment variables.`)
 	}
 	return slices.Contains(p.texts(supported), environment)
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Export is what has been read of one installation. The zero value is ready.
@@ -136,7 +137,7 @@ func (m *moment) UnmarshalJSON(b []byte) error {
 			}
 		}
 	}
-	return fmt.Errorf("%.40s is not a time like 2026-01-31T12:00:00Z", b)
+	return message.New("%.40s is not a time like 2026-01-31T12:00:00Z.", b)
 }
 
 // Read adds one file: a config.yaml, or one or more responses of the management API. What is wrong
@@ -161,7 +162,7 @@ func (e *Export) Read(name string, text []byte) {
 			if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 				end = min(end, int(syntax.Offset))
 			}
-			e.problem(name, "line %d: the JSON is broken or cut off; export it again", 1+bytes.Count(text[:end], []byte("\n")))
+			e.problem(name, "The JSON is broken or cut off in line %d. Export the file again.", 1+bytes.Count(text[:end], []byte("\n")))
 			return
 		}
 		for _, raw := range e.rowsOf(name, response) {
@@ -176,7 +177,7 @@ func (e *Export) rowsOf(name string, response json.RawMessage) (rows []json.RawM
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(response, &fields) != nil {
 		if json.Unmarshal(response, &rows) != nil {
-			e.problem(name, "has a value that is neither a list nor an object")
+			e.problem(name, "This file has a JSON value that is neither a list nor an object. Export it again.")
 		}
 		return rows
 	}
@@ -201,9 +202,9 @@ func (e *Export) rowsOf(name string, response json.RawMessage) (rows []json.RawM
 	case hasSettings(fields), fields["apiVersion"] != nil:
 		e.readConfig(name, response)
 	case fields["error"] != nil || fields["detail"] != nil:
-		e.problem(name, "is an error response from LiteLLM; export it again with the master key")
+		e.problem(name, "This file is an error response from LiteLLM. Export it again, using LiteLLM's master key.")
 	default:
-		e.problem(name, "is not a list of LiteLLM's keys, teams, users, organizations, projects, customers or budgets")
+		e.problem(name, "This file is not a list of LiteLLM's keys, teams, users, organizations, projects, customers or budgets.")
 	}
 	return nil
 }
@@ -233,25 +234,25 @@ func kindOf(fields map[string]json.RawMessage) kind {
 func (e *Export) readRow(where string, raw json.RawMessage) {
 	var fields map[string]json.RawMessage
 	if raw[0] == '"' {
-		e.problem(where, "is only a key's digest; export /key/list with return_full_object=true")
+		e.problem(where, "This row has only a key's hash. Export /key/list again with return_full_object=true.")
 		return
 	}
 	if json.Unmarshal(raw, &fields) != nil || kindOf(fields) == "" {
-		e.problem(where, "is no key, team, user, organization, project, customer or budget")
+		e.problem(where, "This row is not a key, team, user, organization, project, customer or budget.")
 		return
 	}
 	k, r := kindOf(fields), new(row)
 	err := json.Unmarshal(raw, r)
 	id, name := r.identity(k)
 	if r.where = fmt.Sprintf("%s (%s %.60q)", where, k, name); k == kindKey && !isDigest(id) {
-		err = errors.New("token must be the key's SHA-256: 64 hex digits")
+		err = message.New("The field token must be the key's SHA-256 hash, as 64 hex digits.")
 	}
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		got, _, _ := strings.Cut(wrong.Value, " ")
-		err = fmt.Errorf("%s must be %s, and is a JSON %s", strings.ReplaceAll(wrong.Field, "limits.", ""), wanted(wrong.Type), got)
+		err = message.New("%s must be %s, but is a JSON %s.", strings.ReplaceAll(wrong.Field, "limits.", ""), wanted(wrong.Type), got)
 	}
 	if err == nil && id == "" {
-		err = errors.New("has no id")
+		err = message.New("This row has no ID.")
 	}
 	if err != nil {
 		e.problem(r.where, "%v", err)
@@ -265,7 +266,7 @@ func (e *Export) keep(k kind, id string, r *row) {
 	if first := e.rows[k][id]; first != nil {
 		same := *first
 		if same.where = r.where; !reflect.DeepEqual(&same, r) {
-			e.problem(r.where, "differs from %s, which has the same id; use the files of one export", first.where)
+			e.problem(r.where, "This row differs from %s, which has the same ID. Use files from a single export.", first.where)
 		}
 		return
 	}

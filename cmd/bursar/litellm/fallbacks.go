@@ -47,9 +47,9 @@ func (p *planner) serveFallbacks(names []string, servers map[*deployment]client.
 			switch {
 			case target == cmp.Or(own.target, name):
 			case len(group) == 0 || isPattern(target):
-				p.note(Changed, p.config.file, "the fallback %.60q is left out: no imported deployment has that model_name", target)
+				p.note(Changed, p.config.file, "The fallback %.60q is left out, because no imported deployment has that model_name.", target)
 			case len(p.Providers)+len(group) > stored.MaxProviders:
-				p.note(Changed, p.config.file, "%.60q does not fall back to %.60q: an account has at most %d providers", name, target, stored.MaxProviders)
+				p.note(Changed, p.config.file, "The model %.60q does not fall back to %.60q, because an account can have at most %d providers.", name, target, stored.MaxProviders)
 			default:
 				p.serveGroup(name, r, group, servers, (i+1)*fallbackPriority)
 			}

@@ -36,7 +36,7 @@ func (p *planner) readGuardrails() {
 	}
 	for _, item := range p.listed("guardrails", "guardrail_name") {
 		if p.NoProviders {
-			p.leaveOut(Unlimited, item, " with the providers: only Bursar's gateway applies guardrails")
+			p.leaveOut(Unlimited, item, "This guardrail is left out along with the providers, because only Bursar's gateway applies guardrails.")
 			continue
 		}
 		g, ok := p.guardrail(item)
@@ -59,16 +59,16 @@ func hashedID(parts ...any) string {
 
 // leaveOut reports an item in place of all its settings. The text follows the words "is left out".
 func (p *planner) leaveOut(c Consequence, item *setting, format string, args ...any) {
-	p.note(c, item.where, "is left out"+format, args...)
+	p.note(c, item.where, format, args...)
 	dismiss(item)
 }
 
 // loseGuardrail reports a guardrail that cannot be imported. That is a problem if it scans every call.
 func (p *planner) loseGuardrail(item *setting, why string) {
 	if p.flag(item.get("litellm_params", "default_on"), false) {
-		p.problem(item.where, "cannot be imported, so calls would pass unscanned: %s. Replace it, or remove it from the file", why)
+		p.problem(item.where, "This guardrail cannot be imported, so calls would pass unscanned. %s Replace the guardrail, or remove it from the file.", why)
 	}
-	p.leaveOut(Unlimited, item, ", so it scans no call: %s", why)
+	p.leaveOut(Unlimited, item, "This guardrail is left out, so it scans no calls. %s", why)
 }
 
 // scanningCallbacks are the callbacks of LiteLLM that act as guardrails. Source: its proxy/common_utils/callback_utils.py.
@@ -76,7 +76,7 @@ var scanningCallbacks = []string{"presidio", "llamaguard_moderations", "hide_sec
 
 // refuseOtherGuardrails makes a problem of the guardrails that config.yaml turns on outside the section guardrails.
 func (p *planner) refuseOtherGuardrails() {
-	const format = "%s cannot be imported, so calls would pass unscanned. Remove it from the file, and turn its guardrails on in the section guardrails"
+	const format = "%s cannot be imported, so calls would pass unscanned. Remove it from the file, and turn its guardrails on in the section \"guardrails\"."
 	for _, s := range []*setting{p.setting("guardrails"), p.config.top.get("policy_attachments")} {
 		if len(s.unread()) > 0 {
 			where, path := s.locate()
@@ -86,7 +86,7 @@ func (p *planner) refuseOtherGuardrails() {
 	if callbacks := p.setting("callbacks"); callbacks != nil {
 		for _, callback := range slices.Concat(callbacks.items, []*setting{callbacks}) {
 			if name := callback.written(); slices.Contains(scanningCallbacks, name) {
-				p.problem(p.config.file, format, "the callback "+name)
+				p.problem(p.config.file, format, "The callback "+name)
 			}
 		}
 	}
@@ -112,11 +112,11 @@ func (p *planner) guardrail(item *setting) (g client.Guardrail, ok bool) {
 			g.Credential = p.awsKeys(func(name string) *setting { return params.get(name) })
 		}
 		if g.Credential == "" || g.Region == "" || g.GuardrailID == "" || g.GuardrailVersion == "" {
-			p.loseGuardrail(item, "it needs guardrailIdentifier, guardrailVersion, aws_region_name, and access keys or an api_key")
+			p.loseGuardrail(item, "It needs guardrailIdentifier, guardrailVersion, aws_region_name, and access keys or an api_key.")
 			return g, false
 		}
 	default:
-		p.loseGuardrail(item, fmt.Sprintf("no counterpart for %.60q. Bursar has generic_guardrail_api and bedrock", integration))
+		p.loseGuardrail(item, fmt.Sprintf("Bursar has no counterpart for %.60q, and supports only generic_guardrail_api and bedrock.", integration))
 		return g, false
 	}
 	g.TimeoutMS = p.timeoutMS(params.get("timeout"), maxGuardrailSeconds)
@@ -139,11 +139,11 @@ func (p *planner) genericGuardrail(where string, params *setting) client.Guardra
 	case "", "fail_closed":
 	case "fail_open":
 		if !g.FailOpen {
-			p.note(Unlimited, where, "fails open after any error of its service, not only when it is unreachable")
+			p.note(Unlimited, where, "This guardrail lets calls through after any error from its service, not only when the service is unreachable.")
 		}
 		g.FailOpen = true
 	default:
-		p.wrong(fallback, " must be fail_closed or fail_open")
+		p.wrong(fallback, " must be fail_closed or fail_open.")
 	}
 	return g
 }
@@ -175,7 +175,7 @@ func (p *planner) checkService(where string, faults *fsm.Faults, headers map[str
 // guardrailMode sets what a guardrail scans from LiteLLM's mode: a hook, a list of hooks, or hooks by tags.
 func (p *planner) guardrailMode(where string, mode *setting, g *client.Guardrail) {
 	if mode == nil || mode.is(yaml.MappingNode) {
-		p.note(Changed, where, "no counterpart for a tag-based or missing mode, so it scans the requests and responses of all calls")
+		p.note(Changed, where, "This guardrail's mode is missing or depends on tags, which Bursar does not support. It scans the requests and responses of all calls instead.")
 		dismiss(mode)
 		g.Scan = "both"
 		return
@@ -192,7 +192,7 @@ func (p *planner) guardrailMode(where string, mode *setting, g *client.Guardrail
 		default:
 			requests = requests || hook != "post_mcp_call"
 			responses = responses || hook != "pre_mcp_call" && hook != "during_mcp_call"
-			p.note(Changed, where, "no counterpart for the mode %.40q alone: it applies to all calls", hook)
+			p.note(Changed, where, "Bursar cannot limit a guardrail to the mode %.40q, so this guardrail applies to all calls.", hook)
 		}
 	}
 	switch {
@@ -204,7 +204,7 @@ func (p *planner) guardrailMode(where string, mode *setting, g *client.Guardrail
 		g.Scan = "responses"
 	}
 	if logs && g.Scan != "both" {
-		p.note(Changed, where, "no counterpart for logging_only combined with another mode, so it only enforces")
+		p.note(Changed, where, "Bursar cannot combine logging_only with another mode, so this guardrail uses only the other mode.")
 	}
 }
 
@@ -245,16 +245,16 @@ func (p *planner) bindGuardrails() {
 				scoped.ID = hashedID(scoped.ID)
 			}
 			p.Guardrails, ofAccount = append(p.Guardrails, scoped), append(ofAccount, scoped.ID)
-			p.note(Unlimited, g.where, "applies to the models, keys and teams that list it (the models use a copy named %s): a request cannot turn a guardrail on", scoped.ID)
+			p.note(Unlimited, g.where, "This guardrail applies only to the models, keys and teams that list it, because a request cannot turn on a guardrail in Bursar. The models use a copy named %s.", scoped.ID)
 		default:
-			p.note(Unlimited, g.where, "applies only to the keys and teams that list it: a request cannot turn a guardrail on")
+			p.note(Unlimited, g.where, "This guardrail applies only to the keys and teams that list it, because a request cannot turn on a guardrail in Bursar.")
 		}
 	}
 	if len(p.Guardrails) > stored.MaxGuardrails {
-		p.problem(p.config.file, "needs %d guardrails, and an account can have %d", len(p.Guardrails), stored.MaxGuardrails)
+		p.problem(p.config.file, "This file needs %d guardrails, but an account can have at most %d.", len(p.Guardrails), stored.MaxGuardrails)
 	}
 	if len(ofAccount) > access.MaxGuardrails {
-		p.problem(p.config.file, "has %d guardrails with default_on or on models, and a policy can have %d", len(ofAccount), access.MaxGuardrails)
+		p.problem(p.config.file, "This file has %d guardrails with default_on or on models, but a policy can have at most %d.", len(ofAccount), access.MaxGuardrails)
 	}
 	if len(ofAccount) > 0 {
 		p.Bound[p.Account] = p.sharedPolicy(client.Policy{Guardrails: ofAccount}, []string{"guardrails " + strings.Join(ofAccount, " and ")})
@@ -274,7 +274,7 @@ func (p *planner) guardrailsOf(r *row) (ids []string, all bool) {
 		}
 	}
 	if len(ids) > access.MaxGuardrails {
-		p.problem(r.where, "has %d guardrails, and a policy can have %d", len(ids), access.MaxGuardrails)
+		p.problem(r.where, "This row lists %d guardrails, but a policy can have at most %d.", len(ids), access.MaxGuardrails)
 	}
 	return ids, all
 }

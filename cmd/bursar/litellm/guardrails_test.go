@@ -105,7 +105,7 @@ guardrails:
 	}
 	notes := fmt.Sprint(p.Notes)
 	for text, want := range map[string]bool{
-		`("names"): is left out, so it scans no call`: true, `("pii"): no counterpart for num_retries`: true, "metadata.guardrails": false, "sk-provider-secret": false,
+		`("names"): This guardrail is left out, so it scans no call`: true, `("pii"): Bursar has no counterpart for num_retries`: true, "metadata.guardrails": false, "sk-provider-secret": false,
 	} {
 		if strings.Contains(notes, text) != want {
 			t.Errorf("the notes should have %q: %v\n%s", text, want, notes)

@@ -30,7 +30,7 @@ func (e *Export) readManifests(name string, text []byte) bool {
 		var m manifest
 		err := d.Decode(&m)
 		if err != nil && len(objects) > 0 && !errors.Is(err, io.EOF) {
-			e.problem(name, "has Kubernetes objects, and the one after %s %.60q cannot be read", objects[len(objects)-1].Kind, objects[len(objects)-1].Metadata.Name)
+			e.problem(name, "The Kubernetes object that follows %s %.60q in this file cannot be read.", objects[len(objects)-1].Kind, objects[len(objects)-1].Metadata.Name)
 			return true
 		}
 		if err != nil {
@@ -45,11 +45,11 @@ func (e *Export) readManifests(name string, text []byte) bool {
 		if m.Kind == "ConfigMap" {
 			found = e.readConfigMap(name, &m) || found
 		} else if m.Items == nil {
-			e.note(Ignored, name, "%.40s %.60q is not read; give its environment variables to the import", printable(m.Kind), m.Metadata.Name)
+			e.note(Ignored, name, "The %.40s %.60q is not read. If it defines environment variables, set them when you run the import.", printable(m.Kind), m.Metadata.Name)
 		}
 	}
 	if len(objects) > 0 && !found {
-		e.problem(name, "has Kubernetes objects, but no ConfigMap with a LiteLLM config.yaml; name the file that the proxy gets as --config")
+		e.problem(name, "This file has Kubernetes objects, but no ConfigMap with a LiteLLM config.yaml. Import the file that LiteLLM gets as --config.")
 	}
 	return len(objects) > 0
 }
@@ -65,7 +65,7 @@ func (e *Export) readConfigMap(file string, m *manifest) (found bool) {
 			e.readConfig(name, text)
 			found = true
 		} else {
-			e.note(Ignored, file, "%.60q of the ConfigMap %.60q is not read, because it is not a config.yaml; if it is an environment variable, give it to the import", key, m.Metadata.Name)
+			e.note(Ignored, file, "The entry %.60q of the ConfigMap %.60q is not read, because it is not a config.yaml. If it is an environment variable, set it when you run the import.", key, m.Metadata.Name)
 		}
 	}
 	return found

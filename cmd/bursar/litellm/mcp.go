@@ -44,7 +44,7 @@ func (p *planner) readMCPServers() {
 		file, _ := item.locate()
 		item.where = fmt.Sprintf("%s, MCP server %.60q", file, item.name)
 		if why := p.mcpLeftOut(item); why != "" {
-			p.leaveOut(Refused, item, ": %s", why)
+			p.leaveOut(Refused, item, "This MCP server is left out. %s", why)
 			continue
 		}
 		x := client.MCPServer{
@@ -57,11 +57,11 @@ func (p *planner) readMCPServers() {
 		p.MCPServers, p.mcpServers = append(p.MCPServers, x), append(p.mcpServers, p.mcpAccess(x.ID, item))
 	}
 	if len(p.MCPServers) > stored.MaxMCPServers {
-		p.problem(p.config.file, "has %d MCP servers, and an account can have %d", len(p.MCPServers), stored.MaxMCPServers)
+		p.problem(p.config.file, "This file has %d MCP servers, but an account can have at most %d.", len(p.MCPServers), stored.MaxMCPServers)
 	}
 	if len(p.MCPServers) > 0 {
-		p.note(Refused, p.config.file, "each MCP server is at /mcp/ID, with its tools under their own names: no counterpart for /mcp with all servers. "+
-			"A key that is not imported may call every tool, unless its policy has --allow-tool")
+		p.note(Refused, p.config.file, "Clients must call each MCP server at /mcp/ID, with the tools' own names, because Bursar has no single /mcp for all servers. "+
+			"A key that does not come from this import may call every tool, unless its policy limits them with --allow-tool.")
 	}
 }
 
@@ -74,23 +74,23 @@ var authHeaders = map[string]struct{ name, scheme string }{
 // mcpLeftOut says why a server cannot be imported, or "". A server whose restriction has no counterpart is not opened wider.
 func (p *planner) mcpLeftOut(item *setting) string {
 	if p.NoProviders {
-		return "only Bursar's gateway serves MCP servers"
+		return "Only Bursar's gateway serves MCP servers."
 	}
 	transport, auth := cmp.Or(p.text(item.get("transport")), "http"), cmp.Or(p.text(item.get("auth_type")), "none")
 	_, isFixed := authHeaders[auth]
 	switch {
 	case transport != "http":
-		return fmt.Sprintf("no counterpart for the transport %.20q; the gateway speaks Streamable HTTP", transport)
+		return fmt.Sprintf("Bursar has no counterpart for the transport %.20q, and supports only Streamable HTTP.", transport)
 	case item.get("spec_path") != nil:
-		return "no counterpart for tools that are made from an OpenAPI document"
+		return "Bursar cannot make tools from an OpenAPI document."
 	case item.get("url") == nil:
-		return "it has no url"
+		return "It has no url."
 	case !isFixed:
-		return fmt.Sprintf("no counterpart for the auth_type %.40q; all callers share one fixed credential", auth)
+		return fmt.Sprintf("Bursar has no counterpart for the auth_type %.40q, and supports only one fixed credential for all callers.", auth)
 	case item.get("allowed_params") != nil:
-		return "no counterpart for allowed_params; to serve it without them, use `bursar mcp-server set`"
+		return "Bursar has no counterpart for allowed_params. To add the server without that restriction, use `bursar mcp-server set`."
 	case !p.flag(item.get("available_on_public_internet"), true):
-		return "no counterpart for available_on_public_internet; add it with `bursar mcp-server set`, and limit its callers with a policy"
+		return "Bursar has no counterpart for available_on_public_internet. Add the server with `bursar mcp-server set`, and limit its callers with a policy."
 	}
 	return ""
 }
@@ -105,7 +105,7 @@ func (p *planner) mcpCredential(x *client.MCPServer, item *setting) {
 		value = value[n:]
 	}
 	if value == "" {
-		p.note(Changed, item.where, "has no auth_value, so it gets no credential: callers' own credentials are not passed on")
+		p.note(Changed, item.where, "This MCP server has no auth_value, so it gets no credential. Bursar does not pass on callers' own credentials.")
 		return
 	}
 	if header.scheme == "Basic " && strings.Contains(value, ":") {
@@ -113,7 +113,7 @@ func (p *planner) mcpCredential(x *client.MCPServer, item *setting) {
 	}
 	switch {
 	case slices.ContainsFunc(slices.Collect(maps.Keys(x.Headers)), func(name string) bool { return strings.EqualFold(name, header.name) }):
-		p.note(Changed, item.where, "static_headers has %s, which replaces auth_value, as in LiteLLM", header.name)
+		p.note(Changed, item.where, "The header %s in static_headers replaces auth_value, as in LiteLLM.", header.name)
 	case header.scheme == "Bearer ":
 		x.Credential = value
 	case x.Headers == nil:
@@ -139,7 +139,7 @@ func (p *planner) checkMCPServer(where string, x *client.MCPServer) {
 	var faults fsm.Faults
 	faults.ID("name", "name", x.ID)
 	if slices.ContainsFunc(p.MCPServers, func(o client.MCPServer) bool { return o.ID == x.ID }) {
-		faults.Add("alias", "is also the name or alias of another server")
+		faults.Add("alias", "Another MCP server already has this name or alias.")
 	}
 	(&stored.MCPServer{Service: stored.Service{ID: x.ID, URL: x.URL, TimeoutMS: x.TimeoutMS}, Prices: stored.ToolPrices(x.Prices)}).Check(&faults)
 	p.checkService(where, &faults, x.Headers)
@@ -273,7 +273,7 @@ func (p *planner) toolLists(key *row) *client.ToolLists {
 	access.CheckTools(&faults, access.Lists{Allow: lists.Allow, Block: lists.Block})
 	isTooLong := func(tool string) bool { return len(tool) > access.MaxPatternBytes }
 	if every := slices.Concat(lists.Allow, lists.Block); faults.Err() != nil || len(every) > access.MaxListed || slices.ContainsFunc(every, isTooLong) {
-		p.problem(key.where, "its MCP tools must expand to at most %d names of 1 to %d bytes", access.MaxListed, access.MaxPatternBytes)
+		p.problem(key.where, "This key's list of MCP tools must expand to at most %d names of 1 to %d bytes each.", access.MaxListed, access.MaxPatternBytes)
 	}
 	return &lists
 }

@@ -110,12 +110,12 @@ func (p *planner) addAliases(part, setting string) {
 		dismiss(s.get("hidden")) // from the list of models
 		alias, target := s.name, p.text(cmp.Or(s.get("model"), s))
 		if alias == "" || strings.Contains(alias+target, "*") {
-			p.note(Refused, where, "%s: %.60q is left out: no counterpart for an alias with a star", setting, alias)
+			p.note(Refused, where, "In %s, the alias %.60q is left out, because Bursar does not support a * in an alias.", setting, alias)
 			continue
 		}
 		r, ok := p.routeOf(target)
 		if !ok {
-			p.note(Refused, where, "%s: %.60q is refused, because no model_name matches %.60q", setting, alias, target)
+			p.note(Refused, where, "In %s, calls to the alias %.60q are refused, because no model_name matches %.60q.", setting, alias, target)
 		}
 		r.target, r.byMaker = target, false
 		if setting == "model_alias_map" {
@@ -135,7 +135,7 @@ func (p *planner) checkPatterns() {
 		}
 		for _, other := range slices.Sorted(maps.Keys(p.routes)) {
 			if isPattern(other) && (covers(other, prefix) || covers(prefix+"*", other)) {
-				p.problem(d.where, "has a * in the middle of its name, which has no counterpart, so its calls would go to %.60q; use a single * at the end", other)
+				p.problem(d.where, "Bursar does not support a * in the middle of a model_name, so this deployment's calls would go to %.60q. Use a single * at the end.", other)
 				break
 			}
 		}

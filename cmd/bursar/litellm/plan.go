@@ -155,15 +155,15 @@ func (p *planner) checkComplete() {
 	e := p.export
 	for _, k := range []kind{kindKey, kindTeam, kindUser} {
 		if have := len(e.rows[k]); have < e.totals[k] {
-			p.problem("the export", "has %d of LiteLLM's %d %ss; export every page of /%s/list", have, e.totals[k], k, k)
+			p.problem("the export", "The files have only %d of LiteLLM's %d %ss. Export every page of /%s/list.", have, e.totals[k], k, k)
 		}
 	}
 	const customerPage = 50 // that list does not say how long it is
 	if n := len(e.rows[kindEndUser]); n > 0 && n%customerPage == 0 {
-		p.note(Unlimited, "the export", "has %d customers, which fills its last page; check that /customer/list has no further page", n)
+		p.note(Unlimited, "the export", "The %d customers fill the last page exactly, so more may be missing. Check that /customer/list has no further page.", n)
 	}
 	if len(e.configs) == 0 {
-		p.note(Changed, "the export", "has no config.yaml, so no providers are imported, and allowed models keep LiteLLM's names")
+		p.note(Changed, "the export", "No config.yaml was given, so no providers are imported, and lists of allowed models keep LiteLLM's names.")
 	}
 }
 

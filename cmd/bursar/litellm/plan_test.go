@@ -114,17 +114,17 @@ func TestAnInstallationBecomesAPlan(t *testing.T) {
 		"key ada-own under user:ada [] disabled false",
 		"ada-own 2/never spent 2.5 until 2126-12-26",
 		"key blocked under team:search [] disabled true",
-		`config.yaml: "litellm_settings.cache" has no counterpart`,
-		"config.yaml: the master key (master_key) is left out, so callers that send it get 401: give each a key from `bursar key create`",
-		`config.yaml, model_list item 2 ("gpt-4o"): rpm and tpm only share out the calls of its model_name; they are not enforced as limits`,
-		`config.yaml: callers must send a model_name or an alias: LiteLLM also takes a deployment's own model, such as "openai/gpt-4o-mini"`,
-		"config.yaml: litellm_settings.max_end_user_budget becomes a hard limit, which LiteLLM 1.114 does not enforce: " +
-			"customers who have spent more will be refused. Remove the setting to import no such limit",
-		`config.yaml, model_list item 3 ("rerank"): is left out: no counterpart for the provider of "cohere/rerank-v3.5"`,
-		`keys.json, row 2 (key "search-ci"): no counterpart for metadata.tags`,
-		`keys.json, row 4 (key "blocked"): stays disabled: LiteLLM has blocked it, its team or its project`,
-		`keys.json, row 5 (key "old"): is left out: it has expired, or is about to`,
-		`keys.json, row 6 (key "reader"): is left out: it may not call models (allowed_routes)`,
+		`config.yaml: The setting "litellm_settings.cache" has no counterpart in Bursar, and is not imported.`,
+		"config.yaml: LiteLLM's master key (master_key) is left out, so callers that send it get status 401. Give each of them a key from `bursar key create`.",
+		`config.yaml, model_list item 2 ("gpt-4o"): Bursar uses rpm and tpm only to balance calls among the deployments of a model_name, and does not enforce them as limits.`,
+		`config.yaml: Callers must send a model_name or an alias. Unlike LiteLLM, Bursar does not accept a deployment's own model, such as "openai/gpt-4o-mini".`,
+		"config.yaml: litellm_settings.max_end_user_budget becomes a hard limit, although LiteLLM 1.114 does not enforce it. " +
+			"Customers who have already spent more will be refused. To import no such limit, remove the setting.",
+		`config.yaml, model_list item 3 ("rerank"): This deployment is left out. Bursar has no counterpart for the provider of "cohere/rerank-v3.5".`,
+		`keys.json, row 2 (key "search-ci"): Bursar has no counterpart for metadata.tags.`,
+		`keys.json, row 4 (key "blocked"): This key stays disabled, because the key, its team or its project is blocked in LiteLLM.`,
+		`keys.json, row 5 (key "old"): This key is left out, because it has expired, or is about to.`,
+		`keys.json, row 6 (key "reader"): This key is left out, because it may not call models (allowed_routes).`,
 	}
 	if diff := cmp.Diff(slices.Sorted(slices.Values(want)), slices.Sorted(slices.Values(got))); diff != "" {
 		t.Error(diff)
@@ -139,24 +139,24 @@ func TestAnInstallationBecomesAPlan(t *testing.T) {
 
 func TestABadRowIsNamed(t *testing.T) {
 	for _, c := range []struct{ file, old, changed, want string }{
-		{"keys.json", `"max_budget":2.0`, `"max_budget":"two"`, `keys.json, row 3 (key "ada-own"): max_budget must be a number, and is a JSON string`},
+		{"keys.json", `"max_budget":2.0`, `"max_budget":"two"`, `keys.json, row 3 (key "ada-own"): max_budget must be a number, but is a JSON string`},
 		{"keys.json", `"max_budget":2.0`, `"max_budget":-2`, `row 3 (key "ada-own"): max_budget is -2`},
-		{"keys.json", `"token":"`, `"token":"sk-provider-secret`, `row 1 (key "search-ada"): token must be the key's SHA-256`},
+		{"keys.json", `"token":"`, `"token":"sk-provider-secret`, `row 1 (key "search-ada"): The field token must be the key's SHA-256`},
 		{"keys.json", `"rpm_limit":600`, `"rpm_limit":0.5`, `(key "search-ada"): rpm_limit is 0.5`},
-		{"keys.json", `"total_count":7`, `"total_count":8`, "has 7 of LiteLLM's 8 keys"},
+		{"keys.json", `"total_count":7`, `"total_count":8`, "have only 7 of LiteLLM's 8 keys"},
 		{"keys.json", `"keys":[`, `"keys":["abc",`, "return_full_object=true"},
 		{"keys.json", `2099-01-01T00:00:00Z`, `01/02/2099`, `(key "search-ci"): "01/02/2099" is not a time`},
-		{"keys.json", `"current_page":2,"total_pages":2}`, ``, "keys.json: line 2: the JSON is broken or cut off"},
+		{"keys.json", `"current_page":2,"total_pages":2}`, ``, "keys.json: The JSON is broken or cut off in line 2"},
 		{"teams.json", `"team_id":"search"`, `"team_id":"other"`, `belongs to team "search", which is not in the export`},
-		{"budgets.json", `tier-1`, `tier-2`, `(key "search-ci"): has budget "tier-1", which is not in the export`},
+		{"budgets.json", `tier-1`, `tier-2`, `(key "search-ci"): This row's budget "tier-1" is not in the export`},
 		{"users.json", `"3d"`, `"fortnightly"`, `(user "ada@example.com"): max_budget has the duration "fortnightly"`},
 		{"users.json", `"litellm-proxy-budget"`, `"ada"`, `differs from users.json, row 1`},
-		{"more.json", ``, `{"error":{"message":"sk-provider-secret is no key"}}`, "more.json: is an error response"},
-		{"config.yaml", `PROVIDER_KEY`, `OTHER`, `item 1 ("fast"): api_key: the environment variable "OTHER" is not set`},
+		{"more.json", ``, `{"error":{"message":"sk-provider-secret is no key"}}`, "more.json: This file is an error response"},
+		{"config.yaml", `PROVIDER_KEY`, `OTHER`, `item 1 ("fast"): api_key needs the environment variable "OTHER", which is not set`},
 		{"config.yaml", `os.environ/PROVIDER_URL`, `models.example.com`, `item 1 ("fast"): provider openai: base_url`},
 		{"config.yaml", `cache: true`, `timezone: Mars/Olympus`, `litellm_settings.timezone: There is no time zone "Mars/Olympus"`},
 		{"config.yaml", `model_list:`, "include: [more.yaml]\nmodel_list:", "includes other files"},
-		{"key.txt", ``, `sk-provider-secret`, "key.txt: is neither JSON nor a LiteLLM config.yaml"},
+		{"key.txt", ``, `sk-provider-secret`, "key.txt: This file is neither JSON nor a LiteLLM config.yaml"},
 	} {
 		files := sample(t)
 		files[c.file] = strings.Replace(files[c.file], c.old, c.changed, 1)
@@ -222,7 +222,7 @@ model_list:
 		"bedrock bedrock us-east-1 map[claude:us.claude] map[] 0 1",
 		"anthropic anthropic https://api.anthropic.com map[*:*] map[] 0 1",
 		"ollama openai http://localhost:11434/v1 map[local:qwen] map[] 0 1",
-	}, got); diff != "" || len(p.Problems) > 0 || !strings.Contains(fmt.Sprint(p.Notes), `("keyless"): is left out`) {
+	}, got); diff != "" || len(p.Problems) > 0 || !strings.Contains(fmt.Sprint(p.Notes), `("keyless"): This deployment is left out`) {
 		t.Error(diff, p.Problems, p.Notes)
 	}
 }
@@ -234,7 +234,7 @@ model_list:
   - {model_name: "*", litellm_params: {model: "*"}}
   - {model_name: claude, litellm_params: {model: bedrock/us.claude, aws_access_key_id: c, aws_secret_access_key: d}}
 `, "keys.json": `[{"token": "` + strings.Repeat("a", 64) + `", "metadata": {"end_user_budget_id": "trial"}}]`})
-	for _, want := range []string{"all calls for its model_name, whatever its tags", "list each provider", "set aws_region_name", "its customers do not get the budget"} {
+	for _, want := range []string{"all calls for its model_name, whatever its tags", "list each provider", "set aws_region_name", "This key's customers do not get the budget"} {
 		if report := fmt.Sprint(p.Notes, p.Problems); !strings.Contains(report, want) {
 			t.Errorf("no %q in %s", want, report)
 		}
@@ -287,7 +287,7 @@ model_list:
 		}
 		var noted []string
 		for _, n := range p.Notes {
-			if strings.HasPrefix(n.What, "may not use") {
+			if strings.HasPrefix(n.What, "Calls to ") {
 				noted = append(noted, strings.Split(n.What, `"`)[1])
 			}
 		}

@@ -40,7 +40,7 @@ func (p *planner) policy(r *row) string {
 		switch {
 		case l.limit == nil || *l.limit > float64(fsm.MaxAmount): // the largest integer stands for no limit
 		case *l.limit < 0 || *l.limit != math.Trunc(*l.limit):
-			p.problem(r.where, "%s is %v; it must be a whole number, 0 or more", l.field, *l.limit)
+			p.problem(r.where, "%s is %v, but must be a whole number, 0 or more.", l.field, *l.limit)
 		case l.limit == r.Parallel && *l.limit > 0:
 			x.Concurrent, words = new(int64(*l.limit)), append(words, fmt.Sprintf("%.0f concurrent", *l.limit))
 		default:
@@ -75,7 +75,7 @@ func (p *planner) sharedPolicy(x client.Policy, words []string) string {
 
 func (p *planner) checkPolicies() {
 	if n := len(p.Policies); n > access.MaxPolicies {
-		p.problem("the export", "has %d combinations of models and rate limits, and an account has at most %d policies; split it over several accounts", n, access.MaxPolicies)
+		p.problem("the export", "The import needs %d policies, one for each combination of models and rate limits, but an account can have at most %d. Split the export over several accounts.", n, access.MaxPolicies)
 	}
 }
 
@@ -111,13 +111,13 @@ func (p *planner) lists(r *row) client.ModelLists {
 		lists.Block = append(lists.Block, client.AliasPrefix+name)
 	}
 	for _, name := range g.refused {
-		p.note(Refused, where, "may not use %.60q: no counterpart for access to only some of its deployments or names; list the model_name in its models", name)
+		p.note(Refused, where, "Calls to %.60q are refused, because Bursar cannot allow only some of a model's deployments or names. To allow them all, add the model_name to the models list.", name)
 	}
 	for _, name := range g.leaked {
-		p.note(Refused, where, "may not use %.60q, which LiteLLM allows only by the access group of another model_name that matches it; list it in its models", name)
+		p.note(Refused, where, "Calls to %.60q are refused. LiteLLM allows them only through the access group of another model_name that matches. To allow them, add this name to the models list.", name)
 	}
 	if all := slices.Concat(lists.Allow, lists.Block); len(all) > access.MaxListed || slices.ContainsFunc(all, func(m string) bool { return len(m) > access.MaxPatternBytes }) {
-		p.problem(where, "models must expand to at most %d names of up to %d bytes; use patterns or access groups", access.MaxListed, access.MaxPatternBytes)
+		p.problem(where, "The models list must expand to at most %d names of up to %d bytes each. Use patterns or access groups.", access.MaxListed, access.MaxPatternBytes)
 	}
 	return lists
 }
@@ -128,7 +128,7 @@ func (p *planner) grant(where string, listed []string) grant {
 		return grant{}
 	}
 	if slices.ContainsFunc(listed, func(m string) bool { return m == "" || m != strings.TrimSpace(displayName(m)) }) {
-		p.problem(where, "models must be names of 1 to %d printable bytes", access.MaxPatternBytes)
+		p.problem(where, "Each name in the models list must have 1 to %d printable bytes.", access.MaxPatternBytes)
 		return grant{}
 	}
 	key := strings.Join(listed, "\x00")

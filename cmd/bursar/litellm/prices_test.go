@@ -30,7 +30,7 @@ general_settings: {user_header_name: X-OpenWebUI-User-Email, global_max_parallel
 		t.Errorf("the fallback is %+v", last)
 	}
 	for what, want := range map[string]Consequence{
-		"global_max_parallel_requests": Unlimited, "has no built-in price": Refused, `the fallback "gone"`: Changed, "is self-hosted": Refused,
+		"global_max_parallel_requests": Unlimited, "has no built-in price": Refused, `The fallback "gone"`: Changed, "is self-hosted": Refused,
 	} {
 		if !slices.ContainsFunc(plan.Notes, func(n Remark) bool { return n.Consequence == want && strings.Contains(n.What, what) }) {
 			t.Errorf("no note says %q under %s: %v", what, want, plan.Notes)

@@ -10,7 +10,7 @@ func (p *planner) providerBudgets() {
 		limit, _ := p.number(firstOf(s.get("budget_limit"), s.get("max_budget")), 0)
 		duration := p.text(firstOf(s.get("time_period"), s.get("budget_duration")))
 		if len(ids) == 0 || limit == 0 || duration == "" { // LiteLLM enforces none of these
-			p.note(Ignored, p.config.file, "the budget of the provider %.60q has no limit, no period, or no imported deployment", s.name)
+			p.note(Ignored, p.config.file, "The budget of the provider %.60q is not imported, because it has no limit, no period, or no imported deployment.", s.name)
 			continue
 		}
 		field := "provider_budget_config." + printable(s.name)
@@ -18,9 +18,9 @@ func (p *planner) providerBudgets() {
 		if !ok {
 			continue
 		}
-		p.note(Unlimited, p.config.file, "%s starts at zero: the export does not have its spend", field)
+		p.note(Unlimited, p.config.file, "The budget from %s starts with nothing spent, because the export does not include its spend.", field)
 		if len(ids) > 1 {
-			p.note(Changed, p.config.file, "%s is divided equally among the providers %v, since a budget is for one provider", field, ids)
+			p.note(Changed, p.config.file, "The budget from %s is divided equally among the providers %v, because a budget in Bursar covers only one provider.", field, ids)
 		}
 		b.Entity = p.Account
 		b.Limit = new(*b.Limit / int64(len(ids)))

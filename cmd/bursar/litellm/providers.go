@@ -45,13 +45,13 @@ func (p *planner) providers() {
 		p.Providers[0].Aliases[name] = ""
 	}
 	if n := len(p.Providers); n > stored.MaxProviders {
-		p.problem(p.config.file, "needs %d providers, and an account has at most %d; shorten model_list, or give --no-providers", n, stored.MaxProviders)
+		p.problem(p.config.file, "This file needs %d providers, but an account can have at most %d. Shorten model_list, or add --no-providers.", n, stored.MaxProviders)
 	}
 	if i := slices.IndexFunc(p.deployments, func(d *deployment) bool {
 		_, ok := p.routeOf(d.written)
 		return !ok && !strings.Contains(d.written, "*")
 	}); i >= 0 {
-		p.note(Refused, p.config.file, "callers must send a model_name or an alias: LiteLLM also takes a deployment's own model, such as %.60q", p.deployments[i].written)
+		p.note(Refused, p.config.file, "Callers must send a model_name or an alias. Unlike LiteLLM, Bursar does not accept a deployment's own model, such as %.60q.", p.deployments[i].written)
 	}
 }
 
@@ -118,25 +118,25 @@ func (p *planner) leftOut(d *deployment) string {
 	guardrail, lacksGuardrail := p.missingGuardrail(d)
 	switch stars := strings.Count(d.model, "*"); {
 	case d.blocked:
-		return "it is blocked"
+		return "It is blocked in LiteLLM."
 	case d.written == "*":
-		return "no counterpart for choosing the provider by the name; list each provider, as in model_name: openai/* with model: openai/*"
+		return "Bursar cannot choose the provider from the model's name. Instead, list each provider, as in model_name: openai/* with model: openai/*."
 	case !known && slices.Contains(compatibleProviders, d.provider):
-		return "it needs an api_base and an api_key of its own"
+		return "It needs an api_base and an api_key of its own."
 	case !known:
-		return fmt.Sprintf("no counterpart for the provider of %.80q", d.written)
+		return fmt.Sprintf("Bursar has no counterpart for the provider of %.80q.", d.written)
 	case lacksGuardrail:
-		return fmt.Sprintf("its calls would pass unscanned, because its guardrail %.60q is not imported", guardrail)
+		return fmt.Sprintf("Its calls would pass unscanned, because its guardrail %.60q is not imported.", guardrail)
 	case d.lacksCredential:
-		return "its litellm_credential_name is not in credential_list; copy it there from LiteLLM's database"
+		return "Its litellm_credential_name is not in credential_list. Copy it there from LiteLLM's database."
 	case d.forTeam:
-		return "it is for one team, and a provider serves the whole account"
+		return "It is for one team only, but a provider in Bursar serves the whole account."
 	case strings.Contains(d.name, "*") && !isPattern(d.name) || stars > 1 || stars == 1 && !isPattern(d.name):
-		return "no counterpart for these wildcards; use a single * at the end of model_name, and at most one in the model"
+		return "Bursar does not support its wildcards. Use a single * at the end of model_name, and at most one in the model."
 	case d.model == "":
-		return "it names no model"
+		return "It names no model."
 	case d.param("api_base") == nil && d.param("base_url") == nil && p.hasDefaultAddress():
-		return "it has no api_base of its own, and the default one in the settings has no counterpart"
+		return "It has no api_base of its own, and the default api_base in the settings is not imported."
 	}
 	return ""
 }
@@ -152,7 +152,7 @@ func (p *planner) hasDefaultAddress() bool {
 // server returns the provider of a deployment, without aliases and APIs. Its id is LiteLLM's name for the provider.
 func (p *planner) server(d *deployment) (x client.Provider, ok bool) {
 	if why := p.leftOut(d); why != "" {
-		p.leaveOut(Refused, d.item, ": %s", why)
+		p.leaveOut(Refused, d.item, "This deployment is left out. %s", why)
 		return x, false
 	}
 	c, _ := d.counterpart()
@@ -166,11 +166,11 @@ func (p *planner) server(d *deployment) (x client.Provider, ok bool) {
 		return x, false
 	}
 	if ownServer := x.Kind == gateway.KindOpenAI && x.BaseURL != c.baseURL; x.Credential == "" && !ownServer {
-		p.leaveOut(Refused, d.item, ": its credential is neither in config.yaml nor in the environment; add it with `bursar provider set`")
+		p.leaveOut(Refused, d.item, "This deployment is left out, because its credential is neither in config.yaml nor in the environment. Add the provider with `bursar provider set`.")
 		return x, false
 	}
 	if d.provider == "bedrock" && x.Region == "" && x.BaseURL == "" {
-		p.problem(d.where, "has no region; set aws_region_name, or the environment variable AWS_REGION_NAME")
+		p.problem(d.where, "This deployment has no region. Either set aws_region_name, or set the environment variable AWS_REGION_NAME.")
 		return x, false
 	}
 	if IsShared(x) && !p.share(&x, d) {
@@ -200,24 +200,24 @@ func (p *planner) server(d *deployment) (x client.Provider, ok bool) {
 func (p *planner) noteDifferences(d *deployment) {
 	for _, s := range d.item.unread() {
 		if strings.Contains(s.name, "cost_per_") || strings.HasSuffix(s.name, "_cost") {
-			p.note(Changed, d.where, "its price %.60s is left out: it is for a model pattern, or has no counterpart; see `bursar prices set`", s.name)
+			p.note(Changed, d.where, "The price %.60s is left out, because it is for a model pattern or Bursar has no such price. See `bursar prices set`.", s.name)
 			dismiss(s)
 		}
 	}
 	for _, filter := range []string{"tags", "tag_regex", "region_name"} {
 		if d.param(filter) != nil {
-			p.note(Unlimited, d.where, "gets its share of all calls for its model_name, whatever its %s; give it a model_name of its own to keep them apart", filter)
+			p.note(Unlimited, d.where, "This deployment gets a share of all calls for its model_name, whatever its %s. To send it only certain calls, give it a model_name of its own.", filter)
 		}
 	}
 	if rpm, tpm := d.param("rpm"), d.param("tpm"); rpm != nil || tpm != nil {
 		dismiss(rpm, tpm)
-		p.note(Unlimited, d.where, "rpm and tpm only share out the calls of its model_name; they are not enforced as limits")
+		p.note(Unlimited, d.where, "Bursar uses rpm and tpm only to balance calls among the deployments of a model_name, and does not enforce them as limits.")
 	}
 	if d.provider == "fireworks_ai" && strings.HasSuffix(d.written, "fireworks_ai/*") {
-		p.note(Refused, d.where, "callers must leave accounts/fireworks/models/ out of the name")
+		p.note(Refused, d.where, "Callers must omit accounts/fireworks/models/ from the model's name.")
 	}
 	if prefix := d.provider + "/"; d.name != "*" && isPattern(d.name) && (covers(d.name, prefix) || strings.HasPrefix(d.name, prefix)) {
-		p.note(Refused, d.where, "callers must send the prefix %s, except for the models of OpenAI and Anthropic that have a built-in price", prefix)
+		p.note(Refused, d.where, "Callers must begin the model's name with %s, except for OpenAI and Anthropic models that have a built-in price.", prefix)
 	}
 }
 
@@ -226,16 +226,16 @@ func (p *planner) noteUnpriced() {
 	if len(p.Providers) == 0 {
 		return
 	}
-	const fix = "under a hard budget; see `bursar prices set`, or the policy setting allow_unpriced"
+	const fix = "Set a price with `bursar prices set`, or turn on allow_unpriced in a policy."
 	for _, d := range p.deployments {
 		switch {
 		case p.leftOut(d) != "" || d.ownPrices != "":
 		case strings.Contains(d.model, "*"):
-			p.note(Refused, d.where, "its models without a built-in price are refused %s", fix)
+			p.note(Refused, d.where, "If a model of this deployment has no built-in price, its calls are refused under a hard budget. %s", fix)
 		case d.isSelfHosted() && d.builtinEntry() == nil:
-			p.note(Refused, d.where, "is self-hosted, and refused under a hard budget until it has a price; give it input_cost_per_token and output_cost_per_token, which may be 0")
+			p.note(Refused, d.where, "This deployment is self-hosted, so its calls are refused under a hard budget until it has a price. Give it input_cost_per_token and output_cost_per_token, which may be 0.")
 		case d.builtinEntry() == nil:
-			p.note(Refused, d.where, "has no built-in price, so it is refused %s", fix)
+			p.note(Refused, d.where, "This model has no built-in price, so its calls are refused under a hard budget. %s", fix)
 		}
 	}
 }

@@ -135,16 +135,16 @@ func (p *planner) noteUnread() {
 		for _, s := range f.top.unread() {
 			where, path := s.locate()
 			if where == f.name {
-				p.note(consequenceOf(path), where, "%.80q %s", path, cmp.Or(advice[path], "has no counterpart"))
+				p.note(consequenceOf(path), where, "The setting %.80q %s.", path, cmp.Or(advice[path], "has no counterpart in Bursar, and is not imported"))
 				continue
 			}
 			if paths[where] == nil {
 				items = append(items, where)
 			}
-			paths[where] = append(paths[where], cmp.Or(path, "any of it"))
+			paths[where] = append(paths[where], cmp.Or(path, "any of this item"))
 		}
 		for _, where := range items {
-			p.note(consequenceOf(paths[where]...), where, "no counterpart for %.2000s", strings.Join(paths[where], ", "))
+			p.note(consequenceOf(paths[where]...), where, "Bursar has no counterpart for %.2000s.", strings.Join(paths[where], ", "))
 		}
 	}
 }
@@ -168,7 +168,7 @@ func (p *planner) text(s *setting) string {
 		return ""
 	}
 	if s.read = true; s.kind != yaml.ScalarNode {
-		p.wrong(s, " must be one value, not a list or a mapping")
+		p.wrong(s, " must be one value, not a list or a mapping.")
 	}
 	name, ok := s.variableName()
 	if !ok {
@@ -176,7 +176,7 @@ func (p *planner) text(s *setting) string {
 	}
 	value := p.variable(name)
 	if value == "" {
-		p.wrong(s, ": the environment variable %.60q is not set; run this with LiteLLM's environment", name)
+		p.wrong(s, " needs the environment variable %.60q, which is not set. Run the import with LiteLLM's environment variables.", name)
 	}
 	return value
 }
@@ -207,7 +207,7 @@ func (p *planner) flag(s *setting, otherwise bool) bool {
 		return false
 	case "":
 	default:
-		p.wrong(s, " must be true or false")
+		p.wrong(s, " must be true or false.")
 	}
 	return otherwise
 }
@@ -221,9 +221,9 @@ func (p *planner) number(s *setting, least float64) (n float64, ok bool) {
 	n, err := strconv.ParseFloat(strings.ReplaceAll(text, "_", ""), 64)
 	switch {
 	case err != nil || math.IsNaN(n) || math.IsInf(n, 0):
-		p.wrong(s, " must be a number, as 250.50")
+		p.wrong(s, " must be a number, such as 250.50.")
 	case n < least:
-		p.wrong(s, " must be a number, %v or more", least)
+		p.wrong(s, " must be a number, %v or more.", least)
 	default:
 		return n, true
 	}
@@ -240,7 +240,7 @@ func (p *planner) timeoutMS(s *setting, mostSeconds float64) int64 {
 	bounded := min(max(seconds, leastSeconds), mostSeconds)
 	if bounded != seconds {
 		where, path := s.locate()
-		p.note(Changed, where, "%s becomes %v seconds: it can be %v to %v", path, bounded, leastSeconds, mostSeconds)
+		p.note(Changed, where, "%s becomes %v seconds, because Bursar allows only %v to %v.", path, bounded, leastSeconds, mostSeconds)
 	}
 	return int64(math.Round(bounded * 1000))
 }
@@ -251,7 +251,7 @@ func (p *planner) items(s *setting) []*setting {
 		return nil
 	}
 	if s.opened = true; s.kind != yaml.SequenceNode {
-		p.wrong(s, " must be a list")
+		p.wrong(s, " must be a list.")
 	}
 	return slices.DeleteFunc(slices.Clone(s.items), func(item *setting) bool { return item == nil })
 }
@@ -262,7 +262,7 @@ func (p *planner) members(s *setting) (all []*setting) {
 		return nil
 	}
 	if s.opened = true; s.kind != yaml.MappingNode {
-		p.wrong(s, " must be a mapping of names to values")
+		p.wrong(s, " must be a mapping of names to values.")
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.members)) {
 		if s.members[name] != nil {
@@ -327,7 +327,7 @@ func (p *planner) jsonValue(s *setting) any {
 	text := p.text(s)
 	where, path := s.locate()
 	if name, ok := s.variableName(); ok {
-		p.note(Changed, where, "%.200s gets the value of %.60q, and is stored unencrypted", path, name)
+		p.note(Changed, where, "%.200s takes its value from the environment variable %.60q, and Bursar stores that value unencrypted.", path, name)
 		if word := strings.ToLower(strings.TrimSpace(text)); word == "true" || word == "false" {
 			return word == "true"
 		}
@@ -343,7 +343,7 @@ func (p *planner) jsonValue(s *setting) any {
 		if ok && n.BitLen() <= exactBits {
 			return json.Number(n.String())
 		}
-		p.note(Changed, where, "%.200s is sent as text: as a number it would lose digits", path)
+		p.note(Changed, where, "%.200s is sent as text, because it would lose digits as a number.", path)
 	case yamlFloat.MatchString(text):
 		if n, err := strconv.ParseFloat(digits, 64); err == nil {
 			return n

@@ -93,7 +93,7 @@ func TestNoSettingIsDroppedOrChangedInSilence(t *testing.T) {
 		t.Fatal(err)
 	}
 	usual, p := planWith(t, &config)
-	if report := fmt.Sprint(p.Notes); len(p.Problems) > 0 || strings.Contains(report, "has no counterpart") || strings.Contains(report, "): no counterpart") || strings.Contains(report, "is left out") {
+	if report := fmt.Sprint(p.Notes); len(p.Problems) > 0 || strings.Contains(report, "has no counterpart") || strings.Contains(report, "is left out") {
 		t.Fatal(p.Problems, p.Notes)
 	}
 	scalar := func(text string) *yaml.Node { return &yaml.Node{Kind: yaml.ScalarNode, Value: text} }
@@ -151,15 +151,15 @@ func TestTheReportNamesWhatStopsWorking(t *testing.T) {
 		fmt.Sprintf(model, "openai/gpt-4o", "blocked: perhaps"):            "model_info.blocked must be true or false",
 		fmt.Sprintf(model, "gpt-4o, litellm_credential_name: stored", ""):  "is not in credential_list",
 		fmt.Sprintf(model, "gpt-4o, aws_region_name: us-east-1", ""):       "no counterpart for aws_region_name",
-		fmt.Sprintf(model, "gpt-4o, input_cost_per_request: 0.1", ""):      "its price input_cost_per_request is left out",
+		fmt.Sprintf(model, "gpt-4o, input_cost_per_request: 0.1", ""):      "The price input_cost_per_request is left out",
 		fmt.Sprintf(model, "novita/llama", ""):                             "needs an api_base",
-		"mcp_servers: {files: {transport: stdio, command: sk-secret}}":     `"files": is left out: no counterpart for the transport "stdio"`,
+		"mcp_servers: {files: {transport: stdio, command: sk-secret}}":     `"files": This MCP server is left out. Bursar has no counterpart for the transport "stdio"`,
 		"mcp_servers: {hub: {url: 'https://h', auth_type: oauth2}}":        `auth_type "oauth2"`,
-		"mcp_servers: {hub: {url: 'https://h', allowed_params: {a: [b]}}}": "is left out: no counterpart for allowed_params",
+		"mcp_servers: {hub: {url: 'https://h', allowed_params: {a: [b]}}}": "is left out. Bursar has no counterpart for allowed_params",
 		"mcp_servers: {hub: {url: 'https://h', timeout: 9000}}":            "timeout becomes 3600 seconds",
 		"mcp_servers: {hub: {url: 'https://me:sk-secret@h'}}":              "url: The URL contains a user name or password",
 		"apiVersion: v1\nkind: ConfigMap\ndata: {KEY: sk-secret}":          "no ConfigMap with a LiteLLM config.yaml",
-		"apiVersion: v1\nkind: ConfigMap\ndata: {config.yaml: 'a: [b'}":    "config.yaml/config.yaml: is neither",
+		"apiVersion: v1\nkind: ConfigMap\ndata: {config.yaml: 'a: [b'}":    "config.yaml/config.yaml: This file is neither",
 	} {
 		p := planOf(map[string]string{"config.yaml": config})
 		if report := fmt.Sprint(p.Notes, p.Problems); !strings.Contains(report, want) || strings.Contains(report, "sk-secret") {

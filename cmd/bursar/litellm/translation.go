@@ -36,7 +36,7 @@ var servedModes = strings.Fields("chat responses completion embedding image_gene
 func (p *planner) readBridges(d *deployment) {
 	mode := p.text(d.info.get("mode"))
 	if mode != "" && !slices.Contains(servedModes, mode) {
-		p.note(Refused, d.where, "has the mode %.40q, whose calls the gateway does not serve: they get 404", mode)
+		p.note(Refused, d.where, "The gateway does not serve the mode %.40q, so calls to this deployment get status 404.", mode)
 	}
 	allToResponses := d.provider == "openai" && p.flag(p.setting("route_all_chat_openai_to_responses"), false)
 	d.toResponses = mode == "responses" || allToResponses || slices.Contains(d.prefixes, "responses/")
@@ -84,20 +84,20 @@ func (p *planner) setTranslation(x *client.Provider, d *deployment, r route, gro
 	switch {
 	case x.Kind == gateway.KindVertex && x.Project == "":
 		x.Translate = false
-		p.note(Refused, d.where, "callers must use this provider's own API: translation needs vertex_project")
+		p.note(Refused, d.where, "Callers must use this provider's own API. To translate calls from other APIs, set vertex_project.")
 	case x.Kind == gateway.KindGemini: // it takes Chat Completions as they are, and so keeps its share of them
 		x.Translate = !slices.ContainsFunc(group, func(o *deployment) bool { return o.dialect() == gateway.KindOpenAI })
 	case d.provider == "perplexity" && slices.Contains(x.APIs, gateway.APIResponses):
 		x.BaseURL = strings.TrimSuffix(x.BaseURL, "/v1") + "/v1" // its Chat Completions have no version in their path
 	case d.provider == "perplexity":
-		p.note(Changed, d.where, "calls of the Responses API are translated to Chat Completions; LiteLLM sends them to Perplexity's /v1/responses")
+		p.note(Changed, d.where, "Bursar translates Responses API calls to Chat Completions, whereas LiteLLM sends them to Perplexity's /v1/responses.")
 	}
 	takesAll := d.dialect() == gateway.KindOpenAI && x.APIs == nil
 	differs := func(o *deployment) bool {
 		return o.dialect() != d.dialect() || !slices.Equal(o.apis(r.model(o)), x.APIs)
 	}
 	if !takesAll && slices.ContainsFunc(group, differs) {
-		p.note(Changed, d.where, "shares its model_name with deployments of another API: a call goes first to those that need no translation, whatever their order and weight")
+		p.note(Changed, d.where, "This deployment shares its model_name with deployments that have another API. A call goes first to the deployments that need no translation, whatever their order and weight.")
 	}
 }
 

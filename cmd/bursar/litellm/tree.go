@@ -87,11 +87,11 @@ func (p *planner) noteUnused(r *row) {
 	_, imported := p.guardrailsOf(r)
 	losesGuardrail := slices.Contains(r.unused, "metadata.guardrails") && !imported
 	if !p.NoProviders && (losesGuardrail || slices.Contains(r.unused, "policies")) {
-		p.problem(r.where, "has a guardrail that is not imported, so its calls would pass unscanned. "+
-			"Define an importable guardrail in config.yaml, list only importable guardrails in metadata.guardrails, and remove any policies")
+		p.problem(r.where, "A guardrail that is listed here cannot be imported, so calls would pass unscanned. "+
+			"Define an importable guardrail in config.yaml, list only importable guardrails in metadata.guardrails, and remove any policies.")
 	}
 	if unused := slices.DeleteFunc(slices.Clone(r.unused), func(name string) bool { return imported && name == "metadata.guardrails" }); len(unused) > 0 {
-		p.note(consequenceOf(unused...), r.where, "no counterpart for %s", printable(strings.Join(unused, ", ")))
+		p.note(consequenceOf(unused...), r.where, "Bursar has no counterpart for %s.", printable(strings.Join(unused, ", ")))
 	}
 }
 
@@ -102,7 +102,7 @@ func (p *planner) noteLeftovers() {
 		if p.referred[id] {
 			p.noteUnused(r)
 		} else if !reflect.DeepEqual(r.limits, limits{}) {
-			p.note(Unlimited, r.where, "is left out: nothing that is imported refers to it. It may be the budget of a tag, an access group or an app")
+			p.note(Unlimited, r.where, "This budget is left out, because nothing that is imported uses it. It may belong to a tag, an access group or an app.")
 		}
 	}
 	others := map[string]bool{}
@@ -116,7 +116,7 @@ func (p *planner) noteLeftovers() {
 		}
 	}
 	if len(others) > 0 {
-		p.note(Ignored, "the export", "has metadata that is left out: %.2000s", printable(strings.Join(slices.Sorted(maps.Keys(others)), ", ")))
+		p.note(Ignored, "the export", "This metadata is left out: %.2000s.", printable(strings.Join(slices.Sorted(maps.Keys(others)), ", ")))
 	}
 }
 
@@ -127,7 +127,7 @@ func (p *planner) group(from string, k kind, id string) *node {
 	}
 	r := p.export.rows[k][id]
 	if r == nil {
-		p.problem(from, "belongs to %s %.60q, which is not in the export; add the response of /%s/list", k, id, strings.Replace(string(k), "org", "organization", 1))
+		p.problem(from, "This row belongs to %s %.60q, which is not in the export. Add the response of /%s/list.", k, id, strings.Replace(string(k), "org", "organization", 1))
 		return nil
 	}
 	var parent *node
@@ -141,7 +141,7 @@ func (p *planner) group(from string, k kind, id string) *node {
 	n := p.add(entityID(k, id), k, name, parent, r)
 	if k == kindTeam {
 		if r.Members == nil {
-			p.note(Unlimited, r.where, "has no team_memberships, so its members' own budgets are left out; export /team/list, not /v2/team/list")
+			p.note(Unlimited, r.where, "This team has no team_memberships, so its members' own budgets are left out. Export /team/list, not /v2/team/list.")
 		}
 		for _, m := range r.Members {
 			if m != nil && m.UserID != "" {
@@ -167,7 +167,7 @@ func (p *planner) user(id string) *node {
 	r := p.export.rows[kindUser][id]
 	if r == nil {
 		r = &row{}
-		p.note(Unlimited, fmt.Sprintf("user %.60q", id), "is not in the export, so gets no budget; add the response of /user/list")
+		p.note(Unlimited, fmt.Sprintf("user %.60q", id), "This user is not in the export, and so gets no budget. Add the response of /user/list.")
 	}
 	return p.add(entityID(kindUser, id), kindUser, p.userName(id), nil, r)
 }
@@ -217,14 +217,14 @@ func (p *planner) key(digest string, r *row) {
 		return
 	}
 	if why := p.skipped(r); why != "" {
-		p.note(Refused, r.where, "is left out: it %s", why)
+		p.note(Refused, r.where, "This key is left out, because it %s.", why)
 		return
 	}
 	if len(r.Routes) > 0 && !slices.Contains(r.Routes, "llm_api_routes") {
-		p.note(Unlimited, r.where, "no counterpart for allowed_routes: the key can use every API of the gateway")
+		p.note(Unlimited, r.where, "Bursar has no counterpart for allowed_routes, so this key can use every API of the gateway.")
 	}
 	if isSet(r.Metadata["end_user_budget_id"]) {
-		p.note(Unlimited, r.where, "its customers do not get the budget that end_user_budget_id names; `bursar default set` gives one to the customers of all keys")
+		p.note(Unlimited, r.where, "This key's customers do not get the budget that end_user_budget_id names. To give a budget to the customers of all keys, use `bursar default set`.")
 	}
 	_, name := r.identity(kindKey)
 	k := Key{Where: r.where, KeyImport: client.KeyImport{
@@ -234,11 +234,11 @@ func (p *planner) key(digest string, r *row) {
 	for _, n := range owners {
 		k.Entity, k.Disabled = owners[0].id, k.Disabled || n.blocked
 		if n.limited && !owners[0].below(n) {
-			p.note(Unlimited, r.where, "is placed under %s, so the limits of %s do not apply to it", owners[0].id, n.id)
+			p.note(Unlimited, r.where, "This key is placed under %s, so the limits of %s do not apply to it.", owners[0].id, n.id)
 		}
 	}
 	if k.Disabled {
-		p.note(Refused, r.where, "stays disabled: LiteLLM has blocked it, its team or its project")
+		p.note(Refused, r.where, "This key stays disabled, because the key, its team or its project is blocked in LiteLLM.")
 	}
 	if !r.Expires.IsZero() {
 		k.ExpiresAt = &r.Expires.Time
@@ -263,7 +263,7 @@ func (p *planner) owners(r *row) []*node {
 	case r.UserID != "" && team != nil:
 		user = p.member(r.TeamID, r.UserID)
 		if u := p.export.rows[kindUser][r.UserID]; u != nil && (u.RPM != nil || u.TPM != nil || u.Parallel != nil) {
-			p.note(Unlimited, u.where, "rpm_limit, tpm_limit and max_parallel_requests do not apply to the user's keys in teams, as they do in LiteLLM")
+			p.note(Unlimited, u.where, "Unlike in LiteLLM, this user's rpm_limit, tpm_limit and max_parallel_requests do not apply to their keys in teams.")
 		}
 	case r.UserID != "":
 		user = p.user(r.UserID)
@@ -299,8 +299,8 @@ func (p *planner) endUsers() {
 	usual := p.withTable(&row{where: p.config.file, BudgetID: p.text(p.setting("max_end_user_budget_id"))})
 	if limit := p.dollarsSetting("max_end_user_budget"); limit != nil && usual.MaxBudget == nil {
 		usual.MaxBudget = limit
-		p.note(Changed, p.config.file, "litellm_settings.max_end_user_budget becomes a hard limit, which LiteLLM 1.114 does not enforce: "+
-			"customers who have spent more will be refused. Remove the setting to import no such limit")
+		p.note(Changed, p.config.file, "litellm_settings.max_end_user_budget becomes a hard limit, although LiteLLM 1.114 does not enforce it. "+
+			"Customers who have already spent more will be refused. To import no such limit, remove the setting.")
 	}
 	defaults := p.budgets(usual)
 	if len(defaults) > 0 {
@@ -312,10 +312,10 @@ func (p *planner) endUsers() {
 	for _, id := range p.export.sorted(kindEndUser) {
 		r := p.withTable(p.export.rows[kindEndUser][id])
 		if r.RPM != nil || r.TPM != nil || r.TPD != nil || r.Parallel != nil || len(r.Models) > 0 {
-			p.note(Unlimited, r.where, "no counterpart for an end user's rate limits and allowed models")
+			p.note(Unlimited, r.where, "Bursar has no counterpart for an end user's rate limits and allowed models.")
 		}
 		if r.listsServers() {
-			p.note(Unlimited, r.where, "no counterpart for an end user's MCP servers and tools")
+			p.note(Unlimited, r.where, "Bursar has no counterpart for an end user's MCP servers and tools.")
 		}
 		p.noteUnused(r)
 		switch {
