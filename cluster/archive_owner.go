@@ -64,7 +64,7 @@ func hasKeptLines(name string, dropped map[string]uint64) bool {
 	return ok && strings.HasSuffix(base, segment.Suffix) && through > dropped[folder]
 }
 
-var errDrill = errors.New("this cluster is a drill, which only reads the archive")
+var errDrill = errors.New("this cluster is a restore drill, which only reads the archive")
 
 // readOnlyArchive is the archive of a drill.
 type readOnlyArchive struct{ Archive }
@@ -119,10 +119,10 @@ func (a *archiver) claim() error {
 	case err != nil:
 		return err
 	case a.drill && !marked:
-		return fmt.Errorf("%s has no %s: give a drill the archive of the cluster that it copies, or none", a.archive.Location(""), archiveMarker)
+		return fmt.Errorf("%s has no %s. For a drill, give --archive the archive of the backed-up cluster, or leave --archive out", a.archive.Location(""), archiveMarker)
 	case a.drill:
 	case marked && owner.cluster != a.n.clusterID():
-		return fmt.Errorf("%s is the archive of the cluster %.64q, and this is %q: give --archive a location of its own, or delete %s if that cluster no longer exists",
+		return fmt.Errorf("%s is the archive of the cluster %.64q, but this cluster is %q. Give --archive a location of its own, or delete %s if the other cluster no longer exists",
 			a.archive.Location(""), owner.cluster, a.n.clusterID(), archiveMarker)
 	case !marked:
 		if err := a.adopt(); err != nil {
@@ -207,10 +207,10 @@ func (a *archiver) mayAdopt() error {
 	case err != nil:
 		return err
 	case foreign > 0:
-		return fmt.Errorf("%s has %d segments that are not in this cluster's ledger, such as %s: move those that `bursar ledger segments` does not list elsewhere, or give --archive a location of its own",
+		return fmt.Errorf("%s has %d segments that are not in this cluster's ledger, such as %s. Move away the files that `bursar ledger segments` does not list, or give --archive a location of its own",
 			a.archive.Location(""), foreign, example)
 	case known == 0 && slices.ContainsFunc(segments, func(s fsm.Segment) bool { return a.n.archived(&s) }):
-		return fmt.Errorf("%s has none of the files that were archived there: mount it, or give --archive a new location if it is lost", a.archive.Location(""))
+		return fmt.Errorf("%s has none of the files that were archived there. Mount the archive, or give --archive a new location if the archive is lost", a.archive.Location(""))
 	}
 	return nil
 }

@@ -60,7 +60,7 @@ func mustBeSilent(ctx context.Context, a Archive, owner string) error {
 		if asked, err := readText(ctx, a, rollCallFile); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		} else if asked != word {
-			return fmt.Errorf("another restore is using %s: let it end, and retry", a.Location(""))
+			return fmt.Errorf("another restore is using %s. Wait until it has ended, and retry", a.Location(""))
 		}
 		if over {
 			return nil

@@ -74,7 +74,7 @@ func (n *Node) recordJoin(a *joinAnswer) error {
 // meetForeign gives up if all nodes that can be found belong to another cluster.
 func (n *Node) meetForeign(f *peer.ForeignCluster, own int) {
 	if own == 0 && n.identity.get().Cluster != "" && time.Since(n.join.began) > foreignPatience {
-		n.fail(fmt.Errorf("%w: point --join at its own cluster, or start with an empty --data-dir to join that one", f))
+		n.fail(fmt.Errorf("%w: point --join at its own cluster, or start with an empty --data-dir to join the other cluster", f))
 		return
 	}
 	if n.join.say() {
@@ -154,17 +154,17 @@ func (n *Node) joinRequested(ctx context.Context, from peer.Caller, r *joinReque
 func joinable(t *nodeTable, m *fsm.Node, name string, r *joinRequest) error {
 	switch {
 	case r.Cluster != "" && r.Cluster != t.settings.ClusterID:
-		return fmt.Errorf("the data directory of %q belongs to cluster %s, this is %s: point --join at its own cluster, or start with an empty --data-dir", name, r.Cluster, t.settings.ClusterID)
+		return fmt.Errorf("the data directory of %q belongs to cluster %s, but it tried to join cluster %s: point --join at its own cluster, or start with an empty --data-dir", name, r.Cluster, t.settings.ClusterID)
 	case m == nil && !r.Fresh && t.wasRemoved(name):
 		return fmt.Errorf("node %q was removed from the cluster: to join again, start it with an empty --data-dir", name)
 	case m != nil && !r.Fresh && t.reused(m) && r.Number < m.Num:
 		return fmt.Errorf("node %q was removed from the cluster, and a new node has taken its name: to join again, start it with an empty --data-dir and another --node-id", name)
 	case m == nil && !r.Fresh:
-		return fmt.Errorf("node %q has raft state, but was never in this cluster: start it with an empty --data-dir", name)
+		return fmt.Errorf("node %q already has a cluster's data, but was never in this cluster: start it with an empty --data-dir", name)
 	case m != nil && r.Fresh && m.Boot > 0:
 		// What it has acknowledged as a voter is gone. An empty voter in its place could help to
 		// elect a leader that lacks committed entries.
-		return fmt.Errorf("node %q is in this cluster, but its data directory is empty: bring the directory back, or remove the node and start it again; with --replace-after on every node, the cluster does that itself", name)
+		return fmt.Errorf("node %q is in this cluster, but its data directory is empty. Bring the directory back, or remove the node with `bursar cluster remove` and start it again. With --replace-after on every node, the cluster replaces such a node automatically", name)
 	}
 	return nil
 }

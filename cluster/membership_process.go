@@ -31,7 +31,7 @@ const rivalSilence = 2 * clockEvery
 type twinError struct{ name, addr string }
 
 func (e twinError) Error() string {
-	return fmt.Sprintf("another node runs as %q at %s: stop one of them; a new node needs its own --node-id and an empty --data-dir, and never a copy", e.name, e.addr)
+	return fmt.Sprintf("another node runs as %q at %s: stop one of them. A new node needs its own --node-id and an empty --data-dir, never a copy of another node's directory", e.name, e.addr)
 }
 
 // recognize returns nil if a caller is the process of its name, or has just become that. Otherwise the error matches
@@ -172,8 +172,8 @@ func (n *Node) isLaterBoot(boot uint64) bool {
 // checkBoot ends the process if its node has a later boot.
 func (n *Node) checkBoot(latest uint64) {
 	if n.isLaterBoot(latest) {
-		n.fail(fmt.Errorf("another node runs as %q, or has run, and the cluster has accepted it in place of this one (boot %d after %d): "+
-			"stop the one that runs from a copy of the data directory, and start the other again; `bursar cluster status` has its address", n.cfg.Name, latest, n.boot.Load()))
+		n.fail(fmt.Errorf("another node runs as %q, or did so earlier, and the cluster has accepted it in place of this one (boot %d after %d). "+
+			"Stop the node that runs from a copy of the data directory, and start the original again. `bursar cluster status` shows the accepted node's address", n.cfg.Name, latest, n.boot.Load()))
 	}
 }
 
@@ -207,5 +207,5 @@ func (l *leadership) checkHistory(ctx context.Context, name string, theirs []uin
 	if err != nil || !isAhead() {
 		return err
 	}
-	return fmt.Errorf("%w: the data directory of %q has run in a cluster of copies, whose log is not this one's: start the original, or an empty --data-dir", peer.ErrRefused, name)
+	return fmt.Errorf("%w: the data directory of %q has been used in a copy of this cluster, so its log no longer matches. Start the node from its original directory, or with an empty --data-dir", peer.ErrRefused, name)
 }

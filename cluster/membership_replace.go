@@ -54,7 +54,7 @@ func (l *leadership) isLost(m *fsm.Node) bool {
 // awaitPlace answers a node that has a member's name and no state. It asks again until that member is replaced.
 func (l *leadership) awaitPlace(m *fsm.Node) error {
 	l.replacing.namesakes.Store(m.Num, time.Now())
-	return fmt.Errorf("node %q is in this cluster, and its data directory is empty: it takes the old node's place once that has been dead for %v", m.Name, l.n.cfg.ReplaceAfter)
+	return fmt.Errorf("node %q is in this cluster, and its data directory is empty: it takes the old node's place once the old node has been down for %v", m.Name, l.n.cfg.ReplaceAfter)
 }
 
 // hasNamesake reports whether a new node waits for the place of a member, under its name.

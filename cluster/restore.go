@@ -49,7 +49,7 @@ type RestoreOptions struct {
 // is cut short, the next start refuses the directory, because its state has no log.
 func Restore(c Config, m *fsm.Machine, r io.Reader, o RestoreOptions) (*Restored, error) {
 	if index, _ := m.Applied(); index != 0 {
-		return nil, fmt.Errorf("%s holds a state already: restore into an empty directory", c.DataDir)
+		return nil, fmt.Errorf("%s already holds a node's data. Restore into an empty directory", c.DataDir)
 	}
 	if err := m.InstallBackup(r); err != nil {
 		return nil, err

@@ -48,10 +48,10 @@ func AdoptArchive(ctx context.Context, a Archive, m *fsm.Machine, made *Restored
 	switch takenOver := how.TakeOver != "" && how.TakeOver == owner.cluster; {
 	case !marked || takenOver:
 	case how.TakeOver != "":
-		return nil, fmt.Errorf("--take-over names the cluster %.64q, and %s is the archive of %.64q", how.TakeOver, a.Location(""), owner.cluster)
+		return nil, fmt.Errorf("--take-over names the cluster %.64q, but %s is the archive of %.64q", how.TakeOver, a.Location(""), owner.cluster)
 	case owner.cluster != made.From:
-		return nil, fmt.Errorf("%s is the archive of the cluster %.64q, and the backup is of %q: give --archive a location of its own. "+
-			"Only if you have permanently stopped that cluster, and this one replaces it, add --take-over %.64[2]s", a.Location(""), owner.cluster, made.From)
+		return nil, fmt.Errorf("%s is the archive of the cluster %.64q, but the backup is of %q. Give --archive a location of its own. "+
+			"If you have permanently stopped the archive's cluster, and the restored cluster replaces it, add --take-over %.64[2]s instead", a.Location(""), owner.cluster, made.From)
 	default:
 		if _, err := laterSegments(ctx, a, m, listed, how.SetAside); err != nil { // a refusal needs no wait
 			return nil, err
@@ -84,9 +84,9 @@ func MayFillArchive(ctx context.Context, a Archive, b *fsm.BackupInfo) error {
 	fork, descends := owner.lineage.Fork(b.Origin.Cluster)
 	switch {
 	case !descends:
-		return fmt.Errorf("%s is the archive of the cluster %.64q, and the backup is of %q: choose a backup of that cluster", a.Location(""), owner.cluster, b.Origin.Cluster)
+		return fmt.Errorf("%s is the archive of the cluster %.64q, but the backup is of %q. Choose a backup of the archive's cluster", a.Location(""), owner.cluster, b.Origin.Cluster)
 	case b.Index > fork:
-		return fmt.Errorf("%s is the archive of the cluster %.64q, which was restored from an earlier backup, as of index %d: choose that one, or one of its own", a.Location(""), owner.cluster, fork)
+		return fmt.Errorf("%s is the archive of the cluster %.64q, which was restored from an earlier backup, as of index %d. Choose that earlier backup, or a backup of the restored cluster", a.Location(""), owner.cluster, fork)
 	}
 	return nil
 }

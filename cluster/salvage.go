@@ -61,7 +61,7 @@ func Salvage(disks []*Disk, scratch *fsm.Machine, o SalvageOptions, w io.Writer)
 	}
 	events = append(events, o.Events...)
 	if out.Cluster = readNodes(scratch).settings.ClusterID; out.Cluster == "" {
-		return nil, fmt.Errorf("%s holds no cluster's state: it never joined one, or needs a backup", out.Dir)
+		return nil, fmt.Errorf("%s holds no cluster's state. Give the data directory of a node that has joined a cluster, or restore a backup", out.Dir)
 	}
 	if _, err := scratch.NextRecalls(context.Background()); err != nil && !errors.Is(err, segment.ErrLost) { // of the log's events, which the outboxes have too
 		return nil, err
@@ -159,7 +159,7 @@ func (s *Salvaged) replay(m *fsm.Machine, disks []*Disk, before uint64, drop fun
 		}
 		switch {
 		case l == nil && i == 1:
-			return errors.New("no directory has a state that can be read, or the log from its start: give the directories of more nodes, or restore a backup")
+			return errors.New("no directory has a state that can be read, or a complete log to rebuild it from. Give the directories of more nodes, or restore a backup")
 		case l == nil && i < before:
 			return fmt.Errorf("entry %d of raft's log is damaged or missing in every directory, so the last good index is %d: give the directories of more nodes, "+
 				"or run this again with --before %d, which keeps the events of the later entries that can be read", i, i-1, i)

@@ -173,8 +173,8 @@ func copyNewestState(scratch *fsm.Machine, disks []*Disk, before uint64) (*Disk,
 		}
 		err := copyMachine(scratch, d.Machine)
 		if err == nil && before != 0 && d.applied() >= before { // nothing undoes an entry
-			return nil, fmt.Errorf("--before cannot be used with %s: it has already applied entry %d, and is at %d; "+
-				"check the index. If only other nodes fail at it, replace those", d.Dir, before, d.applied())
+			return nil, fmt.Errorf("--before cannot be used with %s: that node has already applied entry %d, and is at %d. "+
+				"Check the index. If only other nodes fail at that entry, replace those nodes", d.Dir, before, d.applied())
 		}
 		if err == nil {
 			return d, nil

@@ -31,7 +31,7 @@ func Recipients(keys []string) ([]age.Recipient, error) {
 	//lint:ignore SA1019 The keys that users have are X25519.
 	all, err := age.ParseRecipients(strings.NewReader(strings.Join(keys, "\n")))
 	if err != nil {
-		return nil, errors.New("give public keys, age1…, as `bursar backups keygen` prints one")
+		return nil, errors.New("give public keys, which begin with age1, such as the one that `bursar backups keygen` prints")
 	}
 	_, err = age.Encrypt(io.Discard, all...) // some kinds do not go together
 	return all, err
@@ -41,7 +41,7 @@ func Recipients(keys []string) ([]age.Recipient, error) {
 const ageHeader = "age-encryption.org/"
 
 // ErrNeedsKey is the error of an encrypted backup without a key.
-var ErrNeedsKey = errors.New("it is encrypted; give the private key with --backup-key-file")
+var ErrNeedsKey = errors.New("the backup is encrypted. Give the private key with --backup-key-file")
 
 // Decrypt returns the content of a backup, which may be unencrypted. keyFile may be empty. Damage is an
 // error of the reader.
@@ -64,7 +64,7 @@ func Decrypt(r io.Reader, keyFile string) (io.Reader, error) {
 	}
 	plain, err := age.Decrypt(in, keys...)
 	if _, ok := errors.AsType[*age.NoIdentityMatchError](err); ok {
-		return nil, fmt.Errorf("it is encrypted to a different key than the one in %s", keyFile)
+		return nil, fmt.Errorf("the backup is encrypted to a different key than the one in %s", keyFile)
 	}
 	return plain, err
 }

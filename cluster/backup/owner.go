@@ -89,8 +89,8 @@ func (j *Job) claim(ctx context.Context, backup string, origin *fsm.BackupOrigin
 		}
 	}
 	if !used && stranger != "" {
-		return fmt.Errorf("%s has the backups of the cluster %s, and this is %s: give --to a location of its own. "+
-			"Only if that cluster is permanently gone, and --keep may delete its backups, add --take-over %[2]s", j.Store.Location(""), stranger, origin.Cluster)
+		return fmt.Errorf("%s has the backups of the cluster %s, but this cluster is %s. Give --to a location of its own. "+
+			"If the other cluster is permanently gone, and --keep may delete its backups, add --take-over %[2]s instead", j.Store.Location(""), stranger, origin.Cluster)
 	}
 	return j.mark(ctx, backup, origin)
 }

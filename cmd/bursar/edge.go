@@ -30,7 +30,7 @@ type edgeFlags struct {
 	HTTPSKey       string   `name:"https-key" help:"Private key of --https-cert." placeholder:"FILE" type:"path"`
 	TrustedProxies []string `help:"Network of load balancers whose X-Forwarded-For and X-Forwarded-Proto headers are trusted, such as 10.0.0.0/24; repeatable." placeholder:"CIDR"`
 
-	SpendMetrics string `help:"Publish spend at /metrics without a token: models (by model) or accounts (by account too). off hides spend even with a token. Default: only nodes show it, and only to a token for all accounts." enum:",off,models,accounts" default:""`
+	SpendMetrics string `help:"Which spend /metrics shows without a token: models (spend by model) or accounts (by model and account). With off, spend is hidden even from callers with a token. Default: only nodes show spend, and only to a token for all accounts." enum:",off,models,accounts" default:""`
 
 	DrainTimeout time.Duration `help:"At shutdown, how long the gateway's running responses may take to finish. Streams that take longer get an error event." default:"10m"`
 

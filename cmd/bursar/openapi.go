@@ -9,7 +9,7 @@ import (
 
 // openapiCmd is `bursar openapi`.
 type openapiCmd struct {
-	Plane string `help:"Which API: control, or data for check and ingest." enum:"control,data" default:"control" placeholder:"PLANE"`
+	Plane string `help:"API to describe: control (administration) or data (checking calls and recording usage)." enum:"control,data" default:"control" placeholder:"PLANE"`
 }
 
 // Help implements kong's HelpProvider.

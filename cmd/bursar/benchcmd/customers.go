@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/bench/company"
 	"github.com/bursar-dev/bursar/bench/sandbox"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // benchCustomersCmd is `bursar bench customers`.
@@ -37,13 +38,13 @@ func (c *benchCustomersCmd) Validate() error {
 	case runtime.GOOS != "linux":
 		return errors.New("a request's CPU time can be measured on Linux only")
 	case c.Nodes < 1 || c.Nodes > sandbox.MaxNodes:
-		return fmt.Errorf("--nodes %d: want 1 to %d", c.Nodes, sandbox.MaxNodes)
+		return message.New("--nodes %d is out of range. Give 1 to %d.", c.Nodes, sandbox.MaxNodes)
 	case c.Events < 1:
-		return fmt.Errorf("--events %d: want at least 1", c.Events)
+		return message.New("--events %d is out of range. Give at least 1.", c.Events)
 	}
 	for _, n := range c.Customers {
 		if n < 1 || n > company.MaxCustomers {
-			return fmt.Errorf("--customers %d: choose 1 to %d", n, company.MaxCustomers)
+			return message.New("--customers %d is out of range. Give 1 to %d.", n, company.MaxCustomers)
 		}
 	}
 	return nil

@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/cmdline"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -39,11 +40,11 @@ func (c *benchGatewayCmd) budgetCases() (cases, keys []string, err error) {
 	keys = strings.Split(c.OtherKey, ",")
 	switch {
 	case slices.ContainsFunc(cases, isKill):
-		return nil, nil, errors.New("--budget kill: another gateway cannot be killed from here; leave that case out")
+		return nil, nil, message.New("--budget kill cannot be used with --other, because another gateway cannot be killed from here. Leave that case out.")
 	case c.Strict:
-		return nil, nil, errors.New("--strict is a policy of Bursar; leave it out with --other")
+		return nil, nil, message.New("--strict applies only to Bursar's gateway. Leave it out with --other.")
 	case len(keys) != len(cases) || slices.Contains(keys, ""):
-		return nil, nil, fmt.Errorf("--other-key needs one key for each case, %d in all: give each a new key with a budget of $1, with commas between them", len(cases))
+		return nil, nil, message.New("--other-key needs one key for each case, %d in all. Give new keys with a budget of $1 each, separated by commas.", len(cases))
 	}
 	return cases, keys, nil
 }

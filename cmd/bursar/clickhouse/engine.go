@@ -42,7 +42,7 @@ func New(server, archive, files string) (*Engine, error) {
 		return nil, errors.New("give the URL of ClickHouse's HTTP interface, as https://user:password@clickhouse:8443") // err has the password
 	}
 	if strings.ContainsAny(files, "*?{}") {
-		return nil, errors.New("the archive's location must have none of * ? { }, which ClickHouse would expand")
+		return nil, errors.New("the archive's location must not contain * ? { or }, because ClickHouse reads them as wildcards")
 	}
 	e := &Engine{server: u, archive: archive, files: strings.TrimRight(files, "/") + "/", query: fromDirectory}
 	if strings.Contains(files, "://") {
@@ -58,7 +58,7 @@ var roleForm = regexp.MustCompile(`^arn:[a-z-]+:iam::\d{12}:role/[\w+=,.@/-]{1,5
 // (https://clickhouse.com/docs/reference/functions/table-functions/s3). Call it before the first query.
 func (e *Engine) AssumeRole(arn string) error {
 	if e.query == fromDirectory {
-		return errors.New("a role needs an archive in a bucket")
+		return errors.New("a role can be used only if --archive is an S3 bucket")
 	}
 	if !roleForm.MatchString(arn) {
 		return errors.New("give a role's ARN, as arn:aws:iam::111122223333:role/ledger-reader")

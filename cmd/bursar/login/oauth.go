@@ -44,7 +44,7 @@ func ParseURL(text string) (*url.URL, error) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.User != nil || u.Scheme != "https" && u.Scheme != "http" {
-		return nil, message.New("This is not a valid URL. Give that of a gateway or of the console, such as https://ai.example.com.")
+		return nil, message.New("This is not a valid URL. Give the URL of a gateway or of the console, such as https://ai.example.com.")
 	}
 	if bare && IsLoopback(u) {
 		u.Scheme = "http"

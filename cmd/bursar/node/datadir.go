@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/filelock"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // File modes of what a node keeps, and names below its data directory.
@@ -43,9 +44,9 @@ func LockDataDir(dir string) (*os.File, error) {
 	}
 	f.Close()
 	if errors.Is(err, filelock.ErrLocked) {
-		return nil, fmt.Errorf("--data-dir %s is in use by another bursar process; stop that one or give this node a directory of its own", dir)
+		return nil, message.New("--data-dir %s is in use by another bursar process. Stop that process, or give this node its own directory.", dir)
 	}
-	return nil, fmt.Errorf("--data-dir %s cannot be locked (a network file system?): %w", dir, err)
+	return nil, fmt.Errorf("--data-dir %s cannot be locked, perhaps because it is on a network file system: %w", dir, err)
 }
 
 // checkFormats refuses a data directory that has anything in a format of a newer program. It only

@@ -61,7 +61,7 @@ func (r refusal) covers(path string) bool {
 }
 
 var (
-	errStarting  = errors.New("the node is starting: it waits to be admitted to the cluster")
+	errStarting  = errors.New("the node is starting, and waits to be admitted to the cluster")
 	errStopping  = admin.ErrStopping
 	errFailed    = errors.New("the node has failed and is exiting")
 	errNoToken   = errors.New("the cluster has no root token yet")

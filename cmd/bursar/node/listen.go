@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Listen opens a port. Its error names the flag and the obstacle.
@@ -15,11 +17,11 @@ func Listen(flag, addr string) (*net.TCPListener, error) {
 	l, err := net.Listen("tcp", addr)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return nil, fmt.Errorf("%s %s: the port is in use by another process; stop that one or choose another port", flag, addr)
+		return nil, message.New("%s %s: the port is in use by another process. Stop that process, or choose another port.", flag, addr)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return nil, fmt.Errorf("%s %s: this machine has no such address; name one of its own", flag, addr)
+		return nil, message.New("%s %s: this machine has no such address. Use one of this machine's own addresses.", flag, addr)
 	case errors.Is(err, syscall.EACCES):
-		return nil, fmt.Errorf("%s %s: this user may not open that port; choose one above 1023", flag, addr)
+		return nil, message.New("%s %s: this user may not open that port. Choose a port above 1023.", flag, addr)
 	case err != nil:
 		return nil, fmt.Errorf("%s: %w", flag, err)
 	}
@@ -60,11 +62,11 @@ func (t *turn) Close() error {
 func SplitAddr(addr string) (host string, port int, err error) {
 	host, text, err := net.SplitHostPort(addr)
 	if err != nil {
-		return "", 0, errors.New("give it as host:port")
+		return "", 0, message.New("Write the address as host:port.")
 	}
 	port, err = strconv.Atoi(text)
 	if err != nil || port < 0 || port > 65535 {
-		return "", 0, errors.New("the port must be a number from 0 to 65535")
+		return "", 0, message.New("The port must be a number from 0 to 65535.")
 	}
 	return host, port, nil
 }

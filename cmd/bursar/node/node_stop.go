@@ -96,7 +96,7 @@ func (n *Node) Drain(ctx context.Context) error {
 		if errors.Is(n.cluster.Err(), cluster.ErrRemoved) { // it was taken for dead meanwhile
 			return n.HandOverIfRemoved()
 		}
-		return fmt.Errorf("some events or leases could not be handed over; they are kept for the next start: %w", errors.Join(err, context.Cause(ctx)))
+		return fmt.Errorf("some usage events or unused budget could not be handed over to the cluster, and are kept for the next start: %w", errors.Join(err, context.Cause(ctx)))
 	}
 	return nil
 }

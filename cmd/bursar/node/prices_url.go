@@ -204,7 +204,7 @@ func (p priceRefresh) prepareReplacement(version uint64, entries []price.Entry) 
 	price.KeepChanges(old, entries, time.Now().UnixMilli())
 	price.KeepChanges(builtin, entries, time.Now().UnixMilli())
 	if dropped := price.Dropped(old, entries); len(dropped)*droppedShare > len(old) {
-		return fmt.Errorf("the file drops %d of %d models, such as %q; if that is right, run bursar prices import --replace", len(dropped), len(old), dropped[0])
+		return fmt.Errorf("the file drops %d of %d models, such as %q. To accept that, run `bursar prices import --replace`", len(dropped), len(old), dropped[0])
 	}
 	return err
 }
@@ -234,11 +234,11 @@ func summarize(before, after *price.Book, heldBack []string) string {
 		}
 	}
 	list("prices at least doubled or halved for ", moving)
-	list("prices were lost by ", losing)
+	list("some prices were removed for ", losing)
 	for i, name := range heldBack {
 		heldBack[i] = fmt.Sprintf("%.60s", name)
 	}
-	list("a fall to zero was held back for ", heldBack)
+	list("a new price of zero was not applied for ", heldBack)
 	return strings.Join(parts, "; ")
 }
 
@@ -251,7 +251,7 @@ func (p priceRefresh) download(ctx context.Context) ([]byte, error) {
 	req.Close = true
 	client := http.Client{Timeout: refreshTimeout, CheckRedirect: func(next *http.Request, via []*http.Request) error {
 		if len(via) > maxRedirects || next.URL.Scheme != "https" && (p.url.Scheme == "https" || next.URL.Host != p.url.Host) {
-			return errors.New("it redirects too often, or to plain http")
+			return errors.New("the URL redirects too often, or to plain http")
 		}
 		return nil
 	}}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // Certificate has a certificate from files. It checks them for every handshake, so a renewed one is used
@@ -52,7 +53,7 @@ func NewPeerTLS(ca, cert, key, name string, log *slog.Logger) (*Certificate, err
 	}
 	leaf := config.Certificates[0].Leaf
 	if err := leaf.VerifyHostname(name); err != nil {
-		return nil, fmt.Errorf("--tls-cert %s is for %v, not for --node-id %s: make one with: %s", cert, leaf.DNSNames, name, input.Command("certs %s", name))
+		return nil, message.New("--tls-cert %s is for %v, not for --node-id %s. Create a certificate for this node with `%s`.", cert, leaf.DNSNames, name, input.Command("certs %s", name))
 	}
 	return c, nil
 }
@@ -63,10 +64,10 @@ func NewHTTPS(cert, key string, log *slog.Logger) (*Certificate, error) {
 	c.load = func() (*tls.Config, expiries, error) {
 		pair, err := tls.LoadX509KeyPair(cert, key)
 		if err != nil {
-			return nil, nil, fmt.Errorf("--https-cert, --https-key: %w; give a PEM certificate chain and its key", err)
+			return nil, nil, message.New("--https-cert and --https-key cannot be loaded (%w). Give a PEM certificate chain and its key.", err)
 		}
 		if end := pair.Leaf.NotAfter; time.Now().After(end) {
-			return nil, nil, fmt.Errorf("--https-cert %s expired at %s: renew it, or check this machine's clock", cert, end.UTC().Format(time.RFC3339))
+			return nil, nil, message.New("--https-cert %s expired at %s. Renew the certificate, or check this machine's clock.", cert, end.UTC().Format(time.RFC3339))
 		}
 		return &tls.Config{Certificates: []tls.Certificate{pair}}, expiries{c.use: pair.Leaf.NotAfter}, nil
 	}
@@ -147,11 +148,11 @@ func loadPeer(ca, cert, key string) (*tls.Config, expiries, error) {
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(authorities) {
-		return nil, nil, fmt.Errorf("--tls-ca %s holds no PEM certificate", ca)
+		return nil, nil, message.New("--tls-ca %s holds no PEM certificate. Give the ca.pem that `bursar certs` wrote.", ca)
 	}
 	pair, err := tls.LoadX509KeyPair(cert, key)
 	if err != nil {
-		return nil, nil, fmt.Errorf("--tls-cert, --tls-key: %w", err)
+		return nil, nil, fmt.Errorf("--tls-cert and --tls-key cannot be loaded: %w", err)
 	}
 	chains, err := verifyPeer(pair.Leaf, pool, time.Now())
 	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && time.Now().After(invalid.Cert.NotAfter) {

@@ -22,7 +22,7 @@ type ExpiredError struct {
 }
 
 func (e *ExpiredError) Error() string {
-	return fmt.Sprintf("%s: the certificate has expired at %s; renew it as BursarCertificateExpiring in the runbook says, or check this machine's clock",
+	return fmt.Sprintf("%s: the certificate has expired at %s. Renew it (see BursarCertificateExpiring in the runbook), or check this machine's clock",
 		e.file, e.at.UTC().Format(time.RFC3339))
 }
 

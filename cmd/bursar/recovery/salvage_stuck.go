@@ -65,13 +65,13 @@ func (c *SalvageCmd) wayAround(e fsm.EntryInfo, logEnd uint64) string {
 // listDropped prints what the backup leaves out on request.
 func listDropped(w io.Writer, out *cluster.Salvaged, events []string) {
 	if len(out.Dropped) > 0 {
-		fmt.Fprintln(w, "These entries are dropped. After the restore, repeat the writes that you need, revocations first; nodes redo their own:")
+		fmt.Fprintln(w, "These entries are dropped. After the restore, repeat the changes that you still need, starting with revocations. The nodes repeat their internal changes by themselves:")
 	}
 	for _, e := range out.Dropped {
 		fmt.Fprintln(w, " ", e)
 	}
 	if out.Unreadable > 0 {
-		fmt.Fprintf(w, "Entries after index %d that cannot be read, and are lost: %d. Send the events of that time again, and check its changes.\n", out.Log, out.Unreadable)
+		fmt.Fprintf(w, "Entries after index %d that cannot be read, and are lost: %d. Resend the usage events of that time, and check whether changes made then are missing.\n", out.Log, out.Unreadable)
 	}
 	for _, event := range events {
 		if slices.Contains(out.DroppedEvents, event) {

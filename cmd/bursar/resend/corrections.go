@@ -1,13 +1,13 @@
 package resend
 
 import (
-	"fmt"
 	"maps"
 	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -63,7 +63,7 @@ func (all *Corrections) Add(l *client.LedgerLine) error {
 		return nil
 	}
 	if len(all.seen) == maxCorrections {
-		return fmt.Errorf("the file has more than %d corrections; export it in parts, with --from and --to", maxCorrections)
+		return message.New("The file has more than %d corrections. Export it in parts, with --from and --to.", maxCorrections)
 	}
 	all.seen[lineID{l.Account, l.Seq}] = true
 	c := all.byLine[lineID{l.Account, *l.Corrects}]
