@@ -100,7 +100,7 @@ func TestANodeFromAClusterOfCopiesIsRefusedAndEndsNobody(t *testing.T) {
 		gone.crash()
 		request := &joinRequest{Addr: "copy:7000", Version: fsm.LatestVersion, Number: 1, Boots: []uint64{2, 2, 2}}
 		_, err := originals[0].node.joinRequested(r.within(time.Minute), peer.Caller{Name: gone.name, Run: "later", Addr: request.Addr}, request)
-		if !errors.Is(err, peer.ErrRefused) || !strings.Contains(err.Error(), "cluster of copies") {
+		if !errors.Is(err, peer.ErrRefused) || !strings.Contains(err.Error(), "a copy of this cluster") {
 			t.Errorf("its join: %v", err)
 		}
 

@@ -148,8 +148,8 @@ func TestTheClustersRefreshKeepsPricesAndReportsLargeChanges(t *testing.T) {
 			t.Errorf("%s has %+v, want %d prices", model, e, want)
 		}
 	}
-	const want = "prices at least doubled or halved for dearer; prices were lost by dearer (cache_read_input_token_cost); " +
-		"a fall to zero was held back for free"
+	const want = "prices at least doubled or halved for dearer; some prices were removed for dearer (cache_read_input_token_cost); " +
+		"a new price of zero was not applied for free"
 	if note := r.proposed[len(r.proposed)-1].(fsm.Note); !strings.Contains(string(note.Detail), want) {
 		t.Errorf("the audit trail has %s", note.Detail)
 	}
