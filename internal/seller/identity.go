@@ -81,9 +81,6 @@ func (s Settings) hasFormerModels(p *preset.Preset) bool {
 // FollowsBook reports whether the price book decides which models a provider serves.
 func (id Identity) FollowsBook() bool { return id.Scope == SellersModels || id.Scope == Narrowed }
 
-// NeedsPrice begins the warning about a self-hosted provider without a price.
-const NeedsPrice = "A server that you host needs a price"
-
 // IsSelfHosted reports whether a provider is known to be a server that its operator runs.
 func (id Identity) IsSelfHosted() bool { return id.Seller != nil && id.Seller.SelfHosted }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/price"
-	"github.com/bursar-dev/bursar/internal/seller"
 )
 
 // AskForPrice returns the request for the price of a self-hosted provider, or "" if it is none or has a price.
@@ -31,5 +30,5 @@ func (h *API) AskForPrice(p client.Provider) string {
 	if !*p.OwnPrices {
 		until = "a model with a vendor's name is charged that vendor's price, and a hard limit refuses the others"
 	}
-	return fmt.Sprintf("%s. Ask an operator to set the price of %s/* to 0, or to what it costs you. Until then, %s.", seller.NeedsPrice, prefix, until)
+	return fmt.Sprintf("A server that you host needs a price. Ask an operator to set the price of %s/* to 0, or to what it costs you. Until then, %s.", prefix, until)
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/input"
-	"github.com/bursar-dev/bursar/internal/seller"
 )
 
 const (
@@ -61,16 +60,8 @@ func checkProviders(ctx context.Context, r *Report, admin *client.Admin, account
 		for _, p := range all {
 			c := r.Check("providers", strings.TrimPrefix(account+"/"+p.ID, "/"))
 			checkProvider(ctx, c, admin, account, p.ID)
-			listModels := input.Command("provider set %s --models NAMES", p.ID)
-			if account != "" {
-				listModels = input.Command("provider set %s --models NAMES --account %s", p.ID, account)
-			}
 			for _, warning := range p.Warnings {
-				fix := "List the provider's models with `" + listModels + "`."
-				if strings.HasPrefix(warning, seller.NeedsPrice) {
-					fix = "Set that price. A price of 0 is allowed."
-				}
-				c.Warn(warning, fix)
+				c.Warn(warning, fixOfProvider(&p, account))
 			}
 			for _, alias := range p.AliasesWithoutSpare {
 				fix := "Give a second provider the same alias."
@@ -167,4 +158,20 @@ func checkBackups(ctx context.Context, c Check, admin *client.Admin, maxAge time
 	default:
 		c.OK(fmt.Sprintf("The last backup is %v old, and is stored in %s.", time.Since(*s.LastSuccessAt).Round(time.Second), s.Location))
 	}
+}
+
+// fixOfProvider has the commands for what a provider may be warned of: it lists no models, or it is self-hosted and has no price.
+func fixOfProvider(p *client.Provider, account string) string {
+	var fixes []string
+	if len(p.Models) == 0 {
+		command := input.Command("provider set %s --models NAMES", p.ID)
+		if account != "" {
+			command = input.Command("provider set %s --models NAMES --account %s", p.ID, account)
+		}
+		fixes = append(fixes, "To list the provider's models, run `"+command+"`.")
+	}
+	if isSelfHosted := p.OwnPrices != nil; isSelfHosted {
+		fixes = append(fixes, "To set a price, use `bursar prices set`. A price of 0 is allowed.")
+	}
+	return strings.Join(fixes, " ")
 }
