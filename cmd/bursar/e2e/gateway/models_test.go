@@ -122,7 +122,7 @@ func TestProvidersAreADimensionOfPoliciesUsageAndFailures(t *testing.T) {
 	}
 	allow("none")
 	s.post(chats, chat, http.StatusForbidden, "")
-	s.shows("refusals?code=provider_blocked", "every provider of the model is blocked")
+	s.shows("refusals?code=provider_blocked", "Every provider of the model is blocked")
 	allow("down", "eu")
 	s.post(chats, chat, http.StatusOK, "0.0035")
 	s.Put(0, "/v1/prices/discounts/openai", client.PriceDiscount{Percent: "10"})

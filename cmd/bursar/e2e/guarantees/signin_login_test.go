@@ -176,7 +176,7 @@ func commandsUseTheLogin(r *rig) {
 	s.prints(0, "this run cost $0.00 of $5.00", "run --budget 5 -- true")
 	s.prints(2, "Your login is for http", "key list acme --admin "+r.Nodes[2].Admin)
 	s.prints(2, "needs a service token, and cannot use a login", "ingest acme search --usage usd=1")
-	s.prints(1, "node-1: ready", "doctor")
+	s.prints(1, "node-1: The node is ready.", "doctor")
 	s.prints(2, "Your login is for the gateway", "BURSAR_GATEWAY_URL="+r.gateways[1]+" key balance")
 	s.prints(0, "role root", "BURSAR_TOKEN="+r.Token+" BURSAR_ADMIN="+r.Nodes[0].Admin+" whoami")
 	s.prints(0, "lea@acme.test", "BURSAR_TOKEN="+r.Token+" BURSAR_ADMIN="+r.Nodes[2].Admin+" whoami --context acme@"+strings.TrimPrefix(r.gateways[0], "http://"))

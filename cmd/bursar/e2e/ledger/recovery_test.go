@@ -144,10 +144,10 @@ func TestWithoutTheMasterKeyOnlyItsSecretsAreLostAndNothingFailsOpen(t *testing.
 	r := newRecovery(t)
 	r.start(t, 1)
 	lost := []string{"the credential of provider openai", "the headers of sink logs", "the signing secret of channel hook"}
-	r.says(r.start(t, 2, "--discard-secrets", r.backUp()), append(lost, "Retention drops no lines")...)
+	r.says(r.start(t, 2, "--discard-secrets", r.backUp()), append(lost, "Retention is paused")...)
 	r.says(r.MustBursar(0, "cluster", "status"), append(lost, "paused the retention of "+e2e.Account)...)
 	doctor, _, _ := r.Bursar(0, "doctor", "--admin", r.Nodes[0].Admin)
-	r.says(doctor, "a restore has discarded", "a restore has paused")
+	r.says(doctor, "A restore has discarded", "A restore has paused")
 	var audit json.RawMessage
 	if err := r.Get(0, "/v1/audit?action=cluster.discard_secrets", &audit); err != nil {
 		t.Fatal(err)
@@ -205,10 +205,10 @@ func TestADrillSaysSoAndSendsNothing(t *testing.T) {
 	t.Parallel()
 	r := newRecovery(t)
 	r.start(t, 1)
-	r.says(r.start(t, 1, "--drill", r.backUp()), "It is a drill")
+	r.says(r.start(t, 1, "--drill", r.backUp()), "The new cluster is a drill")
 	r.says(r.MustBursar(0, "cluster", "status"), "is a DRILL")
 	doctor, _, _ := r.Bursar(0, "doctor", "--admin", r.Nodes[0].Admin)
-	r.says(doctor, "this cluster is a restore drill")
+	r.says(doctor, "This cluster is a restore drill")
 	r.calls.Store(0) // its connection test has listed the provider's models
 	_, refusal, _ := r.Bursar(0, "backup", filepath.Join(t.TempDir(), "backup"))
 	r.says(refusal, "is a restore drill")

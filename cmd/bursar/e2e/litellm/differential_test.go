@@ -249,12 +249,12 @@ func (c *comparison) judge(t *testing.T, x *installation, notes []importer.Remar
 	how, served := "the same", 0.0
 	shares := maps.Clone(want.Shares)
 	for to, share := range want.Shares {
-		if strings.HasPrefix(to, "to "+leftOutServer+" ") && noted("model_list", "is left out: no counterpart for the provider") {
+		if strings.HasPrefix(to, "to "+leftOutServer+" ") && noted("model_list", "is left out. Bursar has no counterpart for the provider") {
 			delete(shares, to)
 			how = "reported: a deployment is left out"
 			continue
 		}
-		if inChat, ok := strings.CutSuffix(to, viaResponses); ok && noted(k.Model, "^calls of the Responses API are translated") {
+		if inChat, ok := strings.CutSuffix(to, viaResponses); ok && noted(k.Model, "^Bursar translates Responses API calls") {
 			delete(shares, to)
 			shares[inChat], how = share, "reported: it is translated"
 		}
@@ -281,7 +281,7 @@ func (c *comparison) judge(t *testing.T, x *installation, notes []importer.Remar
 		}
 		return "served by both; " + how, got, true
 	case len(got.Shares) > 0:
-	case got.code == client.CodeModelBlocked && noted(k.Key.Name, `^may not use "(`+regexp.QuoteMeta(k.Model)+`|[^"]*\*)"`):
+	case got.code == client.CodeModelBlocked && noted(k.Key.Name, `^Calls to "(`+regexp.QuoteMeta(k.Model)+`|[^"]*\*)"`):
 		return "reported: a key may not use the name", got, true
 	case strings.HasPrefix(got.Refusal, "404") && slices.Contains(x.written, k.Model) && noted("config.yaml", "a deployment's own model"):
 		return "reported: a deployment's own model", got, true

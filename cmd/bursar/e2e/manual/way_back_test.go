@@ -102,7 +102,7 @@ func TestTheRunbookTakesTheWholeClusterBack(t *testing.T) {
 	}
 	run("bursar credit refund acme refunded-across\n"+strings.TrimSpace(resume)+" --dry-run; bursar cluster status", "globex…70.00…dry run…resume-periods")
 	// initech has signed up again without its time, so it has another billing day.
-	run(resume+resume, "globex…70.00…initech…The customer's plan was…compared: 2. Given back: 1. Gained: 0. Needing your attention: 1.…globex…70.00")
+	run(resume+resume, "globex…70.00…initech…The customer's plan was…compared: 2. Lost credits given back: 1. Higher than before the restore: 0. Needing your attention: 1.…globex…70.00")
 	run("bursar balance list acme -o json > now.json\nbursar cluster resume-periods --balances now.json # exits with 1", "exported from this cluster, after the restore")
 	run("bursar credit grant acme globex 1 --id old --for 24h --as-of 2020-01-01T00:00:00Z # exits with 1", "would expire on 2 January 2020, 00:00 UTC")
 	run("bursar cluster resume-periods", "no balances were compared")
@@ -154,7 +154,7 @@ func TestTheRunbookTakesTheClusterBackToThePreviousRelease(t *testing.T) {
 	r.inShop("mv bursar-cluster/data/node-1 aside; "+old+" restore --node-id node-1 --data-dir bursar-cluster/data/node-1 before-upgrade.bursar", "resume-periods")
 	serve(old)
 	r.inShop("grep -q credit_grant.put audit.json; grep -q key.revoke audit.json", "")
-	r.inShop(strings.Join([]string{sale, ingest, revocation, resume, "bursar ledger verify acme"}, "\n"), "accepted: 3,…Given back: 0. Gained: 0. Needing your attention: 0.")
+	r.inShop(strings.Join([]string{sale, ingest, revocation, resume, "bursar ledger verify acme"}, "\n"), "accepted: 3,…Lost credits given back: 0. Higher than before the restore: 0. Needing your attention: 0.")
 	if got := r.inShop(standing, ""); got != want {
 		t.Errorf("the balances and revoked keys were\n%s\nand are\n%s", want, got)
 	}

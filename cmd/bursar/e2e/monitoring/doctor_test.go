@@ -38,7 +38,7 @@ func diagnose(t *testing.T, env, args []string, want ...string) error {
 	}
 	var got []string
 	for _, f := range report.Findings {
-		ofTheMachine := f.Check == "disk" || strings.HasSuffix(f.Message, " days old")
+		ofTheMachine := f.Check == "disk" || strings.HasSuffix(f.Message, " days old.")
 		if f.Status == doctor.Fail || f.Status == doctor.Warn && !ofTheMachine {
 			got = append(got, string(f.Status)+" "+f.Check)
 			if f.Fix == "" {
@@ -92,7 +92,7 @@ func TestDoctorChecksSettings(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if p := launch(t, nil, "doctor", "--strict", stranger.settings(0)); p.Wait(e2e.CommandWithin) != e2e.ExitFailed || !strings.Contains(p.Stdout.String(), "Fix: run three") {
+	if p := launch(t, nil, "doctor", "--strict", stranger.settings(0)); p.Wait(e2e.CommandWithin) != e2e.ExitFailed || !strings.Contains(p.Stdout.String(), "Fix: Run three") {
 		t.Errorf("--strict with a warning: %s", p.Stdout)
 	}
 }

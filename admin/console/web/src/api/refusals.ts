@@ -86,6 +86,6 @@ export function useReason(all: Refusal[]) {
     if (d) return `${name(holderOf(d))} has ${show(d.capability, left > 0n ? left : 0n)} left of ${d.unallocated ? "its unallocated " : ""}${limitText(d)}`;
     if (r.policy && isKeyRules(r.policy)) return "The key’s own rules";
     if (r.policy) return `Policy ${nameOfPolicy(r.policy)}${r.bound_to ? ` on ${name(r.bound_to)}` : ""}`;
-    return r.detail ?? "";
+    return (r.detail && r.message) ?? "";
   };
 }

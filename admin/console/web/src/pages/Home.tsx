@@ -52,7 +52,7 @@ export function Home() {
           </div>
           <div className="columns">
             <div className="stack">
-              <Card title="Your budgets">{budgets.length ? <Allowances all={budgets} /> : <Note>{data.places.length && !data.stop ? "No budget limits your calls." : "There are no budgets to show."}</Note>}</Card>
+              <Card title="Your budgets">{budgets.length ? <Allowances all={budgets} /> : <Note>{data.places.length && (!data.stop || data.stop.gateway_only) ? "No budget limits your calls." : "There are no budgets to show."}</Note>}</Card>
               {me.sees("requests") && <Boundary name="Your requests" box="card"><OwnRequests /></Boundary>}
               {activity && <Boundary name="Spend by model" box="card"><SpendByModel of={activity} /></Boundary>}
               {me.can("key:own") && <Boundary name="Cache misses" box="card"><MemberCache email={data.member.email} own /></Boundary>}

@@ -112,7 +112,7 @@ function RefusalPanel({ of: r, close }: { of: Refused; close: () => void }) {
           <>It was refused by <PolicyLink id={r.policy} />{!isKeyRules(r.policy) && ` of ${names.name(r.bound_to)}`}{r.detail ? <>: {r.detail}</> : "."}</>
         ) : r.provider ? (
           <>A call for {r.model} failed at <b>{r.provider}</b>: {r.detail}. The latest failed call had the request ID {r.request_id}.</>
-        ) : (r.detail ?? "Calls with this key or in this account are not allowed.")}
+        ) : r.message}
       </Text>
       <Help />
       {d && hasCredits(d) && <CreditBalance of={d} />}

@@ -30,7 +30,7 @@ export function Stopped({ back, children }: { back?: WayBack; children: ReactNod
 }
 
 /** An embedded view does not learn what its vendor has done above it. */
-const askVendor = "Contact support to have them allowed again.";
+const askVendor = "Contact support to have calls allowed again.";
 
 export function Frozen() {
   const { name, frozen } = useAccount();
@@ -64,7 +64,7 @@ export function StopNotice({ of: stop }: { of?: Stop }) {
     may,
     label: "Restore",
     post: `entities/${encodeURIComponent(archived ?? "")}/unarchive`,
-    otherwise: archived === place.root ? askVendor : "An admin above it can restore it.",
+    otherwise: archived === place.root ? askVendor : "A higher-level admin can restore it.",
   };
   return (
     <Stopped back={archived ? restore : undefined}>

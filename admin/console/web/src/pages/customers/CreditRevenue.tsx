@@ -104,7 +104,7 @@ function notesOf(report: Report): string[] {
     );
   if (report.rows > report.items.length)
     notes.push(`The total and the export include all ${report.rows.toLocaleString("en")} rows.`);
-  if (report.total.prices !== "known") notes.push("Credits without a price add cost but no revenue.");
+  if (report.total.prices !== "known") notes.push("Calls paid for with credits that have no price count as cost, but not as revenue.");
   if (isOfFeatures)
     notes.push(
       "A call's feature comes from its “feature” tag or metadata. Overage counts as revenue when its billing period ends.",

@@ -92,7 +92,7 @@ export function KeyPanel({ of: k, limit, placeName, close }: { of: Key; limit?: 
       {k.status === "active" && <StopNotice of={k.stop} />}
       <Failure error={disable.error} />
       <Warnings of={[
-        ...(k.outlives_policy ? ["Its secret lasts longer than a policy now allows. Rotate the key to get a secret that expires within the policy’s limit."] : []),
+        ...(k.outlives_policy ? ["This key’s secret is valid for longer than a policy now allows. Rotate the key to get a secret that expires within the policy’s limit."] : []),
       ]} />
       <Group gap="lg" className="facts">
         <div><small>Spent this month</small><b><To plain page="ledger" q={calls}><Amount capability="usd" value={total && (total.usage.usd ?? 0)} /></To></b></div>

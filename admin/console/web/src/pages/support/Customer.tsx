@@ -112,7 +112,7 @@ function NoBalance({ chain }: { chain: Kin[] }) {
       <Stack gap="xs" align="start">
         <Note>
           It has no plan, credits or limit of its own.
-          {canCall && limiting && ` It can use all that the budget of ${limiting.name || limiting.id} allows.`}
+          {canCall && limiting && ` Only the budget of ${limiting.name || limiting.id} limits its calls.`}
         </Note>
         {canCall && customer.type === "customer" && <StopWithoutPlan />}
       </Stack>
