@@ -42,7 +42,7 @@ function nextAnswer(): Promise<Answer> {
       const isToken = /^[\w.-]+$/.test(data.token ?? ""); // a failing endpoint answers with a page of text
       if (isToken) return then(data);
       console.warn(`bursar-governance has no token: ${data.error ?? "its token function returned something else"}`);
-      not({ status: 401, code: "no_token", title: "No access", detail: "This view could not renew its access. Reload the page.", look: data.look });
+      not({ status: 401, code: "no_token", title: "No access", detail: "This page could not keep you signed in. Reload the page.", look: data.look });
     };
     addEventListener("message", hear);
   });

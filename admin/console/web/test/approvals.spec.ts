@@ -38,7 +38,7 @@ test("a call waits at its limit, the member's lead approves on a phone, and it g
   await expect(ada.getByText(/The request was sent to Ada Lovelace/)).toBeVisible(); // everybody who joins has that name
 
   await phone.goto(`${url}/console/#/${account}/requests?request=${(await pending())[0]!.id}`);
-  await expect(phone.getByText("As their lead you can approve up to $5.00")).toBeVisible();
+  await expect(phone.getByText("As their lead, you can approve up to $5.00")).toBeVisible();
   expect(await pending(), "the link alone approves nothing").toHaveLength(1);
   await expect.poll(() => barriers(phone)).toEqual([]);
   await phone.getByRole("button", { name: "Approve" }).tap();

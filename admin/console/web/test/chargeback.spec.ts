@@ -40,7 +40,7 @@ test("finance closes a month by cost center with a markup, and its cost is the l
   await page.getByRole("button", { name: "Finalize" }).click();
   await expect(dialog).toContainText("grouped by cost center");
   await expect(dialog).toContainText("BuyerInitech LtdInvoice numberAI-0001Note: Order 4711.");
-  await expect(dialog).toContainText("belong in your accounting system");
+  await expect(dialog).toContainText("Use your accounting system for those");
   await dialog.getByRole("button", { name: "Finalize" }).click();
   await expect(page.getByText(/^final since/)).toBeVisible();
   await expect(page.getByText("Invoice AI-0001")).toBeVisible();

@@ -42,7 +42,7 @@ export async function stoppedByDefault(account: string, was: Schemas["Default"],
   if (!stopped.length) return undefined;
   const who = (to.subject || to.type || "").replaceAll("_", " ");
   const n = new Set(stopped.map((row) => row.subject ?? row.entity)).size;
-  return { title: `This stops ${next ? "at least " : ""}${count(n, who)} at once`, says: `Their usage has already reached the new limit, so their calls are refused ${untilReset(stopped[0]!)}.` };
+  return { title: `This stops ${next ? "at least " : ""}${count(n, who)} at once`, says: `Their usage has already reached the new limit. If you save, their calls are refused ${untilReset(stopped[0]!)}.` };
 }
 
 /** A move puts an entity under other budgets, of which one may be used up. */
@@ -104,7 +104,7 @@ export async function stoppedByGuarantee(account: string, pool: Balance): Promis
   if (!allocations) {
     return {
       title: "This may stop calls without an allocation",
-      says: "The account has too many budgets to check here. Calls without an allocation are refused once the unallocated amount is used up.",
+      says: "The account has too many budgets to preview this change. Calls that have no amount set aside for them share the rest of this budget, and are refused once it is used up.",
     };
   }
   const [left, promised] = [BigInt(pool.available ?? 0), allocations.reduce((sum, a) => sum + BigInt(a.available ?? 0), 0n)];

@@ -27,7 +27,7 @@ export const trustPresets: Record<string, TrustPreset> = {
     label: "GitLab CI",
     issuer: "https://gitlab.com",
     issuerHelp: "For a self-managed GitLab, its URL.",
-    owner: { ...number, label: "Group ID", help: "Only projects directly in this group are allowed. Jobs have the ID in CI_PROJECT_NAMESPACE_ID." },
+    owner: { ...number, label: "Group ID", help: "Only projects directly in this group are allowed. To find the ID, print CI_PROJECT_NAMESPACE_ID in a job." },
     claim: (id) => `namespace_id=${id}`,
     further: "ref_protected=true",
     subject: "job=pipeline_id",

@@ -101,7 +101,7 @@ export function PolicyPanel({ of: p, close }: { of: Policy; close: () => void })
       {isAccountWide && !!p.budgets?.length && <OnePot />}
       <Warnings of={p.warnings} />
       <div className="section"><h3>Applies to</h3></div>
-      {p.default && <Text size="sm">Every call in the account, after all other policies.</Text>}
+      {p.default && <Text size="sm">This policy applies to every call in the account, after all other policies.</Text>}
       <Loading of={bound.data} error={bound.error ?? unbind.error} rows={2} />
       {unbind.question}
       {p.allowance && all.length > 0 && <To size="sm" page="customers" q={{ plan: p.id }}>{count(all.length, "customer")}</To>}

@@ -138,7 +138,7 @@ function Which({ all, health, mayBeMore }: { all: Provider[]; health: Health[]; 
       {model && data && (
         <Text size="sm" role="status">
           {steps.length === 0 && skipped.length > 0 && "No provider listed here can serve this model right now."}
-          {found.length === 0 && (mayBeMore ? `None of this account’s providers has “${model}”. A provider that the cluster’s operator has set up may have it.` : `No provider has “${model}”: clients get a 404.`)}
+          {found.length === 0 && (mayBeMore ? `None of this account’s own providers serves “${model}”. The model may still be available from a provider that the cluster’s operator has set up.` : `No provider has “${model}”: clients get a 404.`)}
           {steps.map((step, i) => step.map((f, k) => (
             <span key={`${f.provider.own} ${f.provider.id}`}>
               {k > 0 ? " or " : i > 0 && ", then "}<b>{nameOfRoute(f)}</b>{f.as !== model && <> as {f.as}</>}{step.length > 1 && ` (${f.percent}%)`}
@@ -196,7 +196,7 @@ function Delete({ of: p, all, mayBeMore, close }: { of: Provider; all: Provider[
         {lost.length > 0 && <li><b>No other provider has {lost.join(", ")}:</b> those requests are refused{unless}.</li>}
         {spares.length > 0 && <li>{lost.length ? "Other requests" : "Requests"} go to {spares.join(", ")} instead, and are still charged.</li>}
         {hasUnchecked && <li>{others.length === 0 && <b>No other provider is listed here. </b>}Requests for models that no other provider serves are refused{unless}.</li>}
-        {budgets.length > 0 && <li>{keepsBudget ? "Its budget is kept, and applies to any other provider with the same name." : "Its budget is deleted."}</li>}
+        {budgets.length > 0 && <li>{keepsBudget ? "The provider’s budget is not deleted. It applies to any other provider with the same name." : "Its budget is deleted."}</li>}
         <li>Files, conversations and responses stored at this provider can no longer be used.</li>
         {p.credential_set && <li>Its credential is deleted.</li>}
       </ul>

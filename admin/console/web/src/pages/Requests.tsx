@@ -49,7 +49,7 @@ export function Requests() {
       <div className={open ? "split open" : "split"}>
         <Grid label="Approvals" rows={rows} error={error} columns={columnsOf(zone)} id={(r) => r.id!} selected={(r) => r === open} onSelect={(r) => set({ request: r?.id }, { replace: !!query.request })}
           phone={{ second: (r) => [moment(r.created_at!, zone), reasonOf(r)].filter(Boolean).join(" · ") }}
-          empty={<div className="empty"><IconMoodCheck size={30} stroke={1.4} /><b>{view === "all" ? "No requests yet" : "No pending requests"}</b><span>{place.root ? "Users can ask for more next to their budget." : <>Members ask for more from <To page="home">Home</To> or from a refusal.</>} An approval takes effect at once.</span></div>} />
+          empty={<div className="empty"><IconMoodCheck size={30} stroke={1.4} /><b>{view === "all" ? "No requests yet" : "No pending requests"}</b><span>{place.root ? "Users send requests with the “Ask for more” button next to their budget." : <>Members ask for more from <To page="home">Home</To> or from a refusal.</>} An approval takes effect at once.</span></div>} />
         {open && <RequestPanel key={open.id} of={open} close={() => set({ request: undefined })} />}
       </div>
     </div>
@@ -110,7 +110,7 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
       <Group gap={8}><State of={r} />{r.decided_by && !place.root && <Text size="sm">by {r.decided_by_name || <Name id={r.decided_by} />}</Text>}</Group>
       {r.granted && <Text size="sm" fw={600}>{outcomeText(r, zone)}</Text>}
       {review && r.by_call && (
-        <Text size="sm">{r.call ? <>A call{r.call.model && <> to <b>{r.call.model}</b></>} needs about <b>{quantity(capability, r.call.amount)}</b>, more than the budget has left. It waits for this decision.</> : "The budget has refused a call. That call is waiting for this decision."}</Text>
+        <Text size="sm">{r.call ? <>A call{r.call.model && <> to <b>{r.call.model}</b></>} needs about <b>{quantity(capability, r.call.amount)}</b>, more than the budget has left. It waits for this decision.</> : "A call needs more than the budget has left, and is waiting for this request to be approved or denied."}</Text>
       )}
       {r.reason && <Text size="sm">“{r.reason}”</Text>}
       {r.answer && <Note>Response: {r.answer}</Note>}
@@ -134,7 +134,7 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
             <Field size="xs" label="Amount" value={text} onChange={setText} unit={capability} error={!amount || tooMuch} flex={1} />
             <Button loading={approve.isPending} disabled={!amount || tooMuch || lacks(pool, amount)} onClick={() => approve.mutate(undefined)}>Approve</Button>
           </Group>
-          {most !== undefined && <Text size="xs" c="dimmed">As their lead you can approve up to {quantity(capability, most)}, until the budget resets. An owner can approve more.</Text>}
+          {most !== undefined && <Text size="xs" c="dimmed">As their lead, you can approve up to {quantity(capability, most)} extra, which lasts until the budget resets. An owner can approve more.</Text>}
           <Group align="end" gap={8}>
             <Field size="xs" label="Reason for denying" value={why} onChange={setWhy} flex={1} />
             <Button variant="light" color="red" loading={deny.isPending} onClick={() => deny.mutate(undefined)}>Deny</Button>
@@ -142,7 +142,7 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
           <Same cli={amount === BigInt(r.amount ?? 0) ? `request approve ${quote(account)} ${quote(r.id!)}` : undefined} call={{ method: "POST", path: `/v1/accounts/${account}/requests/${r.id}/approve`, body: { amount, until: r.until } }} />
         </>
       )}
-      {review && !review.may_decide && <Text size="sm">{review.may_raise && !review.approvers.length ? "Nobody else can decide this, and you can change the limit yourself." : `Waiting for ${approversOf(r)} to decide.`}</Text>}
+      {review && !review.may_decide && <Text size="sm">{review.may_raise && !review.approvers.length ? "Nobody else can approve this request. You have permission to raise the limit yourself." : `Waiting for ${approversOf(r)} to decide.`}</Text>}
       {review?.may_withdraw && (
         <Group gap={8}>
           {review.may_raise && <Button loading={raise.isPending} onClick={() => raise.mutate(undefined)}>Add {quantity(capability, asked)}</Button>}

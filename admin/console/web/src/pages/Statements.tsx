@@ -31,7 +31,7 @@ import { detailsOf } from "./statements/tables";
 
 type Statement = Schemas["Statement"];
 
-const noReissue = "Credit notes and reissued invoices belong in your accounting system.";
+const noReissue = "Bursar does not issue credit notes or reissue invoices. Use your accounting system for those.";
 
 /** An account's first statement also covers the lines before its month, as its opening balance. */
 const hasEarlierLines = (s: Statement) => s.chained && !s.previous && s.totals.some((t) => Number(t.opening) !== 0);
@@ -209,7 +209,7 @@ function Finalize({ of: s, settings, month, close }: { of: Statement; settings?:
         {skipsUsage && (
           <Checkbox
             label={`Never invoice the usage from before ${monthName(month)}`}
-            description="Earlier months have usage. To invoice it, finalize those months first. After a trial, leave it unbilled."
+            description="Earlier months have usage that has not been invoiced. To invoice it, finalize those months first. To leave it unbilled, such as after a trial, select this option."
             checked={opensWithBalance}
             onChange={(e) => setOpensWithBalance(e.currentTarget.checked)}
           />

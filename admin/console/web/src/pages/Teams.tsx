@@ -59,7 +59,9 @@ function List() {
       <KnownBills />
       <WeeklySummary />
       {data?.truncated && (
-        <Note mb="xs">These are the first {count(data.items.length, kind)}. The Budgets page lists all of them.</Note>
+        <Note mb="xs">
+          Only the first {count(data.items.length, kind)} are shown. See the Budgets page for the full list.
+        </Note>
       )}
       <div className="split">
         <Table<Row>

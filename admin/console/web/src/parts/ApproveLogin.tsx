@@ -74,7 +74,7 @@ function Decision({ of: r, chosen, setChosen }: { of: Schemas["LoginRequest"]; c
           <Text size="sm">For 30 days it can {[entity && `make AI calls as you, charged to ${entity.name || entity.id}`, r.control && `do all that you can do in ${account.name || account.id}`].filter(Boolean).join(", and ")}.</Text>
           <Alert color="yellow" variant="light" p="xs" role="note">Approve only if you have just started this login yourself, and your terminal shows the same code.</Alert>
         </>
-      ) : <Text size="sm" role="alert">{account ? "None of your roles lets you make AI calls. Ask an admin for one, such as Member." : "You are not signed in to an account that this gateway serves. Sign out, and sign in to one that it does."}</Text>}
+      ) : <Text size="sm" role="alert">{account ? "None of your roles lets you make AI calls. Ask an admin for one, such as Member." : "This gateway does not serve the account that you are signed in to. Sign out, then sign in to an account that uses this gateway."}</Text>}
       <Failure error={decide.error} />
       <Group grow>
         <Button size="sm" variant="default" disabled={decide.isPending} onClick={() => decide.mutate(false)}>Deny</Button>

@@ -52,7 +52,7 @@ export function Banner() {
     resetColours(true);
     return () => resetColours(false);
   }, [data?.notice]);
-  const said = error?.code === "unreachable" ? ["This node is not responding", "Figures may be out of date. Open the console on another node, or wait for this one."] : data && trouble(data);
+  const said = error?.code === "unreachable" ? ["This node is not responding", "Figures may be out of date. Open the console on another node, or wait until this node is back."] : data && trouble(data);
   if (!said)
     return (
       data?.notice && (

@@ -114,7 +114,7 @@ function Delete({ budget: b, name, close }: { budget: Balance; name: string; clo
     <Confirm title={`Delete “${name}” of ${b.subject ?? names.name(b.entity)}?`} action="Delete" close={close}
       same={{ cli: `budget delete ${quote(account)} ${quote(b.assignment)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/assignments/${b.assignment}` } }}>
       <ul className="says">
-        <li>{hasCredits(b) ? "Its credit grants must be spent or voided first." : b.limit == null ? "It has no limit." : <><b>{show(b.capability, b.used)}</b> of {show(b.capability, b.limit)} is used.</>} Any default budget that this budget replaced applies again.</li>
+        <li>{hasCredits(b) ? "Before you can delete this budget, its remaining credits must be spent or voided." : b.limit == null ? "It has no limit." : <><b>{show(b.capability, b.used)}</b> of {show(b.capability, b.limit)} is used.</>} Any default budget that this budget replaced applies again.</li>
         {left && <li>{left[0] ? <>Of the other budgets that apply, {names.name(left[0].entity)} has the least remaining: <b>{show(b.capability, left[0].available!)}</b>.</> : <b>No other budget shown here limits its {noun(b.capability)}.</b>}</li>}
         <li><Held budgets={[b]} /> The ledger keeps every line.</li>
       </ul>

@@ -135,7 +135,7 @@ function ChannelForm({ of: c, close }: { of?: Channel; close: (id?: string) => v
   return (
     <Modal opened onClose={() => close(create.data?.id)} title={create.data?.secret ? `The secret of “${id}”` : c ? `Edit “${id}”` : "New channel"} size="lg" closeOnClickOutside={!create.data}>
       {create.data?.secret ? (
-        <Stack gap="sm"><Text size="sm">It signs every request, so that the receiver can verify the sender (Standard Webhooks). Copy it now. It is not shown again.</Text><Copyable text={create.data.secret} label="Secret" /><Group justify="end"><Button onClick={() => close(id)}>Done</Button></Group></Stack>
+        <Stack gap="sm"><Text size="sm">Bursar signs every webhook with this secret, in the Standard Webhooks format, so that the receiver can verify the sender. Copy it now. It is not shown again.</Text><Copyable text={create.data.secret} label="Secret" /><Group justify="end"><Button onClick={() => close(id)}>Done</Button></Group></Stack>
       ) : (
         <Form submit={() => create.mutate()}>
           {!c && <SegmentedControl aria-label="By" value={type} onChange={(v) => setType(v as typeof type)} data={[{ value: "slack", label: "Slack" }, { value: "email", label: "Email" }, { value: "webhook", label: "Webhook" }]} />}

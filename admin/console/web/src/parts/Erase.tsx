@@ -56,7 +56,7 @@ export function Erase({ firstKind, close }: { firstKind: string; close: () => vo
         </Form>
       ) : (
         <Form submit={() => preview.mutate()}>
-          <Text size="sm">Removes a name from {name}, on every node. Amounts, statements and hashes stay. You see what changes before you confirm.</Text>
+          <Text size="sm">Erasing removes a person’s name from the records of {name}, on every node. Amounts, statements and the ledger’s hashes do not change. You can review the changes before you confirm.</Text>
           <Select label="Who" value={kind} onChange={(v) => setKind(v ?? kind)} data={[{ value: "member", label: "A former member" }, { value: "end_user", label: "An end user" }]} />
           <Field label={kind === "member" ? "Email" : "End user"} description={kind === "member" ? "You can erase a member only after removing them from the account." : "Exactly as calls send it, such as u-17."}
             data-autofocus required withAsterisk={false} autoComplete="off" value={value} onChange={setValue} />

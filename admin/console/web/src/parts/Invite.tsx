@@ -59,7 +59,7 @@ function useGrant() {
         <Select label="Role" value={option} onChange={(v) => v && setOption(v)} data={options} />
         {whole ? <TextInput label="At" value={accountName || account} readOnly /> : <EntityField label="At" placeholder={`a ${tiers?.filter((t) => !unused.includes(t)).join(" or ") || "place"}`} type={tiers} value={entity} onChange={setEntity} required />}
       </Group>
-      {place?.budgets.length === 0 && <Warnings of={["Give this team a budget. A team admin can create shared keys, and per-member limits do not apply to shared keys."]} />}
+      {place?.budgets.length === 0 && <Warnings of={["Give this team a budget to limit its shared keys. A team admin can create shared keys, and per-member limits do not apply to those keys."]} />}
       {says.length > 0 && <Text size="xs" c="dimmed">May {says.slice(0, 6).join(", ")}{says.length > 6 ? ` and ${says.length - 6} more` : ""}.</Text>}
     </>
   );
@@ -132,7 +132,7 @@ export function GiveRole({ name, mayEnd, give, error, close }: GiveRoleProps) {
   return (
     <FormDialog title={`Give ${name} a role`} close={close} submit={() => give({ ...grant, ends_at: end ?? undefined }).then(close, () => {})}>
       {fields}
-      {mayEnd && <Field type="date" label="Until" description="Optional. When that day begins, this role ends, and the personal keys that need it stop." value={day} onChange={setDay} />}
+      {mayEnd && <Field type="date" label="Until" description="Optional. The role ends at the start of that day. Personal keys that depend on the role then stop working." value={day} onChange={setDay} />}
       <SaveButtons save={{ isPending: false, error }} label="Save" disabled={!ready || end === undefined} close={close} />
     </FormDialog>
   );

@@ -22,7 +22,7 @@ import { Taken } from "./Taken";
 
 function unpriced(tools: Tool[] = []): Objection | undefined {
   const names = tools.filter((t) => t.usd === undefined).map((t) => t.name);
-  return names.length ? { title: `${count(names.length, "tool has", "tools have")} no price`, says: `Dollar budgets refuse ${someOf(names)}. Enter a price above, or 0 for a tool that is free.` } : undefined;
+  return names.length ? { title: `${count(names.length, "tool has", "tools have")} no price`, says: `Calls to ${someOf(names)} are refused wherever a dollar budget applies. Enter a price above, or 0 for a tool that is free.` } : undefined;
 }
 
 const headerOf = (text: string) => [text.slice(0, Math.max(0, text.indexOf(":"))).trim(), text.slice(text.indexOf(":") + 1).trim()] as const;
@@ -76,8 +76,8 @@ export function MCPServerForm({ of: was, taken, close }: { of?: MCPServer; taken
       <details className="proof">
         <summary>More options</summary>
         <Stack gap="sm" mt="xs">
-          <Check label="Errors are free" description="A result with isError is not charged." checked={freeErrors} onChange={setFreeErrors} />
-          <NumberInput label="Longest silence" description="A call that sends nothing for this long is ended and charged." placeholder="120 seconds" suffix=" seconds" min={0.1} max={3600} decimalScale={3} value={timeout ? timeout / 1000 : ""} onChange={(v) => setTimeoutMS(Math.round(Number(v) * 1000) || undefined)} />
+          <Check label="Errors are free" description="A tool call is not charged if its result has isError set to true." checked={freeErrors} onChange={setFreeErrors} />
+          <NumberInput label="Longest silence" description="If the MCP server sends nothing for this long, the gateway ends the call. The call is still charged." placeholder="120 seconds" suffix=" seconds" min={0.1} max={3600} decimalScale={3} value={timeout ? timeout / 1000 : ""} onChange={(v) => setTimeoutMS(Math.round(Number(v) * 1000) || undefined)} />
           <TagsInput label="Headers" description="For a key that is not sent as a bearer token. Encrypted at rest, and never shown again." placeholder={headers.length ? "" : stored.length ? `Leave empty to keep: ${stored.join(", ")}` : "X-Api-Key: …"}
             value={headers} onChange={setHeaders} splitChars={[]} error={!headersValid && "Write each header as Name: value."} />
           {stored.length > 0 && !headers.length && <Check label="Remove the stored headers" checked={dropsHeaders} onChange={setDropsHeaders} />}

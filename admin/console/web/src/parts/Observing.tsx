@@ -57,7 +57,7 @@ export function SwitchForm({ of, first, close }: { of: Switched; first?: Positio
           <Radio
             value="observe"
             label="Only record"
-            description="Calls over a limit are allowed. They create no debt and raise no alert."
+            description="Calls over a limit are allowed, and raise no alert. The excess is not owed or carried over to the next period."
           />
           <Radio value="enforce" label="Refuse calls" />
           {of.id !== account && <Radio value="follow" label="Same as the level above" />}

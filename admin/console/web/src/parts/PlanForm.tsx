@@ -85,8 +85,12 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
       </SimpleGrid>
       <Result>
         {plan && terms && `${allowanceText(terms)}. `}
-        {plan && was.plan && "A higher allowance is granted at once, and a lower one from the next renewal."}
-        {!plan && was.plan && "The allowance stops renewing. What remains lasts until the period ends. Packs are kept."}
+        {plan &&
+          was.plan &&
+          "If the allowance goes up, the increase applies at once. If it goes down, the decrease applies from the next renewal."}
+        {!plan &&
+          was.plan &&
+          "The plan’s allowance no longer renews. The customer can use what is left until the period ends, and keeps any credit packs."}
       </Result>
       <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
         <Moment
@@ -148,14 +152,14 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
       {canExtend && (
         <Check
           label="Extend the current period to that day"
-          description="Adds no credits. Use it to extend a trial, for example. The next change waits until that day."
+          description="Use this to extend a trial, for example. No credits are added. A plan change that is scheduled earlier is postponed to that day."
           checked={extend}
           onChange={setExtend}
         />
       )}
       <Check
         label="Paused"
-        description="Withholds the allowance, renewals and overage. Packs can still be spent."
+        description="While the plan is paused, it does not renew, and the customer cannot use its allowance or overage. Credit packs can still be spent."
         checked={paused}
         onChange={setPaused}
       />

@@ -75,7 +75,7 @@ export function Guarantee({ pool: b }: { pool: Balance }) {
   if (b.unallocated == null || b.enforcement !== "hard") return null;
   const used = hasCredits(b) ? " that are left" : `, and have used ${show(b.capability, b.unallocated_used ?? 0)}`;
   const says = b.guarantee_allocations
-    ? `Calls without an allocation share the unallocated ${show(b.capability, b.unallocated)}${used}.`
+    ? `Calls that have no amount set aside for them share the unallocated ${show(b.capability, b.unallocated)}${used}.`
     : "Allocations are limits, not guarantees: calls without an allocation can use up the whole budget.";
   if (!may) return <Text size="xs" c="dimmed" my={6}>{says}</Text>;
   return (
@@ -109,7 +109,7 @@ export function SetAside({ from: pool, checked, onChange }: SetAsideProps) {
   const isUnguaranteed = pool.unallocated != null && !pool.guarantee_allocations && pool.unallocated !== pool.limit;
   const facts = [`${show(pool.capability, unallocated)} is unallocated.`];
   if (pool.guarantee_allocations && !hasCredits(pool)) facts.push(`${show(pool.capability, allocatable(pool))} of that is unspent.`);
-  if (pool.enforcement === "hard" && !isUnguaranteed) facts.push("Other calls cannot use up what is set aside.");
+  if (pool.enforcement === "hard" && !isUnguaranteed) facts.push("The amount that you set aside is reserved, so other calls cannot use it.");
   return (
     <Check
       label={

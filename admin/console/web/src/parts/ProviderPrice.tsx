@@ -32,8 +32,8 @@ export function useProviderPrice(prefix: string | undefined) {
   }
 
   const about = asks
-    ? `What its models cost you, in USD per million tokens. The price may be 0, and applies to ${model}.`
-    : `Budgets that are set to “Refuse calls” block calls to this provider until an operator sets a price for ${model}.`;
+    ? `Enter what this provider’s models cost you, in USD per million tokens, or 0 if they are free. The price applies to all models that match ${model}.`
+    : `This provider’s models have no price yet, so budgets that are set to “Refuse calls” block calls to them. Ask an operator to set a price for ${model}.`;
   const fields = lacksPrice && (
     <Stack gap={4}>
       {asks && (

@@ -7,7 +7,7 @@ import { Note } from "./Say";
 type Props = { of: Top; none: string; lines: (item: TopItem) => Query };
 
 export function Ranking({ of, none, lines }: Props) {
-  if (!of.items.length) return <Note>No spend is attributed at this level.</Note>;
+  if (!of.items.length) return <Note>There is no spend to show for this breakdown.</Note>;
   const spent = (item: TopItem) => item.usage.usd ?? 0;
   const most = Number(spent(of.items[0]!)) || 1;
   const rest = remaindersOf(of, none);

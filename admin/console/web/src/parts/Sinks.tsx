@@ -60,7 +60,7 @@ const headerOf = (text: string) => [text.slice(0, Math.max(0, text.indexOf(":"))
 
 const withoutContent =
   "When this is off, the export sends only each request’s time, key, team or customer, provider, model, status, latency, usage, cost, metadata and trace headers. " +
-  "The member and tags, such as the end user, are left out if the ledger uses pseudonyms for them.";
+  "If the ledger uses pseudonyms for members or for tags such as the end user, the export leaves those fields out.";
 
 function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
   const { id: account } = useAccount();

@@ -5,7 +5,7 @@ import type { Call } from "../api/edit";
 import { Check } from "./controls";
 import { quote } from "./Same";
 
-export const STRICT = "The gateway lowers each call's output limit to what its budgets can pay, so the provider itself stops at the limit.";
+export const STRICT = "The gateway lowers each call's maximum output tokens to what the remaining budget can pay for. The provider then ends the response at that maximum.";
 
 export const StrictBox = ({ checked, onChange }: { checked: boolean; onChange: (on: boolean) => void }) =>
   <Check label="Strict limits" description={STRICT} checked={checked} onChange={onChange} />;

@@ -51,7 +51,7 @@ function useLeadApproval(team: string, above: Kin[], hasLead: boolean) {
         <div>{!each.steps.length && <EachMember chain={above} />}{!!limit && <Text size="sm">The lead may approve up to <b>{show("usd", limit)}</b> more for each member.</Text>}</div>
         <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
           {each.may && each.field("If you change the amount, it applies to this team only.")}
-          {changes && more.field("The lead may approve up to", each.unit, "The extra amount for each member who asks for more.")}
+          {changes && more.field("The lead may approve up to", each.unit, "The most that the lead can add to one member’s budget when that member asks for more.")}
         </SimpleGrid>
         {offered && <Check label="Let leads approve requests for more" description="This applies to the leads of all teams." checked={delegates} onChange={setDelegates} />}
       </>

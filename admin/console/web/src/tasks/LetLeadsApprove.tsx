@@ -71,7 +71,7 @@ export function LetLeadsApprove({ close }: { close: () => void }) {
       outcome={`Leads can approve up to ${show("usd", more.amount ?? 0)} more for each member, on the Approvals page.${waiting.on ? " Members’ refused calls wait for their decision." : ""}`}>
       <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
         {forAll && everybody.field}
-        {more.field("A lead may approve up to", forAll ? everybody.unit : "a period", ofTeams.length ? "The extra amount for each member. It also applies in teams that have their own member limit." : "The extra amount for each member who asks for more.")}
+        {more.field("A lead may approve up to", forAll ? everybody.unit : "a period", ofTeams.length ? "The most that a lead can add to one member’s budget. This amount also applies in teams that have their own member limit." : "The most that a lead can add to one member’s budget when that member asks for more.")}
         {team && lead.one("New lead", "Optional. Current leads keep their role.")}
         {team && <Select {...longPicker} label="Team to lead" value={team} onChange={setTeam} data={teams} />}
       </SimpleGrid>

@@ -44,7 +44,7 @@ export function useJoining(team: string, hasBudget: boolean, kind: Kind) {
     adminField: hasLead && (
       <Check
         label="Make them a team admin"
-        description="A team admin also manages the team’s policies and shared keys, which can make calls in any colleague’s name. They cannot change the team’s budget."
+        description="A team admin can also manage the team’s policies and shared keys. A shared key can make calls in any colleague’s name. A team admin cannot change the team’s budget."
         error={lacksBudget && "Give the team a budget first, so that its keys have a limit."}
         checked={isAdmin}
         onChange={setAdmin}

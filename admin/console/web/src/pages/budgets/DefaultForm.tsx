@@ -105,7 +105,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
         <EntityField label="Under" placeholder={whole ? "The whole account" : kind.startsWith("type:") ? "Your team, or a part of it" : "A part of your team"} required={!whole} disabled={!!was} value={under} onChange={setUnder} />
       </SimpleGrid>
       {hints[kind] && !place.root && <Text size="xs" c="dimmed" mt={-6}>{hints[kind]}</Text>}
-      {tooHigh && <Text size="sm" role="alert">Only a higher-level admin can set this default for your whole team. Choose a part of the team, or set a default for each key.</Text>}
+      {tooHigh && <Text size="sm" role="alert">Only a higher-level admin can set this default budget for your whole team. Choose a part of the team, or set a default budget for each key instead.</Text>}
       {kind === "tag:" && <Field label="Tag" placeholder="task" required disabled={!!was} value={tag} onChange={setTag} error={tag && wrongTag && "Use up to 32 lowercase letters, digits and underscores."} />}
       {list.fields}
       {!was && <FollowsPeriod entity={under} budgets={budgets} />}
@@ -118,7 +118,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
         />
       )}
       {!wrongTag && <DefaultReplay of={body} />}
-      {delegates && <Field label="Leads may approve up to" description={`For each ${name} and period. This applies to the lead and the team admins of the ${name}’s team.`} placeholder="Only owners approve" unit="usd"
+      {delegates && <Field label="Leads may approve up to" description={`The most that a team’s lead or team admins can add to one ${name}’s budget in each period.`} placeholder="Only owners approve" unit="usd"
         value={lead} onChange={setLead} error={wrongLead && "Enter an amount above 0, such as 50."} />}
       {"subject" in who && !place.root && (
         <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">

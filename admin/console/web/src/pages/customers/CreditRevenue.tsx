@@ -100,14 +100,17 @@ function notesOf(report: Report): string[] {
   const isOfFeatures = report.by === "feature";
   if (!isOfFeatures)
     notes.push(
-      "Total margin is earned revenue, lapsed credits and open overage, minus model cost. Unused credits lapse when their period ends.",
+      "Total margin = earned revenue + lapsed credits + open overage − model cost. Credits lapse if they are unused when their period ends. Open overage is the overage of periods that have not ended yet.",
     );
   if (report.rows > report.items.length)
     notes.push(`The total and the export include all ${report.rows.toLocaleString("en")} rows.`);
-  if (report.total.prices !== "known") notes.push("Calls paid for with credits that have no price count as cost, but not as revenue.");
+  if (report.total.prices !== "known")
+    notes.push(
+      "Some credits have no sale price. Calls that were paid for with those credits add to the cost, but not to the revenue.",
+    );
   if (isOfFeatures)
     notes.push(
-      "A call's feature comes from its “feature” tag or metadata. Overage counts as revenue when its billing period ends.",
+      "Calls are grouped by their “feature” tag or metadata field. Overage is included in revenue only after its billing period ends.",
     );
   return notes;
 }

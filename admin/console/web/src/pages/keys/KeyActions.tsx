@@ -31,7 +31,7 @@ export function DelegateRotation({ of: k }: { of: Key }) {
     <>
       <Check
         label="Team leads may rotate it"
-        description="A lead who rotates the key sees its new secret."
+        description="A team lead who rotates this key can see its new secret."
         checked={!!k.leads_may_rotate}
         disabled={change.isPending}
         onChange={(on) => change.mutate(on)}
@@ -95,7 +95,10 @@ export function KeyStopped({ of: k, edit }: { of: Key; edit?: () => void }) {
       <Stopped>
         <b>{isOwn ? "You no longer have" : "Its owner no longer has"} a role where this key is charged,</b> so its calls
         are refused. The key works again when the role is given back.{" "}
-        {writes && !k.parent && !k.sign_in && "Hand it over if a service depends on it."}
+        {writes &&
+          !k.parent &&
+          !k.sign_in &&
+          "If a service depends on this key, choose “Hand over” to make it a shared key."}
       </Stopped>
     );
   }

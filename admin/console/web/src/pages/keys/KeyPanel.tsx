@@ -139,7 +139,7 @@ function HandOver({ of: k, close }: { of: Key; close: () => void }) {
     <Confirm calm title={`Hand over “${k.name}”?`} action="Hand over" close={close} same={{ cli: `key hand-over ${quote(account)} ${quote(k.id!)}`, call: { method: "POST", path: `/v1/accounts/${account}/keys/${k.id}/hand-over` } }}>
       It becomes a shared key of <b><Name id={k.entity} /></b>, permanently.
       <ul className="says">
-        <li>It works without {owner}, and no longer counts toward their budgets.</li>
+        <li>The key keeps working if {owner} leaves. Its calls no longer count toward that member’s budgets.</li>
         <li>It keeps its budgets, policies and child keys.</li>
         <li>{owner} still knows its secret, so <b>rotate it</b> next.</li>
       </ul>

@@ -104,7 +104,7 @@ export function Access({ of: m }: { of: Member }) {
           </div>
         ))}
       </dl>
-      {!held.length && <Note>None: {name} sees only their own keys here.</Note>}
+      {!held.length && <Note>{name} has no role here, and can see only their own keys.</Note>}
       <Failure error={remove.error} />
       {remove.question}
       {hasLeftTeam && held.length > 0 && (
@@ -200,7 +200,7 @@ export function MemberActions({ of: m }: { of: Member }) {
       )}
       {doing === "remove" && m.outlasts_removal && (
         <Confirm
-          title={`Remove ${name} from what you manage?`}
+          title={`Remove ${name} from your part of the account?`}
           action="Remove"
           close={done}
           then={() => set({ person: undefined, member: undefined })}

@@ -69,7 +69,7 @@ function Form({ done, close }: { done: (result: Result) => void; close: () => vo
       {preview.data && <Changes of={preview.data} />}
       <Check
         label="Remove members who are not in the file"
-        description="Their personal keys stop permanently. Members who have a role other than Member, or whom SCIM manages, are kept."
+        description="The personal keys of removed members stop working permanently. Members are not removed if they have a role other than Member, or if they are managed through SCIM."
         checked={removes}
         onChange={setRemoves}
       />

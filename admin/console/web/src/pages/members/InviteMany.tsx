@@ -27,7 +27,7 @@ export function ManyInvited({ all, close }: { all: Invited[]; close: () => void 
       <Stack gap="sm">
         {failed.length > 0 && <Alert color="red" variant="light" p="sm">{failed.map((f) => <div key={f.email}><b>{f.email}</b>: {f.failure}</div>)}</Alert>}
         {links.length > 0
-          ? <><Alert color="teal" variant="light" p="sm">Send each person their link: the cluster has sent no mail. The links are shown only now, and each works once.</Alert><Copyable text={links.join("\n")} label="Secret" /></>
+          ? <><Alert color="teal" variant="light" p="sm">No email was sent, so send each person their link yourself. The links are shown only now, and each works once.</Alert><Copyable text={links.join("\n")} label="Secret" /></>
           : failed.length < all.length && <Text size="sm">New members get an email with an invitation link.</Text>}
         <Group justify="end"><Button onClick={close} data-autofocus>Done</Button></Group>
       </Stack>

@@ -11,7 +11,7 @@ export function WhatEnds({ member: m }: { member: Schemas["Member"] }) {
       <ul className="says">
         <li>{keys ? <><b>{count(keys, "API key")}</b> of their own {keys === 1 ? "stops" : "stop"}, with all child keys. To keep one working, <To page="keys" q={{ owner: m.id }} size="sm" underline="always">hand it over</To>.</> : "They have no working API key of their own."}</li>
         {keys > 0 && <li>Responses that are still streaming stop once they have used the amount reserved for them.</li>}
-        <li>Their terminal logins stop working, and so do JWTs from your trusted issuers that act as this member.</li>
+        <li>Their terminal logins stop working. JWTs that identify this member are no longer accepted.</li>
         <li>Their sessions and personal tokens end.</li>
         <li>Shared keys and service tokens that they created keep working.</li>
       </ul>

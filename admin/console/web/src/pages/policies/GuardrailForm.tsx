@@ -18,7 +18,7 @@ export type Guardrail = Schemas["Guardrail"];
 export const scans = { requests: "Requests", responses: "Responses", both: "Requests and responses" };
 export const modes = {
   enforce: { label: "Block or mask", says: "The scanning service decides what is blocked or masked. A blocked request costs nothing; a blocked response is charged." },
-  redact: { label: "Redact and continue", says: "Blocked text is replaced with a notice, so an agent’s session can continue." },
+  redact: { label: "Redact and continue", says: "Blocked text is replaced with a notice instead of causing an error, so an agent’s session can continue." },
   observe: { label: "Only record", says: "Nothing is changed. Findings are listed under Refusals." },
 };
 
@@ -88,17 +88,17 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
         <Select label="On a finding" value={g.mode} onChange={(v) => change({ mode: v as Guardrail["mode"] })} data={Object.entries(modes).map(([value, m]) => ({ value, label: m.label }))} />
       </SimpleGrid>
       <Text size="xs" c="dimmed" mt={-6}>{modes[g.mode ?? "enforce"].says}{g.scan !== "requests" && " Streamed responses arrive in chunks of about 1 KB of text."}</Text>
-      {g.mode !== "observe" && <Check label="Fail open" description="If the service fails, calls are allowed without a scan. Otherwise they are refused." color="orange" checked={!!g.fail_open} onChange={(on) => change({ fail_open: on })} />}
+      {g.mode !== "observe" && <Check label="Fail open" description="If the scanning service fails, calls are allowed without a scan. When this is off, those calls are refused." color="orange" checked={!!g.fail_open} onChange={(on) => change({ fail_open: on })} />}
       <details className="proof">
         <summary>More options</summary>
         <Stack gap="sm" mt="xs">
-          <TagsInput label="Only for these providers" description="Only calls that may go to these providers are scanned. MCP calls are not." placeholder={g.providers ? "" : "All calls"}
+          <TagsInput label="Only for these providers" description="A call is scanned only if it could reach one of these providers, including by failover. If you list any providers, MCP calls are not scanned." placeholder={g.providers ? "" : "All calls"}
             value={g.providers ?? []} onChange={(ids) => change({ providers: ids.length ? ids : undefined })} />
           <NumberInput label="Timeout" placeholder="5,000 ms" suffix=" ms" thousandSeparator min={100} max={60_000} allowDecimal={false} value={g.timeout_ms ?? ""} onChange={(v) => change({ timeout_ms: Number(v) || undefined })} />
           <TagsInput label="Headers" description="Encrypted at rest, and never shown again." placeholder={headers.length ? "" : was?.header_names?.length ? `Leave empty to keep: ${was.header_names.join(", ")}` : "Authorization: Bearer …"}
             value={headers} onChange={setHeaders} splitChars={[]} error={!headersValid && "Write each header as Name: value."} />
           {bedrock ? <TextInput label="Endpoint" placeholder="The region’s default endpoint" {...text("url")} />
-            : <JsonInput label="Parameters for the service" description="Sent as additional_provider_specific_params. Not secret." placeholder='{"language":"en"}' rows={2} value={paramsText} onChange={setParamsText} error={params === null && "Write a JSON object."} />}
+            : <JsonInput label="Parameters for the service" description="This JSON is sent to the scanning service as additional_provider_specific_params. Do not put secrets in it." placeholder='{"language":"en"}' rows={2} value={paramsText} onChange={setParamsText} error={params === null && "Write a JSON object."} />}
         </Stack>
       </details>
       <SaveButtons save={save} label="Test and save" disabled={!id || exists || !addressed || !credential.valid || !headersValid || params === null} close={close} />

@@ -118,7 +118,7 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
             type={["team", "project"]} value={p.models_except ?? []} onChange={(ids) => change({ models_except: ids })} />
           {box(
             "Forbid premium service tiers",
-            "Refuses priority, ultrafast and fast mode, which cost about twice as much or more.",
+            "Refuses calls that ask for a provider’s “priority”, “fast” or “ultrafast” tier. These tiers cost about twice the standard price, or more.",
             p.forbid_premium_tiers,
             (on) => ({ forbid_premium_tiers: on || undefined }),
           )}
@@ -137,13 +137,13 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
           {box("Forbid child keys", "Keys cannot create keys for sub-agents.", p.forbid_child_keys, (on) => ({ forbid_child_keys: on || undefined }))}
           {box(
             "Refuse calls that name other teams",
-            "Otherwise the call is allowed, but the other team is not charged.",
+            "A call can ask to be charged to a team other than its key’s team. When this is off, such a call is allowed, but the other team is not charged.",
             p.named_entities === "own",
             (on) => ({ named_entities: on ? "own" : undefined }),
           )}
           {whole && box(
             "Let keys charge any team that they name",
-            "For a backend that makes calls on behalf of other teams, or charges calls to a label.",
+            "Use this for a backend service that makes calls on behalf of other teams. Each call is charged to the team or label that it names.",
             p.named_entities === "any",
             (on) => ({ named_entities: on ? "any" : undefined }),
           )}
@@ -185,7 +185,7 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
           <Pair>
             <NumberInput label="Wait for approval" placeholder="No wait: calls are refused at once" suffix=" minutes" min={0} max={30} decimalScale={1} value={p.wait_for_approval_ms ? p.wait_for_approval_ms / 60_000 : ""}
               onChange={(v) => change({ wait_for_approval_ms: Math.round(Number(v) * 60_000) || undefined })} />
-            {!!p.wait_for_approval_ms && box("Only members wait", "Calls with shared keys, such as an application’s, are refused at once.", p.wait_own_keys_only, (on) => ({ wait_own_keys_only: on || undefined }))}
+            {!!p.wait_for_approval_ms && box("Only members wait", "Calls with shared keys, such as an application’s key, do not wait for approval. If they exceed a budget, they are refused at once.", p.wait_own_keys_only, (on) => ({ wait_own_keys_only: on || undefined }))}
           </Pair>
           <Fallbacks value={p.fallbacks} onChange={(fallbacks) => change({ fallbacks })} />
         </RuleGroup>
@@ -194,7 +194,7 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
           <GuardrailField value={p.guardrails ?? []} onChange={(ids) => change({ guardrails: ids })} />
           {whole && box(
             "Let keys use other teams’ stored objects",
-            "Otherwise only the team that made a file, batch or stored response can use it.",
+            "When this is off, a file, batch or stored response can be used only by the team that created it.",
             p.share_objects,
             (on) => ({ share_objects: on || undefined, confine_objects: undefined }),
           )}
@@ -207,8 +207,8 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
         </RuleGroup>
         <RuleGroup id="unpriced" title="Calls without a price" hint="Refused wherever a dollar budget is set to “Refuse calls”"
           of={{ refuse_unpriced_tools: p.refuse_unpriced_tools, allow_unpriced: p.allow_unpriced }}>
-          {box("Refuse hosted tools without a price", "Otherwise they are allowed, and the cost is marked uncertain.", p.refuse_unpriced_tools, (on) => ({ refuse_unpriced_tools: on || undefined }))}
-          {whole && box("Allow calls without a price", "Calls without a price are allowed even where a dollar budget is set to “Refuse calls”. Their cost is marked uncertain.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined, refuse_unpriced: undefined }))}
+          {box("Refuse hosted tools without a price", "When this is off, calls that use such tools are allowed, and their cost is marked as uncertain.", p.refuse_unpriced_tools, (on) => ({ refuse_unpriced_tools: on || undefined }))}
+          {whole && box("Allow calls without a price", "Calls to a model that has no price are allowed, even under a dollar budget that is set to “Refuse calls”. Their cost is marked as uncertain.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined, refuse_unpriced: undefined }))}
         </RuleGroup>
         {mayBecomePlan && (
           <RuleGroup id="plan" title="Plan" hint="No allowance of credits" of={{ allowance: plan.allowance }}>

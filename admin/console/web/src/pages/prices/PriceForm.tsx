@@ -94,10 +94,10 @@ export function PriceForm({ of, close }: { of?: string; close: () => void }) {
           <details className="proof"><summary>Show {others === 1 ? "it" : "them"}</summary><OtherPrices entry={base} /></details>
         </div>
       )}
-      {!isAlias && <TagsInput label="Add or change other prices" description="Name each price by its key in the price file. Enter USD per million for tokens, characters and pixels, and USD per item for anything else." placeholder={tags.length ? "" : "output_cost_per_image = 0.04"} splitChars={[]}
+      {!isAlias && <TagsInput label="Add or change other prices" description="Write each price as key = number, with the key that price files use. Prices for tokens, characters and pixels are in USD per million. All other prices are in USD per item." placeholder={tags.length ? "" : "output_cost_per_image = 0.04"} splitChars={[]}
         value={tags} onChange={setTags} error={malformed && "Write each price as: key = number."} />}
       <TextInput type="date" label="Effective from" max={today} value={day} onChange={(e) => setDay(e.currentTarget.value)}
-        description={now && !now.used ? "Optional. A model’s first price covers all earlier calls." : `If empty, the new price applies from now, and past calls keep their cost.${mayReprice ? " To reprice past calls, choose an earlier day." : ""}`} />
+        description={now && !now.used ? "Optional. This is the model’s first price, so it also applies to earlier calls when you reprice them." : `If empty, the new price applies from now, and past calls keep their cost.${mayReprice ? " To reprice past calls, choose an earlier day." : ""}`} />
       <Note>
         The price applies to all accounts, and wins over imported and built-in prices. Calls in the ledger keep their cost until you reprice them.
         {base.aliases && now?.used?.model === model && ` The model’s other names keep the old price: ${base.aliases.join(", ")}.`}
@@ -118,7 +118,7 @@ function Fields({ fields, focus, change }: { fields: Field[]; focus: boolean; ch
             value={f.text} onChange={(e) => change(f.key, e.currentTarget.value)} error={f.text.trim() && !f.price ? "Enter a number, such as 2.50." : undefined} />
         ))}
       </SimpleGrid>
-      <Text size="xs" c="dimmed" mt={6}>USD per million tokens. Enter 0 for free; an empty input or output price leaves those tokens unpriced.</Text>
+      <Text size="xs" c="dimmed" mt={6}>Prices are in USD per million tokens. Enter 0 if the tokens are free. If you leave the input or output price empty, the cost of those tokens is unknown.</Text>
     </div>
   );
 }

@@ -104,7 +104,7 @@ function Remove({ of: { model, hides }, close }: { of: ModelPrice; close: () => 
   return (
     <Confirm title={`Remove the override of “${model}”?`} action="Remove" close={close} change={remove} same={{ cli: `prices unset ${quote(model)}`, call: { method: "DELETE", path: overridePath(model) } }}>
       <ul className="says">
-        <li>{hides[0] ? `Its ${hides[0] === "builtin" ? "built-in" : "imported"} prices apply again, in all accounts.` : <><b>It has no other price under this name.</b> The gateway refuses calls without a price wherever a dollar budget is set to “Refuse calls”.</>}</li>
+        <li>{hides[0] ? `Its ${hides[0] === "builtin" ? "built-in" : "imported"} prices apply again, in all accounts.` : <><b>No built-in or imported price exists for this model name.</b> The gateway refuses calls without a price wherever a dollar budget is set to “Refuse calls”.</>}</li>
         <li>Calls that are already in the ledger keep their cost.</li>
       </ul>
     </Confirm>

@@ -20,7 +20,7 @@ export function AccountSwitches() {
     <Stack gap="lg" mt="lg">
       <Switch
         label="Refuse calls for unknown teams or customers"
-        description="Applies to calls made without a key. When this is off, a call for an unknown team or customer is allowed with a warning, and no team or customer is charged. Reported usage is always recorded."
+        description="This setting affects only calls that are checked without an API key. When it is off, a call for an unknown team or customer is allowed with a warning, and no team or customer is charged. Usage that an application reports is recorded either way."
         {...setting("refuse_unknown_entities")}
       />
       <Failure error={error ?? save.error} />

@@ -53,7 +53,7 @@ function ConfirmDeletion({ close }: { close: () => void }) {
       <ul className="says">
         <li>You can undelete it during the grace period, which is 30 days unless the nodes have another <Code>--purge-after</Code>.</li>
         <li>Then its ledger, statements, budgets, keys and members are purged. <b>That cannot be undone</b>, and its ID cannot be used again.</li>
-        <li>Its audit trail stays, and so do backups and exports.</li>
+        <li>The account’s audit trail is kept. Backups and exports are not deleted.</li>
       </ul>
       <Field mt="sm" label={<>Type <b>{id}</b> to confirm</>} value={typed} onChange={setTyped} autoComplete="off" />
     </Confirm>

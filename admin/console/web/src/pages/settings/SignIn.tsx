@@ -22,7 +22,7 @@ type GroupRole = Schemas["GroupRole"];
 
 const ways = [
   { value: "", label: "A password is enough", description: "Members who have enabled 2FA still use it." },
-  { value: "second_factor", label: "Require 2FA", description: "An authenticator app, a passkey, or SSO. With SSO, your identity provider must ask for the second factor." },
+  { value: "second_factor", label: "Require 2FA", description: "Members must use an authenticator app, a passkey or SSO. For SSO, make sure that your identity provider asks for a second factor." },
   { value: "oidc", label: "SSO only", description: "Passwords are not accepted." },
 ] as const;
 
@@ -93,7 +93,7 @@ function Providers() {
   );
 }
 
-const follows = "When a group moves a member to another team, their personal keys and spend move at their next sign-in. If a member is in several groups, the first of those groups in this list applies.";
+const follows = "When a change of group puts a member in another team, their personal keys move to that team at their next sign-in. From then on, their calls are charged to the new team. If a member is in several of these groups, the one listed first applies.";
 
 function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
   const { id: account } = useAccount();

@@ -32,7 +32,7 @@ export function Trusts() {
   return (
     <Card title="Trusted tokens" tools={writes && <SmallButton onClick={() => setEditing("new")}>New trust</SmallButton>}>
       <Loading of={data} error={error} rows={2} />
-      {data?.items.length === 0 && <Note>None. With a trust, a CI job, a pod or your own app calls the gateway with the JWT that it already has, so there is no key to store.</Note>}
+      {data?.items.length === 0 && <Note>There are no trusts yet. A trust lets the gateway accept JWTs from an issuer that you choose. A CI job, a pod or your own app can then make calls without storing an API key.</Note>}
       {!!data?.items.length && (
         <div className="table-scroll" tabIndex={0}><table aria-label="Trusts">
           <thead><tr><th scope="col">Name</th><th scope="col" className="text">Issuer</th><th scope="col" className="text">Tokens</th><th scope="col" className="text">Act as</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
@@ -131,7 +131,7 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
         nothingFoundMessage="Create a key first"
         required
       />}
-      <TagsInput label="Tags from claims" description="Each tag value can have a default budget. Callers cannot forge these tags." placeholder={subjects.length ? "" : "job=run_id"} value={subjects} onChange={setSubjects} splitChars={[]} error={!subjects.every(isPair) && "Write each entry as tag=claim."} />
+      <TagsInput label="Tags from claims" description="Each entry tags calls with the value of a JWT claim, so callers cannot forge the tag. You can then set a default budget for each value, such as for each job." placeholder={subjects.length ? "" : "job=run_id"} value={subjects} onChange={setSubjects} splitChars={[]} error={!subjects.every(isPair) && "Write each entry as tag=claim."} />
       <JsonInput label="Public keys (JWKS)" description="Only for an issuer that the nodes cannot reach, such as a private Kubernetes cluster." placeholder='{"keys":[…]}' rows={2} value={pasted} onChange={setPasted} error={jwks === null && "Paste a JSON object with keys"} />
       <Failure error={save.error ?? keys.error} />
       <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!complete}>{t ? "Save" : "Create"}</Button></Group>

@@ -17,7 +17,7 @@ export function KeyStep({ again, next }: { again: boolean; next: (secret: string
     const entity = items.some((e) => e.id === firstProject) ? firstProject : account;
     return post("/v1/accounts/{account}/keys", { account }, { name: name.trim(), entity, own: !!me.member });
   }, (key) => next(key.secret));
-  const about = again ? "A key’s secret is shown only once, so the test call needs another key. You can revoke unused ones on the Keys page."
+  const about = again ? "The test call needs a new key, because the secret of your earlier key cannot be shown again. You can revoke unused keys on the Keys page."
     : `Use this key in your applications instead of the provider’s key.${me.member ? " It is your personal key, so its calls count against your budget." : ""}`;
   return (
     <StepForm title="Create an API key" about={about} submit={() => create.mutate()} actions={<Button type="submit" size="sm" loading={create.isPending}>Create key</Button>}>

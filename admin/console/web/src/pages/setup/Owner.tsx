@@ -51,7 +51,7 @@ export function Owner({ link, leave }: { link?: string; leave?: () => void }) {
           <Field label="Account id" description="Used in the API; it cannot be changed" required withAsterisk={false} value={account} error={wrong("account")} onChange={setID} />
         </SimpleGrid>
         <Autocomplete label="Time zone" description="Days and months start at midnight in this time zone. It cannot be changed after the first call." placeholder="UTC" data={zones} limit={20} value={zone} error={wrong("timezone")} onChange={setZone} />
-        <Check label="Use pseudonyms for people (recommended)" description="The ledger can never be edited. With pseudonyms you can still erase a person later, and reports still show names."
+        <Check label="Use pseudonyms for people (recommended)" description="The ledger of calls can never be edited. If it stores pseudonyms instead of names, you can still erase a person later. Reports show real names either way."
           checked={pseudonyms} onChange={setPseudonyms} />
         {!atFields && <Failure error={create.error} />}
       </StepForm>

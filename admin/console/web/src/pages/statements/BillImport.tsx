@@ -116,7 +116,7 @@ export function BillImport({ close }: { close: () => void }) {
         )}
         <Check
           label="Do not count it toward budgets"
-          description="For fees that people cannot influence, such as seats. Reports still include them."
+          description="Use this for fixed fees, such as seat licenses. Reports still include these fees."
           disabled={clear}
           checked={exempt ?? !!preview.data?.exempt}
           onChange={setExempt}

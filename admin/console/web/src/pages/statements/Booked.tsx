@@ -45,8 +45,8 @@ export function Booked({ month }: { month: string }) {
     </Group>
   );
   const note = books
-    ? "Per-person bills from ChatGPT, Claude, Cursor and Copilot, plus refunds, fees and moved spend."
-    : "To book bills and refunds, ask an owner for the role Finance with bookkeeping.";
+    ? "Record spend that does not go through Bursar, such as per-person bills from ChatGPT, Claude, Cursor and Copilot. You can also record refunds and fees, or move spend."
+    : "To record bills and refunds, ask an owner to give you the “Finance with bookkeeping” role.";
   return (
     <div className="sheet" style={{ marginBottom: 16 }}>
       <Card title="Other spend" note={note} tools={tools}>

@@ -21,7 +21,7 @@ export function BuyerForm({ entity, close }: { entity: string; close: () => void
   const save = useChange((_: void, a) => form.save(["accounts", a, "buyers", entity]), close);
   return (
     <FormDialog title={`Invoice details of ${name}`} close={close} submit={() => save.mutate(undefined)}>
-      <Text size="sm">These details appear on future invoices. Finalized invoices do not change. If you leave them empty, invoices go to the account’s buyer.</Text>
+      <Text size="sm">These details appear on future invoices. Finalized invoices do not change. If you leave the fields empty, invoices use the buyer in the account’s invoice settings.</Text>
       {data ? <Party legend="Bill to" of={body} may change={change} /> : !error && <Waiting />}
       <Failure error={error ?? save.error} />
       <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!changed}>Save</Button></Group>

@@ -34,7 +34,8 @@ export function Outcome({ limit, limits, change }: Props) {
   if (lasts) {
     says.push(`The limit becomes ${limitText({ ...limit, cadence, limit: amount })}.`);
     if (isNew && limit.total !== undefined) says.push(`It replaces ${limitText({ ...limit, limit: limit.total })}.`);
-    if (isNew && temporary) says.push("The old limit’s temporary changes and carry-over end.");
+    if (isNew && temporary)
+      says.push("Any temporary changes to the old limit end, and any amount carried over is dropped.");
     if (limit.default) says.push("Later changes to the default no longer affect this limit.");
     if (total !== amount) says.push(`For now it is ${quantity(capability, total)}, because of a temporary change.`);
   } else {
