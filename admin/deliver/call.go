@@ -24,7 +24,7 @@ import (
 // callTimeout is how long a receiver may take.
 const callTimeout = 15 * time.Second
 
-var errDrill = errors.New("this cluster is a drill, which calls no receiver")
+var errDrill = errors.New("this cluster is a drill (a test of a restore), so it sends no alerts")
 
 // call makes one attempt of a delivery to a webhook or to Slack. ok is false if the leader's term ended
 // before there was an answer. Then the next leader makes the attempt.
@@ -44,7 +44,7 @@ func (r *run) call(c *notice.Channel, d *notice.Delivery) (o notice.Outcome, ok 
 	case err == nil && status/100 == 2:
 		o.State = notice.Delivered
 	case status == http.StatusGone:
-		o.State, o.Disable = notice.Dead, "its receiver responded with 410 Gone"
+		o.State, o.Disable = notice.Dead, "its URL responded with 410 Gone"
 	case status == notice.StatusRateLimited:
 		o.State = notice.Dead
 		if at, again := r.pauseChannel(c, d, retryAfter); again {

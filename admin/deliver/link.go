@@ -71,7 +71,7 @@ var groupPages = map[string]page{
 	"price":          pageAt("See the prices", "prices"),
 	"provider":       pageAt("See the providers", "providers"),
 	"reconciliation": pageAt("See the providers", "providers"),
-	"spend":          pageAt("See who has spent it", "overview"),
+	"spend":          pageAt("See who is spending", "overview"),
 	"statement":      pageAt("See the statements", "statements"),
 	"summary":        pageAt("See the teams", "teams"),
 	"trust":          pageAt("See the trusted tokens", "settings", "show", "trusts"),

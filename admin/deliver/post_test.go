@@ -77,7 +77,7 @@ func TestARequesterLearnsWhoHasDecidedAndWhatTheyGot(t *testing.T) {
 	for event, want := range map[string]string{
 		fsm.EventRequestMade: "Cleo asks for $10.00 more, until Wednesday 31 December 2098 at 13:00 UTC. Reason: launch",
 		fsm.EventApproved:    "Lee approved your request for $10.00 more. The limit is $5.00 higher until Wednesday 31 December 2098 at 13:00 UTC.",
-		fsm.EventDenied:      "Lee denied your request for $10.00 more. The limit stays as it is. Reason: not today",
+		fsm.EventDenied:      "Lee denied your request for $10.00 more. The limit has not changed. Reason: not today",
 	} {
 		if got := sentence(&client.Alert{Event: event, TargetName: "Cleo"}, n); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)

@@ -27,7 +27,7 @@ func summaryOf(a *client.Alert) *client.WeeklySummary {
 
 func summaryWording(x *client.WeeklySummary, who string) wording {
 	headline := fmt.Sprintf("%s spent %s from %s to %s", who, dollars(x.Spent), shortDay(x.From), shortDay(x.Through))
-	return say(headline, ", against %s the week before.", dollars(x.Before))
+	return say(headline, ", compared with %s the week before.", dollars(x.Before))
 }
 
 // paragraphs returns what follows an alert's sentence. Only a summary has any.

@@ -22,7 +22,7 @@ func TestASummaryReadsAsAReport(t *testing.T) {
 	})
 	a := &client.Alert{Event: fsm.EventWeeklySummary, Details: details}
 	got := strings.Join(append([]string{sentence(a, Names{Entity: "Acme"})}, paragraphs(a)...), "\n")
-	const want = `Acme spent $1,300.00 from 21 Dec to 27 Dec, against $700.00 the week before.
+	const want = `Acme spent $1,300.00 from 21 Dec to 27 Dec, compared with $700.00 the week before.
 Why it changed
 - longer prompts: up $650.00
 - fewer calls: down $50.00

@@ -117,39 +117,41 @@ func creditWording(a *client.Alert, n Names) wording {
 		return wording{}
 	}
 	has, is, their := n.grammar()
-	balance := n.amount(&x.CreditRemaining) + " left"
+	balance := n.amount(&x.CreditRemaining)
+	left := balance + " left"
 	if x.Overdraft > 0 {
 		balance = "overdrawn by " + n.amount(&x.Overdraft)
+		left = "the balance is " + balance
 	}
 	switch a.Event {
 	case fsm.EventCreditLow:
-		return say(is+" low on credits", ": %s.", balance)
+		return say(is+" low on credits", ": %s.", left)
 	case fsm.EventAllocationsShort:
-		return say(is+" short of credits for "+their+" allocations", ": %s, while the allocated budgets still have %s to spend. Those budgets share the balance, and calls outside them are refused.",
+		return say(is+" short of credits for "+their+" allocations", ". The balance is %s, but the budgets that are allocated from it may still spend %s. They share what is left, and calls that are not under one of those budgets are refused.",
 			balance, n.amount(&x.Allocated))
 	case fsm.EventPeriodClosed:
 		var p client.PlanPeriod
 		_ = json.Unmarshal(a.Details, &p) // it is an object, as was seen above
-		return say(n.Entity+": a billing period has closed", ". Used: %s. Overage: %s. Rolled over: %s. Expired: %s.",
+		return say(n.Entity+": a billing period has closed", ". Usage was %s, and overage was %s. Of the unused credits, %s rolled over and %s expired.",
 			n.amount(&p.Used), n.amount(&p.Overage), n.amount(&p.RolledOver), n.amount(&p.Expired))
 	case fsm.EventCreditExpired:
-		return say(fmt.Sprintf("%s: %s of the grant %s expired unused", n.Entity, n.amount(&x.Expired), x.Grant), ". The balance: %s.", balance)
+		return say(fmt.Sprintf("%s: %s from the credit grant %s expired unused", n.Entity, n.amount(&x.Expired), x.Grant), ". The balance is now %s.", balance)
 	case fsm.EventExhausted:
 		if hasSomethingLeft(a, x.OverageLimit) {
-			return say(has+" too few credits for a call", ", which was refused: %s.", balance)
+			return say(has+" too few credits for a call", ", so the call was refused. The balance is %s.", balance)
 		}
-		return say(is+" out of credits", ", and %s calls are refused: %s.", their, balance)
+		return say(is+" out of credits", ", and %s calls are refused. The balance is %s.", their, balance)
 	case fsm.EventPace:
 		outlook := " on pace to run out of credits on "
 		if x.OverageLimit > 0 {
-			outlook = " on pace for overage from "
+			outlook = " on pace to go into overage on "
 		}
-		return say(is+outlook+mail.Time(*a.ExhaustedAt, n.Zone), ": %s of %s used in this billing period, and %s.", n.amount(a.Used), n.amount(a.Limit), balance)
+		return say(is+outlook+mail.Time(*a.ExhaustedAt, n.Zone), ". Usage in this billing period is %s of %s, and the balance is %s.", n.amount(a.Used), n.amount(a.Limit), balance)
 	case fsm.EventSoftExceeded:
 		if x.Overage > 0 {
-			return say(is+" in overage", ": %s so far, of at most %s. It is invoiced when the billing period closes.", n.amount(&x.Overage), n.amount(&x.OverageLimit))
+			return say(is+" in overage", ". The overage is %s so far, and its limit is %s. Overage is invoiced when the billing period closes.", n.amount(&x.Overage), n.amount(&x.OverageLimit))
 		}
-		return say(is+" out of credits", ", but %s calls are still allowed: %s.", their, balance)
+		return say(is+" out of credits", ", but %s calls are still allowed. The balance is %s.", their, balance)
 	}
 	return wording{}
 }
@@ -176,7 +178,7 @@ func requestWording(a *client.Alert, n Names) wording {
 	}
 	decider := cmp.Or(n.Decider, "An admin")
 	if a.Event == fsm.EventDenied {
-		return say(decider+" denied "+whose, " for %s. The limit stays as it is.", what).withReason(x.Answer)
+		return say(decider+" denied "+whose, " for %s. The limit has not changed.", what).withReason(x.Answer)
 	}
 	w := say(decider+" approved "+whose, " for %s.", what)
 	if g := n.Raise; g != nil { // an approver may give another amount
@@ -209,13 +211,13 @@ func accessWording(a *client.Alert, n Names) wording {
 	case fsm.EventKeyExpiring:
 		return expiryWording(a, n, target)
 	case fsm.EventKeyOwnerLeft:
-		return say(n.Entity+" has API keys that stopped working when Bursar was upgraded", ", because their owners have left or no longer have a role there. Give each key that is still needed a new owner.")
+		return say(n.Entity+" has API keys that stopped working when Bursar was upgraded", ". The owners of these keys have left, or no longer have a role there. If you still need a key, give it a new owner.")
 	case fsm.EventMemberInvited:
 		return say(target+" was invited to "+n.Entity, ". They can sign in once they accept.")
 	case fsm.EventMemberLocked:
 		return say(target+" is temporarily locked out", ", after too many failed attempts. Their API keys still work.")
 	case fsm.EventTrustUnsafe:
-		return say("A trusted token issuer of "+n.Entity+" was turned off when Bursar was upgraded", ": anybody could get a token that the trust %s accepted. To turn the trust on again, make it require a claim that only your own tokens have.", a.Target)
+		return say("A trusted token issuer of "+n.Entity+" was turned off when Bursar was upgraded", ". Its settings (the trust %s) accepted tokens that anybody could get. To turn it on again, make it require a claim that only your own tokens have.", a.Target)
 	}
 	return wording{}
 }
@@ -230,10 +232,10 @@ func spikeWording(a *client.Alert, n Names) wording {
 		has = "You have"
 	}
 	if x.Model != "" {
-		model = ", most of all on " + x.Model
+		model = ". The model with the most spend is " + x.Model
 	}
 	if x.Driver != "" {
-		model += ". The main reason is " + client.SpendDriver{ID: x.Driver}.Reason()
+		model += ". The main reason for the increase is " + client.SpendDriver{ID: x.Driver}.Reason()
 	}
 	usual := "on a usual day"
 	if x.New {
@@ -260,7 +262,7 @@ func cacheWording(a *client.Alert, n Names) wording {
 	if x.Provider != "" {
 		where += " at " + x.Provider
 	}
-	return say(whose+" is failing", ": most of a conversation's latest calls to %s missed the cache, which cost about %s extra. No calls are refused because of this.%s",
+	return say(whose+" is failing", ". In one conversation, most of the recent calls to %s missed the cache. That cost about %s extra. No calls are refused because of this.%s",
 		where, dollars(x.Excess), cacheRemedies[x.Cause])
 }
 
@@ -279,10 +281,10 @@ func operationsWording(a *client.Alert, n Names) wording {
 		return say("The statement "+a.Target+" of "+n.Entity+" is final", ". Its amounts no longer change.")
 	case fsm.EventPriceMissing:
 		if details.StandIn != "" {
-			return say("The model "+a.Target+" has no price yet", ", so its calls are charged as %s, and corrected when its price arrives. "+
+			return say("The model "+a.Target+" has no price yet", ", so its calls are charged at the price of %s for now. The charges are corrected when the model gets its own price. "+
 				"An operator can get newer prices with `bursar prices refresh --now`.", details.StandIn)
 		}
-		return say("Calls of the model "+a.Target+" are refused", ", because it lacks a price and a hard budget applies. "+
+		return say("Calls to the model "+a.Target+" are refused", ", because the model has no price, so a hard budget cannot count their cost. "+
 			"An operator can fix that with `bursar prices set MODEL --in USD --out USD`, or get newer prices with `bursar prices refresh --now`.")
 	case fsm.EventPriceChanged:
 		return say("The daily refresh of prices needs your review", ": %s. To see a model's prices, run: bursar prices show MODEL", details.Summary)
@@ -292,13 +294,13 @@ func operationsWording(a *client.Alert, n Names) wording {
 	case fsm.EventTokenExpiring:
 		return say("The access token "+details.Name+" expires on "+mail.Time(details.ExpiresAt, n.Zone), ". Give the programs that use it a new one from `bursar token create`, and then revoke %s.", a.Target)
 	case fsm.EventCapacityLow:
-		return say("A limit of Bursar is nearly reached in "+n.Entity, ": %s. To make room, %s.", details.Summary, details.Fix)
+		return say(n.Entity+" is close to one of Bursar's capacity limits", ": %s. To make room, %s.", details.Summary, details.Fix)
 	case fsm.EventCapacityFull:
-		return say("A limit of Bursar is reached in "+n.Entity, ": %s. To make room, %s.", details.Summary, details.Fix)
+		return say(n.Entity+" has reached one of Bursar's capacity limits", ": %s. To make room, %s.", details.Summary, details.Fix)
 	case fsm.EventNodeLost:
 		var loss fsm.Loss
 		_ = json.Unmarshal(a.Details, &loss) // the cluster has written them
-		return say("The node "+loss.Node+" was lost", ", and %s. If its disk still exists, start the node once, so that it can add those calls to the ledger.", loss.Gap())
+		return say("The node "+loss.Node+" was lost", ", and %s. If the node's disk still exists, start the node one more time. It then adds the missing calls to the ledger.", loss.Gap())
 	case fsm.EventBackupFailed:
 		return say("A backup of the cluster failed", ". AI calls are not affected. To see why it failed, run: bursar backups status")
 	case fsm.EventReconciliationDiffers:

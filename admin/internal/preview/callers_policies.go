@@ -86,9 +86,9 @@ func (p *run) unbound(was, is *caller) (all []finding) {
 		case p.kind == kindPlan:
 			f.Detail = "The plan " + name + " no longer applies to " + whoMark + "."
 		case old.at == "" && hasDefault:
-			f.Detail += " An account has one default policy; to keep both, apply one of them to " + p.account + "."
+			f.Detail += " An account can have only one default policy. To keep both policies, apply one of them directly to " + p.account + "."
 		case p.kind == kindBindings && len(old.Budgets) > 0:
-			f.Detail += " The budgets that came with it are deleted there, with their usage."
+			f.Detail += " The budgets that the policy created there are deleted, together with their usage."
 		}
 		f.Keepable = p.kind == kindBindings && !p.isEdit()
 		isItsPurpose := p.acts || p.kind == kindPlans || p.kind == kindPlan

@@ -32,13 +32,13 @@ func (p *run) compareEntities(ctx context.Context, before, after *rulesInEffect)
 		case wasOff && !isOff:
 			byEntity[id] = []finding{found("frees_callers", "Calls of "+whoMark+" are accepted again.").expected()}
 		case is.observes && !was.observes:
-			lifted := found("lifts_limit", "No budget, balance or rate limit at or below "+whoMark+" refuses calls any more.")
+			lifted := found("lifts_limit", "Budgets, balances and rate limits are no longer enforced for "+whoMark+", or for anything under it. They refuse no calls.")
 			byEntity[id] = []finding{lifted.expectedIf(was.Parent == is.Parent)}
 		case was.observes && !is.observes:
-			byEntity[id] = []finding{found("stops_callers", "The limits at and below "+whoMark+" refuse calls again.").expected()}
+			byEntity[id] = []finding{found("stops_callers", "Limits are enforced again for "+whoMark+", and for everything under it. Calls over a limit are refused.").expected()}
 		}
 		if is.Archived && !was.Archived && is.plan != "" && readsPlan[id] {
-			detail := "The plan " + is.plan + " of " + whoMark + " continues, and each renewal counts as sold. To end that, cancel the plan."
+			detail := "The plan " + is.plan + " of " + whoMark + " continues, and each renewal counts as sold. To stop the renewals, cancel the plan."
 			p.note(found("goes_on", detail), fsm.Spender{Entity: id})
 		}
 	}
@@ -161,7 +161,7 @@ func (p *run) warnOfReceivers(ctx context.Context) {
 	}
 	var channels, sinks []string
 	p.real.Machine().View(func(v *fsm.View) { channels, sinks = api.ReceiversSetBy(ctx, v, p.account, p.id) })
-	const format = "%s keep sending to destinations that this member chose: %s. Change or delete any that send to a destination which the member controls."
+	const format = "%s will keep sending data to destinations that this member chose: %s. Check each destination. If the member controls it, change it or stop sending to it."
 	if len(channels) > 0 {
 		p.warn(client.WriteWarning{Code: "goes_on"}, format, "Alert channels", strings.Join(channels, ", "))
 	}

@@ -52,7 +52,7 @@ func (h *Handlers) edit(ctx context.Context, in *editInput) (*api.Response[json.
 		return nil, err
 	}
 	if !t.isEdit() {
-		return nil, api.InvalidField("only", "An edit needs \"only\", with the fields to change, or \"from\", with the body as it was.")
+		return nil, api.InvalidField("only", "This edit does not say which fields to change. List them in the field \"only\", or send the body from before your changes in the field \"from\".")
 	}
 	if in.IfNoneMatch != "" {
 		return nil, api.InvalidField(api.HeaderIfNoneMatch, "An edit cannot have an If-None-Match header. Remove the header, or send a PUT to create the resource.")

@@ -102,7 +102,7 @@ func (t *memberTerms) models() string {
 		if i == 0 {
 			words = "only " + list
 		} else {
-			words += ", and of those only " + list
+			words += " (further limited to " + list + ")"
 		}
 	}
 	if len(t.blocked) > 0 {
@@ -119,7 +119,7 @@ func (p *run) describeMove(before, after *memberTerms) {
 	who, stops := "", client.WriteWarning{Code: "stops_callers"}
 	p.box.View(func(v *fsm.View) { who = people.Of(v).Email(p.account, p.id) })
 	if !after.isTheirTeam {
-		p.warn(client.WriteWarning{Code: "no_effect"}, "This moves only an additional role of %s. They stay in their main team, with its limit and models, until you move them out of that team.", who)
+		p.warn(client.WriteWarning{Code: "no_effect"}, "%s stays in their main team, because this moves only a role that they have in another team. They keep the main team's limit and models until you move them out of it.", who)
 	}
 	if before.isHidden || after.isHidden {
 		return
@@ -166,7 +166,7 @@ func (p *run) warnOfTeamWithoutRole(ctx context.Context) {
 			return
 		}
 		if may := api.Sees(ctx, v, p.account, "member:read"); may == nil || may(m.Team()) {
-			const format = "%s has no role left in their team, but keeps the limit and the models of %s. To change that, move them to another team."
+			const format = "%s no longer has a role in the team %s, but that team's limit and allowed models still apply to them. To change that, move them to another team."
 			p.warn(client.WriteWarning{Code: "no_effect"}, format, people.Of(v).Email(p.account, m.ID), m.Team())
 		}
 	})

@@ -71,17 +71,17 @@ func targetOf(a *api.API, w client.Write, field string) (*target, error) {
 	given, declared := strings.Split(t.read, "/"), strings.Split(op.Path, "/")
 	isAction := slices.Contains(actions, path.Base(op.Path))
 	if len(declared) < 3 || !slices.Contains(roots, declared[2]) || w.Method == http.MethodPost && !isAction || op.OperationID == "delete-account" {
-		return nil, api.InvalidField(api.JoinPath(field, "path"), "The path %q does not change a setting. Use the PUT or DELETE of a resource.", w.Path)
+		return nil, api.InvalidField(api.JoinPath(field, "path"), "The path %q does not change a setting, so it cannot be previewed or edited. Send a PUT or DELETE request for a resource, such as a policy.", w.Path)
 	}
 	if editable := w.Method == http.MethodPut && declared[2] != "prices"; t.isEdit() && !editable {
-		return nil, api.InvalidField(api.JoinPath(field, "only"), "The fields \"only\" and \"from\" are for the PUT of a resource other than prices. Leave them out.")
+		return nil, api.InvalidField(api.JoinPath(field, "only"), "The fields \"only\" and \"from\" work only with the method PUT, and do not work for prices. Leave them out.")
 	}
 	if len(w.Only) > 0 && len(w.From) > 0 {
 		return nil, api.InvalidField(api.JoinPath(field, "from"), "Send either \"from\" or \"only\", but not both.")
 	}
 	isWholePut := w.Method == http.MethodPut && !t.isEdit()
 	if w.CreateOnly && !isWholePut {
-		return nil, api.InvalidField(api.JoinPath(field, "create_only"), "The field \"create_only\" is for a PUT without \"only\" or \"from\". Leave it out.")
+		return nil, api.InvalidField(api.JoinPath(field, "create_only"), "The field \"create_only\" works only with the method PUT, and cannot be combined with the fields \"only\" or \"from\". Leave it out.")
 	}
 	if err := checkFieldNames(w.Only, api.JoinPath(field, "only")); err != nil {
 		return nil, err
@@ -105,7 +105,7 @@ func targetOf(a *api.API, w client.Write, field string) (*target, error) {
 		get = a.OperationAt(http.MethodGet, t.read)
 	}
 	if get == nil {
-		return nil, api.InvalidField(api.JoinPath(field, "path"), "The path %q has no preview, because the API cannot read what it changes. Make the change directly.", w.Path)
+		return nil, api.InvalidField(api.JoinPath(field, "path"), "A change to the path %q cannot be previewed, because the API has no way to read its current value. Make the change without a preview.", w.Path)
 	}
 	t.kind = kindOf(get.OperationID)
 	t.paged = slices.ContainsFunc(get.Parameters, func(p *huma.Param) bool { return p.Name == "limit" })

@@ -129,13 +129,13 @@ func (p *run) effects(ctx context.Context, b *fsm.BudgetState, before, after, hi
 	switch {
 	case twin != nil && before.same(twin) == nil && p.shortName(twin) < name: // both are new, and the twin says it
 	case twin != nil && old == nil:
-		add("second_budget", false, "The "+name+" is a second budget for "+whoMark+": the "+p.shortName(twin)+", with a limit of "+p.limit(twin)+
-			", differs only in its time zone or start date, and both apply. Give them the same time zone and start date (anchor), or delete one.")
+		add("second_budget", false, "Two similar budgets apply to "+whoMark+". One is the "+name+". The other is the "+p.shortName(twin)+", whose limit is "+p.limit(twin)+
+			". They are separate budgets because their time zones or start dates differ. Give them the same time zone and start date (anchor), or delete one.")
 	case replaced != nil && old == nil && !b.Backfill && !p.keepsUsage(b, replaced):
-		add("second_budget", false, "The "+name+" is a new budget in place of the "+p.shortName(replaced)+", so the usage of "+whoMark+" starts at zero. To keep the usage, keep the same time zone and start date (anchor).")
+		add("second_budget", false, "The "+name+" replaces the "+p.shortName(replaced)+". It counts as a new budget, so the usage of "+whoMark+" starts at zero. To keep the usage so far, do not change the time zone or the start date (anchor).")
 	}
 	if old == nil && b.Count.IsUnfinished() {
-		add("counting", false, "The new "+name+" of "+whoMark+" will count the earlier calls of this period, and may then refuse calls. There are too many earlier calls to count in a preview.")
+		add("counting", false, "The new "+name+" of "+whoMark+" will include the calls already made in this period, so it may be used up at once. This preview cannot tell, because there are too many calls to count.")
 	}
 	prepaid := isPrepaid(&b.Assignment) && old == nil // credits are still to be granted
 	raised := old == nil && (b.Policy == "" && b.Default == "") || old != nil && (b.Unlimited || b.Limit > old.Limit || old.Leased() && !b.Leased())
@@ -149,9 +149,9 @@ func (p *run) effects(ctx context.Context, b *fsm.BudgetState, before, after, hi
 	case lower != nil && exhausted(lower):
 		add("other_limit_applies", false, "Calls of "+whoMark+" are still refused: nothing remains of the "+p.fullName(lower)+", whose limit is "+p.limit(lower)+".")
 	case raised && exhausted(p.lowerLimit(b, twin, hidden)): // their callers are told as much
-		add("other_limit_applies", false, "Calls of "+whoMark+" are still refused: a limit above still applies. Ask an admin at a higher level to raise that limit.")
+		add("other_limit_applies", false, "Calls of "+whoMark+" are still refused, because a budget higher up in the organization is used up. Ask an admin at a higher level to raise that limit.")
 	case lower != nil:
-		add("other_limit_applies", b.Unlimited || !b.Leased(), "The lower limit of the "+p.fullName(lower)+", "+p.limit(lower)+", still applies to "+whoMark+".")
+		add("other_limit_applies", b.Unlimited || !b.Leased(), "The "+p.fullName(lower)+" still applies to "+whoMark+", and has a lower limit of "+p.limit(lower)+".")
 	case exhausted(old) && !exhausted(b) && twin == nil:
 		add("frees_callers", true, "The "+name+" no longer refuses the calls of "+whoMark+".")
 	}
@@ -221,7 +221,7 @@ func origin(b *fsm.BudgetState) string {
 	case b.Policy != "":
 		return " from policy " + b.Policy
 	case b.Default != "":
-		return " from the default"
+		return " that is set by default"
 	}
 	return ""
 }
@@ -255,14 +255,14 @@ func (p *run) warnOfTerms(ctx context.Context, before, after, given object) {
 		inOtherZone := byCalendar && b.Cadence.Timezone != p.scope.Zone.String()
 		followsCustomer := b.Cadence.Anchor != nil && change.At(sent, "cadence.anchor") == nil
 		if isNew && inOtherZone && !followsCustomer && change.At(sent, "cadence.timezone") == nil {
-			p.warn(client.WriteWarning{Code: "other_zone"}, "The new %s resets in %s, but the account's reports use the time zone %s. The budget takes its time zone from the budget that it is allocated from, or from the default budget that it replaces.", name, b.Cadence.Timezone, p.scope.Zone)
+			p.warn(client.WriteWarning{Code: "other_zone"}, "The new %s resets in the time zone %s, but the account's reports use %s, so their periods do not line up. The budget inherits its time zone from the budget that funds it, or from the default budget that it replaces.", name, b.Cadence.Timezone, p.scope.Zone)
 		}
 		startsAtZeroUnasked := p.kind == kindDefault && after["backfill"] != true && given["backfill"] != false
 		if isNew && startsAtZeroUnasked && b.Cadence.Every != string(fsm.EveryNever) {
 			p.warnOfDefaultsStart(ctx, name, b, after)
 		}
 		if n, err := strconv.ParseInt(string(change.Encode(sent["limit"])), 10, 64); err == nil && b.Capability == fsm.CapUSD && n > 0 && n < smallestLikelyUSD {
-			p.warn(client.WriteWarning{Code: "small_amount"}, "The limit of the %s is %s. The API takes nano-dollars: $%d is %d000000000.", name, p.scope.Amount(fsm.CapUSD, n), n, n)
+			p.warn(client.WriteWarning{Code: "small_amount"}, "The limit of the %s is only %s, because the API takes amounts in billionths of a dollar. For $%d, send %d000000000.", name, p.scope.Amount(fsm.CapUSD, n), n, n)
 		}
 	}
 }
@@ -272,6 +272,6 @@ func (p *run) warnOfDefaultsStart(ctx context.Context, name string, b change.Bud
 	start, _ := p.sandbox.Machine().ZoneRules().Period(api.DomainCadence(b.Cadence), api.Now())
 	if p.hasCallsSince(ctx, start, change.Text(resource["under"]), b.Capability) {
 		each := change.Noun(change.Text(resource["type"]) + change.Text(resource["subject"]))
-		p.warn(client.WriteWarning{Code: "starts_at_zero"}, "The new %s of each %s starts at zero, because the default does not count earlier calls.", name, each)
+		p.warn(client.WriteWarning{Code: "starts_at_zero"}, "The new %s of each %s starts at zero. This default budget is set not to count the calls already made in this period.", name, each)
 	}
 }

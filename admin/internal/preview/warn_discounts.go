@@ -40,7 +40,7 @@ func (p *run) doubleDiscounts(ctx context.Context) (sentences []string) {
 			return nil
 		}
 		for _, name := range discountsAt(book, x) {
-			const format = "The discount for %s and the price factor %s of provider %s multiply, so both lower the price. If they are the same discount, remove the price factor."
+			const format = "Prices are lowered twice: by the discount for %s, and by the price factor %s of provider %s. If both stand for the same discount, remove the price factor."
 			sentences = append(sentences, fmt.Sprintf(format, name, x.PriceFactor, x.ID))
 		}
 	}

@@ -110,7 +110,7 @@ func (p *run) checkScope(ctx context.Context, scope []string) {
 		known := false
 		p.box.View(func(v *fsm.View) { known = v.Entity(p.account, id) != nil })
 		if !known {
-			p.warn(matchesNothing, "There is no team, customer or key %q, so the budget counts only calls that name it.", id)
+			p.warn(matchesNothing, "There is no team, customer or key %q. Check the spelling, because the budget counts only calls that are sent with this ID.", id)
 		}
 	}
 }
@@ -165,7 +165,7 @@ func (p *run) checkMembers(ctx context.Context, members []string) {
 		case strings.HasPrefix(name, "mem_"):
 			p.warn(matchesNothing, "%q is a member's ID, but calls name members by email address. Use the address.", name)
 		case mayList && anybody && !listed && !strings.Contains(name, "*"):
-			p.warn(matchesNothing, "%q is not a member of the account, so this applies only to calls that send this name.", name)
+			p.warn(matchesNothing, "%q is not a member of the account. Check the spelling, because this setting applies only to calls that give exactly this name as their member.", name)
 		}
 	}
 }
@@ -193,9 +193,9 @@ func (p *run) checkSubject(name string) {
 	switch {
 	case inUse:
 	case meant != "":
-		p.warn(matchesNothing, "The subject %q is not built in, so it applies only to calls that send it as a tag. You may mean %s.", name, meant)
+		p.warn(matchesNothing, "Bursar has no built-in subject %q, so this setting applies only to calls that send a tag with that name. Did you mean %s?", name, meant)
 	default:
-		p.warn(client.WriteWarning{Code: matchesNothing.Code, Expected: true}, "The subject %q is not built in, so it applies only to calls that send it as a tag.", name)
+		p.warn(client.WriteWarning{Code: matchesNothing.Code, Expected: true}, "Bursar has no built-in subject %q, so this setting applies only to calls that send a tag with that name.", name)
 	}
 }
 

@@ -75,11 +75,11 @@ func (p *run) overruledLimits(ctx context.Context) (sentences []string) {
 		}
 	})
 	for _, c := range all {
-		advice := "To give one team more, set a team limit in that default."
+		advice := "To give one team more, add a limit for that team to the lower default budget."
 		if c.isTeamLimit {
-			advice = "Raise or delete that default."
+			advice = "Raise or delete the lower default budget."
 		}
-		sentences = append(sentences, fmt.Sprintf("The members of %s do not get %s: default %s also applies, and stops them at %s. %s",
+		sentences = append(sentences, fmt.Sprintf("The members of %s cannot reach their limit of %s. The default budget %s also applies to them, and has a lower limit of %s. %s",
 			p.scope.Spender(c.place, ""), p.scope.Amount(c.higher.Capability, c.higher.Limit), c.of.ID, p.scope.Amount(c.lower.Capability, c.lower.Limit), advice))
 	}
 	return sentences
@@ -167,7 +167,7 @@ func (p *run) overruledModels(ctx context.Context) (sentences []string) {
 					return sentences
 				}
 				if refusesAll(lists, book, pattern, names) {
-					sentences = append(sentences, fmt.Sprintf("Policy %s cannot give %s to %s, because policy %s also applies and refuses it. Add the team to that policy's exceptions.",
+					sentences = append(sentences, fmt.Sprintf("Policy %s allows %s for %s, but policy %s also applies and refuses those calls. To allow them, add the team to the second policy's exceptions.",
 						rule.policy, pattern, p.scope.Spender(rule.place, ""), policyName(other)))
 				}
 			}

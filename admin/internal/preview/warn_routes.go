@@ -63,7 +63,7 @@ func (p *run) warnOfTakenModels(ctx context.Context, before, after []gateway.Pro
 	// To change a priority or a list is to ask for this.
 	warning := client.WriteWarning{Code: "takes_models", Expected: len(before) == len(after)}
 	for _, loser := range sortedKeys(taken) {
-		p.warn(warning, "%s will receive the calls to %s that now go to %s. To prevent that, give %s a higher priority number or a list of models.",
+		p.warn(warning, "%s will receive the calls to %s that now go to %s. To prevent that, limit %s to a list of models, or give it a higher priority number (the lowest is tried first).",
 			p.id, change.Some(taken[loser]), loser, p.id)
 	}
 }
@@ -127,7 +127,7 @@ func (p *run) warnOfAliasesWithoutSpare(ctx context.Context, before, after []gat
 			case alias.Command == "":
 				p.warn(warning, "%s Give a second provider the same alias.", alias.Detail)
 			default:
-				p.warn(warning, "%s Give %s the same alias, if these prompts may be sent to it.", alias.Detail, alias.Spare)
+				p.warn(warning, "%s Give %s the same alias, if that provider is allowed to receive these prompts.", alias.Detail, alias.Spare)
 			}
 		}
 	}

@@ -54,11 +54,11 @@ func (p *run) warnOfSignInRule(ctx context.Context) {
 	}
 	say("Members who must turn on 2FA before they can go on", stopped.withoutFactor, "member:read")
 	say("Members who must sign in with SSO, and have never done so", stopped.withoutSSO, "member:read")
-	say("Members who are locked out, because no identity provider has the domain of their address", stopped.withoutProvider, "member:read")
+	say("Members who are locked out, because no identity provider is set up for their email domain", stopped.withoutProvider, "member:read")
 	say("Browser sessions that must sign in again", stopped.sessions, "member:read")
-	say("Terminal logins that end, together with their keys", stopped.logins, "member:read")
+	say("CLI logins that are signed out, and whose API keys stop working", stopped.logins, "member:read")
 	say("Personal tokens that stop working", stopped.personalTokens, "member:read")
-	say("Access tokens that keep working in the API, but can no longer open the console or loosen this requirement", stopped.accessTokens, "token:read")
+	say("Access tokens that keep working in the API, but can no longer open the console or relax this sign-in requirement", stopped.accessTokens, "token:read")
 	if embeds > 0 {
 		p.warn(w, "Embed tokens that members have created will stop working (%d in all).", embeds)
 	}
