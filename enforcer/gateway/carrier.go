@@ -88,7 +88,7 @@ func (c *received) metadata() (map[string]string, error) {
 		return noted, err
 	}
 	if len(noted) > maxCarriedPairs {
-		return nil, badBody("The header %s has %d pairs. On a WebSocket or through Envoy, send at most %d.", headerMetadata, len(noted), maxCarriedPairs)
+		return nil, badBody("The header %s has %d name=value pairs. A call over a WebSocket or through Envoy can have at most %d. Send fewer pairs.", headerMetadata, len(noted), maxCarriedPairs)
 	}
 	noted[metadataTransport] = c.via.transport()
 	return noted, nil

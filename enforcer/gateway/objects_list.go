@@ -64,7 +64,7 @@ func (g *Gateway) listFiles(c *objectCall) error {
 	page := filePage{Object: "list", Data: []json.RawMessage{}, HasMore: true}
 	for seen := 0; page.HasMore && len(page.Data) == 0; { // SDKs stop at an empty page
 		if seen > maxFilesSkipped {
-			return badBody("More than %d objects in a row do not match the filter. The gateway searches no further, so list the objects without a filter.", maxFilesSkipped)
+			return badBody("The gateway stopped searching after more than %d items in a row did not match your filter. Request the list without a filter.", maxFilesSkipped)
 		}
 		found, err := g.cluster.Objects(c.r.Context(), q)
 		if err != nil {

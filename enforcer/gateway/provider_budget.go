@@ -120,7 +120,7 @@ func noProviderLeft(refusal error) error {
 	return refusal
 }
 
-var errNoPlaceForProvider = badBody("This call has too many tags (subjects). The limit is %d, and Bursar adds one tag itself to track this account's provider budgets. Send at most %d.",
+var errNoPlaceForProvider = badBody("This call has too many tags. A call can have %d, but Bursar needs one of them to track this account's provider budgets. Send at most %d tags.",
 	client.MaxSubjects, client.MaxSubjects-1)
 
 // limitsProviders reports whether an account's providers had budgets when it last called. It asks nobody.

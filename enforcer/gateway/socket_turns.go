@@ -169,7 +169,7 @@ func (s *turns) interrupt(m provider.Message) error {
 		out["mode"] = discard
 	}
 	if out["response_id"] == "" || out["mode"] != m.Text("mode") {
-		return badBody("response.interrupt needs a response_id. Its only mode is %s.", discard)
+		return badBody("The event response.interrupt must have a response_id. If it has the field mode, the value must be %s.", discard)
 	}
 	message, _ := json.Marshal(out) // strings do not fail
 	for _, l := range s.lanes {

@@ -130,7 +130,7 @@ func statedSubjects(h http.Header) (subjects client.Subjects, err error) {
 		case twice:
 			return nil, badBody("The header %s has %s twice. Send it once.", headerSubjects, name)
 		case undecoded != nil || !isSubjectValue(value):
-			return nil, badBody("In the header %s, the value of %s must be 1 to %d bytes of UTF-8 without control characters, and must use %%25 for a percent sign (%%) and %%2C for a comma.", headerSubjects, name, client.MaxSubjectValueBytes)
+			return nil, badBody("In the header %s, the value of %s must be 1 to %d bytes of UTF-8 without control characters. Write a percent sign as %%25, and a comma as %%2C.", headerSubjects, name, client.MaxSubjectValueBytes)
 		case len(subjects) == client.MaxSubjects:
 			return nil, badBody("The header %s has more than %d tags. Send fewer.", headerSubjects, client.MaxSubjects)
 		case subjects == nil:

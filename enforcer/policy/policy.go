@@ -144,7 +144,7 @@ func ParseRange(text string) (netip.Prefix, error) {
 	}
 	if a := r.Addr(); a.Is4In6() {
 		if r.Bits() < 96 {
-			return r, message.New("%q is an IPv4 range written as IPv6, and is wider than all IPv4 addresses. Write 0.0.0.0/0 instead.", text)
+			return r, message.New("%q is an IPv4 range in IPv6 notation, so its prefix length must be at least 96. To match all IPv4 addresses, write 0.0.0.0/0.", text)
 		}
 		r = netip.PrefixFrom(a.Unmap(), r.Bits()-96)
 	}

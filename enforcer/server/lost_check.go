@@ -16,7 +16,7 @@ var (
 	checkIDForm = fmt.Sprintf("The header %s must be %s followed by %d to %d letters, digits, hyphens or underscores.",
 		client.HeaderCheck, checkid.Prefix, checkid.MinBytes-len(checkid.Prefix), checkid.MaxBytes-len(checkid.Prefix))
 	errCheckID       = invalidFraming(client.HeaderCheck, checkIDForm)
-	errCheckReleased = newProblem(enforcer.CodeReservationExpired, "The check with this ID was already released. Retry with a new ID in the header "+client.HeaderCheck+".")
+	errCheckReleased = newProblem(enforcer.CodeReservationExpired, "This check ID cannot be used again, because its reservation was already released. Retry with a new ID in the header "+client.HeaderCheck+".")
 )
 
 // checkKey returns the key of a check's id for the request's token, which has been authenticated.

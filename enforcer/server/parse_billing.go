@@ -68,7 +68,7 @@ func (p *requestParser) join(it *enforcer.IngestItem, b *sentBilling) {
 		return slices.ContainsFunc(usage, func(q fsm.Quantity) bool { return q.Capability == fsm.CapUSD })
 	}
 	if b.Stated && !hasUSD(ev.Usage) {
-		it.Reject(enforcer.RejectBilling, "The field cost_stated needs usage.usd. Send the cost that the provider stated.")
+		it.Reject(enforcer.RejectBilling, "The field cost_stated needs usage.usd. Set usage.usd to the cost that the provider reported, or leave cost_stated out.")
 	}
 	for i := range b.parts {
 		billing.Parts = append(billing.Parts, b.parts[i].Stored())

@@ -122,10 +122,10 @@ func (p *requestParser) call(v value, c *enforcer.Call) {
 		p.problem("standing", "The field %s needs reserve_ttl_ms, because it applies only to a reservation.")
 	}
 	if c.Quiet && c.ReserveTTL != 0 {
-		p.problem("quiet", "The field %s cannot be combined with reserve_ttl_ms, because a quiet check reserves nothing.")
+		p.problem("quiet", "The field %s cannot be combined with reserve_ttl_ms, because a quiet check only asks whether a call would be allowed, and reserves nothing. Remove one of the two fields.")
 	}
 	if c.OutputLimit > 0 && !c.EstimatesOutput() {
-		p.problem("output_limit", "The field %s needs an estimate in usage.output_tokens, from which Bursar derives usd and tokens.")
+		p.problem("output_limit", "The field %s needs an estimate above 0 in usage.output_tokens. Also leave out usage.usd and usage.tokens, because Bursar calculates them.")
 	}
 	switch {
 	case len(c.Key) > 0: // a key has an account and an entity
@@ -226,7 +226,7 @@ func (p *requestParser) onExpiry(f value) (event, probable []byte) {
 func (p *requestParser) estimate(field string, f value) []byte {
 	text := p.text(field, f, fsm.MaxEstimateBytes)
 	if text != nil && !fsm.ValidEstimate(unsafe.String(unsafe.SliceData(text), len(text))) {
-		p.problem(field, "The field %s must name at least two amounts, such as input_tokens=1200,output_tokens=300.")
+		p.problem(field, "The field %s must be a string with at least two metric=amount pairs, such as input_tokens=1200,output_tokens=300.")
 	}
 	return text
 }

@@ -82,13 +82,13 @@ func (p *requestParser) extend(body []byte, msgpack bool) (*enforcer.ExtendReque
 	case seen&extendRemove != 0 && len(req.Remove) == 0:
 		p.problem("remove", "The field %s must name at least one amount.")
 	case seen&extendRemove != 0 && req.Grows():
-		p.problem("remove", "The field %s cannot be combined with add, as, parts or begun. Send two requests.")
+		p.problem("remove", "The field %s cannot be combined with the fields \"add\", \"as\", \"parts\" or \"begun\". Send it in a separate request.")
 	case seen&extendRemove != 0 && seen&extendStep == 0:
-		p.problem("step", "The field %s is required with remove, so that a retry does not remove the amount twice.")
+		p.problem("step", "The field %s is required with the field \"remove\", so that a retry does not remove the amount twice.")
 	case seen&extendEstimate != 0 && !req.Grows():
-		p.problem("estimate", "The field %s is allowed only with add, as or parts.")
+		p.problem("estimate", "The field %s is allowed only together with one of the fields \"add\", \"as\" or \"parts\".")
 	case seen&extendStep != 0 && seen&extendRemove == 0 && !req.Grows():
-		p.problem("step", "The field %s is allowed only with add.")
+		p.problem("step", "The field %s is allowed only together with a field that changes the reservation, such as \"add\" or \"remove\".")
 	}
 	return req, nil
 }

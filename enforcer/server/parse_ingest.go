@@ -203,7 +203,7 @@ func (p *requestParser) eventField(it *enforcer.IngestItem, bit fieldSet, f valu
 		var ok bool
 		s, wrong := f.text(maxTierBytes)
 		if it.Event.Basis, ok = fsm.BasisOf(string(s)); !ok || wrong != "" {
-			it.Reject(enforcer.RejectBasis, "The field basis must be told (reported by the provider), counted (estimated) or held (the reserved amount).")
+			it.Reject(enforcer.RejectBasis, "The field basis must be \"told\" (the provider reported the usage), \"counted\" (the usage is estimated) or \"held\" (the reserved amount was used).")
 		}
 	case eventTier:
 		readTier(it, f)

@@ -81,7 +81,7 @@ func (c chatClient) readMessage(r *request, m value) {
 		return
 	}
 	if m.get("function_call").set() || m.get("audio").set() {
-		r.refuse(r.history, "has a message with function_call or audio, which cannot be translated")
+		r.refuse(r.history, "has a message with the field function_call or audio. Those fields cannot be translated, so leave them out")
 	}
 	r.dropOthers(m, r.history, "role", "content", "refusal", "tool_calls", "reasoning_content", "annotations", "parsed", "cache_control", "prompt_cache_breakpoint")
 	if refusal := m.get("refusal").text(); len(refusal) > 0 {

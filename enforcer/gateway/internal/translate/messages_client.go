@@ -63,7 +63,7 @@ func (c messagesClient) readRequest(r *request, body value) {
 			r.cache.atEnd = r.readMark(v)
 		case "inference_geo":
 			if v.str() != "global" {
-				r.refuse(field, "cannot be guaranteed by another provider. Leave it out")
+				r.refuse(field, "asks for a region, which another provider cannot guarantee. Leave the parameter out")
 			}
 		default:
 			r.other(name, v, "context_management", "speed", "diagnostics", "safeguards")

@@ -107,7 +107,7 @@ func (r *request) addReference(ref reference) {
 		}
 		r.add(assistant, r.carried(ref.token, nil)...)
 	default:
-		r.refuse("input", "refers to a stored item, and the gateway stores none. Set store to false, so that the client sends the items themselves "+
+		r.refuse("input", "refers to an earlier item by its ID, and the gateway does not store items. To make the client send each item in full, set store to false "+
 			"(in the Vercel AI SDK, providerOptions.openai.store)")
 	}
 }

@@ -210,7 +210,7 @@ func (r *request) object(field string, v value) value {
 // text returns the content of a value that must be a string.
 func (r *request) text(field string, v value) text {
 	if !v.isString() {
-		r.refuse(field, "has a missing or non-string value where a string is required")
+		r.refuse(field, "lacks a required string. Check it for a value that is missing or has another type")
 	}
 	return v.text()
 }
@@ -254,7 +254,7 @@ func (r *request) roleOf(message value) role {
 	case "system", "developer":
 		return system
 	default:
-		r.refuse(r.history, "has a message with the role %q, which cannot be translated", label(name))
+		r.refuse(r.history, "has a message with the role %q, which cannot be translated. Change the role, or leave the message out", label(name))
 	}
 	return user
 }

@@ -76,7 +76,7 @@ func (responsesClient) readInclude(r *request, include value) {
 		case "reasoning.encrypted_content":
 			r.inCallIDs = false
 		case "message.output_text.logprobs":
-			r.refuse("include", "asks for logprobs, which cannot be translated")
+			r.refuse("include", "asks for logprobs, which cannot be translated. Remove logprobs from the list")
 		default:
 			r.drop("include")
 		}

@@ -30,7 +30,7 @@ func (r *request) writeStop(w *writer, name string) {
 			}
 			w.put(`%`, sequence)
 		case len(r.stops) == maxOwnStops || len(sequence.word()) > maxOwnStopSize:
-			r.refuse(r.stop.field, "has too many or too long stop sequences. Beyond those that the model itself supports, send at most %d, of at most %d bytes each", maxOwnStops, maxOwnStopSize)
+			r.refuse(r.stop.field, "has too many stop sequences, or one that is too long. You can send up to %d more than the model supports. Each extra one can have up to %d bytes", maxOwnStops, maxOwnStopSize)
 		default:
 			r.stops = append(r.stops, bytes.Clone(sequence.word()))
 		}

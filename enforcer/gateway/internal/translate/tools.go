@@ -149,7 +149,7 @@ func (r *request) nameTools() {
 	switch {
 	case !r.choice.forced():
 	case r.choice.mode == chooseNamed && i < 0, len(r.tools) == 0:
-		r.refuse("tool_choice", "requires a tool that is not among the functions in tools")
+		r.refuse("tool_choice", "requires a tool that the request does not define as a function. Add the function to the parameter tools, or change tool_choice")
 	case i >= 0:
 		r.choice.name = r.tools[i].name
 	}

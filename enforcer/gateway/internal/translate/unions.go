@@ -64,7 +64,7 @@ func (r *request) mergeRootUnions(t *tool) {
 	w.put(`}`)
 	var err error
 	if t.schema, err = parse(w.b); err != nil || m.branches > maxBranches {
-		r.refuse("tools", "has a schema whose root is a union of over %d branches, or is too large. Put the union into a property", maxBranches)
+		r.refuse("tools", "has a schema whose top-level union (such as anyOf) is too large or has more than %d alternatives. Move the union into a property of an object", maxBranches)
 	}
 	if t.strict {
 		t.strict = false
