@@ -51,7 +51,7 @@ type accountCreateCmd struct {
 	Name     string `arg:"" optional:"" help:"Display name. Default: the ID."`
 	Timezone string `help:"IANA time zone for usage totals, such as Europe/Berlin. It cannot be changed once the ledger has lines." placeholder:"ZONE"`
 
-	Pseudonymize []string `env:"-" help:"Store these kinds of people under pseudonyms in the ledger and the audit trail, so that their names can be erased later. Use --pseudonymize=none to store real names. Default: member,end_user." placeholder:"SUBJECT"`
+	Pseudonymize []string `env:"-" help:"Whose names to replace with pseudonyms in the ledger and the audit trail. Pseudonyms let you erase a person's name later. Use --pseudonymize=none to store real names. Default: member,end_user." placeholder:"SUBJECT"`
 	AdminFlags
 }
 
@@ -106,7 +106,7 @@ func (c *accountArg) do(ctx context.Context, k *kong.Context, call func(*client.
 
 type accountSignInCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	Require string `required:"" enum:"oidc,second-factor,nothing" help:"What sign-in requires: oidc (SSO only), second-factor (2FA, a passkey or SSO), or nothing." placeholder:"HOW"`
+	Require string `required:"" enum:"oidc,second-factor,nothing" help:"How members must sign in. Use oidc to require SSO, second-factor to require 2FA, a passkey or SSO, or nothing to remove the requirement." placeholder:"HOW"`
 	Yes     bool   `short:"y" env:"-" help:"Do not ask for confirmation at a terminal, even if the requirement locks members out."`
 	AdminFlags
 }
@@ -126,7 +126,7 @@ func (c *accountSignInCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type accountSetCmd struct {
 	Account        string `arg:"" help:"ID of the account."`
-	DetectSubjects *bool  `negatable:"" env:"-" help:"Tag each call automatically with the end user named in its body, and with the session and thread in a coding agent's headers. If the call has a Bursar-Subjects header, a detected end user is added only if they have budgets. This is on for new accounts."`
+	DetectSubjects *bool  `negatable:"" env:"-" help:"Detect each call's end user from the request body, and its session and thread from a coding agent's headers. This is on for new accounts. If a call sets its own tags in the Bursar-Subjects header, the detected end user is used only if that user has a budget."`
 
 	EndUserHeader *string `env:"-" help:"Request header that names the end user (end_user), such as X-OpenWebUI-User-Email; '' for none." placeholder:"HEADER"`
 	MemberHeader  *string `env:"-" help:"Request header that names the member who makes a call, as an alternative to the Bursar-Member header; '' for none." placeholder:"HEADER"`
@@ -134,11 +134,11 @@ type accountSetCmd struct {
 	HelpText *string `env:"-" help:"One line that tells people where to get help. It is added to refusals and shown on the console's Home page; '' for none." placeholder:"TEXT"`
 	HelpURL  *string `env:"-" help:"Link to a support page, shown after the text of --help-text; '' for none." placeholder:"URL"`
 
-	AlignBudgets *bool `negatable:"" env:"-" help:"This flag has no effect: a new budget always uses the account's time zone and counts usage so far in its period."`
+	AlignBudgets *bool `negatable:"" env:"-" help:"This flag has no effect. By default, a new budget uses the account's time zone and counts the usage from earlier in the current period."`
 
-	RefuseUnknownEntities *bool `negatable:"" env:"-" help:"Refuse a budget check that has no API key and names only teams, customers or other entities that do not exist. By default, such a check is allowed with a warning."`
+	RefuseUnknownEntities *bool `negatable:"" env:"-" help:"Refuse a budget check if none of the teams, customers or other entities that it names exist. By default, the check is allowed with a warning. Checks made with an API key are not affected."`
 
-	Pseudonymize []string `list:"adds" env:"-" help:"From now on, store these kinds of people, such as member,end_user, under pseudonyms in the ledger and the audit trail, so that their names can be erased later. Use --pseudonymize=none to store real names." placeholder:"SUBJECT"`
+	Pseudonymize []string `list:"adds" env:"-" help:"Whose names to replace with pseudonyms in the ledger and the audit trail from now on, as in --pseudonymize=member,end_user. Pseudonyms let you erase a person's name later. Use --pseudonymize=none to store real names." placeholder:"SUBJECT"`
 	AdminFlags
 	changeFlags[client.Account]
 }
@@ -166,7 +166,7 @@ func (c *accountSetCmd) Run(ctx context.Context, k *kong.Context) error {
 				column[client.Account]{title: "HELP URL", cell: func(a client.Account) string { return orDash(a.HelpURL) }})
 		}
 		if c.AlignBudgets != nil && !*c.AlignBudgets {
-			s.printWarnings("--no-align-budgets has no effect: new budgets use the account's time zone and count earlier usage. For a single budget, use --timezone UTC or --no-backfill.")
+			s.printWarnings("--no-align-budgets has no effect: new budgets use the account's time zone and count earlier usage. To change that for one budget, add --timezone UTC or --no-backfill when you create the budget.")
 		}
 		if c.RefuseUnknownEntities != nil {
 			columns = append(columns, column[client.Account]{title: "REFUSE UNKNOWN ENTITIES", cell: func(a client.Account) string { return yes(a.RefuseUnknownEntities != nil) }})
@@ -269,7 +269,7 @@ func (c *clusterScrubCmd) Run(ctx context.Context, k *kong.Context) error {
 		case s.Format == OutputJSON:
 			return WriteJSON(s.Out, scrub)
 		case scrub.RequestedIndex == 0:
-			_, err = fmt.Fprintln(s.Out, "Nothing was erased or purged, so no node has had to remove data from its disk.")
+			_, err = fmt.Fprintln(s.Out, "The nodes have nothing to wipe from their disks, because no personal data has been erased and no account has been purged.")
 			return err
 		}
 		fmt.Fprintf(s.Out, "Personal data was last erased, or an account purged, at %s (Raft log index %d).\n\n", at(scrub.RequestedAt), scrub.RequestedIndex)

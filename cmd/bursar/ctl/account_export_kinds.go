@@ -234,7 +234,7 @@ func (b *specBuilder) markKey(k *client.Key, entry fileObject) {
 func (b *specBuilder) trust(_ context.Context, t *client.Trust) fileObject {
 	lacksKey := t.Key != "" && b.keyNames[t.Key] == ""
 	if lacksKey || t.Unsafe != "" {
-		b.notApplied("trusted issuer %s, because it accepts tokens that strangers can get, or charges a key that is not in this export", t.ID)
+		b.notApplied("trusted issuer %s, because either its API key is not in this export, or its settings are unsafe (strangers could get a matching token)", t.ID)
 		return nil
 	}
 	o := objectIn(b.form, *t)
@@ -260,7 +260,7 @@ func (b *specBuilder) existingRoles(ctx context.Context, groups []client.GroupRo
 		if slices.ContainsFunc(roles, func(r client.Role) bool { return r.ID == g.Role }) {
 			kept = append(kept, g)
 		} else {
-			b.notApplied("the mapping of the role %s to group %s, because that role does not exist", g.Role, g.Group)
+			b.notApplied("the rule that gives the role %s to group %s, because that role does not exist", g.Role, g.Group)
 		}
 	}
 	return kept

@@ -144,7 +144,7 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 	b.writePart(exportServices, services, "the settings in %s ("+apart+"): set the environment variables that this file uses, and apply it too")
 	b.writePart(exportMembers, parts[exportMembers], "members and their roles: apply %s to invite them")
 	if b.leftMembers > 0 {
-		e.notApplied("members who are suspended, or have their roles only from groups or in archived teams (%d)", b.leftMembers)
+		e.notApplied("members (%d) who are suspended, whose roles all come from groups, or whose roles are all in archived teams", b.leftMembers)
 	}
 	if e.withCluster {
 		b.isOfCluster = true
@@ -277,7 +277,7 @@ func (e *accountExport) noteDifferences(ctx context.Context, text []byte) error 
 	}
 	for _, c := range result.changes {
 		for _, f := range c.Fields {
-			e.notApplied("%s %s: %s is %s, and becomes %s", c.Kind, c.Name, f.Field, cmp.Or(f.From, "the default"), cmp.Or(f.To, "the default"))
+			e.notApplied("%s %s: %s is now %s, but the file would set it to %s", c.Kind, c.Name, f.Field, cmp.Or(f.From, "the default"), cmp.Or(f.To, "the default"))
 		}
 	}
 	return nil

@@ -24,7 +24,7 @@ type summaryFlags struct {
 	Limit      int    `help:"Maximum rows; 0 for all." default:"100" placeholder:"N"`
 
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
-	Output string   `short:"o" help:"Output format: table, json or csv. CSV has all rows in order of ID, with plans and metadata, and ignores --limit and --sort-by." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
+	Output string   `short:"o" help:"Output format: table, json or csv. CSV output lists every row in order of ID, so it ignores --limit and --sort-by. It also includes plans and metadata." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
 	TokenFlags
 }
 

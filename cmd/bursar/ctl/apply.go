@@ -23,10 +23,10 @@ const (
 // applyCmd creates or changes what a file lists. To apply it again changes nothing. What the file
 // does not list stays as it is, unless --prune is given.
 type applyCmd struct {
-	File     string    `short:"f" required:"" help:"YAML or JSON with entity_types, capabilities, providers and accounts, or NDJSON (.ndjson, .jsonl) of any size; - reads standard input." placeholder:"FILE"`
+	File     string    `short:"f" required:"" help:"Configuration file to apply, in YAML or JSON. For a very large configuration, use NDJSON (.ndjson or .jsonl), which has no size limit. Use - to read standard input." placeholder:"FILE"`
 	Lines    bool      `help:"Read the file as NDJSON, whatever its name."`
 	DryRun   bool      `help:"Print what would be created or changed, and write nothing."`
-	Prune    pruneFlag `env:"-" help:"Also remove the budgets, shared keys, default budgets and policy bindings that are not in the file. Only the entities and lists that the file has are affected. To prune other kinds too, name them, separated by commas, as in --prune=channels."`
+	Prune    pruneFlag `env:"-" help:"Also remove the budgets, shared keys, default budgets and policy bindings that are not in the file. This does not affect entities that the file never mentions, or sections that the file leaves out. To remove other kinds of items too, give a comma-separated list, such as --prune=channels."`
 	Yes      bool      `short:"y" env:"-" help:"Do not ask for confirmation."`
 	ExitCode bool      `env:"-" help:"With --dry-run: exit with code 4 if there is anything to create, change or prune."`
 	FromLine int       `help:"Resume an NDJSON file at this line. An interrupted run prints the line number to use." default:"1" placeholder:"N"`
@@ -165,7 +165,7 @@ func (c *applyCmd) applyOrCompare(ctx context.Context, s *Conn, file *configurat
 		return err
 	}
 	if c.ExitCode && len(d.changes)+len(removals) > 0 {
-		fmt.Fprintf(s.warnings, "drift: the cluster differs from the file, with %d to create or change, and %d that --prune removes\n", len(d.changes), len(removals))
+		fmt.Fprintf(s.warnings, "drift: the cluster differs from the file. Items to create or change: %d. Items that --prune would remove: %d.\n", len(d.changes), len(removals))
 		return exitDrift
 	}
 	return nil

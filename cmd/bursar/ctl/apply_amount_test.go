@@ -56,13 +56,13 @@ func TestALimitThatMayBeInThousandsIsADecimalWithAWarning(t *testing.T) {
 		t.Errorf("--budget usd=5.000/day: %+v, %v", got, err)
 	}
 
-	want := `warning: line 4: 12.000 is read as 12; write 12, or 12_000 if the point separates thousands
-warning: line 5: 100.000 is read as 100; write 100, or 100_000 if the point separates thousands
-warning: line 8: 1.250 is read as 1.25; write 1.25, or 1_250 if the point separates thousands
-warning: line 9: 2.500 is read as 2.5; write 2.5, or 2_500 if the point separates thousands
-warning: line 10: 3.000 is read as 3; write 3, or 3_000 if the point separates thousands
-warning: line 2: 4.000 is read as 4; write 4, or 4_000 if the point separates thousands
-warning: --budget usd=5.000/day: 5.000 is read as 5; write 5, or 5_000 if the point separates thousands
+	want := `warning: line 4: 12.000 is read as 12. If that is what you meant, write 12. If the point separates thousands, write 12_000.
+warning: line 5: 100.000 is read as 100. If that is what you meant, write 100. If the point separates thousands, write 100_000.
+warning: line 8: 1.250 is read as 1.25. If that is what you meant, write 1.25. If the point separates thousands, write 1_250.
+warning: line 9: 2.500 is read as 2.5. If that is what you meant, write 2.5. If the point separates thousands, write 2_500.
+warning: line 10: 3.000 is read as 3. If that is what you meant, write 3. If the point separates thousands, write 3_000.
+warning: line 2: 4.000 is read as 4. If that is what you meant, write 4. If the point separates thousands, write 4_000.
+warning: --budget usd=5.000/day: 5.000 is read as 5. If that is what you meant, write 5. If the point separates thousands, write 5_000.
 `
 	if warned.String() != want {
 		t.Errorf("got\n%swant\n%s", &warned, want)

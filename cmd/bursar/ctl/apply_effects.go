@@ -80,7 +80,7 @@ func (d *dryRun) warnOfEffects(ctx context.Context) {
 			unseen -= len(last)
 		}
 		if unseen > 0 {
-			const format = "Callers may lose a limit or their access: %d of the removals could not be previewed. " +
+			const format = "The effect of %d of the removals could not be previewed, so callers may lose a limit or their access without a warning here. " +
 				"Previews need a token with write access, and cover only the last %d removals."
 			d.previews.print([]client.WriteWarning{{Detail: fmt.Sprintf(format, unseen, maxCombined)}})
 		}
@@ -96,7 +96,7 @@ func (d *dryRun) previewTogether(ctx context.Context, account string, writes []c
 	p, err := d.sender.Preview(ctx, ask)
 	if errors.Is(err, client.ErrForbidden) && !d.isReadOnly {
 		d.isReadOnly = true
-		fmt.Fprintln(d.sender.warnings, "note: this token may not make these changes, so the dry run cannot show whose calls they would block or allow")
+		fmt.Fprintln(d.sender.warnings, "note: your token does not have permission to make these changes, so the dry run cannot show whose calls would be blocked or allowed")
 	}
 	isOfLastWrite := func(w client.WriteWarning) bool { return !isOfCallers(w) }
 	d.previews.print(withSampleNote(slices.DeleteFunc(p.Warnings, isOfLastWrite), p.Sample))

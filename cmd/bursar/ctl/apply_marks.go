@@ -62,7 +62,7 @@ func (r *fileReader) takeMark(members map[string]yaml.Node, entry any, at place)
 			continue
 		}
 		if r.marks[entry] != "" {
-			r.fail(&member, at.in(mark), usage(message.New("This cannot be combined with %s. Give only one of them.", createOnly)))
+			r.fail(&member, at.in(mark), usage(message.New("This field cannot be combined with %s. Remove one of the two fields.", createOnly)))
 		}
 		r.marks[entry] = mark
 	}

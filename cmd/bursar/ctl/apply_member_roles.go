@@ -216,7 +216,7 @@ func (b *specBuilder) member(_ context.Context, m *client.Member) fileObject {
 		}
 	}
 	if was := cmp.Or(m.Team, b.Account); was != cmp.Or(entry.Team, b.Account) {
-		b.notApplied("the membership of %s in team %s, because they have no permanent role in that team in %s", m.Email, was, exportMembers)
+		b.notApplied("the membership of %s in team %s, because %s gives them no permanent role in that team", m.Email, was, exportMembers)
 	}
 	return objectIn(b.form, entry)
 }
@@ -231,7 +231,7 @@ func (c *fileCheck) member(ctx context.Context, where string, m *memberEntry) {
 		c.add(where, message.New("This is not an email address. Write it like ada@example.com."))
 	}
 	if !m.hasRow() && !slices.ContainsFunc(m.Roles, roleEntry.lasts) { // the cluster would end the membership
-		c.add(where, message.New("All of this member's roles have an end date. Add a role without ends_at, or give the member a team."))
+		c.add(where, message.New("All of this member's roles have an end date, but a member needs at least one permanent role. Add a role without ends_at, or give the member a team."))
 	}
 	for _, r := range m.Roles {
 		c.role(ctx, where, r.Role)

@@ -94,7 +94,7 @@ func printRemovals(w, warnings io.Writer, all []unlisted) {
 	for _, u := range all {
 		fmt.Fprintf(w, "- %s %s in %s\n", change.Singular(change.Noun(u.Kind)), visible(u.Name), cmp.Or(u.Account, "the cluster"))
 		if u.Disabled {
-			const format = "warning: key %s was last used at %s, so --prune only disables and renames it; to revoke it, run: %s\n"
+			const format = "warning: key %s was last used at %s and may still be needed, so --prune only disables and renames it. To revoke it, run: %s\n"
 			fmt.Fprintf(warnings, format, visible(u.Name), at(u.key.LastUsedAt), input.Command("key revoke %s %s", u.Account, u.ID))
 		}
 	}

@@ -22,7 +22,7 @@ const (
 	keptOperators = "set by the operator, so never pruned"
 	keptSetup     = "created by the first-time setup, so never pruned"
 	keptInUse     = "in use, so not pruned"
-	keptNamesake  = "an older one has the same name, so not pruned"
+	keptNamesake  = "not pruned, because an older item has the same name"
 )
 
 // keeps decides about a stored object that the file lacks. isListed: the file lists its entity.

@@ -68,7 +68,7 @@ func (w *fileWriter) putEach(ctx context.Context, k *kind) error {
 			continue
 		}
 		if w.marks.cannotCreate(entry) && hasOtherAddress(entry, stored[name]) {
-			const format = "warning: %s %s was not changed, because its secrets must be given again when its address changes. Change the address in a file that includes the secrets, such as %s from an account export.\n"
+			const format = "warning: %s %s was not changed, because the file gives it a new address without its secrets. Stored secrets are never sent to a new address. Make the change in a file that includes the secrets, such as %s from an account export.\n"
 			fmt.Fprintf(w.s.warnings, format, k.noun, visible(name), k.fileOfSecrets())
 			w.differs(k, stored[name], entry, entry)
 			continue
@@ -78,7 +78,7 @@ func (w *fileWriter) putEach(ctx context.Context, k *kind) error {
 			return fmt.Errorf("%s %s: %w", k.noun, name, err)
 		}
 		for _, field := range k.literalVariables(entry) {
-			const format = "warning: %s %s: the $ in %s is sent literally; to use an environment variable, put the whole value into that variable\n"
+			const format = "warning: %s %s: the $ in %s is sent literally. To use an environment variable, put the entire value in the variable, and write only $NAME in the file.\n"
 			fmt.Fprintf(w.s.warnings, format, k.noun, visible(name), field)
 		}
 		if k.previewed || w.differs(k, stored[name], entry, complete) {

@@ -22,7 +22,7 @@ type auditExportCmd struct {
 	File    string `arg:"" help:"File to write; - is standard output." placeholder:"FILE"`
 	Account string `help:"Only the trail of this account."`
 	Format  string `help:"File format: ndjson, which audit verify --trail reads, or ocsf, for a SIEM." enum:"ndjson,ocsf" default:"ndjson"`
-	From    moment `help:"Only entries at or after this time. An export that omits the start of the trail cannot be verified." placeholder:"TIME"`
+	From    moment `help:"Export only the entries at or after this time. If this leaves out the start of the audit trail, bursar audit verify cannot check the export." placeholder:"TIME"`
 	Force   bool   `help:"Overwrite the file if it exists." env:"-"`
 	AdminFlags
 }
@@ -75,10 +75,10 @@ type auditVerifyCmd struct {
 
 // Help implements kong's HelpProvider.
 func (*auditVerifyCmd) Help() string {
-	return `Without --checkpoint and --trail, the node recomputes the hashes of its trail. With either flag, this command
-recomputes them locally, and the node only supplies the entries.
+	return `By default, a node checks the hashes of its own audit trail. With --checkpoint or --trail, the hashes are checked on
+this machine instead.
 
-Without any node:
+To verify an exported audit trail without connecting to the cluster:
   bursar audit verify --checkpoint FILE --trail FILE --key KEY`
 }
 
@@ -96,7 +96,7 @@ func (c *auditVerifyCmd) Run(ctx context.Context, k *kong.Context) error {
 			if key, err = s.AuditKey(ctx); err != nil {
 				return message.New("Give the public key with --key, because it could not be read from a node: %w", err)
 			}
-			fmt.Fprintf(k.Stderr, "The public key came from the node, where an attacker could have replaced it. Store the key with the checkpoint, and pass it as --key next time.\n")
+			fmt.Fprintf(k.Stderr, "The public key came from the node, so this check cannot detect an attacker who replaced that key. Save the output of bursar audit key with your checkpoint, and pass it as --key next time.\n")
 		}
 		if c.Trail != "" {
 			return c.here(s.Out, key, fileTrail(c.Trail))

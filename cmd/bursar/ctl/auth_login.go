@@ -30,9 +30,9 @@ func (*loginCmd) Help() string {
 	return `Signs you in through the browser, with your account's usual sign-in. The login lasts 30 days, and becomes the current context.
 The context is named ACCOUNT@HOST, unless you give --context. Afterwards:
 
-  bursar run -- claude    starts an agent without any key
-  bursar print-token      prints a token for a program's own settings
-  bursar key list         commands need neither a token nor the account
+  bursar run -- claude    starts an agent that needs no API key
+  bursar print-token      prints a token that another program can use for AI calls
+  bursar key list         runs as you, like any other command, with no need to give a token or an account
 `
 }
 
@@ -129,6 +129,7 @@ type printTokenCmd struct {
 // Help is shown below the flags' summary.
 func (*printTokenCmd) Help() string {
 	return `The token is valid for AI calls for up to an hour, and is refreshed when 15 minutes are left. The command never opens a browser.
+To have a coding agent fetch the token itself, add this to the agent's settings:
 
   Claude Code   "apiKeyHelper": "bursar print-token"
   Codex         auth = { command = "bursar", args = ["print-token"] }
@@ -347,7 +348,7 @@ func (c *contextDeleteCmd) Run(ctx context.Context) error {
 		}
 		if x.Login != nil {
 			if err := x.Login.Revoke(ctx); err != nil {
-				return message.New("The context's login could not be ended: %w\nRetry, or first run: %s", err, input.Command("logout --force --context %s", c.Name))
+				return message.New("The context's login could not be ended: %w\nThe context was not deleted. Try again, or first log out on this machine only, with: %s", err, input.Command("logout --force --context %s", c.Name))
 			}
 		}
 		if delete(all.Contexts, c.Name); all.Current == c.Name {

@@ -26,7 +26,7 @@ type meCmd struct {
 	Token    myTokenCmd    `cmd:"" help:"Manage your personal access tokens, which the CLI and other programs use."`
 	Session  mySessionCmd  `cmd:"" help:"List or end your browser sessions."`
 	Login    myLoginCmd    `cmd:"" help:"List or end the logins that you made from terminals and coding agents."`
-	Password myPasswordCmd `cmd:"" help:"Change your password. All your sessions, logins and personal tokens end."`
+	Password myPasswordCmd `cmd:"" help:"Change your password. This signs you out everywhere and revokes your personal tokens."`
 	Email    myEmailCmd    `cmd:"" help:"Change your email address. You keep your keys, limits and history."`
 	Name     myNameCmd     `cmd:"" help:"Change your name."`
 	Codes    myCodesCmd    `cmd:"" help:"Two-factor authentication (2FA) with an authenticator app."`

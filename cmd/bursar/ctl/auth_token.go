@@ -50,7 +50,7 @@ type tokenCreateCmd struct {
 	Name        string        `arg:"" help:"Name that says what the token is for."`
 	Role        string        `required:"" enum:"root,admin,auditor,service,backup" help:"What the token may do: root (everything), admin (read and change settings), auditor (read-only), service (check budgets and report usage) or backup (backups only)." placeholder:"ROLE"`
 	Account     string        `xor:"scope" help:"Limit the token to this account."`
-	AllAccounts bool          `xor:"scope" env:"-" help:"Give the token access to all accounts. If you are connected through a login or a saved context, you must give either this flag or --account, except for a backup token."`
+	AllAccounts bool          `xor:"scope" env:"-" help:"Give the token access to all accounts. If you use bursar login or a saved context, you must give either this flag or --account. A backup token needs neither."`
 	ExpiresAt   moment        `xor:"expiry" help:"Expiry time. Default: never." placeholder:"TIME"`
 	ExpiresIn   time.Duration `xor:"expiry" help:"How long the token lasts, such as 720h." placeholder:"DURATION"`
 	AdminFlags

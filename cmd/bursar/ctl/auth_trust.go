@@ -56,7 +56,7 @@ type trustSetCmd struct {
 	Issuer      string            `needed:"" env:"-" help:"Issuer URL, exactly as in the token's iss claim." placeholder:"URL"`
 	Audience    string            `needed:"" env:"-" help:"Audience that the token's aud claim must include." placeholder:"TEXT"`
 	Claim       map[string]string `sets:"claims" env:"-" mapsep:"none" help:"A claim that must match, such as repository_owner_id=123456; repeatable." placeholder:"NAME=PATTERN"`
-	Key         string            `names:"member_claim key" env:"-" xor:"target" needed:"or --member-claim" help:"ID of an API key. Calls with the issuer's tokens are treated as calls with that key." placeholder:"key_…"`
+	Key         string            `names:"member_claim key" env:"-" xor:"target" needed:"or --member-claim" help:"ID of an API key. A call made with one of the issuer's JWTs is treated as if it had used this key." placeholder:"key_…"`
 	MemberClaim string            `names:"key member_claim" env:"-" xor:"target" help:"Name of the JWT claim that holds a member's email address, such as email. Calls with the token then count as that member's." placeholder:"NAME"`
 	Entity      string            `env:"-" help:"With --member-claim: the team or project that all calls are charged to. Default: the team or project in which the member has a role." placeholder:"ID"`
 	Subject     map[string]string `sets:"subjects" env:"-" mapsep:"none" help:"Tag calls with the value of a claim, such as job=run_id; repeatable." placeholder:"NAME=CLAIM"`
@@ -102,7 +102,7 @@ func parseKeySet(text []byte) (set *client.KeySet, err error) {
 func putTrust(ctx context.Context, s *Conn, account string, t client.Trust) (client.Trust, error) {
 	t, err := s.PutTrust(ctx, account, t)
 	if err == nil && t.CreatedAt != nil && len(t.SigningKeys) == 0 {
-		fmt.Fprintf(s.warnings, "bursar: warning: trust %s: the nodes could not fetch the issuer's keys. They retry whenever a token from this issuer arrives. If its tokens are refused, run bursar refusals to see why.\n", visible(t.ID))
+		fmt.Fprintf(s.warnings, "bursar: warning: trusted issuer %s: the nodes could not fetch the issuer's keys. They retry whenever a token from this issuer arrives. If its tokens are refused, run bursar refusals to see why.\n", visible(t.ID))
 	}
 	return t, err
 }
@@ -110,7 +110,7 @@ func putTrust(ctx context.Context, s *Conn, account string, t client.Trust) (cli
 // warnIfUnsafe prints why a stored trust accepts no tokens, if that is so, and returns the trust.
 func warnIfUnsafe(s *Conn, t client.Trust) client.Trust {
 	if t.Unsafe != "" {
-		fmt.Fprintf(s.warnings, "bursar: warning: trust %s is unsafe, and accepts no tokens: %s\n", visible(t.ID), visible(t.Unsafe))
+		fmt.Fprintf(s.warnings, "bursar: warning: trusted issuer %s is unsafe, so all its tokens are refused: %s\n", visible(t.ID), visible(t.Unsafe))
 	}
 	return t
 }

@@ -22,7 +22,7 @@ type assignmentCmd struct {
 	Get    assignmentGetCmd    `cmd:"" help:"Show a budget."`
 	Delete assignmentDeleteCmd `cmd:"" help:"Delete a budget. The ledger is kept."`
 
-	Overspend overspendCmd `cmd:"" help:"Explain a budget's overspend in this period: how much calls cost beyond what was reserved for them and beyond the limit, by cause."`
+	Overspend overspendCmd `cmd:"" help:"Explain why a budget was overspent in this period. For each cause, show how far calls exceeded their reserved amounts and the limit."`
 }
 
 // assignmentRow is an assignment, with the capability that says how to write its amounts.
@@ -107,13 +107,13 @@ type assignmentSetCmd struct {
 	Limit      string `names:"limit" arg:"" help:"Amount per period, such as 250.00 or 1_000_000, or unlimited."`
 
 	Every    periodFlag `names:"-" required:"" enum:"minute,hour,day,week,month,quarter,year,never" help:"How often the budget resets: ${enum}, or a length such as 15m, 5h, 3d, 2w or 6mo." placeholder:"PERIOD"`
-	Mode     string     `enum:"cap,allocated" default:"cap" help:"Kind of budget: cap (an independent limit) or allocated (a share taken out of the nearest parent's budget or credits)."`
-	Scope    []string   `names:"-" help:"Count only the calls that are also charged to every one of these entities, such as a team or a project." placeholder:"ENTITY"`
+	Mode     string     `enum:"cap,allocated" default:"cap" help:"Kind of budget: cap or allocated. A cap is an independent limit. An allocated budget is a share of a parent entity's budget or credits."`
+	Scope    []string   `names:"-" help:"Count a call only if it is also charged to all of these entities. For example, name a project to limit what one user spends in that project." placeholder:"ENTITY"`
 	Models   []string   `names:"-" help:"Count only these models, such as claude-opus-*." placeholder:"PATTERN"`
 	Subject  subject    `names:"-" help:"Apply only to one member, end user, session or tag, such as member:ada@example.com." placeholder:"NAME:VALUE"`
 	Backfill bool       `negatable:"" help:"Make a new budget count the usage from earlier in the current period. Default: on, unless the budget never resets."`
 
-	GuaranteeAllocations *bool `negatable:"" help:"Guarantee the shares of this budget that are allocated to child budgets: other calls can spend only the unallocated part. Default: turned on when the first share is allocated."`
+	GuaranteeAllocations *bool `negatable:"" help:"Keep the shares that child entities get from this budget (--mode allocated) for their use only. All other calls can spend only what is not allocated. Default: on, once the first share is allocated."`
 
 	Options budgetOptions `embed:"" envprefix:"BURSAR_"`
 	AdminFlags

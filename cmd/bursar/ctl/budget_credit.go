@@ -22,8 +22,8 @@ type creditCmd struct {
 	End       creditEndCmd       `cmd:"" help:"Stop renewing a grant. Its remaining credits last until the end of its current period."`
 	Debit     creditDebitCmd     `cmd:"" help:"Take credits back, for example after a chargeback, even if they were already spent. The balance may go below zero."`
 	Debits    creditDebitsCmd    `cmd:"" help:"List a budget's debits, newest first."`
-	Refund    creditRefundCmd    `cmd:"" help:"Give a call's credits back. The provider's cost stays in the ledger. Safe to repeat."`
-	Statement creditStatementCmd `cmd:"" help:"Show a month's credit statement: opening balance, granted, used, expired, voided, debited and closing balance. With --by: revenue and margin."`
+	Refund    creditRefundCmd    `cmd:"" help:"Refund the credits that a call used. The provider's cost stays in the ledger. Running the command twice refunds the call only once."`
+	Statement creditStatementCmd `cmd:"" help:"Show a month's credit statement: opening balance, granted, used, expired, voided, debited and closing balance. Add --by to show revenue and margin instead."`
 }
 
 // creditRow is a grant, with the capability that says how to write its amounts.
@@ -197,7 +197,7 @@ type creditDebitCmd struct {
 	Amount string `arg:"" help:"Amount of credits to take back, such as 1000 or 25.00."`
 
 	ID     string `required:"" env:"-" help:"An ID of your choice, such as a dispute ID. Repeating the debit with the same ID changes nothing." placeholder:"ID"`
-	Grant  string `env:"-" help:"The grant to debit first. Default: the grants that would be spent last." placeholder:"ID"`
+	Grant  string `env:"-" help:"ID of the grant to take the credits from first. By default, they are taken from the grants that would be spent last." placeholder:"ID"`
 	Reason string `help:"Reason, which the customer sees." placeholder:"TEXT"`
 	AdminFlags
 }

@@ -16,13 +16,13 @@ import (
 )
 
 type defaultCmd struct {
-	Set    defaultSetCmd    `cmd:"" help:"Create or change a default budget: a rule that automatically gives a separate budget to each member, key, end user, session or tag value, or to each entity of a type such as team."`
+	Set    defaultSetCmd    `cmd:"" help:"Create or change a default budget, which automatically gives each member a separate budget. It can do the same for each key, team, end user, session or tag value."`
 	Team   defaultTeamCmd   `cmd:"" help:"Override a default budget's limit for each member of one team."`
 	List   defaultListCmd   `cmd:"" help:"List an account's default budgets."`
 	Get    defaultGetCmd    `cmd:"" help:"Show a default budget."`
 	Delete defaultDeleteCmd `cmd:"" help:"Delete a default budget and the individual budgets that it created. Budgets that were set individually are kept, and so is the ledger."`
 	Values defaultValuesCmd `cmd:"" help:"List the end users, sessions or tag values that a default budget covers, with their usage."`
-	Admit  defaultAdmitCmd  `cmd:"" help:"Create an end user's budgets from a default budget now instead of at their first call, so that you can grant them credits. This also works for a session or tag value."`
+	Admit  defaultAdmitCmd  `cmd:"" help:"Apply a default budget to an end user who has not made a call yet, so that you can grant them credits in advance. This also works for a session or tag value."`
 	Forget defaultForgetCmd `cmd:"" help:"Delete the budgets that a default budget created for one end user, session or tag value, including any limits set individually."`
 
 	Simulate defaultSimulateCmd `cmd:"" help:"Help choose a limit: show the median and 95th percentile of past usage, and who would have reached a proposed limit."`
@@ -141,17 +141,17 @@ type defaultSetCmd struct {
 	Account  string        `arg:"" help:"ID of the account."`
 	ID       string        `arg:"" help:"ID of the default budget."`
 	Type     string        `names:"type subject" xor:"each" help:"Apply to each entity of this type, such as team. Use key for each API key."`
-	Subject  string        `names:"type subject" xor:"each" help:"Who gets a budget each: member, end_user, session, or a tag's name for one budget per value of that tag." placeholder:"NAME"`
+	Subject  string        `names:"type subject" xor:"each" help:"Who gets a separate budget: member, end_user or session. You can also name a tag, to give each value of that tag its own budget." placeholder:"NAME"`
 	Under    string        `help:"Apply only below this entity, such as a team." placeholder:"ENTITY"`
 	Budget   []string      `names:"budgets" sep:"none" needed:"" help:"A budget, such as usd=20/day or usd=5/day@claude-opus-*; repeatable." placeholder:"METRIC=LIMIT/PERIOD"`
 	Options  budgetOptions `embed:"" envprefix:"BURSAR_"`
-	Max      int           `help:"Maximum number of end users, sessions or tag values that get a budget from this default budget. Default: 100,000." placeholder:"N"`
+	Max      int           `help:"Maximum number of end users, sessions or tag values that this default budget can cover. Default: 100,000." placeholder:"N"`
 	IdleDays int           `help:"Delete the budgets of an end user, session or tag value after this many days without spend. Default: 35." placeholder:"N"`
 
-	ApprovalLimit map[string]string `names:"approval_limits" help:"The most extra budget that team leads may approve for each budget in one period, such as usd=50; repeatable. Needs --type or --subject member." placeholder:"METRIC=AMOUNT"`
+	ApprovalLimit map[string]string `names:"approval_limits" help:"How much team leads may add to one budget in each period, such as usd=50; repeatable. Works only with --type, or with --subject=member." placeholder:"METRIC=AMOUNT"`
 
-	CustomerManaged bool  `negatable:"" help:"Let customers change this default budget, or set higher limits, on the Bursar pages that you embed in your product. Without this flag, they cannot set a limit above this default."`
-	Backfill        *bool `negatable:"" env:"-" help:"Make each new budget count the usage from earlier in the current period. This is on unless you turn it off when you create the default budget."`
+	CustomerManaged bool  `negatable:"" help:"Let customers change this default budget on the Bursar pages that you embed in your product. Without this flag, they cannot set any limit higher than the default budget's limit."`
+	Backfill        *bool `negatable:"" env:"-" help:"Make each new budget count the usage from earlier in the current period. Default: on. To turn it off, give --no-backfill when you create the default budget."`
 	AdminFlags
 	changeFlags[client.Default]
 }
@@ -252,6 +252,6 @@ type defaultForgetCmd struct {
 }
 
 func (c *defaultForgetCmd) Run(ctx context.Context, k *kong.Context) error {
-	question := fmt.Sprintf("Forget %q and its usage? Its next call starts with full budgets.", c.Value)
+	question := fmt.Sprintf("Delete the budgets of %q and reset their usage? The next call starts with full budgets.", c.Value)
 	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error { return s.ForgetSubjectValue(ctx, c.Account, c.ID, c.Value) })
 }

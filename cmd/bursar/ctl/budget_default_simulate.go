@@ -19,7 +19,7 @@ import (
 type defaultSimulateCmd struct {
 	Account  string `arg:"" help:"ID of the account."`
 	Type     string `xor:"each" help:"Apply to each entity of this type, such as team. Use key for each API key."`
-	Subject  string `xor:"each" help:"Who gets a budget each in the simulation: member (the default), end_user, session, or a tag's name for one budget per value of that tag." placeholder:"NAME"`
+	Subject  string `xor:"each" help:"Who gets a separate budget in the simulation: member (the default), end_user or session. You can also name a tag, to give each value of that tag its own budget." placeholder:"NAME"`
 	Under    string `help:"Apply only below this entity, such as a team." placeholder:"ENTITY"`
 	Budget   string `env:"-" default:"usd=unlimited/day" help:"The budget to try, such as usd=15/day or usd=5/day@claude-opus-*." placeholder:"METRIC=LIMIT/PERIOD"`
 	Timezone string `help:"Time zone of the budget's periods. Default: the time zone of a matching default budget, or else the account's." placeholder:"ZONE"`
@@ -64,7 +64,7 @@ func (s *Conn) printSimulatedDefault(ctx context.Context, x *client.DefaultSimul
 	}
 	fmt.Fprintf(s.Out, "A limit of %s would have stopped %d of %d.\n", formatAmount(*x.Budget.Limit, decimals), out.Stopped, out.Spenders)
 	if out.Exempt > 0 {
-		fmt.Fprintf(s.Out, "Another %d exceeded that limit, but would be exempt from it.\n", out.Exempt)
+		fmt.Fprintf(s.Out, "Another %d spent more than that, but would not have been stopped, because this default budget would not apply to them.\n", out.Exempt)
 	}
 	if len(out.Items) == 0 {
 		return nil

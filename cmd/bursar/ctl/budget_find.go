@@ -128,11 +128,11 @@ func (s *Conn) admitToOnlyDefault(ctx context.Context, account, subject string) 
 		return nil
 	}
 	if slices.ContainsFunc(defaults, func(d client.Default) bool { return d.Under != defaults[0].Under }) {
-		return message.New("%s has no budget yet, and several default budgets could apply. Choose one with: %s", visible(value), input.Command("default admit %s DEFAULT %s", account, value))
+		return message.New("%s has no budget yet, and several default budgets could apply. Choose one, and run this with its ID in place of DEFAULT: %s", visible(value), input.Command("default admit %s DEFAULT %s", account, value))
 	}
 	if _, err := s.PutSubjectValue(ctx, account, defaults[0].ID, value); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.warnings, "warning: %s has never made a call, so check the spelling; it has now been given the default budget %s\n", visible(value), visible(defaults[0].ID))
+	fmt.Fprintf(s.warnings, "warning: %s has never made a call, so check that the name is spelled correctly. A budget was created for this name from the default budget %s.\n", visible(value), visible(defaults[0].ID))
 	return nil
 }

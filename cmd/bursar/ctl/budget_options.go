@@ -58,7 +58,7 @@ func (o *budgetOptions) applyTo(ctx context.Context, s *Conn, budgets []client.B
 			return err
 		}
 		if b.LowBalance != 0 && resets(*b) {
-			return UsageError{message.New("A low-balance alert works only with credits, which need a budget that never resets, such as credits=0/never.")}
+			return UsageError{message.New("This budget resets, so it cannot have a low-balance alert. Leave out --low-balance, or use a budget that never resets, such as credits=0/never.")}
 		}
 	}
 	return nil
@@ -70,7 +70,7 @@ func (s *Conn) flagAmount(ctx context.Context, of, flag, text string) (int64, er
 		return 0, nil
 	}
 	if of == "" {
-		return 0, UsageError{message.New("%s applies to a budget. Add --budget.", flag)}
+		return 0, UsageError{message.New("%s applies to a budget, but this command names none. Add one, such as --budget usd=5/month.", flag)}
 	}
 	capability, err := s.capability(ctx, of)
 	if err != nil {
@@ -91,7 +91,7 @@ func (s *Conn) budgetsWith(ctx context.Context, texts []string, o *budgetOptions
 		return nil, err
 	}
 	if len(budgets) == 0 && s.changes != nil && s.changes.namesOptions {
-		needsBudget := message.New("Options such as --soft and --timezone apply to a budget. Add --budget.")
+		needsBudget := message.New("Options such as --soft and --timezone apply to a budget, but this command names none. Add one, such as --budget usd=5/month.")
 		if s.changes.edit == nil || s.changes.edit.resets {
 			return nil, UsageError{needsBudget}
 		}

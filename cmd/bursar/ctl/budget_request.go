@@ -86,7 +86,7 @@ type requestCreateCmd struct {
 	Assignment string `arg:"" optional:"" help:"ID of the budget, from bursar member home or bursar key balance. Default: your own budget with the least remaining."`
 	Amount     string `arg:"" optional:"" help:"Extra amount to request, such as 250.00."`
 	More       string `name:"amount" help:"Extra amount to request, as an alternative to the amount argument." env:"-" placeholder:"AMOUNT"`
-	Capability string `help:"Metric of the budget to raise, such as usd. Use it to choose among your own budgets, or when you are not allowed to view the budget." default:"usd" env:"-"`
+	Capability string `help:"Metric of the budget to raise, such as usd. Give it if you have budgets in several metrics, or if you do not have permission to view the budget." default:"usd" env:"-"`
 	Reason     string `help:"Reason, shown to the approver." placeholder:"TEXT"`
 	endFlags
 	AdminFlags
@@ -138,7 +138,7 @@ func (c *requestCreateCmd) budget(ctx context.Context, s *Conn) (client.Capabili
 		}
 	}
 	if least == nil {
-		return client.Capability{}, UsageError{message.New("You have no %s budget of your own. Name one of the budgets that %s lists.", c.Capability, input.Command("member home %s", c.Account))}
+		return client.Capability{}, UsageError{message.New("You have no %s budget of your own. Give the ID of the budget to raise. To see the budgets that apply to you, run: %s", c.Capability, input.Command("member home %s", c.Account))}
 	}
 	return s.capability(ctx, c.Capability)
 }

@@ -43,7 +43,7 @@ func (f *callFlags) usage(ctx context.Context, s *Conn) (client.Usage, error) {
 		if !f.Raw {
 			c, err := s.capability(ctx, id)
 			if errors.Is(err, client.ErrForbidden) {
-				return nil, UsageError{message.New("This token may not look up the metric %s. Add --raw, and give amounts as whole numbers without a decimal point, as the API takes them.", id)}
+				return nil, UsageError{message.New("This token may not look up how many decimal places the metric %s has. Add --raw, and give each amount as a whole number in the metric's smallest unit.", id)}
 			}
 			if err != nil {
 				return nil, err
@@ -123,7 +123,7 @@ func showDecision(ctx context.Context, s *Conn, d *client.CheckResponse) error {
 	if d.Detail != "" {
 		fmt.Fprintf(s.Out, "why: %s\n", visible(d.Detail))
 	} else if d.Code == client.CodeUngoverned && len(d.Warnings) == 0 {
-		fmt.Fprintln(s.Out, "why: no budget applies; if one should, check the entity IDs against the output of bursar tree")
+		fmt.Fprintln(s.Out, "why: no budget applies to this call. If you expected one, run bursar tree to check the entity IDs.")
 	}
 	if d.Reservation != "" {
 		fmt.Fprintf(s.Out, "reservation: %s until %s\n", visible(d.Reservation), at(d.ExpiresAt))
@@ -137,11 +137,11 @@ func showDecision(ctx context.Context, s *Conn, d *client.CheckResponse) error {
 			continue
 		}
 		if w.Code == string(client.CodeEntityUnknown) {
-			fmt.Fprintf(s.Out, "warning: %s: %s does not exist, so only a default budget can limit it; check the entity IDs against the output of bursar tree\n", w.Code, visible(w.Entity))
+			fmt.Fprintf(s.Out, "warning: %s: %s does not exist, so only a default budget can limit its calls. Run bursar tree to check the entity IDs.\n", w.Code, visible(w.Entity))
 			continue
 		}
 		if w.Code == client.WarningEntityForeign {
-			fmt.Fprintf(s.Out, "warning: %s: %s does not belong to the paying customer, so it is not charged\n", w.Code, visible(w.Entity))
+			fmt.Fprintf(s.Out, "warning: %s: the call is not charged to %s, which does not belong to the customer who pays for the call. A call can be charged to only one customer.\n", w.Code, visible(w.Entity))
 			continue
 		}
 		dec := s.decimals(ctx, w.Capability).Decimals

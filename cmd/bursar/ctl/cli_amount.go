@@ -78,7 +78,7 @@ func (s *Conn) warnOfThousands(where, limit string, decimals int) {
 		return
 	}
 	read := strings.TrimSuffix(strings.TrimRight(limit, "0"), ".")
-	fmt.Fprintf(s.warnings, "warning: %s: %s is read as %s; write %s, or %s if the point separates thousands\n",
+	fmt.Fprintf(s.warnings, "warning: %s: %s is read as %s. If that is what you meant, write %s. If the point separates thousands, write %s.\n",
 		where, limit, read, read, strings.Replace(limit, ".", "_", 1))
 }
 

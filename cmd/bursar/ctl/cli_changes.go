@@ -172,7 +172,7 @@ func (t *changeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	for _, x := range preview.Resources {
 		if onlyCreates && x.Action == "create" && isGiven(t.edit.k, "keep") { // its name may be mistyped
-			detail := fmt.Sprintf("The %s %s did not exist, so it is created, and --keep has no effect.", change.Noun(x.Resource), x.Name)
+			detail := fmt.Sprintf("The %s %s did not exist, so it is created. If you meant to change an existing one, check the spelling.", change.Noun(x.Resource), x.Name)
 			preview.Warnings = append(preview.Warnings, client.WriteWarning{Detail: detail})
 		}
 	}

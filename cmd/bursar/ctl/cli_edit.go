@@ -88,7 +88,7 @@ func (e *edit) checkComplete(given change.Object) error {
 		}
 	}
 	if len(missing) > 0 {
-		return message.New("This command would create or replace an item, but required settings are missing. Add %s.", strings.Join(missing, ", "))
+		return message.New("Required settings are missing. When you create or replace this item, you must give %s.", strings.Join(missing, ", "))
 	}
 	return e.incomplete
 }
@@ -207,9 +207,9 @@ func (e *edit) remove(resource change.Object) error {
 		path := e.pathOf(name)
 		switch {
 		case path == "":
-			return message.New("--remove %s names no setting. Use the name of a flag, without the dashes.", name)
+			return message.New("--remove %s does not match any setting. Give the name of one of this command's flags, without the leading dashes.", name)
 		case hasItem && item == "":
-			return message.New("--remove %s names no item. To remove the whole setting, leave out the equals sign.", text)
+			return message.New("--remove %s has nothing after the equals sign. Add the item to remove, or leave out the equals sign to remove the whole setting.", text)
 		case listsBudgets && strings.HasPrefix(path, "budgets.") && !hasItem: // an option is for the budgets beside it
 			e.named = append(e.named, path)
 		default:

@@ -149,7 +149,7 @@ func (e *edit) checkLastItems(after change.Object) error {
 		}
 		emptyMeansAll := e.setting.Find(path).Tag("rule") == "allow" || flag.Tag.Get("list") == "selects"
 		if left, _ := change.At(after, path).([]any); emptyMeansAll && len(left) == 0 {
-			return message.New("--remove %s would leave the list empty, and an empty list matches everything. If you want that, use --remove %s.", text, name)
+			return message.New("--remove %s would leave the list empty, and an empty list matches everything. To remove the restriction altogether, use --remove %s.", text, name)
 		}
 	}
 	return nil

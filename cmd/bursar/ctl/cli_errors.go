@@ -107,7 +107,7 @@ func hint(err error) string {
 	case errors.Is(err, client.ErrUnauthorized):
 		return "Set BURSAR_TOKEN or --token-file to a valid access token (bt_…). An API key (bk_…) is for the gateway."
 	case answered && p.Reason == "token_role":
-		return "Use an access token with the right role: root and admin can write, auditor can read, service can call the data plane (checks and usage), and backup can take backups."
+		return "Use an access token with the right role: root or admin to make changes, auditor to read, service to check budgets and report usage, or backup to take backups."
 	}
 	return ""
 }

@@ -20,12 +20,12 @@ import (
 type clusterCmd struct {
 	Status    clusterStatusCmd    `cmd:"" default:"1" help:"Show the cluster's nodes and their status."`
 	Remove    clusterRemoveCmd    `cmd:"" help:"Remove a node. A running node first finishes its calls, and returns the unspent budget that was set aside for it (its leases)."`
-	Forfeit   clusterForfeitCmd   `cmd:"" help:"Settle the budget that was set aside for a failed node to spend (its leases), as either used or available again. Use this only once you know that the node's disk is lost."`
+	Forfeit   clusterForfeitCmd   `cmd:"" help:"Clear the budget that is still set aside for a failed node (its leases). You choose whether to count it as spent or to make it available again. Use this only if the node's disk is lost for good."`
 	Transfer  clusterTransferCmd  `cmd:"" help:"Transfer leadership to another node."`
 	Scrub     clusterScrubCmd     `cmd:"" help:"Show which nodes have finished wiping erased personal data and purged accounts from their disks."`
 	ResetTime clusterResetTimeCmd `cmd:"" help:"Reset the cluster's time to match the nodes' clocks, after a wrong clock has moved it into the future."`
 
-	ResumePeriods clusterResumePeriodsCmd `cmd:"" help:"Resume billing after restoring a backup: let billing periods close again, and give customers back any credits that they lost in the restore. First resend the usage events recorded since the backup."`
+	ResumePeriods clusterResumePeriodsCmd `cmd:"" help:"Resume billing after you have restored a backup and resent the usage events recorded since. Billing periods can then close again. With --balances, customers also get back credits that were lost in the restore."`
 }
 
 type nodeRow struct {
@@ -63,7 +63,7 @@ func (c *clusterStatusCmd) Run(ctx context.Context, k *kong.Context) error {
 		if s.Format == OutputJSON {
 			return WriteJSON(s.Out, cl)
 		}
-		fmt.Fprintf(s.Out, "Cluster %s: leader %s, term %d, commit %d. Seen by %s (%s).\n\n",
+		fmt.Fprintf(s.Out, "Cluster %s: leader %s, Raft term %d, commit index %d. Reported by %s (%s).\n\n",
 			visible(cl.ID), cmp.Or(text(cl.Leader), "none"), cl.Term, cl.Commit, visible(cl.Node), visible(cl.State))
 		row := func(m client.ClusterNode) nodeRow {
 			inDoubt := usageText(ctx, s, m.InDoubt)
@@ -104,7 +104,7 @@ func troubleText(c *client.Cluster) (s string) {
 		}
 	}
 	if c.Leader == nil && up <= voters/2 {
-		s += fmt.Sprintf("\nNo quorum: %s reaches %d of %d voters, and %d are needed.\n", visible(c.Node), up, voters, voters/2+1)
+		s += fmt.Sprintf("\nNo quorum: %s reaches %d of %d voting nodes, and %d are needed. Restart or reconnect the nodes that are down.\n", visible(c.Node), up, voters, voters/2+1)
 	}
 	return s
 }
@@ -114,7 +114,7 @@ func shortText(s *client.SegmentCopies) string {
 	if s == nil || s.Short == 0 {
 		return ""
 	}
-	return fmt.Sprintf("\nUnder-replicated ledger segments: %d of %d. Segments with no reachable copy: %d.\n", s.Short, s.Total, s.Unavailable)
+	return fmt.Sprintf("\nLedger files (segments) with too few copies: %d of %d. Files with no reachable copy: %d. Before you stop or remove a node, run bursar doctor.\n", s.Short, s.Total, s.Unavailable)
 }
 
 // restoreText says that the cluster is a drill, and what a restore has left to do.
@@ -126,10 +126,10 @@ func restoreText(c *client.Cluster) (s string) {
 		s += "\nA restore has discarded these secrets. Enter them again:\n  " + strings.Join(mapped(c.DiscardedSecrets, visible), "\n  ") + "\n"
 	}
 	if len(c.PausedRetentions) > 0 {
-		s += "\nA restore has paused the retention of " + visible(strings.Join(c.PausedRetentions, ", ")) + ". To resume deleting old ledger lines, run bursar retention set.\n"
+		s += "\nA restore has paused the deletion of old ledger lines in these accounts: " + visible(strings.Join(c.PausedRetentions, ", ")) + ". To resume it, run bursar retention set for each account.\n"
 	}
 	if until := c.PeriodsHeldUntil; until != nil {
-		s += "\nBecause a backup was restored, no plan's period closes until " + until.Format(time.RFC3339) + ". Once you have resent the usage events, run bursar cluster resume-periods.\n"
+		s += "\nBecause a backup was restored, customers' billing periods stay open until " + until.Format(time.RFC3339) + ". Once you have resent the usage events, run bursar cluster resume-periods.\n"
 	}
 	return s
 }
@@ -216,7 +216,7 @@ func (c *clusterRemoveCmd) awaitStop(ctx context.Context, k *kong.Context, s *Co
 
 type clusterForfeitCmd struct {
 	Node   string `arg:"" help:"ID of the node."`
-	Charge bool   `xor:"what" required:"" help:"Count the budget that was set aside for the node as used, because the node may have spent it. Prepaid credits are made available again."`
+	Charge bool   `xor:"what" required:"" help:"Count the budget that was set aside for the node as spent. Use this if the node may have spent it. Prepaid credits are an exception: they become available again."`
 	Free   bool   `xor:"what" required:"" help:"Make the budget that was set aside for the node available again. Use this if you know that the node did not spend it."`
 	Yes    bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
@@ -231,7 +231,7 @@ func (c *clusterForfeitCmd) Run(ctx context.Context, k *kong.Context) error {
 		if i := slices.IndexFunc(state.Members, func(m client.ClusterNode) bool { return m.ID == c.Node }); i >= 0 {
 			fmt.Fprint(k.Stderr, c.amountsText(ctx, s, state.Members[i]))
 		}
-		if err := confirm(k, c.Yes, fmt.Sprintf("Forfeit the budget that node %s had leased?", c.Node)); err != nil {
+		if err := confirm(k, c.Yes, fmt.Sprintf("Clear the budget that was set aside for node %s?", c.Node)); err != nil {
 			return err
 		}
 		return s.ForfeitNode(ctx, c.Node, c.Charge)

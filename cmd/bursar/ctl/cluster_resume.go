@@ -106,7 +106,7 @@ func (c *clusterResumePeriodsCmd) summary(compared int, all []client.BalanceDiff
 			open++
 		}
 	}
-	text := fmt.Sprintf("Balances compared: %d. Lost credits given back: %d. Higher than before the restore: %d. Needing your attention: %d.", compared, short, gained, open)
+	text := fmt.Sprintf("Balances compared: %d. Balances whose lost credits were given back: %d. Balances higher than before the restore: %d. Balances that need your attention: %d.", compared, short, gained, open)
 	if c.DryRun {
 		text += " This was a dry run: nothing was granted or resumed."
 	}

@@ -97,6 +97,6 @@ func (s *Conn) warnOfReferences(ctx context.Context, account, entity string) {
 		}
 	}
 	if len(lost) > 0 && tree.err == nil {
-		fmt.Fprintf(s.warnings, "warning: these settings no longer have any effect, and are left out of exports: %s\n", visible(change.Some(slices.Compact(lost))))
+		fmt.Fprintf(s.warnings, "warning: after this change, the following settings no longer have any effect, and are left out of exports: %s\n", visible(change.Some(slices.Compact(lost))))
 	}
 }

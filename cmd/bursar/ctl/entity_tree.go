@@ -25,14 +25,14 @@ const maxDrawnRows = 500
 
 type treeCmd struct {
 	Account        string   `arg:"" help:"ID of the account."`
-	Rows           string   `help:"Show one row per entity, with what it can spend (entities), or one row per budget (budgets). Default: entities for a table in a terminal, otherwise budgets." enum:"entities,budgets," default:"" placeholder:"ROWS"`
+	Rows           string   `help:"What each row shows: entities or budgets. An entity's row shows what the entity can spend. Default: entities when a table is printed to a terminal, and budgets otherwise." enum:"entities,budgets," default:"" placeholder:"ROWS"`
 	EntityTypes    []string `help:"Only entities of these types." placeholder:"TYPE"`
 	Capabilities   []string `help:"Only these metrics." placeholder:"METRIC"`
 	Search         string   `help:"Only entities with this text in their ID or name." placeholder:"TEXT"`
 	Subtree        string   `help:"Only this entity and its descendants." placeholder:"ENTITY"`
 	Depth          *int     `help:"How many levels to show below --subtree or the account's root. Default: all." placeholder:"N"`
 	MinUtilization string   `help:"Only rows with at least this utilization, such as 0.8 or 80%." placeholder:"RATIO"`
-	Scope          string   `help:"Which budgets to show: all, scoped (only those restricted with bursar budget set --scope) or unscoped (all others)." enum:"all,unscoped,scoped" default:"all"`
+	Scope          string   `help:"Which budgets to show: all, scoped or unscoped. A scoped budget is one that was created with bursar budget set --scope." enum:"all,unscoped,scoped" default:"all"`
 	SortBy         string   `help:"List by utilization, used, limit, id or created_at instead of drawing the tree." enum:"utilization,used,limit,id,created_at," default:"" placeholder:"FIELD"`
 	Order          string   `help:"Sort order: asc or desc." enum:"asc,desc," default:"" placeholder:"ORDER"`
 	Limit          int      `help:"Maximum rows; 0 for all." default:"0" placeholder:"N"`
@@ -91,7 +91,7 @@ var entityRowColumns = []column[treeRow]{
 func describeNotes(r treeRow) string {
 	var notes []string
 	if r.movedAt != nil {
-		notes = append(notes, "moved here "+r.movedAt.UTC().Format(time.RFC3339)+"; bursar usage shows what was charged here")
+		notes = append(notes, "moved here "+r.movedAt.UTC().Format(time.RFC3339)+", so its usage may include calls from before the move")
 	}
 	if b := r.balance; b != nil && b.CountsFrom != nil {
 		notes = append(notes, "the limit counts only usage since "+b.CountsFrom.UTC().Format(time.RFC3339))

@@ -12,9 +12,9 @@ func TestARowOfTheTreeHasItsNotes(t *testing.T) {
 	late := &balanceRow{Balance: client.Balance{CountsFrom: &at}}
 	for want, row := range map[string]treeRow{
 		"": {},
-		"moved here 2027-04-14T09:00:00Z; bursar usage shows what was charged here": {movedAt: &at},
-		"the limit counts only usage since 2027-04-14T09:00:00Z":                    {balance: late},
-		"earlier usage is still being counted":                                      {balance: &balanceRow{Balance: client.Balance{Counting: true}}},
+		"moved here 2027-04-14T09:00:00Z, so its usage may include calls from before the move": {movedAt: &at},
+		"the limit counts only usage since 2027-04-14T09:00:00Z":                               {balance: late},
+		"earlier usage is still being counted":                                                 {balance: &balanceRow{Balance: client.Balance{Counting: true}}},
 	} {
 		if got := describeNotes(row); got != want {
 			t.Errorf("%q, want %q", got, want)

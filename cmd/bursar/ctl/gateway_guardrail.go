@@ -50,12 +50,12 @@ type guardrailSetCmd struct {
 	GuardrailID      string `name:"guardrail-id" help:"For bedrock: the guardrail's ID or ARN." placeholder:"ID"`
 	GuardrailVersion string `help:"For bedrock: the guardrail's version number, or DRAFT." placeholder:"VERSION"`
 	Scan             string `enum:"requests,responses,both" default:"requests" help:"What the guardrail scans: requests, responses or both." placeholder:"WHAT"`
-	Mode             string `enum:"enforce,redact,observe" default:"enforce" help:"What to do with flagged text: enforce (block or mask it as the service says), redact (replace blocked text with a notice and continue) or observe (change nothing)." placeholder:"MODE"`
+	Mode             string `enum:"enforce,redact,observe" default:"enforce" help:"What to do when the service flags a text. Use enforce to block or mask the text as the service decides, redact to replace blocked text with a notice and continue the call, or observe to change nothing." placeholder:"MODE"`
 	FailOpen         bool   `help:"Allow calls unscanned while the service is failing."`
 	TimeoutMS        int64  `name:"timeout-ms" help:"How long to wait for the service, in milliseconds. Default: 5000." placeholder:"MS"`
 	Params           string `names:"params" help:"For http: a JSON object to send as additional_provider_specific_params." placeholder:"JSON"`
 
-	Providers []string `sets:"providers" list:"selects" name:"provider" help:"Scan only the calls that may go to this provider. Repeatable. Default: all calls." placeholder:"ID"`
+	Providers []string `sets:"providers" list:"selects" name:"provider" help:"Scan only the calls that can be routed to this provider. Repeatable. Default: all calls." placeholder:"ID"`
 	secretFlags
 	AdminFlags
 	changeFlags[client.Guardrail]

@@ -220,7 +220,7 @@ func (m *migration) compareBudgets(ctx context.Context) error {
 	for i, b := range m.allBudgets() {
 		if balance, ok := have[litellm.Identity(b.Assignment)]; ok {
 			if count.Existing++; inUse(balance) && b.Spent > 0 && balance.Raised == 0 {
-				m.note(litellm.Unlimited, b.Where, "its spend so far is not imported, because the budget is already in use in Bursar")
+				m.note(litellm.Unlimited, b.Where, "the amount already spent in LiteLLM is not imported, because the budget is already in use in Bursar")
 			}
 		} else if i < len(m.plan.Budgets) { // those of a key are made only with the key
 			m.budgets = append(m.budgets, b)
@@ -290,11 +290,11 @@ func (m *migration) compareProviders(ctx context.Context) error {
 		switch old, ok := have[p.ID]; {
 		case !ok:
 		case !old.AliasesOnly:
-			m.note(litellm.Unlimited, where, "exists without aliases_only, and is left unchanged. It may therefore serve model names that config.yaml does not list, and keys are not limited to their allowed models. "+
+			m.note(litellm.Unlimited, where, "already exists without aliases_only, and is left unchanged. That setting limits a provider to the model names in config.yaml. Without it, keys can call models that they were not allowed in LiteLLM. "+
 				"If an earlier version of Bursar imported it, delete the imported providers and policies, and import again")
 		case old.BaseURL != p.BaseURL || !maps.Equal(old.Aliases, p.Aliases) || old.Priority != p.Priority || old.Weight != p.Weight || !slices.Equal(old.APIs, p.APIs):
-			m.note(litellm.Ignored, where, "exists with another address, priority or weight, or other APIs or aliases, and is left unchanged. "+
-				"Calls for a model name that it lacks may go to another provider. To replace it, delete it and import again")
+			m.note(litellm.Ignored, where, "already exists with different settings (address, priority, weight, APIs or aliases), and is left unchanged. "+
+				"Calls for a model that this provider does not list may go to another provider. To use LiteLLM's settings, delete the provider and import again")
 		}
 	}
 	if len(others) > 0 {
@@ -316,7 +316,7 @@ func (m *migration) compareGuardrails(ctx context.Context) error {
 		old, ok := have[g.ID]
 		isSame := secreturl.MayBeSame(old.URL, g.URL) && sameJSON(old.Params, g.Params)
 		if ok && len(old.Providers) > 0 && !containsAll(old.Providers, g.Providers) {
-			m.problem("guardrail "+g.ID, "exists for other providers, so the imported providers' calls would pass unscanned; give it the providers %s with `bursar guardrail set`", strings.Join(g.Providers, ", "))
+			m.problem("guardrail "+g.ID, "already exists for other providers, so calls to the imported providers would not be scanned. Use `bursar guardrail set` to add the providers %s", strings.Join(g.Providers, ", "))
 		} else if ok && !isSame {
 			m.note(litellm.Ignored, "guardrail "+g.ID, "exists with another address or other parameters, and is left unchanged; change it with `bursar guardrail set`")
 		}
@@ -349,7 +349,7 @@ func (m *migration) compareMCPServers(ctx context.Context) error {
 	})
 	if unlimited >= 0 && len(lacks) > 0 {
 		m.mcpServers, m.counts[len(m.counts)-1].New = nil, 0
-		m.note(litellm.Refused, m.plan.Keys[unlimited].Where, "exists without its list of MCP tools, so the new MCP servers are left out. Otherwise this key could call all their tools. "+
+		m.note(litellm.Refused, m.plan.Keys[unlimited].Where, "already exists in Bursar without LiteLLM's limits on MCP tools. The new MCP servers are not imported, because this key could call all their tools. "+
 			"Add the servers with `bursar mcp-server set`, and limit the keys with `bursar policy set --allow-tool`")
 	}
 	return err

@@ -19,7 +19,7 @@ type keyCmd struct {
 	Create   keyCreateCmd   `cmd:"" help:"Create an API key. Its secret is printed only once."`
 	List     keyListCmd     `cmd:"" help:"List an account's API keys."`
 	Get      keyGetCmd      `cmd:"" help:"Show an API key."`
-	Search   keySearchCmd   `cmd:"" help:"Find an API key by its secret, or by the shortened secret that key lists show (its hint)."`
+	Search   keySearchCmd   `cmd:"" help:"Find an API key by its secret, or by the shortened secret (hint) that bursar key list shows."`
 	Set      keySetCmd      `cmd:"" help:"Change a key's name, expiry or budgets."`
 	Rotate   keyRotateCmd   `cmd:"" help:"Rotate a key's secret. The new one is printed only once."`
 	Disable  keyDisableCmd  `cmd:"" help:"Disable a key until it is enabled again."`
@@ -107,7 +107,7 @@ type keyCreateCmd struct {
 	Entity  string   `arg:"" help:"Team, project or other entity that the key's calls are charged to."`
 	Name    string   `arg:"" help:"Name of the key."`
 	Policy  []string `help:"Policies to bind to the key." placeholder:"POLICY"`
-	Own     bool     `help:"Make it your personal key, whose calls count toward your budgets. Always on if your role allows only personal keys (key:own)."`
+	Own     bool     `help:"Make it your personal key, whose calls count toward your budgets. If your role allows only personal keys, you get a personal key even without this flag."`
 
 	LeadsMayRotate bool `env:"-" help:"Let the leads of the key's team rotate the key. A lead who rotates it sees the new secret."`
 
@@ -146,7 +146,7 @@ type keyListCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Entity  string `help:"Only keys of this entity."`
 
-	Outliving bool   `env:"-" help:"Only keys that stay valid for longer than the maximum key lifetime in their policies (--max-key-days)."`
+	Outliving bool   `env:"-" help:"Only keys that stay valid for longer than their policies allow (see bursar policy set --max-key-days)."`
 	IdleDays  uint16 `env:"-" help:"Only active keys that are older than this many days and were not used in that time." placeholder:"DAYS"`
 	AdminFlags
 }
@@ -187,7 +187,7 @@ type keySetCmd struct {
 	Name         string   `help:"New name."`
 	Policy       []string `names:"policies" list:"adds" xor:"policy" help:"Policies to bind to the key." placeholder:"POLICY"`
 	NoPolicy     bool     `names:"policies" xor:"policy" help:"Unbind all policies from the key."`
-	NeverExpires bool     `names:"expires_at" xor:"expiry" help:"Remove the key's expiry date. An expiry that comes from a policy's maximum key lifetime (--max-key-days) stays."`
+	NeverExpires bool     `names:"expires_at" xor:"expiry" help:"Remove the key's own expiry date. The key still expires if a policy sets a maximum key lifetime."`
 
 	LeadsMayRotate bool `env:"-" help:"Let the leads of the key's team rotate the key. A lead who rotates it sees the new secret. Turn off with --leads-may-rotate=false."`
 
@@ -305,7 +305,7 @@ func (c *keyMoveCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type keySearchCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	Hint    string `arg:"" optional:"" help:"The shortened secret that key lists show, or the secret's last four characters. If omitted, you are prompted for the whole secret, or it is read from standard input."`
+	Hint    string `arg:"" optional:"" help:"The last four characters of the secret, or the shortened secret as bursar key list shows it. If omitted, you are prompted for the whole secret, or it is read from standard input."`
 	AdminFlags
 }
 
