@@ -19,15 +19,15 @@ type ledgerCmd struct {
 	List         ledgerListCmd         `cmd:"" help:"List an account's ledger, newest first."`
 	Export       ledgerExportCmd       `cmd:"" help:"Write a ledger to a file: Parquet, CSV or NDJSON."`
 	Rejected     ledgerRejectedCmd     `cmd:"" help:"List rejected events, which are not in the ledger."`
-	Unattributed ledgerUnattributedCmd `cmd:"" help:"Total the usage that was reported for teams, customers or other entities that do not exist, grouped by the unknown ID."`
+	Unattributed ledgerUnattributedCmd `cmd:"" help:"List the team, customer and other entity IDs that events named but that do not exist, with the total usage of each."`
 	Void         ledgerVoidCmd         `cmd:"" help:"Cancel a usage event by adding a ledger line that reverses it."`
 	Adjust       ledgerAdjustCmd       `cmd:"" help:"Correct a usage event's amounts by adding a correction to the ledger."`
 	Reprice      ledgerRepriceCmd      `cmd:"" help:"Recalculate the cost of past usage events from the price book, and add corrections to the ledger."`
-	Book         ledgerBookCmd         `cmd:"" help:"Make a manual entry: a fee, a refund, or a move of spend between teams or people."`
+	Book         ledgerBookCmd         `cmd:"" help:"Add a manual entry to the ledger, to record a fee or a refund, or to move spend between teams or people."`
 	Entries      ledgerEntriesCmd      `cmd:"" help:"List manual entries, newest first."`
 	Reverse      ledgerReverseCmd      `cmd:"" help:"Reverse a manual entry."`
 	Segments     ledgerSegmentsCmd     `cmd:"" help:"List the segment files that hold an account's older ledger lines."`
-	WriteOff     ledgerWriteOffCmd     `cmd:"" help:"Declare a file of older ledger lines (a segment) permanently lost, so that the ledger can be read without it."`
+	WriteOff     ledgerWriteOffCmd     `cmd:"" help:"Mark a file of older ledger lines as permanently lost, so that the rest of the ledger can be read again."`
 	SQL          LedgerSQLCmd          `cmd:"" name:"sql" help:"Print SQL views for querying the ledger's archive in ClickHouse or DuckDB."`
 	Verify       LedgerVerifyCmd       `cmd:"" help:"Recompute balances, totals, statements and hashes from the ledger, and report differences."`
 }
@@ -42,10 +42,10 @@ type ledgerListCmd struct {
 	Subject      subject `help:"Only for this end user, session or tag, such as end_user:u-17." placeholder:"NAME:VALUE"`
 	Capability   string  `help:"Only lines that used this metric."`
 	EventID      string  `aliases:"request-id" help:"Only this event. For a gateway call, the event ID is its Bursar-Request-Id header." placeholder:"ID"`
-	Unattributed bool    `help:"Only unattributed events, which name no existing entity."`
+	Unattributed bool    `help:"Only events that could not be attributed to any existing team, customer or other entity."`
 	Unpriced     bool    `help:"Only events that had no price for their model or for part of their usage."`
-	Uncertain    bool    `help:"Only events whose cost may be wrong."`
-	Basis        string  `help:"Filter by the source of an event's usage figures: told (reported by the provider), counted (estimated by Bursar) or held (charged at the amount reserved for the call)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
+	Uncertain    bool    `help:"Only events whose cost may differ from the provider's bill."`
+	Basis        string  `help:"Filter by how usage was measured. Give 'told' for usage that the provider reported, 'counted' for usage that Bursar estimated, or 'held' for calls that were charged their reserved amount." enum:",told,counted,held" default:"" placeholder:"BASIS"`
 	OldestFirst  bool    `help:"Oldest first."`
 	ExactText    bool    `env:"-" help:"In CSV, write text unchanged. By default, text that a spreadsheet would run as a formula is prefixed with an apostrophe."`
 	Parts        bool    `help:"For a call that used several models, show each model's usage below the call's total. Only for table output."`

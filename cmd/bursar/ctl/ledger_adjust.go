@@ -66,7 +66,7 @@ type ledgerAdjustCmd struct {
 	Account string            `arg:"" help:"ID of the account."`
 	Event   string            `arg:"" help:"ID of the event."`
 	Seq     uint64            `help:"Sequence number of the event's ledger line. Needed only if two events have the same ID." env:"-" placeholder:"N"`
-	Usage   map[string]string `short:"u" mapsep:"," required:"" help:"Corrected amounts, such as tokens=1200 or usd=0.25; other metrics are unchanged." placeholder:"METRIC=AMOUNT"`
+	Usage   map[string]string `short:"u" mapsep:"," required:"" help:"The event's correct amounts, such as tokens=1200 or usd=0.25. Metrics that you leave out are not changed." placeholder:"METRIC=AMOUNT"`
 	ID      string            `help:"Idempotency key: a correction with the same ID takes effect only once." placeholder:"ID"`
 	correctionFlags
 }
@@ -127,7 +127,7 @@ func (c *ledgerRepriceCmd) Run(ctx context.Context, k *kong.Context) error {
 				return message.New("Repricing stopped after %d events: %w", looked, err)
 			}
 			events, looked = append(events, page.Items...), looked+page.Looked
-			shown.Step("checked %d events, %d differ", looked, len(events))
+			shown.Step("checked %d events so far, and the cost of %d differs", looked, len(events))
 			if page.Next == nil {
 				break
 			}
@@ -153,7 +153,7 @@ func (c *ledgerRepriceCmd) report(s *Conn, events []client.RepricedEvent, looked
 	if c.DryRun {
 		done = "would be repriced"
 	}
-	_, err := fmt.Fprintf(s.Out, "%d of %d events %s: usd %s instead of %s\n", len(events), looked, done, formatAmount(to, usdDecimals), formatAmount(from, usdDecimals))
+	_, err := fmt.Fprintf(s.Out, "%d of %d events %s. Their new cost is $%s, instead of $%s.\n", len(events), looked, done, formatAmount(to, usdDecimals), formatAmount(from, usdDecimals))
 	return err
 }
 
@@ -177,7 +177,7 @@ func (c *creditRefundCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
 		refund, err := s.Refund(ctx, c.Account, client.Refund{EventID: c.Event, EventSeq: c.Seq, Reason: c.Reason})
 		if len(refund.Lapsed) > 0 {
-			const lapsed = "warning: %s was refunded to a grant that has ended, so it cannot be spent; to give new credits, use bursar credit grant\n"
+			const lapsed = "warning: The refund of %s cannot be spent, because it went back to a grant that has ended. To give new credits, use bursar credit grant.\n"
 			fmt.Fprintf(s.warnings, lapsed, usageText(ctx, s, refund.Lapsed))
 		}
 		if refund.Repeated {

@@ -42,8 +42,8 @@ type ledgerBookCmd struct {
 	Reason     string        `required:"" env:"-" help:"Reason, recorded on the ledger's lines." placeholder:"TEXT"`
 	Entity     string        `aliases:"team" env:"-" help:"Team or other entity to charge. Default: the member's team." placeholder:"ID"`
 	Member     string        `env:"-" help:"Member to charge." placeholder:"EMAIL"`
-	FromEntity string        `aliases:"from-team" env:"-" help:"To move spend: the team or other entity that is no longer charged the amount." placeholder:"ID"`
-	FromMember string        `env:"-" help:"To move spend: the member who is no longer charged the amount." placeholder:"EMAIL"`
+	FromEntity string        `aliases:"from-team" env:"-" help:"Move the amount away from this team or other entity." placeholder:"ID"`
+	FromMember string        `env:"-" help:"Move the amount away from this member." placeholder:"EMAIL"`
 	Date       string        `env:"-" help:"Date of the entry. Default: today." placeholder:"DATE"`
 	ID         string        `env:"-" help:"Idempotency key: an entry with the same ID is booked only once." placeholder:"ID"`
 	DryRun     bool          `help:"Show the result without changing anything."`

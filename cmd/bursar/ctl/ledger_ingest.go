@@ -26,18 +26,18 @@ const (
 // ingestCmd records one event from its flags, or many from a file.
 type ingestCmd struct {
 	callFlags
-	File        string            `short:"f" help:"Events to record, one JSON object a line, or the output of bursar ledger list -o ndjson; - reads standard input. Each event needs an id, so that nothing is counted twice if you send the file again. Amounts are in the smallest unit, as in the API: usd in nano-dollars." placeholder:"FILE"`
+	File        string            `short:"f" help:"File of events, with one JSON object per line. The output of 'bursar ledger list -o ndjson' also works. Give - to read standard input. Each event needs an id, so that nothing is counted twice if you send the file again. Write amounts in the metric's smallest unit, which for usd is nano-dollars." placeholder:"FILE"`
 	ID          string            `name:"id" help:"ID of the event. Default: a generated one."`
 	At          moment            `help:"When the usage happened. Default: now." placeholder:"TIME"`
 	Reservation string            `help:"ID of the reservation that was made for this call. The event's actual usage replaces the reserved amount." placeholder:"ID"`
 	Metadata    map[string]string `help:"Custom key-value pairs to store with the event." placeholder:"KEY=VALUE"`
-	Part        []string          `sep:"none" help:"Usage of another model in the same call, in addition to --usage, such as claude-opus-4-8:input_tokens=900,output_tokens=40; repeatable." placeholder:"MODEL:METRIC=AMOUNT,…"`
+	Part        []string          `sep:"none" help:"If the call used more than one model, give the usage of each additional model, such as claude-opus-4-8:input_tokens=900,output_tokens=40. It is added to --usage. Repeat the flag for each model." placeholder:"MODEL:METRIC=AMOUNT,…"`
 	dataFlags
 }
 
 func (c *ingestCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.File != "" && (c.Account != "" || len(c.Usage)+len(c.Part) > 0 || c.ID != "") {
-		return UsageError{message.New("With --file, each event is read entirely from the file, so leave out the account, --usage, --part and --id.")}
+		return UsageError{message.New("With --file, all event details come from the file. On the command line, leave out the account, --usage, --part and --id.")}
 	}
 	return c.with(k, func(s *Conn, cl *client.Client) error {
 		if c.File != "" {

@@ -107,10 +107,10 @@ func (r *ledgerResend) send(ctx context.Context, l *client.LedgerLine) error {
 		r.tooOld++
 		return nil
 	case l.Kind != fsm.KindUsage:
-		r.skip(l.EventID, "this %s line, recorded at %s, is not a call, so it cannot be resent; if the backup was taken before then, book it again", visible(l.Kind), l.SettledAt.Format(time.RFC3339))
+		r.skip(l.EventID, "Only calls can be resent, and this line is of the kind %s. It was recorded at %s. If you restored a backup from before that time, book it again.", visible(l.Kind), l.SettledAt.Format(time.RFC3339))
 		return nil
 	case correction != nil && correction.Replaced:
-		r.skip(l.EventID, "this line is an expired reservation; the call's later usage report is sent instead")
+		r.skip(l.EventID, "This line is the charge for an expired reservation. The call's actual usage was reported later, and is sent instead.")
 		return nil
 	case correction != nil && correction.Void:
 		r.mu.Lock()
@@ -122,7 +122,7 @@ func (r *ledgerResend) send(ctx context.Context, l *client.LedgerLine) error {
 	payers := resend.Payers(l)
 	mayExist := func(id string) bool { return r.mayExist(ctx, resend.Name{Account: l.Account, ID: id}) }
 	if len(payers) > 0 && !slices.ContainsFunc(payers, mayExist) { // it would stay unattributed for good
-		detail := fmt.Sprintf("The account %q has no entity %q. Create it with its plan or budgets, and send the file again.", l.Account, payers[0])
+		detail := fmt.Sprintf("The account %q has no entity %q. Create the entity, give it its plan or budgets, and then send the file again.", l.Account, payers[0])
 		r.reject(e, client.Rejection{ID: e.ID, Code: enforcer.RejectEntities, Detail: detail})
 		return nil
 	}
@@ -165,9 +165,9 @@ func (r *ledgerResend) skip(event, format string, args ...any) {
 
 // nameTheRest says what no event could carry. The recorders are closed.
 func (r *ledgerResend) nameTheRest(ctx context.Context) {
-	const repeat = "make that change again with `bursar credit refund`, `ledger adjust` or `ledger void`"
+	const repeat = "make that change again with `bursar credit refund`, `bursar ledger adjust` or `bursar ledger void`."
 	for _, c := range r.corrections.WithoutCall() {
-		r.skip(c.ID, "the file has a correction made at %s, but not the call that it corrects; if the backup was taken before then, %s", c.At.Format(time.RFC3339), repeat)
+		r.skip(c.ID, "The file has a correction made at %s, but not the call that it corrects. If you restored a backup from before that time, %s", c.At.Format(time.RFC3339), repeat)
 	}
 	slices.SortStableFunc(r.unsent, func(a, b correctedCall) int { return a.At.Compare(b.At) })
 	for _, c := range r.unsent {
@@ -177,16 +177,16 @@ func (r *ledgerResend) nameTheRest(ctx context.Context) {
 		}
 		switch agrees := r.ledgerAgrees(ctx, c); {
 		case r.cannotRead:
-			r.skip(c.ID, "its %s cannot be resent; if the restored ledger lacks it, %s", what, repeat)
+			r.skip(c.ID, "This call's %s cannot be resent. If it is missing from the restored ledger, %s", what, repeat)
 		case !agrees:
-			r.skip(c.ID, "the ledger has the call, but its %s is missing; %s", what, repeat)
+			r.skip(c.ID, "The ledger has the call, but its %s is missing. To restore it, %s", what, repeat)
 		case c.Void:
-			r.skip(c.ID, "the call was voided")
+			r.skip(c.ID, "The call was voided.")
 		}
 	}
 	if r.tooOld > 0 {
 		r.sum.Skipped += r.tooOld
-		fmt.Fprintf(r.progress, "skipped lines that are over %.0f days old: %d\n", fsm.MaxPast.Hours()/24, r.tooOld)
+		fmt.Fprintf(r.progress, "skipped lines that are too old to resend (over %.0f days): %d\n", fsm.MaxPast.Hours()/24, r.tooOld)
 	}
 }
 
@@ -204,7 +204,7 @@ func (r *ledgerResend) lookUp(ctx context.Context, read func(context.Context) er
 	r.cannotRead = true
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	fmt.Fprintf(r.progress, "Warning: entities and corrections could not be checked, so calls of an entity that no longer exists will be recorded as unattributed: %v\n", err)
+	fmt.Fprintf(r.progress, "Warning: The file's entities and corrections could not be checked against the cluster. If an entity no longer exists, its calls will be recorded as unattributed. Cause: %v\n", err)
 	return nil
 }
 

@@ -35,7 +35,7 @@ func (r *ledgerResend) noteRefund(l *client.LedgerLine, c *resend.Correction) {
 
 // nameLateRefunds names the calls that were refunded after their plan's period had ended.
 func (r *ledgerResend) nameLateRefunds(ctx context.Context) {
-	const remedy = "When a billing period with a late refund closes again, its overage may be less than you invoiced, and the revenue report will be short by the difference. If so, add the difference to the period's total: "
+	const remedy = "Refunded calls are resent with the refund already deducted. When their billing period closes again, it may therefore show less overage than you invoiced. The revenue report would then be too low. If so, add the difference to the period's total: "
 	byName := func(a, b resend.Name) int { return cmp.Or(cmp.Compare(a.Account, b.Account), cmp.Compare(a.ID, b.ID)) }
 	needsRemedy := false
 	for _, entity := range slices.SortedFunc(maps.Keys(r.refunded), byName) {
@@ -45,7 +45,7 @@ func (r *ledgerResend) nameLateRefunds(ctx context.Context) {
 			return err
 		})
 		if r.cannotRead {
-			fmt.Fprintln(r.progress, "Warning: the file has refunds, and some may have come after their plan's period had ended.")
+			fmt.Fprintln(r.progress, "Warning: The file contains refunds. Some of them may have been made after the call's billing period had ended.")
 			needsRemedy = true
 			break
 		}

@@ -15,7 +15,7 @@ import (
 type retentionCmd struct {
 	Show     retentionShowCmd     `cmd:"" help:"Show how long an account's ledger lines are kept, which lines were already deleted, and the ledger's size on disk."`
 	Set      retentionSetCmd      `cmd:"" help:"Keep an account's ledger lines for a number of days. Older lines are deleted once they are in a finalized statement."`
-	Exported retentionExportedCmd `cmd:"" help:"Verify an exported ledger file, and record that its lines are stored elsewhere."`
+	Exported retentionExportedCmd `cmd:"" help:"Verify an exported ledger file, and confirm that you have a copy of its lines."`
 }
 
 // retentionRow is what a table shows.
@@ -81,7 +81,7 @@ func (c *retentionSetCmd) Run(ctx context.Context, k *kong.Context) error {
 // retentionExportedCmd verifies a whole file before it acknowledges the file's lines.
 type retentionExportedCmd struct {
 	accountArg
-	File string `arg:"" help:"NDJSON file from bursar ledger export. There must be no gap between the last confirmed export and this file's first line." placeholder:"FILE" type:"existingfile"`
+	File string `arg:"" help:"NDJSON file from bursar ledger export. The file must continue from the last export that you confirmed, with no lines missing in between." placeholder:"FILE" type:"existingfile"`
 }
 
 func (c *retentionExportedCmd) Run(ctx context.Context, k *kong.Context) error {

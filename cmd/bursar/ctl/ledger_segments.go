@@ -56,8 +56,9 @@ type LedgerSQLCmd struct {
 
 // Help implements kong's HelpProvider.
 func (*LedgerSQLCmd) Help() string {
-	return `The view bursar_ledger has a row for each archived line, and bursar_ledger_models a row for each model of
-a line. usd is in nano-dollars. The engine needs its own access to the archive. No cluster is needed.`
+	return `The view bursar_ledger has one row for each archived ledger line. The view bursar_ledger_models splits each line's cost by model.
+Amounts in the usd column are in nano-dollars.
+ClickHouse or DuckDB reads the archive directly, so it needs its own access to it. Bursar does not have to be running.`
 }
 
 // The views have the same columns in both engines. %s stands for the table function that reads the files.

@@ -18,9 +18,9 @@ import (
 // usageCmd shows sums of the ledger.
 type usageCmd struct {
 	Account    string      `arg:"" help:"ID of the account."`
-	By         []dimension `aliases:"group-by" help:"Group by one of: an entity type such as team, entity, entity_type, key, member, spender (the member, or else the key), provider, priced_feature, subject:NAME or metadata:KEY. You can also group by model and by metric (or capability)." enum:"entity,entity_type,key,member,spender,provider,priced_feature,subject:NAME,metadata:KEY,model,capability,cause,metric,TYPE" placeholder:"DIMENSION"`
+	By         []dimension `aliases:"group-by" help:"How to group the usage. Give an entity type, such as team, or one of these values: entity, entity_type, key, member, spender, provider, priced_feature, subject:NAME or metadata:KEY. The value spender groups by member, or by key for calls without a member. In addition, you can group by model and by metric (also called capability)." enum:"entity,entity_type,key,member,spender,provider,priced_feature,subject:NAME,metadata:KEY,model,capability,cause,metric,TYPE" placeholder:"DIMENSION"`
 	Every      string      `aliases:"bucket" help:"Show totals per minute, hour, day or month, in the account's time zone. Totals per minute cover the last hour, or up to 25 hours with --from." enum:"minute,hour,day,month" default:"day"`
-	Entity     string      `help:"Only usage charged to this entity. With --by entity, show the entity and its descendants." placeholder:"ID"`
+	Entity     string      `help:"Only usage charged to this entity. Add --by entity to also see each entity below it." placeholder:"ID"`
 	EntityType string      `help:"Only entities of this type." placeholder:"TYPE"`
 	Member     string      `help:"Only for this member."`
 	Subject    subject     `help:"Only for this end user, session or tag, such as end_user:u-17." placeholder:"NAME:VALUE"`
@@ -28,8 +28,8 @@ type usageCmd struct {
 	Capability string      `help:"Only for this metric." placeholder:"ID"`
 	From       moment      `help:"Only at or after this time. A date is read in the account's time zone." placeholder:"TIME"`
 	To         moment      `help:"Only before this time." placeholder:"TIME"`
-	Period     string      `help:"Only the current or previous billing period of --entity." enum:"current,previous," default:"" env:"-" placeholder:"PERIOD"`
-	Exact      bool        `help:"Count only usage between --from and --to, instead of rounding these times to whole periods. This is always on for table output." env:"-"`
+	Period     string      `help:"Only usage in one billing period of the customer given in --entity: 'current' or 'previous'." enum:"current,previous," default:"" env:"-" placeholder:"PERIOD"`
+	Exact      bool        `help:"Use the exact times in --from and --to. Without this flag, they are rounded, for example to whole days. Table output always uses the exact times." env:"-"`
 	Limit      int         `help:"Maximum rows. Default: all." placeholder:"N"`
 	insightFlags
 	level string // the entity type that --by has named
@@ -158,7 +158,7 @@ func usagePeriodText(p *client.UsagePeriod) string {
 func (c *usageCmd) warnOfWholeSums(s *Conn, page *client.ListUsageSum) {
 	warn := func(flag string, asked moment, covered *time.Time) {
 		if covered != nil && !asked.IsZero() && !covered.Equal(asked.Time) && asked.Before(time.Now()) {
-			const moved = "warning: usage is summed by whole %ss, so %s is rounded to %s; add --exact to use the exact time\n"
+			const moved = "warning: Usage is totaled in whole %ss, so %s is rounded to %s. Add --exact to use the exact time.\n"
 			fmt.Fprintf(s.warnings, moved, c.Every, flag, covered.Format(time.RFC3339))
 		}
 	}

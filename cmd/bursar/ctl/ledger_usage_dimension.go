@@ -40,7 +40,7 @@ func (c *usageCmd) readLevel() error {
 			continue
 		}
 		if c.EntityType != "" && c.EntityType != string(by) {
-			return message.New("--by %q conflicts with the entity type %q. Name only one type.", string(by), c.EntityType)
+			return message.New("Usage can be grouped by only one entity type, but you gave both %q and %q. Leave one out.", string(by), c.EntityType)
 		}
 		c.level = string(by)
 		c.EntityType = c.level

@@ -16,7 +16,7 @@ import (
 
 // insightFlags choose a report in place of the sums.
 type insightFlags struct {
-	Cache    bool   `xor:"report" env:"-" help:"Show the cost of prompt cache misses, by cause, member, key, model, provider or subject:session."`
+	Cache    bool   `xor:"report" env:"-" help:"Show what prompt cache misses cost. Use --by to group them by cause, member, key, model, provider or subject:session."`
 	Misses   int    `env:"-" help:"With --cache: also list this many of the latest misses, with their ledger lines." placeholder:"N"`
 	Why      bool   `xor:"report" env:"-" help:"Show why spend changed. Default: this month so far, compared with the same part of last month."`
 	BaseFrom moment `env:"-" help:"With --why: the start of the period to compare with." placeholder:"TIME"`
@@ -119,7 +119,7 @@ func (c *usageCmd) printCache(ctx context.Context, s *Conn, f client.UsageFilter
 		_, err := fmt.Fprintf(s.Out, "None of the $%s spent could be analyzed. Cache analysis covers only calls from coding agents, such as Claude Code and Codex.\n", inCents(total.USD))
 		return err
 	}
-	fmt.Fprintf(s.Out, "Cache misses cost about $%s: %s of the $%s that was analyzed, out of $%s spent.\n",
+	fmt.Fprintf(s.Out, "Cache misses cost about $%s, which is %s of the $%s that was analyzed. Total spend was $%s.\n",
 		inCents(total.ExcessUSD), shareText(total.ExcessUSD, total.JudgedUSD), inCents(total.JudgedUSD), inCents(total.USD))
 	if err := writeTable(s.Out, cacheColumns(cmp.Or(strings.Join(f.GroupBy, ""), "cause")), x.Items); err != nil {
 		return err

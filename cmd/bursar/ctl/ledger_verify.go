@@ -30,11 +30,13 @@ type LedgerVerifyCmd struct {
 
 // Help implements kong's HelpProvider.
 func (*LedgerVerifyCmd) Help() string {
-	return `Recomputes everything that is derived from a ledger's lines, and reports differences: the hash chain, the event IDs
-that prevent duplicates, balances, usage totals, the ledger's index, and finalized statements. Exit code 1: something differs.
+	return `This command recomputes balances, usage totals and finalized statements from the ledger's lines, and compares them with the stored values.
+It also checks the ledger's hashes, its index, and the event IDs that prevent duplicates. It exits with code 1 if anything differs.
 
-With --data-dir the node must be stopped; the directory is not changed. With --export it checks that no line of the file is
-missing, duplicated or changed, and prints the totals. The file must hold all of an account's lines from some line on.`
+To use --data-dir, stop the node first. The directory is not changed.
+
+With --export, the command checks that no line of the file is missing, duplicated or changed, and prints the totals.
+The export may start at any ledger line, but must include all of the account's lines after that one.`
 }
 
 var faultColumns = []column[client.LedgerFault]{
@@ -169,14 +171,14 @@ func (v *Verification) report(found *client.LedgerVerification) error {
 	}
 	fmt.Fprint(v.Out, writeOffNotes(found.WrittenOff))
 	if found.Valid {
-		_, err := fmt.Fprintf(v.Out, "%s: sound as of index %d: %d lines, %d event ids, %d index rows, %d budgets, %d sums, %d statements%s\n",
+		_, err := fmt.Fprintf(v.Out, "%s: The ledger is sound as of Raft index %d. Checked: %d lines, %d event IDs, %d index rows, %d budgets, %d usage totals, %d statements%s.\n",
 			visible(found.Account), found.Index, found.Lines, found.Checked.Events, found.Checked.IndexRows, found.Checked.Budgets, found.Checked.Sums, found.Checked.Statements, creditsChecked(found.Checked)+unchecked(found))
 		return err
 	}
 	if err := writeTable(v.Out, faultColumns, found.Faults); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(v.Out, "%s: NOT sound as of index %d: %d faults in %d lines%s\n", visible(found.Account), found.Index, found.FaultCount, found.Lines, unchecked(found))
+	_, err := fmt.Fprintf(v.Out, "%s: The ledger is NOT sound as of Raft index %d. The check found %d faults in %d lines%s.\n", visible(found.Account), found.Index, found.FaultCount, found.Lines, unchecked(found))
 	return err
 }
 
@@ -186,14 +188,14 @@ func unchecked(v *client.LedgerVerification) string {
 	if u.Budgets+u.Sums+u.Statements == 0 {
 		return ""
 	}
-	why := "lines without a hash"
+	why := "lines that have no hash"
 	if v.DroppedThrough > 0 {
-		why = fmt.Sprintf("lines up to %d, which retention has dropped", v.DroppedThrough)
+		why = fmt.Sprintf("lines up to %d, which were deleted after the retention period", v.DroppedThrough)
 	}
 	if len(v.WrittenOff) > 0 {
-		why = "lines that were dropped or written off"
+		why = "lines that were deleted or written off as lost"
 	}
-	return fmt.Sprintf("; not checked, because they need %s: %d budgets, %d sums, %d statements", why, u.Budgets, u.Sums, u.Statements)
+	return fmt.Sprintf(". Another %d budgets, %d usage totals and %d statements were not checked, because they depend on %s", u.Budgets, u.Sums, u.Statements, why)
 }
 
 // End prints the rest, and returns an error if anything was wrong.

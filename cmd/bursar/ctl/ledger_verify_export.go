@@ -95,7 +95,7 @@ func CheckExport(ctx context.Context, name string, r io.Reader, step func(bytes 
 	}
 	for _, d := range c.twice {
 		if !c.voided[d.seq] && !c.voided[d.other] {
-			c.fault("double_event", d.seq, d.id, fmt.Sprintf("line %d", d.seq), "one line of each event", fmt.Sprintf("line %d has it too; void the event, and export again", d.other))
+			c.fault("double_event", d.seq, d.id, fmt.Sprintf("line %d", d.seq), "only one ledger line for each event", fmt.Sprintf("the same event is also in line %d; void the event, and export again", d.other))
 		}
 	}
 	if c.last.Hash != nil {
@@ -157,7 +157,7 @@ func (c *exportCheck) order(l *client.LedgerLine) {
 		if low.Seq+2 < high.Seq {
 			where = fmt.Sprintf("lines %d to %d", low.Seq+1, high.Seq-1)
 		}
-		c.fault("missing_line", low.Seq+1, "", where, "a line for each number", fmt.Sprintf("line %d follows line %d", high.Seq, low.Seq))
+		c.fault("missing_line", low.Seq+1, "", where, "consecutive line numbers", fmt.Sprintf("line %d follows line %d", high.Seq, low.Seq))
 	default:
 		c.link(high, low)
 	}
@@ -169,7 +169,7 @@ func (c *exportCheck) link(l, before *client.LedgerLine) {
 	prev := ""
 	switch {
 	case l.Hash == nil:
-		c.fault("line_hash", l.Seq, l.EventID, fmt.Sprintf("line %d", l.Seq), "a hash, as the line before has one", "none")
+		c.fault("line_hash", l.Seq, l.EventID, fmt.Sprintf("line %d", l.Seq), "a hash on every line", "none")
 		return
 	case before != nil && before.Hash != nil:
 		prev = *before.Hash
@@ -257,7 +257,7 @@ func (v *Verification) printExport(found *exportVerification) error {
 		}
 		verdict = fmt.Sprintf("NOT sound: %d faults", found.FaultCount)
 	}
-	_, err := fmt.Fprintf(v.Out, "%s: %s: lines %d to %d of account %s, %d of them; %d events\n",
+	_, err := fmt.Fprintf(v.Out, "%s: %s. The file covers lines %d to %d of account %s, and contains %d lines and %d events.\n",
 		found.File, verdict, found.FirstSeq, found.LastSeq, visible(found.Account), found.Lines, found.Events)
 	for _, capability := range slices.Sorted(maps.Keys(found.Totals)) {
 		if err == nil {

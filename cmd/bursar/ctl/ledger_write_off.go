@@ -29,8 +29,8 @@ type ledgerWriteOffCmd struct {
 // Help implements kong's HelpProvider.
 func (*ledgerWriteOffCmd) Help() string {
 	return `First try to recover the file from a backup, with bursar restore --segments-only. A write-off cannot be undone.
-Statements that are not yet finalized will omit the lost lines, with a note. Balances and usage totals still include them.
-A write-off needs an owner's permissions, and is refused while an intact copy exists or a node is down.`
+Statements that are not yet finalized will leave out the lost lines, and say so. Balances and usage totals still include those lines.
+You need an owner's permissions. The write-off is refused if an intact copy of the file still exists, or if a node is down.`
 }
 
 // Run implements kong's command.

@@ -97,7 +97,7 @@ type memberInviteCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Email   string `arg:"" help:"Email address to invite."`
 	Name    string `help:"Name of the person to invite." placeholder:"NAME"`
-	EndsAt  moment `env:"-" help:"When a new member's access ends. For an existing member, only the added role ends then. A date means the start of that day in the account's time zone." placeholder:"TIME"`
+	EndsAt  moment `env:"-" help:"End the new member's access at this time. If the person is already a member, only the role that you are adding ends. If you give a date, access ends at the start of that day in the account's time zone." placeholder:"TIME"`
 	roleFlags
 	AdminFlags
 }
@@ -175,7 +175,7 @@ func (c *memberRolesCmd) Run(ctx context.Context, k *kong.Context) error {
 	c.mayGiveRights = true
 	isContradictory := c.None && len(c.Role) > 0
 	if isContradictory || !asksForChange(k) {
-		return UsageError{message.New("Give the member's roles with --role, remove one with --remove role=ROLE=ENTITY, or remove all with --none.")}
+		return UsageError{message.New("Say how to change the member's roles. Give roles with --role, or remove all roles with --none. To remove one role, write it like --remove role=project_admin=chatbot.")}
 	}
 	return c.change(ctx, &c.AdminFlags, k, func(s *Conn, id string) (client.Member, error) {
 		m, err := s.PutMemberRoles(ctx, c.Account, id, c.held(c.Account))
@@ -267,7 +267,7 @@ type memberRemoveCmd struct {
 }
 
 func (c *memberRemoveCmd) Run(ctx context.Context, k *kong.Context) error {
-	question := fmt.Sprintf("Remove %[2]s from %[1]s? This permanently revokes their personal keys and access tokens, unless they keep a role that you do not manage.", c.Account, c.Member)
+	question := fmt.Sprintf("Remove %[2]s from %[1]s? This permanently revokes their personal keys and access tokens. If they also have a role that you do not manage, they keep that role, and their keys and tokens.", c.Account, c.Member)
 	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error {
 		id, err := c.id(ctx, s)
 		if err != nil {

@@ -22,8 +22,8 @@ const maxSheetBytes = 8 << 20
 type memberImportCmd struct {
 	Account       string `arg:"" help:"ID of the account."`
 	File          string `arg:"" help:"CSV or an .xlsx workbook; - reads standard input."`
-	DryRun        bool   `help:"Print who would be invited, moved, unchanged and missing, and write nothing."`
-	RemoveMissing bool   `env:"-" help:"Remove members who are not in the file. Members are kept if they have an end date, have a role other than member, or are managed by SCIM."`
+	DryRun        bool   `help:"Preview the import without changing anything. Shows who would be invited, moved or left unchanged, and which members are not in the file."`
+	RemoveMissing bool   `env:"-" help:"Remove members who are not in the file. This never removes people who have an end date, have a role other than 'member', or are managed by SCIM."`
 	Reinvite      bool   `env:"-" help:"Create a new invitation link for people in the file who have not accepted yet."`
 	AdminFlags
 }
@@ -34,7 +34,7 @@ func (*memberImportCmd) Help() string {
 A new person also needs a team, unless the account has a project named general or you manage only one team.
 An empty cell changes nothing, and a team that does not exist is created. If a row is wrong, nothing is written.
 
-You can import an export from your user directory unchanged. People it marks as inactive count as missing.
+You can import an export from your user directory unchanged. People who are marked as inactive are treated as if they were not in the file.
 `
 }
 
@@ -68,7 +68,7 @@ func (c *memberImportCmd) Run(ctx context.Context, k *kong.Context) error {
 func failedRows(result client.ImportedMembers) error {
 	for _, m := range result.Items {
 		if m.Action == "failed" {
-			return message.New("Some rows were not imported. Run the command again. The first that failed is %s: %s", m.Email, m.Note)
+			return message.New("Some rows were not imported. Run the command again to retry them. The first row that failed is for %s: %s", m.Email, m.Note)
 		}
 	}
 	return nil

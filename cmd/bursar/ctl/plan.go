@@ -31,7 +31,7 @@ func (p *priceFlag) UnmarshalText(text []byte) error {
 
 // allowanceFlags make a policy a plan.
 type allowanceFlags struct {
-	Allowance         string    `names:"allowance.capability allowance.amount allowance.cadence.every allowance.cadence.count" help:"Turn the policy into a subscription plan that includes these credits per seat, such as credits=1000/month. To put a customer on the plan, use bursar entity plan." placeholder:"METRIC=AMOUNT/PERIOD"`
+	Allowance         string    `names:"allowance.capability allowance.amount allowance.cadence.every allowance.cadence.count" help:"Credits included with each seat, such as credits=1000/month. This turns the policy into a subscription plan. To put a customer on the plan, use bursar entity plan." placeholder:"METRIC=AMOUNT/PERIOD"`
 	RollOver          string    `names:"allowance.roll_over" help:"Maximum unused credits per seat that roll over to the next period." placeholder:"AMOUNT"`
 	Price             priceFlag `names:"allowance.price" help:"What a seat costs in each period, in the account's invoice currency." placeholder:"PRICE"`
 	OveragePrice      priceFlag `names:"allowance.overage_price" help:"Price of each credit that a customer uses beyond the plan's included credits (overage)." placeholder:"PRICE"`
@@ -56,7 +56,7 @@ func (f *allowanceFlags) read(ctx context.Context, s *Conn, of policyRef) (a *cl
 		return nil, fmt.Errorf("--allowance %w", err)
 	}
 	if a == nil {
-		return nil, UsageError{message.New("--roll-over, --allowance-timezone and the prices apply to an allowance. Add --allowance.")}
+		return nil, UsageError{message.New("--roll-over, --allowance-timezone, --price and --overage-price work only on a plan with included credits. Add --allowance, such as --allowance credits=1000/month.")}
 	}
 	a.Price, a.OveragePrice = json.Number(f.Price), json.Number(f.OveragePrice)
 	a.Cadence.Timezone = f.AllowanceTimezone
@@ -71,7 +71,7 @@ func (s *Conn) parseAllowance(ctx context.Context, text, where string) (*client.
 		return nil, err
 	}
 	if b.Limit == nil || len(b.Models) > 0 {
-		return nil, UsageError{message.New("%s: An allowance must be a fixed amount for all models, such as credits=1000/month.", text)}
+		return nil, UsageError{message.New("%s: An allowance must be a fixed amount, and cannot be limited to certain models. Write it like credits=1000/month.", text)}
 	}
 	return &client.PlanAllowance{Capability: b.Capability, Amount: *b.Limit, Cadence: b.Cadence}, nil
 }
@@ -85,12 +85,12 @@ type entityPlanCmd struct {
 	Plan             *string   `arg:"" optional:"" help:"ID of the plan, which is a policy created with --allowance. Omit the plan and all flags to show the customer's current plan."`
 	Cancel           bool      `names:"plan" help:"Cancel the plan, so that its allowance no longer renews. Remaining credits last until the period ends, and credit packs are kept."`
 	Quantity         *int64    `names:"quantity" help:"Number of seats. Default: 1." placeholder:"N"`
-	Anchor           string    `names:"anchor" help:"A date or time on which the customer's billing period starts, such as 2027-01-15 for the 15th of every month. Changing it starts a full new period. Default: unchanged, or now for a first plan." placeholder:"TIME"`
+	Anchor           string    `names:"anchor" help:"Billing cycle anchor: the date or time at which billing periods start. For example, 2027-01-15 starts monthly periods on the 15th. Changing the anchor starts a full new period. If omitted, the current anchor is kept, and a customer's first plan starts now." placeholder:"TIME"`
 	ExtendTo         moment    `names:"extend_to" help:"Extend the current billing period to this time, for example to lengthen a trial. Any scheduled plan change moves with it. No extra credits are granted." placeholder:"TIME"`
 	Then             *string   `names:"then" xor:"then" help:"Schedule a change to this plan at the time in --at." placeholder:"PLAN"`
 	ThenCancel       bool      `names:"then" xor:"then" help:"Schedule a cancellation at the time in --at."`
 	NoThen           bool      `names:"then" xor:"then" help:"Cancel the plan change or cancellation that is scheduled for this customer."`
-	ThenQuantity     int64     `names:"then" help:"Number of seats after the scheduled plan change. Default: 1, or the value of --quantity if the customer's plan has not started yet." placeholder:"N"`
+	ThenQuantity     int64     `names:"then" help:"Number of seats after the scheduled plan change. The default is 1. If the customer's plan has not started yet, the default is the value of --quantity." placeholder:"N"`
 	ThenOverageLimit string    `names:"then" help:"Overage limit after the scheduled change. Default: unchanged, or 0 if the new plan has no overage price." placeholder:"AMOUNT"`
 	At               string    `names:"then" help:"When the scheduled change happens: a time, or period-end (the default)." placeholder:"TIME"`
 	Paused           bool      `negatable:"" help:"Pause the plan: no allowance, renewals or overage. Credit packs can still be spent."`
@@ -104,7 +104,7 @@ type entityPlanCmd struct {
 
 // Help is shown below the flags' summary.
 func (*entityPlanCmd) Help() string {
-	return "Seats, a pause and the overage limit are kept unless you change them. Switching plans removes any scheduled change and the customer's own price."
+	return "The number of seats and the overage limit stay the same unless you change them, and a paused plan stays paused. Switching to another plan cancels any scheduled change, and removes any custom price set with --price."
 }
 
 func (c *entityPlanCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -179,7 +179,7 @@ func (c *entityPlanCmd) complete(ctx context.Context, s *Conn, want, stored *cli
 		}
 	}
 	if terms.Capability == "" && c.OverageLimit+c.Used != "" {
-		return UsageError{message.New("--overage-limit and --used need a plan with an allowance, and you need permission to read that plan. See `bursar policy list`.")}
+		return UsageError{message.New("--overage-limit and --used need a plan with an allowance. This plan has none, or you do not have permission to read it. To see the plans, run `bursar policy list`.")}
 	}
 	if want.OverageLimit, err = s.flagAmount(ctx, terms.Capability, "--overage-limit", c.OverageLimit); err != nil {
 		return err
@@ -225,7 +225,7 @@ func (c *entityPlanCmd) complete(ctx context.Context, s *Conn, want, stored *cli
 			return err
 		}
 	case stored.Period == nil || want.Anchor != nil:
-		return UsageError{message.New("The end of the billing period is not known yet, because this is the customer's first plan or you gave --anchor. Give --at an explicit time, such as the end of the first period.")}
+		return UsageError{message.New("The change cannot be scheduled for the end of the billing period, because that time is not known yet. This happens with a customer's first plan, or with --anchor. Give --at an explicit time instead.")}
 	default:
 		changesAt = &stored.Period.End
 	}

@@ -23,7 +23,7 @@ type policyCmd struct {
 	Restrict  policyRestrictCmd  `cmd:"" help:"Allow a model only to some teams."`
 	List      policyListCmd      `cmd:"" help:"List an account's policies."`
 	Get       policyGetCmd       `cmd:"" help:"Show a policy."`
-	Delete    policyDeleteCmd    `cmd:"" help:"Delete a policy with its bindings and the budgets that it created."`
+	Delete    policyDeleteCmd    `cmd:"" help:"Delete a policy and the budgets that it created. It stops applying to all entities and keys."`
 	Bind      policyBindCmd      `cmd:"" help:"Bind a policy to entities and keys, or unbind it with --remove."`
 	Bindings  policyBindingsCmd  `cmd:"" help:"Show what a policy is bound to."`
 	Simulate  policySimulateCmd  `cmd:"" help:"Show which past calls would have been refused under proposed policies and budgets."`
@@ -122,29 +122,29 @@ type policySetCmd struct {
 	BlockIP       []string `sets:"ips.block" name:"block-ip" help:"Block these IP addresses." placeholder:"RANGE"`
 	AllowMember   []string `sets:"members.allow" help:"Allow only these members, such as *@acme.test." placeholder:"MEMBER"`
 	DenyMember    []string `sets:"members.deny" help:"Block these members." placeholder:"MEMBER"`
-	Rate          []string `names:"rate_limits" sep:"none" help:"A rate limit, such as requests=60/minute; repeatable. The burst defaults to the limit: write requests=60/minute,10 for a burst of 10." placeholder:"METRIC=LIMIT/PERIOD"`
+	Rate          []string `names:"rate_limits" sep:"none" help:"A rate limit, such as requests=60/minute; repeatable. By default, the whole limit can be used in one burst. To allow bursts of only 10 requests, write requests=60/minute,10." placeholder:"METRIC=LIMIT/PERIOD"`
 	Fallback      []string `names:"fallbacks" help:"Model to fall back to when a model's budget refuses a call, such as 'claude-opus-*=claude-sonnet-5'; repeatable." placeholder:"FROM=TO"`
 	Concurrent    int64    `help:"Concurrency limit: the maximum number of calls in progress (open reservations)." placeholder:"N"`
 	Observe       bool     `sets:"mode=observe" xor:"mode" help:"Do not enforce the policy; only record what it would have refused."`
 	Enforce       bool     `sets:"mode=enforce" xor:"mode" env:"-" help:"Enforce the policy, which is the default. Undoes --observe."`
-	Strict        bool     `help:"Keep calls from overshooting hard limits: the gateway caps each call's maximum output at what the budgets can pay for, reserves that cost in full, and refuses anything without a price."`
+	Strict        bool     `help:"Keep calls from overshooting hard limits. The gateway caps each call's output at what the budgets can pay for, and reserves that cost in full. It refuses anything that has no price."`
 	FullHolds     bool     `sets:"holds=full" help:"Before each AI call, including streams, reserve its maximum cost instead of its typical cost. The maximum assumes the full output limit and no cached input."`
-	Default       bool     `help:"Make this the account's default policy, which applies to every call, after all other policies. Its budgets are shared by the whole account. To give each member or key a separate budget, use bursar default set."`
+	Default       bool     `help:"Make this the account's default policy. It applies to every call, and is checked after all other policies. Its budgets are shared by the whole account. To give each member or key a separate budget, use bursar default set."`
 
 	AllowUnpriced       bool `undoes:"refuse_unpriced" help:"Allow calls whose model, tier or speed has no price, even under a hard dollar budget."`
-	RefuseUnpriced      bool `undoes:"allow_unpriced" help:"Refuse calls without a price under a hard dollar budget, which is the default. Undoes --allow-unpriced."`
-	RefuseUnpricedTools bool `help:"Have the gateway refuse requests that offer a hosted tool without a price."`
+	RefuseUnpriced      bool `undoes:"allow_unpriced" help:"Refuse calls that have no price if a hard dollar budget applies to them. This is the default, and undoes --allow-unpriced."`
+	RefuseUnpricedTools bool `help:"Refuse gateway requests that enable a provider-hosted tool, such as web search, if that tool has no price."`
 	ForbidPremiumTiers  bool `help:"Refuse calls that ask for an expensive service tier: priority, ultrafast or fast mode."`
 	ForbidChildKeys     bool `help:"Stop key holders from creating temporary keys (child keys) from their key, and refuse calls with existing child keys."`
 	ConfineObjects      bool `undoes:"share_objects" help:"Keep files, batches and stored responses private to their project (the default), even if another policy shares them."`
 	NoConfineObjects    bool `sets:"share_objects" undoes:"confine_objects" help:"Let keys use the files, batches and stored responses of other projects."`
 
-	NamedEntities string `help:"What to do when a call asks to charge a team or other entity that its API key does not belong to: 'own' refuses the call, and 'any' charges that entity. By default, the call is allowed but that entity is not charged." placeholder:"own|any"`
+	NamedEntities string `help:"What to do if a call asks to charge a team or other entity that its API key does not belong to. Give 'own' to refuse the call, or 'any' to charge that entity. By default, the call is allowed but that entity is not charged." placeholder:"own|any"`
 
 	MaxKeyDays int `help:"Maximum lifetime of new keys and rotated secrets, in days. To find existing keys that last longer, run bursar key list --outliving." placeholder:"DAYS"`
 
 	WaitForApproval time.Duration `names:"wait_for_approval_ms" help:"When a budget refuses a gateway call, request more budget automatically and wait this long for approval, such as 9m." placeholder:"DURATION"`
-	WaitOwnKeysOnly bool          `help:"With --wait-for-approval: only calls with members' personal keys and logins wait. Calls with shared keys are refused at once."`
+	WaitOwnKeysOnly bool          `help:"Apply --wait-for-approval only to calls made with a member's personal key or login. Calls made with shared keys are refused without waiting."`
 
 	allowanceFlags
 	budgetFlags
@@ -160,10 +160,10 @@ func (*policySetCmd) Help() string {
 
 func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
 	if isRepeated(k, "allowance") {
-		return UsageError{message.New("A plan can have only one --allowance. Limit each further metric with --budget, such as --budget images=10/month.")}
+		return UsageError{message.New("A plan can have only one --allowance. To limit other metrics too, use --budget, such as --budget images=10/month.")}
 	}
 	if c.Allowance != "" && len(c.Budget) == 0 && isGiven(k, "timezone") {
-		return UsageError{message.New("--timezone applies to --budget. For an allowance, use --allowance-timezone.")}
+		return UsageError{message.New("--timezone works only with --budget. To set the time zone of --allowance, use --allowance-timezone.")}
 	}
 	return c.With(k, func(s *Conn) error {
 		s.changes.edit.inspect = func(stored change.Object) error { return c.checkMode(k, s.changes.edit, stored) }
@@ -269,7 +269,7 @@ type policyDeleteCmd struct {
 }
 
 func (c *policyDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
-	question := fmt.Sprintf("Delete policy %s, with its bindings and its budgets' usage counts?", c.ID)
+	question := fmt.Sprintf("Delete policy %s? It will stop applying to all entities and keys, and its budgets will be deleted with their usage counts.", c.ID)
 	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error { return s.DeletePolicy(ctx, c.Account, c.ID) })
 }
 
@@ -413,7 +413,7 @@ func (c *refusalsCmd) Run(ctx context.Context, k *kong.Context) error {
 				Code: c.Code, RequestID: c.RequestID, To: c.To.Time, Limit: limit,
 			})
 			if err == nil && len(found) == 0 && c.RequestID != "" {
-				fmt.Fprintln(s.warnings, "warning: no node remembers a refusal with this id; either the call was not refused, the refusal is too old, or the node that refused it is down")
+				fmt.Fprintln(s.warnings, "warning: No refusal was found for this request ID. Either the call was not refused, the refusal is too old, or the node that refused it is down.")
 				fmt.Fprintf(s.warnings, "To find a served call: %s\n", input.Command("ledger list %s --event-id %s", c.Account, c.RequestID))
 			}
 			return found, err

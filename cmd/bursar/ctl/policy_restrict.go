@@ -26,11 +26,11 @@ type policyRestrictCmd struct {
 
 // Help is shown below the flags' summary.
 func (*policyRestrictCmd) Help() string {
-	return `For example, to let only the members and shared keys of the team ml call Opus:
+	return `For example, to allow Opus only for the team 'ml', including its members and shared keys:
 
   bursar policy restrict acme 'claude-opus-*' --to ml
 
-This writes a policy that blocks the model, exempts the team, and is bound to the account. Delete it to lift the restriction.
+This creates a policy that blocks the model for the whole account, except for that team. To lift the restriction, delete the policy.
 `
 }
 

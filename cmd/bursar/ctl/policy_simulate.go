@@ -14,7 +14,7 @@ import (
 
 type policySimulateCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	File    string `arg:"" help:"JSON file with the budgets and policies to try, in the API's format: budgets go in the field 'assignments', and policies in 'policies'. Give - to read standard input."`
+	File    string `arg:"" help:"JSON file with the budgets and policies to try, in the API's format. Put budgets in the field 'assignments', and policies in the field 'policies'. Give - to read standard input."`
 	From    moment `help:"Only calls from this time on. Default: the last 30 days." placeholder:"TIME"`
 	To      moment `help:"Only calls before this time." placeholder:"TIME"`
 	AdminFlags

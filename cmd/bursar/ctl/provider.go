@@ -69,24 +69,24 @@ type providerSetCmd struct {
 	BaseURL            string            `name:"base-url" help:"Base URL: with /v1 for OpenAI, without for Anthropic. Optional for cloud providers." placeholder:"URL"`
 	Region             string            `help:"For bedrock and bedrock_mantle: the AWS region. For vertex: the location. For azure: the data zone whose prices apply (global, us, eu, us-gov)." placeholder:"NAME"`
 	Project            string            `help:"For vertex: the Google Cloud project. For azure: the resource name, instead of --base-url." placeholder:"NAME"`
-	CredentialFile     string            `names:"credential" help:"File with the API key, or a cloud's credential as JSON; - reads standard input. If you omit this flag and the kind and base URL are unchanged, the stored credential is kept." placeholder:"FILE"`
+	CredentialFile     string            `names:"credential" help:"File with the provider's API key, or with its cloud credentials as JSON. Give - to read standard input. Omit this flag to keep the stored credential, unless you are changing --kind or --base-url." placeholder:"FILE"`
 	Models             []string          `list:"selects" help:"Models that the provider serves, such as gpt-*. Default: the preset's models, or all models if there is no preset." placeholder:"PATTERN"`
 	Alias              map[string]string `sets:"aliases" help:"Model alias, such as fast=gpt-4o-mini; repeatable." placeholder:"NAME=MODEL"`
-	AliasesOnly        bool              `help:"Serve only the model names given with --alias. An alias may end with a wildcard, as in groq/*=*. If several providers have a matching alias, only those with the most specific one get the call."`
+	AliasesOnly        bool              `help:"Serve only the model names given with --alias. An alias may end with a wildcard, as in groq/*=*. If aliases of several providers match a call, the most specific alias wins."`
 	Translate          bool              `help:"Translate Chat Completions, Responses and Messages calls if the provider does not support that API."`
-	APIs               []string          `name:"apis" list:"selects" help:"For openai, azure and bedrock_mantle: which APIs the server supports, chat or responses. Default: both." placeholder:"API"`
-	GPTAPI             string            `name:"gpt-api" enum:",openai,converse" default:"" help:"For bedrock with --translate: how GPT models are called, openai (Bedrock's OpenAI API) or converse (translated). Default: unchanged, or openai for a new provider." placeholder:"API"`
-	WebSockets         []string          `name:"websockets" help:"For openai and azure: which APIs are also served over WebSocket, responses or realtime. Default: none." placeholder:"API"`
+	APIs               []string          `name:"apis" list:"selects" help:"APIs that the provider supports: 'chat', 'responses' or both (the default). Applies only to the kinds openai, azure and bedrock_mantle." placeholder:"API"`
+	GPTAPI             string            `name:"gpt-api" enum:",openai,converse" default:"" help:"API for calling GPT models on a bedrock provider with --translate. Give 'openai' for Bedrock's OpenAI API, or 'converse' to translate calls to the Converse API. New providers use 'openai' by default." placeholder:"API"`
+	WebSockets         []string          `name:"websockets" help:"APIs that the provider also serves over WebSocket: 'responses', 'realtime' or both. Applies only to the kinds openai and azure. Default: none." placeholder:"API"`
 	Quirk              map[string]string `sets:"quirks" mapsep:"none" help:"Compatibility setting for calls that the gateway translates to this provider's API, such as family=kimi-k2 or supports_user_after_tool=false; repeatable." placeholder:"NAME=VALUE"`
 	Priority           int               `help:"Routing order: providers with a lower number are tried first."`
 	Weight             int               `help:"Share of requests among providers with the same priority, from 1 to 1000. Default: 1. If none of these providers has a weight, they are tried in order." placeholder:"N"`
-	OnHangup           string            `enum:",cancel,drain,finish" default:"" help:"What to do with a stream when its client disconnects: cancel (stop it), drain (keep reading it while the budgets allow) or finish (read it to the end). Default: drain for bedrock, bedrock_mantle, vertex and gemini, else cancel." placeholder:"MODE"`
+	OnHangup           string            `enum:",cancel,drain,finish" default:"" help:"What to do with the provider's stream when the client disconnects. 'cancel' stops the stream, 'drain' keeps reading it while the budgets allow, and 'finish' reads it to the end. The default is 'drain' for bedrock, bedrock_mantle, vertex and gemini, and 'cancel' for other providers." placeholder:"MODE"`
 	FirstByteTimeoutMS int64             `name:"first-byte-timeout-ms" help:"Milliseconds without a response after which an attempt has failed, and the next provider is tried. Default: 900000 (15 minutes)." placeholder:"MS"`
-	PricePrefix        string            `help:"Prefix for finding this provider's prices: the price book is searched for PREFIX/MODEL first, then for MODEL. Default: the provider's ID, then its kind." placeholder:"PREFIX"`
+	PricePrefix        string            `help:"Prefix of this provider's models in the price book. Bursar looks for a price under PREFIX/MODEL first, and then under MODEL. By default, it tries the provider's ID as the prefix, and then the provider's kind." placeholder:"PREFIX"`
 	PriceAs            map[string]string `help:"Charge a model at the prices of this price book entry, such as prod-chat=azure/eu/gpt-4o; repeatable." placeholder:"MODEL=ENTRY"`
 	PriceFactor        string            `help:"Multiply the provider's prices by this factor, such as 0.85 for a discount of 15 percent." placeholder:"DECIMAL"`
-	StandInPrices      *bool             `negatable:"" help:"If a model has no price, charge it at the price of the most similar model, and correct the charges once its own price is known. Default: on with a hosted preset."`
-	OwnPrices          *bool             `negatable:"" help:"Use only prices set for this provider, never the list price of a vendor's model with the same name. Default: unchanged, or on for a new self-hosted provider."`
+	StandInPrices      *bool             `negatable:"" help:"If a model has no price, use the price of the most similar model. The charges are corrected once the model's own price is known. This is on by default if --preset names a hosted provider."`
+	OwnPrices          *bool             `negatable:"" help:"Use only prices set for this provider, never the list price of a vendor's model with the same name. This is on by default for a new self-hosted provider."`
 	Header             map[string]string `names:"headers" xor:"headers" mapsep:"none" help:"Header to send with each request; repeatable. A VALUE of $NAME is read from the environment. Omit this flag to keep the stored headers." placeholder:"NAME=VALUE"`
 	NoHeaders          bool              `names:"headers" xor:"headers" help:"Remove the stored headers."`
 	providerBudgetFlags
@@ -156,7 +156,7 @@ func (c *providerSetCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type providerListCmd struct {
 	Account       string `help:"List this account's own providers. Default: the providers that all accounts share." placeholder:"ID"`
-	BudgetAccount string `help:"Show what is left of this account's budget for each provider. Default: --account, or the only account." placeholder:"ID"`
+	BudgetAccount string `help:"Account whose remaining budget is shown for each provider. Not needed if you give --account, or if there is only one account." placeholder:"ID"`
 	AdminFlags
 }
 
@@ -205,7 +205,7 @@ var providerHealthColumns = []column[client.ProviderHealth]{
 }
 
 type providerHealthCmd struct {
-	Account string `help:"Show only this account's requests, to both its own and shared providers. Default: all accounts' requests to the shared providers." placeholder:"ID"`
+	Account string `help:"Show only this account's requests, including those to its own providers. By default, the requests of all accounts are shown, but only for shared providers." placeholder:"ID"`
 	AdminFlags
 }
 

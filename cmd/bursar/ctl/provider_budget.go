@@ -15,9 +15,9 @@ import (
 
 // A provider's budget is an account's own budget for one value of client.SubjectProvider.
 type providerBudgetFlags struct {
-	Budget string `names:"-" env:"-" help:"What one account may spend with this provider, such as usd=500/month, or none. At the limit, calls go to the next provider. Omit it to keep the stored budget." placeholder:"METRIC=LIMIT/PERIOD"`
+	Budget string `names:"-" env:"-" help:"Limit an account's spend with this provider, such as usd=500/month. At the limit, calls go to the next provider. Give 'none' to remove the budget, or omit this flag to keep it." placeholder:"METRIC=LIMIT/PERIOD"`
 
-	BudgetAccount string `names:"-" env:"-" help:"Account that gets the budget. Default: --account, or the only account." placeholder:"ID"`
+	BudgetAccount string `names:"-" env:"-" help:"Account that the budget applies to. Not needed if you give --account, or if there is only one account." placeholder:"ID"`
 }
 
 // budgetsAt selects an account's budgets at a provider.
@@ -46,7 +46,7 @@ func (s *Conn) budgetAccount(ctx context.Context, named string) (string, error) 
 	return only, nil
 }
 
-var errWhoseBudget = UsageError{message.New("A provider's budget counts the calls of one account. Name it with --budget-account.")}
+var errWhoseBudget = UsageError{message.New("A provider's budget applies to one account. Say which account with --budget-account.")}
 
 // putWithBudget writes the provider and then its budget. Without another flag it writes only the budget, which an
 // account's admin may do for a provider of the cluster.
@@ -56,7 +56,7 @@ func (c *providerSetCmd) putWithBudget(ctx context.Context, s *Conn, x client.Pr
 		return err
 	}
 	if c.Account != "" && account != c.Account {
-		return UsageError{message.New("A provider with --account serves only that account. Leave out --budget-account.")}
+		return UsageError{message.New("This provider serves only the account given in --account, so it cannot have a budget for another account. Leave out --budget-account.")}
 	}
 	change, err := s.planProviderBudget(ctx, account, c.ID, c.Budget, removals)
 	if err != nil {
@@ -163,7 +163,7 @@ func (s *Conn) warnOfUnknownProvider(ctx context.Context, account, id string) {
 	isListed := slices.ContainsFunc(append(own, shared...), func(p client.Provider) bool { return p.ID == id })
 	wasCalled := slices.ContainsFunc(called, func(h client.ProviderHealth) bool { return h.Provider == id })
 	if !isListed && !wasCalled {
-		fmt.Fprintf(s.warnings, "warning: No provider %s was found among those that you may see. The budget counts only if a gateway has a provider with that ID.\n", id)
+		fmt.Fprintf(s.warnings, "warning: No provider %s was found among those that you may see. Check the ID, because the budget has no effect unless a gateway has a provider with that ID.\n", id)
 	}
 }
 

@@ -82,7 +82,7 @@ func (c *pricesImportCmd) Run(ctx context.Context, k *kong.Context) error {
 		if err = table(s, storedPricesColumns).one(stored, err); err != nil || s.Format == OutputJSON {
 			return err
 		}
-		_, err = fmt.Fprintf(s.Out, "Models that lose their price: %d. Models that were removed, but still get a price from another entry: %d.\n", stored.Unpriced, stored.Dropped-stored.Unpriced)
+		_, err = fmt.Fprintf(s.Out, "Of the models that were removed, %d no longer have a price, and %d still get a price from another entry in the price book.\n", stored.Unpriced, stored.Dropped-stored.Unpriced)
 		return err
 	})
 }
@@ -96,8 +96,8 @@ func (s *Conn) warnOfMissingPrices(models []string) {
 	if len(models) > most {
 		names += " and more"
 	}
-	fmt.Fprintf(s.warnings, "warning: the file has no price for %s. An entry without a price overrides the built-in price, and gateways refuse the model "+
-		"under a hard dollar budget. Give each such model input_cost_per_token and output_cost_per_token, in dollars for one token.\n", names)
+	fmt.Fprintf(s.warnings, "warning: the file has no price for %s. An entry without a price still overrides the built-in price, so gateways will refuse the model "+
+		"under a hard dollar budget. Add input_cost_per_token and output_cost_per_token to each entry, in dollars per token.\n", names)
 }
 
 func readPriceMap(path string) (json.RawMessage, error) {
@@ -237,7 +237,7 @@ func onlyModel(book client.PriceBook) (name string, fields map[string]any, err e
 	for name, fields := range models {
 		return name, fields, nil
 	}
-	return "", nil, message.New("The server's response has no model.")
+	return "", nil, message.New("The model's prices cannot be shown, because the server returned an empty response.")
 }
 
 // priceRows lists the one model of an answer: where it stands, then its prices.

@@ -27,7 +27,7 @@ type pricesSetCmd struct {
 	Price       map[string]string `help:"Any other kind of price, named as in LiteLLM's price map, in USD for one unit, such as output_cost_per_image=0.04; repeatable." placeholder:"KEY=USD"`
 	Fact        map[string]string `help:"A property of the model that the gateway needs to translate calls between APIs, such as max_output_tokens=8192 or supports_reasoning=true; repeatable." placeholder:"KEY=VALUE"`
 	AliasOf     string            `help:"Use the prices of this model instead." placeholder:"MODEL"`
-	EffectiveAt moment            `help:"Apply the prices to events from this time on. Default: now, or all past events too if the model never had a price." placeholder:"TIME"`
+	EffectiveAt moment            `help:"Apply the prices to events from this time on. By default, they apply from now on. If the model never had a price, they also apply to its past events by default." placeholder:"TIME"`
 	AdminFlags
 	changeFlags[struct{}]
 }
@@ -117,7 +117,7 @@ func (c *pricesSetCmd) keptPrices(ctx context.Context, s *Conn, given map[string
 			key = cmp.Or(keysOfFlags[text], text)
 		}
 		if !deleteKey(entry, key) {
-			return nil, UsageError{message.New("--remove %s matches none of the model's prices. Name a flag, such as cached, or write price=KEY.", text)}
+			return nil, UsageError{message.New("--remove %s matches none of the model's prices. Name the flag that set the price, as in --remove cached, or the price's key, as in --remove price=output_cost_per_image.", text)}
 		}
 		unschedule(entry, map[string]any{key: nil})
 	}

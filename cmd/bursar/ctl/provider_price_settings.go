@@ -49,7 +49,7 @@ type pricesRefreshCmd struct {
 	Off    bool   `xor:"source,now,take" env:"-" help:"Stop the refresh. The prices stay as they are."`
 
 	Now      bool   `xor:"now" env:"-" help:"Refresh the prices now. If the daily refresh is off, this also turns it on, with the public price map as its source."`
-	TakeOver string `xor:"take" env:"-" help:"Refresh now, as --now does, and also overwrite manually imported prices: 'all' overwrites every one, and 'unknown' only those with no record of who imported them." placeholder:"WHICH"`
+	TakeOver string `xor:"take" env:"-" help:"Refresh the prices now, as --now does, and also overwrite prices that were imported manually. Give 'all' to overwrite all of them, or 'unknown' to overwrite only prices with no record of who imported them." placeholder:"WHICH"`
 	AdminFlags
 }
 
@@ -80,7 +80,7 @@ func (c *pricesRefreshCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		set, err := s.PutPriceRefresh(ctx, client.PriceRefresh{URL: c.From, Now: c.Now, TakeOver: c.TakeOver})
 		if err == nil && !c.Off && c.TakeOver == "" && layers.OwnImports > 0 {
-			fmt.Fprintf(k.Stderr, "note: the refresh does not update the prices that you imported (%d models); to include them, use --take-over\n", layers.OwnImports)
+			fmt.Fprintf(k.Stderr, "note: The refresh does not update the prices that you imported (%d models). To overwrite them too, use --take-over all.\n", layers.OwnImports)
 		}
 		return table(s, refreshColumns).one(set, err)
 	})

@@ -17,7 +17,7 @@ type reconcileCmd struct {
 	ProviderCSV []string `name:"provider-csv" required:"" sep:"none" help:"The provider's bill, CSV or .xlsx. Several files are added together; - reads standard input." placeholder:"FILE"`
 
 	Provider     []string `help:"Compare the bill only with this provider's calls; repeatable. Calls with no recorded provider are included if their model is on the bill. Default: all calls." env:"-" placeholder:"ID"`
-	Map          []string `help:"Map a field to a column of the bill, such as cost=Amount. Fields: date, model, cost, currency, end, or a metric's ID. Not needed for exports of OpenAI, Anthropic, OpenRouter, Azure, AWS, Google and FOCUS." placeholder:"KEY=COLUMN"`
+	Map          []string `help:"Say which column of the bill holds a field, such as cost=Amount. The fields are date, model, cost, currency, end and the ID of any metric. Not needed for exports from OpenAI, Anthropic, OpenRouter, Azure, AWS or Google, or for files in the FOCUS format." placeholder:"KEY=COLUMN"`
 	Delimiter    string   `help:"CSV delimiter to try first: ${enum}. If it does not fit the header row, the others are tried." enum:"comma,semicolon,tab" default:"comma"`
 	DateFormat   string   `help:"Format of the bill's dates, such as DD.MM.YYYY. Not needed for ISO 8601 dates." placeholder:"FORM"`
 	Decimal      string   `help:"Decimal separator, if the file's numbers are ambiguous: point or comma." placeholder:"point|comma"`
@@ -25,7 +25,7 @@ type reconcileCmd struct {
 	CostUnit     string   `help:"Unit of the costs in the bill: ${enum}." enum:"usd,cent,micro,nano" default:"usd"`
 	Timezone     string   `help:"Time zone of the dates in the provider's bill." default:"UTC" placeholder:"ZONE"`
 
-	Alias  []string `sep:"none" help:"Treat all models that match PATTERN, in both the bill and the ledger, as one model called NAME. The first match applies." placeholder:"PATTERN=NAME"`
+	Alias  []string `sep:"none" help:"Compare all models that match PATTERN as one model called NAME. This applies to both the bill and the ledger. If several patterns match a model, the first one is used." placeholder:"PATTERN=NAME"`
 	Only   []string `help:"Compare only models that match one of these patterns, such as gpt-*." placeholder:"PATTERN"`
 	Where  []string `sep:"none" help:"Read only the rows of the bill in which the given column has the given value." placeholder:"COLUMN=VALUE"`
 	Entity string   `help:"Compare only what was charged to this entity and its descendants." placeholder:"ID"`
@@ -35,7 +35,7 @@ type reconcileCmd struct {
 	Tolerance       string `help:"Allowed difference in cost per model and day, in dollars." default:"0" placeholder:"USD"`
 	AmountTolerance string `help:"Allowed difference per model and day for other metrics, in the metric's unit." default:"0" placeholder:"N"`
 	Differences     bool   `help:"Show only differences that exceed the tolerance."`
-	Lines           int    `help:"Show up to N ledger lines behind each difference." placeholder:"N"`
+	Lines           int    `help:"For each difference, also list up to N of the related ledger lines." placeholder:"N"`
 
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
 	Output string   `short:"o" help:"Output format: table, json or csv." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
@@ -134,7 +134,7 @@ func (c *reconcileCmd) prepare() (*comparison, error) {
 		return nil, message.New("--to must be after --from.")
 	}
 	if c.Lines < 0 || c.Lines > 0 && c.Output == outputCSV {
-		return nil, message.New("--lines cannot be negative, or combined with -o csv.")
+		return nil, message.New("--lines cannot be negative, and cannot be combined with -o csv.")
 	}
 	return rc, nil
 }

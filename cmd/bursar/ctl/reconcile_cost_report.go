@@ -50,7 +50,7 @@ type costReportSetCmd struct {
 	Kind         string         `needed:"" enum:",openai,anthropic" default:"" help:"Provider of the report: openai or anthropic." placeholder:"KIND"`
 	AdminKeyFile string         `names:"admin_key" help:"File with the organization's admin key; - reads standard input. Omit this flag to keep the stored key." placeholder:"FILE"`
 	BaseURL      string         `name:"base-url" help:"Base URL: with /v1 for OpenAI, without for Anthropic. Default: the provider's public API." placeholder:"URL"`
-	Providers    []string       `help:"IDs of the providers whose calls are compared with the cost report. Default: the provider with the same ID as the report, unless you give --models." placeholder:"ID"`
+	Providers    []string       `help:"IDs of the providers whose calls are compared with the cost report. If you give neither this flag nor --models, the provider with the same ID as the report is used." placeholder:"ID"`
 	Models       []string       `help:"Also compare usage of these models, such as gpt-*, that was reported to Bursar directly instead of through a gateway." placeholder:"PATTERN"`
 	Tolerance    string         `help:"Allowed difference between the ledger's and the report's totals for one day, in dollars. Default: 1.00." placeholder:"USD"`
 	AdminFlags

@@ -34,7 +34,7 @@ func (l remoteLedger) Hours(ctx context.Context, from, to int64, byProvider bool
 
 func (l remoteLedger) Lines(ctx context.Context, from, to int64, visit func(bill.Usage) error) error {
 	f := client.LedgerFilter{Entity: l.cmd.Entity, From: time.UnixMilli(from), To: time.UnixMilli(to)}
-	l.progress.Step("Reading the lines of %s", f.From.UTC().Format(time.RFC3339))
+	l.progress.Step("Reading the ledger from %s", f.From.UTC().Format(time.RFC3339))
 	for line, err := range l.StreamLedger(ctx, l.cmd.Account, f) {
 		if err != nil {
 			return err

@@ -193,7 +193,7 @@ func finish(ctx context.Context, h *client.Holder, key client.ChildKey) string {
 	defer cancel()
 	spent, exact, err := settled(ctx, h, key.ID)
 	if spent == nil {
-		return fmt.Sprintf("the cost of this run cannot be read; the ledger has it under key %s: %v%s", key.ID, err, note)
+		return fmt.Sprintf("the cost of this run cannot be read. You can find it in the ledger under key %s. Cause: %v%s", key.ID, err, note)
 	}
 	text := dollars(*spent.Used)
 	if spent.Limit != nil {

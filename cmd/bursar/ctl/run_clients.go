@@ -100,7 +100,7 @@ func keyHelper(system, program string) string {
 func printKeyOfRun(out io.Writer) error {
 	key := os.Getenv(envKey)
 	if key == "" || os.Getenv("BURSAR_IN_RUN") == "" {
-		return UsageError{message.New("--of-run works only inside bursar run. Leave it out to get your login's token.")}
+		return UsageError{message.New("--of-run works only inside bursar run. To print the token of your own login, leave out --of-run.")}
 	}
 	_, err := fmt.Fprintln(out, key)
 	return err

@@ -68,7 +68,7 @@ func opencodeModels(ctx context.Context, to runTarget, warnings io.Writer) map[s
 		fmt.Fprintf(warnings, "bursar: warning: opencode is given at most %d models per provider, so %d are left out\n", maxOpencodeModels, omitted)
 	}
 	if len(models) == 0 {
-		fmt.Fprintln(warnings, "bursar: warning: this key may not use any of the models that the providers list; ask an administrator")
+		fmt.Fprintln(warnings, "bursar: warning: this key may not use any of the providers' models. Ask an administrator for access to a model.")
 	}
 	return models
 }
@@ -105,14 +105,14 @@ func fetchModelAPIs(ctx context.Context, to runTarget) (map[string][]string, err
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the gateway's list of models has status %d", resp.StatusCode)
+		return nil, fmt.Errorf("the gateway answered the request for its models with HTTP status %d", resp.StatusCode)
 	}
 	var list struct{ APIs map[string][]string }
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxModelListBytes)).Decode(&list); err != nil {
 		return nil, err
 	}
 	if list.APIs == nil {
-		return nil, errors.New("the response does not list the models' APIs")
+		return nil, errors.New("the gateway did not say which APIs its models support")
 	}
 	return list.APIs, nil
 }

@@ -29,7 +29,7 @@ type statementCmd struct {
 	Show     statementShowCmd     `cmd:"" help:"Show a finalized statement, or write it as PDF, HTML, CSV or JSON."`
 	Preview  statementPreviewCmd  `cmd:"" help:"Preview a statement without finalizing it."`
 	Finalize statementFinalizeCmd `cmd:"" help:"Finalize a month's statement. It never changes again; later events go into the next statement."`
-	Settings statementSettingsCmd `cmd:"" help:"Show or set an account's invoice settings: seller and buyer, numbering, currency and exchange rate, markups, tax, delay before a month closes, and layout."`
+	Settings statementSettingsCmd `cmd:"" help:"Show or set an account's invoice settings, such as seller and buyer details, invoice numbers, currency, markups and tax."`
 	Buyer    statementBuyerCmd    `cmd:"" help:"Show or set the name and address that an organization is billed under in statements."`
 }
 
@@ -70,7 +70,7 @@ func (f *documentFlags) write(k *kong.Context, ask func(s *Conn, contentType str
 		return UsageError{message.New("A PDF cannot be written to a terminal. Name a file with -o, or redirect standard output.")}
 	}
 	if f.Format == "table" && documentTypes[f.Out] != "" { // other commands take the format from -o
-		return UsageError{message.New("For this command, -o names the output file. Use --format %s, or -o ./%[1]s for a file of that name.", f.Out)}
+		return UsageError{message.New("For this command, -o names the output file. To choose the format, use --format %s. To write a file with that name, use -o ./%[1]s.", f.Out)}
 	}
 	if f.Out != "" {
 		if err := NotThere(f.Out, f.Force); err != nil {
@@ -161,7 +161,7 @@ func printStatement(w io.Writer, s *client.Statement, zone period.Zone) error {
 	if err := printPayable(w, s); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(w, "\n%d ledger lines, read up to line %d, SHA-256 of their hashes %s\n%s", s.Lines.Count, s.ThroughSeq, s.Lines.Hash, writeOffNotes(s.WrittenOff))
+	_, err := fmt.Fprintf(w, "\nBased on %d ledger lines, up to line %d. Checksum (SHA-256) of the lines' hashes: %s\n%s", s.Lines.Count, s.ThroughSeq, s.Lines.Hash, writeOffNotes(s.WrittenOff))
 	return err
 }
 
@@ -240,7 +240,7 @@ type layoutFlags struct {
 	EntityType  string  `help:"Group rows by entities of this type." xor:"rows" placeholder:"TYPE"`
 	Depth       *int    `help:"Group rows by the entities at this level of the account's hierarchy, where 1 is the top level. Give 0 to total the whole account." xor:"rows" placeholder:"N"`
 	MergeModels *bool   `negatable:"" help:"Combine all models into one row."`
-	GroupBy     *string `help:"Group the rows by cost center (metadata:KEY) or by a tag (subject:NAME); '' for neither." placeholder:"GROUP"`
+	GroupBy     *string `help:"Give metadata:KEY to group the rows by a metadata field, such as a cost center, or subject:NAME to group them by a tag. Give '' to turn this grouping off." placeholder:"GROUP"`
 }
 
 // layout returns the account's saved layout with what the flags change. It is nil if they change nothing.
@@ -316,8 +316,8 @@ type statementFinalizeCmd struct {
 
 // Help implements kong's HelpProvider.
 func (*statementFinalizeCmd) Help() string {
-	return `A month can be finalized once it is over and its close lag (24 hours, unless the settings say otherwise) has
-passed, and only after the months before it. Finalizing it again returns the existing statement.`
+	return `You can finalize a month 24 hours after it ends. To change this delay, use bursar statement settings.
+Months must be finalized in order. If a month is already finalized, the command returns its existing statement.`
 }
 
 func (c *statementFinalizeCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -355,7 +355,7 @@ func (c *statementSettingsCmd) Run(ctx context.Context, k *kong.Context) error {
 	var settings client.InvoiceSettings
 	var named []string
 	if c.File == "" && replaces(k) {
-		return UsageError{message.New("--replace needs a file with all settings.")}
+		return UsageError{message.New("--replace replaces all settings with those in a file. Name the file, or leave out --replace.")}
 	}
 	if c.File != "" {
 		var err error
