@@ -69,7 +69,7 @@ func TestOnlyAProposedWriteHasAnUnknownOutcome(t *testing.T) {
 		}
 	}
 	silent := fmt.Errorf("%w: %w: node 2 did not answer", api.ErrNotAllSaid, enforcer.ErrUnknownOutcome)
-	const notReported = "A node has not reported its reservations, so the balances are not known yet. Retry in a few seconds."
+	const notReported = "The balances are not known yet, because a node has not reported how much it has reserved for calls. Retry in a few seconds."
 	if got := api.ProblemOf(silent); got.Status != 503 || got.Detail != notReported {
 		t.Errorf("a balance that a node did not answer for: %d %q, want 503 %q", got.Status, got.Detail, notReported)
 	}

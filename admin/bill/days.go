@@ -58,7 +58,7 @@ func (c *Calendar) when(s, layout string) (at int64, err error) {
 	case err != nil:
 		return 0, err
 	case y < firstYear || y > lastYear:
-		return 0, message.New("It was read as a date in the year %d. Check the date column and the date format.", y)
+		return 0, message.New("It was read as a date in the year %d, which cannot be right. Check the date column and the date format.", y)
 	case moment:
 		return t.UnixMilli(), nil
 	}
@@ -87,7 +87,7 @@ func (c *Calendar) parse(s, layout string) (t time.Time, moment bool, err error)
 	}
 	layouts, wrong := dateLayouts, errDate
 	if layout != "" {
-		layouts, wrong = []string{layout}, message.New("It does not match the date format, or the other dates in the file. Correct the date or the format.")
+		layouts, wrong = []string{layout}, message.New("This date does not match the date format that was set, or the format of the file's other dates. Correct the date, or set another date format.")
 	}
 	if t, err = c.first(layouts, "", parts[1]); err == nil && parts[2] != "" {
 		t, err = c.first(clockLayouts, time.DateOnly+" ", t.Format(time.DateOnly)+" "+utcByName.Replace(strings.ToUpper(parts[2])))
@@ -190,7 +190,7 @@ func (r *reader) when(s string) (at int64, err error) {
 		case len(parts[4]) == 2 && r.short.layout != "":
 			layout = r.short.layout
 		case len(parts[4]) == 2:
-			return 0, message.New("Its year has two digits, so the order is unclear. Set the date format, such as MM/DD/YY or DD.MM.YY.")
+			return 0, message.New("This date's year has two digits, so it is unclear which part is the day, the month or the year. Set the date format, such as MM/DD/YY or DD.MM.YY.")
 		case r.order == monthFirst:
 			layout = "1" + sep + "2" + sep + "2006"
 		case sep == ".": // the day is first wherever dates have points

@@ -43,7 +43,7 @@ type anthropicBucket struct {
 const maxReportValues = 500_000
 
 // Errors about a report repeat nothing of it: the server may have echoed the admin key.
-var errNoReport = message.New("The response is not a cost report. Check the kind of report and its base URL.")
+var errNoReport = message.New("The response is not a cost report. Check that you chose the right provider for the report, and that the base URL is correct.")
 
 // OpenAIPage adds a page of OpenAI's cost report. next is the cursor of the following page, or "".
 func (s *Sheet) OpenAIPage(page []byte) (next string, err error) {
@@ -101,7 +101,7 @@ func (s *Sheet) reported(start, end time.Time, model string, amount json.Number,
 		return nil
 	}
 	if !start.Truncate(reportDay).Equal(start) || !end.After(start) || end.Sub(start) > reportDay {
-		return message.New("The provider's report is not by UTC day, so it cannot be compared. Upload an export of the bill instead.")
+		return message.New("The provider's report does not give its costs per UTC day, so it cannot be compared with the ledger. Upload an export of the bill instead.")
 	}
 	date := start.UTC().Format(time.DateOnly)
 	cost, err := ParseAmount(rounded(string(amount), scale-shift), shift)

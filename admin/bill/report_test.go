@@ -13,7 +13,7 @@ func TestAReportThatCouldBeMisreadIsRefused(t *testing.T) {
 		{`"usd"`, `"eur"`, "not in USD"},
 		{`1.5`, `"much"`, "not a cost report"},
 		{`1.5`, `1e40`, "digits before the decimal point"},
-		{`1772409600`, `1772496000`, "not by UTC day"},
+		{`1772409600`, `1772496000`, "does not give its costs per UTC day"},
 		{`false`, `true`, "not a cost report"},
 		{`"has_more"`, `"more"`, "not a cost report"},
 		{`"data"`, `"error"`, "not a cost report"},

@@ -46,7 +46,7 @@ const creditsColumn = "usage_credits"
 var aiCredits = regexp.MustCompile(`(?i)(^|[ _-])ai[ _-]?credits?$`)
 
 var errUnknownVendor = message.New("Bursar recognizes only the exports of ChatGPT, Claude, Copilot and Cursor. " +
-	"For another, enter the vendor and map its columns, as in member=Email,cost=Amount,date=Day.")
+	"For any other export, enter the vendor's name and a column mapping, such as member=Email,cost=Amount,date=Day.")
 
 // IsVendor reports whether the columns of a vendor's usage are known.
 func IsVendor(name string) bool { return vendors[name].Member != "" }

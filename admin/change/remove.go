@@ -60,7 +60,7 @@ func Choose(names []string, typed string) (string, error) {
 	case len(longer) == 1:
 		return longer[0], nil
 	case len(longer) > 1:
-		return "", message.New("Several items match: %s. Name one in full.", Some(longer))
+		return "", message.New("Several items match: %s. Enter the full name of the one to remove.", Some(longer))
 	}
 	return "", noSuchItem(names)
 }
@@ -117,7 +117,7 @@ func (s *Setting) removeInside(o Object, path, item string) error {
 
 func (s *Setting) removeItem(o Object, item string) error {
 	if s.Shape == Value || s.Shape == Group {
-		return message.New("This field has no items to remove. To clear the whole field, name it without a value.")
+		return message.New("This field is not a list, so it has no items to remove. To clear the whole field, give only the field's name.")
 	}
 	if entries, isMap := o[s.Name].(Object); isMap {
 		if _, exists := entries[item]; !exists {

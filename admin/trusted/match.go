@@ -58,7 +58,7 @@ func (v *Verifier) match(ctx context.Context, token *jwt.Token, trusts []*trust.
 	// Whatever their claims say: otherwise an account could take calls that another refuses, with their
 	// prompts, by trusting a second audience of its tokens.
 	if len(accountsOf(signed)) > 1 {
-		return nil, refuse("several accounts trust its audiences; request a token for only one audience", signed...)
+		return nil, refuse("it has audiences (aud) that are trusted by several accounts. Request a token for only one audience", signed...)
 	}
 	claims := token.Claims
 	if r := v.checkTimes(claims); r != nil {

@@ -126,7 +126,7 @@ func (h *Handlers) checkFrozenKept(in *putAccountInput) error {
 	var stored fsm.Account
 	h.Machine().View(func(v *fsm.View) { stored = *cmp.Or(v.Account(in.Account), &stored) })
 	if in.Body.Frozen && !stored.Frozen {
-		return api.Conflict("The account is not frozen, and a PUT does not freeze it. Leave \"frozen\" out, and use POST /v1/accounts/%s/freeze.", in.Account)
+		return api.Conflict("A PUT request cannot freeze an account. Leave \"frozen\" out of the body. To freeze the account, use POST /v1/accounts/%s/freeze.", in.Account)
 	}
 	return nil
 }
@@ -251,9 +251,9 @@ func (h *Handlers) signInRule(ctx context.Context, account string, x *client.Sig
 	case who.Session() != nil:
 		set.Factors = who.Session().Factors
 	case who.Person() != nil:
-		return nil, api.Forbidden("A personal token cannot change the sign-in requirement, because you could lock yourself out. Sign in to change it.")
+		return nil, api.Forbidden("A personal token cannot change whether 2FA or SSO is required, because you could lock yourself out. Sign in to the console to change this setting.")
 	case set.Require.Loosens(old) && !isOperatorsToken:
-		return nil, api.Forbidden("The sign-in requirement cannot be made less strict with a token that a member created. Sign in to the console as an owner, or use the root token.")
+		return nil, api.Forbidden("This token was created by a member, so it cannot make the account's 2FA or SSO requirement less strict. Sign in to the console as an owner, or use the root token.")
 	}
 	return set, h.AllowForOperators(ctx, people.Body(*set)) // before the request writes anything else
 }

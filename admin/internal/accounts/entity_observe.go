@@ -74,7 +74,7 @@ func (h *Handlers) allowMoveToObserved(ctx context.Context, account, id, parent 
 	case !becomesObserved:
 		return nil
 	case api.Caller(ctx).IsView():
-		return api.Forbidden("You cannot move anything under %s, because its limits are not enforced. Ask your vendor.", message.Entity(parent))
+		return api.Forbidden("You cannot move anything under %s, because budget limits are not enforced there. Ask your vendor to make the move.", message.Entity(parent))
 	}
 	return h.Allow(ctx, account, "assignment:write", id)
 }

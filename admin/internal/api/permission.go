@@ -196,7 +196,7 @@ func (a *API) judgeFilter(rights *people.Rights, rt *Route, r *http.Request, nam
 		return lacks(rt.Needs)
 	}
 	if len(places) > 1 {
-		return Forbidden("You may see this only for parts of the account. Set the filter %q to one of these: %s.", names[0], strings.Join(places, ", "))
+		return Forbidden("Your role covers only parts of the account, so you need to choose one. Set the filter %q to one of these: %s.", names[0], strings.Join(places, ", "))
 	}
 	query.Set(names[0], places[0])
 	return nil
@@ -353,8 +353,8 @@ func (a *API) AccountsSeen(ctx context.Context, search string) []string {
 func (a *API) AllowForOperators(ctx context.Context, body fsm.Body) (err error) {
 	a.machine.View(func(v *fsm.View) {
 		if people.Of(v).OpensCluster(body) && !Caller(ctx).Operates(v) {
-			err = Forbidden("The owners of this account operate the cluster, so only an operator may make somebody an owner, " +
-				"or change SSO, SCIM or the sign-in requirement. Sign in as an owner, or use the root token.")
+			err = Forbidden("The owners of this account operate the cluster, so only an operator can make this change. " +
+				"To make somebody an owner, or to change SSO, SCIM or the sign-in requirement, sign in as an owner, or use the root token.")
 		}
 	})
 	return err

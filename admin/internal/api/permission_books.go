@@ -57,7 +57,7 @@ func (a *API) AllowLabels(ctx context.Context, e fsm.Entity, below string) error
 		}
 		for _, key := range keys {
 			if e.Metadata[key] != stored.Metadata[key] {
-				return Forbidden("The metadata %q can decide who is billed, so a team's admin cannot change it. Ask an owner.", Shown(key))
+				return Forbidden("A team admin cannot change the metadata field %q, because it can affect who is billed. Ask an owner to change it.", Shown(key))
 			}
 		}
 		return nil

@@ -226,17 +226,17 @@ func ProblemOf(err error) *Problem {
 	p := internalProblem()
 	switch lost, sealed := errors.AsType[*segment.UnavailableError](err); {
 	case sealed: // the cause names nodes and locations, which are not the account's to know
-		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "This node cannot read %s, because the ledger segment %s is unavailable. Retry, or ask your operator to check the node's log.", lost.File.Content(), lost.File.Name())
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "This node cannot read %s, because the ledger file %s is unavailable. Retry, or ask your operator to check the node's log.", lost.File.Content(), lost.File.Name())
 		p.Reason = "segment_unavailable"
 		p.Segment = lost.File.Name()
 	case errors.As(err, new(*report.EngineError)):
 		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "This report needs ClickHouse, which did not respond. Retry, or ask your operator to check the node's log.")
 	case errors.Is(err, vault.ErrDiscarded):
-		p = Conflict("This needs a stored secret that was discarded when the cluster was restored. Ask an admin to enter it again.")
+		p = Conflict("This request needs a stored secret, such as a provider's API key, that was discarded when the cluster was restored from a backup. Ask an admin to enter the secret again.")
 	case errors.Is(err, ErrNotAllSaid): // only reads return it
-		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "A node has not reported its reservations, so the balances are not known yet. Retry in a few seconds.")
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "The balances are not known yet, because a node has not reported how much it has reserved for calls. Retry in a few seconds.")
 	case errors.Is(err, enforcer.ErrUnknownOutcome):
-		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "The cluster did not confirm this change, so it may or may not take effect. Check before you repeat it.")
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "The cluster did not confirm this change, so it may or may not take effect. Check whether the change was made before you try again.")
 	case errors.Is(err, enforcer.ErrNoLeader), errors.Is(err, cluster.ErrNotLeader):
 		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "The cluster has no leader that this node can reach. Retry in a few seconds. If this continues, check that most nodes are running.")
 		p.Reason = "no_leader"

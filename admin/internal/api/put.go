@@ -106,7 +106,7 @@ type boundHandler func(context.Context) (output any, _ error)
 func (a *API) servePut(ctx context.Context, route *putRoute, r *http.Request, handle boundHandler) (output any, err error) {
 	condition := strings.Join(r.Header.Values(HeaderIfNoneMatch), ", ")
 	if condition != "" && condition != "*" {
-		return nil, InvalidField(HeaderIfNoneMatch, "The header If-None-Match cannot be %.40q, because resources have no ETags. Send * to create without replacing.", condition)
+		return nil, InvalidField(HeaderIfNoneMatch, "The header If-None-Match cannot be %.40q, because this API does not use ETags. To create a resource only if it does not exist yet, send \"If-None-Match: *\".", condition)
 	}
 	createsOnly := condition == "*" || ctx.Value(createOnlyKey{}) != nil
 	// An edit clears only what it names, and a preview has its own warnings.
@@ -229,7 +229,7 @@ func (p *put) refusal() error {
 			if p.isPlural() {
 				subject = "there are " + p.noun + " already"
 			}
-			return NewProblem(http.StatusPreconditionFailed, codeExists, "Nothing was saved, because %s. Edit what exists instead of creating it again.", subject)
+			return NewProblem(http.StatusPreconditionFailed, codeExists, "Nothing was saved, because %s. To make changes, edit the existing item instead of creating a new one.", subject)
 		}
 	}
 	return nil

@@ -69,7 +69,7 @@ func KeepURL(given *string, stored string) error {
 		return nil
 	}
 	if *given != stored && *given != secreturl.Mask(stored) {
-		return InvalidField("url", "The URL ends with \"%s\", which stands for a secret part that Bursar does not show. Enter the whole URL.", secreturl.Ellipsis)
+		return InvalidField("url", "The URL ends with \"%s\", so it is a shortened copy with its secret part hidden. Enter the whole URL, including that part.", secreturl.Ellipsis)
 	}
 	*given = stored
 	return nil

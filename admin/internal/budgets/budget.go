@@ -76,7 +76,7 @@ func (h *Handlers) putAssignments(ctx context.Context, in *putAssignmentsInput) 
 	for i := range in.Body.Assignments {
 		x := &in.Body.Assignments[i]
 		if x.Policy != "" { // only a list that is sent back has one; writing it would make a second budget beside the policy's
-			return nil, api.InvalidField(fmt.Sprintf("assignments[%d].policy", i), "This budget comes from the policy %s. Change that policy, or leave the field \"policy\" out to create a separate budget.", message.Policy(x.Policy))
+			return nil, api.InvalidField(fmt.Sprintf("assignments[%d].policy", i), "This budget comes from the policy %s. To change the budget, edit that policy. To create a separate budget instead, leave the field \"policy\" out.", message.Policy(x.Policy))
 		}
 		put.Items[i] = fsm.AssignmentPut{
 			Assignment: DomainAssignment(in.Account, "asg_"+ulid.Make().String(), x),

@@ -54,7 +54,7 @@ func periodLimit(v *fsm.View, a *fsm.Assignment) (limit int64, cadence fsm.Caden
 	case a.Policy != "":
 		origin = message.New(" from the plan or policy %s", message.Policy(a.Policy))
 	case a.Default != "":
-		origin = message.New(" from the default %q", a.Default)
+		origin = message.New(" from the default budget %q", a.Default)
 	default:
 		origin = message.New("")
 	}

@@ -127,7 +127,7 @@ func (h *Handlers) checkChangesNoLimit(ctx context.Context, budget *fsm.Assignme
 		return nil
 	}
 	if g.Renews != nil {
-		return api.Forbidden("To give credits that renew, you need the permission to change budgets. Give them once, or ask an owner.")
+		return api.Forbidden("To give credits that renew, you need the permission to change budgets. Give one-time credits instead, or ask an owner.")
 	}
 	if price, _ := plan.ParsePrice(g.Price); price.Millionths > 0 { // the caller refuses one that cannot be read
 		return api.Forbidden("Giving credits with a price records a sale, so you need the permission to change budgets. Leave the price out, or ask an owner.")
@@ -135,7 +135,7 @@ func (h *Handlers) checkChangesNoLimit(ctx context.Context, budget *fsm.Assignme
 	g.Price = cmp.Or(g.Price, "0")
 	h.Machine().View(func(v *fsm.View) {
 		if !v.IsForCredits(budget) {
-			err = api.Forbidden("%s is a spending limit, not a prepaid balance. Credits would raise that limit, so you need the permission to change budgets. Give the credits to a prepaid balance instead.", message.Budget(budget.ID))
+			err = api.Forbidden("%s is a spending limit, not a prepaid balance. Adding credits would raise the limit, which needs the permission to change budgets. Give the credits to a prepaid balance instead, or ask an owner.", message.Budget(budget.ID))
 			return
 		}
 		giver := people.Of(v).Member(budget.Account, api.Caller(ctx).By(budget.Account).ID)
@@ -336,7 +336,7 @@ func (h *Handlers) putValue(ctx context.Context, in *putValueInput) (*api.Respon
 		}
 	})
 	if !value.Known {
-		return nil, api.Conflict("The default %q already gives budgets to %d users or tag values, which is its maximum. Raise that maximum, or remove a user or value that you no longer need.", d.ID, value.Max)
+		return nil, api.Conflict("The default budget %q already covers %d users or tag values, which is its maximum. To add another, raise that maximum, or remove a user or value that you no longer need.", d.ID, value.Max)
 	}
 	index, balances, err := h.BalancesOf(ctx, budgets)
 	return &api.Response[client.SubjectValue]{Index: index, Body: client.SubjectValue{

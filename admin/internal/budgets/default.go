@@ -250,7 +250,7 @@ func (h *Handlers) allowDefaultInView(ctx context.Context, d *fsm.Default, needs
 	hasHidden := slices.ContainsFunc(d.Budgets, func(b fsm.Assignment) bool { return api.Caller(ctx).Screen().Hides(b.Capability) })
 	switch {
 	case h.AllowBelow(ctx, d.Account, needs, d.Under) != nil: // its error may name another customer
-		return api.Forbidden("This view has no such default. To create a default budget, give it an unused ID and set it on a team or customer in this view.")
+		return api.Forbidden("That default budget is not available in this view. To create a new one, choose an unused ID, and a team or customer that this view shows.")
 	case needs.Reads():
 		return nil
 	case !d.CustomerManaged || hasHidden:
@@ -269,7 +269,7 @@ func (h *Handlers) defaultFor(ctx context.Context, account, id string, needs peo
 		return nil, err
 	}
 	if d == nil {
-		return nil, api.NotFound("There is no default %q.", api.Shown(id))
+		return nil, api.NotFound("There is no default budget %q.", api.Shown(id))
 	}
 	return d, nil
 }
@@ -302,7 +302,7 @@ func (h *Handlers) deleteDefault(ctx context.Context, in *defaultInput) (*api.Do
 // valueOf returns the spender that a value of a default's subject is.
 func (h *Handlers) valueOf(d *fsm.Default, value string) (fsm.Spender, error) {
 	if d.Subject == "" {
-		return fsm.Spender{}, api.InvalidField("id", "This default has no people or tag values to list, because it gives a budget to each %s. Find its budgets in the budget tree.", d.Type)
+		return fsm.Spender{}, api.InvalidField("id", "This default budget applies to each %s, so it has no people or tag values to list. To see the budgets that it created, open the budget tree.", d.Type)
 	}
 	return fsm.Spender{Entity: d.Under, Subject: fsm.NormalSubject(h.BookedSubject(d.Account, d.Subject+":"+value))}, nil
 }
@@ -392,7 +392,7 @@ func (h *Handlers) forgetValue(ctx context.Context, in *forgetValueInput) (*api.
 	known := false
 	h.Machine().View(func(v *fsm.View) { known = v.Value(in.Account, sp).Known })
 	if !known {
-		return nil, api.NotFound("The default %q has no budget for %q.", d.ID, api.Shown(in.Value))
+		return nil, api.NotFound("The default budget %q has not been applied to %q, so there is nothing to remove.", d.ID, api.Shown(in.Value))
 	}
 	if err := h.Propose(ctx, fsm.ForgetValues{Account: in.Account, Spenders: []fsm.Spender{sp}, Force: true}); err != nil {
 		return nil, err

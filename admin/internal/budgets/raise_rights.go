@@ -29,13 +29,13 @@ func (h *Handlers) judgeRaise(ctx context.Context, in *createRaiseInput) (asLead
 	case refused == nil:
 		return false, nil
 	case strings.HasPrefix(in.ID, api.DuePrefix):
-		return false, api.Forbidden("You cannot raise this budget, because a team lead can raise a budget only for another member of their team, and only once that member has a key. Ask for more budget instead.")
+		return false, api.Forbidden("You cannot raise this budget. A team lead can raise a budget only for another member of their team who already has a key. Ask for more budget instead.")
 	case in.Body.Amount < 0 && h.leadMay(ctx, in.Account, in.ID, request.MayLower):
 		return true, nil
 	case in.Body.Amount < 0, !h.leadMay(ctx, in.Account, in.ID, request.MayGive):
 		return false, refused
 	case !h.leadMay(ctx, in.Account, in.ID, hasApprovalLimit):
-		return false, api.Forbidden("This budget has no approval limit, so a team lead cannot raise it. " +
+		return false, api.Forbidden("A team lead can raise a budget only up to its approval limit, and this budget has no approval limit. " +
 			"Ask for more budget, or ask an owner to set an approval limit.")
 	}
 	return true, nil

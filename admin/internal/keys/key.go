@@ -172,7 +172,7 @@ func (h *Handlers) putKey(ctx context.Context, in *putKeyInput) (*api.Response[c
 		return nil, api.Conflict("The key belongs to %s, and editing the key cannot change that. To charge its calls to %s, move the key.", message.Entity(now.Body.Entity), message.Entity(x.Entity))
 	}
 	if stops(x.Status) && now.Body.Status == string(access.Active) {
-		return nil, api.Conflict("Editing a key does not change its status. Leave the status out, and disable or revoke the key instead.")
+		return nil, api.Conflict("Editing a key does not change its status. Leave the status out. To stop the key from working, disable or revoke it in a separate request.")
 	}
 	change := access.ChangeKey{Account: in.Account, ID: in.ID, Budgets: h.keyBudgets(ctx, in.Account, in.ID, now.Body.Entity, x.Budgets), Seed: api.NewKeySeed()}
 	if x.Name != "" {

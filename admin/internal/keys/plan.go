@@ -120,7 +120,7 @@ func (h *Handlers) allowAllowance(ctx context.Context, next *access.Policy) erro
 	}
 	isVendors := next.Allowance != nil || next.Default // a new default policy displaces the vendor's
 	if api.Caller(ctx).IsView() && isVendors {
-		return api.Forbidden("An embedded view cannot change a plan's allowance or the default policy. Make this change from your backend.")
+		return api.Forbidden("An embedded view cannot change the credits that a plan includes, or the account's default policy. Make this change from your backend.")
 	}
 	var customers []string
 	h.Machine().View(func(v *fsm.View) {
@@ -131,7 +131,7 @@ func (h *Handlers) allowAllowance(ctx context.Context, next *access.Policy) erro
 		}
 	})
 	if h.Allow(ctx, next.Account, "assignment:write", customers...) != nil {
-		return api.Forbidden("To change the allowance of the plan %s, you need the permission to change budgets at a level above every customer on that plan. Ask an owner.", message.Policy(next.ID))
+		return api.Forbidden("Changing the allowance of the plan %s affects every customer on that plan. You need the permission to change budgets at a level above all of them. Ask an owner.", message.Policy(next.ID))
 	}
 	return nil
 }

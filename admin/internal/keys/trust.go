@@ -47,7 +47,7 @@ func (h *Handlers) readTrust(account, id string) (out *api.Response[client.Trust
 		}
 		x := trust.Of(v).Trust(account, id)
 		if x == nil {
-			return api.NotFound("There is no trust %q.", id)
+			return api.NotFound("There is no trusted issuer %q.", id)
 		}
 		out.Body = wireTrust(v, x)
 		return nil
@@ -93,7 +93,7 @@ func (h *Handlers) allowTrust(ctx context.Context, x *trust.Trust) (err error) {
 		return h.Allow(ctx, x.Account, "key:write", x.Key)
 	}
 	if h.AllowOwner(ctx, x.Account) != nil {
-		return api.Forbidden("Only an owner can set a member claim, because it lets the issuer make calls in any member's name. Ask an owner.")
+		return api.Forbidden("Only an owner can choose the token claim that identifies a member. With that setting, the token issuer can make calls in any member's name. Ask an owner to set it.")
 	}
 	return nil
 }

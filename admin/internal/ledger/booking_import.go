@@ -88,7 +88,7 @@ func (x *billImport) check(v *fsm.View) error {
 	x.zone = v.Zone(x.account)
 	x.today = todayIn(x.zone)
 	if in.Clear == (in.File != "") {
-		return api.InvalidField("file", "Choose either a file to import or days whose imported spend to remove, but not both.")
+		return api.InvalidField("file", "Either choose a file to import, or clear the spend that was imported earlier. One request cannot do both.")
 	}
 	if err := x.readRange(); err != nil {
 		return err
@@ -99,7 +99,7 @@ func (x *billImport) check(v *fsm.View) error {
 	x.bill.Vendor = vendor
 	x.out = client.ImportedBill{Report: report, Exempt: *cmp.Or(in.Exempt, &x.bill.Exempt)}
 	if in.Clear && x.bill.Step == "" {
-		return api.NotFound("There are no imported bills in a report called %q.", api.Shown(report))
+		return api.NotFound("No bills have been imported under the name %q, so there is nothing to clear. Check the name of the vendor or report.", api.Shown(report))
 	}
 	if err := cmp.Or(x.checkUnmetered(v), x.checkLogins(v)); err != nil {
 		return err

@@ -73,7 +73,7 @@ func (x *billImport) settleDays(rows bill.Span, isLump bool) error {
 	const month = len("2026-01")
 	switch {
 	case x.days.First == "" || x.days.Last == "":
-		return api.InvalidField("from", "Neither the file's rows nor its name have dates. Enter the date range that it covers.")
+		return api.InvalidField("from", "No dates were found in the file's rows or in its name. Enter the date range that the file covers.")
 	case x.in.From == "" && own.First > x.today:
 		return api.InvalidField("file", "The file begins on %s, which is in the future. Check its dates and the date format.", own.First)
 	case isLump && own.First != "" && !x.days.Holds(own):
@@ -115,7 +115,7 @@ func (x *billImport) checkErasesNothing(billed map[billRow]int64, booked map[bil
 	infersDays := x.in.From == "" || x.in.To == ""
 	if doubt := x.mayBeOtherBill(billed, booked); doubt != "" {
 		if infersDays {
-			return api.InvalidField("file", "The file would replace the %s already booked for its days. %s To replace that amount anyway, enter the date range.", dollarText(x.out.Before), doubt)
+			return api.InvalidField("file", "The file would replace the %s already booked for the same days. %s To replace that amount anyway, confirm the days by entering the start and end dates.", dollarText(x.out.Before), doubt)
 		}
 		x.say("%s", doubt)
 	}

@@ -134,7 +134,7 @@ func (x *billImport) creditPrice(o *bill.Options) (*bill.Amount, error) {
 	case given == "":
 		return nil, nil
 	case o.Shift != 0:
-		return nil, api.InvalidField("cost_unit", "The price of a credit is in dollars, so it cannot be combined with a cost unit. Leave the cost unit out.")
+		return nil, api.InvalidField("cost_unit", "You entered both a price per credit and a unit for the file's costs. The price is always in dollars, so leave the cost unit out.")
 	case !o.Map.CountsCredits() && len(x.in.Map) == 0:
 		return nil, api.InvalidField("credit_price", "A file from %s is already in dollars. Leave the price of a credit empty.", x.bill.Vendor)
 	}
@@ -200,7 +200,7 @@ func (s *billSums) reportOutside() error {
 	switch {
 	case s.outsideRows == 0:
 	case len(s.billed) == 0:
-		return api.InvalidField("file", "The file has no billed rows for %s, only for other days, as on line %d. Correct the date range.", days, s.outsideLine)
+		return api.InvalidField("file", "The file has no billed rows for %s. All of its charges are on other days, starting at line %d. Correct the date range.", days, s.outsideLine)
 	default:
 		const outside = "%s is not booked, because it is dated outside %s. Rows left out: %d, the first on line %d."
 		s.say(outside, dollarText(s.outside), days, s.outsideRows, s.outsideLine)

@@ -113,7 +113,7 @@ func (h *Handlers) putCostReport(ctx context.Context, n costreport.Name, x *clie
 		var namesake *stored.Provider
 		h.Machine().View(func(v *fsm.View) { namesake = stored.Of(v).Provider(n.Account, n.ID) })
 		if namesake == nil {
-			return nil, api.InvalidField("providers", "There is no provider %q, so it is unclear which calls this report bills. Choose its providers or models.", n.ID)
+			return nil, api.InvalidField("providers", "There is no provider %q to match this report's ID, so Bursar cannot tell which calls to compare the report with. Choose the providers or models that the report covers.", n.ID)
 		}
 		s.Providers = []string{n.ID}
 	}

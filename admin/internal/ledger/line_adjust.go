@@ -93,7 +93,7 @@ func (h *Handlers) correction(account string, x *client.Adjustment) (fsm.Correct
 		return c, nil
 	}
 	if len(x.Usage) > 0 {
-		return c, api.InvalidField("usage", "A repricing works out the cost by itself. Leave the amounts out, or adjust the call instead.")
+		return c, api.InvalidField("usage", "Repricing calculates the call's cost from the price book, so it does not accept amounts. Leave the amounts out. To enter amounts yourself, adjust the call instead.")
 	}
 	r, err := h.Machine().RepriceLine(account, x.EventID, x.EventSeq, x.PriceVersion)
 	if err != nil {

@@ -85,7 +85,7 @@ func (h *Handlers) confirmLost(ctx context.Context, f *segment.File) error {
 	_, err := h.View(func(v *fsm.View) error {
 		for _, n := range v.Nodes() {
 			if n.RemovedAt == 0 && (n.Dead || n.Drained) {
-				return fsm.Refusal(fsm.CodeConflict, "A node is down, and it may have a copy of the segment. Ask an operator to start or remove that node first.")
+				return fsm.Refusal(fsm.CodeConflict, "These ledger lines cannot be written off yet, because a node that is down may still have a copy of them. Ask an operator to start or remove that node first.")
 			}
 		}
 		return nil

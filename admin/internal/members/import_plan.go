@@ -90,7 +90,7 @@ func (p *importPlan) compare(ctx context.Context, v *fsm.View, row sheetRow) err
 	case row.Email == "":
 		return message.New("It has no email address. Add one, or delete the row.")
 	case slices.ContainsFunc([]string{row.Name, row.Team, row.Role}, bill.LacksValue):
-		return message.New("It has a formula without a value. Fix the formula, and save the file from a spreadsheet program.")
+		return message.New("One of its cells has a formula that failed or was never calculated. Open the file in a spreadsheet program, check the formula, and save the file again.")
 	case m == nil && !people.IsAddress(row.Email):
 		return message.New("The email address is not valid. Write it as ada@example.com.")
 	case isRepeated && strings.EqualFold(first.Team, row.Team) && strings.EqualFold(first.Role, row.Role):
@@ -210,7 +210,7 @@ func (p *importPlan) grantNear(v *fsm.View, role *people.Role, team *fsm.Entity)
 	if team == nil || team.ID == p.account {
 		return people.Grant{}, message.New("The role %s needs a team. Add one to the row.", message.Role(role.ID))
 	}
-	return people.Grant{}, message.New("The role %s cannot be held in the %s %q. Choose another team or role.", message.Role(role.ID), change.Noun(team.Type), nameOf(team))
+	return people.Grant{}, message.New("The role %s cannot be assigned in the %s %q. Choose another team or role.", message.Role(role.ID), change.Noun(team.Type), nameOf(team))
 }
 
 func nameOf(e *fsm.Entity) string { return cmp.Or(e.Name, e.ID) }

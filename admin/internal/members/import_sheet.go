@@ -67,7 +67,7 @@ func sheetOf(x *client.MemberImport) (*sheet, error) {
 		s.skipRowsWithoutAddress()
 	}
 	if len(s.rows) == 0 && len(s.gone) > 0 {
-		return nil, api.InvalidField("file", "The file marks everybody as having left. Export a file that also includes your current staff.")
+		return nil, api.InvalidField("file", "Everybody in the file is marked as a former employee, so there is nobody to import. Export a file that also includes your current staff.")
 	}
 	if len(s.rows) == 0 { // or remove_missing would remove everybody
 		return nil, api.InvalidField("file", "The file lists nobody. Use a spreadsheet with a column \"email\" and a row for each person.")

@@ -146,7 +146,7 @@ func changeMembers(c *people.PutGroup, op scim.Operation, cancelled map[string]i
 	if op.Path.Filter != nil { // Okta's way to name one
 		p, id, ok := op.Path.Filter.Equality()
 		if !ok || !strings.EqualFold(p.Name, "value") {
-			return api.InvalidField("path", "The path has a filter that is not supported. Name a member as members[value eq \"ID\"].")
+			return api.InvalidField("path", "The path has a filter that is not supported. To select a member, use the path members[value eq \"ID\"], where ID is the member's ID.")
 		}
 		ids = []string{id}
 	}

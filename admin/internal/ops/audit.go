@@ -111,7 +111,7 @@ func (h *Handlers) answerAudit(ctx context.Context, account string, in *auditFil
 		return nil, err
 	}
 	if in.SignIns && account == "" {
-		return nil, api.InvalidField("with_sign_ins", "No account is chosen, so sign-ins cannot be included. Choose an account.")
+		return nil, api.InvalidField("with_sign_ins", "Sign-ins can be included only in the audit log of a single account. Choose an account, or leave sign-ins out.")
 	}
 	filter := fsm.AuditFilter{Account: account, Action: in.Action, Actor: in.Actor, Target: in.Target, Outcome: in.Outcome, From: from, To: to, OldestFirst: in.Order == "asc"}
 	who := api.Caller(ctx)

@@ -63,11 +63,11 @@ func (h *Handlers) backupSegment(ctx context.Context, in *backupSegmentInput) (*
 		return nil, err
 	}
 	if len(found) == 0 || found[0].File.Through != in.Through {
-		return nil, api.NotFound("No segment ends with ledger line %d. Retention may have dropped it, so start the backup again.", in.Through)
+		return nil, api.NotFound("The ledger file that ends with line %d was not found. It may have been removed because its retention period ended. Start the backup again.", in.Through)
 	}
 	files, f := h.Machine().SegmentFiles(), &found[0].File
 	if err := files.Check(ctx, f); errors.Is(err, segment.ErrLost) { // while there can still be a status
-		return nil, fsm.Refusal(fsm.CodeConflict, "The ledger segment %s is lost, because no intact copy of it exists. Recover its file from a backup, or write it off.", f.Name())
+		return nil, fsm.Refusal(fsm.CodeConflict, "The ledger file %s is lost: no intact copy of it exists, so it cannot be backed up. Recover the file from an earlier backup, or write it off to accept the loss.", f.Name())
 	} else if err != nil {
 		return nil, err
 	}
@@ -87,7 +87,7 @@ func (h *Handlers) backup(ctx context.Context, write func(context.Context, io.Wr
 		return nil, err
 	}
 	if h.Machine().IsDrill() { // it would pass for the newest backup of the cluster that it copies
-		return nil, api.Conflict("This cluster is a restore drill, so it cannot be backed up. Back up the real cluster instead.")
+		return nil, api.Conflict("This cluster is a restore drill, which is only a test copy, so it cannot be backed up. Back up the real cluster instead.")
 	}
 	select {
 	case h.backups <- struct{}{}:

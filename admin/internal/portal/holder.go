@@ -55,7 +55,7 @@ func (h *Handlers) createChild(ctx context.Context, in *createChildInput) (*api.
 	var trusted *access.TrustedParent
 	if t := who.TrustedToken(); t != nil {
 		if len(t.Subjects) > 0 {
-			return nil, api.Forbidden("This token cannot create child keys, because their calls would not count against the budgets that are set for the token's tags. Make calls with the token itself.")
+			return nil, api.Forbidden("This token cannot create child keys, because it adds tags to its calls. A child key's calls would not count against the budgets for those tags. Make calls with the token itself.")
 		}
 		trusted = &access.TrustedParent{Account: t.Account, Key: t.Key, Until: t.ExpiresAt.UnixMilli()}
 		trusted.Token = t.Fingerprint()
@@ -137,7 +137,7 @@ func (h *Handlers) revokeChild(ctx context.Context, in *childInput) (*api.Done, 
 		}
 	}
 	if child.Login != "" {
-		return nil, api.Forbidden("This key belongs to a member's login from a terminal. To revoke the key, that member must end the login.")
+		return nil, api.Forbidden("This key cannot be revoked here, because it was created when a member logged in from a terminal. To revoke the key, ask that member to log out.")
 	}
 	who.MarkJudged()
 	return h.keys.RevokeKey(ctx, &api.ObjectInput{Account: who.Key().Account, ID: in.ID})

@@ -41,7 +41,7 @@ func (c *childPace) take(parent *access.Key, now time.Time) error {
 	}
 	owed := max(0, c.rested[holder].Sub(now)) + childInterval
 	if wait := owed - ChildBurst*childInterval; wait > 0 {
-		p := api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "This key is creating child keys too fast: the limit is %d at once, then one a second. Retry, or reuse a child key.", ChildBurst)
+		p := api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "This key is creating child keys too fast. It can create %d in a burst, and then one per second. Retry in a moment, or reuse an existing child key.", ChildBurst)
 		return p.WithRetryAfter(wait)
 	}
 	c.rested[holder] = now.Add(owed)

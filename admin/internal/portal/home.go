@@ -94,7 +94,7 @@ func (h *Handlers) getHome(ctx context.Context, in *homeInput) (*api.Response[cl
 
 func mayReadHome(who *api.Identity) error {
 	if t := who.PersonalToken(); t != nil && !slices.Contains(t.Permissions, people.KeyOwn) && !slices.Contains(t.Permissions, people.Write("request")) {
-		return api.Forbidden("This personal token cannot read your home page. Create a token that has either the permission to %s, or the permission to %s.", people.KeyOwn.Words(), people.Write("request").Words())
+		return api.Forbidden("This personal token cannot read your home page. Create a token with one of these two permissions: \"%s\" or \"%s\".", people.KeyOwn.Words(), people.Write("request").Words())
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ type createRequestInput struct {
 func (h *Handlers) createRequest(ctx context.Context, in *createRequestInput) (*api.Response[client.Request], error) {
 	// Each child could have a pending request of its own, so one key could fill the account's list.
 	if key := api.Caller(ctx).Key(); key != nil && key.Parent != "" {
-		return nil, api.Forbidden("A child key cannot ask for more budget. Send the request with its top-level parent key.")
+		return nil, api.Forbidden("A child key cannot ask for more budget. Send the request with the original API key that this key was created under.")
 	}
 	budget, err := h.askedFor(ctx, in.Account, &in.Body)
 	if err != nil {
@@ -112,7 +112,7 @@ func (h *Handlers) askedFor(ctx context.Context, account string, x *client.Reque
 		}
 	}
 	if id == "" {
-		return nil, api.InvalidField("assignment", "The request names no budget. Send a budget's ID as \"assignment\", or the \"denied_by\" of a refused call as \"refusal\".")
+		return nil, api.InvalidField("assignment", "The request names no budget to raise. Put the budget's ID in the field \"assignment\". If a call was refused, you can instead copy \"denied_by\" from its response into the field \"refusal\".")
 	}
 	if strings.HasPrefix(id, api.DuePrefix) {
 		var err error

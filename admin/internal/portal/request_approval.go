@@ -79,7 +79,7 @@ func (h *Handlers) decideRequest(ctx context.Context, account, id string, d requ
 			err = h.Allow(ctx, account, people.RequestApprove, x.Entity)
 		}
 		if err == nil && !lead && isSetAbove {
-			err = api.Forbidden("You cannot approve this request, because its budget comes from a default or a plan set at a higher level, and you are not allowed to increase that budget any further. Leave the request to an owner.")
+			err = api.Forbidden("You cannot approve this request, because you are not allowed to increase this budget any further. The budget comes from a default budget or a plan that was set at a higher level. Ask an owner to review the request.")
 		}
 	}
 	if err != nil {

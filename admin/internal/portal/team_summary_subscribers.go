@@ -86,7 +86,7 @@ func (h *Handlers) putSubscription(ctx context.Context, in *putSubscriptionInput
 		return nil, err
 	}
 	if s.channel != nil && !carriesOnlySummary(s.channel) {
-		return nil, api.Conflict("An admin has changed or disabled the alert channel %q, which sends the summary. Ask them to add you.", subscribersChannel)
+		return nil, api.Conflict("You cannot change your subscription here, because an admin has changed or disabled the alert channel %q, which sends the weekly summary. Ask an admin to update that channel's recipients.", subscribersChannel)
 	}
 	to := s.others
 	if in.Body.Subscribed {

@@ -142,7 +142,7 @@ func (h *Handlers) putPriceOverride(ctx context.Context, in *putOverrideInput) (
 		return nil, err
 	}
 	if entry.AliasOf != "" && (entry.AliasOf == entry.Name || !book.Has(entry.AliasOf)) {
-		return nil, api.InvalidField("alias_of", "%q is not another model in the price book. Choose a model that has a price.", entry.AliasOf)
+		return nil, api.InvalidField("alias_of", "This model cannot be an alias of %q. Choose a different model that already has a price in the price book.", entry.AliasOf)
 	}
 	h.Machine().View(func(v *fsm.View) {
 		latest := v.LatestPriceOverride(in.Model)

@@ -80,7 +80,7 @@ func (h *Handlers) putPriceRefresh(ctx context.Context, in *putRefreshInput) (*a
 	case err != nil:
 		return nil, api.InvalidField("url", "%v", err)
 	case u.User != nil || u.RawQuery != "":
-		return nil, api.InvalidField("url", "This URL is stored unencrypted, so it cannot have a password or a query. Ask your operator to give it to the nodes as --prices-url.")
+		return nil, api.InvalidField("url", "The URL cannot contain a password or a query string, because it is stored unencrypted. To use such a URL, ask your operator to start the nodes with --prices-url.")
 	}
 	takesOver := in.Body.TakeOver != ""
 	now := in.Body.Now || takesOver

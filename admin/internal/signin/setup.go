@@ -79,7 +79,7 @@ func (h *Handlers) completeSetup(ctx context.Context, in *setupInput) (*api.Resp
 			return nil, err
 		}
 		if who.Token() == nil {
-			return nil, api.Forbidden("Open the setup link to set up Bursar, or use a root or admin token for all accounts.")
+			return nil, api.Forbidden("To set up Bursar, open the setup link. You can also use an access token that has the role root or admin and covers all accounts.")
 		}
 		first.Token, actor = who.Token().ID, who.Actor()
 	}
@@ -125,7 +125,7 @@ func (h *Handlers) beforeFirstOwner(ctx context.Context, first *people.FirstOwne
 			return err
 		}
 		if heir != nil {
-			return api.Conflict("The owners of the account %q would become the cluster's operators, and %s has access that they could use to become an owner. Remove that access first, or choose another account ID.", x.Account, heir)
+			return api.Conflict("This setup would give the owners of the existing account %q control of the whole cluster. That is not safe, because %s has enough access to take over that account. Remove that access first, or choose another account ID.", x.Account, heir)
 		}
 		var f fsm.Faults
 		if f.Name("account_name", "account's name", x.AccountName); f.Err() != nil {
@@ -163,7 +163,7 @@ func accountOfSetup(x *client.Setup, old *fsm.Account, hasLines bool) (fsm.PutAc
 		if x.Timezone == old.Zone() {
 			put.Timezone = old.Timezone // UTC may be stored as empty
 		} else if x.Timezone != "" && hasLines {
-			return put, api.InvalidField("timezone", "The time zone cannot be %q, because the account %q already has usage that is summed in %s. Choose that time zone.", x.Timezone, x.Account, old.Zone())
+			return put, api.InvalidField("timezone", "The time zone cannot be %q, because the account %q already has usage recorded in the time zone %s. Choose that time zone instead.", x.Timezone, x.Account, old.Zone())
 		}
 	}
 	wantsPseudonyms := old == nil
@@ -179,7 +179,7 @@ func accountOfSetup(x *client.Setup, old *fsm.Account, hasLines bool) (fsm.PutAc
 		return put, nil
 	}
 	if hasLines {
-		return put, api.InvalidField("pseudonyms", "Pseudonyms cannot cover the calls that the account %q has already recorded. Finish the setup without pseudonyms, then turn pseudonyms on for new calls under Settings.", x.Account)
+		return put, api.InvalidField("pseudonyms", "The account %q has already recorded calls, and the names in those calls cannot be replaced with pseudonyms. Finish the setup without pseudonyms, then turn pseudonyms on for new calls under Settings.", x.Account)
 	}
 	put.Pseudonymize = &fsm.Pseudonymize{Subjects: slices.Concat(covered, missing)}
 	return put, nil

@@ -251,7 +251,7 @@ func (h *Handlers) acceptInvitation(ctx context.Context, in *acceptInvitationInp
 // proveInvited has somebody who has signed in before show his password.
 func (h *Handlers) proveInvited(ctx context.Context, p *people.Person, x *client.Acceptance, then func(*people.Person, people.Proof) error) error {
 	if x.Password == "" {
-		return api.NewProblem(http.StatusUnauthorized, api.CodeBadCredentials, "You already have a Bursar sign-in. Enter your password, or sign in as %s and then accept the invitation.", p.Email)
+		return api.NewProblem(http.StatusUnauthorized, api.CodeBadCredentials, "You already use Bursar with this email address. Enter your existing password, or sign in as %s and then accept the invitation.", p.Email)
 	}
 	return h.prove(ctx, attempt{p.Email, x.Password, x.Code, true}, then)
 }

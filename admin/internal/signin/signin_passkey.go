@@ -45,7 +45,7 @@ func (h *Handlers) passkeys() (*webauthn.WebAuthn, error) {
 		return nil, api.StartedWithout("public-url", "Passkeys need the console's public URL. Ask an operator to configure it (--public-url).")
 	}
 	if _, err := netip.ParseAddr(u.Hostname()); err == nil {
-		return nil, api.Conflict("Passkeys need a host name, but the console's public URL has the IP address %s. Ask an operator to use a host name there, such as localhost (--public-url).", u.Hostname())
+		return nil, api.Conflict("Passkeys need a host name, but the console's public URL has the IP address %s. Ask an operator to set --public-url to a URL with a host name, such as localhost.", u.Hostname())
 	}
 	return webauthn.New(&webauthn.Config{RPID: u.Hostname(), RPDisplayName: "Bursar", RPOrigins: []string{u.Scheme + "://" + u.Host}})
 }

@@ -79,7 +79,7 @@ func (h *Handlers) putIdentityProvider(ctx context.Context, in *putIdentityProvi
 	for i, d := range x.Domains {
 		d = strings.ToLower(d)
 		if d == "" || len(d) > maxDomainBytes || strings.ContainsAny(d, "@*/: ") {
-			return nil, api.InvalidField("domains", "Domain %[2]d in the list, %[1]q, is not valid. Enter the part of an email address after the @, such as acme.test.", d, i+1)
+			return nil, api.InvalidField("domains", "%q is not a valid domain (item %d in the list). Enter the part of an email address after the @, such as acme.test.", d, i+1)
 		}
 		p.Domains = append(p.Domains, d)
 	}
