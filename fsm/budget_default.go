@@ -290,23 +290,23 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 	f.id("id", "default's ID", d.ID)
 	switch under := tn.entities[d.Under]; {
 	case under == nil:
-		f.add("under", "There is no team or customer with the ID %[1]q. Check the ID, or set the default for the whole account.", d.Under, tn.ID)
+		f.add("under", "There is no team or customer with the ID %[1]q. Check the ID, or set the default budget for the whole account.", d.Under, tn.ID)
 	case t.isKey(under.Type) && (d.Type != "" || tn.isChildKey(under)):
 		f.add("under", "A default budget cannot be set on %s, because that is an API key. Choose the team or customer that the key belongs to.", message.Entity(d.Under))
 	}
 	switch {
 	case (d.Type == "") == (d.Subject == ""):
-		f.add("type", "A default budget must say who gets it. Choose either an entity type (such as team or key) or a kind of person or tag (such as member or end_user), but not both.")
+		f.add("type", "A default budget must say who gets it. Choose either an entity type, such as team or key, or a kind of person or tag, such as member or end_user. Do not choose both.")
 	case d.Subject != "":
 		if err := CheckSubjectName(d.Subject); err != nil {
 			f.add("subject", "A tag's name must have 1 to %[2]d characters from a to z, 0 to 9 and _, such as end_user.", err, MaxSubjectNameBytes)
 		}
 		t.checkProviderPlace(&f, "under", d.Subject, EntityID{Account: tn.ID, ID: d.Under})
 		if d.Max < 1 || d.Max > MaxValues {
-			f.add("max", "The maximum number of people or tag values must be between 1 and %[2]d.", d.Max, MaxValues)
+			f.add("max", "The maximum number of people or tag values that can get this default budget must be between 1 and %[2]d.", d.Max, MaxValues)
 		}
 		if d.IdleDays < 1 || d.IdleDays > MaxIdleDays {
-			f.add("idle_days", "The number of idle days, after which an unused budget of a person or tag is removed, must be between 1 and %[2]d.", d.IdleDays, MaxIdleDays)
+			f.add("idle_days", "The number of idle days must be between 1 and %[2]d. The budget of a person or tag is removed once it has been unused for that many days.", d.IdleDays, MaxIdleDays)
 		}
 	case d.Type != TypeKey && t.s.types[d.Type] == nil:
 		f.add("type", "There is no entity type %[1]q. %[2]s", d.Type, t.s.typeAdvice(TypeKey))
@@ -316,15 +316,15 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 		f.add("idle_days", "The number of idle days applies only to a default budget for people or a tag. Leave it out.")
 	}
 	if len(d.Budgets) == 0 || len(d.Budgets) > MaxDefaultBudgets {
-		f.add("budgets", "A default must define 1 to %[2]d budgets, and this one defines %[1]d.", len(d.Budgets), MaxDefaultBudgets)
+		f.add("budgets", "A default budget must list 1 to %[2]d budgets to give out, and this one lists %[1]d.", len(d.Budgets), MaxDefaultBudgets)
 		return f.err()
 	}
 	for _, q := range d.ApprovalLimits {
 		switch field := "approval_limits." + q.Capability; {
 		case d.Type != "" && t.old(replay.OnlyMembersHaveApprovalLimits), d.Type == "" && d.Subject != SubjectMember:
-			f.add(field, "Team leads cannot approve requests for more under this kind of default budget. Remove the approval limit for leads, or use a default budget for members.")
+			f.add(field, "Team leads cannot approve budget increases under this kind of default budget. Remove the approval limit for leads, or use a default budget for members.")
 		case !slices.ContainsFunc(d.Budgets, func(b Assignment) bool { return b.Capability == q.Capability }):
-			f.add(field, "The approval limit for team leads is in %s, but this default has no budget in %[1]s. Remove the approval limit, or add a budget for %[1]s.", message.Metric(q.Capability))
+			f.add(field, "Team leads have an approval limit for %s, but this default budget does not limit %[1]s. Remove the approval limit, or add a budget for %[1]s.", message.Metric(q.Capability))
 		case q.Amount < 1 || q.Amount > MaxAmount:
 			f.add(field, "The amount that team leads may approve must be more than 0 and at most %[3]s.", q.Amount, MaxAmount, t.s.amounts(q.Capability).text(MaxAmount, ""))
 		}
@@ -340,7 +340,7 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 		p.checkMeter(&f, i, b)
 		p.checkNumbers(&f, i, b)
 		if first := slices.IndexFunc(d.Budgets, func(o Assignment) bool { return o.measuresSame(b) }); first < i {
-			f.add(item("budgets", i), "Budgets %[2]d and %[3]d of the default have the same metric, period and models. Keep only one.", first, first+1, i+1)
+			f.add(item("budgets", i), "Budgets %[2]d and %[3]d in the list have the same metric, period and models. A default budget can have only one of them, so remove the other.", first, first+1, i+1)
 		}
 	}
 	return f.err()
@@ -360,7 +360,7 @@ func (ds *defaults) admit(version Version, d *Default) *Error {
 		}
 		for i := range d.Budgets {
 			if slices.ContainsFunc(other.Budgets, func(o Assignment) bool { return o.measuresSame(&d.Budgets[i]) }) {
-				return conflict("The default %[1]q already gives each %[2]s under %[3]s a budget with the same metric, period and models. Change that default instead.", other.ID, d.Type+d.Subject, message.Entity(d.Under), i)
+				return conflict("The default budget %[1]q already gives each %[2]s under %[3]s a budget with the same metric, period and models. Change that default budget instead.", other.ID, d.Type+d.Subject, message.Entity(d.Under), i)
 			}
 		}
 	}

@@ -174,7 +174,7 @@ func (t *txn) checkFeatures(f *faults, items []Capability, put map[string]*Capab
 		withPrices += min(len(rates), 1)
 		for _, rate := range rates {
 			if feature := after[rate.Feature]; feature.FromCost != nil || len(feature.Features.Now()) > 0 {
-				f.add("capabilities", "The feature %q is priced in the metric %q, so the feature cannot also be derived from cost or from other features. Remove one of the two rates.", feature.ID, id)
+				f.add("capabilities", "The metric %[2]q has a rate for the feature %[1]q, but that feature is itself calculated from cost or from other features. Rates cannot be chained. Remove one of the two rates.", feature.ID, id)
 			}
 		}
 	}

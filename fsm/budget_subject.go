@@ -221,7 +221,7 @@ func (p *assignmentPut) checkSubjectOf(f *faults, i int, a *Assignment) {
 	}
 	p.t.checkProviderPlace(f, p.field(i, "entity"), name, EntityID{Account: p.tn.ID, ID: a.Entity})
 	if len(a.Scope) > 0 || a.Mode != Cap || a.Policy != "" || p.backfillsOnlyEntities(i) {
-		f.add(p.field(i, "subject"), "A budget for a person or a tag cannot have a scope, be an allocation, or count earlier usage. Remove those settings.")
+		f.add(p.field(i, "subject"), "A budget for a person or a tag cannot have a scope, be allocated from another budget, or count usage from before it was created. Remove those settings.")
 	}
 	if m := p.tn.entities[a.Entity]; m != nil && p.tn.isChildKey(m) {
 		f.add(p.field(i, "entity"), "A child key cannot have budgets for people or tags. Set the budget on its parent key.")

@@ -129,8 +129,7 @@ func (t *txn) checkStrandsNoCredits(tn *tenant, d *Default) *Error {
 		}
 		if oldest != nil {
 			a := t.s.assignment(oldest)
-			return conflict("An existing budget, such as %s, has credits or an overdraft. This default would add a second budget beside it, which would block the calls that it pays for. "+
-				"Do not change the period, the models or who gets the budget. For an extra cap, add a separate default with a limit above 0.", message.Budget(a.ID))
+			return conflict("This default budget would block calls that are paid for with credits. It would add a second budget beside %s, which has credits or an overdraft. If you are editing the default budget, keep its period, its models and who gets it. For an extra cap, add a separate default budget with a limit above 0.", message.Budget(a.ID))
 		}
 	}
 	return nil

@@ -109,7 +109,7 @@ func (s *state) checkViewWrite(tn *tenant, old, next *Assignment) *Error {
 		}
 	}
 	if next.awaitsCredits() {
-		return forbidden("Only your vendor can set a limit of 0 that never resets, because that makes a prepaid budget. To stop calls, set a monthly limit of 0.")
+		return forbidden("Only your vendor can set a limit of 0 that never resets, because that setting is reserved for prepaid credits. To stop calls, set a monthly limit of 0.")
 	}
 	return s.checkCeiling(next, s.ceilingOf(tn, next))
 }

@@ -46,7 +46,7 @@ func (t *txn) checkGrantsNotToView() *Error {
 	}
 	r, _ := t.assignmentNamed(t.s.accounts[c.Account], c.Assignment) // the command reports a missing one
 	if r != nil && r.terms.OfView && r.terms.Cadence.Every == EveryNever {
-		return conflict("%s was set by the customer in an embedded view, so it cannot hold credits yet. First take it over by saving it yourself, with a limit of 0 that never resets.", message.Budget(c.Assignment))
+		return conflict("%s was set by the customer in an embedded view, so it cannot hold credits yet. Save the budget yourself, with a limit of 0 that never resets, so that you manage it. Then grant the credits.", message.Budget(c.Assignment))
 	}
 	return nil
 }
@@ -82,7 +82,7 @@ func (t *txn) checkViewDefault(tn *tenant, d Default) *Error {
 		return conflict("The ID %q is already used by a default budget in another part of the account. Choose another ID.", d.ID)
 	}
 	if most := max(DefaultMaxValues, old.Max); d.Max > most {
-		return invalid("max", "The maximum number of people or tag values cannot be more than %d here.", most)
+		return invalid("max", "In this view, a default budget can cover at most %d people or tag values. Enter a lower maximum.", most)
 	}
 	d.Budgets = slices.Clone(d.Budgets)
 	d.normalize()

@@ -70,7 +70,7 @@ func (p *entityPut) checkSwitch(e *Entity) *Error {
 	case p.t.isByView():
 		return forbidden("Only your vendor can decide whether limits are enforced. Ask your vendor.")
 	case p.t.isKey(e.Type):
-		return conflict("%s is an API key, and a single key cannot be put in observe mode, where limits only record and do not refuse calls. Set observe mode on the team or customer that the key belongs to.", message.Entity(e.ID))
+		return conflict("%s is an API key, and a single key cannot be put in observe mode. To record usage without enforcing limits, set observe mode on the team or customer that the key belongs to.", message.Entity(e.ID))
 	}
 	return nil
 }

@@ -82,7 +82,7 @@ func (p *entityPut) validate() *Error {
 		if e := &p.items[i]; p.tn.entities[e.ID] == nil {
 			p.place(&f, i, e)
 		} else if e.Type == "" {
-			f.add(p.field(i, "type"), "The type of %[2]s is missing. Send its type, which is %[1]q.", p.tn.entities[e.ID].Type, message.Entity(e.ID))
+			f.add(p.field(i, "type"), "%[2]s already exists, but the request leaves out its type. Send the type %[1]q.", p.tn.entities[e.ID].Type, message.Entity(e.ID))
 		}
 	}
 	return f.err()

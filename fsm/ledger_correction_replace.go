@@ -70,11 +70,11 @@ func (t *txn) replace(tn *tenant, todo []correction, e *Event) *Error {
 	case len(todo) > 1 || x.c.Kind != KindVoid || e.Account != tn.ID:
 		return invalid("replacement", "A replacement needs exactly one correction, which voids a call of the same account.")
 	case x.event.times > 0: // an operator's word stands
-		return conflict("The call %q has been corrected, so a late usage report cannot replace it.", x.c.Event)
+		return conflict("The call %q has been corrected in the ledger, so this late usage report was not applied. The correction stays in effect.", x.c.Event)
 	case !e.Replaces(&x.event.line.Event):
-		return conflict("The call %q is already in the ledger, and this late usage report cannot replace it. A late report can only replace the charge for the same caller's expired reservation.", x.c.Event)
+		return conflict("The call %q is already in the ledger, so this late usage report was not applied. A late report can replace a charge only if the call's reservation expired. The report must also come from the caller that made the reservation.", x.c.Event)
 	case t.screenEvent(e) != 0:
-		return conflict("The late usage report for the call %q is already in the ledger, or is too old to be recorded. The amount charged when the call's reservation expired stays. To change that amount, correct the call in the ledger.", e.ID)
+		return conflict("The late usage report for the call %q was not applied, because it is a duplicate or is too old. The call keeps the amount that was charged when its reservation expired. To change that amount, correct the call in the ledger.", e.ID)
 	}
 	t.correct(tn, &todo[0])
 	t.settleEvent(e, settlement{replaces: todo[0].event.line.Seq})

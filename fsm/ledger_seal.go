@@ -116,7 +116,7 @@ func (t *txn) applyEvictLines(c EvictLines) *Error {
 	}
 	from := tn.mark.storedAfter()
 	if c.Through&(blockLines-1) != 0 || c.Through <= from || c.Through > tn.evictable() {
-		return conflict("The ledger of %[2]s cannot be moved out of the database up to line %[1]d. It is moved up to line %[3]d, and archived up to line %[4]d. This is an internal error.", c.Through, message.Account(tn.ID), from, tn.mark.Sealed)
+		return conflict("The ledger lines of %[2]s up to line %[1]d cannot be moved out of the database. So far, lines up to %[3]d have been moved, and lines up to %[4]d have been archived. This is an internal error.", c.Through, message.Account(tn.ID), from, tn.mark.Sealed)
 	}
 	if unfiltered := min(c.Through, tn.mark.Filtered-1); unfiltered > from && t.deleteIndexRows(tn, from, unfiltered) != nil { // 0 wraps around
 		return nil // the whole Apply call fails
@@ -166,7 +166,7 @@ func (t *txn) applyMarkArchived(c MarkArchived) *Error {
 	case err != nil:
 		return nil // the whole Apply call fails
 	case !ok || s.File != c.File:
-		return notFound("There is no segment %s.", c.File.Name())
+		return notFound("There is no segment (a file of the ledger's archive) named %s.", c.File.Name())
 	}
 	s.Archive = c.Archive
 	t.put(key, &s)

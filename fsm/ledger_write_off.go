@@ -72,7 +72,7 @@ func (t *txn) applyWriteOffSegment(c WriteOffSegment) *Error {
 	case err != nil:
 		return nil // the whole Apply call fails
 	case !ok || s.File != c.File:
-		return notFound("There is no segment %s.", c.File.Name())
+		return notFound("There is no segment (a file of the ledger's archive) named %s.", c.File.Name())
 	case s.WrittenOff:
 		return nil
 	}
@@ -167,7 +167,7 @@ func (m *Machine) ConfirmLost(ctx context.Context, f *segment.File) error {
 	case err == nil:
 		return conflict("The segment %s cannot be written off, because an intact copy of it exists.", f.Name())
 	case errors.Is(err, segment.ErrArchiveAbsent):
-		return conflict("The segment %s may not be lost, because %v. An operator must reconnect the archive, or configure a new one if it is gone.", f.Name(), segment.ErrArchiveAbsent)
+		return conflict("The segment %s cannot be written off yet, because the ledger's archive may still have this file. Bursar cannot check, because %v. An operator must reconnect the archive, or configure a new one if it is gone.", f.Name(), segment.ErrArchiveAbsent)
 	case !errors.Is(err, segment.ErrLost):
 		return err
 	}

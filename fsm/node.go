@@ -103,7 +103,7 @@ func (t *txn) applyInit(c Init) *Error {
 	case c.MaxStalenessMS < 1 || c.MaxStalenessMS > maxStalenessMax:
 		return invalid("max_staleness", "The maximum staleness must be between 1 and %d milliseconds.", maxStalenessMax)
 	case c.Version > LatestVersion:
-		return invalid("version", "The cluster version must be at most %d.", LatestVersion)
+		return invalid("version", "This release of Bursar supports cluster versions only up to %d. Choose that version or a lower one.", LatestVersion)
 	}
 	s := &Settings{ClusterID: c.ClusterID, Shares: c.Shares, MaxStalenessMS: c.MaxStalenessMS, Version: c.Version}
 	t.adoptZones(s, replay.FirstRelease)
@@ -153,11 +153,11 @@ func (t *txn) roomForNode() *Error {
 		}
 	}
 	if limit := 2 * t.s.settings.Shares; count >= limit {
-		return Refusal(CodeConflict, "The cluster already has the maximum number of nodes. Remove a node, wait until the budget reserved for it is released (after the cluster's maximum staleness), then retry.").
+		return Refusal(CodeConflict, "The cluster already has the maximum number of nodes. Remove a node first. A removed node still counts for as long as the cluster's maximum staleness setting, so wait that long before you retry.").
 			WithNumbers(map[string]int64{"nodes": count, "limit": limit})
 	}
 	if len(t.s.nodes) >= 1<<16-1 {
-		return conflict("No node can be added, because 65,535 nodes have joined this cluster over its lifetime, which is the limit. Removed nodes count too.")
+		return conflict("This cluster cannot take any new nodes. At most 65,535 nodes can join a cluster over its lifetime, and removing nodes does not lower that count. Keep the existing nodes in service.")
 	}
 	return nil
 }

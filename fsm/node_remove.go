@@ -18,7 +18,7 @@ func (t *txn) applyRemoveNode(c RemoveNode) *Error {
 		return notFound("The cluster has no node named %q.", c.Name)
 	}
 	if c.ReplacedBy != "" && !n.Dead {
-		return conflict("The node %q is running again, so it was not replaced and stays in the cluster.", c.Name)
+		return conflict("The node %q is running again, so it does not need to be replaced. It stays in the cluster.", c.Name)
 	}
 	from, audited := n.document(), n.Removing
 	n = t.change(n)

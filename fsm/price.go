@@ -212,7 +212,7 @@ func (t *txn) checkPrices(c *PutPrices) *Error {
 		return invalid("prices", "The price file's models are out of order. Sort them by name.")
 	}
 	if len(t.s.prices) >= MaxPriceVersions {
-		err := conflict("Prices have been imported %d times, and the limit is %d. Set the prices of single models instead.", len(t.s.prices), MaxPriceVersions)
+		err := conflict("No more price files can be imported. Prices have been imported %d times, and the limit is %d. Use price overrides to change the prices of individual models instead.", len(t.s.prices), MaxPriceVersions)
 		err.Numbers = map[string]int64{"limit": MaxPriceVersions, "have": int64(len(t.s.prices))}
 		return err
 	}

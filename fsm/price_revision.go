@@ -112,7 +112,7 @@ func (t *txn) checkOverrides(r *PriceRevision) *Error {
 		return priceError(err)
 	}
 	if len(r.Override.Aliases) > 0 { // two overrides could claim one
-		return invalid("aliases", "A price override cannot list aliases. For each alias, add a separate override that uses this model's prices.")
+		return invalid("aliases", "A price override cannot list aliases (other names for the model). Add a separate override for each name instead.")
 	}
 	globs := map[string]bool{}
 	for _, other := range append(slices.Clip(t.s.revisions), *r) {

@@ -75,7 +75,7 @@ func (t *txn) applyPutPriceSetting(c PutPriceSetting) *Error {
 	revisions, r := t.s.revisions, PriceRevision{EffectiveAt: t.s.now, Setting: &c}
 	switch {
 	case (c.Discount == nil) == (c.RefreshURL == nil):
-		return invalid("setting", "A price setting needs either a discount or a refresh URL. Send exactly one.")
+		return invalid("setting", "The request must set either a discount or the URL from which prices are refreshed. Send exactly one of the two.")
 	case c.Discount != nil:
 		return t.putDiscount(&r)
 	case len(*c.RefreshURL) > MaxRefreshURLBytes:

@@ -157,7 +157,7 @@ func (b *binder) room(p *Policy, entity string) *fsm.Error {
 	if _, found := b.s.findBinding(p.Account, Binding{Policy: p.ID, Entity: entity}); found || n < MaxBound {
 		return nil
 	}
-	e := conflict("The policy %[4]s cannot be applied to %[2]s, which has %[1]d policies and can have at most %[3]d. Remove one of those policies, or apply the new one to a parent team or customer.", n, message.Entity(entity), MaxBound, message.Policy(p.ID))
+	e := conflict("The policy %[4]s cannot be applied to %[2]s, which has %[1]d policies already. The limit is %[3]d. Remove one of those policies, or apply the new one to a parent team or customer.", n, message.Entity(entity), MaxBound, message.Policy(p.ID))
 	e.Numbers = map[string]int64{"limit": MaxBound}
 	return e
 }
@@ -211,7 +211,7 @@ func (b *binder) rebind(account, key string, policies []string) *fsm.Error {
 			continue
 		}
 		if IsPlanOf(b.v, account, x.Policy, key) {
-			return conflict("The policy %s is the plan of %s, so it cannot be removed here. Keep it among the applied policies, or change the plan instead.", message.Policy(x.Policy), message.Entity(key))
+			return conflict("The policy %s cannot be removed here, because it is the billing plan of %s. Keep this policy applied, or change the plan instead.", message.Policy(x.Policy), message.Entity(key))
 		}
 		p := b.s.Policy(account, x.Policy)
 		b.unbind(p, key)

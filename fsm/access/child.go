@@ -78,7 +78,7 @@ func (c MakeChild) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 		return p, forbidden("This key is not active, so it cannot create child keys. Use an active key.")
 	}
 	if t := c.Trusted; t != nil && t.Trust != "" && !trustsOf(v).Has(t.Account, t.Trust) {
-		return p, forbidden("This token cannot create child keys, because its issuer is no longer trusted: the trust was deleted. Ask an admin to trust the issuer again.")
+		return p, forbidden("This token cannot create child keys, because Bursar no longer trusts the service that issued it. Ask an admin to trust that issuer again.")
 	}
 	if err := cmp.Or(c.check(), s.mayHaveChild(v, parent)); err != nil {
 		return p, err

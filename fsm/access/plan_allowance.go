@@ -77,7 +77,7 @@ func checkAllowance(f *fsm.Faults, a *plan.Allowance, v fsm.ModuleView) {
 	case a.Cadence.Every == fsm.EveryNever:
 		f.Add("allowance.cadence", "An allowance must renew. Choose a period such as monthly, or give credits instead.")
 	case a.Cadence.Anchored:
-		f.Add("allowance.cadence.anchor", "A plan cannot set the date on which its allowance renews. Set that date for each customer when you give them the plan.")
+		f.Add("allowance.cadence.anchor", "A plan cannot have a fixed renewal date, because each customer has their own. Remove the date from the plan. Set a billing day for each customer when you give them the plan.")
 	case f.Err() == nil && fsm.MostSeats(&plan.Choice{Terms: *a}) == 0:
 		f.Add("allowance", "The allowance or its price is too large: its total over ten years would be more than Bursar can record. Enter a smaller amount or price.")
 	}
@@ -101,7 +101,7 @@ func checkSubscribers(v fsm.ModuleView, old *Policy, next *plan.Allowance) *fsm.
 		}
 		choice.Terms = *next
 		if choice.Quantity > fsm.MostSeats(&choice) {
-			return conflict("A customer on the plan %s has so many seats that the allowance or price for all of them would be more than Bursar can record. Enter a smaller amount, or create a second plan.", message.Policy(old.ID))
+			return conflict("A customer on the plan %s has too many seats for this amount. Multiplied by their seats, the allowance or price would be more than Bursar can record. Enter a smaller amount, or create a second plan.", message.Policy(old.ID))
 		}
 	}
 	return nil

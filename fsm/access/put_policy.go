@@ -139,7 +139,7 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 			checkRateLimit(&f, field, l, v)
 			same := func(x RateLimit) bool { return x.Capability == l.Capability && x.Every == l.Every && x.Per == l.Per }
 			if first := slices.IndexFunc(p.RateLimits, same); first < i {
-				f.Add(field, "Rate limit %[2]d already has the same metric and period, and is counted the same way. Keep only one.", first, first+1)
+				f.Add(field, "This rate limit duplicates rate limit %[2]d in the list. Both have the same metric and period, and count the same calls. Keep only one.", first, first+1)
 			}
 		}
 	}
@@ -179,7 +179,7 @@ func checkRateLimit(f *fsm.Faults, field string, l *RateLimit, v fsm.ModuleView)
 	switch l.Per {
 	case "", PerKey, PerBinding, PerMember:
 	default:
-		f.Add(field+".per", "A rate limit cannot be counted per %q. Choose key, binding or member. With binding, all calls of the team or customer that has the policy count together.", l.Per)
+		f.Add(field+".per", "A rate limit cannot be counted per %q. Choose \"key\" to count each key separately, or \"member\" to count each member separately. Choose \"binding\" to count all calls of the team or customer that has the policy together.", l.Per)
 	}
 }
 
@@ -193,7 +193,7 @@ func checkBudget(f *fsm.Faults, field string, b *fsm.Assignment, v fsm.ModuleVie
 		f.Add(field+".limit", "A budget's limit must be between 0 and %[3]s. For no limit, leave it empty.", b.Limit, fsm.MaxAmount, v.Amount(b.Capability, fsm.MaxAmount))
 	}
 	if len(b.Scope) > 0 || b.Mode != fsm.Cap {
-		f.Add(field, "A policy's budget cannot have a scope, and cannot be allocated from another budget. Remove those settings, or create the budget directly on a team or customer.")
+		f.Add(field, "A budget in a policy cannot have a scope (a filter on which calls it counts). It also cannot be allocated from another budget. Remove those settings, or create the budget directly on a team or customer.")
 	}
 	f.Cadence(field+".cadence", b.Cadence)
 	f.Models(field+".models", b.Models)

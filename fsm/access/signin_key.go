@@ -75,5 +75,5 @@ func (s *State) SpendingPlaces(v fsm.ModuleView, r *people.Rights) (places []str
 }
 
 func signInKeyFixed(k *Key, what string) *fsm.Error {
-	return conflict("The key %s is the one that a member's logins use, so it cannot be %s. Create another key for %s.", message.Entity(k.ID), what, message.Entity(k.Entity))
+	return conflict("The key %s is reserved for a member's logins, so it cannot be %s. Create another key for %s.", message.Entity(k.ID), what, message.Entity(k.Entity))
 }

@@ -100,7 +100,7 @@ func (s *State) CheckImport(v fsm.ModuleView, b *Bill, logins map[string]string)
 	case v.Account(account) == nil:
 		return fsm.Refusal(fsm.CodeNotFound, "There is no account %q.", account)
 	case s.reports[b.Name] != nil:
-		return conflict("The cost report %q is for calls that Bursar has already recorded, so importing a bill under that name would count those calls twice. If the bill is for other spend, choose another report name.", b.Name.ID)
+		return conflict("The name %q belongs to a cost report for calls that Bursar has already recorded. Importing a bill under that name would count those calls twice. If the bill is for other spend, choose another report name.", b.Name.ID)
 	case old != nil && old.Vendor != b.Vendor:
 		return conflict("The report %q holds bills from %s. Choose another report name for %s.", b.Name.ID, old.Vendor, b.Vendor)
 	case old == nil && len(s.Bills(account)) >= MaxBills:

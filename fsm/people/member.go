@@ -265,7 +265,7 @@ func (s *State) acceptLink(v fsm.ModuleView, m *Member) (*Member, *fsm.Error) {
 	next.Unproven = !s.Rules(v, by)
 	if s.isInvitedByBackend(v, m) {
 		if next.holdsOwner() {
-			return nil, conflict("This invitation would let you operate the cluster, so it must come from an owner, but it was created with an account's access token. Ask an owner for a new invitation.")
+			return nil, conflict("This invitation would let you operate the cluster, so it must come from an owner. It was created with an account's access token instead, so you cannot accept it. Ask an owner for a new invitation.")
 		}
 		next.Unproven = true
 	}

@@ -168,7 +168,7 @@ func (p *plan) filter() error {
 		p.value = memberSpender + modelname.Fold(q.Spender.ID)
 	case p.dimension == fsm.SumBySubject || q.Subject != "":
 		if q.Entity != "" || q.EntityType != "" || q.Member != "" || p.byValue && p.dimension != fsm.SumBySubject || q.Subject != "" && !strings.HasPrefix(q.Subject, p.stem) {
-			return invalid("subject", "A report that groups or filters by tag cannot also group or filter by something else, such as a team, a member or another tag. Remove one of the two, or look at the calls in the ledger.")
+			return invalid("subject", "This report combines a tag with a filter or grouping that does not work with tags, such as a team, a member or a second tag. Remove one of the two, or look at the calls in the ledger.")
 		}
 		p.dimension = fsm.SumBySubject
 		p.value = fsm.FoldedSubject(q.Subject)

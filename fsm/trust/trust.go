@@ -89,7 +89,7 @@ func (x *Trust) checkForm(f *fsm.Faults, version fsm.Version) {
 	}
 	for _, s := range x.Subjects {
 		if _, err := fsm.Subjects(nil).With([]byte(s.Name), []byte("x")); s.Name == fsm.SubjectMember {
-			f.Add("subjects.member", "The tag name \"member\" is built in. To identify members, name the claim that holds the member's email address instead.")
+			f.Add("subjects.member", "A trust cannot have a tag named \"member\", because that name is built in. To identify members, set the trust's member claim to the token claim that holds their email address.")
 		} else if err != nil {
 			f.Add("subjects", "The trust cannot have the tag %.40q. %s", s.Name, err)
 		}
@@ -98,7 +98,7 @@ func (x *Trust) checkForm(f *fsm.Faults, version fsm.Version) {
 	f.Text("member_claim", "claim with the member's email", x.MemberClaim, MaxTextBytes)
 	switch {
 	case (x.Key == "") == (x.MemberClaim == ""):
-		f.Add("key", "The trust needs either a key to charge, or the name of the claim that holds the member's email address. Enter exactly one of the two.")
+		f.Add("key", "The trust must say who is charged for its calls. Either choose an API key, or name the token claim that holds a member's email address. Do not set both.")
 	case x.Key != "" && x.Entity != "":
 		f.Add("entity", "This trust charges its calls to a key, so it cannot also name a team to charge. Remove the team.")
 	case version.Old(replay.TrustsNeedNoOwner) && x.Key != "" && !x.narrowed() && slices.Contains(publicIssuers, x.Issuer):
@@ -134,13 +134,13 @@ func (x *Trust) checkTarget(f *fsm.Faults, v fsm.ModuleView) {
 	case k.Parent != "":
 		f.Add("key", "A trust cannot use a child key, because child keys expire automatically. Choose %s instead.", message.Entity(k.Top))
 	case k.SignIn:
-		f.Add("key", "A trust cannot use the key that a member's logins use. Choose another key, or charge each call to the member that its token names.")
+		f.Add("key", "This key is reserved for a member's logins, so a trust cannot use it. Choose another key, or charge each call to the member who is named in the call's token.")
 	case k.RevokedAt != 0:
 		f.Add("key", "This key is revoked. Choose another key.")
 	}
 	signsIn := func(p *people.Provider) bool { return p.Issuer == x.Issuer && p.ClientID == x.Audience }
 	if !x.narrowed() && slices.ContainsFunc(people.Of(v).Providers(x.Account), signsIn) {
-		f.Add("audience", "The audience is the client ID of this account's SSO, so everybody who signs in through SSO could make calls that are charged to this key. Add claims that a token must match, or charge each call to the member that its token names.")
+		f.Add("audience", "This trust would let everybody who signs in through SSO charge calls to this key. That is because the trust's audience is the client ID of this account's SSO. Add claims that a token must match, or charge each call to the member who is named in the call's token.")
 	}
 }
 
