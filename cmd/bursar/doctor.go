@@ -23,12 +23,12 @@ type doctorCmd struct {
 
 // Help implements kong's HelpProvider.
 func (*doctorCmd) Help() string {
-	return `It changes nothing, and exits with 1 if a check fails.
+	return `This command changes nothing. It exits with 1 if a check fails.
 
   bursar doctor --admin 10.0.0.1:7080,10.0.0.2:7080,10.0.0.3:7080    a running cluster
   bursar doctor node-1.yaml                                          settings, before a start
 
-Check settings on the node's machine, as its user and with its environment.`
+To check a node's settings, run this command on the node's machine, with the same user and environment as the node.`
 }
 
 // Run prints the report. --config counts as a file to check if it has the settings of a node or a gateway.

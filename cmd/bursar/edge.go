@@ -30,12 +30,12 @@ type edgeFlags struct {
 	HTTPSKey       string   `name:"https-key" help:"Private key of --https-cert." placeholder:"FILE" type:"path"`
 	TrustedProxies []string `help:"Network of load balancers whose X-Forwarded-For and X-Forwarded-Proto headers are trusted, such as 10.0.0.0/24; repeatable." placeholder:"CIDR"`
 
-	SpendMetrics string `help:"Which spend /metrics shows without a token: models (spend by model) or accounts (by model and account). With off, spend is hidden even from callers with a token. Default: only nodes show spend, and only to a token for all accounts." enum:",off,models,accounts" default:""`
+	SpendMetrics string `help:"Who can see spend at /metrics. With models, anyone can see spend by model. With accounts, anyone can see it by model and account. With off, nobody can see it. Default: spend is shown only on nodes, to callers with a token for all accounts." enum:",off,models,accounts" default:""`
 
 	DrainTimeout time.Duration `help:"At shutdown, how long the gateway's running responses may take to finish. Streams that take longer get an error event." default:"10m"`
 
-	FailOpenFor time.Duration `help:"If the cluster is unavailable, keep allowing calls from recently allowed keys for this long. Needs --fail-open-usd. Default: refuse them." placeholder:"DURATION"`
-	FailOpenUSD string        `name:"fail-open-usd" help:"Maximum that this gateway may spend under --fail-open-for in one outage, in dollars." placeholder:"DOLLARS"`
+	FailOpenFor time.Duration `help:"How long the gateway keeps allowing calls while the cluster is unavailable. This applies only to keys that recently had a call allowed. Needs --fail-open-usd. Default: all calls are refused." placeholder:"DURATION"`
+	FailOpenUSD string        `name:"fail-open-usd" help:"Maximum total cost, in dollars, of the calls that this gateway allows during one cluster outage. Needs --fail-open-for." placeholder:"DOLLARS"`
 }
 
 // checkEdge reports all that is wrong with the flags and the proxy variables. It reads no file.
@@ -80,14 +80,14 @@ func (f *edgeFlags) failOpen() (o gateway.FailOpen, err error) {
 		return o, nil
 	}
 	if o.For = f.FailOpenFor; o.For <= 0 || o.For > maxFailOpenFor {
-		err = message.New("Failing open needs a time limit. Set --fail-open-for above 0 and at most %v, such as 15m.", maxFailOpenFor)
+		err = message.New("Allowing calls during an outage needs a time limit. Set --fail-open-for to a duration above 0 and at most %v, such as 15m.", maxFailOpenFor)
 	}
 	if plainDecimal.MatchString(f.FailOpenUSD) {
 		usd, _ := new(big.Rat).SetString(f.FailOpenUSD)
 		o.USD = usd.Mul(usd, big.NewRat(1e9, 1)).Num().Int64()
 	}
 	if o.USD <= 0 || o.USD > maxFailOpenUSD*1e9 {
-		err = errors.Join(err, message.New("Failing open needs a limit in dollars. Set --fail-open-usd above 0 and at most %d, such as 50.00.", maxFailOpenUSD))
+		err = errors.Join(err, message.New("Allowing calls during an outage needs a limit in dollars. Set --fail-open-usd to an amount above 0 and at most %d, such as 50.00.", maxFailOpenUSD))
 	}
 	return o, err
 }

@@ -39,7 +39,7 @@ type gatewayCmd struct {
 	ExtProcAddr   string        `help:"Address that serves Envoy's ext_proc filter, with the gateway's TLS settings. Default: off." placeholder:"HOST:PORT"`
 	MetricsAddr   string        `help:"Address to serve /metrics on. Default: off." placeholder:"HOST:PORT"`
 	PprofAddr     string        `help:"Serve Go's pprof profiles at /debug/pprof/ on this loopback address. Default: off." name:"gateway-pprof-addr" placeholder:"HOST:PORT"`
-	DataDir       string        `help:"Required. Directory for the journal of calls in progress, so that a crash neither loses nor doubles one. Each gateway needs its own." placeholder:"DIR" type:"path"`
+	DataDir       string        `help:"Required. Directory where the gateway records calls in progress, so that no call is lost or counted twice after a crash. Each gateway needs its own directory." placeholder:"DIR" type:"path"`
 	StopDelay     time.Duration `help:"At shutdown, how long to keep serving while /readyz fails, so that load balancers stop sending traffic." default:"0s"`
 	MasterKeyFile string        `help:"File with the nodes' master key. It lets the gateway use the providers, log exports, MCP servers and guardrails stored in the cluster. The gateway's token must cover all accounts." placeholder:"FILE" type:"path"`
 	edgeFlags
@@ -50,7 +50,7 @@ type gatewayCmd struct {
 // providerFlags choose the AI companies that a gateway calls.
 type providerFlags struct {
 	Providers     string   `help:"YAML file of the providers that the gateway calls. Default: a demo provider, plus OpenAI and Anthropic if OPENAI_API_KEY or ANTHROPIC_API_KEY is set." placeholder:"FILE" type:"path"`
-	OutboundAllow []string `help:"Allow outbound requests to this private network, such as 10.0.0.0/8; repeatable. The value unresolved allows host names that only HTTPS_PROXY can resolve." placeholder:"CIDR"`
+	OutboundAllow []string `help:"Allow outbound requests to this private network, such as 10.0.0.0/8; repeatable. To allow host names that only your HTTPS_PROXY can resolve, give --outbound-allow=unresolved." placeholder:"CIDR"`
 	ProviderAllow []string `help:"Like --outbound-allow, but only for cluster-wide providers. Accounts' own providers, webhooks and log exports cannot reach this network." placeholder:"CIDR"`
 	callerFlags
 }
@@ -200,7 +200,7 @@ func missingDataDir() error {
 	if files, _ := os.ReadDir(journal); err != nil || len(files) == 0 {
 		return message.New(ask)
 	}
-	return message.New("%s The current journal is in %s. Move that directory there first, so that no call is lost.", ask, journal)
+	return message.New("%s The current journal is in %s. Move that directory to the new location before you start the gateway, so that no call is lost.", ask, journal)
 }
 
 // usualProviders returns the demo, and the presets of the vendors whose keys are in the environment. own is the gateway's address.

@@ -9,8 +9,8 @@ import (
 
 // callerFlags say what a gateway's callers may reach.
 type callerFlags struct {
-	GatewayOrigins []string `help:"Web origin whose pages may call the gateway, such as https://app.example.com; repeatable. Default: all, but only localhost for MCP." placeholder:"ORIGIN"`
-	GatewayObjects []string `help:"Let an account use a file, vector store or other object that was created directly at a shared provider, such as acme=vs_123. The account may be *, and the ID may end with *; repeatable." placeholder:"ACCOUNT=ID"`
+	GatewayOrigins []string `help:"Web origin whose pages may call the gateway, such as https://app.example.com; repeatable. Default: any origin may call models, but only localhost may call MCP servers." placeholder:"ORIGIN"`
+	GatewayObjects []string `help:"Let an account use a file, vector store or other object that was created at a shared provider without going through the gateway. Example: acme=vs_123. Use * for any account, or end the ID with * to match a prefix. Repeatable." placeholder:"ACCOUNT=ID"`
 }
 
 func (f *callerFlags) check() (all error) {

@@ -14,7 +14,7 @@ type openapiCmd struct {
 
 // Help implements kong's HelpProvider.
 func (openapiCmd) Help() string {
-	return "Every node serves the same document at /openapi.json, on that plane's address. No node needs to run: use it to generate clients, or to compare two versions."
+	return "Use the document to generate clients, or to compare two versions. This command works without a running node. Nodes also serve each API's document at /openapi.json on that API's port."
 }
 
 // Run prints the document.

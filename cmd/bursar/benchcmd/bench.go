@@ -28,7 +28,7 @@ type Cmd struct {
 
 	Gateway   benchGatewayCmd   `cmd:"" help:"Measure what the gateway adds to the calls of a company's coding agents."`
 	Proxy     benchProxyCmd     `cmd:"" hidden:"" help:"Serve the plain reverse proxy that bench gateway uses as a baseline."`
-	Scale     benchScaleCmd     `cmd:"" help:"Measure a node with a million entities, compared with ten thousand."`
+	Scale     benchScaleCmd     `cmd:"" help:"Compare a node's performance with a million teams and users and with ten thousand."`
 	Ledger    benchLedgerCmd    `cmd:"" help:"Measure three nodes while their ledger grows to 20 million lines."`
 	Console   benchConsoleCmd   `cmd:"" help:"Measure the CPU time of the console's requests for a company of 2,000 people."`
 	Customers benchCustomersCmd `cmd:"" help:"Measure a company that sells credits to 2,000 to 200,000 customers."`
@@ -83,7 +83,7 @@ func (t *benchTarget) cleanUp(ctx context.Context, admin *client.Admin, warnings
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUpWait)
 	defer cancel()
 	if err := bench.DeleteAccount(ctx, admin, t.Account); err != nil {
-		fmt.Fprintf(warnings, "If the run has made account %s, it stays: %v\n", t.Account, err)
+		fmt.Fprintf(warnings, "The temporary account %s could not be deleted, and may still exist: %v\n", t.Account, err)
 	}
 }
 

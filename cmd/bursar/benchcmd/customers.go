@@ -27,9 +27,9 @@ type benchCustomersCmd struct {
 // Help implements kong's HelpProvider.
 func (*benchCustomersCmd) Help() string {
 	return `Starts a cluster on loopback for each size, and signs up customers with monthly credits and a key each. One in a thousand
-is an enterprise with teams and end users. Reports events a second, the share of local checks, the CPU time of requests, memory, and
-the time to start. Needs Linux. 200,000 customers take several minutes, and 3 GB of memory for each node. The nodes and their data are
-removed at the end.`
+is an enterprise with teams and end users. Reports events per second, CPU time per request, memory, startup time, and the share of
+checks that a node decides without asking another node. Needs Linux. 200,000 customers take several minutes, and 3 GB of memory for
+each node. The nodes and their data are removed at the end.`
 }
 
 // Validate implements kong's hook.

@@ -102,7 +102,7 @@ func (x *row) visit(r *report.Request, visit fsm.ShareFunc) (lines uint64, err e
 		return lines, err
 	}
 	if len(x.Amounts) != len(x.Capabilities) {
-		return 0, errors.New("a row of ClickHouse's result has not one amount for each capability")
+		return 0, errors.New("a row of ClickHouse's result does not have one amount for each metric")
 	}
 	e, events := fsm.Event{Account: r.Account, Chain: x.Chain, Member: x.Member, Model: x.Model, At: number(x.First)}, number(x.Events)
 	if _, end := r.Bucket.Period(r.Zone, e.At); number(x.Last) >= end {
@@ -112,7 +112,7 @@ func (x *row) visit(r *report.Request, visit fsm.ShareFunc) (lines uint64, err e
 		e.Usage = append(e.Usage, fsm.Quantity{Capability: capability, Amount: number(json.Number(x.Amounts[i]))})
 	}
 	if errors.Is(err, strconv.ErrRange) {
-		return 0, &fsm.Error{Code: fsm.CodeConflict, Message: "a sum is beyond the largest integer; ask for shorter buckets or smaller groups"}
+		return 0, &fsm.Error{Code: fsm.CodeConflict, Message: "A total in this report is too large to calculate. Ask for shorter time buckets or smaller groups."}
 	}
 	if !r.ByChain {
 		e.Chain = []string{r.Account}

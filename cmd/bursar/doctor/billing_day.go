@@ -41,7 +41,7 @@ func checkBillingDays(ctx context.Context, c Check, admin *client.Admin, account
 		}
 		named++
 		if named > maxOffDayNamed {
-			c.Warn("More monthly budgets than those listed do not reset on their customer's billing day.", "Fix the budgets listed above, and run `bursar doctor` again.")
+			c.Warn("This list is incomplete. More monthly budgets do not reset on their customer's billing day.", "Fix the budgets listed above, and run `bursar doctor` again.")
 			return
 		}
 		c.Warn(fmt.Sprintf("The monthly budget %s (%s) of %s resets on the 1st, and not on the billing day of %s.",
@@ -85,7 +85,7 @@ func alignment(account string, b *client.Balance) string {
 	case b.Default != "" || b.Policy != "":
 		return remove + ". The default budget or policy that created the budget then recreates it, with its usage kept."
 	case b.Subject != "" || len(b.Scope)+len(b.Models) > 0:
-		return remove + " on that day, and set it again."
+		return remove + " on that day. Then create the budget again."
 	}
-	return remove + ", and set it again."
+	return remove + ". Then create the budget again."
 }

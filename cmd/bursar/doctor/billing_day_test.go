@@ -9,7 +9,7 @@ import (
 func TestLimitsOffTheBillingDayAreListed(t *testing.T) {
 	const prepaid = `{"assignment":"p","entity":"globex","cadence":"never","credit_remaining":0,"overdraft":0}`
 	for limit, want := range map[string]string{
-		`"entity":"gil","cadence":"month"`:                                           "set it again",
+		`"entity":"gil","cadence":"month"`:                                           "create the budget again",
 		`"entity":"gil","cadence":"month","default":"seats"`:                         "with its usage",
 		`"entity":"globex","cadence":"month","policy":"pro"`:                         "bursar budget delete acme b",
 		`"entity":"acme","cadence":"month"`:                                          "",

@@ -76,7 +76,7 @@ func Cluster(ctx context.Context, o Options) *Report {
 			}
 			return r
 		}
-		r.Check("quorum", "").Fail("The cluster cannot serve a consistent read: "+err.Error(), "Run `bursar doctor` again. A majority of the nodes may just have become unreachable.")
+		r.Check("quorum", "").Fail("Up-to-date data cannot be read from the cluster: "+err.Error(), "Run `bursar doctor` again. A majority of the nodes may just have become unreachable.")
 	}
 	r.Check("quorum", "").Skip("The gateway, providers, prices and backups cannot be checked until a majority of the nodes is up.", "")
 	return r
@@ -113,10 +113,10 @@ func checkRestore(r *Report, cluster client.Cluster) {
 		r.Check("drill", "").Warn("This cluster is a restore drill: it does not write to the archive, and sends no backups, alerts, emails or logs.", "Do not send it real traffic. For production, restore without --drill.")
 	}
 	if left := cluster.DiscardedSecrets; len(left) > 0 {
-		r.Check("secrets", "").Fail(fmt.Sprintf("A restore has discarded %s, such as %s.", count(len(left), "secret"), left[0]), "Run `bursar cluster status` to list them, and enter each one again.")
+		r.Check("secrets", "").Fail(fmt.Sprintf("Restoring the cluster from a backup discarded %s, such as %s.", count(len(left), "secret"), left[0]), "Run `bursar cluster status` to list them, and enter each one again.")
 	}
 	if until := cluster.PeriodsHeldUntil; until != nil && !cluster.Drill {
-		r.Check("periods", "").Warn("Because of a restore, no customer's billing period closes until "+until.Format(time.RFC3339)+".",
+		r.Check("periods", "").Warn("The cluster was restored from a backup, so no customer's billing period closes until "+until.Format(time.RFC3339)+".",
 			"Resend the usage events that are newer than the backup, then run `bursar cluster resume-periods`.")
 	}
 	if paused := cluster.PausedRetentions; len(paused) > 0 {
@@ -135,7 +135,7 @@ func checkVersions(c Check, cluster client.Cluster, nodes []*nodeState) {
 		c.Warn("The nodes run different releases: "+strings.Join(versions, " and ")+".", fix)
 	case ahead >= 0:
 		m := cluster.Members[ahead]
-		c.Warn(fmt.Sprintf("The cluster is at version %d, but %s already supports version %d.", cluster.Version, m.ID, *m.Version), fix)
+		c.Warn(fmt.Sprintf("An upgrade is unfinished. The cluster is at version %d, but %s already supports version %d.", cluster.Version, m.ID, *m.Version), fix)
 	case len(versions) == 1:
 		c.OK("The nodes run " + versions[0] + ".")
 	default:
@@ -155,7 +155,7 @@ func distinct(nodes []*nodeState, metric, label string) []string {
 }
 
 func checkClocks(r *Report, cluster client.Cluster, nodes []*nodeState) {
-	const fix = "Synchronize the wrong clock with NTP."
+	const fix = "Find the machine whose clock is wrong, and synchronize it with NTP."
 	before := len(r.Findings)
 	for _, m := range cluster.Members {
 		if m.ClockOffsetMS == nil || m.Status != "live" {

@@ -53,11 +53,11 @@ func TestFaultsInMetricsAreFound(t *testing.T) {
 		{"bursar_secrets_readable 1", 0, "WARN  master-key"},
 		{`bursar_certificate_expiry_timestamp_seconds{certificate="peer"} 86400`, 0, "FAIL  certificates  n: The peer certificate expired on 1970-01-02"},
 		{"bursar_ledger_segments NaN\nbursar_ledger_segments_short NaN", 0, "WARN  history       The nodes do not report whether"},
-		{copies(2, 0, time.Now().Unix()), 0, "WARN  history       The ledger has too few copies of 2 of 9 segment files. All were checked in the last"},
-		{copies(2, 1, time.Now().Unix()), 0, "FAIL  history       The ledger has too few copies of 2 of 9 segment files"},
-		{copies(0, 0, "NaN"), 0, "WARN  history       No segment file of the ledger lacks a copy (9 in all). The time of the last full check is unknown"},
-		{copies(0, 0, time.Now().Add(-48*time.Hour).Unix()), 0, "WARN  history       No segment file of the ledger lacks a copy (9 in all). All were checked in the last 48h"},
-		{copies(0, 0, time.Now().Unix()), 0, "ok    history       No segment file of the ledger lacks a copy (9 in all)"},
+		{copies(2, 0, time.Now().Unix()), 0, "WARN  history       There are too few copies of 2 of the ledger's 9 segment files. All files were checked in the last"},
+		{copies(2, 1, time.Now().Unix()), 0, "FAIL  history       There are too few copies of 2 of the ledger's 9 segment files"},
+		{copies(0, 0, "NaN"), 0, "WARN  history       Every segment file of the ledger has enough copies (9 in all). The time of the last full check is unknown"},
+		{copies(0, 0, time.Now().Add(-48*time.Hour).Unix()), 0, "WARN  history       Every segment file of the ledger has enough copies (9 in all). All files were checked in the last 48h"},
+		{copies(0, 0, time.Now().Unix()), 0, "ok    history       Every segment file of the ledger has enough copies (9 in all)"},
 		{"bursar_build_info{version=\"v2\x1b[2J\"} 1", 0, "WARN  versions      The nodes run different releases: v1 and v2 [2J"},
 	} {
 		other := fakeNode(t, "bursar_secrets_readable 1\nbursar_master_key_loaded 1\nbursar_cluster_info{cluster=\"a\"} 1\n"+`bursar_build_info{version="v1"} 1`, 0)

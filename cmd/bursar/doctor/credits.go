@@ -107,17 +107,17 @@ func (x twin) strands() bool {
 }
 
 func (x twin) String() string {
-	return fmt.Sprintf("The balance of %s (%s) is in budget %s, but the duplicate budget %s limits the same calls, and may refuse them.",
+	return fmt.Sprintf("%s has two budgets for the same calls (%s). Its credits are in budget %s, but the duplicate budget %s may refuse calls even while credits remain.",
 		cmp.Or(x.credited.Subject, x.credited.Entity), x.credited.Capability, x.credited.Assignment, x.other.Assignment)
 }
 
 func (x twin) fix(account string) string {
 	if x.other.Default == "" {
-		return fmt.Sprintf("Void any credits in the duplicate and grant them to the other budget, then run `%s`.", input.Command("budget delete %s %s", account, x.other.Assignment))
+		return fmt.Sprintf("If the duplicate budget has credits, void them and grant them to the other budget. Then delete the duplicate with `%s`.", input.Command("budget delete %s %s", account, x.other.Assignment))
 	}
 	if x.credited.Entity != x.other.Entity {
 		return fmt.Sprintf("Run `%s`.", input.Command("default set %s %s --under %s", account, x.other.Default, x.credited.Entity))
 	}
-	return fmt.Sprintf("Set the default budget %s again, with the time zone %s for its limit that never resets. Or void the credits, grant them to the duplicate, and delete budget %s.",
+	return fmt.Sprintf("The duplicate comes from the default budget %s. Set that default budget again, and give its non-resetting limit the time zone %s. Alternatively, void the credits, grant them to the duplicate, and delete budget %s.",
 		x.other.Default, cmp.Or(x.credited.Cadence.Timezone, "UTC"), x.credited.Assignment)
 }

@@ -43,7 +43,7 @@ func checkFinalDebts(ctx context.Context, c Check, admin *client.Admin, account 
 			return
 		}
 		owed := ctl.AmountArgument(*b.Overdraft, decimals[b.Capability])
-		c.Warn(fmt.Sprintf("%s owes %s %s since its plan ended. That amount was never billed as overage.", b.Entity, owed, b.Capability),
+		c.Warn(fmt.Sprintf("%s still owes %s %s from a plan that has ended. That amount was never billed as overage.", b.Entity, owed, b.Capability),
 			fmt.Sprintf("Invoice or waive the amount, then run `%s`.", input.Command("credit grant %s %s %s --id INVOICE --price PRICE", account, b.Assignment, owed)))
 	}
 }

@@ -22,7 +22,7 @@ func (n *nodeState) checkLedger(r *Report) {
 	case is("sealing_failing") > 0:
 		c.Fail("Old ledger lines are not being moved into the ledger's segment files.", "Find the cause in the node's log. Most often, a majority of the nodes lacks disk space, or a segment file is lost.")
 	case math.IsNaN(segments):
-		c.Warn("The node has not counted the ledger's segment files yet.", "Wait until the node is ready.")
+		c.Warn("The ledger cannot be checked yet, because the node has not finished counting the ledger's files.", "Wait until the node is ready.")
 	case is("segments_missing") > 0:
 		c.Warn(fmt.Sprintf("The node lacks %.0f of the ledger's %.0f segment files.", is("segments_missing"), segments), "Wait for the node to fetch the files, as a new node does by itself. If this lasts, find their names in the node's log.")
 	case is("segments_unarchived") > 1: // one is usual, for a moment after it was sealed
@@ -58,11 +58,11 @@ func checkCopies(c Check, nodes []*nodeState, now time.Time) {
 	when := "The time of the last full check is unknown."
 	age := now.Sub(time.Unix(int64(checked), 0))
 	if known && !math.IsNaN(checked) {
-		when = fmt.Sprintf("All were checked in the last %v.", max(age, 0).Truncate(time.Minute)+time.Minute)
+		when = fmt.Sprintf("All files were checked in the last %v.", max(age, 0).Truncate(time.Minute)+time.Minute)
 	}
-	found := fmt.Sprintf("The ledger has too few copies of %.0f of %s. %s", short, count(int(segments), "segment file"), when)
+	found := fmt.Sprintf("There are too few copies of %.0f of the ledger's %s. %s", short, count(int(segments), "segment file"), when)
 	if short == 0 {
-		found = fmt.Sprintf("No segment file of the ledger lacks a copy (%.0f in all). %s", segments, when)
+		found = fmt.Sprintf("Every segment file of the ledger has enough copies (%.0f in all). %s", segments, when)
 	}
 	switch {
 	case !known:

@@ -16,12 +16,12 @@ const (
 )
 
 // The units in deploy/ give the process copies of its files, which systemd makes at the start.
-const reloaded = "A restart is needed only if systemd passes the files with LoadCredential, as Bursar's systemd units do."
+const reloaded = "If you use Bursar's systemd units, or pass the files with LoadCredential, restart afterwards. Otherwise the files are reloaded automatically."
 
 // renewals say how to renew a certificate, by its label in the metric.
 var renewals = map[string]string{
 	"peer":    "Run `bursar certs --dir DIR --force NODE --days 3650`, and copy the files to the node. " + reloaded,
-	"peer_ca": "Create a new certificate authority and certificates with `bursar certs`, and add the authority to every node's --tls-ca before any node uses the new certificates.",
+	"peer_ca": "Create a new certificate authority and certificates with `bursar certs`. First add the new authority to every node's --tls-ca. Only then give the nodes their new certificates.",
 	"https":   "Replace the files that --https-cert and --https-key point to. " + reloaded,
 }
 
@@ -43,7 +43,7 @@ func (r *Report) Certificate(subject, use string, end time.Time) {
 
 // Disk judges the free space of a data directory.
 func (r *Report) Disk(subject string, freeBytes uint64) {
-	const fix = "Enlarge the volume that holds --data-dir, or drop the old ledger lines of finalized statements with `bursar retention set`."
+	const fix = "Enlarge the volume that holds --data-dir. Or use `bursar retention set` to delete old ledger lines whose statements are finalized."
 	c := r.Check("disk", subject)
 	switch message := fmt.Sprintf("The data directory has only %d MiB free. A node stops serving below %d MiB.", freeBytes>>20, node.DiskFreeMin>>20); {
 	case freeBytes < node.DiskFreeBack:

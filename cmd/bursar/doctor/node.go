@@ -159,7 +159,7 @@ func (n *nodeState) check(r *Report) bool {
 		c.Fail("This address is a node's data plane, not its admin port.", "Set --admin to the node's --admin-addr, which has port 7080 by default.")
 		return false
 	case n.readyz.isStopping():
-		c.Warn("The node will stop once its calls in progress have ended.", "Wait until the node has stopped, and start it again unless it is being removed.")
+		c.Warn("The node is shutting down, and will stop once its calls in progress have ended.", "Wait until the node has stopped, and start it again unless it is being removed.")
 	case whyNot != "":
 		c.Fail(whyNot, "Fix that cause. The node's log has details.")
 	default:

@@ -21,7 +21,7 @@ func checkObserving(ctx context.Context, r *Report, admin *client.Admin, account
 			c.unread(err)
 		}
 		for _, e := range observing[:min(len(observing), maxObservingNamed)] {
-			const format = "%s has been in observe mode since %s (%s), so its usage is recorded but its limits are not enforced."
+			const format = "%s has been in observe mode since %s (%s). Its usage is recorded, but its limits are not enforced."
 			days := int(max(0, time.Since(*e.ObserveSince)) / day)
 			report := input.Command("usage %s --by subject:would_refuse", id)
 			enforce := input.Command("entity set %s %s --enforce", id, e.ID)

@@ -108,7 +108,7 @@ func checkPrices(ctx context.Context, c Check, admin *client.Admin, accounts []s
 	checkMarkedLines(ctx, c, admin, accounts)
 	if layers.UnknownImports > 0 {
 		c.Warn("The daily refresh does not update "+count(layers.UnknownImports, "imported model")+", because the source of those prices is unknown.",
-			"Import your contract prices again, then let the refresh update the rest with `bursar prices refresh --take-over unknown`.")
+			"If some of them are your contract prices, import those again. Then run `bursar prices refresh --take-over unknown`, so that the daily refresh updates the others.")
 	}
 	uncertain, err := within(ctx, func(ctx context.Context) (client.Uncertain, error) {
 		return admin.Uncertain(ctx, "", time.Now().Add(-day))

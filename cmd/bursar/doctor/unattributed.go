@@ -28,11 +28,11 @@ func checkUnattributed(ctx context.Context, r *Report, admin *client.Admin, acco
 		if err != nil && statusOf(err) != 404 { // the account has just been deleted
 			c.unread(err)
 		} else if found.calls > 0 {
-			const fix = "List the calls with `%s`. Send the customer's ID as well as the user's in each call, or refuse such calls with `%s`."
+			const fix = "List the calls with `%s`. To charge future calls, send the customer's ID as well as the user's ID. To refuse such calls instead, run `%s`."
 			c.Warn(found.String(), fmt.Sprintf(fix, input.Command("ledger unattributed %s", id), input.Command("account set %s --refuse-unknown-entities", id)))
 		}
 		if len(found.besideKnown) > 0 {
-			const format = "Calls in the last %d days named customers, teams or users that do not exist, such as %s. No limit applies to those names unless a default budget covers them."
+			const format = "Calls in the last %d days named customers, teams or users that do not exist, such as %s. Those customers, teams or users have no spending limit unless a default budget covers them."
 			const fix = "Create those entities, or correct the IDs in your calls. List the calls with `%s`."
 			c.Warn(fmt.Sprintf(format, unattributedDays, strings.Join(found.besideKnown, ", ")), fmt.Sprintf(fix, input.Command("ledger list %s --entity NAME", id)))
 		}
@@ -74,6 +74,6 @@ func findUnknownCalls(ctx context.Context, admin *client.Admin, account string) 
 }
 
 func (u unknownCalls) String() string {
-	const format = "At least %s in the last %d days named only unknown IDs, such as %s, so no customer or team was charged."
+	const format = "At least %s in the last %d days named only IDs that do not exist in the account, such as %s. As a result, no customer or team was charged."
 	return fmt.Sprintf(format, count(u.calls, "call"), unattributedDays, strings.Join(u.names, ", "))
 }

@@ -17,7 +17,7 @@ func (c Check) NoPublicURL() {
 
 // NoGatewayURL adds the finding for a gateway that listens on all addresses and has no --gateway-url.
 func (c Check) NoGatewayURL() {
-	c.Warn("The console shows members the gateway's listening address, which they cannot reach.", "Give every node the gateway's public address as --gateway-url.")
+	c.Warn("No gateway URL is set, so the console shows members the gateway's listening address. Members cannot connect to that address.", "Give every node the gateway's public address as --gateway-url.")
 }
 
 func checkPublicURL(ctx context.Context, r *Report, nodes []*nodeState) {
@@ -32,7 +32,7 @@ func checkPublicURL(ctx context.Context, r *Report, nodes []*nodeState) {
 			c.NoPublicURL()
 			continue
 		}
-		const fix = "Point this URL's DNS name and load balancer at the nodes' --admin-addr, or correct --public-url."
+		const fix = "Check that this URL's DNS name and load balancer lead to the nodes' --admin-addr. If the URL is wrong, correct --public-url."
 		health := fetch(ctx, address, "/healthz")
 		_, ours := health.probe()
 		switch {
@@ -60,7 +60,7 @@ func checkGatewayURL(ctx context.Context, r *Report, address string) {
 		c.NoGatewayURL()
 		return
 	}
-	const fix = "Start the gateways, point the DNS name and load balancer at their --gateway-addr, or correct --gateway-url."
+	const fix = "Check that the gateways are running, and that this URL's DNS name and load balancer lead to their --gateway-addr. If the URL is wrong, correct --gateway-url."
 	ready := fetch(ctx, address, "/readyz")
 	switch whyNot, ours := ready.probe(); {
 	case !ours:

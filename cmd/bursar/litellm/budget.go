@@ -80,13 +80,13 @@ func (p *planner) budgets(r *row) (all []Budget) {
 			return nil
 		}
 		if b.Models = models; len(models) > fsm.MaxModels {
-			p.problem(r.where, "%s names a group of %d models, but a budget can cover at most %d.", field, len(models), fsm.MaxModels)
+			p.problem(r.where, "%s applies to a model group that has %d models, but a budget can cover at most %d.", field, len(models), fsm.MaxModels)
 		}
 		at := slices.IndexFunc(all, func(o Budget) bool { return Identity(o.Assignment) == Identity(b.Assignment) })
 		if at < 0 {
 			at, all = len(all), append(all, b)
 		} else {
-			p.note(Changed, r.where, "%s has the same period as another budget here, so only the lower limit is imported.", field)
+			p.note(Changed, r.where, "%s has the same period as another budget in this row, so only the lower limit is imported.", field)
 			all[at].Limit, all[at].Enforcement = new(min(*all[at].Limit, *b.Limit)), ""
 		}
 		return &all[at]
@@ -133,7 +133,7 @@ func (p *planner) budget(where, field string, w window, spend float64) (b Budget
 	}
 	onWire := client.Cadence{Every: string(cadence.Every), Count: int(cadence.Count)}
 	if !exact {
-		p.note(Changed, where, "%s resets every %s, which Bursar does not support. The same limit applies per %s instead.", field, duration, strings.Replace(onWire.Period(), "never", "lifetime", 1))
+		p.note(Changed, where, "%s resets every %s, which Bursar does not support. The budget keeps its limit, and its period becomes: %s.", field, duration, strings.Replace(onWire.Period(), "never", "lifetime", 1))
 	}
 	b = Budget{Where: where, Spent: nanos(spend), Until: p.Now.AddDate(foreverYears, 0, 0), Assignment: client.Assignment{
 		Capability: fsm.CapUSD, Limit: new(nanos(*limit)), Cadence: onWire,

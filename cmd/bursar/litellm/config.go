@@ -84,10 +84,10 @@ func (p *planner) parseConfigs() {
 			continue
 		}
 		for _, line := range replaced {
-			p.note(Ignored, c.name, "The setting in line %d is repeated later. As in LiteLLM, only the last value counts.", line)
+			p.note(Ignored, c.name, "The setting in line %d appears again later in the file. As in LiteLLM, only the last value counts.", line)
 		}
 		if chart := top.get("proxy_config"); chart != nil && !hasSettings(top.members) {
-			p.note(Ignored, c.name, "This file has the values of LiteLLM's Helm chart, of which only proxy_config is read. Run the import with the chart's environment variables set.")
+			p.note(Ignored, c.name, "This is a values file for LiteLLM's Helm chart. Only its proxy_config section is read. Run the import with the chart's environment variables set.")
 			top, chart.where = chart, c.name
 		}
 		for _, part := range listSections {
@@ -166,7 +166,7 @@ func (p *planner) merge(f *configFile, isIncluded bool) {
 			sections[part] = &setting{kind: yaml.SequenceNode, items: slices.Concat(before.items, value.items), where: f.name}
 		case isIncluded:
 			where, _ := before.locate()
-			p.note(Ignored, where, "The whole section %.60q is replaced by the same section in %s, as in LiteLLM.", part, f.name)
+			p.note(Ignored, where, "The section %.60q is ignored, because the included file %s has the same section. As in LiteLLM, the included section replaces it.", part, f.name)
 			dismiss(before)
 			sections[part] = value
 		case before.is(yaml.MappingNode) && value.is(yaml.MappingNode): // LiteLLM reads one main file, so nothing says which of two counts
@@ -228,7 +228,7 @@ func (p *planner) readUserHeaders() {
 		if name := p.text(item.get("header_name")); p.text(item.get("litellm_user_role")) == "customer" {
 			names = append(names, name)
 		} else {
-			p.note(Unlimited, p.config.file, "The header %.60q in user_header_mappings does not decide whose budget is charged. To identify members by that header, run `bursar account set --member-header`.", name)
+			p.note(Unlimited, p.config.file, "The header %.60q in user_header_mappings is not imported, so it does not decide whose budget is charged. To identify members by that header, run `bursar account set --member-header`.", name)
 		}
 	}
 	for _, name := range names {

@@ -76,7 +76,7 @@ var scanningCallbacks = []string{"presidio", "llamaguard_moderations", "hide_sec
 
 // refuseOtherGuardrails makes a problem of the guardrails that config.yaml turns on outside the section guardrails.
 func (p *planner) refuseOtherGuardrails() {
-	const format = "%s cannot be imported, so calls would pass unscanned. Remove it from the file, and turn its guardrails on in the section \"guardrails\"."
+	const format = "%s cannot be imported, so calls would pass unscanned. Remove this setting from the file, and turn on the same guardrails in the top-level section \"guardrails\"."
 	for _, s := range []*setting{p.setting("guardrails"), p.config.top.get("policy_attachments")} {
 		if len(s.unread()) > 0 {
 			where, path := s.locate()
@@ -245,16 +245,16 @@ func (p *planner) bindGuardrails() {
 				scoped.ID = hashedID(scoped.ID)
 			}
 			p.Guardrails, ofAccount = append(p.Guardrails, scoped), append(ofAccount, scoped.ID)
-			p.note(Unlimited, g.where, "This guardrail applies only to the models, keys and teams that list it, because a request cannot turn on a guardrail in Bursar. The models use a copy named %s.", scoped.ID)
+			p.note(Unlimited, g.where, "This guardrail applies only to the models, keys and teams that list it. Unlike in LiteLLM, a request cannot turn on a guardrail. For the models, the import creates a copy of the guardrail named %s.", scoped.ID)
 		default:
-			p.note(Unlimited, g.where, "This guardrail applies only to the keys and teams that list it, because a request cannot turn on a guardrail in Bursar.")
+			p.note(Unlimited, g.where, "This guardrail applies only to the keys and teams that list it. Unlike in LiteLLM, a request cannot turn on a guardrail.")
 		}
 	}
 	if len(p.Guardrails) > stored.MaxGuardrails {
 		p.problem(p.config.file, "This file needs %d guardrails, but an account can have at most %d.", len(p.Guardrails), stored.MaxGuardrails)
 	}
 	if len(ofAccount) > access.MaxGuardrails {
-		p.problem(p.config.file, "This file has %d guardrails with default_on or on models, but a policy can have at most %d.", len(ofAccount), access.MaxGuardrails)
+		p.problem(p.config.file, "This file has %d guardrails that are set to default_on or attached to models. They all go into one policy, but a policy can have at most %d.", len(ofAccount), access.MaxGuardrails)
 	}
 	if len(ofAccount) > 0 {
 		p.Bound[p.Account] = p.sharedPolicy(client.Policy{Guardrails: ofAccount}, []string{"guardrails " + strings.Join(ofAccount, " and ")})

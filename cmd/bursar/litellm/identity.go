@@ -57,12 +57,12 @@ func (p *planner) useAzureIdentity(x *client.Provider, d *deployment) {
 // share makes a provider that signs in as the machine one of the cluster's. It reports whether the import may.
 func (p *planner) share(x *client.Provider, d *deployment) bool {
 	if p.NoSharedProviders {
-		p.leaveOut(Refused, d.item, "This deployment is left out, because it signs in with the machine's identity, which the cluster's other accounts could then use too. "+
+		p.leaveOut(Refused, d.item, "This deployment is left out, because it signs in with the machine's identity. Importing it would let every account in the cluster use that identity. "+
 			"Add --shared-providers to accept that, or give the deployment a credential.")
 		return false
 	}
 	x.ID = p.Account + "-" + x.ID
-	p.note(Changed, d.where, "This deployment signs in with the gateway's workload identity, so it becomes a provider for all accounts, "+
-		"which is tried after the account's own providers. On a VM, change its credential's type to instance_identity.")
+	p.note(Changed, d.where, "This deployment signs in with the gateway's workload identity, so it becomes a provider for all accounts. "+
+		"An account's own providers are tried first. If the gateway runs on a VM, change the provider's credential type to instance_identity.")
 	return true
 }

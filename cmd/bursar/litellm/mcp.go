@@ -273,7 +273,7 @@ func (p *planner) toolLists(key *row) *client.ToolLists {
 	access.CheckTools(&faults, access.Lists{Allow: lists.Allow, Block: lists.Block})
 	isTooLong := func(tool string) bool { return len(tool) > access.MaxPatternBytes }
 	if every := slices.Concat(lists.Allow, lists.Block); faults.Err() != nil || len(every) > access.MaxListed || slices.ContainsFunc(every, isTooLong) {
-		p.problem(key.where, "This key's list of MCP tools must expand to at most %d names of 1 to %d bytes each.", access.MaxListed, access.MaxPatternBytes)
+		p.problem(key.where, "This key's list of MCP tools cannot be imported. The list can cover at most %d tools, and each name must have 1 to %d bytes.", access.MaxListed, access.MaxPatternBytes)
 	}
 	return &lists
 }

@@ -135,7 +135,7 @@ func (p *planner) checkPatterns() {
 		}
 		for _, other := range slices.Sorted(maps.Keys(p.routes)) {
 			if isPattern(other) && (covers(other, prefix) || covers(prefix+"*", other)) {
-				p.problem(d.where, "Bursar does not support a * in the middle of a model_name, so this deployment's calls would go to %.60q. Use a single * at the end.", other)
+				p.problem(d.where, "Bursar does not support a * in the middle of a model_name. This deployment's calls would go to %.60q instead. Change its model_name to have a single * at the end.", other)
 				break
 			}
 		}

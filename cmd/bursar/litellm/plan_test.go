@@ -234,7 +234,7 @@ model_list:
   - {model_name: "*", litellm_params: {model: "*"}}
   - {model_name: claude, litellm_params: {model: bedrock/us.claude, aws_access_key_id: c, aws_secret_access_key: d}}
 `, "keys.json": `[{"token": "` + strings.Repeat("a", 64) + `", "metadata": {"end_user_budget_id": "trial"}}]`})
-	for _, want := range []string{"all calls for its model_name, whatever its tags", "list each provider", "set aws_region_name", "This key's customers do not get the budget"} {
+	for _, want := range []string{"does not route by tags, so this deployment gets a share of all calls", "one deployment for each provider", "set aws_region_name", "its customers do not get that budget"} {
 		if report := fmt.Sprint(p.Notes, p.Problems); !strings.Contains(report, want) {
 			t.Errorf("no %q in %s", want, report)
 		}
@@ -349,7 +349,7 @@ model_list:
     litellm_params: {model: openai/gpt-4o, api_key: k}
 `})
 	got := fmt.Sprintf("%+v", *p)
-	for text, want := range map[string]bool{"chosen": true, "line 1 is repeated": true, "line 3 is repeated": true, "dropped": false, "overruled": false} {
+	for text, want := range map[string]bool{"chosen": true, "line 1 appears again": true, "line 3 appears again": true, "dropped": false, "overruled": false} {
 		if strings.Contains(got, text) != want {
 			t.Errorf("want %q in the plan: %t; it is %s", text, want, got)
 		}

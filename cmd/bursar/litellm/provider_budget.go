@@ -10,7 +10,7 @@ func (p *planner) providerBudgets() {
 		limit, _ := p.number(firstOf(s.get("budget_limit"), s.get("max_budget")), 0)
 		duration := p.text(firstOf(s.get("time_period"), s.get("budget_duration")))
 		if len(ids) == 0 || limit == 0 || duration == "" { // LiteLLM enforces none of these
-			p.note(Ignored, p.config.file, "The budget of the provider %.60q is not imported, because it has no limit, no period, or no imported deployment.", s.name)
+			p.note(Ignored, p.config.file, "The budget of the provider %.60q is not imported. A provider's budget needs a limit, a period, and at least one imported deployment of that provider.", s.name)
 			continue
 		}
 		field := "provider_budget_config." + printable(s.name)

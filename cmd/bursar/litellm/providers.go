@@ -120,7 +120,7 @@ func (p *planner) leftOut(d *deployment) string {
 	case d.blocked:
 		return "It is blocked in LiteLLM."
 	case d.written == "*":
-		return "Bursar cannot choose the provider from the model's name. Instead, list each provider, as in model_name: openai/* with model: openai/*."
+		return "Its model is *, but Bursar cannot choose the provider from the model's name. Add one deployment for each provider instead. For example, set both model_name and model to openai/*."
 	case !known && slices.Contains(compatibleProviders, d.provider):
 		return "It needs an api_base and an api_key of its own."
 	case !known:
@@ -200,13 +200,13 @@ func (p *planner) server(d *deployment) (x client.Provider, ok bool) {
 func (p *planner) noteDifferences(d *deployment) {
 	for _, s := range d.item.unread() {
 		if strings.Contains(s.name, "cost_per_") || strings.HasSuffix(s.name, "_cost") {
-			p.note(Changed, d.where, "The price %.60s is left out, because it is for a model pattern or Bursar has no such price. See `bursar prices set`.", s.name)
+			p.note(Changed, d.where, "The price %.60s is left out. Either the deployment's model has a wildcard, or Bursar does not support this kind of price. To set a model's prices, use `bursar prices set`.", s.name)
 			dismiss(s)
 		}
 	}
 	for _, filter := range []string{"tags", "tag_regex", "region_name"} {
 		if d.param(filter) != nil {
-			p.note(Unlimited, d.where, "This deployment gets a share of all calls for its model_name, whatever its %s. To send it only certain calls, give it a model_name of its own.", filter)
+			p.note(Unlimited, d.where, "Bursar does not route by %s, so this deployment gets a share of all calls for its model_name. To send it only certain calls, give it a model_name of its own.", filter)
 		}
 	}
 	if rpm, tpm := d.param("rpm"), d.param("tpm"); rpm != nil || tpm != nil {
@@ -217,7 +217,7 @@ func (p *planner) noteDifferences(d *deployment) {
 		p.note(Refused, d.where, "Callers must omit accounts/fireworks/models/ from the model's name.")
 	}
 	if prefix := d.provider + "/"; d.name != "*" && isPattern(d.name) && (covers(d.name, prefix) || strings.HasPrefix(d.name, prefix)) {
-		p.note(Refused, d.where, "Callers must begin the model's name with %s, except for OpenAI and Anthropic models that have a built-in price.", prefix)
+		p.note(Refused, d.where, "Callers must put the prefix %s before the model's name. OpenAI and Anthropic models that have a built-in price need no prefix.", prefix)
 	}
 }
 

@@ -97,7 +97,7 @@ func (p *planner) setTranslation(x *client.Provider, d *deployment, r route, gro
 		return o.dialect() != d.dialect() || !slices.Equal(o.apis(r.model(o)), x.APIs)
 	}
 	if !takesAll && slices.ContainsFunc(group, differs) {
-		p.note(Changed, d.where, "This deployment shares its model_name with deployments that have another API. A call goes first to the deployments that need no translation, whatever their order and weight.")
+		p.note(Changed, d.where, "This deployment shares its model_name with deployments that use a different API. Each call goes first to the deployments that support the caller's API, regardless of order and weight.")
 	}
 }
 

@@ -87,8 +87,8 @@ func (p *planner) noteUnused(r *row) {
 	_, imported := p.guardrailsOf(r)
 	losesGuardrail := slices.Contains(r.unused, "metadata.guardrails") && !imported
 	if !p.NoProviders && (losesGuardrail || slices.Contains(r.unused, "policies")) {
-		p.problem(r.where, "A guardrail that is listed here cannot be imported, so calls would pass unscanned. "+
-			"Define an importable guardrail in config.yaml, list only importable guardrails in metadata.guardrails, and remove any policies.")
+		p.problem(r.where, "This row has a guardrail that cannot be imported, so calls would pass unscanned. "+
+			"In metadata.guardrails, list only guardrails that can be imported from config.yaml. If the row has a policies field, remove it.")
 	}
 	if unused := slices.DeleteFunc(slices.Clone(r.unused), func(name string) bool { return imported && name == "metadata.guardrails" }); len(unused) > 0 {
 		p.note(consequenceOf(unused...), r.where, "Bursar has no counterpart for %s.", printable(strings.Join(unused, ", ")))
@@ -224,7 +224,7 @@ func (p *planner) key(digest string, r *row) {
 		p.note(Unlimited, r.where, "Bursar has no counterpart for allowed_routes, so this key can use every API of the gateway.")
 	}
 	if isSet(r.Metadata["end_user_budget_id"]) {
-		p.note(Unlimited, r.where, "This key's customers do not get the budget that end_user_budget_id names. To give a budget to the customers of all keys, use `bursar default set`.")
+		p.note(Unlimited, r.where, "This key's end_user_budget_id is not imported, so its customers do not get that budget. To give a budget to the customers of all keys, use `bursar default set`.")
 	}
 	_, name := r.identity(kindKey)
 	k := Key{Where: r.where, KeyImport: client.KeyImport{

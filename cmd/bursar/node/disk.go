@@ -82,7 +82,7 @@ func (w *diskWatch) run(ctx context.Context) error {
 			}
 			lackedFiles = err != nil
 		case <-stalled:
-			return fmt.Errorf("%w: a small write to the data directory has not returned for %v", cluster.ErrDiskStalled, DiskStallLimit)
+			return fmt.Errorf("%w: a test write to the data directory has not finished after %v", cluster.ErrDiskStalled, DiskStallLimit)
 		}
 		isLow = w.checkRoom(isLow)
 		select {
@@ -104,7 +104,7 @@ func (w *diskWatch) checkRoom(wasLow bool) bool {
 	case !wasLow && free < DiskFreeMin:
 		w.log.Error("the data directory is nearly full: the node is out of service until disk space is freed",
 			"data_dir", w.dir, "free_bytes", free, "back_at_bytes", DiskFreeBack)
-		w.low(fmt.Errorf("the data directory %s has %d bytes left, fewer than %d: free some disk space", w.dir, free, DiskFreeMin))
+		w.low(fmt.Errorf("the data directory %s has %d bytes left, but the node needs at least %d: free some disk space", w.dir, free, DiskFreeMin))
 		return true
 	case wasLow && free >= DiskFreeBack:
 		w.log.Info("the data directory has free space again: the node is back in service", "data_dir", w.dir, "free_bytes", free)

@@ -64,8 +64,8 @@ var (
 	errStarting  = errors.New("the node is starting, and waits to be admitted to the cluster")
 	errStopping  = admin.ErrStopping
 	errFailed    = errors.New("the node has failed and is exiting")
-	errNoToken   = errors.New("the cluster has no root token yet")
-	errUncounted = errors.New("the node is catching up with the cluster, and has not counted the ledger's segments yet")
+	errNoToken   = errors.New("the cluster is still starting, and has no root token yet")
+	errUncounted = errors.New("the node is catching up with the cluster, and cannot be ready until it has checked which ledger files it has")
 )
 
 // set sets the obstacle of a cause; nil removes it.

@@ -204,7 +204,7 @@ func (p priceRefresh) prepareReplacement(version uint64, entries []price.Entry) 
 	price.KeepChanges(old, entries, time.Now().UnixMilli())
 	price.KeepChanges(builtin, entries, time.Now().UnixMilli())
 	if dropped := price.Dropped(old, entries); len(dropped)*droppedShare > len(old) {
-		return fmt.Errorf("the file drops %d of %d models, such as %q. To accept that, run `bursar prices import --replace`", len(dropped), len(old), dropped[0])
+		return fmt.Errorf("the new price file drops %d of %d models, such as %q, so it was not applied. To apply it anyway, import it with `bursar prices import --replace`", len(dropped), len(old), dropped[0])
 	}
 	return err
 }

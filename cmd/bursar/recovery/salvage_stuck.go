@@ -6,11 +6,13 @@ import (
 	"io"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -57,21 +59,31 @@ func (c *SalvageCmd) wayAround(e fsm.EntryInfo, logEnd uint64) string {
 	case e.Index <= logEnd:
 		return fmt.Sprintf("to leave it out, run this again with --before %d", e.Index)
 	case e.Kind == "Reconcile": // beyond the log, each has one event
-		return "to leave it out, run this again with --drop-event for " + e.Targets
+		return "to leave it out, run this again with --drop-event " + eventArgument(e.Targets)
 	}
-	return "the current date causes this, so only a fixed release of Bursar can help"
+	return "no flag can skip it, because the current date triggers the fault. You need a release of Bursar that fixes it"
+}
+
+// eventArgument returns the first event among an entry's targets, as --drop-event takes it.
+func eventArgument(targets string) string {
+	_, quoted, _ := strings.Cut(targets, "Event=")
+	var name string
+	if _, err := fmt.Sscanf(quoted, "%q", &name); err != nil {
+		return "ACCOUNT/ID"
+	}
+	return input.ShellWord(name)
 }
 
 // listDropped prints what the backup leaves out on request.
 func listDropped(w io.Writer, out *cluster.Salvaged, events []string) {
 	if len(out.Dropped) > 0 {
-		fmt.Fprintln(w, "These entries are dropped. After the restore, repeat the changes that you still need, starting with revocations. The nodes repeat their internal changes by themselves:")
+		fmt.Fprintln(w, "The changes below are not in the backup. After the restore, repeat those that you still need, starting with revocations. You need not repeat changes that the nodes made automatically.")
 	}
 	for _, e := range out.Dropped {
 		fmt.Fprintln(w, " ", e)
 	}
 	if out.Unreadable > 0 {
-		fmt.Fprintf(w, "Entries after index %d that cannot be read, and are lost: %d. Resend the usage events of that time, and check whether changes made then are missing.\n", out.Log, out.Unreadable)
+		fmt.Fprintf(w, "Some log entries after index %d cannot be read, and are lost (%d in all). Resend the usage events of that time, and check whether changes made then are missing.\n", out.Log, out.Unreadable)
 	}
 	for _, event := range events {
 		if slices.Contains(out.DroppedEvents, event) {
