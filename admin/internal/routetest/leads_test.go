@@ -198,7 +198,7 @@ func TestAnAdminLearnsNothingOfWhatIsAboveOrBesideThem(t *testing.T) {
 	}
 	r := w.Call(w.admin.token, "POST", "/v1/preview", `{"method":"PUT","path":"/v1/accounts/acme/assignments","body":`+limit("web", 50)+`}`)
 	warnings := fmt.Sprint(r.JSON["warnings"])
-	if !strings.Contains(warnings, "a limit above still applies") || strings.Contains(warnings, "no longer") || strings.Contains(warnings, "987") {
+	if !strings.Contains(warnings, "a budget higher up in the organization is used up") || strings.Contains(warnings, "no longer") || strings.Contains(warnings, "987") {
 		t.Errorf("the preview says %s", r.Body)
 	}
 }

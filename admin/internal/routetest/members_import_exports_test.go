@@ -58,7 +58,7 @@ func TestAnImportNeverGuessesWhoseAddressAColumnHas(t *testing.T) {
 		"A,B\nbo@acme.test,cy@acme.test":        "Several columns have email addresses",
 		"Name,Manager\nBo,cy@acme.test":         "no column of work email addresses",
 		"Bo,bo@acme.test\nCy,cy@acme.test":      "no column",
-		"Email,Status\nbo@acme.test,Terminated": "everybody as having left",
+		"Email,Status\nbo@acme.test,Terminated": "Everybody in the file is marked as a former employee",
 		"Name,Email\nAda,\nBo,bo@acme.test":     "has no email",
 	} {
 		if r := p.importSheet(p.Root, sheet, `"remove_missing":true,`); r.Status != 400 || !strings.Contains(string(r.Body), want) {

@@ -93,14 +93,14 @@ func TestABadRowIsNamedAndNothingIsWritten(t *testing.T) {
 		{p.Root, "'cy@acme.test',New,", "The email address is not valid"},
 		{p.Root, "BO@acme.test,web,", "The same address is in line 2"},
 		{p.Root, "cy@acme.test,New,Engineer", `There is no role \"Engineer\"`},
-		{p.Root, "cy@acme.test,dev,team_lead", "cannot be held"},
+		{p.Root, "cy@acme.test,dev,team_lead", "cannot be assigned"},
 		{p.Root, "cy@acme.test,n/a,", "is not a team's name"},
-		{p.Root, "cy@acme.test,#DIV/0!,", "a formula without a value"},
-		{admin, "cy@acme.test,web,", `You do not manage a team \"web\"`},
+		{p.Root, "cy@acme.test,#DIV/0!,", "a formula that failed or was never calculated"},
+		{admin, "cy@acme.test,web,", `\"web\" is not one of the teams that you manage`},
 		{p.Root, "cy@acme.test,,", "needs a team"},
 		{p.Root, "ada@acme.test,New,", `has credits in \"web\"`},
 		{lead, "ada@acme.test,app,", "a team that you do not manage"},
-		{lead, "cy@acme.test,web,", `You do not manage a team \"web\"`},
+		{lead, "cy@acme.test,web,", `\"web\" is not one of the teams that you manage`},
 		{lead, "cy@acme.test,app,owner", "needs the permission to change members"},
 	} {
 		p.wantNoWrite(c.row, func() {

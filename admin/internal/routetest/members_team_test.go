@@ -271,12 +271,12 @@ func TestARuleThatCannotTakeEffectWarnsWhicheverComesFirst(t *testing.T) {
 		a, b write
 		want string
 	}{
-		{tiers, atApp("60"), "do not get 60 tokens: default all also applies, and stops them at 50 tokens"},
-		{tiers, atApp("9"), "do not get 50 tokens: default app also applies"},
+		{tiers, atApp("60"), "cannot reach their limit of 60 tokens. The default budget all also applies to them, and has a lower limit of 50 tokens"},
+		{tiers, atApp("9"), "cannot reach their limit of 50 tokens. The default budget app also applies"},
 		{tiers, atApp("50"), ""},
-		{write{"policies/block", `{"default":true,"models":{"block":["*4o*"]}}`}, allowlist, "Policy allow cannot give gpt-4o to app"},
+		{write{"policies/block", `{"default":true,"models":{"block":["*4o*"]}}`}, allowlist, "Policy allow allows gpt-4o for app, but"},
 		{write{"policies/block", `{"default":true,"models":{"block":["*4o*"]},"models_except":["app"]}`}, allowlist, ""},
-		{write{"policies/block", `{"default":true,"models":{"block":["o3"]},"models_except":["app"]}`}, allowlist, "Policy block cannot give o3 to app"},
+		{write{"policies/block", `{"default":true,"models":{"block":["o3"]},"models_except":["app"]}`}, allowlist, "Policy block allows o3 for app, but"},
 	} {
 		for _, order := range [][2]write{{c.a, c.b}, {c.b, c.a}} {
 			p := teams{admintest.NewPlane(t), t}

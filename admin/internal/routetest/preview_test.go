@@ -46,18 +46,18 @@ func TestAPreviewNamesTheConsequences(t *testing.T) {
 		{"policies/careful", `{}`, "cleared: gpt-4o is no longer blocked for team-a."},
 		{"policies/careful", `{"models":{"block":["gpt-*"]}}`, "stops_callers: gpt-* is now blocked for team-a."},
 		{"policies/careful/bindings", `{"entities":["team-b"]}`, "unbound: Policy careful no longer applies to team-a.\nlifts_rule: gpt-4o is no longer blocked for team-a.\nstops_callers: gpt-4o is now blocked for team-b."},
-		{"policies/new", `{"default":true}`, "unbound: Policy other no longer applies to the whole account. An account has one default policy; to keep both, apply one of them to acme."},
+		{"policies/new", `{"default":true}`, "unbound: Policy other no longer applies to the whole account. An account can have only one default policy. To keep both policies, apply one of them directly to acme."},
 		{"policies/new", `{"models":{"block":["opus*"]}}`, `matches_nothing: No model in the price book or at a provider matches "opus*". To match it anywhere in a name, write *opus*.`},
 		{"policies/new", `{"tools":{"block":["gihub/delete"]}}`, `matches_nothing: No MCP server matches "gihub/delete". Write it as SERVER/TOOL, such as github/delete_repo.`},
 		{"assignments", budget("team-a", 400, month), "stops_callers: Calls of team-a are refused at once: nothing remains of the monthly tokens budget (UTC), whose limit is 400 tokens."},
 		{"assignments", budget("team-a", 401, month), ""},
 		{"assignments", budget("carol", 9, month), "frees_callers: The monthly tokens budget no longer refuses the calls of carol."},
-		{"assignments", budget("bob", 20000, `"cadence":{"every":"month","timezone":"UTC"}`), "other_limit_applies: The lower limit of the monthly tokens budget (UTC) of team-a, 10,000 tokens, still applies to bob."},
-		{"assignments", budget("team-b", 5, `"cadence":"hour","scope":["serch"]`), `matches_nothing: There is no team, customer or key "serch", so the budget counts only calls that name it.`},
+		{"assignments", budget("bob", 20000, `"cadence":{"every":"month","timezone":"UTC"}`), "other_limit_applies: The monthly tokens budget (UTC) of team-a still applies to bob, and has a lower limit of 10,000 tokens."},
+		{"assignments", budget("team-b", 5, `"cadence":"hour","scope":["serch"]`), `matches_nothing: There is no team, customer or key "serch". Check the spelling, because the budget counts only calls that are sent with this ID.`},
 		{"assignments", budget("team-b", 5, month), ""}, // it takes the account's zone
 		{"assignments", budget("alice", 2000, `"cadence":"day"`), "cleared: The daily tokens budget (UTC) of alice changes its enforcement from soft to hard because it was left out. Calls are now refused at the limit."},
-		{"assignments", budget("acme", 9, `"cadence":{"every":"day","timezone":"UTC"},"subject":"member:ada*"`), "second_budget: The daily tokens budget (UTC) is a second budget for ada*: the daily tokens budget from the default, "},
-		{"assignments", `{"assignments":[{"entity":"team-b","capability":"usd","limit":20,"cadence":"hour"}]}`, "small_amount: The limit of the hourly budget is $0.00000002. The API takes nano-dollars: $20 is 20000000000."},
+		{"assignments", budget("acme", 9, `"cadence":{"every":"day","timezone":"UTC"},"subject":"member:ada*"`), "second_budget: Two similar budgets apply to ada*. One is the daily tokens budget (UTC). The other is the daily tokens budget that is set by default, "},
+		{"assignments", `{"assignments":[{"entity":"team-b","capability":"usd","limit":20,"cadence":"hour"}]}`, "small_amount: The limit of the hourly budget is only $0.00000002, because the API takes amounts in billionths of a dollar. For $20, send 20000000000."},
 	} {
 		got := warnings(p.preview(t, "PUT", acme+c.path, c.body))
 		if got != c.want && (!strings.HasSuffix(c.want, " ") || !strings.HasPrefix(got, c.want)) {

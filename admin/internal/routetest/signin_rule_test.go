@@ -180,9 +180,9 @@ func TestThePreviewOfARuleSaysWhomAndWhatItStops(t *testing.T) {
 	ada.Must(0, "POST", "/v1/accounts/acme/embeds", `{"entity":"acme","permissions":["key:read"]}`)
 	both := []string{
 		"Browser sessions that must sign in again: 2 (ada@acme.test, pat@elsewhere.test).",
-		"Terminal logins that end, together with their keys: 1 (ada@acme.test).",
+		"CLI logins that are signed out, and whose API keys stop working: 1 (ada@acme.test).",
 		"Personal tokens that stop working: 1 (script of ada@acme.test).",
-		"Access tokens that keep working in the API, but can no longer open the console or loosen this requirement: 1 (backend).",
+		"Access tokens that keep working in the API, but can no longer open the console or relax this sign-in requirement: 1 (backend).",
 		"Embed tokens that members have created will stop working (1 in all).",
 	}
 	for rule, want := range map[string][]string{
@@ -190,7 +190,7 @@ func TestThePreviewOfARuleSaysWhomAndWhatItStops(t *testing.T) {
 		"second_factor": append([]string{"Members who must turn on 2FA before they can go on: 1 (ada@acme.test)."}, both...),
 		"oidc": append([]string{
 			"Members who must sign in with SSO, and have never done so: 1 (ada@acme.test).",
-			"Members who are locked out, because no identity provider has the domain of their address: 1 (pat@elsewhere.test).",
+			"Members who are locked out, because no identity provider is set up for their email domain: 1 (pat@elsewhere.test).",
 		}, both...),
 	} {
 		r := f.Must("POST", "/v1/preview", fmt.Sprintf(`{"method":"PUT","path":"/v1/accounts/acme","body":{"sign_in":{"require":%q}}}`, rule))

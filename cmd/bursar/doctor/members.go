@@ -13,7 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/input"
 )
 
-const setReplaceAfter = "set replace-after: 1m on every node"
+const setReplaceAfter = "Set replace-after: 1m on every node"
 
 // checkOneCluster fails if the nodes belong to several clusters.
 func checkOneCluster(c Check, nodes []*nodeState) {
@@ -31,8 +31,8 @@ func checkOneCluster(c Check, nodes []*nodeState) {
 		}
 		groups = append(groups, fmt.Sprintf("%s has %s", id, strings.Join(names, ", ")))
 	}
-	c.Fail("the nodes belong to different clusters: "+strings.Join(groups, "; "),
-		"stop the node that has founded an empty cluster, empty its data directory, and start it with bootstrap-expect: 0 and with join set to the other nodes' gossip addresses")
+	c.Fail("The nodes belong to different clusters: "+strings.Join(groups, "; ")+".",
+		"Stop the node that has created an empty cluster, and empty its data directory. Then start it with bootstrap-expect: 0, and with join set to the other nodes' gossip addresses.")
 }
 
 // replaces reports whether every node that was asked replaces dead nodes.
@@ -50,8 +50,8 @@ func checkMembers(r *Report, state client.Cluster, nodes []*nodeState) {
 	for _, m := range state.Members {
 		answers := slices.ContainsFunc(nodes, func(n *nodeState) bool { return n.id() == m.ID })
 		if missing := entriesMissing(state, m, answers); missing > 0 {
-			r.Check("nodes", m.ID).Warn(fmt.Sprintf("it is running, but is %d log entries behind", missing),
-				"let it catch up; if that number does not fall, check that it can reach the leader, and that its network and disk are fast enough")
+			r.Check("nodes", m.ID).Warn(fmt.Sprintf("The node is running, but is %d log entries behind.", missing),
+				"Let the node catch up. If that number does not fall, check that the node can reach the leader, and that its network and disk are fast enough.")
 		} else {
 			checkMember(r.Check("nodes", m.ID), m, replaces(nodes))
 		}
@@ -65,7 +65,7 @@ func checkMembers(r *Report, state client.Cluster, nodes []*nodeState) {
 		}
 	}
 	if len(unseen) > 0 {
-		r.Check("nodes", strings.Join(unseen, ", ")).Skip("readiness, certificates, disk and master key are not checked", "name every node in --admin, separated by commas")
+		r.Check("nodes", strings.Join(unseen, ", ")).Skip("Readiness, certificates, disk and master key are not checked for nodes that are missing from --admin.", "Name every node in --admin, separated by commas.")
 	}
 	checkLosses(r, state.Lost)
 	checkQuorum(r, state.Leader, voters, live)
@@ -103,49 +103,49 @@ func entriesMissing(state client.Cluster, m client.ClusterNode, answers bool) ui
 func checkMember(c Check, m client.ClusterNode, replaces bool) {
 	switch {
 	case m.Status == "dead" && !m.Voter:
-		c.Fail("it is down, and is not a voting member of the cluster", fmt.Sprintf("start it again, or run `%s`", input.Command("cluster remove %s", m.ID)))
+		c.Fail("The node is down, and is not a voting member of the cluster.", fmt.Sprintf("Start the node again, or run `%s`.", input.Command("cluster remove %s", m.ID)))
 	case m.Status == "dead" && replaces:
-		c.Fail("dead", "start it again; if its disk is lost, start a node with an empty data directory, which takes its place")
+		c.Fail("The node is down.", "Start the node again. If its disk is lost, start a node with an empty data directory, which takes its place.")
 	case m.Status == "dead":
-		c.Fail("dead", fmt.Sprintf("start it again; if its disk is lost, run `%s`, and start a node with an empty data directory", input.Command("cluster remove %s", m.ID)))
+		c.Fail("The node is down.", fmt.Sprintf("Start the node again. If its disk is lost, run `%s`, and start a node with an empty data directory.", input.Command("cluster remove %s", m.ID)))
 	case m.Status == "drained":
-		c.Warn("stopped", fmt.Sprintf("start it again, or run `%s`", input.Command("cluster remove %s", m.ID)))
+		c.Warn("The node has been stopped.", fmt.Sprintf("Start the node again, or run `%s`.", input.Command("cluster remove %s", m.ID)))
 	case m.Removing:
-		c.OK("it is being removed, once its calls in progress have ended")
+		c.OK("The node will be removed once its calls in progress have ended.")
 	case m.Status == "live" && !m.Voter:
-		c.Warn("it is not a voting member of the cluster yet", "let it catch up; if another node is dead, start, replace or remove that one")
+		c.Warn("The node is not a voting member of the cluster yet.", "Let the node catch up. If another node is down, start, replace or remove that node.")
 	case len(m.InDoubt) > 0 && replaces:
-		c.OK("the share of budgets that the removed node held will be released")
+		c.OK("The share of budgets that the removed node held will be released.")
 	case len(m.InDoubtLasting) > 0:
-		c.Warn("the removed node still holds some credits, or part of a budget that never resets", setReplaceAfter+", which releases them")
+		c.Warn("The removed node still holds some credits, or part of a budget that never resets.", setReplaceAfter+", which releases those amounts.")
 	case len(m.InDoubt) > 0:
-		c.OK("the share of budgets that the removed node held stays unavailable until each budget resets")
+		c.OK("The share of budgets that the removed node held stays unavailable until each budget resets.")
 	}
 }
 
 // checkLosses names the seconds for which the ledger may lack calls. A verification cannot see what never arrived.
 func checkLosses(r *Report, lost []client.LostNode) {
 	for _, l := range lost {
-		r.Check("nodes", l.Node).Warn("it was lost, and "+fsm.Loss{From: l.From, To: l.To}.Gap(),
-			"if its disk still exists, start the node once so that it delivers those calls; otherwise compare that day with your providers' bills. This warning ends after three days")
+		r.Check("nodes", l.Node).Warn("The node was lost, and "+fsm.Loss{From: l.From, To: l.To}.Gap()+".",
+			"If the node's disk still exists, start the node once so that it delivers those calls. Otherwise compare that day with your providers' bills. This warning ends after three days.")
 	}
 }
 
 // checkQuorum says how many more nodes may fail.
 func checkQuorum(r *Report, leader *string, voters, live int) {
-	spare, state := live-(voters/2+1), fmt.Sprintf("%d of %s live", live, count(voters, "voter"))
+	spare, state := live-(voters/2+1), fmt.Sprintf("Voting nodes that are up: %d of %d.", live, voters)
 	if leader == nil || spare < 0 {
-		r.Check("quorum", "").Fail("lost: "+state, "bring a majority of the nodes back up, and check that nodes reach each other's --peer-addr; if a majority is permanently lost, see `bursar salvage --help`")
+		r.Check("quorum", "").Fail("The cluster has lost its quorum. "+state, "Bring a majority of the nodes back up, and check that nodes reach each other's --peer-addr. If a majority is permanently lost, see `bursar salvage --help`.")
 		return
 	}
-	r.Check("quorum", "").OK(fmt.Sprintf("%s leads; %s", *leader, state))
+	r.Check("quorum", "").OK(fmt.Sprintf("The leader is %s. %s", *leader, state))
 	switch c := r.Check("redundancy", ""); {
 	case spare == 0:
-		c.Warn("if one more node fails, all requests stop", "run three or five nodes, each on its own machine")
+		c.Warn("If one more node fails, all requests stop.", "Run three or five nodes, each on its own machine.")
 	case voters%2 == 0:
-		c.Warn(fmt.Sprintf("%d voting nodes tolerate no more failures than %d do", voters, voters-1), "add a node, or remove one")
+		c.Warn(fmt.Sprintf("%d voting nodes tolerate no more failures than %d do.", voters, voters-1), "Add a node, or remove one.")
 	default:
-		c.OK(count(spare, "node") + " may fail")
+		c.OK("The cluster keeps working if " + count(spare, "node") + " should fail.")
 	}
 }
 
@@ -157,12 +157,12 @@ func checkHealing(r *Report, nodes []*nodeState) {
 			manual = append(manual, n.name())
 		}
 		if founds, _ := n.gauge("bursar_may_found_cluster"); founds == 1 {
-			r.Check("bootstrap", n.name()).Warn("if it starts with an empty disk, it rejoins by itself only if another node contacts it within 5 s",
-				"in its configuration, set bootstrap-expect: 0, and set join to the other nodes' gossip addresses")
+			r.Check("bootstrap", n.name()).Warn("If this node starts with an empty disk, it rejoins by itself only if another node contacts it within 5 seconds.",
+				"In its configuration, set bootstrap-expect: 0, and set join to the other nodes' gossip addresses.")
 		}
 	}
 	if len(manual) > 0 {
-		r.Check("replacement", strings.Join(manual, ", ")).Warn("a failed node is not replaced automatically: you would have to remove it first", setReplaceAfter)
+		r.Check("replacement", strings.Join(manual, ", ")).Warn("A failed node is not replaced automatically, so you would have to remove it first.", setReplaceAfter+".")
 	}
 }
 
@@ -181,8 +181,8 @@ func checkDiskSpeed(r *Report, state client.Cluster, nodes []*nodeState) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(writes)) {
 		if write := writes[name]; write >= cluster.SlowWrite {
-			r.Check("disk", name).Warn(fmt.Sprintf("it is slow: a durable write takes %v", write.Round(time.Millisecond)),
-				"check the disk of --data-dir for faults, throttling and other load, and check that the node has enough CPU; or replace the node")
+			r.Check("disk", name).Warn(fmt.Sprintf("The disk is slow: a durable write takes %v.", write.Round(time.Millisecond)),
+				"Check the disk of --data-dir for faults, throttling and other load, and check that the node has enough CPU. Or replace the node.")
 		}
 	}
 }

@@ -20,8 +20,8 @@ func TestNoAdviceForALostNodeChargesAnything(t *testing.T) {
 	}{
 		{client.ClusterNode{Status: "dead", Voter: true}, true, "which takes its place"},
 		{client.ClusterNode{Status: "dead", Voter: true}, false, "`bursar cluster remove n3`"},
-		{client.ClusterNode{Status: "removed", InDoubt: some}, false, "ok    nodes         n3: the share of budgets that the removed node held stays unavailable until"},
-		{client.ClusterNode{Status: "removed", InDoubt: some, InDoubtLasting: some}, false, "Fix: set replace-after"},
+		{client.ClusterNode{Status: "removed", InDoubt: some}, false, "ok    nodes         n3: The share of budgets that the removed node held stays unavailable until"},
+		{client.ClusterNode{Status: "removed", InDoubt: some, InDoubtLasting: some}, false, "Fix: Set replace-after"},
 		{client.ClusterNode{Status: "removed", InDoubt: some}, true, "held will be released"},
 		{client.ClusterNode{Status: "live", Voter: true, InDoubt: some, InDoubtLasting: some}, true, "0 warnings"},
 	} {
@@ -85,11 +85,11 @@ func TestANodeThatIsBehindIsNotCalledDead(t *testing.T) {
 		applied uint64
 		want    string
 	}{
-		{"dead", time.Second, 9_700, "n3: it is running, but is 300 log entries behind"},
-		{"drained", time.Second, 9_700, "n3: it is running, but is 300 log entries behind"},
-		{"live", time.Second, 1_000, "n3: it is running, but is 9000 log entries behind"},
-		{"dead", time.Minute, 9_700, "n3: dead"},
-		{"drained", time.Minute, 9_700, "n3: stopped"},
+		{"dead", time.Second, 9_700, "n3: The node is running, but is 300 log entries behind"},
+		{"drained", time.Second, 9_700, "n3: The node is running, but is 300 log entries behind"},
+		{"live", time.Second, 1_000, "n3: The node is running, but is 9000 log entries behind"},
+		{"dead", time.Minute, 9_700, "n3: The node is down"},
+		{"drained", time.Minute, 9_700, "n3: The node has been stopped"},
 	} {
 		var r Report
 		var got strings.Builder
@@ -98,7 +98,7 @@ func TestANodeThatIsBehindIsNotCalledDead(t *testing.T) {
 			{ID: "n2", Status: "live", Voter: true, Applied: 9_900, LastHeard: &now},
 			{ID: "n3", Status: c.status, Voter: true, Applied: c.applied, LastHeard: new(now.Add(-c.heard))},
 		}}, nil)
-		if r.Print(&got); !strings.Contains(got.String(), c.want) || strings.Contains(got.String(), "n2: it runs") {
+		if r.Print(&got); !strings.Contains(got.String(), c.want) || strings.Contains(got.String(), "n2: The node is running") {
 			t.Errorf("%+v: got\n%s", c, &got)
 		}
 	}

@@ -171,7 +171,7 @@ accounts:
 - {id: acme, name: Acme, entities: [{id: shop, type: project}, {id: web, type: team, parent: shop}], defaults: [%s, %s], policies: [%s, %s]}
 `
 	for _, text := range []string{fmt.Sprintf(file, team, all, allow, block), fmt.Sprintf(file, all, team, block, allow)} {
-		contains(t, s.apply(0, text, "--dry-run"), "default all also applies", "Policy allow cannot give gpt-4o")
+		contains(t, s.apply(0, text, "--dry-run"), "default budget all also applies", "Policy allow allows gpt-4o for")
 	}
 }
 

@@ -250,17 +250,17 @@ const setSteps = `
 	policy set acme new --remove observe => "enforce"
 	! policy set acme new => There is nothing to change & --replace
 	! policy set acme new --remove observe => is not set
-	! policy set acme new --remove colour => colour names no setting
-	! policy set acme new --remove block-model= => names no item
+	! policy set acme new --remove colour => colour does not match any setting
+	! policy set acme new --remove block-model= => has nothing after the equals sign
 	! policy set acme new --remove strict=true => has no items
 	! policy set acme new --remove rate=tokens/day => There is no such item & Choose from requests/minute
 	! policy set acme new --remove strict --replace
 	policy set acme new --remove rate=requests/minute --remove block-model --block-model o1 => "o1" & no "o3" & no "minute"
 	! policy set acme mistyped --remove strict => Nothing with this name exists
-	! policy set acme mistyped --soft => apply to a budget. Add --budget
+	! policy set acme mistyped --soft => apply to a budget, but this command names none. Add one, such as --budget
 	policy set acme new --budget usd=0/never --budget usd=5/day --timezone Asia/Tokyo --anchor 2026-01-01 => Tokyo
 	policy set acme new --remove budget=usd/day => no "day" & "never"
-	! policy set acme new --low-balance 2 => --low-balance applies to a budget. Add --budget
+	! policy set acme new --low-balance 2 => --low-balance applies to a budget, but this command names none. Add one, such as --budget
 
 	policy bind acme d web data
 	! policy bind acme d => There is nothing to change & policy bind acme d & --replace

@@ -33,7 +33,7 @@ func TestPruneSaysWhatTheWholeFileLifts(t *testing.T) {
 	contains(t, s.apply(0, fmt.Sprintf(file, "", ""), "--dry-run"), "warning: o1 is no longer blocked for web.")
 
 	s.Token = change.Text(s.must(`POST /v1/tokens {"name":"review","role":"auditor"}`)["token"])
-	contains(t, s.apply(0, `accounts: [{id: acme, name: Acme, defaults: []}]`, "--prune", "--dry-run"), "warning: Callers may lose a limit")
+	contains(t, s.apply(0, `accounts: [{id: acme, name: Acme, defaults: []}]`, "--prune", "--dry-run"), "could not be previewed, so callers may lose a limit")
 }
 
 func TestPruneEndsNothingUnmeant(t *testing.T) {
@@ -79,7 +79,7 @@ func TestAnOwnExportUndoesNothingOfCustomers(t *testing.T) {
 	}
 	asCustomer(11)
 	s.must(fmt.Sprintf(guardrail, 2))
-	contains(t, s.apply(0, file), "guardrail pii was not changed, because its secrets must be given again when its address changes")
+	contains(t, s.apply(0, file), "guardrail pii was not changed, because the file gives it a new address without its secrets")
 
 	fresh := start(t)
 	fresh.must(`PUT / {"name":"Acme"}`, fmt.Sprintf(guardrail, 1))
@@ -101,8 +101,8 @@ func TestACommandSaysWhatItLiftsAndWhatGoesOn(t *testing.T) {
 		{"entity plan acme data pro --anchor 2020-01-17T01:02:03Z", "grants the whole allowance of the plan \"pro\" again"},
 		{"entity plan acme data weekly", "The credits of the plan \"weekly\" begin only on"},
 		{"entity archive acme data", "bursar entity plan acme data --cancel"},
-		{"prices discount openai 15", "the price factor 0.85 of provider openai multiply"},
-		{"provider set openai --price-factor 0.8", "the price factor 0.8 of provider openai multiply"},
+		{"prices discount openai 15", "and by the price factor 0.85 of provider openai"},
+		{"provider set openai --price-factor 0.8", "and by the price factor 0.8 of provider openai"},
 		{"provider delete openai", "No provider is left for gpt-4o"},
 	} {
 		_, said, status := s.run(strings.Fields(c[0])...)

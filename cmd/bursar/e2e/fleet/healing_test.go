@@ -85,7 +85,7 @@ func TestAReplacedNodeThatComesBackHandsItsEventsOver(t *testing.T) {
 		}
 		return nil
 	})
-	if report, _ := f.try(e2e.Program(t), "doctor"); !strings.Contains(report, "node-3: it was lost, and "+gap) {
+	if report, _ := f.try(e2e.Program(t), "doctor"); !strings.Contains(report, "node-3: The node was lost, and "+gap) {
 		t.Error(report)
 	}
 

@@ -145,9 +145,9 @@ func TestWithoutTheMasterKeyOnlyItsSecretsAreLostAndNothingFailsOpen(t *testing.
 	r.start(t, 1)
 	lost := []string{"the credential of provider openai", "the headers of sink logs", "the signing secret of channel hook"}
 	r.says(r.start(t, 2, "--discard-secrets", r.backUp()), append(lost, "Retention is paused")...)
-	r.says(r.MustBursar(0, "cluster", "status"), append(lost, "paused the retention of "+e2e.Account)...)
+	r.says(r.MustBursar(0, "cluster", "status"), append(lost, "paused the deletion of old ledger lines in these accounts: "+e2e.Account)...)
 	doctor, _, _ := r.Bursar(0, "doctor", "--admin", r.Nodes[0].Admin)
-	r.says(doctor, "A restore has discarded", "A restore has paused")
+	r.says(doctor, "Restoring the cluster from a backup discarded", "A restore has paused")
 	var audit json.RawMessage
 	if err := r.Get(0, "/v1/audit?action=cluster.discard_secrets", &audit); err != nil {
 		t.Fatal(err)

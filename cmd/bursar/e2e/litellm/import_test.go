@@ -209,7 +209,7 @@ func TestARepeatedImportOpensNothingToTheKeysOfTheFirst(t *testing.T) {
 	}
 	report, code := run("openai/gpt-4o-mini", "mcp_servers: {wiki: {url: 'https://wiki.example.com/mcp'}}\n")
 	servers, err := client.Collect(admin.MCPServers(t.Context(), "acme"))
-	if err != nil || code != e2e.ExitDone || len(servers) > 0 || !strings.Contains(report, "the new MCP servers are left out") {
+	if err != nil || code != e2e.ExitDone || len(servers) > 0 || !strings.Contains(report, "The new MCP servers are not imported") {
 		t.Fatalf("%d servers that no key was granted, %v:\n%s", len(servers), err, report)
 	}
 	bound := false
@@ -223,7 +223,7 @@ func TestARepeatedImportOpensNothingToTheKeysOfTheFirst(t *testing.T) {
 	if !bound {
 		t.Error("the model's new guardrail is not bound to the account")
 	}
-	if report, code = run("openai/gpt-4o", ""); code != exitUsage || !strings.Contains(report, "calls would pass unscanned") {
+	if report, code = run("openai/gpt-4o", ""); code != exitUsage || !strings.Contains(report, "calls to the imported providers would not be scanned") {
 		t.Errorf("a guardrail that exists for other providers: exit code %d\n%s", code, report)
 	}
 }

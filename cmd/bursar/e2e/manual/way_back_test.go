@@ -96,14 +96,14 @@ func TestTheRunbookTakesTheWholeClusterBack(t *testing.T) {
 	run(fmt.Sprintf("until curl -sf http://%s/readyz; do sleep 0.2; done; bursar cluster status", e2e.Loopback(r.port)), "resume-periods")
 
 	run(ingest+"# exits with 1", `rejected: 1…no entity "initech"`)
-	said := run("sign_up initech\n"+ingest, "accepted: 1,…skipped refunded-across: the ledger has the call, but its…skipped void: the call was voided")
+	said := run("sign_up initech\n"+ingest, "accepted: 1,…skipped refunded-across: The ledger has the call, but its…skipped void: The call was voided")
 	if strings.Contains(said, "refunded-early") {
 		t.Errorf("it names a refund that the backup has:\n%s", said)
 	}
 	run("bursar credit refund acme refunded-across\n"+strings.TrimSpace(resume)+" --dry-run; bursar cluster status", "globex…70.00…dry run…resume-periods")
 	// initech has signed up again without its time, so it has another billing day.
-	run(resume+resume, "globex…70.00…initech…The customer's plan was…compared: 2. Lost credits given back: 1. Higher than before the restore: 0. Needing your attention: 1.…globex…70.00")
-	run("bursar balance list acme -o json > now.json\nbursar cluster resume-periods --balances now.json # exits with 1", "exported from this cluster, after the restore")
+	run(resume+resume, "globex…70.00…initech…The customer's plan was…compared: 2. Balances whose lost credits were given back: 1. Balances higher than before the restore: 0. Balances that need your attention: 1.…globex…70.00")
+	run("bursar balance list acme -o json > now.json\nbursar cluster resume-periods --balances now.json # exits with 1", "exported after the cluster was restored")
 	run("bursar credit grant acme globex 1 --id old --for 24h --as-of 2020-01-01T00:00:00Z # exits with 1", "would expire on 2 January 2020, 00:00 UTC")
 	run("bursar cluster resume-periods", "no balances were compared")
 	run(ingest+"bursar ingest -f with-names.ndjson; bursar ledger verify acme", "accepted: 0,…accepted: 0,")
@@ -154,7 +154,7 @@ func TestTheRunbookTakesTheClusterBackToThePreviousRelease(t *testing.T) {
 	r.inShop("mv bursar-cluster/data/node-1 aside; "+old+" restore --node-id node-1 --data-dir bursar-cluster/data/node-1 before-upgrade.bursar", "resume-periods")
 	serve(old)
 	r.inShop("grep -q credit_grant.put audit.json; grep -q key.revoke audit.json", "")
-	r.inShop(strings.Join([]string{sale, ingest, revocation, resume, "bursar ledger verify acme"}, "\n"), "accepted: 3,…Lost credits given back: 0. Higher than before the restore: 0. Needing your attention: 0.")
+	r.inShop(strings.Join([]string{sale, ingest, revocation, resume, "bursar ledger verify acme"}, "\n"), "accepted: 3,…Balances whose lost credits were given back: 0. Balances higher than before the restore: 0. Balances that need your attention: 0.")
 	if got := r.inShop(standing, ""); got != want {
 		t.Errorf("the balances and revoked keys were\n%s\nand are\n%s", want, got)
 	}
