@@ -51,8 +51,8 @@ var causeWords = map[vendorerror.Cause]string{
 	vendorerror.OutOfCredit: "the account at the provider is out of credit",
 	vendorerror.Forbidden:   "the credential may not use this model or region",
 	vendorerror.RateLimited: "the provider's rate limit or quota was reached",
-	vendorerror.ServerError: "the provider is overloaded or has failed",
-	vendorerror.Timeout:     "the provider is overloaded or has failed",
+	vendorerror.ServerError: "the server is overloaded or has failed",
+	vendorerror.Timeout:     "the server is overloaded or has failed",
 }
 
 // explain returns the status with the words for its cause.

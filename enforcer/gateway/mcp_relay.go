@@ -180,7 +180,11 @@ func (y *mcpRelay) failure(err error) error {
 	case err == statusError(http.StatusUnauthorized), err == statusError(http.StatusForbidden):
 		cause = err.Error() + ": it has rejected the credential that Bursar stores for it"
 	default:
-		cause = strings.NewReplacer("base URL", "URL", "own provider", "own server", "the provider is", "it is").Replace(causeOf(err))
+		cause = causeWith(err, remedies{
+			redirect: "Check the URL",
+			address:  "Check the URL, or allow its network with --provider-allow (--outbound-allow for an account's own server)",
+			unknown:  "The gateway's log has the error",
+		})
 	}
 	y.health.cause = cause
 	y.g.log.Warn("an MCP server has failed", "account", y.who.Account, "server", y.server.ID, "cause", cause, "error", string(y.withoutSecrets([]byte(err.Error()), minSecret)))
