@@ -25,7 +25,7 @@ type Loss struct {
 
 // Gap words what the ledger may lack.
 func (l Loss) Gap() string {
-	return fmt.Sprintf("the ledger may lack its calls of the %.0f s from %s", l.To.Sub(l.From).Seconds(), l.From.Format(time.RFC3339))
+	return fmt.Sprintf("the ledger may lack the calls that it served in the %.0f s after %s", l.To.Sub(l.From).Seconds(), l.From.Format(time.RFC3339))
 }
 
 // Losses returns the losses that are recent at a time, ascending by the node's number.

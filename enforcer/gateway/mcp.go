@@ -286,7 +286,7 @@ func (x *mcpExchange) screenMessage() (err error) {
 		return err
 	}
 	if again, bad := mcp.Read(masked, x.r.Header); bad != nil || again.Permission("") != x.message.Permission("") || !slices.Equal(again.ID, x.message.ID) {
-		return cmp.Or(x.screen.Unsupported(guardrail.Request, "masking it would change which tool, method or resource it asks for"), badBody("A guardrail has masked this message, and it is no longer valid."))
+		return cmp.Or(x.screen.Unsupported(guardrail.Request, "masking it would change which tool, method or resource it asks for"), badBody("After a guardrail masked sensitive text, this message is no longer valid. Send it without that text."))
 	}
 	x.body = masked
 	return x.memory.Grow(int64(len(masked)))

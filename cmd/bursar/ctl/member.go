@@ -267,7 +267,7 @@ type memberRemoveCmd struct {
 }
 
 func (c *memberRemoveCmd) Run(ctx context.Context, k *kong.Context) error {
-	question := fmt.Sprintf("Remove %[2]s from %[1]s? This permanently revokes their personal keys and access tokens. If they also have a role that you do not manage, they keep that role, and their keys and tokens.", c.Account, c.Member)
+	question := fmt.Sprintf("Remove %[2]s from %[1]s? This permanently revokes their personal keys and access tokens. If they also have a role that you do not manage, they keep that role and the keys that depend on it.", c.Account, c.Member)
 	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error {
 		id, err := c.id(ctx, s)
 		if err != nil {

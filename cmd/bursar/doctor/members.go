@@ -115,11 +115,11 @@ func checkMember(c Check, m client.ClusterNode, replaces bool) {
 	case m.Status == "live" && !m.Voter:
 		c.Warn("The node is not a voting member of the cluster yet.", "Let the node catch up. If another node is down, start, replace or remove that node.")
 	case len(m.InDoubt) > 0 && replaces:
-		c.OK("The share of budgets that the removed node held will be released.")
+		c.OK("The removed node held a share of some budgets. That share will be released.")
 	case len(m.InDoubtLasting) > 0:
 		c.Warn("The removed node still holds some credits, or part of a budget that never resets.", setReplaceAfter+", which releases those amounts.")
 	case len(m.InDoubt) > 0:
-		c.OK("The share of budgets that the removed node held stays unavailable until each budget resets.")
+		c.OK("The removed node held a share of some budgets. That share cannot be spent until each budget resets.")
 	}
 }
 
@@ -143,7 +143,7 @@ func checkQuorum(r *Report, leader *string, voters, live int) {
 	case spare == 0:
 		c.Warn("If one more node fails, all requests stop.", "Run three or five nodes, each on its own machine.")
 	case voters%2 == 0:
-		c.Warn(fmt.Sprintf("%d voting nodes tolerate no more failures than %d do.", voters, voters-1), "Add a node, or remove one.")
+		c.Warn(fmt.Sprintf("A cluster of %d voting nodes survives no more failures than a cluster of %d.", voters, voters-1), "Add a node, or remove one.")
 	default:
 		c.OK("The cluster keeps working if " + count(spare, "node") + " should fail.")
 	}

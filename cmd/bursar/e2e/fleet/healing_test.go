@@ -78,7 +78,7 @@ func TestAReplacedNodeThatComesBackHandsItsEventsOver(t *testing.T) {
 	f.add()
 	time.Sleep(15 * time.Second)
 	f.awaitVoters(3)
-	const gap = "the ledger may lack its calls of the "
+	const gap = "the ledger may lack the calls that it served in the "
 	e2e.Eventually(t, e2e.ReadyWithin, func() error {
 		if alerts := f.bursar("alert", "list", "ops"); strings.Count(alerts, "node-3: "+gap) != 1 {
 			return fmt.Errorf("the alerts are\n%s", alerts)
