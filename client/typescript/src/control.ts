@@ -3039,6 +3039,7 @@ export type StatementUsage = {
 export type Stop = {
   "code": string;
   "entity"?: string;
+  "gateway_only"?: boolean;
   "reason": string;
   "until"?: string;
 };

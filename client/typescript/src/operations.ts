@@ -1470,7 +1470,7 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/statements/preview", ids: { "account": account }, query });
   }
 
-  /** Say what a write would do, and change nothing; it needs the write's permissions, and fails as the write would. */
+  /** Preview a change without making it, with the same permissions and errors as the change itself. */
   previewWrite(body: c.PreviewRequest, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.Preview> {
     return this._json({ method: "POST", path: "/v1/preview", body, query });
   }

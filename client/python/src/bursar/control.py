@@ -144,6 +144,7 @@ Owner = TypedDict("Owner", {
 Stop = TypedDict("Stop", {
     "code": str,
     "entity": NotRequired[str],
+    "gateway_only": NotRequired[bool],
     "reason": str,
     "until": NotRequired[str],
 })
