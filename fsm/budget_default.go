@@ -296,14 +296,14 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 	}
 	switch {
 	case (d.Type == "") == (d.Subject == ""):
-		f.add("type", "A default budget must say who gets it. Choose either an entity type, such as team or key, or a kind of person or tag, such as member or end_user. Do not choose both.")
+		f.add("type", "Choose exactly one kind of recipient for this default budget. It can be an entity type (such as team), a tag (such as end_user), or member.")
 	case d.Subject != "":
 		if err := CheckSubjectName(d.Subject); err != nil {
 			f.add("subject", "A tag's name must have 1 to %[2]d characters from a to z, 0 to 9 and _, such as end_user.", err, MaxSubjectNameBytes)
 		}
 		t.checkProviderPlace(&f, "under", d.Subject, EntityID{Account: tn.ID, ID: d.Under})
 		if d.Max < 1 || d.Max > MaxValues {
-			f.add("max", "The maximum number of people or tag values that can get this default budget must be between 1 and %[2]d.", d.Max, MaxValues)
+			f.add("max", "A default budget can cover from 1 to %[2]d people or tag values. Enter a maximum in that range.", d.Max, MaxValues)
 		}
 		if d.IdleDays < 1 || d.IdleDays > MaxIdleDays {
 			f.add("idle_days", "The number of idle days must be between 1 and %[2]d. The budget of a person or tag is removed once it has been unused for that many days.", d.IdleDays, MaxIdleDays)
@@ -311,18 +311,18 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 	case d.Type != TypeKey && t.s.types[d.Type] == nil:
 		f.add("type", "There is no entity type %[1]q. %[2]s", d.Type, t.s.typeAdvice(TypeKey))
 	case d.Max != 0:
-		f.add("max", "A maximum number of people or tag values applies only to a default budget for people or a tag. Leave the maximum out.")
+		f.add("max", "This default budget is for an entity type, such as teams or keys. It cannot have a maximum number of people or tag values, so leave the maximum out.")
 	case d.IdleDays != 0:
-		f.add("idle_days", "The number of idle days applies only to a default budget for people or a tag. Leave it out.")
+		f.add("idle_days", "This default budget is for an entity type, such as teams or keys. Only budgets for people or tags are removed when idle, so leave the number of idle days out.")
 	}
 	if len(d.Budgets) == 0 || len(d.Budgets) > MaxDefaultBudgets {
-		f.add("budgets", "A default budget must list 1 to %[2]d budgets to give out, and this one lists %[1]d.", len(d.Budgets), MaxDefaultBudgets)
+		f.add("budgets", "This default budget has %[1]d limits. Give it 1 to %[2]d.", len(d.Budgets), MaxDefaultBudgets)
 		return f.err()
 	}
 	for _, q := range d.ApprovalLimits {
 		switch field := "approval_limits." + q.Capability; {
 		case d.Type != "" && t.old(replay.OnlyMembersHaveApprovalLimits), d.Type == "" && d.Subject != SubjectMember:
-			f.add(field, "Team leads cannot approve budget increases under this kind of default budget. Remove the approval limit for leads, or use a default budget for members.")
+			f.add(field, "This default budget is not for members, so team leads cannot approve increases to it. Remove the approval limit for team leads.")
 		case !slices.ContainsFunc(d.Budgets, func(b Assignment) bool { return b.Capability == q.Capability }):
 			f.add(field, "Team leads have an approval limit for %s, but this default budget does not limit %[1]s. Remove the approval limit, or add a budget for %[1]s.", message.Metric(q.Capability))
 		case q.Amount < 1 || q.Amount > MaxAmount:

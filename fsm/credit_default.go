@@ -129,7 +129,7 @@ func (t *txn) checkStrandsNoCredits(tn *tenant, d *Default) *Error {
 		}
 		if oldest != nil {
 			a := t.s.assignment(oldest)
-			return conflict("This default budget would block calls that are paid for with credits. It would add a second budget beside %s, which has credits or an overdraft. If you are editing the default budget, keep its period, its models and who gets it. For an extra cap, add a separate default budget with a limit above 0.", message.Budget(a.ID))
+			return conflict("This default budget would block calls that are paid for with credits. It would add a second limit on top of %s, which has credits or an overdraft. If you are editing it, do not change its period, models or recipients. For an extra cap, add a separate default budget with a limit above 0.", message.Budget(a.ID))
 		}
 	}
 	return nil

@@ -46,7 +46,7 @@ func (t *txn) checkGrantsNotToView() *Error {
 	}
 	r, _ := t.assignmentNamed(t.s.accounts[c.Account], c.Assignment) // the command reports a missing one
 	if r != nil && r.terms.OfView && r.terms.Cadence.Every == EveryNever {
-		return conflict("%s was set by the customer in an embedded view, so it cannot hold credits yet. Save the budget yourself, with a limit of 0 that never resets, so that you manage it. Then grant the credits.", message.Budget(c.Assignment))
+		return conflict("%s cannot hold credits yet, because the customer manages it in an embedded view. To take it over, save the budget with a limit of 0 that never resets. Then grant the credits.", message.Budget(c.Assignment))
 	}
 	return nil
 }
@@ -64,7 +64,7 @@ func (d *Default) checkCustomerManaged(f *faults) {
 		return
 	}
 	if len(d.ApprovalLimits)+len(d.TeamLimits) > 0 {
-		f.add("customer_managed", "A default budget that the customer manages cannot have team limits or an approval limit for leads. Remove those settings.")
+		f.add("customer_managed", "The customer manages this default budget, so it cannot have team limits or an approval limit for team leads. Remove those settings.")
 	}
 	for i := range d.Budgets {
 		if d.Budgets[i].isLifetime() { // credits could be granted to it

@@ -87,7 +87,7 @@ func (s *state) isPrepaid(a *Assignment) bool {
 func (r *relocation) plan() *Error {
 	for _, a := range r.left {
 		if r.t.s.isPrepaid(a) {
-			return conflict("The member has credits in %s, and so cannot be moved. The credits would stay behind, and would no longer limit the member's spending. Grant the credits at a level above both teams instead, and then delete %s.", message.Entity(a.Entity), message.Budget(a.ID))
+			return conflict("The member has credits in %s, and credits cannot move with a member. First grant the credits at a level above both the old and the new team. Then delete %s, and move the member.", message.Entity(a.Entity), message.Budget(a.ID))
 		}
 		if isOwn := a.Default == "" && a.Policy == ""; isOwn && a.Leased() {
 			if err := r.planOwnLimit(a); err != nil {
@@ -102,7 +102,7 @@ func (r *relocation) plan() *Error {
 		}
 		takesCut := func(b *Assignment) bool { return b.Leased() && b.HasPeriodsLike(a) }
 		if !slices.Contains(r.own, a) && !slices.ContainsFunc(r.budgetsAt(r.gained...), takesCut) {
-			return conflict("The member cannot be moved yet, because their limit in %[1]s is temporarily lowered. %[2]s has no matching limit to lower, so the reduction would be lost. Move the member once their usual limit applies again.", message.Entity(a.Entity), message.Entity(r.move.To), a.ID)
+			return conflict("The member cannot be moved yet, because their limit in %[1]s is temporarily lowered. Moving them to %[2]s would cancel that reduction. Move the member after the reduction ends.", message.Entity(a.Entity), message.Entity(r.move.To), a.ID)
 		}
 		r.cuts = append(r.cuts, cut)
 	}
@@ -120,7 +120,7 @@ func (r *relocation) planOwnLimit(own *Assignment) *Error {
 	copied := *own
 	for _, there := range r.budgetsAt(r.move.To) {
 		if there.Alike(own) && s.isPrepaid(there) {
-			return conflict("The member cannot be moved, because the limit set for them in %s would move too. That limit would replace their prepaid budget in %s. Delete %s first.", message.Entity(own.Entity), message.Entity(there.Entity), message.Budget(own.ID))
+			return conflict("The member cannot be moved, because their limit from %s would replace their prepaid budget in %s. Delete %s first.", message.Entity(own.Entity), message.Entity(there.Entity), message.Budget(own.ID))
 		}
 		if !there.Alike(own) || !there.Leased() || there.Limit > own.Limit {
 			continue

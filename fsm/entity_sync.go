@@ -229,7 +229,7 @@ func (s *syncTrial) move(e *Entity, parent string) *Error {
 func (s *syncTrial) checkBillingDay(id, parent string) *Error {
 	for m := s.tn.entities[parent]; m != nil; m = s.tn.entities[m.Parent] {
 		if s.redated[m.ID] && len(s.tn.allocatedBelow(id)) > 0 {
-			return conflict("This sync moves %[2]s, which changes its billing day. %[1]s has an allocated budget, so it cannot be moved under %[2]s in the same sync. Move %[2]s in a separate request first.", message.Entity(id), message.Entity(m.ID))
+			return conflict("One sync cannot both move %[2]s and put %[1]s under it. The move changes the billing day, which affects the allocated budget of %[1]s. Move %[2]s in a separate request first.", message.Entity(id), message.Entity(m.ID))
 		}
 	}
 	return nil

@@ -72,7 +72,7 @@ func (t *txn) replace(tn *tenant, todo []correction, e *Event) *Error {
 	case x.event.times > 0: // an operator's word stands
 		return conflict("The call %q has been corrected in the ledger, so this late usage report was not applied. The correction stays in effect.", x.c.Event)
 	case !e.Replaces(&x.event.line.Event):
-		return conflict("The call %q is already in the ledger, so this late usage report was not applied. A late report can replace a charge only if the call's reservation expired. The report must also come from the caller that made the reservation.", x.c.Event)
+		return conflict("The call %q is already in the ledger, so this late usage report was not applied. You can report usage late only for a reservation that you made and that has expired.", x.c.Event)
 	case t.screenEvent(e) != 0:
 		return conflict("The late usage report for the call %q was not applied, because it is a duplicate or is too old. The call keeps the amount that was charged when its reservation expired. To change that amount, correct the call in the ledger.", e.ID)
 	}

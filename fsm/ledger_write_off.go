@@ -167,7 +167,7 @@ func (m *Machine) ConfirmLost(ctx context.Context, f *segment.File) error {
 	case err == nil:
 		return conflict("The segment %s cannot be written off, because an intact copy of it exists.", f.Name())
 	case errors.Is(err, segment.ErrArchiveAbsent):
-		return conflict("The segment %s cannot be written off yet, because the ledger's archive may still have this file. Bursar cannot check, because %v. An operator must reconnect the archive, or configure a new one if it is gone.", f.Name(), segment.ErrArchiveAbsent)
+		return conflict("The segment %s cannot be written off yet, because the ledger's archive may still have a copy. Bursar cannot check, because %v. Ask an operator to reconnect the archive, or to configure a new archive if the old one is gone.", f.Name(), segment.ErrArchiveAbsent)
 	case !errors.Is(err, segment.ErrLost):
 		return err
 	}

@@ -166,7 +166,7 @@ func (t *txn) applyPutPriceCatalog(c PutPriceCatalog) *Error {
 func (t *txn) revise(r *PriceRevision, action, target string, before *PriceRevision) *Error {
 	n := len(t.s.revisions)
 	if n >= MaxPriceRevisions {
-		err := conflict("Price overrides and the built-in prices have been changed %d times in all, which is the limit. To change more prices, import a price file.", n)
+		err := conflict("Prices have been changed %d times through overrides and updates of the built-in prices, which is the limit. To change more prices, import a price file.", n)
 		err.Numbers = map[string]int64{"limit": MaxPriceRevisions, "have": int64(n)}
 		return err
 	}

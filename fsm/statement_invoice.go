@@ -185,7 +185,7 @@ func (t *txn) checkLayout(f *faults, field string, y StatementLayout) {
 	case y.EntityType != "" && y.Depth != 0:
 		f.add(below(field, "depth"), "A statement's rows can be grouped by entity type or by depth in the hierarchy, but not by both. Remove one of them from the layout.")
 	case y.Depth < 0 || y.Depth >= MaxDepth:
-		f.add(below(field, "depth"), "The hierarchy depth by which a statement's rows are grouped must be from 0 to %[2]d.", y.Depth, MaxDepth-1)
+		f.add(below(field, "depth"), "The depth must be from 0 to %[2]d. It sets which level of the hierarchy the statement's rows show, and 0 is the whole account.", y.Depth, MaxDepth-1)
 	}
 }
 

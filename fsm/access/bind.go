@@ -157,7 +157,7 @@ func (b *binder) room(p *Policy, entity string) *fsm.Error {
 	if _, found := b.s.findBinding(p.Account, Binding{Policy: p.ID, Entity: entity}); found || n < MaxBound {
 		return nil
 	}
-	e := conflict("The policy %[4]s cannot be applied to %[2]s, which has %[1]d policies already. The limit is %[3]d. Remove one of those policies, or apply the new one to a parent team or customer.", n, message.Entity(entity), MaxBound, message.Policy(p.ID))
+	e := conflict("The policy %[4]s cannot be applied, because %[2]s already has %[1]d policies. The limit is %[3]d. Remove a policy first, or apply this policy to a parent team or customer.", n, message.Entity(entity), MaxBound, message.Policy(p.ID))
 	e.Numbers = map[string]int64{"limit": MaxBound}
 	return e
 }

@@ -38,7 +38,7 @@ func (c ChangeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 		return p, conflict("The key %s has stopped working, because its owner is %s. To use the key again, give it a new owner.", message.Entity(old.ID), old.OwnerStatus)
 	}
 	if c.Disabled != nil && !*c.Disabled && old.OwnerRole == RoleLost && old.RevokedAt == 0 {
-		return p, conflict("The key %s has stopped working, because its owner has no role in %s. To use the key again, give the owner a role there, or move the owner to another team. You can also give the key a new owner.", message.Entity(old.ID), message.Entity(old.Entity))
+		return p, conflict("The key %s has stopped working, because its owner has no role in %s. To use the key again, give the owner a role there, or give the key a new owner.", message.Entity(old.ID), message.Entity(old.Entity))
 	}
 	k, action := *old, "key.put"
 	var f fsm.Faults

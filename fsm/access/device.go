@@ -173,7 +173,7 @@ func (s *State) CheckApproval(v fsm.ModuleView, r *LoginRequest) *fsm.Error {
 	case k == nil || !k.SignIn || k.Member != m.ID || !MaySpendAt(v, m.Rights(), k.Entity):
 		return forbidden("Your roles do not let you make AI calls in the team that you chose. Choose another, or ask an admin for a role there.")
 	case k.Status(v.Now()) != Active:
-		return forbidden("This login cannot be approved, because your logins use the API key %s, and that key is %s. Ask an admin for help.", message.Entity(k.ID), k.Status(v.Now()))
+		return forbidden("This login cannot be approved. Your logins depend on the API key %s, which is %s. Ask an admin for help.", message.Entity(k.ID), k.Status(v.Now()))
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ func checkFallbacks(f *fsm.Faults, all []Fallback) {
 	for i, x := range all {
 		field := fmt.Sprintf("fallbacks[%d]", i)
 		if !isName(x.From) {
-			f.Add(field+".from", "The model to fall back from must be a name or a pattern such as claude-opus-*, of 1 to %d bytes, with no spaces around it.", MaxPatternBytes)
+			f.Add(field+".from", "Enter the model that needs a fallback, as a name or a pattern such as claude-opus-*. Use 1 to %d bytes, with no leading or trailing spaces.", MaxPatternBytes)
 		} else if first := slices.IndexFunc(all, func(y Fallback) bool { return strings.EqualFold(y.From, x.From) }); first < i {
 			f.Add(field+".from", "This model already has a fallback, in entry %[2]d of the list. Keep only one.", first, first+1)
 		}

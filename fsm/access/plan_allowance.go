@@ -77,7 +77,7 @@ func checkAllowance(f *fsm.Faults, a *plan.Allowance, v fsm.ModuleView) {
 	case a.Cadence.Every == fsm.EveryNever:
 		f.Add("allowance.cadence", "An allowance must renew. Choose a period such as monthly, or give credits instead.")
 	case a.Cadence.Anchored:
-		f.Add("allowance.cadence.anchor", "A plan cannot have a fixed renewal date, because each customer has their own. Remove the date from the plan. Set a billing day for each customer when you give them the plan.")
+		f.Add("allowance.cadence.anchor", "A plan cannot have a fixed renewal date, because it renews on each customer's own billing day. Remove the date from the plan.")
 	case f.Err() == nil && fsm.MostSeats(&plan.Choice{Terms: *a}) == 0:
 		f.Add("allowance", "The allowance or its price is too large: its total over ten years would be more than Bursar can record. Enter a smaller amount or price.")
 	}
@@ -96,12 +96,11 @@ func checkSubscribers(v fsm.ModuleView, old *Policy, next *plan.Allowance) *fsm.
 				"Keep the allowance, or move them to another plan first.", message.Policy(old.ID), message.Metric(old.Allowance.Capability))
 		}
 		if losesPrice && v.PlanOf(old.Account, customer).PermitsOverageOn(old.ID) {
-			return conflict("Customers on the plan %s can use overage, which would be free without a price. "+
-				"Keep the price, set it to 0, or first set their overage limits to 0.", message.Policy(old.ID))
+			return conflict("The overage price of the plan %s cannot be removed, because some of its customers are allowed overage. To make overage free, set the price to 0. To stop overage, first set those customers' overage limits to 0.", message.Policy(old.ID))
 		}
 		choice.Terms = *next
 		if choice.Quantity > fsm.MostSeats(&choice) {
-			return conflict("A customer on the plan %s has too many seats for this amount. Multiplied by their seats, the allowance or price would be more than Bursar can record. Enter a smaller amount, or create a second plan.", message.Policy(old.ID))
+			return conflict("The allowance or price is too large for the plan %s. For one customer, the total for all seats would be more than Bursar can record. Enter a smaller amount, or create a second plan.", message.Policy(old.ID))
 		}
 	}
 	return nil

@@ -126,7 +126,7 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 		f.Add("refuse_unpriced", "A policy cannot both allow and refuse calls without a price. Choose one.")
 	}
 	if p.ConfineObjects && p.ShareObjects {
-		f.Add("confine_objects", "A policy cannot both keep objects stored at a provider (such as files) private and share them between teams. Choose one.")
+		f.Add("confine_objects", "This policy has two conflicting settings for files and other objects stored at a provider. One keeps them private, and the other shares them between teams. Turn one of them off.")
 	}
 	if p.Strict && p.AllowUnpriced {
 		f.Add("strict", "A policy with strict limits cannot allow calls without a price, because their cost cannot be counted against a limit. Turn off one of the two settings.")
@@ -179,7 +179,7 @@ func checkRateLimit(f *fsm.Faults, field string, l *RateLimit, v fsm.ModuleView)
 	switch l.Per {
 	case "", PerKey, PerBinding, PerMember:
 	default:
-		f.Add(field+".per", "A rate limit cannot be counted per %q. Choose \"key\" to count each key separately, or \"member\" to count each member separately. Choose \"binding\" to count all calls of the team or customer that has the policy together.", l.Per)
+		f.Add(field+".per", "A rate limit cannot be counted per %q. Choose \"key\" for a limit on each key, or \"member\" for a limit on each member. Choose \"binding\" for one limit that the whole team or customer shares.", l.Per)
 	}
 }
 
@@ -193,7 +193,7 @@ func checkBudget(f *fsm.Faults, field string, b *fsm.Assignment, v fsm.ModuleVie
 		f.Add(field+".limit", "A budget's limit must be between 0 and %[3]s. For no limit, leave it empty.", b.Limit, fsm.MaxAmount, v.Amount(b.Capability, fsm.MaxAmount))
 	}
 	if len(b.Scope) > 0 || b.Mode != fsm.Cap {
-		f.Add(field, "A budget in a policy cannot have a scope (a filter on which calls it counts). It also cannot be allocated from another budget. Remove those settings, or create the budget directly on a team or customer.")
+		f.Add(field, "A budget in a policy cannot have a scope or be allocated from another budget. Remove those settings, or create the budget directly on a team or customer.")
 	}
 	f.Cadence(field+".cadence", b.Cadence)
 	f.Models(field+".models", b.Models)

@@ -97,7 +97,7 @@ const notDelegated = "Rotating this key reveals its new secret, so you need the 
 func (k *Key) checkDelegation(f *fsm.Faults) {
 	isShared := k.Member == "" && k.Parent == ""
 	if k.LeadsRotate && !isShared {
-		f.Add("leads_may_rotate", "You cannot let team leads rotate this key, because it is a personal key or a child key. That setting is only for shared keys.")
+		f.Add("leads_may_rotate", "Team leads can be allowed to rotate only shared keys. This is a personal key or a child key, so turn that setting off.")
 	}
 }
 

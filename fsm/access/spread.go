@@ -149,7 +149,7 @@ func (w *spread) err() *fsm.Error {
 		e.Numbers = map[string]int64{"limit": MaxSpread, "requested": int64(n), numberRemoved: int64(n)}
 		return e
 	}
-	e := conflict("This would create or delete %d budgets of the policy, and the limit for one change is %d. Apply the policy once to a parent team or customer, or split it into several policies.", n, MaxSpread)
+	e := conflict("This policy change would create or delete %d budgets at once, and the limit is %d. Apply the policy to one parent instead of to many teams or customers, or split it into several policies.", n, MaxSpread)
 	e.Numbers = map[string]int64{"limit": MaxSpread, "requested": int64(n)}
 	return e
 }

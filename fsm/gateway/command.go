@@ -120,7 +120,7 @@ func (s *State) putSink(v fsm.ModuleView, k *Sink) (fsm.Plan, *fsm.Error) {
 		k.CreatedAt = old.CreatedAt
 		if k.Sealed == nil {
 			if len(old.Headers) > 0 && old.Moved(k.URL) {
-				f.Add("headers", "The saved headers may contain secrets, so they are not sent to a different server. Enter them again, or clear them.")
+				f.Add("headers", "You changed the server, so the saved headers cannot be reused. They may contain secrets. Enter them again, or clear them.")
 			}
 			k.Sealed, k.Headers = old.Sealed, old.Headers
 		}
@@ -142,13 +142,13 @@ func (p *Provider) keepSecrets(old *Provider, f *fsm.Faults) {
 	moved := old.Moved(p.Kind, p.BaseURL, p.Project)
 	if p.Sealed == nil && len(old.Sealed) > 0 {
 		if moved {
-			f.Add("credential", "The saved credential is a secret, so it is not sent to a different server or kind of provider. Enter it again. If none is needed, delete the provider and add it again.")
+			f.Add("credential", "You changed the provider's server or kind, so the saved credential cannot be reused. Enter it again. If the provider no longer needs a credential, delete the provider and add it again.")
 		}
 		p.Sealed = old.Sealed
 	}
 	if p.SealedHeaders == nil && len(old.Headers) > 0 {
 		if moved {
-			f.Add("headers", "The saved headers may contain secrets, so they are not sent to a different server or kind of provider. Enter them again, or clear them.")
+			f.Add("headers", "You changed the provider's server or kind, so the saved headers cannot be reused. They may contain secrets. Enter them again, or clear them.")
 		}
 		p.SealedHeaders, p.Headers = old.SealedHeaders, old.Headers
 	}

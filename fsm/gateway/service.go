@@ -214,12 +214,12 @@ func (x *Service) succeed(old *Service, moved bool, f *fsm.Faults) {
 	x.CreatedAt, moved = old.CreatedAt, moved || x.URL != old.URL
 	if x.Sealed == nil && len(old.Sealed) > 0 {
 		if x.Sealed = old.Sealed; moved {
-			f.Add("credential", "The saved credential is a secret, so it is not sent to a different address. Enter it again. If none is needed, delete this service and add it again.")
+			f.Add("credential", "You changed where requests are sent, so the saved credential cannot be reused. Enter it again. If the service no longer needs a credential, delete the service and add it again.")
 		}
 	}
 	if x.SealedHeaders == nil && len(old.Headers) > 0 {
 		if x.SealedHeaders, x.Headers = old.SealedHeaders, old.Headers; moved {
-			f.Add("headers", "The saved headers may contain secrets, so they are not sent to a different address. Enter them again, or clear them.")
+			f.Add("headers", "You changed where requests are sent, so the saved headers cannot be reused. They may contain secrets. Enter them again, or clear them.")
 		}
 	}
 }

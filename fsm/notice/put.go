@@ -72,7 +72,7 @@ func (s *State) roomInPart(v fsm.ModuleView, account, part string) *fsm.Error {
 	}
 	switch {
 	case inPart >= MaxChannelsOfPart:
-		return conflict("You cannot add a channel, because there are already %d channels in %s. Its own admins can add channels only up to a total of %d. %s", inPart, message.Entity(part), MaxChannelsOfPart, advice)
+		return conflict("You cannot add a channel, because there are already %d channels in %s. The limit for admins at your level is %d. %s", inPart, message.Entity(part), MaxChannelsOfPart, advice)
 	case len(s.accounts[account]) >= MaxChannels-ReservedChannels:
 		return conflict("The account is near its limit of channels, and only admins of the whole account can add the last %d. %s", ReservedChannels, advice)
 	}

@@ -41,7 +41,7 @@ func (c SetRoles) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) 
 		return p, err
 	}
 	if c.Source == "" && s.makesUnprovenOperator(v, old, &next) {
-		return p, conflict("This role cannot be given yet, because it would let the member operate the cluster. Somebody other than an owner has seen the member's invitation link, and could use it to get that access. An owner must first send them a new invitation, so that the old link stops working.")
+		return p, conflict("This role would let the member operate the cluster, and a non-owner has seen their invitation link. To keep that link from being misused, an owner must send the member a new invitation. Then give the role.")
 	}
 	return s.change(v, old, &next, "member.roles")
 }

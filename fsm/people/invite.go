@@ -118,7 +118,7 @@ func (s *State) invitation(v fsm.ModuleView, by *Rights, m *Member, c *Invite) (
 		return nil, conflict("Bursar could not create a valid invitation link. Send the invitation again.")
 	}
 	if len(m.Grants) == 0 && !s.holds(v, by, Write("member"), pathOf(v, m.Account, m.Account)) {
-		return nil, forbidden("The invitation has no role. Choose a role, and where it applies. To invite somebody without a role, you need the permission to change members in all of %s.", message.Account(m.Account))
+		return nil, forbidden("The invitation has no role. Choose a role, and where it applies. Only an admin who can change all members of %s can invite somebody without a role.", message.Account(m.Account))
 	}
 	for _, g := range m.Grants {
 		if role := s.roleAt(v, m.Account, g.Role); role == nil || !s.MayGive(v, by, m.ID, role, g.Entity) {

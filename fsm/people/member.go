@@ -265,7 +265,7 @@ func (s *State) acceptLink(v fsm.ModuleView, m *Member) (*Member, *fsm.Error) {
 	next.Unproven = !s.Rules(v, by)
 	if s.isInvitedByBackend(v, m) {
 		if next.holdsOwner() {
-			return nil, conflict("This invitation would let you operate the cluster, so it must come from an owner. It was created with an account's access token instead, so you cannot accept it. Ask an owner for a new invitation.")
+			return nil, conflict("You cannot accept this invitation, because an owner did not send it. Only an owner can invite you to operate the cluster. Ask an owner for a new invitation.")
 		}
 		next.Unproven = true
 	}

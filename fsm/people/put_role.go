@@ -107,7 +107,7 @@ func (s *State) mayWriteRole(v fsm.ModuleView, by *Rights, r *Role, before []Per
 		m := s.Member(r.Account, id)
 		for _, g := range m.Grants {
 			if g.Role == r.ID && !s.MayGive(v, by, m.ID, r, g.Entity) {
-				return forbidden("You cannot make this change to the role. Members have this role in %s, and you are not allowed to give some of its permissions there. Create another role instead.", message.Entity(g.Entity))
+				return forbidden("You cannot make this change, because members in %s have this role. The role would give them permissions that you are not allowed to give. Create another role instead.", message.Entity(g.Entity))
 			}
 		}
 	}

@@ -137,7 +137,7 @@ func (p *plan) group() error {
 			p.dimension, p.metadata = byCenter, key
 		}
 		if p.byValue {
-			return invalid("group_by", "These groupings cannot be combined. Choose one, and add only the model or the metric to it.")
+			return invalid("group_by", "These groupings cannot be combined. Keep only one of them. You can also group by model or metric at the same time.")
 		}
 		p.value, p.byValue = "", true
 	}
@@ -168,7 +168,7 @@ func (p *plan) filter() error {
 		p.value = memberSpender + modelname.Fold(q.Spender.ID)
 	case p.dimension == fsm.SumBySubject || q.Subject != "":
 		if q.Entity != "" || q.EntityType != "" || q.Member != "" || p.byValue && p.dimension != fsm.SumBySubject || q.Subject != "" && !strings.HasPrefix(q.Subject, p.stem) {
-			return invalid("subject", "This report combines a tag with a filter or grouping that does not work with tags, such as a team, a member or a second tag. Remove one of the two, or look at the calls in the ledger.")
+			return invalid("subject", "A report by tag cannot also be filtered or grouped by team, member, entity type or a second tag. Remove the tag or the other choice. To combine them, look at the calls in the ledger.")
 		}
 		p.dimension = fsm.SumBySubject
 		p.value = fsm.FoldedSubject(q.Subject)

@@ -191,7 +191,7 @@ func (d *draft) checkSkipsNoUsage(head *fsm.StatementHead) error {
 		return err
 	}
 	first, _, _ := period.MonthAt(d.timezone, start)
-	return conflict("%s cannot be finalized yet, because earlier months have usage that could then never be invoiced. Finalize %s first. To leave the earlier months unbilled, for example after a trial, finalize with an opening balance.", message.Month(head.ID), message.Month(first))
+	return conflict("%s cannot be finalized yet, because earlier months have usage that is not invoiced. Finalize %s first. To leave the earlier months unbilled, for example after a trial, finalize with an opening balance.", message.Month(head.ID), message.Month(first))
 }
 
 // firstMonth returns the start of the first month with a line.

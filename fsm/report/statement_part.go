@@ -25,7 +25,7 @@ func StatementPart(ctx context.Context, m *fsm.Machine, whole *fsm.Statement, en
 		return nil, err
 	}
 	if sum.lines.Count != whole.Lines.Count {
-		return nil, conflict("The statement for %s does not list %s separately, and the ledger lines needed to do so were removed by retention or written off as lost. Open the whole statement instead.", message.Month(whole.ID), message.Entity(entity))
+		return nil, conflict("The statement for %s cannot be shown for %s alone, because the ledger no longer has all of that month's calls. They passed the retention period or were lost. Open the whole statement instead.", message.Month(whole.ID), message.Entity(entity))
 	}
 	part, err := sum.part(entity)
 	if err != nil {

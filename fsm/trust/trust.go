@@ -102,7 +102,7 @@ func (x *Trust) checkForm(f *fsm.Faults, version fsm.Version) {
 	case x.Key != "" && x.Entity != "":
 		f.Add("entity", "This trust charges its calls to a key, so it cannot also name a team to charge. Remove the team.")
 	case version.Old(replay.TrustsNeedNoOwner) && x.Key != "" && !x.narrowed() && slices.Contains(publicIssuers, x.Issuer):
-		f.Add("claims", "Anybody can get a token from %s, so the trust needs a claim that says whose tokens to accept, such as sub=repo:acme/*.", x.Issuer)
+		f.Add("claims", "Anybody can get a token from %s, so this trust would accept tokens from strangers. Add a claim that says whose tokens to accept, such as sub=repo:acme/*.", x.Issuer)
 	}
 	if len(x.JWKS) > MaxKeySetBytes {
 		f.Add("jwks", "The public keys have %d bytes. Keep at most %d.", len(x.JWKS), MaxKeySetBytes)
@@ -140,7 +140,7 @@ func (x *Trust) checkTarget(f *fsm.Faults, v fsm.ModuleView) {
 	}
 	signsIn := func(p *people.Provider) bool { return p.Issuer == x.Issuer && p.ClientID == x.Audience }
 	if !x.narrowed() && slices.ContainsFunc(people.Of(v).Providers(x.Account), signsIn) {
-		f.Add("audience", "This trust would let everybody who signs in through SSO charge calls to this key. That is because the trust's audience is the client ID of this account's SSO. Add claims that a token must match, or charge each call to the member who is named in the call's token.")
+		f.Add("audience", "The trust's audience is your SSO client ID, so everybody who signs in through SSO could charge calls to this key. Add claims that a token must match, or charge each call to the member named in its token.")
 	}
 }
 
