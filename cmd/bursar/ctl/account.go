@@ -126,7 +126,7 @@ func (c *accountSignInCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type accountSetCmd struct {
 	Account        string `arg:"" help:"ID of the account."`
-	DetectSubjects *bool  `negatable:"" env:"-" help:"Detect each call's end user from the request body, and its session and thread from a coding agent's headers. This is on for new accounts. If a call sets its own tags in the Bursar-Subjects header, the detected end user is used only if that user has a budget."`
+	DetectSubjects *bool  `negatable:"" env:"-" help:"Detect each call's end user, session and thread automatically. The end user is read from the request body, and the session and thread from a coding agent's headers. This is on for new accounts. In calls with a Bursar-Subjects header, only end users who have a budget are detected."`
 
 	EndUserHeader *string `env:"-" help:"Request header that names the end user (end_user), such as X-OpenWebUI-User-Email; '' for none." placeholder:"HEADER"`
 	MemberHeader  *string `env:"-" help:"Request header that names the member who makes a call, as an alternative to the Bursar-Member header; '' for none." placeholder:"HEADER"`
@@ -134,9 +134,9 @@ type accountSetCmd struct {
 	HelpText *string `env:"-" help:"One line that tells people where to get help. It is added to refusals and shown on the console's Home page; '' for none." placeholder:"TEXT"`
 	HelpURL  *string `env:"-" help:"Link to a support page, shown after the text of --help-text; '' for none." placeholder:"URL"`
 
-	AlignBudgets *bool `negatable:"" env:"-" help:"This flag has no effect. By default, a new budget uses the account's time zone and counts the usage from earlier in the current period."`
+	AlignBudgets *bool `negatable:"" env:"-" help:"Deprecated: this flag has no effect. New budgets already use the account's time zone and count the usage from earlier in the current period."`
 
-	RefuseUnknownEntities *bool `negatable:"" env:"-" help:"Refuse a budget check if none of the teams, customers or other entities that it names exist. By default, the check is allowed with a warning. Checks made with an API key are not affected."`
+	RefuseUnknownEntities *bool `negatable:"" env:"-" help:"Refuse a budget check that names only unknown entities, such as a misspelled customer ID. By default, the check is allowed with a warning. Checks made with an API key are not affected."`
 
 	Pseudonymize []string `list:"adds" env:"-" help:"Whose names to replace with pseudonyms in the ledger and the audit trail from now on, as in --pseudonymize=member,end_user. Pseudonyms let you erase a person's name later. Use --pseudonymize=none to store real names." placeholder:"SUBJECT"`
 	AdminFlags
@@ -269,7 +269,7 @@ func (c *clusterScrubCmd) Run(ctx context.Context, k *kong.Context) error {
 		case s.Format == OutputJSON:
 			return WriteJSON(s.Out, scrub)
 		case scrub.RequestedIndex == 0:
-			_, err = fmt.Fprintln(s.Out, "The nodes have nothing to wipe from their disks, because no personal data has been erased and no account has been purged.")
+			_, err = fmt.Fprintln(s.Out, "The nodes have nothing to wipe from their disks. Nobody has erased personal data or purged an account yet.")
 			return err
 		}
 		fmt.Fprintf(s.Out, "Personal data was last erased, or an account purged, at %s (Raft log index %d).\n\n", at(scrub.RequestedAt), scrub.RequestedIndex)

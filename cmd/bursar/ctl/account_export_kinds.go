@@ -232,9 +232,12 @@ func (b *specBuilder) markKey(k *client.Key, entry fileObject) {
 }
 
 func (b *specBuilder) trust(_ context.Context, t *client.Trust) fileObject {
-	lacksKey := t.Key != "" && b.keyNames[t.Key] == ""
-	if lacksKey || t.Unsafe != "" {
-		b.notApplied("trusted issuer %s, because either its API key is not in this export, or its settings are unsafe (strangers could get a matching token)", t.ID)
+	if t.Key != "" && b.keyNames[t.Key] == "" {
+		b.notApplied("trusted issuer %s, because its API key is not in this export", t.ID)
+		return nil
+	}
+	if t.Unsafe != "" {
+		b.notApplied("trusted issuer %s, because its settings are unsafe: they could accept a stranger's token", t.ID)
 		return nil
 	}
 	o := objectIn(b.form, *t)

@@ -23,7 +23,7 @@ func (b *specBuilder) writeForApply(name string, file fileObject) [][]byte {
 		b.fail(b.write(names[i], func(w io.Writer) error { _, err := w.Write(text); return err }))
 	}
 	if len(names) > 1 {
-		b.notApplied("the settings that did not fit into %s; after that file, apply %s", name, strings.Join(names[1:], ", then "))
+		b.notApplied("the settings that did not fit into %s; to restore them, also apply %s", name, strings.Join(names[1:], ", then "))
 	}
 	return texts
 }

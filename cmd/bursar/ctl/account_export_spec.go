@@ -144,7 +144,7 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 	b.writePart(exportServices, services, "the settings in %s ("+apart+"): set the environment variables that this file uses, and apply it too")
 	b.writePart(exportMembers, parts[exportMembers], "members and their roles: apply %s to invite them")
 	if b.leftMembers > 0 {
-		e.notApplied("members (%d) who are suspended, whose roles all come from groups, or whose roles are all in archived teams", b.leftMembers)
+		e.notApplied("members (%d) who are suspended, or who have roles only through groups or in archived teams", b.leftMembers)
 	}
 	if e.withCluster {
 		b.isOfCluster = true

@@ -31,7 +31,7 @@ func (r alertRow) says() string {
 			x.Model += ", " + client.SpendDriver{ID: x.Driver}.Reason()
 		}
 		if x.New {
-			x.Who += " (too new to have a history, so compared with the average member or key)"
+			x.Who += " (no spending history yet, so compared with the average member or key)"
 		}
 		return strings.TrimSuffix(fmt.Sprintf("%s: %s today, usually %s, %s", x.Who, dollars(x.Spent), dollars(x.Usual), x.Model), ", ")
 	}

@@ -78,7 +78,7 @@ type channelSetCmd struct {
 	Disable bool     `names:"status" xor:"status" help:"Disable the channel."`
 	Enable  bool     `names:"status" xor:"status" env:"-" help:"Enable the channel again."`
 
-	EmailConcerned bool `names:"to_concerned" help:"Email each alert to the people it affects. Alerts about budgets and spending spikes go to the member or the team leads. A request for more budget goes to its approvers, and their decision goes to the requester."`
+	EmailConcerned bool `names:"to_concerned" help:"Email each alert to the people it affects. Members and team leads get the alerts about their budgets and spending spikes. Approvers get requests for more budget, and requesters get the decision."`
 
 	AdminFlags
 	changeFlags[client.Channel]

@@ -26,7 +26,7 @@ type applyCmd struct {
 	File     string    `short:"f" required:"" help:"Configuration file to apply, in YAML or JSON. For a very large configuration, use NDJSON (.ndjson or .jsonl), which has no size limit. Use - to read standard input." placeholder:"FILE"`
 	Lines    bool      `help:"Read the file as NDJSON, whatever its name."`
 	DryRun   bool      `help:"Print what would be created or changed, and write nothing."`
-	Prune    pruneFlag `env:"-" help:"Also remove the budgets, shared keys, default budgets and policy bindings that are not in the file. This does not affect entities that the file never mentions, or sections that the file leaves out. To remove other kinds of items too, give a comma-separated list, such as --prune=channels."`
+	Prune    pruneFlag `env:"-" help:"Also remove the budgets, shared keys, default budgets and policy bindings that are not in the file. If the file leaves out a whole entity or section, nothing is removed from that entity or section. To remove other kinds of items too, list them, as in --prune=channels."`
 	Yes      bool      `short:"y" env:"-" help:"Do not ask for confirmation."`
 	ExitCode bool      `env:"-" help:"With --dry-run: exit with code 4 if there is anything to create, change or prune."`
 	FromLine int       `help:"Resume an NDJSON file at this line. An interrupted run prints the line number to use." default:"1" placeholder:"N"`

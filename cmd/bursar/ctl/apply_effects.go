@@ -80,7 +80,7 @@ func (d *dryRun) warnOfEffects(ctx context.Context) {
 			unseen -= len(last)
 		}
 		if unseen > 0 {
-			const format = "The effect of %d of the removals could not be previewed, so callers may lose a limit or their access without a warning here. " +
+			const format = "The effect of %d of the removals could not be previewed. They may lift a limit or block calls, so check them before you apply the file. " +
 				"Previews need a token with write access, and cover only the last %d removals."
 			d.previews.print([]client.WriteWarning{{Detail: fmt.Sprintf(format, unseen, maxCombined)}})
 		}

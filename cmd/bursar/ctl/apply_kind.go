@@ -132,7 +132,7 @@ func (s section) entries(k *kind) (all []any) {
 	return all
 }
 
-var errLongList = message.New("Only part of the cluster's configuration was compared with the file, because one of its lists is very long. To compare everything, use --dry-run --prune.")
+var errLongList = message.New("The cluster's configuration is very large, so only part of it was compared with the file. To compare everything, use --dry-run --prune.")
 
 // collect gathers a list. Beyond the connection's bound, it returns the first items with errLongList.
 func collect[T any](s *Conn, list iter.Seq2[T, error]) (all []T, _ error) {

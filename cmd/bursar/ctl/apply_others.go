@@ -364,6 +364,6 @@ func printOthers(w io.Writer, groups []*otherGroup) {
 		fmt.Fprintln(w, "note:", visible(line))
 	}
 	if more := len(groups) - maxOtherGroups; more > 0 {
-		fmt.Fprintf(w, "note: the cluster has more items that are not in the file (%d more lists). To see them all, add -o json.\n", more)
+		fmt.Fprintf(w, "note: more lists of items that are not in the file (%d) are not shown here. To see them all, add -o json.\n", more)
 	}
 }

@@ -96,7 +96,7 @@ func (c *auditVerifyCmd) Run(ctx context.Context, k *kong.Context) error {
 			if key, err = s.AuditKey(ctx); err != nil {
 				return message.New("Give the public key with --key, because it could not be read from a node: %w", err)
 			}
-			fmt.Fprintf(k.Stderr, "The public key came from the node, so this check cannot detect an attacker who replaced that key. Save the output of bursar audit key with your checkpoint, and pass it as --key next time.\n")
+			fmt.Fprintf(k.Stderr, "The public key came from the node, where an attacker could have replaced it. For a stronger check, save the output of bursar audit key with your checkpoint, and pass it as --key next time.\n")
 		}
 		if c.Trail != "" {
 			return c.here(s.Out, key, fileTrail(c.Trail))

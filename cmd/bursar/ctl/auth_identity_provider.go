@@ -33,7 +33,7 @@ type idpSetCmd struct {
 	Domain      []string `names:"domains" help:"Email domain whose users may sign in through this provider, such as acme.test; repeatable." placeholder:"DOMAIN"`
 	GroupsClaim string   `help:"Name of the ID token's claim that lists a person's groups." default:"groups"`
 	Group       []string `names:"roles" help:"Give a group a role on an entity, such as eng=project_admin=chatbot; repeatable." sep:"none" placeholder:"GROUP=ROLE=ENTITY"`
-	MoveKeys    bool     `names:"-" help:"Move a member's personal keys and logins with them when they join a group that belongs to another team or project."`
+	MoveKeys    bool     `names:"-" help:"When a member joins a group named in --group, move their personal keys and logins to that group's team or project."`
 	AdminFlags
 	changeFlags[client.IdentityProvider]
 }
@@ -41,7 +41,7 @@ type idpSetCmd struct {
 func (c *idpSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	p := client.IdentityProvider{ID: c.ID, Issuer: c.Issuer, ClientID: c.ClientID, Domains: c.Domain, GroupsClaim: c.GroupsClaim}
 	if c.MoveKeys && len(c.Group) == 0 && !c.Replace {
-		return UsageError{message.New("--move-keys applies only to the groups that you name in the same command. Add --group for each of them.")}
+		return UsageError{message.New("--move-keys needs --group. Add --group for each group whose members' keys should move.")}
 	}
 	var err error
 	if p.Roles, err = parseGroupRoles(c.Group, c.Account, c.MoveKeys); err != nil {

@@ -60,7 +60,7 @@ type creditGrantCmd struct {
 	Amount string `arg:"" help:"Amount of credits to grant, such as 1000 or 25.00."`
 
 	ID       string        `required:"" env:"-" help:"An ID of your choice, such as a payment ID. Repeating the grant with the same ID changes nothing." placeholder:"ID"`
-	Priority int           `default:"50" help:"Order in which grants are spent, from 0 to 100. The grant with the lowest number is spent first; ties go to the grant that expires first, then to the oldest."`
+	Priority int           `default:"50" help:"Priority of the grant, from 0 to 100. Grants with a lower number are spent first. Grants with the same number are spent in order of expiry, and then of age."`
 	Until    moment        `xor:"until" help:"When the credits expire; if omitted, never." placeholder:"TIME"`
 	For      time.Duration `xor:"until" help:"How long the credits last from now or from --as-of, such as 8760h." placeholder:"DURATION"`
 	Renews   string        `help:"Renew the grant each period, such as month or 30d: unused credits expire, and the amount is granted again." placeholder:"PERIOD"`

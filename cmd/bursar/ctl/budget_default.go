@@ -16,7 +16,7 @@ import (
 )
 
 type defaultCmd struct {
-	Set    defaultSetCmd    `cmd:"" help:"Create or change a default budget, which automatically gives each member a separate budget. It can do the same for each key, team, end user, session or tag value."`
+	Set    defaultSetCmd    `cmd:"" help:"Create or change a default budget, which automatically gives each member, key, team, end user, session or tag value a separate budget."`
 	Team   defaultTeamCmd   `cmd:"" help:"Override a default budget's limit for each member of one team."`
 	List   defaultListCmd   `cmd:"" help:"List an account's default budgets."`
 	Get    defaultGetCmd    `cmd:"" help:"Show a default budget."`
@@ -148,9 +148,9 @@ type defaultSetCmd struct {
 	Max      int           `help:"Maximum number of end users, sessions or tag values that this default budget can cover. Default: 100,000." placeholder:"N"`
 	IdleDays int           `help:"Delete the budgets of an end user, session or tag value after this many days without spend. Default: 35." placeholder:"N"`
 
-	ApprovalLimit map[string]string `names:"approval_limits" help:"How much team leads may add to one budget in each period, such as usd=50; repeatable. Works only with --type, or with --subject=member." placeholder:"METRIC=AMOUNT"`
+	ApprovalLimit map[string]string `names:"approval_limits" help:"The most that team leads may raise a budget by in each period, such as usd=50; repeatable. Requires --type or --subject=member." placeholder:"METRIC=AMOUNT"`
 
-	CustomerManaged bool  `negatable:"" help:"Let customers change this default budget on the Bursar pages that you embed in your product. Without this flag, they cannot set any limit higher than the default budget's limit."`
+	CustomerManaged bool  `negatable:"" help:"Let customers change this default budget, and set limits above it, on the Bursar pages that you embed in your product."`
 	Backfill        *bool `negatable:"" env:"-" help:"Make each new budget count the usage from earlier in the current period. Default: on. To turn it off, give --no-backfill when you create the default budget."`
 	AdminFlags
 	changeFlags[client.Default]

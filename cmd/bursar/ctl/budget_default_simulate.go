@@ -57,14 +57,14 @@ func (s *Conn) printSimulatedDefault(ctx context.Context, x *client.DefaultSimul
 	decimals := s.decimals(ctx, x.Budget.Capability).Decimals
 	amount := func(n int64) string { return formatAmount(roundedForReading(n, decimals), decimals) }
 	zone := change.Location(out.Cadence.Timezone)
-	fmt.Fprintf(s.Out, "Each %s's %s/%s since %s (%s): median %s, 95th percentile %s, highest %s.\n", x.Type+x.Subject, x.Budget.Capability,
-		out.Cadence.Period(), out.From.In(zone).Format(time.DateOnly), zone, amount(out.Median), amount(out.P95), amount(out.Max))
+	fmt.Fprintf(s.Out, "Since %s (%s), the median usage per %s was %s %s/%s. The 95th percentile was %s, and the highest was %s.\n",
+		out.From.In(zone).Format(time.DateOnly), zone, x.Type+x.Subject, amount(out.Median), x.Budget.Capability, out.Cadence.Period(), amount(out.P95), amount(out.Max))
 	if x.Budget.Limit == nil {
 		return nil
 	}
-	fmt.Fprintf(s.Out, "A limit of %s would have stopped %d of %d.\n", formatAmount(*x.Budget.Limit, decimals), out.Stopped, out.Spenders)
+	fmt.Fprintf(s.Out, "A limit of %s would have stopped %d of the %d who made calls.\n", formatAmount(*x.Budget.Limit, decimals), out.Stopped, out.Spenders)
 	if out.Exempt > 0 {
-		fmt.Fprintf(s.Out, "Another %d spent more than that, but would not have been stopped, because this default budget would not apply to them.\n", out.Exempt)
+		fmt.Fprintf(s.Out, "Another %d spent more than the limit, but this default budget would not apply to them.\n", out.Exempt)
 	}
 	if len(out.Items) == 0 {
 		return nil

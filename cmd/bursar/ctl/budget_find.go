@@ -49,7 +49,7 @@ func (ref *budgetRef) find(ctx context.Context, s *Conn, use budgetUse) (client.
 	}
 	switch {
 	case len(all) == 0 && use.credits:
-		return client.Capability{}, message.New("%q has no budget that can hold credits. Give it a plan or a budget that never resets, or check the name with: %s", ref.Assignment, input.Command("budget list %s", ref.Account))
+		return client.Capability{}, message.New("%q has no budget that can hold credits. Give it a plan, or create a budget for it that never resets. To check the name, run: %s", ref.Assignment, input.Command("budget list %s", ref.Account))
 	case len(all) == 0:
 		return client.Capability{}, message.New("No matching budget was found for %s. To see the budgets that you may read, run: %s", visible(ref.Assignment), input.Command("budget list %s", ref.Account))
 	case len(all) > 1:
@@ -128,7 +128,7 @@ func (s *Conn) admitToOnlyDefault(ctx context.Context, account, subject string) 
 		return nil
 	}
 	if slices.ContainsFunc(defaults, func(d client.Default) bool { return d.Under != defaults[0].Under }) {
-		return message.New("%s has no budget yet, and several default budgets could apply. Choose one, and run this with its ID in place of DEFAULT: %s", visible(value), input.Command("default admit %s DEFAULT %s", account, value))
+		return message.New("%s has no budget yet, and several default budgets could apply. Run this command, replacing DEFAULT with the ID of the default budget that you want: %s", visible(value), input.Command("default admit %s DEFAULT %s", account, value))
 	}
 	if _, err := s.PutSubjectValue(ctx, account, defaults[0].ID, value); err != nil {
 		return err

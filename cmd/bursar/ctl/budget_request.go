@@ -86,7 +86,7 @@ type requestCreateCmd struct {
 	Assignment string `arg:"" optional:"" help:"ID of the budget, from bursar member home or bursar key balance. Default: your own budget with the least remaining."`
 	Amount     string `arg:"" optional:"" help:"Extra amount to request, such as 250.00."`
 	More       string `name:"amount" help:"Extra amount to request, as an alternative to the amount argument." env:"-" placeholder:"AMOUNT"`
-	Capability string `help:"Metric of the budget to raise, such as usd. Give it if you have budgets in several metrics, or if you do not have permission to view the budget." default:"usd" env:"-"`
+	Capability string `help:"Metric of the budget to raise, such as usd. Needed only if you have budgets in several metrics, or cannot view the budget." default:"usd" env:"-"`
 	Reason     string `help:"Reason, shown to the approver." placeholder:"TEXT"`
 	endFlags
 	AdminFlags

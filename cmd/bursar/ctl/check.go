@@ -43,7 +43,7 @@ func (f *callFlags) usage(ctx context.Context, s *Conn) (client.Usage, error) {
 		if !f.Raw {
 			c, err := s.capability(ctx, id)
 			if errors.Is(err, client.ErrForbidden) {
-				return nil, UsageError{message.New("This token may not look up how many decimal places the metric %s has. Add --raw, and give each amount as a whole number in the metric's smallest unit.", id)}
+				return nil, UsageError{message.New("The amounts cannot be converted, because your token does not have permission to read the metric %s. Add --raw, and give each amount as a whole number in the metric's smallest unit.", id)}
 			}
 			if err != nil {
 				return nil, err
@@ -141,7 +141,7 @@ func showDecision(ctx context.Context, s *Conn, d *client.CheckResponse) error {
 			continue
 		}
 		if w.Code == client.WarningEntityForeign {
-			fmt.Fprintf(s.Out, "warning: %s: the call is not charged to %s, which does not belong to the customer who pays for the call. A call can be charged to only one customer.\n", w.Code, visible(w.Entity))
+			fmt.Fprintf(s.Out, "warning: %s: the call is not charged to %s, which is not part of the paying customer. A call can be charged to only one customer.\n", w.Code, visible(w.Entity))
 			continue
 		}
 		dec := s.decimals(ctx, w.Capability).Decimals

@@ -129,7 +129,7 @@ func (c *namedContext) gatewayToken(ctx context.Context) (string, error) {
 		return "", err
 	}
 	if l.Entity == "" {
-		return "", message.New("When you logged in, none of your roles in %s allowed AI calls. Ask an admin for a role that lets you have your own keys, then log in again.", c.Account)
+		return "", message.New("Your login to %s cannot make AI calls, because none of your roles allowed them when you logged in. Ask an admin for a role that allows personal keys, then log in again.", c.Account)
 	}
 	return l.AccessToken, nil
 }

@@ -230,14 +230,14 @@ func (e *edit) checkSecrets(stored, after change.Object) error {
 		return nil
 	}
 	if stored["credential_set"] == true && after["credential"] == nil {
-		return message.New("The address has changed, and a stored credential is never sent to a new address. Give it again with --credential-file.")
+		return message.New("You are changing the address, so you must give the credential again with --credential-file. For security, a stored credential is never sent to a new address.")
 	}
 	headers, isNamed := after["headers"].(change.Object)
 	kept := slices.DeleteFunc(change.Texts(stored["header_names"]), func(name string) bool {
 		return isNamed && headers[name] != change.KeptSecret
 	})
 	if len(kept) > 0 {
-		return message.New("The address has changed, and the stored headers (%s) are never sent to a new address. Give each again with --header, or add --remove header.", visible(change.Some(kept)))
+		return message.New("You are changing the address, so the stored headers (%s) cannot be reused. Give each header again with --header. To delete the headers instead, add --remove header.", visible(change.Some(kept)))
 	}
 	return nil
 }
@@ -257,7 +257,7 @@ func (t *changeTransport) plan(r *http.Request, put client.Write) (client.Write,
 	case err != nil:
 		return put, err
 	case stored == nil && len(e.removals) > 0:
-		return put, UsageError{message.New("Nothing with this name exists, so --remove has nothing to change. Check the spelling.")}
+		return put, UsageError{message.New("The item that you named does not exist, so --remove has nothing to change. Check the spelling of its name.")}
 	case stored == nil && t.isTaken: // the cluster says why it cannot be read
 		put.Only = e.named
 		return put, nil

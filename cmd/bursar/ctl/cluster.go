@@ -25,7 +25,7 @@ type clusterCmd struct {
 	Scrub     clusterScrubCmd     `cmd:"" help:"Show which nodes have finished wiping erased personal data and purged accounts from their disks."`
 	ResetTime clusterResetTimeCmd `cmd:"" help:"Reset the cluster's time to match the nodes' clocks, after a wrong clock has moved it into the future."`
 
-	ResumePeriods clusterResumePeriodsCmd `cmd:"" help:"Resume billing after you have restored a backup and resent the usage events recorded since. Billing periods can then close again. With --balances, customers also get back credits that were lost in the restore."`
+	ResumePeriods clusterResumePeriodsCmd `cmd:"" help:"Let billing periods close again after you restore a backup. First resend the usage events that are newer than the backup. With --balances, customers also get back credits that were lost in the restore."`
 }
 
 type nodeRow struct {
@@ -216,7 +216,7 @@ func (c *clusterRemoveCmd) awaitStop(ctx context.Context, k *kong.Context, s *Co
 
 type clusterForfeitCmd struct {
 	Node   string `arg:"" help:"ID of the node."`
-	Charge bool   `xor:"what" required:"" help:"Count the budget that was set aside for the node as spent. Use this if the node may have spent it. Prepaid credits are an exception: they become available again."`
+	Charge bool   `xor:"what" required:"" help:"Assume that the node spent all the budget that was set aside for it. Use this if you are not sure what it spent. Prepaid credits are not charged: they become available again."`
 	Free   bool   `xor:"what" required:"" help:"Make the budget that was set aside for the node available again. Use this if you know that the node did not spend it."`
 	Yes    bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags

@@ -21,7 +21,7 @@ type entityCmd struct {
 	Plan      entityPlanCmd      `cmd:"" help:"Show a customer's plan, or set, change, pause or cancel it."`
 	Periods   entityPeriodsCmd   `cmd:"" help:"List the closed billing periods of one customer or all customers, with their overage."`
 	Paid      entityPaidCmd      `cmd:"" help:"Record or list what a customer paid for each billing period."`
-	Policies  entityPoliciesCmd  `cmd:"" help:"Show an entity's policies, or replace them in one step. Usage so far carries over from an old policy's budget to the matching budget of a new policy."`
+	Policies  entityPoliciesCmd  `cmd:"" help:"Show an entity's policies, or replace them in one step. If an old and a new policy have matching budgets, the usage so far is kept."`
 	Archive   entityArchiveCmd   `cmd:"" help:"Archive an entity and its descendants, so that their calls are refused."`
 	Unarchive entityUnarchiveCmd `cmd:"" help:"Restore an archived entity."`
 }
@@ -44,7 +44,7 @@ type entitySetCmd struct {
 	Name     string            `help:"Display name."`
 	Metadata map[string]string `help:"Custom key-value pairs to store with the entity." placeholder:"KEY=VALUE"`
 	Observe  bool              `names:"observe" xor:"observe" env:"-" help:"Do not enforce the limits of this entity and its descendants; only record what they would have refused."`
-	Enforce  bool              `names:"observe" xor:"observe" env:"-" help:"Enforce the limits of this entity and its descendants, even if enforcement is turned off for a parent with --observe."`
+	Enforce  bool              `names:"observe" xor:"observe" env:"-" help:"Enforce the limits of this entity and its descendants. This overrides --observe on a parent entity."`
 	AdminFlags
 	changeFlags[client.Entity]
 }

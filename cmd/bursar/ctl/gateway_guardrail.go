@@ -50,7 +50,7 @@ type guardrailSetCmd struct {
 	GuardrailID      string `name:"guardrail-id" help:"For bedrock: the guardrail's ID or ARN." placeholder:"ID"`
 	GuardrailVersion string `help:"For bedrock: the guardrail's version number, or DRAFT." placeholder:"VERSION"`
 	Scan             string `enum:"requests,responses,both" default:"requests" help:"What the guardrail scans: requests, responses or both." placeholder:"WHAT"`
-	Mode             string `enum:"enforce,redact,observe" default:"enforce" help:"What to do when the service flags a text. Use enforce to block or mask the text as the service decides, redact to replace blocked text with a notice and continue the call, or observe to change nothing." placeholder:"MODE"`
+	Mode             string `enum:"enforce,redact,observe" default:"enforce" help:"What to do when the service flags a text. With enforce, the text is blocked or masked, as the service decides. With redact, blocked text is replaced with a notice, and the call continues. With observe, nothing is changed." placeholder:"MODE"`
 	FailOpen         bool   `help:"Allow calls unscanned while the service is failing."`
 	TimeoutMS        int64  `name:"timeout-ms" help:"How long to wait for the service, in milliseconds. Default: 5000." placeholder:"MS"`
 	Params           string `names:"params" help:"For http: a JSON object to send as additional_provider_specific_params." placeholder:"JSON"`

@@ -290,7 +290,7 @@ func (m *migration) compareProviders(ctx context.Context) error {
 		switch old, ok := have[p.ID]; {
 		case !ok:
 		case !old.AliasesOnly:
-			m.note(litellm.Unlimited, where, "already exists without aliases_only, and is left unchanged. That setting limits a provider to the model names in config.yaml. Without it, keys can call models that they were not allowed in LiteLLM. "+
+			m.note(litellm.Unlimited, where, "already exists without aliases_only, and is left unchanged. Keys can therefore call models that are not in config.yaml, which LiteLLM did not allow. "+
 				"If an earlier version of Bursar imported it, delete the imported providers and policies, and import again")
 		case old.BaseURL != p.BaseURL || !maps.Equal(old.Aliases, p.Aliases) || old.Priority != p.Priority || old.Weight != p.Weight || !slices.Equal(old.APIs, p.APIs):
 			m.note(litellm.Ignored, where, "already exists with different settings (address, priority, weight, APIs or aliases), and is left unchanged. "+
@@ -298,7 +298,7 @@ func (m *migration) compareProviders(ctx context.Context) error {
 		}
 	}
 	if len(others) > 0 {
-		m.note(litellm.Unlimited, "the cluster", "has providers for all accounts (%s). They will serve models that are not in config.yaml, whereas LiteLLM refuses calls for such models",
+		m.note(litellm.Unlimited, "the cluster", "has providers for all accounts (%s). Through these providers, keys can call models that are not in config.yaml, which LiteLLM did not allow",
 			strings.Join(others, ", "))
 	}
 	return err

@@ -107,7 +107,7 @@ type keyCreateCmd struct {
 	Entity  string   `arg:"" help:"Team, project or other entity that the key's calls are charged to."`
 	Name    string   `arg:"" help:"Name of the key."`
 	Policy  []string `help:"Policies to bind to the key." placeholder:"POLICY"`
-	Own     bool     `help:"Make it your personal key, whose calls count toward your budgets. If your role allows only personal keys, you get a personal key even without this flag."`
+	Own     bool     `help:"Make it your personal key, whose calls count toward your budgets. This is the default if your role allows only personal keys."`
 
 	LeadsMayRotate bool `env:"-" help:"Let the leads of the key's team rotate the key. A lead who rotates it sees the new secret."`
 

@@ -149,7 +149,7 @@ func allowanceTable(ctx context.Context, s *Conn) printer[client.Allowance, allo
 
 type keyBalanceCmd struct {
 	Line  bool   `help:"Print only the dollar budget with the least remaining, on one line, for a status bar." env:"-"`
-	Model string `help:"With --line: consider only the budgets that apply to this model. In Claude Code's status line, this defaults to the model in use." env:"-" placeholder:"MODEL"`
+	Model string `help:"With --line: consider only the budgets that apply to this model. Default: the model in use, when Claude Code runs this command for its status line." env:"-" placeholder:"MODEL"`
 	InRun bool   `help:"With --line: also show what the current run has cost so far. This flag is set automatically for programs that you start with bursar run." env:"BURSAR_IN_RUN"`
 	keyHolderFlags
 }
