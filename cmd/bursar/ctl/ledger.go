@@ -19,7 +19,7 @@ type ledgerCmd struct {
 	List         ledgerListCmd         `cmd:"" help:"List an account's ledger, newest first."`
 	Export       ledgerExportCmd       `cmd:"" help:"Write a ledger to a file: Parquet, CSV or NDJSON."`
 	Rejected     ledgerRejectedCmd     `cmd:"" help:"List rejected events, which are not in the ledger."`
-	Unattributed ledgerUnattributedCmd `cmd:"" help:"List the team, customer and other entity IDs that events named but that do not exist, with the total usage of each."`
+	Unattributed ledgerUnattributedCmd `cmd:"" help:"List unknown team, customer and other entity IDs found in usage events, with the total usage of each."`
 	Void         ledgerVoidCmd         `cmd:"" help:"Cancel a usage event by adding a ledger line that reverses it."`
 	Adjust       ledgerAdjustCmd       `cmd:"" help:"Correct a usage event's amounts by adding a correction to the ledger."`
 	Reprice      ledgerRepriceCmd      `cmd:"" help:"Recalculate the cost of past usage events from the price book, and add corrections to the ledger."`
@@ -27,7 +27,7 @@ type ledgerCmd struct {
 	Entries      ledgerEntriesCmd      `cmd:"" help:"List manual entries, newest first."`
 	Reverse      ledgerReverseCmd      `cmd:"" help:"Reverse a manual entry."`
 	Segments     ledgerSegmentsCmd     `cmd:"" help:"List the segment files that hold an account's older ledger lines."`
-	WriteOff     ledgerWriteOffCmd     `cmd:"" help:"Mark a file of older ledger lines as permanently lost, so that the rest of the ledger can be read again."`
+	WriteOff     ledgerWriteOffCmd     `cmd:"" help:"Give up on a ledger file that is permanently lost. This makes the rest of the ledger readable again."`
 	SQL          LedgerSQLCmd          `cmd:"" name:"sql" help:"Print SQL views for querying the ledger's archive in ClickHouse or DuckDB."`
 	Verify       LedgerVerifyCmd       `cmd:"" help:"Recompute balances, totals, statements and hashes from the ledger, and report differences."`
 }
@@ -45,7 +45,7 @@ type ledgerListCmd struct {
 	Unattributed bool    `help:"Only events that could not be attributed to any existing team, customer or other entity."`
 	Unpriced     bool    `help:"Only events that had no price for their model or for part of their usage."`
 	Uncertain    bool    `help:"Only events whose cost may differ from the provider's bill."`
-	Basis        string  `help:"Filter by how usage was measured. Give 'told' for usage that the provider reported, 'counted' for usage that Bursar estimated, or 'held' for calls that were charged their reserved amount." enum:",told,counted,held" default:"" placeholder:"BASIS"`
+	Basis        string  `help:"Filter by how usage was measured: 'told' (reported by the provider), 'counted' (estimated by Bursar) or 'held' (the amount reserved before the call)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
 	OldestFirst  bool    `help:"Oldest first."`
 	ExactText    bool    `env:"-" help:"In CSV, write text unchanged. By default, text that a spreadsheet would run as a formula is prefixed with an apostrophe."`
 	Parts        bool    `help:"For a call that used several models, show each model's usage below the call's total. Only for table output."`

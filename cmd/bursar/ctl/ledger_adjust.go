@@ -127,7 +127,7 @@ func (c *ledgerRepriceCmd) Run(ctx context.Context, k *kong.Context) error {
 				return message.New("Repricing stopped after %d events: %w", looked, err)
 			}
 			events, looked = append(events, page.Items...), looked+page.Looked
-			shown.Step("checked %d events so far, and the cost of %d differs", looked, len(events))
+			shown.Step("checked %d events so far, found %d to reprice", looked, len(events))
 			if page.Next == nil {
 				break
 			}
@@ -177,7 +177,7 @@ func (c *creditRefundCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
 		refund, err := s.Refund(ctx, c.Account, client.Refund{EventID: c.Event, EventSeq: c.Seq, Reason: c.Reason})
 		if len(refund.Lapsed) > 0 {
-			const lapsed = "warning: The refund of %s cannot be spent, because it went back to a grant that has ended. To give new credits, use bursar credit grant.\n"
+			const lapsed = "warning: The refund of %s cannot be spent, because the credit grant that paid for the call has ended. To give new credits, use bursar credit grant.\n"
 			fmt.Fprintf(s.warnings, lapsed, usageText(ctx, s, refund.Lapsed))
 		}
 		if refund.Repeated {

@@ -32,9 +32,9 @@ const (
 type billRange struct {
 	Account string `required:"" help:"ID of the account." placeholder:"ID"`
 	From    moment `help:"First day of the range. For an import, the default is the file's first day." env:"-" placeholder:"DATE"`
-	To      moment `help:"End of the range. This day itself is not included. For an import, the range ends after the file's last day by default." env:"-" placeholder:"DATE"`
+	To      moment `help:"End date of the range (exclusive). For an import, the default is the day after the file's last day." env:"-" placeholder:"DATE"`
 	Report  string `help:"ID that groups the imports of one recurring bill. If you have several workspaces with a vendor, give each its own ID. Default: the vendor's name." env:"-" placeholder:"ID"`
-	DryRun  bool   `help:"Preview the result without changing anything. The preview shows the total, people who are not members, rows that would be removed, and budgets that would be exceeded."`
+	DryRun  bool   `help:"Preview the result without changing anything. The preview includes the total cost and any budgets that would be exceeded."`
 	AdminFlags
 }
 
@@ -43,21 +43,21 @@ type billImportCmd struct {
 	File   string `arg:"" optional:"" help:"The vendor's export, CSV or .xlsx; - reads standard input."`
 	billRange
 
-	Login        map[string]string `mapsep:"," env:"-" help:"Link a user name or email in the bill to a member, such as ada-gh=ada@example.com. The link is saved for later imports. To remove it, leave the email empty." placeholder:"LOGIN=EMAIL"`
+	Login        map[string]string `mapsep:"," env:"-" help:"Link a user in the bill to a Bursar member, such as ada-gh=ada@example.com. The link is saved for later imports. To remove a link, write nothing after the equals sign." placeholder:"LOGIN=EMAIL"`
 	Logins       string            `env:"-" help:"Spreadsheet that links user names in the bill to members. It needs the columns 'login' and 'email'." placeholder:"FILE"`
-	Map          []string          `help:"Say which column of the file holds a field, such as cost=Amount. The fields member and cost are required. The fields date, model and currency are optional." placeholder:"KEY=COLUMN"`
+	Map          []string          `help:"Map a field to a column of the file. For example, cost=Amount reads costs from the column Amount. Required fields: member, cost. Optional fields: date, model, currency." placeholder:"KEY=COLUMN"`
 	Where        []string          `sep:"none" help:"Import only the rows in which the given column has the given value." placeholder:"COLUMN=VALUE"`
 	DateFormat   string            `help:"Format of the file's dates, such as DD.MM.YYYY. Not needed for ISO 8601 dates." placeholder:"FORM"`
 	Decimal      string            `help:"Decimal separator, if the file's numbers are ambiguous: point or comma." placeholder:"point|comma"`
 	ExchangeRate []string          `help:"What one unit of the file's currency is worth in USD, such as EUR=1.08." placeholder:"CURRENCY=USD"`
 	CostUnit     string            `help:"Unit of the costs in the file: ${enum}." enum:"usd,cent,micro,nano" default:"usd"`
 	CreditPrice  string            `env:"-" help:"Price of one credit in dollars, for a ChatGPT export." placeholder:"USD"`
-	Exempt       bool              `env:"-" negatable:"" help:"Show these costs in reports, but do not count them against any budget. This suits seat fees, for example. Later imports with the same --report ID keep this setting."`
+	Exempt       bool              `env:"-" negatable:"" help:"Show the imported costs in reports, but do not count them against any budget. Use this for seat fees, for example. Later imports with the same --report ID keep this setting."`
 }
 
 // Help is shown below the flags' summary.
 func (*billImportCmd) Help() string {
-	return "An import replaces the costs that were imported earlier for the same days with the same --report ID. If any row is invalid, nothing is written."
+	return "If you import the same days again with the same --report ID, the new costs replace the old ones. If any row is invalid, nothing is written."
 }
 
 func (c *billImportCmd) Run(ctx context.Context, k *kong.Context) (err error) {
@@ -200,7 +200,7 @@ func (c *billRange) print(s *Conn, x *client.ImportedBill) error {
 			fmt.Fprintf(s.Out, "  %s: %s\n", visible(what), dollars(r.USD))
 		}
 	}
-	printRows("These people match no member, so their costs are charged to the account. Link them to members with --login", x.Unknown)
+	printRows("These people in the bill match no member, so their costs are charged to the account as a whole. Link them to members with --login", x.Unknown)
 	printRows("Earlier rows that this import removes", x.Vanished)
 	for _, note := range x.Notes {
 		fmt.Fprintf(s.Out, "Note: %s\n", visible(note))
@@ -225,7 +225,7 @@ func (c *billRange) print(s *Conn, x *client.ImportedBill) error {
 func (s *Conn) warnOfBooking(stops []client.StoppedBudget, warnings []string) {
 	for _, b := range stops {
 		who := visible(cmp.Or(b.Member, b.Entity))
-		fmt.Fprintf(s.warnings, "warning: This stops the calls of %s. With these costs, they have used %s of their %s budget (period: %s).\n", who, dollars(b.Used), dollars(b.Limit), b.Period)
+		fmt.Fprintf(s.warnings, "warning: These costs exhaust a budget, so calls from %s are refused. They have used %s of their %s budget (period: %s).\n", who, dollars(b.Used), dollars(b.Limit), b.Period)
 	}
 	for _, text := range warnings {
 		fmt.Fprintf(s.warnings, "warning: %s\n", visible(text))

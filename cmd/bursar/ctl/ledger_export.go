@@ -38,7 +38,7 @@ type ledgerExportCmd struct {
 	Unattributed bool    `help:"Only events that could not be attributed to any existing team, customer or other entity."`
 	Unpriced     bool    `help:"Only events that had no price for their model or for part of their usage."`
 	Uncertain    bool    `help:"Only events whose cost may differ from the provider's bill."`
-	Basis        string  `help:"Filter by how usage was measured. Give 'told' for usage that the provider reported, 'counted' for usage that Bursar estimated, or 'held' for calls that were charged their reserved amount." enum:",told,counted,held" default:"" placeholder:"BASIS"`
+	Basis        string  `help:"Filter by how usage was measured: 'told' (reported by the provider), 'counted' (estimated by Bursar) or 'held' (the amount reserved before the call)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
 	From         moment  `help:"Only at or after this time." placeholder:"TIME"`
 	To           moment  `help:"Only before this time." placeholder:"TIME"`
 	ExactText    bool    `env:"-" help:"In CSV, write text unchanged. By default, text that a spreadsheet would run as a formula is prefixed with an apostrophe."`

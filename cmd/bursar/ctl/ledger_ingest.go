@@ -26,12 +26,12 @@ const (
 // ingestCmd records one event from its flags, or many from a file.
 type ingestCmd struct {
 	callFlags
-	File        string            `short:"f" help:"File of events, with one JSON object per line. The output of 'bursar ledger list -o ndjson' also works. Give - to read standard input. Each event needs an id, so that nothing is counted twice if you send the file again. Write amounts in the metric's smallest unit, which for usd is nano-dollars." placeholder:"FILE"`
+	File        string            `short:"f" help:"NDJSON file of events, such as the output of 'bursar ledger list -o ndjson'. Give - to read standard input. Each event needs an id, which prevents duplicates. Amounts are in the metric's smallest unit (nano-dollars for usd)." placeholder:"FILE"`
 	ID          string            `name:"id" help:"ID of the event. Default: a generated one."`
 	At          moment            `help:"When the usage happened. Default: now." placeholder:"TIME"`
 	Reservation string            `help:"ID of the reservation that was made for this call. The event's actual usage replaces the reserved amount." placeholder:"ID"`
 	Metadata    map[string]string `help:"Custom key-value pairs to store with the event." placeholder:"KEY=VALUE"`
-	Part        []string          `sep:"none" help:"If the call used more than one model, give the usage of each additional model, such as claude-opus-4-8:input_tokens=900,output_tokens=40. It is added to --usage. Repeat the flag for each model." placeholder:"MODEL:METRIC=AMOUNT,…"`
+	Part        []string          `sep:"none" help:"Usage of an additional model in the same call, such as claude-opus-4-8:input_tokens=900,output_tokens=40. These amounts are counted on top of --usage. Repeat the flag for each model." placeholder:"MODEL:METRIC=AMOUNT,…"`
 	dataFlags
 }
 

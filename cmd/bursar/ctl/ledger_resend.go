@@ -107,10 +107,10 @@ func (r *ledgerResend) send(ctx context.Context, l *client.LedgerLine) error {
 		r.tooOld++
 		return nil
 	case l.Kind != fsm.KindUsage:
-		r.skip(l.EventID, "Only calls can be resent, and this line is of the kind %s. It was recorded at %s. If you restored a backup from before that time, book it again.", visible(l.Kind), l.SettledAt.Format(time.RFC3339))
+		r.skip(l.EventID, "Only calls can be resent, and this line is of the kind %s. If you restored a backup from before %s, the line is missing and you must enter it again by hand.", visible(l.Kind), l.SettledAt.Format(time.RFC3339))
 		return nil
 	case correction != nil && correction.Replaced:
-		r.skip(l.EventID, "This line is the charge for an expired reservation. The call's actual usage was reported later, and is sent instead.")
+		r.skip(l.EventID, "This line does not need to be resent. It is a provisional charge for an expired reservation, and the call's actual usage is sent instead.")
 		return nil
 	case correction != nil && correction.Void:
 		r.mu.Lock()

@@ -35,7 +35,7 @@ func (r *ledgerResend) noteRefund(l *client.LedgerLine, c *resend.Correction) {
 
 // nameLateRefunds names the calls that were refunded after their plan's period had ended.
 func (r *ledgerResend) nameLateRefunds(ctx context.Context) {
-	const remedy = "Refunded calls are resent with the refund already deducted. When their billing period closes again, it may therefore show less overage than you invoiced. The revenue report would then be too low. If so, add the difference to the period's total: "
+	const remedy = "Refunded calls are resent with the refund already deducted. As a result, the revenue report may show less overage for that billing period than you invoiced. Check the period after it closes again, and add any difference to its total: "
 	byName := func(a, b resend.Name) int { return cmp.Or(cmp.Compare(a.Account, b.Account), cmp.Compare(a.ID, b.ID)) }
 	needsRemedy := false
 	for _, entity := range slices.SortedFunc(maps.Keys(r.refunded), byName) {

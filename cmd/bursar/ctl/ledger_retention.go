@@ -14,7 +14,7 @@ import (
 
 type retentionCmd struct {
 	Show     retentionShowCmd     `cmd:"" help:"Show how long an account's ledger lines are kept, which lines were already deleted, and the ledger's size on disk."`
-	Set      retentionSetCmd      `cmd:"" help:"Keep an account's ledger lines for a number of days. Older lines are deleted once they are in a finalized statement."`
+	Set      retentionSetCmd      `cmd:"" help:"Set how many days an account's ledger lines are kept. Older lines are deleted, but only after their statement has been finalized."`
 	Exported retentionExportedCmd `cmd:"" help:"Verify an exported ledger file, and confirm that you have a copy of its lines."`
 }
 
@@ -81,7 +81,7 @@ func (c *retentionSetCmd) Run(ctx context.Context, k *kong.Context) error {
 // retentionExportedCmd verifies a whole file before it acknowledges the file's lines.
 type retentionExportedCmd struct {
 	accountArg
-	File string `arg:"" help:"NDJSON file from bursar ledger export. The file must continue from the last export that you confirmed, with no lines missing in between." placeholder:"FILE" type:"existingfile"`
+	File string `arg:"" help:"NDJSON file from bursar ledger export. There must be no gap between this file and the last export that you confirmed." placeholder:"FILE" type:"existingfile"`
 }
 
 func (c *retentionExportedCmd) Run(ctx context.Context, k *kong.Context) error {

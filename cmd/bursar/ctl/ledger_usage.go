@@ -18,7 +18,7 @@ import (
 // usageCmd shows sums of the ledger.
 type usageCmd struct {
 	Account    string      `arg:"" help:"ID of the account."`
-	By         []dimension `aliases:"group-by" help:"How to group the usage. Give an entity type, such as team, or one of these values: entity, entity_type, key, member, spender, provider, priced_feature, subject:NAME or metadata:KEY. The value spender groups by member, or by key for calls without a member. In addition, you can group by model and by metric (also called capability)." enum:"entity,entity_type,key,member,spender,provider,priced_feature,subject:NAME,metadata:KEY,model,capability,cause,metric,TYPE" placeholder:"DIMENSION"`
+	By         []dimension `aliases:"group-by" help:"Group usage by an entity type, such as team, or by one of: entity, entity_type, key, member, spender (the member, or else the key), provider, priced_feature, subject:NAME (a tag), metadata:KEY. You can also add model and metric, as in --by team,model." enum:"entity,entity_type,key,member,spender,provider,priced_feature,subject:NAME,metadata:KEY,model,capability,cause,metric,TYPE" placeholder:"DIMENSION"`
 	Every      string      `aliases:"bucket" help:"Show totals per minute, hour, day or month, in the account's time zone. Totals per minute cover the last hour, or up to 25 hours with --from." enum:"minute,hour,day,month" default:"day"`
 	Entity     string      `help:"Only usage charged to this entity. Add --by entity to also see each entity below it." placeholder:"ID"`
 	EntityType string      `help:"Only entities of this type." placeholder:"TYPE"`
@@ -29,13 +29,13 @@ type usageCmd struct {
 	From       moment      `help:"Only at or after this time. A date is read in the account's time zone." placeholder:"TIME"`
 	To         moment      `help:"Only before this time." placeholder:"TIME"`
 	Period     string      `help:"Only usage in one billing period of the customer given in --entity: 'current' or 'previous'." enum:"current,previous," default:"" env:"-" placeholder:"PERIOD"`
-	Exact      bool        `help:"Use the exact times in --from and --to. Without this flag, they are rounded, for example to whole days. Table output always uses the exact times." env:"-"`
+	Exact      bool        `help:"Do not round the times in --from and --to, for example to whole days. Table output never rounds them, even without this flag." env:"-"`
 	Limit      int         `help:"Maximum rows. Default: all." placeholder:"N"`
 	insightFlags
 	level string // the entity type that --by has named
 
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
-	Output string   `short:"o" help:"Output format: table, json or csv. CSV includes every row, in dollars or in the metric given with --capability. For CSV, --from and --to are rounded to whole hours." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
+	Output string   `short:"o" help:"Output format: table, json or csv. CSV includes every row, and rounds --from and --to to whole hours. Its amounts are in dollars, unless you choose another metric with --capability." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
 	TokenFlags
 }
 

@@ -35,7 +35,7 @@ func (c *usageCmd) checkReport(hasEvery bool) error {
 	case !c.Why && hasBase:
 		return message.New("--base-from and --base-to work only with --why.")
 	case isReport && (hasEvery || c.Capability != "" || c.Output == outputCSV):
-		return message.New("--cache and --why cannot be combined with --every, --capability or -o csv. They show dollars for the whole date range.")
+		return message.New("--cache and --why cannot be combined with --every, --capability or -o csv. Both reports show only dollar totals for the whole date range.")
 	case c.Cache && (len(c.By) > 1 || c.EntityType != ""):
 		return message.New("--cache takes at most one --by, and no --entity-type.")
 	case c.Why && (len(c.By) > 0 || c.Limit != 0):

@@ -19,7 +19,7 @@ type memberCmd struct {
 	List    memberListCmd    `cmd:"" help:"List an account's members."`
 	Spend   memberSpendCmd   `cmd:"" help:"List members with their spend today and this month, their limit and their last call."`
 	Roles   memberRolesCmd   `cmd:"" help:"Change a member's roles."`
-	Move    memberMoveCmd    `cmd:"" help:"Move a member to another team or project, with their personal keys and logins."`
+	Move    memberMoveCmd    `cmd:"" help:"Move a member to another team or project. Their personal keys and logins move with them."`
 	Team    memberTeamCmd    `cmd:"" help:"List a team's members, and any of their keys that are charged to other teams."`
 	Home    memberHomeCmd    `cmd:"" help:"Show your own budgets and spend."`
 	Explain memberExplainCmd `cmd:"" help:"Explain whether a member has a permission on an entity, and why."`
@@ -28,7 +28,7 @@ type memberCmd struct {
 	EndDate memberEndDateCmd `cmd:"" help:"Set or clear the date on which a member is suspended."`
 	SignOut memberSignOutCmd `cmd:"" help:"End a member's sessions, logins and personal tokens, on every node."`
 
-	RevokeKeys memberRevokeKeysCmd `cmd:"" help:"Revoke all of a member's personal keys and access tokens and sign them out, such as after a laptop is stolen. They stay a member."`
+	RevokeKeys memberRevokeKeysCmd `cmd:"" help:"Sign a member out, and revoke all their personal keys and access tokens. Use this if a laptop is stolen, for example. The person remains a member."`
 
 	Reset  memberResetCmd  `cmd:"" help:"Reset a person's password and 2FA. For cluster operators."`
 	Remove memberRemoveCmd `cmd:"" help:"Remove a member and all their access, including their personal API keys, on every node."`
@@ -97,7 +97,7 @@ type memberInviteCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Email   string `arg:"" help:"Email address to invite."`
 	Name    string `help:"Name of the person to invite." placeholder:"NAME"`
-	EndsAt  moment `env:"-" help:"End the new member's access at this time. If the person is already a member, only the role that you are adding ends. If you give a date, access ends at the start of that day in the account's time zone." placeholder:"TIME"`
+	EndsAt  moment `env:"-" help:"When the invited person's access expires. For an existing member, only the added role expires. A date means the start of that day in the account's time zone." placeholder:"TIME"`
 	roleFlags
 	AdminFlags
 }
@@ -175,7 +175,7 @@ func (c *memberRolesCmd) Run(ctx context.Context, k *kong.Context) error {
 	c.mayGiveRights = true
 	isContradictory := c.None && len(c.Role) > 0
 	if isContradictory || !asksForChange(k) {
-		return UsageError{message.New("Say how to change the member's roles. Give roles with --role, or remove all roles with --none. To remove one role, write it like --remove role=project_admin=chatbot.")}
+		return UsageError{message.New("Use either --role to give the member roles, or --none to remove all their roles. To remove a single role, use --remove, as in --remove role=project_admin=chatbot.")}
 	}
 	return c.change(ctx, &c.AdminFlags, k, func(s *Conn, id string) (client.Member, error) {
 		m, err := s.PutMemberRoles(ctx, c.Account, id, c.held(c.Account))
@@ -267,7 +267,7 @@ type memberRemoveCmd struct {
 }
 
 func (c *memberRemoveCmd) Run(ctx context.Context, k *kong.Context) error {
-	question := fmt.Sprintf("Remove %[2]s from %[1]s? This permanently revokes their personal keys and access tokens. If they also have a role that you do not manage, they keep that role and the keys that depend on it.", c.Account, c.Member)
+	question := fmt.Sprintf("Remove %[2]s from %[1]s? This permanently revokes their personal keys and access tokens. Any role that you are not allowed to manage is kept, along with its keys.", c.Account, c.Member)
 	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error {
 		id, err := c.id(ctx, s)
 		if err != nil {

@@ -45,7 +45,7 @@ func erasureText(x *client.Erasure, who string) string {
 		removed = "Would remove"
 		fmt.Fprintf(&text, "Dry run for %s: nothing was changed.\n", who)
 	} else {
-		fmt.Fprintf(&text, "Erased %s (%s). Each node now removes the name from its files.\n", who, x.ID)
+		fmt.Fprintf(&text, "Erased %s (%s). The nodes are now removing this person's name from their stored data.\n", who, x.ID)
 	}
 	var counts []string
 	for _, kind := range slices.Sorted(maps.Keys(x.Removed)) {

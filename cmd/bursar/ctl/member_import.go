@@ -23,14 +23,14 @@ type memberImportCmd struct {
 	Account       string `arg:"" help:"ID of the account."`
 	File          string `arg:"" help:"CSV or an .xlsx workbook; - reads standard input."`
 	DryRun        bool   `help:"Preview the import without changing anything. Shows who would be invited, moved or left unchanged, and which members are not in the file."`
-	RemoveMissing bool   `env:"-" help:"Remove members who are not in the file. This never removes people who have an end date, have a role other than 'member', or are managed by SCIM."`
+	RemoveMissing bool   `env:"-" help:"Remove members who are not in the file. Members are always kept if they are managed by SCIM, have temporary access, or have a role other than 'member'."`
 	Reinvite      bool   `env:"-" help:"Create a new invitation link for people in the file who have not accepted yet."`
 	AdminFlags
 }
 
 // Help is shown below the flags' summary.
 func (*memberImportCmd) Help() string {
-	return `The columns are found by their headings: email, name, team or department, role and cost center. Every row needs an email.
+	return `The file can have these column headings: email, name, team (or department), role, cost center. Every row needs an email.
 A new person also needs a team, unless the account has a project named general or you manage only one team.
 An empty cell changes nothing, and a team that does not exist is created. If a row is wrong, nothing is written.
 

@@ -22,7 +22,7 @@ type scimCmd struct {
 type scimConnectCmd struct {
 	accountArg
 	Group    []string `names:"roles" sep:"none" help:"Give a group a role, such as Engineers=project_admin@chatbot; repeatable. Without an entity, the role applies to the whole account." placeholder:"GROUP=ROLE@ENTITY" env:"-"`
-	MoveKeys bool     `names:"-" help:"When a change of groups moves a member to another team or project, move their personal keys and logins with them."`
+	MoveKeys bool     `names:"-" help:"When your directory moves a member to another team or project, also move their personal keys and logins."`
 	changeFlags[client.Directory]
 }
 

@@ -85,18 +85,18 @@ type entityPlanCmd struct {
 	Plan             *string   `arg:"" optional:"" help:"ID of the plan, which is a policy created with --allowance. Omit the plan and all flags to show the customer's current plan."`
 	Cancel           bool      `names:"plan" help:"Cancel the plan, so that its allowance no longer renews. Remaining credits last until the period ends, and credit packs are kept."`
 	Quantity         *int64    `names:"quantity" help:"Number of seats. Default: 1." placeholder:"N"`
-	Anchor           string    `names:"anchor" help:"Billing cycle anchor: the date or time at which billing periods start. For example, 2027-01-15 starts monthly periods on the 15th. Changing the anchor starts a full new period. If omitted, the current anchor is kept, and a customer's first plan starts now." placeholder:"TIME"`
+	Anchor           string    `names:"anchor" help:"Billing cycle anchor. For example, 2027-01-15 starts monthly billing periods on the 15th. Changing the anchor starts a full new period. Default: the customer's current anchor, or now for their first plan." placeholder:"TIME"`
 	ExtendTo         moment    `names:"extend_to" help:"Extend the current billing period to this time, for example to lengthen a trial. Any scheduled plan change moves with it. No extra credits are granted." placeholder:"TIME"`
-	Then             *string   `names:"then" xor:"then" help:"Schedule a change to this plan at the time in --at." placeholder:"PLAN"`
+	Then             *string   `names:"then" xor:"then" help:"Plan to switch the customer to later. The switch happens at the end of the billing period, unless you set a time with --at." placeholder:"PLAN"`
 	ThenCancel       bool      `names:"then" xor:"then" help:"Schedule a cancellation at the time in --at."`
 	NoThen           bool      `names:"then" xor:"then" help:"Cancel the plan change or cancellation that is scheduled for this customer."`
-	ThenQuantity     int64     `names:"then" help:"Number of seats after the scheduled plan change. The default is 1. If the customer's plan has not started yet, the default is the value of --quantity." placeholder:"N"`
+	ThenQuantity     int64     `names:"then" help:"Number of seats after the scheduled plan change. Default: 1, or the value of --quantity if the customer has no active plan yet." placeholder:"N"`
 	ThenOverageLimit string    `names:"then" help:"Overage limit after the scheduled change. Default: unchanged, or 0 if the new plan has no overage price." placeholder:"AMOUNT"`
 	At               string    `names:"then" help:"When the scheduled change happens: a time, or period-end (the default)." placeholder:"TIME"`
 	Paused           bool      `negatable:"" help:"Pause the plan: no allowance, renewals or overage. Credit packs can still be spent."`
 	OverageLimit     string    `names:"overage_limit" help:"Maximum credits that the customer may use beyond their balance in each billing period." placeholder:"AMOUNT"`
 	Price            priceFlag `help:"Price per seat for this customer, instead of the plan's price." placeholder:"PRICE"`
-	Used             string    `names:"used" help:"Credits that the customer has already used in the current period. This applies only when the customer gets their first plan." placeholder:"AMOUNT"`
+	Used             string    `names:"used" help:"When you give a customer their first plan, count this many credits as already used in the current period." placeholder:"AMOUNT"`
 	AsOf             moment    `names:"as_of" help:"When this change happened in your billing system. The change is ignored if a more recent change has already been applied." placeholder:"TIME"`
 	AdminFlags
 	changeFlags[client.EntityPlan]
@@ -225,7 +225,7 @@ func (c *entityPlanCmd) complete(ctx context.Context, s *Conn, want, stored *cli
 			return err
 		}
 	case stored.Period == nil || want.Anchor != nil:
-		return UsageError{message.New("The change cannot be scheduled for the end of the billing period, because that time is not known yet. This happens with a customer's first plan, or with --anchor. Give --at an explicit time instead.")}
+		return UsageError{message.New("The end of the billing period is not known yet, because you are setting a first plan or a new --anchor. Give the time of the scheduled change with --at.")}
 	default:
 		changesAt = &stored.Period.End
 	}

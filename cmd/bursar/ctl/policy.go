@@ -20,7 +20,7 @@ import (
 
 type policyCmd struct {
 	Set       policySetCmd       `cmd:"" help:"Create or change a policy."`
-	Restrict  policyRestrictCmd  `cmd:"" help:"Allow a model only to some teams."`
+	Restrict  policyRestrictCmd  `cmd:"" help:"Restrict a model to the teams that you choose."`
 	List      policyListCmd      `cmd:"" help:"List an account's policies."`
 	Get       policyGetCmd       `cmd:"" help:"Show a policy."`
 	Delete    policyDeleteCmd    `cmd:"" help:"Delete a policy and the budgets that it created. It stops applying to all entities and keys."`
@@ -116,19 +116,19 @@ type policySetCmd struct {
 	AllowProvider []string `sets:"providers.allow" help:"Send calls only to the providers with these IDs, such as azure-eu." placeholder:"ID"`
 	BlockProvider []string `sets:"providers.block" help:"Send no calls to these providers." placeholder:"ID"`
 	AllowTool     []string `sets:"tools.allow" help:"Allow only these MCP tools, such as exa/search or exa/*." placeholder:"SERVER/TOOL"`
-	BlockTool     []string `sets:"tools.block" help:"Block these MCP tools, such as '*/delete_*'. Give hosted:mcp to block MCP servers that a provider calls directly, without the gateway." placeholder:"SERVER/TOOL"`
+	BlockTool     []string `sets:"tools.block" help:"Block these MCP tools, such as '*/delete_*'. The special value hosted:mcp blocks provider-hosted MCP tools, which bypass the gateway." placeholder:"SERVER/TOOL"`
 	Guardrail     []string `sets:"guardrails" list:"adds" help:"Scan calls with this guardrail; repeatable." placeholder:"ID"`
 	AllowIP       []string `sets:"ips.allow" name:"allow-ip" help:"Allow only these IP addresses, such as 10.0.0.0/8." placeholder:"RANGE"`
 	BlockIP       []string `sets:"ips.block" name:"block-ip" help:"Block these IP addresses." placeholder:"RANGE"`
 	AllowMember   []string `sets:"members.allow" help:"Allow only these members, such as *@acme.test." placeholder:"MEMBER"`
 	DenyMember    []string `sets:"members.deny" help:"Block these members." placeholder:"MEMBER"`
 	Rate          []string `names:"rate_limits" sep:"none" help:"A rate limit, such as requests=60/minute; repeatable. By default, the whole limit can be used in one burst. To allow bursts of only 10 requests, write requests=60/minute,10." placeholder:"METRIC=LIMIT/PERIOD"`
-	Fallback      []string `names:"fallbacks" help:"Model to fall back to when a model's budget refuses a call, such as 'claude-opus-*=claude-sonnet-5'; repeatable." placeholder:"FROM=TO"`
+	Fallback      []string `names:"fallbacks" help:"Switch to another model when the requested model's budget is exceeded; repeatable. For example, 'claude-opus-*=claude-sonnet-5' falls back from Opus to Sonnet." placeholder:"FROM=TO"`
 	Concurrent    int64    `help:"Concurrency limit: the maximum number of calls in progress (open reservations)." placeholder:"N"`
 	Observe       bool     `sets:"mode=observe" xor:"mode" help:"Do not enforce the policy; only record what it would have refused."`
 	Enforce       bool     `sets:"mode=enforce" xor:"mode" env:"-" help:"Enforce the policy, which is the default. Undoes --observe."`
-	Strict        bool     `help:"Keep calls from overshooting hard limits. The gateway caps each call's output at what the budgets can pay for, and reserves that cost in full. It refuses anything that has no price."`
-	FullHolds     bool     `sets:"holds=full" help:"Before each AI call, including streams, reserve its maximum cost instead of its typical cost. The maximum assumes the full output limit and no cached input."`
+	Strict        bool     `help:"Keep calls from overshooting hard limits. The gateway limits each call's output tokens to what the remaining budget can pay for, and reserves that cost up front. Calls that cannot be priced are refused."`
+	FullHolds     bool     `sets:"holds=full" help:"Reserve each call's worst-case cost from the budget, instead of its typical cost. The worst case assumes maximum output tokens and no cached input. This also applies to streaming calls."`
 	Default       bool     `help:"Make this the account's default policy. It applies to every call, and is checked after all other policies. Its budgets are shared by the whole account. To give each member or key a separate budget, use bursar default set."`
 
 	AllowUnpriced       bool `undoes:"refuse_unpriced" help:"Allow calls whose model, tier or speed has no price, even under a hard dollar budget."`
@@ -139,7 +139,7 @@ type policySetCmd struct {
 	ConfineObjects      bool `undoes:"share_objects" help:"Keep files, batches and stored responses private to their project (the default), even if another policy shares them."`
 	NoConfineObjects    bool `sets:"share_objects" undoes:"confine_objects" help:"Let keys use the files, batches and stored responses of other projects."`
 
-	NamedEntities string `help:"What to do if a call asks to charge a team or other entity that its API key does not belong to. Give 'own' to refuse the call, or 'any' to charge that entity. By default, the call is allowed but that entity is not charged." placeholder:"own|any"`
+	NamedEntities string `help:"Whether an API key may charge calls to teams or entities other than its own. 'any' allows this, and 'own' refuses such calls. By default, the call succeeds, but the other team or entity is not charged." placeholder:"own|any"`
 
 	MaxKeyDays int `help:"Maximum lifetime of new keys and rotated secrets, in days. To find existing keys that last longer, run bursar key list --outliving." placeholder:"DAYS"`
 
@@ -155,7 +155,7 @@ type policySetCmd struct {
 
 // Help is shown below the flags' summary.
 func (*policySetCmd) Help() string {
-	return "New blocklist items, guardrails, rate limits and budgets are added to the existing ones. To change an allowlist, repeat the items to keep, and drop the others with --remove."
+	return "When you change a policy, it keeps its existing blocklist items, guardrails, rate limits and budgets, and yours are added. When you change an allowlist, name every existing item: either list it again to keep it, or drop it with --remove."
 }
 
 func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {

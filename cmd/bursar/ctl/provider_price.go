@@ -82,7 +82,7 @@ func (c *pricesImportCmd) Run(ctx context.Context, k *kong.Context) error {
 		if err = table(s, storedPricesColumns).one(stored, err); err != nil || s.Format == OutputJSON {
 			return err
 		}
-		_, err = fmt.Fprintf(s.Out, "Of the models that were removed, %d no longer have a price, and %d still get a price from another entry in the price book.\n", stored.Unpriced, stored.Dropped-stored.Unpriced)
+		_, err = fmt.Fprintf(s.Out, "%d removed models no longer have a price. Another %d still get a price from a different entry in the price book.\n", stored.Unpriced, stored.Dropped-stored.Unpriced)
 		return err
 	})
 }
@@ -96,7 +96,7 @@ func (s *Conn) warnOfMissingPrices(models []string) {
 	if len(models) > most {
 		names += " and more"
 	}
-	fmt.Fprintf(s.warnings, "warning: the file has no price for %s. An entry without a price still overrides the built-in price, so gateways will refuse the model "+
+	fmt.Fprintf(s.warnings, "warning: the file has no price for %s. The file overrides the built-in prices, so these models now have no price. Gateways will refuse them "+
 		"under a hard dollar budget. Add input_cost_per_token and output_cost_per_token to each entry, in dollars per token.\n", names)
 }
 

@@ -24,10 +24,10 @@ type pricesSetCmd struct {
 	Out         string            `help:"USD for a million output tokens." placeholder:"USD"`
 	Cached      string            `help:"USD for a million tokens read from a cache." placeholder:"USD"`
 	CacheWrite  string            `help:"USD for a million tokens written to a cache." placeholder:"USD"`
-	Price       map[string]string `help:"Any other kind of price, named as in LiteLLM's price map, in USD for one unit, such as output_cost_per_image=0.04; repeatable." placeholder:"KEY=USD"`
+	Price       map[string]string `help:"Set any other price, in USD per unit, such as output_cost_per_image=0.04; repeatable. Use the field names of LiteLLM's price map." placeholder:"KEY=USD"`
 	Fact        map[string]string `help:"A property of the model that the gateway needs to translate calls between APIs, such as max_output_tokens=8192 or supports_reasoning=true; repeatable." placeholder:"KEY=VALUE"`
 	AliasOf     string            `help:"Use the prices of this model instead." placeholder:"MODEL"`
-	EffectiveAt moment            `help:"Apply the prices to events from this time on. By default, they apply from now on. If the model never had a price, they also apply to its past events by default." placeholder:"TIME"`
+	EffectiveAt moment            `help:"Apply the prices to events from this time on. Default: now. If you omit this flag for a model that never had a price, its past events are priced too." placeholder:"TIME"`
 	AdminFlags
 	changeFlags[struct{}]
 }
@@ -117,7 +117,7 @@ func (c *pricesSetCmd) keptPrices(ctx context.Context, s *Conn, given map[string
 			key = cmp.Or(keysOfFlags[text], text)
 		}
 		if !deleteKey(entry, key) {
-			return nil, UsageError{message.New("--remove %s matches none of the model's prices. Name the flag that set the price, as in --remove cached, or the price's key, as in --remove price=output_cost_per_image.", text)}
+			return nil, UsageError{message.New("--remove %s matches none of the model's prices. Name the price by its flag, as in --remove cached. For a price that was set with --price, write --remove price=output_cost_per_image, for example.", text)}
 		}
 		unschedule(entry, map[string]any{key: nil})
 	}

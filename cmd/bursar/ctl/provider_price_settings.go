@@ -49,7 +49,7 @@ type pricesRefreshCmd struct {
 	Off    bool   `xor:"source,now,take" env:"-" help:"Stop the refresh. The prices stay as they are."`
 
 	Now      bool   `xor:"now" env:"-" help:"Refresh the prices now. If the daily refresh is off, this also turns it on, with the public price map as its source."`
-	TakeOver string `xor:"take" env:"-" help:"Refresh the prices now, as --now does, and also overwrite prices that were imported manually. Give 'all' to overwrite all of them, or 'unknown' to overwrite only prices with no record of who imported them." placeholder:"WHICH"`
+	TakeOver string `xor:"take" env:"-" help:"Refresh now, and overwrite imported prices too. 'all' overwrites every imported price, including your own. 'unknown' overwrites only prices whose origin was not recorded." placeholder:"WHICH"`
 	AdminFlags
 }
 

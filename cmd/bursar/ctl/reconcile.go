@@ -16,8 +16,8 @@ type reconcileCmd struct {
 	Account     string   `arg:"" help:"ID of the account."`
 	ProviderCSV []string `name:"provider-csv" required:"" sep:"none" help:"The provider's bill, CSV or .xlsx. Several files are added together; - reads standard input." placeholder:"FILE"`
 
-	Provider     []string `help:"Compare the bill only with this provider's calls; repeatable. Calls with no recorded provider are included if their model is on the bill. Default: all calls." env:"-" placeholder:"ID"`
-	Map          []string `help:"Say which column of the bill holds a field, such as cost=Amount. The fields are date, model, cost, currency, end and the ID of any metric. Not needed for exports from OpenAI, Anthropic, OpenRouter, Azure, AWS or Google, or for files in the FOCUS format." placeholder:"KEY=COLUMN"`
+	Provider     []string `help:"Compare the bill only with this provider's calls; repeatable. If a call's provider is unknown, the call is included when the bill lists its model. Default: all calls." env:"-" placeholder:"ID"`
+	Map          []string `help:"Map a field to a column of the bill. For example, cost=Amount reads costs from the column Amount. Fields: date, end (the end date), model, cost, currency, or a metric's ID. Not needed for OpenAI, Anthropic, OpenRouter, Azure, AWS, Google or FOCUS files." placeholder:"KEY=COLUMN"`
 	Delimiter    string   `help:"CSV delimiter to try first: ${enum}. If it does not fit the header row, the others are tried." enum:"comma,semicolon,tab" default:"comma"`
 	DateFormat   string   `help:"Format of the bill's dates, such as DD.MM.YYYY. Not needed for ISO 8601 dates." placeholder:"FORM"`
 	Decimal      string   `help:"Decimal separator, if the file's numbers are ambiguous: point or comma." placeholder:"point|comma"`
@@ -25,7 +25,7 @@ type reconcileCmd struct {
 	CostUnit     string   `help:"Unit of the costs in the bill: ${enum}." enum:"usd,cent,micro,nano" default:"usd"`
 	Timezone     string   `help:"Time zone of the dates in the provider's bill." default:"UTC" placeholder:"ZONE"`
 
-	Alias  []string `sep:"none" help:"Compare all models that match PATTERN as one model called NAME. This applies to both the bill and the ledger. If several patterns match a model, the first one is used." placeholder:"PATTERN=NAME"`
+	Alias  []string `sep:"none" help:"Treat all models that match PATTERN as a single model called NAME, in both the bill and the ledger. If several patterns match a model, the first one is used." placeholder:"PATTERN=NAME"`
 	Only   []string `help:"Compare only models that match one of these patterns, such as gpt-*." placeholder:"PATTERN"`
 	Where  []string `sep:"none" help:"Read only the rows of the bill in which the given column has the given value." placeholder:"COLUMN=VALUE"`
 	Entity string   `help:"Compare only what was charged to this entity and its descendants." placeholder:"ID"`

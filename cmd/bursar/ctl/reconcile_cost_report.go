@@ -42,7 +42,7 @@ var costReportColumns = []column[client.CostReport]{
 // costReportName is the arguments that name a cost report.
 type costReportName struct {
 	ID      string `arg:"" help:"ID of the cost report."`
-	Account string `help:"Reconcile only the calls to this account's own providers. Default: all accounts' calls to the shared providers." placeholder:"ID"`
+	Account string `help:"Account that the cost report belongs to. Only calls to that account's own providers are reconciled. By default, the report covers the providers that all accounts share." placeholder:"ID"`
 }
 
 type costReportSetCmd struct {
@@ -50,8 +50,8 @@ type costReportSetCmd struct {
 	Kind         string         `needed:"" enum:",openai,anthropic" default:"" help:"Provider of the report: openai or anthropic." placeholder:"KIND"`
 	AdminKeyFile string         `names:"admin_key" help:"File with the organization's admin key; - reads standard input. Omit this flag to keep the stored key." placeholder:"FILE"`
 	BaseURL      string         `name:"base-url" help:"Base URL: with /v1 for OpenAI, without for Anthropic. Default: the provider's public API." placeholder:"URL"`
-	Providers    []string       `help:"IDs of the providers whose calls are compared with the cost report. If you give neither this flag nor --models, the provider with the same ID as the report is used." placeholder:"ID"`
-	Models       []string       `help:"Also compare usage of these models, such as gpt-*, that was reported to Bursar directly instead of through a gateway." placeholder:"PATTERN"`
+	Providers    []string       `help:"IDs of the providers whose calls are compared with the cost report. Default: the provider that has the same ID as the report, unless you give --models." placeholder:"ID"`
+	Models       []string       `help:"Also compare calls to these models that did not go through a gateway, but were reported to Bursar directly. Example: gpt-*." placeholder:"PATTERN"`
 	Tolerance    string         `help:"Allowed difference between the ledger's and the report's totals for one day, in dollars. Default: 1.00." placeholder:"USD"`
 	AdminFlags
 	changeFlags[client.CostReport]

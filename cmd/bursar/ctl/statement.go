@@ -161,7 +161,7 @@ func printStatement(w io.Writer, s *client.Statement, zone period.Zone) error {
 	if err := printPayable(w, s); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(w, "\nBased on %d ledger lines, up to line %d. Checksum (SHA-256) of the lines' hashes: %s\n%s", s.Lines.Count, s.ThroughSeq, s.Lines.Hash, writeOffNotes(s.WrittenOff))
+	_, err := fmt.Fprintf(w, "\nBased on %d ledger lines, up to line %d. Checksum of these lines (SHA-256): %s\n%s", s.Lines.Count, s.ThroughSeq, s.Lines.Hash, writeOffNotes(s.WrittenOff))
 	return err
 }
 
@@ -240,7 +240,7 @@ type layoutFlags struct {
 	EntityType  string  `help:"Group rows by entities of this type." xor:"rows" placeholder:"TYPE"`
 	Depth       *int    `help:"Group rows by the entities at this level of the account's hierarchy, where 1 is the top level. Give 0 to total the whole account." xor:"rows" placeholder:"N"`
 	MergeModels *bool   `negatable:"" help:"Combine all models into one row."`
-	GroupBy     *string `help:"Give metadata:KEY to group the rows by a metadata field, such as a cost center, or subject:NAME to group them by a tag. Give '' to turn this grouping off." placeholder:"GROUP"`
+	GroupBy     *string `help:"Group the rows by a metadata field (metadata:KEY) or by a tag (subject:NAME). Give '' to turn this grouping off." placeholder:"GROUP"`
 }
 
 // layout returns the account's saved layout with what the flags change. It is nil if they change nothing.
@@ -308,7 +308,7 @@ type statementFinalizeCmd struct {
 	Month   string `arg:"" optional:"" help:"The month, such as 2026-10. Default: the next month to be finalized."`
 	Number  string `help:"Invoice number. Default: the account's next number." placeholder:"NUMBER"`
 
-	OpeningBalance bool `help:"Finalize the account's first statement even though earlier months have usage, such as from a trial. Those months are never invoiced." env:"-"`
+	OpeningBalance bool `help:"Start the account's statements with this month, and skip any earlier usage, such as a trial. The earlier months are never invoiced." env:"-"`
 
 	layoutFlags
 	documentFlags
