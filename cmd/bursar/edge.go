@@ -30,7 +30,7 @@ type edgeFlags struct {
 	HTTPSKey       string   `name:"https-key" help:"Private key of --https-cert." placeholder:"FILE" type:"path"`
 	TrustedProxies []string `help:"Network of load balancers whose X-Forwarded-For and X-Forwarded-Proto headers are trusted, such as 10.0.0.0/24; repeatable." placeholder:"CIDR"`
 
-	SpendMetrics string `help:"Who can see spend at /metrics. With models, anyone can see spend by model. With accounts, anyone can see it by model and account. With off, nobody can see it. Default: spend is shown only on nodes, to callers with a token for all accounts." enum:",off,models,accounts" default:""`
+	SpendMetrics string `help:"Who can see spend at /metrics. 'models' shows anyone the spend by model. 'accounts' shows anyone the spend by model and account. 'off' hides it from everyone. By default, only nodes show spend, and the caller needs a token for all accounts." enum:",off,models,accounts" default:""`
 
 	DrainTimeout time.Duration `help:"At shutdown, how long the gateway's running responses may take to finish. Streams that take longer get an error event." default:"10m"`
 

@@ -200,7 +200,7 @@ func missingDataDir() error {
 	if files, _ := os.ReadDir(journal); err != nil || len(files) == 0 {
 		return message.New(ask)
 	}
-	return message.New("%s The current journal is in %s. Move that directory to the new location before you start the gateway, so that no call is lost.", ask, journal)
+	return message.New("%s The current journal is in %s. Before you start the gateway, move that directory to the path that you give as --data-dir, so that no call is lost.", ask, journal)
 }
 
 // usualProviders returns the demo, and the presets of the vendors whose keys are in the environment. own is the gateway's address.

@@ -108,7 +108,7 @@ func (e *Engine) ask(ctx context.Context, r *report.Request, visit fsm.ShareFunc
 		}
 	}
 	if seen != want {
-		return fmt.Errorf("ClickHouse finds %d of the %d lines that the ledger files %s to %s should have. Check that it can read those files in %s", seen, want, r.Files[0].Name(), r.Files[len(r.Files)-1].Name(), e.files)
+		return fmt.Errorf("ClickHouse found %d lines, but %d were expected in the ledger files %s to %s. Check that it can read those files in %s", seen, want, r.Files[0].Name(), r.Files[len(r.Files)-1].Name(), e.files)
 	}
 	return nil
 }

@@ -203,8 +203,8 @@ func TestAWrongResponseIsAnErrorWithoutThePassword(t *testing.T) {
 	const counted = `{"wanted":0,"lines":"2"}` + "\n"
 	for response, want := range map[string]string{
 		counted:                         "<nil>",
-		"":                              "finds 0 of the 2 lines",
-		counted + counted:               "finds 4 of the 2 lines",
+		"":                              "found 0 lines, but 2 were expected",
+		counted + counted:               "found 4 lines, but 2 were expected",
 		counted + `{"exception":"oom"}`: "oom",
 		counted + "__exception__":       "breaks off at row 2",
 		`{"wanted":1,"lines":2}`:        "a row of",

@@ -57,7 +57,7 @@ func checkTokenExpiries(ctx context.Context, r *Report, admin *client.Admin) {
 	for _, k := range tokens {
 		if k.ExpiresAt != nil && notice.IsTokenExpiring(*k.CreatedAt, *k.ExpiresAt, time.Now()) {
 			r.Check("tokens", k.ID).Warn(fmt.Sprintf("The access token %q expires on %s.", k.Name, k.ExpiresAt.Format(time.DateOnly)),
-				"Create a new token with `bursar token create`, switch the programs that use the old token to it, then revoke the old token.")
+				"Create a new token with `bursar token create`. Update your programs to use the new token, then revoke the old one.")
 		}
 	}
 }

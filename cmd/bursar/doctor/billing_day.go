@@ -44,7 +44,7 @@ func checkBillingDays(ctx context.Context, c Check, admin *client.Admin, account
 			c.Warn("This list is incomplete. More monthly budgets do not reset on their customer's billing day.", "Fix the budgets listed above, and run `bursar doctor` again.")
 			return
 		}
-		c.Warn(fmt.Sprintf("The monthly budget %s (%s) of %s resets on the 1st, and not on the billing day of %s.",
+		c.Warn(fmt.Sprintf("The monthly budget %s (%s) of %s resets on the 1st, although %s is billed on a different day.",
 			b.Assignment, b.Capability, cmp.Or(b.Subject, b.Entity), p.Entity), alignment(account, b))
 	}
 }
@@ -83,7 +83,7 @@ func alignment(account string, b *client.Balance) string {
 	remove := fmt.Sprintf("To make the budget reset on the billing day, run `%s`", input.Command("budget delete %s %s", account, b.Assignment))
 	switch {
 	case b.Default != "" || b.Policy != "":
-		return remove + ". The default budget or policy that created the budget then recreates it, with its usage kept."
+		return remove + ". The budget comes from a default budget or a policy, so it is recreated automatically. Its usage is kept."
 	case b.Subject != "" || len(b.Scope)+len(b.Models) > 0:
 		return remove + " on that day. Then create the budget again."
 	}

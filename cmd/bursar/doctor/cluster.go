@@ -110,7 +110,7 @@ func connect(ctx context.Context, c Check, url, token string) (*client.Admin, cl
 // checkRestore reports a drill, and what a restore has left to do.
 func checkRestore(r *Report, cluster client.Cluster) {
 	if cluster.Drill {
-		r.Check("drill", "").Warn("This cluster is a restore drill: it does not write to the archive, and sends no backups, alerts, emails or logs.", "Do not send it real traffic. For production, restore without --drill.")
+		r.Check("drill", "").Warn("This cluster is a restore drill: it does not write to the archive, and sends no backups, alerts, emails or logs.", "Do not send real traffic to this cluster. For production, restore without --drill.")
 	}
 	if left := cluster.DiscardedSecrets; len(left) > 0 {
 		r.Check("secrets", "").Fail(fmt.Sprintf("Restoring the cluster from a backup discarded %s, such as %s.", count(len(left), "secret"), left[0]), "Run `bursar cluster status` to list them, and enter each one again.")

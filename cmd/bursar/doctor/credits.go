@@ -107,7 +107,7 @@ func (x twin) strands() bool {
 }
 
 func (x twin) String() string {
-	return fmt.Sprintf("%s has two budgets for the same calls (%s). Its credits are in budget %s, but the duplicate budget %s may refuse calls even while credits remain.",
+	return fmt.Sprintf("%s has two budgets for the same calls (%s). The credits are in budget %s. The other budget, %s, is a duplicate and may refuse calls even while credits remain.",
 		cmp.Or(x.credited.Subject, x.credited.Entity), x.credited.Capability, x.credited.Assignment, x.other.Assignment)
 }
 
@@ -118,6 +118,6 @@ func (x twin) fix(account string) string {
 	if x.credited.Entity != x.other.Entity {
 		return fmt.Sprintf("Run `%s`.", input.Command("default set %s %s --under %s", account, x.other.Default, x.credited.Entity))
 	}
-	return fmt.Sprintf("The duplicate comes from the default budget %s. Set that default budget again, and give its non-resetting limit the time zone %s. Alternatively, void the credits, grant them to the duplicate, and delete budget %s.",
+	return fmt.Sprintf("The duplicate comes from the default budget %s. Edit that default budget so that its lifetime limit uses the time zone %s. Or keep the duplicate instead: void the credits, grant them to the duplicate, and delete budget %s.",
 		x.other.Default, cmp.Or(x.credited.Cadence.Timezone, "UTC"), x.credited.Assignment)
 }

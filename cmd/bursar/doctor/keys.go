@@ -43,7 +43,7 @@ func checkCustomerKeys(ctx context.Context, r *Report, admin *client.Admin, acco
 			c.unread(err)
 		}
 		if keys := effective.RestrictedByTeam; len(keys) > 0 {
-			const format = "Some keys do not belong to their owner's team. The team's restrictions on models and providers still apply to these keys: %s."
+			const format = "These keys are outside their owner's team, but can use only the models and providers that the team allows: %s."
 			r.Check("keys", id).OK(fmt.Sprintf(format, strings.Join(keys, ", ")))
 		}
 	}

@@ -24,7 +24,7 @@ func (n *nodeState) checkLedger(r *Report) {
 	case math.IsNaN(segments):
 		c.Warn("The ledger cannot be checked yet, because the node has not finished counting the ledger's files.", "Wait until the node is ready.")
 	case is("segments_missing") > 0:
-		c.Warn(fmt.Sprintf("The node lacks %.0f of the ledger's %.0f segment files.", is("segments_missing"), segments), "Wait for the node to fetch the files, as a new node does by itself. If this lasts, find their names in the node's log.")
+		c.Warn(fmt.Sprintf("The node lacks %.0f of the ledger's %.0f segment files.", is("segments_missing"), segments), "Wait for the node to fetch the files automatically. If they stay missing, look up their names in the node's log.")
 	case is("segments_unarchived") > 1: // one is usual, for a moment after it was sealed
 		c.Warn(fmt.Sprintf("%.0f of the ledger's %.0f segment files are not in the archive yet.", is("segments_unarchived"), segments), "Wait for the leader to upload the files. If this lasts, check that every node has the same --archive.")
 	default:
@@ -40,7 +40,7 @@ func (n *nodeState) checkScrub(r *Report) {
 	seconds, _ := n.gauge("bursar_scrub_pending_seconds")
 	if age := time.Duration(seconds) * time.Second; age >= slowScrub {
 		r.Check("scrub", n.name()).Warn(fmt.Sprintf("Data that was erased or purged %v ago is still on this node's disk.", age),
-			"Wait, because removal takes longer in a cluster with much data. If this lasts, search the node's log for \"deleted data is still\".")
+			"In a large cluster, removing the data takes longer. If this warning persists, search the node's log for \"deleted data is still\".")
 	}
 }
 
@@ -72,7 +72,7 @@ func checkCopies(c Check, nodes []*nodeState, now time.Time) {
 	case short > 0:
 		c.Warn(found, "Wait for the nodes to make the missing copies. Until then, do not replace a disk or delete the old archive.")
 	case math.IsNaN(checked):
-		c.Warn(found, "Wait, since a node checks its files after each start. If this lasts, look for a node that does not respond, or for archive errors in the leader's log.")
+		c.Warn(found, "Wait for the nodes to check their files, which they do after each start. If this warning persists, check that every node responds, and look for archive errors in the leader's log.")
 	case age > overdueCheck:
 		c.Warn(found, "Look for archive errors in the leader's log.")
 	default:

@@ -16,7 +16,7 @@ const (
 )
 
 // The units in deploy/ give the process copies of its files, which systemd makes at the start.
-const reloaded = "If you use Bursar's systemd units, or pass the files with LoadCredential, restart afterwards. Otherwise the files are reloaded automatically."
+const reloaded = "Bursar reloads the files automatically. A restart is needed only if systemd passes them with LoadCredential, as Bursar's own units do."
 
 // renewals say how to renew a certificate, by its label in the metric.
 var renewals = map[string]string{

@@ -65,7 +65,7 @@ func checkMembers(r *Report, state client.Cluster, nodes []*nodeState) {
 		}
 	}
 	if len(unseen) > 0 {
-		r.Check("nodes", strings.Join(unseen, ", ")).Skip("Readiness, certificates, disk and master key are not checked for nodes that are missing from --admin.", "Name every node in --admin, separated by commas.")
+		r.Check("nodes", strings.Join(unseen, ", ")).Skip("Some nodes are missing from --admin. Their readiness, certificates, disk and master key are not checked.", "Name every node in --admin, separated by commas.")
 	}
 	checkLosses(r, state.Lost)
 	checkQuorum(r, state.Leader, voters, live)
@@ -105,7 +105,7 @@ func checkMember(c Check, m client.ClusterNode, replaces bool) {
 	case m.Status == "dead" && !m.Voter:
 		c.Fail("The node is down, and is not a voting member of the cluster.", fmt.Sprintf("Start the node again, or run `%s`.", input.Command("cluster remove %s", m.ID)))
 	case m.Status == "dead" && replaces:
-		c.Fail("The node is down.", "Start the node again. If its disk is lost, start a node with an empty data directory, which takes its place.")
+		c.Fail("The node is down.", "Start the node again. If its disk is lost, start a new node with an empty data directory. The new node replaces the old one.")
 	case m.Status == "dead":
 		c.Fail("The node is down.", fmt.Sprintf("Start the node again. If its disk is lost, run `%s`, and start a node with an empty data directory.", input.Command("cluster remove %s", m.ID)))
 	case m.Status == "drained":
@@ -115,11 +115,11 @@ func checkMember(c Check, m client.ClusterNode, replaces bool) {
 	case m.Status == "live" && !m.Voter:
 		c.Warn("The node is not a voting member of the cluster yet.", "Let the node catch up. If another node is down, start, replace or remove that node.")
 	case len(m.InDoubt) > 0 && replaces:
-		c.OK("The removed node held a share of some budgets. That share will be released.")
+		c.OK("The removed node had reserved part of some budgets. Those amounts will be released.")
 	case len(m.InDoubtLasting) > 0:
-		c.Warn("The removed node still holds some credits, or part of a budget that never resets.", setReplaceAfter+", which releases those amounts.")
+		c.Warn("The removed node had reserved credits, or part of a budget that never resets. Those amounts cannot be spent.", setReplaceAfter+", which releases those amounts.")
 	case len(m.InDoubt) > 0:
-		c.OK("The removed node held a share of some budgets. That share cannot be spent until each budget resets.")
+		c.OK("The removed node had reserved part of some budgets. Those amounts cannot be spent until each budget resets.")
 	}
 }
 
@@ -157,12 +157,12 @@ func checkHealing(r *Report, nodes []*nodeState) {
 			manual = append(manual, n.name())
 		}
 		if founds, _ := n.gauge("bursar_may_found_cluster"); founds == 1 {
-			r.Check("bootstrap", n.name()).Warn("If this node starts with an empty disk, it rejoins by itself only if another node contacts it within 5 seconds.",
+			r.Check("bootstrap", n.name()).Warn("If this node loses its disk, it may create a new cluster instead of rejoining this one. It rejoins only if another node contacts it within 5 seconds of starting.",
 				"In its configuration, set bootstrap-expect: 0, and set join to the other nodes' gossip addresses.")
 		}
 	}
 	if len(manual) > 0 {
-		r.Check("replacement", strings.Join(manual, ", ")).Warn("A failed node is not replaced automatically, so you would have to remove it first.", setReplaceAfter+".")
+		r.Check("replacement", strings.Join(manual, ", ")).Warn("Automatic replacement of nodes is off. If a node fails, you must remove it by hand before a new node can replace it.", setReplaceAfter+".")
 	}
 }
 

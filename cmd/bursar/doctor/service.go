@@ -108,7 +108,7 @@ func checkPrices(ctx context.Context, c Check, admin *client.Admin, accounts []s
 	checkMarkedLines(ctx, c, admin, accounts)
 	if layers.UnknownImports > 0 {
 		c.Warn("The daily refresh does not update "+count(layers.UnknownImports, "imported model")+", because the source of those prices is unknown.",
-			"If some of them are your contract prices, import those again. Then run `bursar prices refresh --take-over unknown`, so that the daily refresh updates the others.")
+			"If you have contract prices for some of these models, import those prices again. Then run `bursar prices refresh --take-over unknown`, so that the daily refresh updates the others.")
 	}
 	uncertain, err := within(ctx, func(ctx context.Context) (client.Uncertain, error) {
 		return admin.Uncertain(ctx, "", time.Now().Add(-day))

@@ -27,7 +27,7 @@ func checkSinks(ctx context.Context, r *Report, admin *client.Admin, accounts []
 			case h.Status != "ok":
 				c.Warn("The log export is failing ("+h.LastError+"). "+dropped, "Check the receiver, and the log export's URL and headers.")
 			case h.Dropped > 0:
-				c.Warn(dropped, "If the receiver was down, read those calls from the ledger. If the receiver is slow, lower the sample rate.")
+				c.Warn(dropped, "If the receiver was down, you can find the dropped calls in the ledger. If the receiver is slow, lower the sample rate.")
 			}
 		}
 	}

@@ -32,8 +32,8 @@ func checkUnattributed(ctx context.Context, r *Report, admin *client.Admin, acco
 			c.Warn(found.String(), fmt.Sprintf(fix, input.Command("ledger unattributed %s", id), input.Command("account set %s --refuse-unknown-entities", id)))
 		}
 		if len(found.besideKnown) > 0 {
-			const format = "Calls in the last %d days named customers, teams or users that do not exist, such as %s. Those customers, teams or users have no spending limit unless a default budget covers them."
-			const fix = "Create those entities, or correct the IDs in your calls. List the calls with `%s`."
+			const format = "Calls in the last %d days named customers, teams or users that do not exist, such as %s. They have no spending limit of their own, unless a default budget covers them."
+			const fix = "Create the missing customers, teams or users, or correct the IDs in your calls. List the calls with `%s`."
 			c.Warn(fmt.Sprintf(format, unattributedDays, strings.Join(found.besideKnown, ", ")), fmt.Sprintf(fix, input.Command("ledger list %s --entity NAME", id)))
 		}
 	}

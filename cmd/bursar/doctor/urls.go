@@ -42,7 +42,7 @@ func checkPublicURL(ctx context.Context, r *Report, nodes []*nodeState) {
 		case !hasConsole(ctx, address):
 			c.Fail("This URL does not serve the console.", fix)
 		case !isLoopback(address) && bytes.Contains(fetch(ctx, address, "/metrics").body, []byte("\nbursar_spend_usd")):
-			c.Warn("Anyone who can reach this URL can read your spend at /metrics.", "Start the nodes without --spend-metrics, and give Prometheus an auditor's token for all accounts.")
+			c.Warn("Anyone who can reach this URL can read your spend at /metrics.", "Start the nodes without --spend-metrics. Then /metrics shows spend only to callers with a token. Give Prometheus a token with the auditor role for all accounts.")
 		default:
 			c.OK("This URL serves the console.")
 		}

@@ -86,7 +86,7 @@ func (p *planner) budgets(r *row) (all []Budget) {
 		if at < 0 {
 			at, all = len(all), append(all, b)
 		} else {
-			p.note(Changed, r.where, "%s has the same period as another budget in this row, so only the lower limit is imported.", field)
+			p.note(Changed, r.where, "%s and another budget in this row have the same period. Only the lower of the two limits is imported.", field)
 			all[at].Limit, all[at].Enforcement = new(min(*all[at].Limit, *b.Limit)), ""
 		}
 		return &all[at]

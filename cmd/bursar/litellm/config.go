@@ -166,7 +166,7 @@ func (p *planner) merge(f *configFile, isIncluded bool) {
 			sections[part] = &setting{kind: yaml.SequenceNode, items: slices.Concat(before.items, value.items), where: f.name}
 		case isIncluded:
 			where, _ := before.locate()
-			p.note(Ignored, where, "The section %.60q is ignored, because the included file %s has the same section. As in LiteLLM, the included section replaces it.", part, f.name)
+			p.note(Ignored, where, "The section %.60q is ignored, because the included file %s replaces it with a section of the same name. LiteLLM does the same.", part, f.name)
 			dismiss(before)
 			sections[part] = value
 		case before.is(yaml.MappingNode) && value.is(yaml.MappingNode): // LiteLLM reads one main file, so nothing says which of two counts
@@ -237,7 +237,7 @@ func (p *planner) readUserHeaders() {
 		case err != nil:
 			p.note(Unlimited, p.config.file, "The header %.60q cannot be used to identify end users: %v", name, err)
 		case p.EndUserHeader != "":
-			p.note(Unlimited, p.config.file, "The header %.60q cannot be used to identify end users. An account can have only one such header, and %s is used.", name, p.EndUserHeader)
+			p.note(Unlimited, p.config.file, "The header %.60q cannot be used to identify end users. An account can have only one such header, and this account uses %s.", name, p.EndUserHeader)
 		default:
 			p.EndUserHeader = name
 		}

@@ -245,7 +245,7 @@ func (p *planner) bindGuardrails() {
 				scoped.ID = hashedID(scoped.ID)
 			}
 			p.Guardrails, ofAccount = append(p.Guardrails, scoped), append(ofAccount, scoped.ID)
-			p.note(Unlimited, g.where, "This guardrail applies only to the models, keys and teams that list it. Unlike in LiteLLM, a request cannot turn on a guardrail. For the models, the import creates a copy of the guardrail named %s.", scoped.ID)
+			p.note(Unlimited, g.where, "This guardrail applies only to the models, keys and teams that list it. Unlike in LiteLLM, a request cannot turn on a guardrail. The models get their own copy of this guardrail, with the ID %s.", scoped.ID)
 		default:
 			p.note(Unlimited, g.where, "This guardrail applies only to the keys and teams that list it. Unlike in LiteLLM, a request cannot turn on a guardrail.")
 		}
@@ -254,7 +254,7 @@ func (p *planner) bindGuardrails() {
 		p.problem(p.config.file, "This file needs %d guardrails, but an account can have at most %d.", len(p.Guardrails), stored.MaxGuardrails)
 	}
 	if len(ofAccount) > access.MaxGuardrails {
-		p.problem(p.config.file, "This file has %d guardrails that are set to default_on or attached to models. They all go into one policy, but a policy can have at most %d.", len(ofAccount), access.MaxGuardrails)
+		p.problem(p.config.file, "This file has %d guardrails that are set to default_on or attached to models. The import puts them all into one policy, but a policy can have at most %d.", len(ofAccount), access.MaxGuardrails)
 	}
 	if len(ofAccount) > 0 {
 		p.Bound[p.Account] = p.sharedPolicy(client.Policy{Guardrails: ofAccount}, []string{"guardrails " + strings.Join(ofAccount, " and ")})

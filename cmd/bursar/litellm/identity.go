@@ -63,6 +63,6 @@ func (p *planner) share(x *client.Provider, d *deployment) bool {
 	}
 	x.ID = p.Account + "-" + x.ID
 	p.note(Changed, d.where, "This deployment signs in with the gateway's workload identity, so it becomes a provider for all accounts. "+
-		"An account's own providers are tried first. If the gateway runs on a VM, change the provider's credential type to instance_identity.")
+		"An account that has its own providers tries those first. If the gateway runs on a VM, change the provider's credential type to instance_identity.")
 	return true
 }

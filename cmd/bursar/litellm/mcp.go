@@ -60,8 +60,8 @@ func (p *planner) readMCPServers() {
 		p.problem(p.config.file, "This file has %d MCP servers, but an account can have at most %d.", len(p.MCPServers), stored.MaxMCPServers)
 	}
 	if len(p.MCPServers) > 0 {
-		p.note(Refused, p.config.file, "Clients must call each MCP server at /mcp/ID, with the tools' own names, because Bursar has no single /mcp for all servers. "+
-			"A key that does not come from this import may call every tool, unless its policy limits them with --allow-tool.")
+		p.note(Refused, p.config.file, "Bursar has no single /mcp for all servers. Clients must call each MCP server at /mcp/ID, and use the tool names that the server defines. "+
+			"Keys that you create outside this import may call every tool. To restrict those keys, use a policy with --allow-tool.")
 	}
 }
 

@@ -117,7 +117,7 @@ func TestAnInstallationBecomesAPlan(t *testing.T) {
 		`config.yaml: The setting "litellm_settings.cache" has no counterpart in Bursar, and is not imported.`,
 		"config.yaml: LiteLLM's master key (master_key) is left out, so callers that send it get status 401. Give each of them a key from `bursar key create`.",
 		`config.yaml, model_list item 2 ("gpt-4o"): Bursar uses rpm and tpm only to balance calls among the deployments of a model_name, and does not enforce them as limits.`,
-		`config.yaml: Callers must send a model_name or an alias. Unlike LiteLLM, Bursar does not accept a deployment's own model, such as "openai/gpt-4o-mini".`,
+		`config.yaml: Callers must send a model_name or an alias. Unlike LiteLLM, Bursar does not accept the value of litellm_params.model, such as "openai/gpt-4o-mini".`,
 		"config.yaml: litellm_settings.max_end_user_budget becomes a hard limit, although LiteLLM 1.114 does not enforce it. " +
 			"Customers who have already spent more will be refused. To import no such limit, remove the setting.",
 		`config.yaml, model_list item 3 ("rerank"): This deployment is left out. Bursar has no counterpart for the provider of "cohere/rerank-v3.5".`,

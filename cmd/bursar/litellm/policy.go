@@ -111,10 +111,10 @@ func (p *planner) lists(r *row) client.ModelLists {
 		lists.Block = append(lists.Block, client.AliasPrefix+name)
 	}
 	for _, name := range g.refused {
-		p.note(Refused, where, "Calls to %.60q are refused. The models list allows only some of this model's deployments or names, but Bursar can allow only all or none. To allow all of them, add the model_name to the models list.", name)
+		p.note(Refused, where, "Calls to %.60q are refused. The models list allows only some of this model's deployments or names. Bursar cannot allow part of a model. To allow the whole model, add its model_name to the models list.", name)
 	}
 	for _, name := range g.leaked {
-		p.note(Refused, where, "Calls to %.60q are refused. LiteLLM allowed them only because the name also matches another model_name, which is in an allowed access group. To allow these calls, add the name to the models list.", name)
+		p.note(Refused, where, "Calls to %.60q are refused. LiteLLM allowed them only indirectly, through an access group that contains another matching model_name. To allow these calls, add the name to the models list.", name)
 	}
 	if all := slices.Concat(lists.Allow, lists.Block); len(all) > access.MaxListed || slices.ContainsFunc(all, func(m string) bool { return len(m) > access.MaxPatternBytes }) {
 		p.problem(where, "The models list is too large to import. It can cover at most %d names, each of up to %d bytes. Shorten it with patterns or access groups.", access.MaxListed, access.MaxPatternBytes)

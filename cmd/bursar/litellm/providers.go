@@ -51,7 +51,7 @@ func (p *planner) providers() {
 		_, ok := p.routeOf(d.written)
 		return !ok && !strings.Contains(d.written, "*")
 	}); i >= 0 {
-		p.note(Refused, p.config.file, "Callers must send a model_name or an alias. Unlike LiteLLM, Bursar does not accept a deployment's own model, such as %.60q.", p.deployments[i].written)
+		p.note(Refused, p.config.file, "Callers must send a model_name or an alias. Unlike LiteLLM, Bursar does not accept the value of litellm_params.model, such as %.60q.", p.deployments[i].written)
 	}
 }
 
@@ -132,7 +132,7 @@ func (p *planner) leftOut(d *deployment) string {
 	case d.forTeam:
 		return "It is for one team only, but a provider in Bursar serves the whole account."
 	case strings.Contains(d.name, "*") && !isPattern(d.name) || stars > 1 || stars == 1 && !isPattern(d.name):
-		return "Bursar does not support its wildcards. Use a single * at the end of model_name, and at most one in the model."
+		return "Bursar does not support its wildcards. Use a single * at the end of model_name, and at most one * in litellm_params.model."
 	case d.model == "":
 		return "It names no model."
 	case d.param("api_base") == nil && d.param("base_url") == nil && p.hasDefaultAddress():

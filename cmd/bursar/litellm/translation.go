@@ -97,7 +97,7 @@ func (p *planner) setTranslation(x *client.Provider, d *deployment, r route, gro
 		return o.dialect() != d.dialect() || !slices.Equal(o.apis(r.model(o)), x.APIs)
 	}
 	if !takesAll && slices.ContainsFunc(group, differs) {
-		p.note(Changed, d.where, "This deployment shares its model_name with deployments that use a different API. Each call goes first to the deployments that support the caller's API, regardless of order and weight.")
+		p.note(Changed, d.where, "The deployments with this model_name use different APIs. Bursar first tries those that support the caller's API, regardless of their order and weight settings.")
 	}
 }
 

@@ -234,7 +234,7 @@ func (p *planner) key(digest string, r *row) {
 	for _, n := range owners {
 		k.Entity, k.Disabled = owners[0].id, k.Disabled || n.blocked
 		if n.limited && !owners[0].below(n) {
-			p.note(Unlimited, r.where, "This key is placed under %s, so the limits of %s do not apply to it.", owners[0].id, n.id)
+			p.note(Unlimited, r.where, "In Bursar, this key belongs only to %s, so the limits of %s do not apply to it.", owners[0].id, n.id)
 		}
 	}
 	if k.Disabled {

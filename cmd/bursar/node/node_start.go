@@ -214,7 +214,7 @@ func (n *Node) becomeMember(ctx context.Context) error {
 	case n.enforcer.Load() == nil:
 		return n.openEnforcer(num)
 	case num != n.num:
-		return fmt.Errorf("the cluster knows this node as number %d, its own state as %d: start it again", num, n.num)
+		return fmt.Errorf("the cluster has the number %d for this node, but the node's own data has %d: start the node again", num, n.num)
 	}
 	return nil
 }
