@@ -34,7 +34,7 @@ type edgeFlags struct {
 
 	DrainTimeout time.Duration `help:"At shutdown, how long the gateway's running responses may take to finish. Streams that take longer get an error event." default:"10m"`
 
-	FailOpenFor time.Duration `help:"How long the gateway keeps allowing calls while the cluster is unavailable. This applies only to keys that recently had a call allowed. Needs --fail-open-usd. Default: all calls are refused." placeholder:"DURATION"`
+	FailOpenFor time.Duration `help:"How long the gateway keeps allowing calls while the cluster is unavailable. Only API keys with a recently allowed call can keep calling. Needs --fail-open-usd. Default: all calls are refused." placeholder:"DURATION"`
 	FailOpenUSD string        `name:"fail-open-usd" help:"Maximum total cost, in dollars, of the calls that this gateway allows during one cluster outage. Needs --fail-open-for." placeholder:"DOLLARS"`
 }
 

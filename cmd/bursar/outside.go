@@ -13,7 +13,7 @@ import (
 // outsideFlags say how people reach the cluster, and how mail reaches them.
 type outsideFlags struct {
 	PublicURL string `name:"public-url" help:"URL of the console, such as https://bursar.example.com. Needed for links in emails, passkeys and SSO. Use the same value on all nodes." placeholder:"URL"`
-	SMTPURL   string `name:"smtp-url" help:"Mail server for invitations and alerts; better given as BURSAR_SMTP_URL, because it may have a password." placeholder:"smtp://USER:PASSWORD@HOST:PORT"`
+	SMTPURL   string `name:"smtp-url" help:"URL of the mail server for invitations and alerts. If the URL contains a password, set BURSAR_SMTP_URL instead." placeholder:"smtp://USER:PASSWORD@HOST:PORT"`
 	MailFrom  string `help:"Sender address for emails." placeholder:"ADDRESS"`
 
 	GatewayURL string `name:"gateway-url" help:"URL at which AI clients reach the gateway, if it is behind a load balancer or runs separately from the nodes. The console shows it. Default: --gateway-addr." placeholder:"URL"`

@@ -23,7 +23,7 @@ import (
 
 // benchBudgetFlags are the flags of `bursar bench gateway` for what a small budget buys.
 type benchBudgetFlags struct {
-	Budget []string `help:"Test only how well a budget of $1 is enforced. Each case reports the responses, the provider's bill and the ledger. The cases are: burst (200 calls of 1,000 tokens), streams (the same, streamed), no-limit (as burst, without max_tokens), generous (200 calls of 200 tokens with max_tokens 16000), generous-streams, slow (streams that begin after 6 s), kill (20 callers, and a node that is killed), or all." enum:"burst,streams,no-limit,generous,generous-streams,slow,kill,all" placeholder:"CASE"`
+	Budget []string `help:"Test how well a budget of $1 is enforced, and skip the other measurements. Each test case reports the responses, the provider's bill and the ledger. Choose from: burst (200 calls of 1,000 tokens), streams (the same, streamed), no-limit (as burst, without max_tokens), generous (200 calls of 200 tokens with max_tokens 16000), generous-streams, slow (streams that begin after 6 s), kill (20 callers, and a node that is killed), or all." enum:"burst,streams,no-limit,generous,generous-streams,slow,kill,all" placeholder:"CASE"`
 	Strict bool     `help:"Apply a strict policy to the keys that --budget uses."`
 }
 

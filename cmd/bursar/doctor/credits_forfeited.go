@@ -55,7 +55,7 @@ func checkForfeited(ctx context.Context, c Check, admin *client.Admin, account s
 			values = append(values, owed.until.UTC().Format(time.RFC3339))
 		}
 		command := input.Command(pattern, values...)
-		c.Warn(fmt.Sprintf("When a node was lost, %s %s were deducted from the balance of %s, although no usage was recorded for that amount.", amount, b.Capability, cmp.Or(b.Subject, b.Entity)),
+		c.Warn(fmt.Sprintf("When a node was lost, %s %s were deducted from the balance of %s. No usage was recorded for that amount.", amount, b.Capability, cmp.Or(b.Subject, b.Entity)),
 			"Return the credits with `"+command+"`.")
 	}
 }

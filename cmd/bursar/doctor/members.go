@@ -32,7 +32,7 @@ func checkOneCluster(c Check, nodes []*nodeState) {
 		groups = append(groups, fmt.Sprintf("%s has %s", id, strings.Join(names, ", ")))
 	}
 	c.Fail("The nodes belong to different clusters: "+strings.Join(groups, "; ")+".",
-		"Stop the node that has created an empty cluster, and empty its data directory. Then start it with bootstrap-expect: 0, and with join set to the other nodes' gossip addresses.")
+		"Stop the node that has created an empty cluster, and empty its data directory. In its configuration, set bootstrap-expect: 0, and set join to the other nodes' gossip addresses. Then start it again.")
 }
 
 // replaces reports whether every node that was asked replaces dead nodes.

@@ -33,7 +33,7 @@ func checkLateChanges(ctx context.Context, c Check, admin *client.Admin, account
 					return
 				}
 				if named[model] {
-					c.Warn(fmt.Sprintf("Calls to the model %q in account %s were charged at an old price, because the price change arrived late.", model, account),
+					c.Warn(fmt.Sprintf("Calls to the model %q in account %s were charged at an old price. Bursar learned of the new price only after those calls.", model, account),
 						"Run `"+repriceCommand(account, model, change)+"`, which also corrects budgets and credits. Add --dry-run to see the amounts first.")
 				}
 			}

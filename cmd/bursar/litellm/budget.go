@@ -133,7 +133,7 @@ func (p *planner) budget(where, field string, w window, spend float64) (b Budget
 	}
 	onWire := client.Cadence{Every: string(cadence.Every), Count: int(cadence.Count)}
 	if !exact {
-		p.note(Changed, where, "%s resets every %s, which Bursar does not support. The budget keeps its limit, and its period becomes: %s.", field, duration, strings.Replace(onWire.Period(), "never", "lifetime", 1))
+		p.note(Changed, where, "%s resets every %s, which Bursar does not support. The budget is imported with the same limit and this period: %s.", field, duration, strings.Replace(onWire.Period(), "never", "lifetime", 1))
 	}
 	b = Budget{Where: where, Spent: nanos(spend), Until: p.Now.AddDate(foreverYears, 0, 0), Assignment: client.Assignment{
 		Capability: fsm.CapUSD, Limit: new(nanos(*limit)), Cadence: onWire,

@@ -228,7 +228,7 @@ func (p *planner) readUserHeaders() {
 		if name := p.text(item.get("header_name")); p.text(item.get("litellm_user_role")) == "customer" {
 			names = append(names, name)
 		} else {
-			p.note(Unlimited, p.config.file, "The header %.60q in user_header_mappings is not imported, so it does not decide whose budget is charged. To identify members by that header, run `bursar account set --member-header`.", name)
+			p.note(Unlimited, p.config.file, "The header %.60q in user_header_mappings is not imported. Calls are not charged to the user that this header names. To identify members by that header, run `bursar account set --member-header`.", name)
 		}
 	}
 	for _, name := range names {

@@ -200,7 +200,7 @@ func (p *planner) server(d *deployment) (x client.Provider, ok bool) {
 func (p *planner) noteDifferences(d *deployment) {
 	for _, s := range d.item.unread() {
 		if strings.Contains(s.name, "cost_per_") || strings.HasSuffix(s.name, "_cost") {
-			p.note(Changed, d.where, "The price %.60s is left out. Either the deployment's model has a wildcard, or Bursar does not support this kind of price. To set a model's prices, use `bursar prices set`.", s.name)
+			p.note(Changed, d.where, "The price %.60s is left out. Bursar does not import unsupported kinds of price, or prices of a model with a wildcard. To set a model's prices, use `bursar prices set`.", s.name)
 			dismiss(s)
 		}
 	}

@@ -53,7 +53,7 @@ func (n *Node) RemovalAsked() <-chan struct{} {
 // EventsLeft returns the error of a removed node that could not hand all its events over. It is never
 // cluster.ErrRemoved, at which a supervisor gives up.
 func EventsLeft(cause error) error {
-	return fmt.Errorf("this node was removed from the cluster, but still has usage events that are not in the ledger. Keep its data directory, and start it once more to deliver them. Delivery failed because: %v", cause)
+	return fmt.Errorf("this node was removed from the cluster, but still has usage events that are not in the ledger. Keep its data directory, and start the node once more to deliver those events. Delivery failed because: %v", cause)
 }
 
 // HandOverIfRemoved ends the calls and the work of a node that was removed, and gives its events to the cluster. It does

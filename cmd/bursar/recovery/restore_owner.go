@@ -86,5 +86,5 @@ func warnOfMovedLink(w io.Writer, dataDir string) {
 			return
 		}
 	}
-	fmt.Fprintf(w, "Warning: systemd does not start a node while both %s and %s are directories. Move the second directory, which has the old data, out of the way: mv %[2]s %[2]s.old\n", dataDir, private)
+	fmt.Fprintf(w, "Warning: systemd does not start a node while both %s and %s are directories. The second one has the old data. Move it out of the way: mv %[2]s %[2]s.old\n", dataDir, private)
 }

@@ -61,7 +61,7 @@ func (c *SalvageCmd) wayAround(e fsm.EntryInfo, logEnd uint64) string {
 	case e.Kind == "Reconcile": // beyond the log, each has one event
 		return "to leave it out, run this again with --drop-event " + eventArgument(e.Targets)
 	}
-	return "no flag can skip it, because the current date triggers the fault. You need a release of Bursar that fixes it"
+	return "this entry cannot be skipped, because the current date triggers the fault. Upgrade to a release of Bursar that fixes the fault"
 }
 
 // eventArgument returns the first event among an entry's targets, as --drop-event takes it.
