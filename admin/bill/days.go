@@ -58,7 +58,7 @@ func (c *Calendar) when(s, layout string) (at int64, err error) {
 	case err != nil:
 		return 0, err
 	case y < firstYear || y > lastYear:
-		return 0, message.New("It was read as a date in the year %d, which cannot be right. Check the date column and the date format.", y)
+		return 0, message.New("This date was read as being in the year %d, which cannot be right. Check the date column and the date format.", y)
 	case moment:
 		return t.UnixMilli(), nil
 	}

@@ -99,7 +99,7 @@ func detect(h *header) (*Mapping, error) {
 	}
 	slices.Sort(names)
 	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "columns" })
-	return nil, message.New("The columns %s match %w. The known formats are: %s. Export the bill by day and model, or map the file's date, model and cost columns yourself.",
+	return nil, message.New("The file's columns (%s) match %w. The known formats are: %s. Export the bill again, by day and model. You can also enter a column mapping that says which columns have the date, model and cost.",
 		listed(h.names), ErrUnknownFormat, strings.Join(names, ", "))
 }
 

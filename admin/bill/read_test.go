@@ -111,7 +111,7 @@ func TestBadBillsNameLineColumnAndWhatIsWrong(t *testing.T) {
 		{header + "2025-10-05,m,1,2.5\n", `Line 2, column "tokens": The value "2.5" cannot be used. An amount of tokens must be a whole number.`},
 		{header + "2025-10-05,m,1,-2\n", `Line 2, column "tokens": The value "-2" cannot be used. This amount of usage is negative. Correct it, or map its column to cost.`},
 		{header + "5/10/2025,m,1,2\n", `Line 2, column "date": The value "5/10/2025" cannot be used. It is unclear whether the month or the day comes first. Set the date format to MM/DD/YYYY or DD/MM/YYYY.`},
-		{header + "1025-10-05,m,1,2\n", `Line 2, column "date": The value "1025-10-05" cannot be used. It was read as a date in the year 1025, which cannot be right. Check the date column and the date format.`},
+		{header + "1025-10-05,m,1,2\n", `Line 2, column "date": The value "1025-10-05" cannot be used. This date was read as being in the year 1025, which cannot be right. Check the date column and the date format.`},
 		{header + "2025-13-05,m,1,2\n", `Line 2, column "date": The value "2025-13-05" cannot be used. A date is needed here, such as 2026-01-31. If the file writes dates another way, set the date format, such as DD.MM.YYYY.`},
 		{header + "2025-10-05,\x81,1,2\n", `Line 2: The line is not UTF-8. Save the file as UTF-8 text (in Excel, as CSV UTF-8).`},
 		{header + "2025-10-05,m,1\n", `Line 2: The row does not have the same number of cells as the header, which has 4. Check its separators and quotes.`},
@@ -131,7 +131,7 @@ func TestBadBillsNameLineColumnAndWhatIsWrong(t *testing.T) {
 		day + "1759622400,1759708800,1,eur,m\n": `Line 2, column "amount_currency": The value "eur" cannot be used. The cost is in "EUR", but the ledger is in USD. Add an exchange rate as EUR=RATE, or map a cost column that is in USD.`,
 		day + "1759626000,1759712400,1,usd,m\n": `Line 2, column "end_time": The value "1759712400" cannot be used. The row covers more than one day: it starts at 1759626000, which is 2025-10-05 in UTC. Export the bill by day, or set its time zone.`,
 		day + "1759626000,1759622400,1,usd,m\n": `Line 2, column "end_time": The value "1759622400" cannot be used. The row ends before its start, 1759626000. Check its dates.`,
-		"a,b\n1,2\n":                            `Line 1: The columns "a", "b" match no known format. The known formats are: anthropic-costs, anthropic-tokens, aws-cost-explorer, aws-cur, azure, focus, google, google-bigquery, openai-costs, openai-usage, openrouter. Export the bill by day and model, or map the file's date, model and cost columns yourself.`,
+		"a,b\n1,2\n":                            `Line 1: The file's columns ("a", "b") match no known format. The known formats are: anthropic-costs, anthropic-tokens, aws-cost-explorer, aws-cur, azure, focus, google, google-bigquery, openai-costs, openai-usage, openrouter. Export the bill again, by day and model. You can also enter a column mapping that says which columns have the date, model and cost.`,
 	} {
 		if _, _, err := readAll(in, options()); err == nil || err.Error() != want {
 			t.Errorf("%q: %v\nwant %s", in, err, want)

@@ -42,7 +42,7 @@ func (s *Summary) CheckOverlap(other *Summary, name string, days *Calendar) erro
 	if len(same) == 0 {
 		return nil
 	}
-	return message.New("This file has the same rows as %s for %d of the days (%s to %s), so those costs would count twice. "+
+	return message.New("This file repeats the rows of %s for %d of the days (%s to %s). Those costs would count twice. "+
 		"Include each day only once. If you really were billed for both sets of rows, put them in one file.",
 		name, len(same), days.Label(slices.Min(same)), days.Label(slices.Max(same)))
 }

@@ -235,7 +235,7 @@ func (s *Setting) Rebase(stored, from, to Object) (Object, error) {
 		emptyMeansNone := list.Tag("rule") == "block" || list.Tag("merge") == "add"
 		left, stays := after[d.Path]
 		if list.Shape == List && !emptyMeansNone && d.To.exists() && stays && !left.exists() {
-			return nil, message.New("Somebody else has changed the %s while you were editing. Their change and yours together would leave the list empty, so yours was not saved. Reload, and make your change again.", d.To.Label)
+			return nil, message.New("Somebody else has changed the %s while you were editing. Your change was not saved, because it would now leave the list empty. Reload to see the current list.", d.To.Label)
 		}
 	}
 	return s.withoutUnchanged(rebased, stored), nil

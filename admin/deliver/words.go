@@ -127,7 +127,7 @@ func creditWording(a *client.Alert, n Names) wording {
 	case fsm.EventCreditLow:
 		return say(is+" low on credits", ": %s.", left)
 	case fsm.EventAllocationsShort:
-		return say(is+" short of credits for "+their+" allocations", ". The balance is %s, but the budgets that are allocated from it may still spend %s. They share what is left, and calls that are not under one of those budgets are refused.",
+		return say(is+" short of credits for "+their+" allocations", ". The balance is %s, but %s is still allocated to budgets. Those budgets share the remaining balance. Calls outside those budgets are refused.",
 			balance, n.amount(&x.Allocated))
 	case fsm.EventPeriodClosed:
 		var p client.PlanPeriod
@@ -207,7 +207,7 @@ func accessWording(a *client.Alert, n Names) wording {
 	case fsm.EventKeyRevoked:
 		return say("The API key "+target+" was revoked", " in %s. Its calls are refused from now on.", n.Entity)
 	case fsm.EventKeyExposed:
-		return say("The API key "+target+" was exposed", " in a request to a model. The gateway masked it, but it is probably in a transcript on disk. It works until you rotate it.")
+		return say("The API key "+target+" was exposed", " in a request to a model. The gateway masked the key, but the client has probably saved it in a transcript on disk. The key works until you rotate it.")
 	case fsm.EventKeyExpiring:
 		return expiryWording(a, n, target)
 	case fsm.EventKeyOwnerLeft:
@@ -217,7 +217,7 @@ func accessWording(a *client.Alert, n Names) wording {
 	case fsm.EventMemberLocked:
 		return say(target+" is temporarily locked out", ", after too many failed attempts. Their API keys still work.")
 	case fsm.EventTrustUnsafe:
-		return say("A trusted token issuer of "+n.Entity+" was turned off when Bursar was upgraded", ". Its settings (the trust %s) accepted tokens that anybody could get. To turn it on again, make it require a claim that only your own tokens have.", a.Target)
+		return say("A trusted token issuer of "+n.Entity+" was turned off when Bursar was upgraded", ". The issuer %s was set up to accept tokens that anybody could get. To turn it on again, require a claim that only your own tokens have.", a.Target)
 	}
 	return wording{}
 }
@@ -284,8 +284,8 @@ func operationsWording(a *client.Alert, n Names) wording {
 			return say("The model "+a.Target+" has no price yet", ", so its calls are charged at the price of %s for now. The charges are corrected when the model gets its own price. "+
 				"An operator can get newer prices with `bursar prices refresh --now`.", details.StandIn)
 		}
-		return say("Calls to the model "+a.Target+" are refused", ", because the model has no price, so a hard budget cannot count their cost. "+
-			"An operator can fix that with `bursar prices set MODEL --in USD --out USD`, or get newer prices with `bursar prices refresh --now`.")
+		return say("Calls to the model "+a.Target+" are refused", ", because the model has no price. Without a price, a hard budget cannot count their cost. "+
+			"An operator can set a price with `bursar prices set MODEL --in USD --out USD`, or get newer prices with `bursar prices refresh --now`.")
 	case fsm.EventPriceChanged:
 		return say("The daily refresh of prices needs your review", ": %s. To see a model's prices, run: bursar prices show MODEL", details.Summary)
 	case fsm.EventCertificateExpiring:
@@ -300,7 +300,7 @@ func operationsWording(a *client.Alert, n Names) wording {
 	case fsm.EventNodeLost:
 		var loss fsm.Loss
 		_ = json.Unmarshal(a.Details, &loss) // the cluster has written them
-		return say("The node "+loss.Node+" was lost", ", and %s. If the node's disk still exists, start the node one more time. It then adds the missing calls to the ledger.", loss.Gap())
+		return say("The node "+loss.Node+" was lost", ", and %s. If the node's disk still exists, start the node one more time to add the missing calls to the ledger.", loss.Gap())
 	case fsm.EventBackupFailed:
 		return say("A backup of the cluster failed", ". AI calls are not affected. To see why it failed, run: bursar backups status")
 	case fsm.EventReconciliationDiffers:

@@ -86,10 +86,10 @@ func (v *Verifier) memberKey(ctx context.Context, x *trust.Trust, claims jwt.Cla
 		return "", err
 	}
 	if revokedAt != 0 && issued.UnixMilli() <= revokedAt {
-		return "", refuse("the member's keys were revoked, and the token has no issue time (iat) after that. Get a new token", x).about(claims, "")
+		return "", refuse("the member's keys were revoked, and the token's issue time (iat) is missing or earlier than the revocation. Get a new token", x).about(claims, "")
 	}
 	if key != nil && key.RevokedAt != 0 && !dated {
-		return "", refuse("the member's sign-in key was revoked, and the token lacks the claim iat (issue time) to show that it was issued afterward", x).about(claims, "")
+		return "", refuse("the member's sign-in key was revoked, so only newer tokens are accepted. This token lacks the claim iat (issue time)", x).about(claims, "")
 	}
 	if key != nil {
 		return key.ID, nil

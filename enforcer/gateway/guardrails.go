@@ -170,7 +170,7 @@ func (g *Gateway) screenRequest(c *call, reserved route) (masked bool, err error
 		return false, err
 	}
 	if len(list(c.r.Header.Get(headerMetadata))) == maxMetadataPairs { // the line needs one for metadataGuardrails
-		return false, badBody("The header %s has %d name=value pairs, which is the limit. A guardrail applies to this call, and needs one pair for its own use. Remove one pair.", headerMetadata, maxMetadataPairs)
+		return false, badBody("The header %s has %d name=value pairs, which is one too many for a call that a guardrail scans. Remove one pair.", headerMetadata, maxMetadataPairs)
 	}
 	if size := c.asked.MediaBytes(); size > mostScanned(c.screen) {
 		if err := refuseUnscannable(c.screen, size); err != nil {

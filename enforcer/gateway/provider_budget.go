@@ -120,8 +120,8 @@ func noProviderLeft(refusal error) error {
 	return refusal
 }
 
-var errNoPlaceForProvider = badBody("This call has too many tags. A call can have %d, but Bursar needs one of them to track this account's provider budgets. Send at most %d tags.",
-	client.MaxSubjects, client.MaxSubjects-1)
+var errNoPlaceForProvider = badBody("This call has too many tags. Send at most %d tags, because Bursar adds one of its own to track provider budgets.",
+	client.MaxSubjects-1)
 
 // limitsProviders reports whether an account's providers had budgets when it last called. It asks nobody.
 func (s *settings) limitsProviders(account string) bool {

@@ -30,7 +30,7 @@ func (p *requestParser) chargeHeader(text []byte) string {
 	case string(text) == "true":
 		return "authorize_" + ulid.Make().String()
 	case len(text) < minChargeIDBytes || textProblem(text, maxChargeIDBytes) != "":
-		p.problem(headerCharge, "The header %s must be true, false or a request ID. The ID must have %d to %d bytes, and be different for each request.", minChargeIDBytes, maxChargeIDBytes)
+		p.problem(headerCharge, "The header %s must be true, false or a unique request ID of %d to %d bytes.", minChargeIDBytes, maxChargeIDBytes)
 	}
 	return "authorize_" + string(text)
 }

@@ -125,7 +125,7 @@ func (p *requestParser) call(v value, c *enforcer.Call) {
 		p.problem("quiet", "The field %s cannot be combined with reserve_ttl_ms, because a quiet check only asks whether a call would be allowed, and reserves nothing. Remove one of the two fields.")
 	}
 	if c.OutputLimit > 0 && !c.EstimatesOutput() {
-		p.problem("output_limit", "The field %s needs an estimate above 0 in usage.output_tokens. Also leave out usage.usd and usage.tokens, because Bursar calculates them.")
+		p.problem("output_limit", "To use the field %s, set usage.output_tokens to an estimate above 0. Do not send usage.usd or usage.tokens, because Bursar calculates them.")
 	}
 	switch {
 	case len(c.Key) > 0: // a key has an account and an entity

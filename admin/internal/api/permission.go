@@ -353,8 +353,8 @@ func (a *API) AccountsSeen(ctx context.Context, search string) []string {
 func (a *API) AllowForOperators(ctx context.Context, body fsm.Body) (err error) {
 	a.machine.View(func(v *fsm.View) {
 		if people.Of(v).OpensCluster(body) && !Caller(ctx).Operates(v) {
-			err = Forbidden("The owners of this account operate the cluster, so only an operator can make this change. " +
-				"To make somebody an owner, or to change SSO, SCIM or the sign-in requirement, sign in as an owner, or use the root token.")
+			err = Forbidden("This change could give somebody control of the whole cluster. " +
+				"To make it, sign in as an owner of this account, or use the root token.")
 		}
 	})
 	return err

@@ -137,7 +137,7 @@ func (a *API) screenRequest(who *Identity, rt *Route, query url.Values, body []b
 	var err error
 	eachText(doc, "capability", func(id string) {
 		if s.Hides(id) && who.key != nil {
-			err = Forbidden("This key pays in credits, so it cannot use dollars as a metric. Use the credits metric from the key's balance instead.")
+			err = Forbidden("This key pays in credits, so amounts in dollars are not available to it. Use the metric that the key's balance shows instead.")
 		} else if s.Hides(id) {
 			err = Forbidden("The metric %q is not available in this embedded view. Choose another metric.", Shown(id))
 		}

@@ -50,7 +50,7 @@ func (a *API) judgeSums(who *Identity, rights *people.Rights, rt Route, query ur
 	a.machine.View(func(v *fsm.View) {
 		isPersonal := func(by string) bool { return groupsByPerson(v, rights.Account, by, query.Get("entity_type")) }
 		if slices.ContainsFunc(groups, isPersonal) || filtersByPerson(v, rights.Account, query) {
-			err = Forbidden("To see the usage of one person, key or session, you need the permission to see calls and costs. Group by model or team instead.")
+			err = Forbidden("You cannot see usage by person, key or session, because you do not have the permission to see calls and costs. Group by model or team instead.")
 		}
 	})
 	return err

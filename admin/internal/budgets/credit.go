@@ -135,7 +135,7 @@ func (h *Handlers) checkChangesNoLimit(ctx context.Context, budget *fsm.Assignme
 	g.Price = cmp.Or(g.Price, "0")
 	h.Machine().View(func(v *fsm.View) {
 		if !v.IsForCredits(budget) {
-			err = api.Forbidden("%s is a spending limit, not a prepaid balance. Adding credits would raise the limit, which needs the permission to change budgets. Give the credits to a prepaid balance instead, or ask an owner.", message.Budget(budget.ID))
+			err = api.Forbidden("%s is a spending limit, not a prepaid balance. Adding credits would raise that limit, and you do not have the permission to change budgets. Give the credits to a prepaid balance instead, or ask an owner.", message.Budget(budget.ID))
 			return
 		}
 		giver := people.Of(v).Member(budget.Account, api.Caller(ctx).By(budget.Account).ID)
@@ -336,7 +336,7 @@ func (h *Handlers) putValue(ctx context.Context, in *putValueInput) (*api.Respon
 		}
 	})
 	if !value.Known {
-		return nil, api.Conflict("The default budget %q already covers %d users or tag values, which is its maximum. To add another, raise that maximum, or remove a user or value that you no longer need.", d.ID, value.Max)
+		return nil, api.Conflict("The default budget %q has reached its maximum of %d users or tag values. Raise the maximum, or remove one that you no longer need.", d.ID, value.Max)
 	}
 	index, balances, err := h.BalancesOf(ctx, budgets)
 	return &api.Response[client.SubjectValue]{Index: index, Body: client.SubjectValue{

@@ -302,7 +302,7 @@ func (h *Handlers) deleteDefault(ctx context.Context, in *defaultInput) (*api.Do
 // valueOf returns the spender that a value of a default's subject is.
 func (h *Handlers) valueOf(d *fsm.Default, value string) (fsm.Spender, error) {
 	if d.Subject == "" {
-		return fsm.Spender{}, api.InvalidField("id", "This default budget applies to each %s, so it has no people or tag values to list. To see the budgets that it created, open the budget tree.", d.Type)
+		return fsm.Spender{}, api.InvalidField("id", "This default budget is set per %s, not per person or tag value. To see the individual budgets, open the budget tree.", d.Type)
 	}
 	return fsm.Spender{Entity: d.Under, Subject: fsm.NormalSubject(h.BookedSubject(d.Account, d.Subject+":"+value))}, nil
 }

@@ -29,7 +29,7 @@ func (h *Handlers) judgeRaise(ctx context.Context, in *createRaiseInput) (asLead
 	case refused == nil:
 		return false, nil
 	case strings.HasPrefix(in.ID, api.DuePrefix):
-		return false, api.Forbidden("You cannot raise this budget. A team lead can raise a budget only for another member of their team who already has a key. Ask for more budget instead.")
+		return false, api.Forbidden("You cannot raise this budget. As a team lead, you can raise only the budgets of other members of your team, and only once they have a key. Ask for more budget instead.")
 	case in.Body.Amount < 0 && h.leadMay(ctx, in.Account, in.ID, request.MayLower):
 		return true, nil
 	case in.Body.Amount < 0, !h.leadMay(ctx, in.Account, in.ID, request.MayGive):

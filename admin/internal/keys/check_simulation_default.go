@@ -45,7 +45,7 @@ func (h *Handlers) simulateDefault(ctx context.Context, in *simulateDefaultInput
 	bucket, exact := history.Bucket(zone)
 	err = h.readHistory(ctx, d, bucket, history)
 	if errors.Is(err, whatif.ErrTooManySums) {
-		return nil, api.InvalidField("from", "These dates cover too much usage to simulate: more than %d combinations of a budget period and a person, team or key. Choose a shorter range.", whatif.MaxSums)
+		return nil, api.InvalidField("from", "These dates cover too much usage to simulate. Choose a shorter range.")
 	}
 	if err != nil {
 		return nil, err
@@ -110,7 +110,7 @@ func checkProposedDefault(v *fsm.View, d *fsm.Default) error {
 	case v.Entity(d.Account, d.Under) == nil:
 		return api.InvalidField("under", "There is no team or customer %.128q.", d.Under)
 	case (d.Type == "") == (d.Subject == ""):
-		return api.InvalidField("type", "Choose who gets this budget by setting either \"type\" or \"subject\", but not both. For example, set \"type\" to team or key, or set \"subject\" to member or to a tag's name.")
+		return api.InvalidField("type", "Set either \"type\" or \"subject\", but not both. Use \"type\" to give each team or key a budget. Use \"subject\" to give each member or tag value a budget.")
 	case unknownType:
 		return api.InvalidField("type", "There is no entity type %.128q.", d.Type)
 	case v.Capability(b.Capability) == nil:

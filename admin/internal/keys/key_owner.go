@@ -60,7 +60,7 @@ func (h *Handlers) allowBudgetsOfNew(ctx context.Context, account, entity string
 		for i := range budgets {
 			own := &budgets[i]
 			if d, b := replacedDefault(v, account, entity, own); d != nil && b.Leased() && (!own.Leased() || own.Limit > b.Limit) {
-				err = api.Forbidden("The default budget %q limits each key to %s, and you are not allowed to give a key more. Give the key a hard limit of at most that amount, or ask for more budget.", d.ID, v.Amount(b.Capability, b.Limit))
+				err = api.Forbidden("The default budget %q limits each key to %s, and you are not allowed to give a key more. Set a hard limit within that amount, or ask for more budget.", d.ID, v.Amount(b.Capability, b.Limit))
 			}
 		}
 	})

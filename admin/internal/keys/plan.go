@@ -131,7 +131,7 @@ func (h *Handlers) allowAllowance(ctx context.Context, next *access.Policy) erro
 		}
 	})
 	if h.Allow(ctx, next.Account, "assignment:write", customers...) != nil {
-		return api.Forbidden("Changing the allowance of the plan %s affects every customer on that plan. You need the permission to change budgets at a level above all of them. Ask an owner.", message.Policy(next.ID))
+		return api.Forbidden("You cannot change the credits that the plan %s includes. That would affect every customer on the plan, and you do not have the permission to change budgets for all of them. Ask an owner.", message.Policy(next.ID))
 	}
 	return nil
 }

@@ -88,7 +88,7 @@ func (x *billImport) check(v *fsm.View) error {
 	x.zone = v.Zone(x.account)
 	x.today = todayIn(x.zone)
 	if in.Clear == (in.File != "") {
-		return api.InvalidField("file", "Either choose a file to import, or clear the spend that was imported earlier. One request cannot do both.")
+		return api.InvalidField("file", "Choose either to import a file or to clear an earlier import, but not both.")
 	}
 	if err := x.readRange(); err != nil {
 		return err

@@ -115,7 +115,7 @@ func (x *billImport) checkErasesNothing(billed map[billRow]int64, booked map[bil
 	infersDays := x.in.From == "" || x.in.To == ""
 	if doubt := x.mayBeOtherBill(billed, booked); doubt != "" {
 		if infersDays {
-			return api.InvalidField("file", "The file would replace the %s already booked for the same days. %s To replace that amount anyway, confirm the days by entering the start and end dates.", dollarText(x.out.Before), doubt)
+			return api.InvalidField("file", "The file would replace the %s already booked for the same days. %s To import the file anyway, enter its start and end dates.", dollarText(x.out.Before), doubt)
 		}
 		x.say("%s", doubt)
 	}

@@ -134,7 +134,7 @@ func (x *billImport) creditPrice(o *bill.Options) (*bill.Amount, error) {
 	case given == "":
 		return nil, nil
 	case o.Shift != 0:
-		return nil, api.InvalidField("cost_unit", "You entered both a price per credit and a unit for the file's costs. The price is always in dollars, so leave the cost unit out.")
+		return nil, api.InvalidField("cost_unit", "You entered both a price per credit and a cost unit, which cannot be combined. Leave the cost unit out, and give the price in dollars.")
 	case !o.Map.CountsCredits() && len(x.in.Map) == 0:
 		return nil, api.InvalidField("credit_price", "A file from %s is already in dollars. Leave the price of a credit empty.", x.bill.Vendor)
 	}

@@ -113,7 +113,7 @@ func (h *Handlers) putCostReport(ctx context.Context, n costreport.Name, x *clie
 		var namesake *stored.Provider
 		h.Machine().View(func(v *fsm.View) { namesake = stored.Of(v).Provider(n.Account, n.ID) })
 		if namesake == nil {
-			return nil, api.InvalidField("providers", "There is no provider %q to match this report's ID, so Bursar cannot tell which calls to compare the report with. Choose the providers or models that the report covers.", n.ID)
+			return nil, api.InvalidField("providers", "Choose the providers or models that this report covers. By default, a report covers the provider with the same ID, but there is no provider %q.", n.ID)
 		}
 		s.Providers = []string{n.ID}
 	}

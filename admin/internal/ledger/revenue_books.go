@@ -101,7 +101,7 @@ func (b *revenueBooks) read(ctx context.Context, dollar fsm.Rate) (all []*revenu
 
 func (b *revenueBooks) count(parts int) error {
 	if b.parts += parts; b.parts > maxRevenueParts {
-		return api.Conflict("The report is too large: it covers more than %d credit grants and combinations of customer and feature. Choose one customer or one metric at a time.", maxRevenueParts)
+		return api.Conflict("The report is too large. Request it for one customer or one metric at a time.")
 	}
 	return nil
 }

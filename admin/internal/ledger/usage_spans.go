@@ -69,7 +69,7 @@ func (h *Handlers) spansIn(account, entity string, t usageTime, zone period.Zone
 		spans, err := spansOf(t.from, t.to, fsm.Bucket(t.bucket), zone)
 		return spans, nil, err
 	case fsm.Bucket(t.bucket) == fsm.BucketMinute:
-		return nil, nil, api.InvalidField("bucket", "Usage by minute is not available when you choose a billing period or set \"exact\". Show the usage by hour, day or month instead.")
+		return nil, nil, api.InvalidField("bucket", "Usage by minute cannot be combined with a billing period or with the parameter \"exact\". Choose usage by hour, day or month instead.")
 	case t.period != "" && hasTimes:
 		return nil, nil, api.InvalidField("period", "Choose either a billing period or a date range, but not both.")
 	case t.period != "":

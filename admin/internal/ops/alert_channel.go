@@ -216,7 +216,7 @@ func (h *Handlers) checkReceiver(c *notice.Channel) error {
 		return api.InvalidField("url", "The URL is not valid. Write it as https://example.com/alerts.")
 	}
 	if u.User != nil {
-		return api.InvalidField("url", "The URL must not contain a user name or password. Remove them from the URL. To check that an alert comes from Bursar, verify the webhook's signature instead.")
+		return api.InvalidField("url", "The URL must not contain a user name or password. Remove them. Your server can authenticate alerts by verifying the webhook's signature instead.")
 	}
 	if u.Scheme == "http" {
 		ip, err := netip.ParseAddr(u.Hostname())

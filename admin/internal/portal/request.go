@@ -112,7 +112,7 @@ func (h *Handlers) askedFor(ctx context.Context, account string, x *client.Reque
 		}
 	}
 	if id == "" {
-		return nil, api.InvalidField("assignment", "The request names no budget to raise. Put the budget's ID in the field \"assignment\". If a call was refused, you can instead copy \"denied_by\" from its response into the field \"refusal\".")
+		return nil, api.InvalidField("assignment", "The request does not say which budget to raise. Send the budget's ID in the field \"assignment\". Alternatively, send the \"denied_by\" value of a refused call in the field \"refusal\".")
 	}
 	if strings.HasPrefix(id, api.DuePrefix) {
 		var err error

@@ -79,7 +79,7 @@ func (h *Handlers) decideRequest(ctx context.Context, account, id string, d requ
 			err = h.Allow(ctx, account, people.RequestApprove, x.Entity)
 		}
 		if err == nil && !lead && isSetAbove {
-			err = api.Forbidden("You cannot approve this request, because you are not allowed to increase this budget any further. The budget comes from a default budget or a plan that was set at a higher level. Ask an owner to review the request.")
+			err = api.Forbidden("You cannot approve this request, because the limit comes from a default budget or plan that you do not manage. Ask an owner to review the request.")
 		}
 	}
 	if err != nil {

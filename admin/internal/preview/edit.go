@@ -52,7 +52,7 @@ func (h *Handlers) edit(ctx context.Context, in *editInput) (*api.Response[json.
 		return nil, err
 	}
 	if !t.isEdit() {
-		return nil, api.InvalidField("only", "This edit does not say which fields to change. List them in the field \"only\", or send the body from before your changes in the field \"from\".")
+		return nil, api.InvalidField("only", "This edit does not say which fields to change. List them in \"only\", or send the original version of the resource in \"from\".")
 	}
 	if in.IfNoneMatch != "" {
 		return nil, api.InvalidField(api.HeaderIfNoneMatch, "An edit cannot have an If-None-Match header. Remove the header, or send a PUT to create the resource.")

@@ -119,7 +119,7 @@ func (p *run) describeMove(before, after *memberTerms) {
 	who, stops := "", client.WriteWarning{Code: "stops_callers"}
 	p.box.View(func(v *fsm.View) { who = people.Of(v).Email(p.account, p.id) })
 	if !after.isTheirTeam {
-		p.warn(client.WriteWarning{Code: "no_effect"}, "%s stays in their main team, because this moves only a role that they have in another team. They keep the main team's limit and models until you move them out of it.", who)
+		p.warn(client.WriteWarning{Code: "no_effect"}, "%s stays in their main team, and keeps that team's limit and models. This move changes only their role in another team.", who)
 	}
 	if before.isHidden || after.isHidden {
 		return

@@ -116,7 +116,7 @@ func (h *Handlers) companions(account, list string, writes []client.Write) (all 
 			return nil, err
 		}
 		if t.account != "" && t.account != account {
-			return nil, api.InvalidField(field+".path", "This change is for the account %q, but the main change in the request is not. Send a separate preview for each account.", t.account)
+			return nil, api.InvalidField(field+".path", "This change is for the account %q, but a preview can cover only the account of its main change. Send a separate preview for each account.", t.account)
 		}
 		all = append(all, t)
 	}

@@ -81,7 +81,7 @@ func targetOf(a *api.API, w client.Write, field string) (*target, error) {
 	}
 	isWholePut := w.Method == http.MethodPut && !t.isEdit()
 	if w.CreateOnly && !isWholePut {
-		return nil, api.InvalidField(api.JoinPath(field, "create_only"), "The field \"create_only\" works only with the method PUT, and cannot be combined with the fields \"only\" or \"from\". Leave it out.")
+		return nil, api.InvalidField(api.JoinPath(field, "create_only"), "The field \"create_only\" works only with a PUT of the whole resource, not with a partial edit. Leave the field out.")
 	}
 	if err := checkFieldNames(w.Only, api.JoinPath(field, "only")); err != nil {
 		return nil, err

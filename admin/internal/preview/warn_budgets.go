@@ -135,7 +135,7 @@ func (p *run) effects(ctx context.Context, b *fsm.BudgetState, before, after, hi
 		add("second_budget", false, "The "+name+" replaces the "+p.shortName(replaced)+". It counts as a new budget, so the usage of "+whoMark+" starts at zero. To keep the usage so far, do not change the time zone or the start date (anchor).")
 	}
 	if old == nil && b.Count.IsUnfinished() {
-		add("counting", false, "The new "+name+" of "+whoMark+" will include the calls already made in this period, so it may be used up at once. This preview cannot tell, because there are too many calls to count.")
+		add("counting", false, "The new "+name+" of "+whoMark+" will include the calls already made in this period, so it may be used up at once. There are too many calls to count them in this preview.")
 	}
 	prepaid := isPrepaid(&b.Assignment) && old == nil // credits are still to be granted
 	raised := old == nil && (b.Policy == "" && b.Default == "") || old != nil && (b.Unlimited || b.Limit > old.Limit || old.Leased() && !b.Leased())
@@ -255,7 +255,7 @@ func (p *run) warnOfTerms(ctx context.Context, before, after, given object) {
 		inOtherZone := byCalendar && b.Cadence.Timezone != p.scope.Zone.String()
 		followsCustomer := b.Cadence.Anchor != nil && change.At(sent, "cadence.anchor") == nil
 		if isNew && inOtherZone && !followsCustomer && change.At(sent, "cadence.timezone") == nil {
-			p.warn(client.WriteWarning{Code: "other_zone"}, "The new %s resets in the time zone %s, but the account's reports use %s, so their periods do not line up. The budget inherits its time zone from the budget that funds it, or from the default budget that it replaces.", name, b.Cadence.Timezone, p.scope.Zone)
+			p.warn(client.WriteWarning{Code: "other_zone"}, "The new %s resets in the time zone %s, which it inherits from a parent or default budget. The account's reports use %s, so their periods will not match the budget's.", name, b.Cadence.Timezone, p.scope.Zone)
 		}
 		startsAtZeroUnasked := p.kind == kindDefault && after["backfill"] != true && given["backfill"] != false
 		if isNew && startsAtZeroUnasked && b.Cadence.Every != string(fsm.EveryNever) {
@@ -272,6 +272,6 @@ func (p *run) warnOfDefaultsStart(ctx context.Context, name string, b change.Bud
 	start, _ := p.sandbox.Machine().ZoneRules().Period(api.DomainCadence(b.Cadence), api.Now())
 	if p.hasCallsSince(ctx, start, change.Text(resource["under"]), b.Capability) {
 		each := change.Noun(change.Text(resource["type"]) + change.Text(resource["subject"]))
-		p.warn(client.WriteWarning{Code: "starts_at_zero"}, "The new %s of each %s starts at zero. This default budget is set not to count the calls already made in this period.", name, each)
+		p.warn(client.WriteWarning{Code: "starts_at_zero"}, "The new %s of each %s starts at zero. Calls already made in this period are not counted, because that option is turned off for this default budget.", name, each)
 	}
 }

@@ -165,7 +165,7 @@ func (p *run) checkMembers(ctx context.Context, members []string) {
 		case strings.HasPrefix(name, "mem_"):
 			p.warn(matchesNothing, "%q is a member's ID, but calls name members by email address. Use the address.", name)
 		case mayList && anybody && !listed && !strings.Contains(name, "*"):
-			p.warn(matchesNothing, "%q is not a member of the account. Check the spelling, because this setting applies only to calls that give exactly this name as their member.", name)
+			p.warn(matchesNothing, "%q is not a member of the account. Check the spelling. This setting applies only to calls that are made under exactly this name.", name)
 		}
 	}
 }

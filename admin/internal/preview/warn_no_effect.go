@@ -167,7 +167,7 @@ func (p *run) overruledModels(ctx context.Context) (sentences []string) {
 					return sentences
 				}
 				if refusesAll(lists, book, pattern, names) {
-					sentences = append(sentences, fmt.Sprintf("Policy %s allows %s for %s, but policy %s also applies and refuses those calls. To allow them, add the team to the second policy's exceptions.",
+					sentences = append(sentences, fmt.Sprintf("Policy %s allows %s for %s, but policy %s also applies and refuses those calls. To allow the calls, add the team to the exceptions of policy %[4]s.",
 						rule.policy, pattern, p.scope.Spender(rule.place, ""), policyName(other)))
 				}
 			}

@@ -41,7 +41,7 @@ func (p *run) tryPrices(ctx context.Context) error {
 	}
 	var discount client.PriceDiscount
 	if json.Unmarshal(response, &discount) == nil && discount.Percent != "" && discount.Models == 0 {
-		p.warn(matchesNothing, "%q matches no imported or built-in price, so nothing is discounted. Start the discount's name with a provider's name as the price book spells it, as in anthropic or bedrock/claude-opus-*.", discount.Name)
+		p.warn(matchesNothing, "%q matches no imported or built-in price, so nothing is discounted. Enter a provider from the price book, such as anthropic, or a provider and a model, such as bedrock/claude-opus-*.", discount.Name)
 	}
 	after, err := p.sandbox.BookAt(when)
 	if err != nil {
@@ -63,7 +63,7 @@ func (p *run) tryPrices(ctx context.Context) error {
 		}
 		if losing = append(losing, model); len(losing) <= maxLostPrices {
 			p.warn(client.WriteWarning{Code: "price_lost", Keepable: model == p.id && to != nil},
-				"%s loses the prices %s. The usage that they covered is then charged at one of the model's other prices. If none applies, that usage has no price.", model, change.Some(lost))
+				"%s loses the prices %s. That usage will be charged at one of the model's remaining prices, or left unpriced if none applies.", model, change.Some(lost))
 		}
 	}
 	if len(losing) > maxLostPrices {

@@ -63,7 +63,7 @@ func (p *run) warnOfTakenModels(ctx context.Context, before, after []gateway.Pro
 	// To change a priority or a list is to ask for this.
 	warning := client.WriteWarning{Code: "takes_models", Expected: len(before) == len(after)}
 	for _, loser := range sortedKeys(taken) {
-		p.warn(warning, "%s will receive the calls to %s that now go to %s. To prevent that, limit %s to a list of models, or give it a higher priority number (the lowest is tried first).",
+		p.warn(warning, "%s will receive the calls to %s that now go to %s. To prevent that, limit %s to a list of models, or give it a higher priority number. Providers with lower numbers are tried first.",
 			p.id, change.Some(taken[loser]), loser, p.id)
 	}
 }

@@ -56,7 +56,7 @@ func secretsOfSink(old *stored.Sink, x *client.Sink) keptSecrets {
 func (k keptSecrets) addTo(vault *api.Vault, credential *string, headers *map[string]string) (err error) {
 	if *credential == "" && len(k.of.Sealed) > 0 {
 		if k.moved {
-			return api.InvalidField("credential", "Enter the credential again. The server or the kind of service has changed, and for security the stored credential is not sent to the new one.")
+			return api.InvalidField("credential", "You changed the server or the kind of service, so the saved credential cannot be reused. Enter the credential again.")
 		}
 		if *credential, err = vault.Open(k.of.Sealed, k.of.Account, k.credentialField); err != nil {
 			return err
@@ -73,7 +73,7 @@ func (k keptSecrets) headers(vault *api.Vault) (headers map[string]string, err e
 		return nil, nil
 	}
 	if k.moved {
-		return nil, api.InvalidField("headers", "Enter the headers again (%s), or remove them. The server or the kind of service has changed, and for security the stored headers are not sent to the new one.", strings.Join(k.of.Headers, ", "))
+		return nil, api.InvalidField("headers", "You changed the server or the kind of service, so the saved headers cannot be reused. Enter the headers again (%s), or remove them.", strings.Join(k.of.Headers, ", "))
 	}
 	text, err := vault.Open(k.of.SealedHeaders, k.of.Account, k.headersField)
 	if err != nil {

@@ -184,7 +184,7 @@ func (h *Handlers) ticketHolder(secret string) (p *people.Person) {
 
 var errResetLink = api.NotFound("The reset link is invalid, was already used, or has expired. Request a new one.")
 
-var errResetNeedsPasskey = api.Forbidden("Your password cannot be reset by email, because a reset would remove your passkey and your account requires 2FA. " +
+var errResetNeedsPasskey = api.Forbidden("Your password cannot be reset by email. A reset would remove your passkey, which you need because your account requires 2FA. " +
 	"Sign in with the passkey and choose a new password under Profile, or ask an operator to reset your sign-in.")
 
 type resetPasswordInput struct{ Body client.PasswordReset }

@@ -40,7 +40,7 @@ func (r *request) translateEmbeddings(w *writer, body value) {
 		most = 1
 	}
 	if len(inputs) > most && r.err == nil { // one call is one request to the provider, with one line in the ledger
-		r.refuse("input", "has %d texts. This model accepts only %d per request, and the gateway splits a call into at most %d requests. Lower the client's batch size (in LangChain, chunk_size)",
+		r.refuse("input", "has %d texts, which is too many. This model accepts %d per request, and the gateway makes at most %d requests for one call. Lower the client's batch size (in LangChain, chunk_size)",
 			len(inputs), most, maxBatchParts)
 		if len(inputs) <= most*maxBatchParts {
 			r.err.Batch = most
