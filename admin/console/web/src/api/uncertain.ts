@@ -18,6 +18,8 @@ const reasons: [RegExp, string][] = [
   [/^price\.(.+)/, "There is no price for “$1”"],
   [/^usage\.(?:missing|estimated)$/, "The provider reported no usage, so the cost is an estimate"],
   [/^usage\.total_tokens$/, "The provider’s token counts do not add up to its total"],
+  [/^usage\.total$/, "Some tokens were reported as neither input nor output, so they were charged as input"],
+  [/^usage\.no_model$/, "The call reported tokens without a model or a cost, so nothing was charged for them"],
   [/^usage\.cached_tokens$/, "The provider’s count of cached tokens is inconsistent with its count of input tokens"],
   [/^usage\.cost$/, "The provider reported a cost that could not be read as dollars"],
   [/^usage\.(.+)/, "The provider reported usage that Bursar cannot price: “$1”"],
@@ -26,7 +28,7 @@ const reasons: [RegExp, string][] = [
   [/^tool\.(.+)/, "The cost of the hosted tool “$1” is not known for certain"],
   [/^refusal\b.*/, "The provider refused the request, and may not bill it"],
   [/^response$/, "The provider’s response was incomplete or malformed"],
-  [/^parts$/, "The call had more parts than a ledger line can list"],
+  [/^parts$/, "The call had more parts than a ledger line can list, or the gateway crashed before it knew which parts ran"],
 ];
 
 export function explain(reason: string): string {

@@ -57,7 +57,7 @@ export function Cluster() {
                 <tbody>{members.map((m) => <Row key={m.id} of={m} commit={Number(data.commit)} led={!!data.leader} />)}</tbody>
               </table>
             </div>
-            {doubtful.filter((m) => m.status === "live").map((m) => <Text key={m.id} size="sm" mt="sm"><b>{m.id}</b> has replaced an earlier node with the same name. The share of each budget that the earlier node had reserved cannot be spent until the budget resets.</Text>)}
+            {doubtful.filter((m) => m.status === "live").map((m) => <Text key={m.id} size="sm" mt="sm"><b>{m.id}</b> has replaced an earlier node with the same name. The share of each budget that the earlier node had reserved cannot be spent until the budget resets, or the replace-after setting releases it.</Text>)}
             {members.filter((m) => why[m.status]).map((m) => <Text key={m.id} size="sm" mt="sm"><b>{m.id}</b> {why[m.status]}</Text>)}
           </section>
           {data.leader && <Deletions />}
@@ -157,7 +157,7 @@ function Act({ what, of: m, close }: { what: Doing; of: Member; close: () => voi
   const losesHistory = Number((act.error as Partial<Problem> | null)?.numbers?.segments_lost) > 0;
   const says = {
     lead: ["Transfer leadership", `${m.id} becomes the leader. Calls are still checked meanwhile, but changes pause briefly.`],
-    remove: ["Remove", m.status === "live" ? `${m.id} returns its unused share of each budget, waits for its calls in progress to finish, and stops.` : `${m.id} leaves the cluster. Bursar cannot tell how much of its share of each budget was used, so that share cannot be spent until the budget resets.`],
+    remove: ["Remove", m.status === "live" ? `${m.id} returns its unused share of each budget, waits for its calls in progress to finish, and stops.` : `${m.id} leaves the cluster. Bursar cannot tell how much of its share of each budget was used, so that share cannot be spent until the budget resets, or the replace-after setting releases it.`],
     forfeit: ["Forfeit", "This node still holds a share of some budgets (its leases), which no other node can spend. Forfeit the leases only if the node's disk is gone and you cannot wait for those budgets to reset. The amounts below are totals across all budgets."],
   }[what] as [string, string];
   const cli = what === "remove" ? `cluster remove ${quote(m.id)}${acceptLoss ? " --accept-loss" : ""}` : what === "lead" ? `cluster transfer ${quote(m.id)}` : `cluster forfeit ${quote(m.id)}${charge === "true" ? " --charge" : " --free"}`;

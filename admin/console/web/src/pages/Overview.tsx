@@ -273,7 +273,7 @@ function Decisions({ span }: { span: Span }) {
       why: `${unknown
         .slice(0, 2)
         .map((i) => i.entity)
-        .join(", ")}: no such user or team, so their limits did not apply. Create the user or team, or correct the name that the client sends`,
+        .join(", ")}: no such user or team, so at most a default limit applied to them. Create the user or team, or correct the name that the client sends`,
       page: "ledger",
       q: { entity: unknown[0]!.entity!, range: span.name },
     });

@@ -49,7 +49,7 @@ function Password() {
           <PasswordInput label="Current password" autoComplete="current-password" value={old} onChange={(e) => setOld(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show current" }} />
           <PasswordInput label="New password" autoComplete="new-password" value={next} onChange={(e) => setNext(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show new" }} />
         </Group>
-        <Text size="xs" c="dimmed">At least 15 characters, or 8 with 2FA. Changing it signs out your other browsers and all terminals, and revokes your personal tokens.{me.factors.includes("passkey") && " If you have signed in with a passkey, the current password is not needed."}</Text>
+        <Text size="xs" c="dimmed">At least 15 characters, or 8 with an authenticator app. Changing it signs out your other browsers and all terminals, and revokes your personal tokens.{me.factors.includes("passkey") && " If you have signed in with a passkey, the current password is not needed."}</Text>
         <Failure error={save.error} />
         {save.isSuccess && <Text size="sm" role="status">Password changed.</Text>}
         <Group><Button type="submit" loading={save.isPending} disabled={!next}>Save</Button></Group>

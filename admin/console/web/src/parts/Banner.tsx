@@ -30,7 +30,8 @@ export function trouble(h: Health): [string, string] | undefined {
   if (h.status === "ok") return undefined;
   if (h.status === "degraded") return [`Degraded: ${count(h.nodes - h.live, "node")} down`, `${redundancy(h)}. Calls are still served.`];
   if (h.leader) return ["This node is not ready", "Calls sent to it fail. Figures may be out of date."];
-  return [h.live * 2 > h.nodes ? "No leader" : `Quorum lost: ${h.nodes - h.live} of ${h.nodes} nodes down`, "Calls fail and nothing can be changed until a majority of nodes is back. Figures may be out of date."];
+  if (h.live * 2 > h.nodes) return ["No leader", "Calls may fail and nothing can be changed until the nodes have elected a leader. Figures may be out of date."];
+  return [`Quorum lost: ${h.nodes - h.live} of ${h.nodes} nodes down`, "Calls fail and nothing can be changed until a majority of nodes is back. Figures may be out of date."];
 }
 
 export function Banner() {

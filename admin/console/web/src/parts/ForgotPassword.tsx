@@ -44,7 +44,7 @@ export function ResetPassword({ token, back }: { token: string; back: () => void
     <Card title={reset.isSuccess ? "Password changed" : "Choose a new password"} submit={reset.mutate} back={back}>
       {reset.isSuccess ? <Text size="sm" role="status">Your sessions and personal tokens have ended, and your passkeys are removed. Sign in with the new password.</Text> : <>
         <Failure error={plain(reset.error)} />
-        <PasswordInput label="New password" description="At least 15 characters, or 8 with 2FA" autoComplete="new-password" autoFocus value={password} onChange={(e) => setPassword(e.currentTarget.value)} />
+        <PasswordInput label="New password" description="At least 15 characters, or 8 with an authenticator app" autoComplete="new-password" autoFocus value={password} onChange={(e) => setPassword(e.currentTarget.value)} />
         <Button type="submit" size="sm" loading={reset.isPending} disabled={!password}>Change password</Button>
       </>}
     </Card>

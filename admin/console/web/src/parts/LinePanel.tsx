@@ -76,7 +76,7 @@ export function LinePanel({ line, close }: { line: Line; close: () => void }) {
           {marks.map(([name, value]) => <Fact key={name} name={name}>{value}</Fact>)}
         </dl>
         <Text size="xs" c="dimmed" mt={6}>Hash, which covers the line and the one before it:</Text>
-        <Copyable text={line.hash ?? "none: this line is older than the account's hash chain"} />
+        <Copyable text={line.hash!} />
         <Text size="xs" c="dimmed" mt={6}>Full API record:</Text>
         <Same cli={undefined} call={{ method: "GET", path: `/v1/accounts/${line.account}/ledger?event_id=${encodeURIComponent(line.event_id)}` }} />
       </details>

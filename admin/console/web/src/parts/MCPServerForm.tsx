@@ -22,7 +22,7 @@ import { Taken } from "./Taken";
 
 function unpriced(tools: Tool[] = []): Objection | undefined {
   const names = tools.filter((t) => t.usd === undefined).map((t) => t.name);
-  return names.length ? { title: `${count(names.length, "tool has", "tools have")} no price`, says: `Calls to ${someOf(names)} are refused wherever a dollar budget applies. Enter a price above, or 0 for a tool that is free.` } : undefined;
+  return names.length ? { title: `${count(names.length, "tool has", "tools have")} no price`, says: `Calls to ${someOf(names)} are refused wherever a dollar budget is set to “Refuse calls”. Enter a price above, or 0 for a tool that is free.` } : undefined;
 }
 
 const headerOf = (text: string) => [text.slice(0, Math.max(0, text.indexOf(":"))).trim(), text.slice(text.indexOf(":") + 1).trim()] as const;

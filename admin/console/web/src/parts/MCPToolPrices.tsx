@@ -45,7 +45,7 @@ export function useToolPrices({ "*": other, ...named }: Record<string, number> =
         </Group>
       ))}
       <Group gap={8} mt={6} wrap="nowrap">
-        <Text size="xs" flex={1}>{typedRows.length || listed.length ? "Other" : "All"} tools. <Text span inherit c="dimmed">0 is free. Without a price, dollar budgets refuse them.</Text></Text>
+        <Text size="xs" flex={1}>{typedRows.length || listed.length ? "Other" : "All"} tools. <Text span inherit c="dimmed">0 is free. Without a price, they are refused wherever a dollar budget is set to “Refuse calls”.</Text></Text>
         {dollars("Dollars per call of other tools", "No price", rest, setRest)}
       </Group>
     </div>

@@ -165,7 +165,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
           <TagsInput label="Model aliases" placeholder={aliases.length ? "" : aliasExamples[kind] ?? "fast = gpt-4o-mini"} value={aliases} onChange={setAliases}
             error={badAlias && "Write each alias as: name that clients send = provider’s model name."} />
           <Check label="Serve only these names" checked={aliasesOnly} onChange={setAliasesOnly}
-            description="Calls for these aliases never go to a provider that serves all models. A name may end with *, as in groq/* = *" />
+            description="Calls for these aliases do not go to a provider that serves all models, except that an account’s own provider can serve a shared provider’s alias. A name may end with *, as in groq/* = *" />
           {isHosted && (
             <Check
               label="Serve new models before their price is known"

@@ -122,8 +122,8 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
         value={lead} onChange={setLead} error={wrongLead && "Enter an amount above 0, such as 50."} />}
       {"subject" in who && !place.root && (
         <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
-          <NumberInput label="Maximum count" description="This default creates at most this many budgets. After that, calls that would need a new one are refused" placeholder="100,000" min={1} max={10_000_000} thousandSeparator="," allowDecimal={false} hideControls value={max} onChange={setMax} />
-          <NumberInput label="Idle days" description="A budget is removed after this many days without spend" placeholder="35" min={1} max={3650} allowDecimal={false} hideControls value={idle} onChange={setIdle} />
+          <NumberInput label="Maximum count" description="At most this many values of the tag get budgets. After that, calls with a new value are refused" placeholder="100,000" min={1} max={10_000_000} thousandSeparator="," allowDecimal={false} hideControls value={max} onChange={setMax} />
+          <NumberInput label="Idle days" description="A budget is removed after this many days without spend, unless it has spend in its current period, a changed limit or credits" placeholder="35" min={1} max={3650} allowDecimal={false} hideControls value={idle} onChange={setIdle} />
         </SimpleGrid>
       )}
       {!was && !place.root && <Field label="ID" required value={id} onChange={setID} error={nameError} />}

@@ -110,7 +110,7 @@ function notesOf(report: Report): string[] {
     );
   if (isOfFeatures)
     notes.push(
-      "Calls are grouped by their “feature” tag or metadata field. Overage is included in revenue only after its billing period ends.",
+      "Calls are grouped by their “feature” tag or metadata field, or else by the priced feature that they used. Overage is included in revenue only after its billing period ends.",
     );
   return notes;
 }

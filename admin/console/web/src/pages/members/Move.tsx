@@ -61,7 +61,7 @@ export function Move({ member, homes, close }: Props & { homes: string[]; close:
           nothingFoundMessage="No other team"
         />
       </SimpleGrid>
-      <Text size="sm">Their personal keys and logins move with them and keep working. What they have used today still counts toward their limit. Their past calls remain charged to {name(from)}.</Text>
+      <Text size="sm">Their personal keys and logins move with them and keep working. What they have used in the current period still counts toward their limit. Their past calls remain charged to {name(from)}.</Text>
       {member.roles?.some((r) => r.entity === from && r.source) && <Text size="sm" className="warm">They can still create keys in {name(from)}, because an SSO or SCIM group gives them a role there. To prevent that, also change their group at your identity provider.</Text>}
       {chain && <div><SharedLimits chain={chain} /></div>}
       <WritePreview write={!!to && writeOf(step)} without={["changes_models"]} />

@@ -13,6 +13,7 @@ export function WhatEnds({ member: m }: { member: Schemas["Member"] }) {
         {keys > 0 && <li>Responses that are still streaming stop once they have used the amount reserved for them.</li>}
         <li>Their terminal logins stop working. JWTs that identify this member are no longer accepted.</li>
         <li>Their sessions and personal tokens end.</li>
+        <li>Access tokens that they created stop working, except for service tokens.</li>
         <li>Shared keys and service tokens that they created keep working.</li>
       </ul>
     </>

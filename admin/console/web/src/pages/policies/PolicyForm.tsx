@@ -143,7 +143,7 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
           )}
           {whole && box(
             "Let keys charge any team that they name",
-            "Use this for a backend service that makes calls on behalf of other teams. Each call is charged to the team or label that it names.",
+            "Use this for a backend service that makes calls on behalf of other teams. Each call is charged to the team or label that it names, unless that team belongs to another customer.",
             p.named_entities === "any",
             (on) => ({ named_entities: on ? "any" : undefined }),
           )}
@@ -193,14 +193,14 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
           of={{ guardrails: p.guardrails, confine_objects: p.confine_objects, share_objects: p.share_objects }}>
           <GuardrailField value={p.guardrails ?? []} onChange={(ids) => change({ guardrails: ids })} />
           {whole && box(
-            "Let keys use other teams’ stored objects",
-            "When this is off, a file, batch or stored response can be used only by the team that created it.",
+            "Let keys use other projects’ stored objects",
+            "When this is off, a file, batch or stored response can be used only within the project that created it. A team outside any project counts as a project of its own.",
             p.share_objects,
             (on) => ({ share_objects: on || undefined, confine_objects: undefined }),
           )}
           {box(
             "Keep stored objects private",
-            "Other teams’ keys cannot use a team’s files, batches or stored responses, even if another policy allows it.",
+            "Other projects’ keys cannot use a project’s files, batches or stored responses, even if another policy allows it.",
             p.confine_objects,
             (on) => ({ confine_objects: on || undefined, share_objects: undefined }),
           )}
@@ -208,7 +208,7 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
         <RuleGroup id="unpriced" title="Calls without a price" hint="Refused wherever a dollar budget is set to “Refuse calls”"
           of={{ refuse_unpriced_tools: p.refuse_unpriced_tools, allow_unpriced: p.allow_unpriced }}>
           {box("Refuse hosted tools without a price", "When this is off, calls that use such tools are allowed, and their cost is marked as uncertain.", p.refuse_unpriced_tools, (on) => ({ refuse_unpriced_tools: on || undefined }))}
-          {whole && box("Allow calls without a price", "Calls to a model that has no price are allowed, even under a dollar budget that is set to “Refuse calls”. Their cost is marked as uncertain.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined, refuse_unpriced: undefined }))}
+          {whole && box("Allow calls without a price", "Calls to a model that has no price are allowed, even under a dollar budget that is set to “Refuse calls”. Their cost is marked as uncertain. Strict limits and an operator’s limit on a provider still refuse them.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined, refuse_unpriced: undefined }))}
         </RuleGroup>
         {mayBecomePlan && (
           <RuleGroup id="plan" title="Plan" hint="No allowance of credits" of={{ allowance: plan.allowance }}>

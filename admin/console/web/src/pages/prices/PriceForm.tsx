@@ -99,7 +99,7 @@ export function PriceForm({ of, close }: { of?: string; close: () => void }) {
       <TextInput type="date" label="Effective from" max={today} value={day} onChange={(e) => setDay(e.currentTarget.value)}
         description={now && !now.used ? "Optional. This is the model’s first price, so it also applies to earlier calls when you reprice them." : `If empty, the new price applies from now, and past calls keep their cost.${mayReprice ? " To reprice past calls, choose an earlier day." : ""}`} />
       <Note>
-        The price applies to all accounts, and wins over imported and built-in prices. Calls in the ledger keep their cost until you reprice them.
+        The price applies to all accounts, and wins over imported and built-in prices. Calls in the ledger keep their cost until you reprice them, except that calls charged at a similar model’s price are corrected automatically.
         {base.aliases && now?.used?.model === model && ` The model’s other names keep the old price: ${base.aliases.join(", ")}.`}
       </Note>
       <Failure error={error ?? save.error} />

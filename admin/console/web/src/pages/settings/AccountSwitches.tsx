@@ -20,7 +20,7 @@ export function AccountSwitches() {
     <Stack gap="lg" mt="lg">
       <Switch
         label="Refuse calls for unknown teams or customers"
-        description="This setting affects only calls that are checked without an API key. When it is off, a call for an unknown team or customer is allowed with a warning, and no team or customer is charged. Usage that an application reports is recorded either way."
+        description="This setting affects only calls that are checked without an API key, and in which no name exists. When it is off, such a call gets a warning and is charged to the account. Default budgets still limit it, and a name that differs from an existing one only in case is still refused. Usage that an application reports is recorded either way."
         {...setting("refuse_unknown_entities")}
       />
       <Failure error={error ?? save.error} />

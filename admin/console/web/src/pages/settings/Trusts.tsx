@@ -50,7 +50,7 @@ export function Trusts() {
       {editing && <TrustForm of={editing === "new" ? undefined : editing} taken={data?.items.map((t) => t.id) ?? []} close={() => setEditing(undefined)} />}
       {deleting && (
         <Confirm title={`Delete the trust “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} same={{ cli: `trust delete ${quote(account)} ${quote(deleting.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/trusts/${deleting.id}` } }}>
-          This trust’s tokens are refused immediately, unless another trust matches them. Responses that are already streaming continue.
+          This trust’s tokens are refused immediately, unless another trust matches them. Responses that are already streaming with those tokens continue. Any child keys that the tokens created are revoked.
         </Confirm>
       )}
     </Card>

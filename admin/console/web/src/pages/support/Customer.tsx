@@ -112,7 +112,7 @@ function NoBalance({ chain }: { chain: Kin[] }) {
       <Stack gap="xs" align="start">
         <Note>
           It has no plan, credits or limit of its own.
-          {canCall && limiting && ` Only the budget of ${limiting.name || limiting.id} limits its calls.`}
+          {canCall && limiting && ` The budget of ${limiting.name || limiting.id} limits its calls.`}
         </Note>
         {canCall && customer.type === "customer" && <StopWithoutPlan />}
       </Stack>
@@ -169,7 +169,7 @@ function RecentRefusals({ entity }: { entity: string }) {
       }
     >
       <Failure error={error} />
-      {shown?.length === 0 && <Note>None. A node forgets its refusals when it restarts.</Note>}
+      {shown?.length === 0 && <Note>None. Nodes keep their refusals for 14 days.</Note>}
       <ul className="credit-grants">
         {shown?.map((r) => (
           <li key={r.id}>
