@@ -256,7 +256,7 @@ const setSteps = `
 	! policy set acme new --remove rate=tokens/day => There is no such item & Choose from requests/minute
 	! policy set acme new --remove strict --replace
 	policy set acme new --remove rate=requests/minute --remove block-model --block-model o1 => "o1" & no "o3" & no "minute"
-	! policy set acme mistyped --remove strict => Nothing with this name exists
+	! policy set acme mistyped --remove strict => The item that you named does not exist
 	! policy set acme mistyped --soft => apply to a budget, but this command names none. Add one, such as --budget
 	policy set acme new --budget usd=0/never --budget usd=5/day --timezone Asia/Tokyo --anchor 2026-01-01 => Tokyo
 	policy set acme new --remove budget=usd/day => no "day" & "never"
@@ -307,7 +307,7 @@ const setSteps = `
 	provider set azure --kind azure --project a
 	provider set azure --project b => "azure"
 	! provider set all --base-url HOST/v3 => credential is never sent
-	! provider set all --base-url HOST/v3 --credential-file DIR/one => headers (X-A) are never sent
+	! provider set all --base-url HOST/v3 --credential-file DIR/one => headers (X-A) cannot be reused
 	provider set all --base-url HOST/v3 --credential-file DIR/one --remove header => no X-A
 	! provider set all --remove credential => cannot be removed by itself. Replace it
 	guardrail set acme g2 --type bedrock --region eu-west-1 --guardrail-id abc --guardrail-version 1 --credential-file DIR/aws => no 127.0.0.1

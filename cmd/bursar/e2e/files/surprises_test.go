@@ -33,7 +33,7 @@ func TestPruneSaysWhatTheWholeFileLifts(t *testing.T) {
 	contains(t, s.apply(0, fmt.Sprintf(file, "", ""), "--dry-run"), "warning: o1 is no longer blocked for web.")
 
 	s.Token = change.Text(s.must(`POST /v1/tokens {"name":"review","role":"auditor"}`)["token"])
-	contains(t, s.apply(0, `accounts: [{id: acme, name: Acme, defaults: []}]`, "--prune", "--dry-run"), "could not be previewed, so callers may lose a limit")
+	contains(t, s.apply(0, `accounts: [{id: acme, name: Acme, defaults: []}]`, "--prune", "--dry-run"), "could not be previewed. They may lift a limit")
 }
 
 func TestPruneEndsNothingUnmeant(t *testing.T) {
