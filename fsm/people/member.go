@@ -255,7 +255,9 @@ func (s *State) Accept(v fsm.ModuleView, m *Member) (*Member, *fsm.Error) {
 // more than he may give now.
 func (s *State) acceptLink(v fsm.ModuleView, m *Member) (*Member, *fsm.Error) {
 	next, err := s.Accept(v, m)
-	if err != nil || !m.Invitation.Shown {
+	mayBeHandedBack := m.Invitation.Unmailed && !v.Old(replay.UnmailedLinksAreUnseen) // the inviter gets it if the mail fails
+	isSeen := m.Invitation.Shown || mayBeHandedBack
+	if err != nil || !isSeen {
 		return next, err
 	}
 	by := s.rights(v, m.Account, By{ID: m.Invitation.By})

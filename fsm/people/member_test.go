@@ -156,6 +156,30 @@ func TestALinkIsOnlyForWhoCouldGiveAllOfIt(t *testing.T) {
 	}
 }
 
+// The inviter gets the link if its mail fails, so only a mailed link proves its address.
+func TestALinkWhoseMailFailedGivesNoMoreThanItsSenderMay(t *testing.T) {
+	for _, isMailed := range []bool{true, false} {
+		r := newRig(t)
+		admin := r.member("admin", Grant{Role: ProjectAdmin, Entity: "search"})
+		invitation := invite(admin, "cfo", Grant{Role: Ordinary, Entity: "search"})
+		r.must(Body(invitation))
+		if isMailed {
+			r.must(Body(NoteMailed{Digest: invitation.Invitation.Digest}))
+		}
+		accept := func() (m *Member, err *fsm.Error) {
+			r.m.View(func(v *fsm.View) { m, err = Of(v).acceptLink(v, Of(v).Member("acme", "mem_cfo")) })
+			return m, err
+		}
+		if m, err := accept(); err != nil || m.Unproven == isMailed {
+			t.Errorf("mailed %v: the member is %+v, %v", isMailed, m, err)
+		}
+		r.must(Body(SetRoles{By: byRoot, Account: "acme", Member: "mem_cfo", Grants: []Grant{{Role: Owner, Entity: "acme"}}}))
+		if _, err := accept(); (err == nil) != isMailed {
+			t.Errorf("mailed %v: accepting as an owner gives %v", isMailed, err)
+		}
+	}
+}
+
 func TestRolesOfOtherSourcesAndPlacesStay(t *testing.T) {
 	r := newRig(t)
 	admin := r.member("admin", Grant{Role: ProjectAdmin, Entity: "search"})

@@ -341,6 +341,8 @@ const (
 	UnpricedLinesAwaitNoPrice Rule = 13
 	// ApprovalsKeepNoGrant: An approved request does not record how much was granted, and until when.
 	ApprovalsKeepNoGrant Rule = 13
+	// UnmailedLinksAreUnseen: An invitation's link proves its address, even if the inviter got the link because the mail failed.
+	UnmailedLinksAreUnseen Rule = 13
 	// AllPoolsAreChecked: A write is refused for a conflict in any pool of its meter, even one that it does not change.
 	AllPoolsAreChecked Rule = 13
 )
