@@ -119,7 +119,7 @@ func TestTheStructureOfAWorkbookIsBounded(t *testing.T) {
 		"empty cells":                      {workbookOf(sparse + `<mergeCell ref="ALL2:ALL9999"/>`), "cells. Delete"},
 		"brackets that are not closed":     {styled("<numFmts>" + strings.Repeat(format, 4) + "</numFmts>"), "number formats"},
 		"many lines":                       {"email" + strings.Repeat(strings.Repeat("\n", maxSheetRows/4)+"a", 4), "The file has more than 1048576 lines. Split it"},
-		"ranges that overlap":              {workbookOf(table + strings.Repeat(rowXML("a"), 3_000) + strings.Repeat(`<mergeCell ref="B2:B9999"/>`, 2_000)), "unmerge"},
+		"ranges that overlap":              {workbookOf(table + strings.Repeat(rowXML("a"), 3_000) + strings.Repeat(`<mergeCell ref="B2:B9999"/>`, 2_000)), "Unmerge"},
 	} {
 		if _, err := tableRowsWith("b", c.file, 4<<20); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)

@@ -158,8 +158,8 @@ func TestTheSameBillIsNoticedInAnyForm(t *testing.T) {
 	}
 	bill := read("date,model,cost\n2026-03-01,a,1.5\n2026-03-02,b,2\n")
 	for other, want := range map[string]string{
-		"Cost;Date;Model\n2,00;2.3.2026;b\n1,50;1.3.2026;a\n": "first.csv on 2 of its days",
-		"date,model,cost\n2026-03-02,b,2\n2026-03-03,b,2\n":   "first.csv on 1 of its days (2026-03-02 to 2026-03-02)",
+		"Cost;Date;Model\n2,00;2.3.2026;b\n1,50;1.3.2026;a\n": "first.csv for 2 of the days",
+		"date,model,cost\n2026-03-02,b,2\n2026-03-03,b,2\n":   "first.csv for 1 of the days (2026-03-02 to 2026-03-02)",
 		"date,model,cost\n2026-03-01,a,2\n2026-03-02,b,1.5\n": "<nil>", // another workspace
 	} {
 		if got := fmt.Sprint(read(other).CheckOverlap(bill, "first.csv", &utcDays)); !strings.Contains(got, want) {

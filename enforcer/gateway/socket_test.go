@@ -315,7 +315,7 @@ func TestOnlyKnownMessagesReachTheProvider(t *testing.T) {
 			`{"type":"response.create","input":"x"}`:                        "'model'",
 			`{"type":"response.create","model":"m","background":true}`:      "background",
 			`{"type":"response.create","model":"m","stream_id":7}`:          "stream_id",
-			`{"type":"response.interrupt","response_id":"r","mode":"rest"}`: "only mode",
+			`{"type":"response.interrupt","response_id":"r","mode":"rest"}`: "must be discard_partial_items",
 		} {
 			p.send("%s", frame)
 			p.expectError(400, want)

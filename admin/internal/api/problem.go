@@ -236,7 +236,7 @@ func ProblemOf(err error) *Problem {
 	case errors.Is(err, ErrNotAllSaid): // only reads return it
 		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "The balances are not known yet, because a node has not reported how much it has reserved for calls. Retry in a few seconds.")
 	case errors.Is(err, enforcer.ErrUnknownOutcome):
-		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "The cluster did not confirm this change, so it may or may not take effect. Check whether the change was made before you try again.")
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "The cluster did not confirm this change, so it may or may not take effect. Check whether the change was made before you retry.")
 	case errors.Is(err, enforcer.ErrNoLeader), errors.Is(err, cluster.ErrNotLeader):
 		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "The cluster has no leader that this node can reach. Retry in a few seconds. If this continues, check that most nodes are running.")
 		p.Reason = "no_leader"

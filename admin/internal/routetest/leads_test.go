@@ -280,7 +280,7 @@ func TestAPreviewSaysWhatStaysOfATeamAndOfARezonedBudget(t *testing.T) {
 	warnings := func(path, body string) string {
 		return fmt.Sprint(w.Must("POST", "/v1/preview", `{"method":"PUT","path":"/v1/accounts/acme`+path+`","body":`+body+`}`).JSON["warnings"])
 	}
-	if got := warnings("/members/"+w.bo.id+"/roles", `{"roles":[{"role":"member","entity":"ops"}]}`); !strings.Contains(got, "models of web") {
+	if got := warnings("/members/"+w.bo.id+"/roles", `{"roles":[{"role":"member","entity":"ops"}]}`); !strings.Contains(got, "team web, but that team's limit and allowed models still apply") {
 		t.Errorf("without a role in the team: %s", got)
 	}
 	w.wants(200, w.Root, "PUT", "/defaults/keys", eachKey)

@@ -18,7 +18,7 @@ import (
 
 // viewOf returns a function that reads with an embed token of an entity.
 func (x *changingTree) viewOf(entity string) func(path string) []byte {
-	const permissions = `"capabilities":["usd","tokens"],"permissions":["entity:read","assignment:read","usage:read","ledger:read","alert:read"]`
+	const permissions = `"capabilities":["usd","tokens","input_tokens","output_tokens","requests"],"permissions":["entity:read","assignment:read","usage:read","ledger:read","alert:read"]`
 	token := x.Must("POST", "/v1/accounts/acme/embeds", `{"entity":"`+entity+`",`+permissions+`}`).JSON["token"].(string)
 	return func(path string) []byte {
 		x.t.Helper()

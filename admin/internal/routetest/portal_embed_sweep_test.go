@@ -67,7 +67,7 @@ func (x *changingTree) tick() {
 
 func (x *changingTree) fullView(entity string) (token string) {
 	all, _ := json.Marshal(people.Permissions)
-	return x.Must("POST", "/v1/accounts/acme/embeds", `{"entity":"`+entity+`","capabilities":["usd","tokens"],"permissions":`+string(all)+`}`).JSON["token"].(string)
+	return x.Must("POST", "/v1/accounts/acme/embeds", `{"entity":"`+entity+`","capabilities":["usd","tokens","input_tokens","output_tokens","requests"],"permissions":`+string(all)+`}`).JSON["token"].(string)
 }
 
 // sweep calls every GET route with the views of c1 and of the user, and fails if a response has a mark. ids has what

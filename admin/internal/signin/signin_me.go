@@ -101,7 +101,7 @@ func (h *Handlers) checkOld(ctx context.Context, p *people.Person, old string) e
 
 // passwordRule returns which passwords are good for a person who is to belong to an account, too.
 func (h *Handlers) passwordRule(p *people.Person, account string) password.Rule {
-	r := password.Rule{Min: people.MinPassword, Taken: []string{p.Email, p.Name, account}, Advice: " With 2FA turned on, 8 characters are enough."}
+	r := password.Rule{Min: people.MinPassword, Taken: []string{p.Email, p.Name, account}, Advice: " With an authenticator app, 8 characters are enough."}
 	if p.HasApp() {
 		r.Min, r.Advice = people.MinSecondPassword, ""
 	}

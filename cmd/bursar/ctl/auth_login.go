@@ -348,7 +348,7 @@ func (c *contextDeleteCmd) Run(ctx context.Context) error {
 		}
 		if x.Login != nil {
 			if err := x.Login.Revoke(ctx); err != nil {
-				return message.New("The context's login could not be ended: %w\nThe context was not deleted. Try again, or first log out on this machine only, with: %s", err, input.Command("logout --force --context %s", c.Name))
+				return message.New("The context's login could not be ended: %w\nThe context was not deleted. Retry, or first log out on this machine only, with: %s", err, input.Command("logout --force --context %s", c.Name))
 			}
 		}
 		if delete(all.Contexts, c.Name); all.Current == c.Name {

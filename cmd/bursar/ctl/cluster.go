@@ -20,7 +20,7 @@ import (
 type clusterCmd struct {
 	Status    clusterStatusCmd    `cmd:"" default:"1" help:"Show the cluster's nodes and their status."`
 	Remove    clusterRemoveCmd    `cmd:"" help:"Remove a node. A running node first finishes its calls, and returns the unspent budget that was set aside for it (its leases)."`
-	Forfeit   clusterForfeitCmd   `cmd:"" help:"Clear the budget that is still set aside for a failed node (its leases). You choose whether to count it as spent or to make it available again. Use this only if the node's disk is lost for good."`
+	Forfeit   clusterForfeitCmd   `cmd:"" help:"Clear the budget that is still set aside for a failed node (its leases). You choose whether to count it as spent or to make it available again. Use this only if the node's disk is permanently lost."`
 	Transfer  clusterTransferCmd  `cmd:"" help:"Transfer leadership to another node."`
 	Scrub     clusterScrubCmd     `cmd:"" help:"Show which nodes have finished wiping erased personal data and purged accounts from their disks."`
 	ResetTime clusterResetTimeCmd `cmd:"" help:"Reset the cluster's time to match the nodes' clocks, after a wrong clock has moved it into the future."`

@@ -22,7 +22,7 @@ func TestNoAdviceForALostNodeChargesAnything(t *testing.T) {
 		{client.ClusterNode{Status: "dead", Voter: true}, false, "`bursar cluster remove n3`"},
 		{client.ClusterNode{Status: "removed", InDoubt: some}, false, "ok    nodes         n3: The removed node had reserved part of some budgets. Those amounts cannot be spent until"},
 		{client.ClusterNode{Status: "removed", InDoubt: some, InDoubtLasting: some}, false, "Fix: Set replace-after"},
-		{client.ClusterNode{Status: "removed", InDoubt: some}, true, "held will be released"},
+		{client.ClusterNode{Status: "removed", InDoubt: some}, true, "That share will be released"},
 		{client.ClusterNode{Status: "live", Voter: true, InDoubt: some, InDoubtLasting: some}, true, "0 warnings"},
 	} {
 		var r Report

@@ -54,7 +54,7 @@ func TestDebtAfterTheLastPeriodIsListed(t *testing.T) {
 		return &client.Balance{Entity: id, Capability: "credits", CreditBalance: client.CreditBalance{Overdraft: new(int64(30_025))}}
 	}
 	checkFinalDebts(t.Context(), r.Check("credits", "acme"), admin, "acme", []*client.Balance{owing("left"), owing("unpaid")})
-	if got := fmt.Sprint(r.Findings); len(r.Findings) != 1 || !strings.Contains(got, "left owes 300.25 credits") {
+	if got := fmt.Sprint(r.Findings); len(r.Findings) != 1 || !strings.Contains(got, "left still owes 300.25 credits") {
 		t.Error(got)
 	}
 }

@@ -256,7 +256,7 @@ model_list:
 		got = append(got, fmt.Sprint(x.Credential, " ", x.Translate, x.APIs))
 	}
 	for _, n := range p.Notes {
-		if strings.Contains(n.What, "translat") {
+		if strings.Contains(n.What, "use different APIs") {
 			got = append(got, strings.TrimPrefix(n.Where, "config.yaml, model_list "))
 		}
 	}

@@ -21,9 +21,9 @@ func TestAMalformedBatchFileIsRefusedWithItsLine(t *testing.T) {
 	for _, c := range [][2]string{
 		{many.String(), "In line 50001 of the batch: A batch may have at most 50000 requests"},
 		{changed("}}", "}"), "In line 3 of the batch: This is not a JSON object"},
-		{changed("POST", "GET"), "In line 3 of the batch: method"},
-		{changed("embeddings", "responses"), "In line 3 of the batch: url"},
-		{changed(`"b"`, "7"), "In line 3 of the batch: custom_id"},
+		{changed("POST", "GET"), "In line 3 of the batch: The field method "},
+		{changed("embeddings", "responses"), "In line 3 of the batch: The field url "},
+		{changed(`"b"`, "7"), "In line 3 of the batch: The field custom_id "},
 		{changed(`"body"`, `"Body"`), "In line 3 of the batch: The body has"},
 		{changed(`"body"`, `"body":{},"body"`), "In line 3 of the batch: The body has both"},
 		{changed(`"model":"m",`, ""), "In line 3 of the batch: Missing required parameter: 'model'"},

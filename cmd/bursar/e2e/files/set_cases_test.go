@@ -289,11 +289,11 @@ const setSteps = `
 	default set acme keys --customer-managed
 	default set acme keys --budget usd=9/month => "day" & "month" & "key" & "customer_managed":true
 	default set acme keys --remove customer-managed --remove budget=usd/day => no "day" & no "customer_managed"
-	! default set acme other --type key => add --budget
+	! default set acme other --type key => give --budget
 	! capability set songs --model-rate o3*=150 => needs --per-usd
 	account set acme --align-budgets
 
-	! provider set groq => add --kind or --preset
+	! provider set groq => give --kind or --preset
 	provider set groq --preset groq --models m1 --priority 4
 	provider set groq --preset groq --weight 2 => ["m1"]
 	provider set groq --kind anthropic --base-url HOST/a => no "preset" & no "price_prefix" & no "finish" & "priority":4
