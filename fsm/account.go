@@ -56,7 +56,7 @@ func (t *txn) applyPutAccount(c PutAccount) *Error {
 		return err
 	}
 	if d := t.s.tombstone(c.ID); d != nil { // late events of the former account would be charged to the new one
-		return conflict("%s Its ID cannot be used again, so choose another.", d.Gone())
+		return conflict("%s A deleted account's ID cannot be reused, so choose a different ID.", d.Gone())
 	}
 	tn := t.s.accounts[c.ID]
 	if tn == nil {
@@ -74,7 +74,7 @@ func (t *txn) applyPutAccount(c PutAccount) *Error {
 	case tn.Name == c.Name && tn.Timezone == c.Timezone && tn.Pseudonyms == pseudonyms && keepsSwitches:
 		return nil
 	case tn.Timezone != c.Timezone && tn.ledgerSeq > 0:
-		err := conflict("The time zone of %[1]s can no longer be changed, because its usage is already totaled by day in the time zone %[2]q. To reset a budget in another time zone, set the time zone on that budget.", message.Account(c.ID), tn.Zone(), tn.ledgerSeq)
+		err := conflict("You cannot change the time zone of %[1]s, because its daily usage has already been recorded in %[2]q. If a budget should reset in a different time zone, change that budget's time zone instead.", message.Account(c.ID), tn.Zone(), tn.ledgerSeq)
 		err.Numbers = map[string]int64{"lines": int64(tn.ledgerSeq)}
 		return err
 	}

@@ -109,7 +109,7 @@ func (t *txn) applyDeleteAccount(c DeleteAccount) *Error {
 		}
 	}
 	if !tn.Frozen {
-		return conflict("The account %s must be frozen before it is deleted. Freeze it first: that stops its calls, and shows whether anything still depends on it.", message.Account(c.ID))
+		return conflict("Freeze the account %s before you delete it. Freezing stops the account's calls, so you can see whether anything still depends on it.", message.Account(c.ID))
 	}
 	d := &Deletion{Account: c.ID, Stage: DeletionScheduled, DeletedAt: t.s.now, PurgeAt: t.s.now + c.PurgeAfterMS}
 	t.putDeletion(d)

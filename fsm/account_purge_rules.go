@@ -172,7 +172,7 @@ func purgeExpiry(p *Purge, key string, _ *struct{}) bool {
 func purgeRefusal(p *Purge, key string, stored *remembered) bool {
 	if stored.Code != "" {
 		r := stored.withoutWords()
-		r.Message = StoredWords(p.t.s.version(), message.New("The request was refused. Send it again to see why."))
+		r.Message = StoredWords(p.t.s.version(), message.New("This request was refused earlier, and the reason is no longer stored. Retry the request to see the reason."))
 		p.t.s.memory.add(r)
 		p.t.put(stringKey(tableMemory, key), r)
 	}

@@ -95,7 +95,7 @@ func (t *txn) checkToken(k *Token) *Error {
 		f.add("account", "There is no account %q. Create it first, or leave the account out for a token that covers all accounts.", k.Account)
 	}
 	if k.Digest == [32]byte{} {
-		f.add("digest", "No secret was generated for the access token. This is an internal error.")
+		f.add("digest", "The access token was not created, because Bursar did not generate a secret for it. This is an internal error, not a problem with what you entered.")
 	}
 	if k.ExpiresAt != 0 && k.ExpiresAt <= t.s.now && t.s.tokenIDs[k.ID] == nil {
 		f.add("expires_at", "The expiry date is in the past. Choose a later one, or none for a token that never expires.")

@@ -296,14 +296,14 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 	}
 	switch {
 	case (d.Type == "") == (d.Subject == ""):
-		f.add("type", "Choose exactly one kind of recipient for this default budget. It can be an entity type (such as team), a tag (such as end_user), or member.")
+		f.add("type", "Choose who gets this default budget. Set either \"type\" (such as team or key) or \"subject\" (member, or a tag such as end_user), but not both.")
 	case d.Subject != "":
 		if err := CheckSubjectName(d.Subject); err != nil {
 			f.add("subject", "A tag's name must have 1 to %[2]d characters from a to z, 0 to 9 and _, such as end_user.", err, MaxSubjectNameBytes)
 		}
 		t.checkProviderPlace(&f, "under", d.Subject, EntityID{Account: tn.ID, ID: d.Under})
 		if d.Max < 1 || d.Max > MaxValues {
-			f.add("max", "A default budget can cover from 1 to %[2]d people or tag values. Enter a maximum in that range.", d.Max, MaxValues)
+			f.add("max", "The maximum number of people or tag values for this default budget is out of range. Enter a number from 1 to %[2]d.", d.Max, MaxValues)
 		}
 		if d.IdleDays < 1 || d.IdleDays > MaxIdleDays {
 			f.add("idle_days", "The number of idle days must be between 1 and %[2]d. The budget of a person or tag is removed once it has been unused for that many days.", d.IdleDays, MaxIdleDays)
@@ -311,9 +311,9 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 	case d.Type != TypeKey && t.s.types[d.Type] == nil:
 		f.add("type", "There is no entity type %[1]q. %[2]s", d.Type, t.s.typeAdvice(TypeKey))
 	case d.Max != 0:
-		f.add("max", "This default budget is for an entity type, such as teams or keys. It cannot have a maximum number of people or tag values, so leave the maximum out.")
+		f.add("max", "You can set a maximum number of recipients only on a default budget for people or tags. Remove the maximum from this default budget.")
 	case d.IdleDays != 0:
-		f.add("idle_days", "This default budget is for an entity type, such as teams or keys. Only budgets for people or tags are removed when idle, so leave the number of idle days out.")
+		f.add("idle_days", "You can set a number of idle days only on a default budget for people or tags. Remove the idle days from this default budget.")
 	}
 	if len(d.Budgets) == 0 || len(d.Budgets) > MaxDefaultBudgets {
 		f.add("budgets", "This default budget has %[1]d limits. Give it 1 to %[2]d.", len(d.Budgets), MaxDefaultBudgets)
@@ -324,13 +324,13 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 		case d.Type != "" && t.old(replay.OnlyMembersHaveApprovalLimits), d.Type == "" && d.Subject != SubjectMember:
 			f.add(field, "This default budget is not for members, so team leads cannot approve increases to it. Remove the approval limit for team leads.")
 		case !slices.ContainsFunc(d.Budgets, func(b Assignment) bool { return b.Capability == q.Capability }):
-			f.add(field, "Team leads have an approval limit for %s, but this default budget does not limit %[1]s. Remove the approval limit, or add a budget for %[1]s.", message.Metric(q.Capability))
+			f.add(field, "You set how much team leads can approve in %s, but this default budget has no limit on %[1]s for them to raise. Add a limit on %[1]s, or remove the amount that they can approve.", message.Metric(q.Capability))
 		case q.Amount < 1 || q.Amount > MaxAmount:
 			f.add(field, "The amount that team leads may approve must be more than 0 and at most %[3]s.", q.Amount, MaxAmount, t.s.amounts(q.Capability).text(MaxAmount, ""))
 		}
 	}
 	if d.Backfill && d.Subject != "" && t.old(replay.BudgetsStartAtZero) {
-		f.add("backfill", "A default budget for people or a tag cannot count earlier usage until every node is upgraded. Start its budgets at zero, or finish the upgrade.")
+		f.add("backfill", "This default budget cannot count earlier usage until every node in the cluster is upgraded. Finish the upgrade, or turn off counting earlier usage.")
 	}
 	t.checkTeamLimits(&f, tn, d)
 	d.checkCustomerManaged(&f)

@@ -85,7 +85,7 @@ func (t *txn) applyApplyDefaults(c ApplyDefaults) *Error {
 
 func (t *txn) spendersOf(account string, spenders []Spender) (*tenant, *Error) {
 	if len(spenders) > MaxSpenders {
-		return nil, invalid("spenders", "The list has %d spenders. Send at most %d at a time.", len(spenders), MaxSpenders)
+		return nil, invalid("spenders", "This request updates the budgets of %d teams, customers, keys, people or tag values. Send at most %d at a time.", len(spenders), MaxSpenders)
 	}
 	return t.account(account)
 }

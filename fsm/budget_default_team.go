@@ -143,7 +143,7 @@ func (t *txn) checkTeamLimits(f *faults, tn *tenant, d *Default) {
 		case !isBelow || t.isKey(team.Type):
 			f.add(field+".entity", "There is no team or customer with the ID %q under %s. Choose one that the default budget applies to.", l.Entity, message.Entity(d.Under))
 		case l.Budget < 0 || l.Budget >= len(d.Budgets):
-			f.add(field, "The team limit for %s has nothing to override, because the default budget has no matching limit. Give the team limit the same metric, period and models as the limit that it should override, or remove it.", message.Entity(l.Entity))
+			f.add(field, "The team limit for %s does not match any limit in this default budget. Use the same metric, period and models as the limit that you want to override, or remove the team limit.", message.Entity(l.Entity))
 		case l.Limit < 0 || l.Limit > MaxAmount:
 			f.add(field+".limit", "The team's limit must be between 0 and %[3]s, or unlimited.", l.Limit, MaxAmount, t.s.amounts(d.Budgets[l.Budget].Capability).text(MaxAmount, ""))
 		case first < i:

@@ -127,7 +127,7 @@ func (t *txn) checkDerivations(f *faults, items []Capability) {
 		}
 	}
 	if count > MaxDerived {
-		f.add("capabilities", "There would be %d metrics derived from cost, and at most %d are allowed. Use an existing one.", count, MaxDerived)
+		f.add("capabilities", "This change would give you %d metrics that are calculated from cost, and the maximum is %d. Use one of the existing metrics instead of adding another.", count, MaxDerived)
 	}
 }
 

@@ -174,12 +174,12 @@ func (t *txn) checkFeatures(f *faults, items []Capability, put map[string]*Capab
 		withPrices += min(len(rates), 1)
 		for _, rate := range rates {
 			if feature := after[rate.Feature]; feature.FromCost != nil || len(feature.Features.Now()) > 0 {
-				f.add("capabilities", "The metric %[2]q has a rate for the feature %[1]q, but that feature is itself calculated from cost or from other features. Rates cannot be chained. Remove one of the two rates.", feature.ID, id)
+				f.add("capabilities", "The metric %[2]q cannot have a rate for the feature %[1]q, because %[1]q is itself calculated from cost or from other features. Remove the rate for %[1]q from %[2]q.", feature.ID, id)
 			}
 		}
 	}
 	if withPrices > MaxDerived {
-		f.add("capabilities", "There would be %d metrics with feature rates, and at most %d are allowed. Use an existing one.", withPrices, MaxDerived)
+		f.add("capabilities", "This change would give you %d metrics with feature rates, and the maximum is %d. Add the rates to a metric that already has feature rates.", withPrices, MaxDerived)
 	}
 }
 
@@ -189,7 +189,7 @@ func (t *txn) readFeatureRates(f *faults, field string, given FeatureRates, defi
 		feature, stored := defined[rate.Feature], t.capability(rate.Feature)
 		switch {
 		case stored != nil && stored.Builtin:
-			f.add(field, "The metric %q is built in, so it cannot be a feature. Count the feature in a metric of your own, such as images.", rate.Feature)
+			f.add(field, "You cannot set a feature rate for %q, because it is a built-in metric. Define your own metric for the feature, such as images, and set a rate for that metric.", rate.Feature)
 		case feature == nil:
 			f.add(field, "There is no metric %q for this feature. Define the metric first.", rate.Feature)
 		default:

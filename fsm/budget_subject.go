@@ -215,13 +215,13 @@ func (p *assignmentPut) checkSubjectOf(f *faults, i int, a *Assignment) {
 	name, value, _ := strings.Cut(a.Subject, ":")
 	for _, err := range []error{CheckSubjectName(name), CheckSubjectValue([]byte(value))} {
 		if err != nil {
-			f.add(p.field(i, "subject"), "Write the tag as name:value, such as end_user:u-17. The name takes 1 to %[2]d characters from a to z, 0 to 9 and _, and the value 1 to %[3]d bytes of text.", err, MaxSubjectNameBytes, MaxSubjectValueBytes)
+			f.add(p.field(i, "subject"), "The tag is not valid. Write it as name:value, such as end_user:u-17. For the name, use 1 to %[2]d lowercase letters (a to z), digits or underscores. For the value, use 1 to %[3]d bytes of text.", err, MaxSubjectNameBytes, MaxSubjectValueBytes)
 			return
 		}
 	}
 	p.t.checkProviderPlace(f, p.field(i, "entity"), name, EntityID{Account: p.tn.ID, ID: a.Entity})
 	if len(a.Scope) > 0 || a.Mode != Cap || a.Policy != "" || p.backfillsOnlyEntities(i) {
-		f.add(p.field(i, "subject"), "A budget for a person or a tag cannot have a scope, be allocated from another budget, or count usage from before it was created. Remove those settings.")
+		f.add(p.field(i, "subject"), "This budget is for a person or a tag, and has a setting that such budgets do not support. Remove any of these that you set: a scope, allocation from another budget, or counting earlier usage (backfill).")
 	}
 	if m := p.tn.entities[a.Entity]; m != nil && p.tn.isChildKey(m) {
 		f.add(p.field(i, "entity"), "A child key cannot have budgets for people or tags. Set the budget on its parent key.")

@@ -102,7 +102,7 @@ func idFault(noun, id string) *message.Text {
 		return nil
 	}
 	wrong, _ := utf8.DecodeRuneInString(id[at:])
-	return message.New("The %[4]s %[5]q cannot contain %[1]q. Use only A to Z, a to z, digits and any of %[3]s", wrong, at, idMarks, noun, id)
+	return message.New("The %[4]s %[5]q cannot contain %[1]q. Use only letters (A to Z, a to z), digits and these symbols: %[3]s", wrong, at, idMarks, noun, id)
 }
 
 // lengthFault says that a text is too long, or returns nil.
@@ -191,7 +191,7 @@ func (f *faults) repeats(list string, n int, id func(int) string) {
 	seen := make(map[string]int, n)
 	for i := range n {
 		if first, ok := seen[id(i)]; ok {
-			f.add(item(list, i)+".id", "The ID %[1]q is in the list twice, first as item %[3]d. Keep only one.", id(i), item(list, first), first+1)
+			f.add(item(list, i)+".id", "The ID %[1]q is already used by item %[3]d of the list. Remove one of the two items.", id(i), item(list, first), first+1)
 			continue
 		}
 		seen[id(i)] = i

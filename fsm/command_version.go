@@ -81,7 +81,7 @@ func (v Version) Require(needed Version) *Error {
 	if v >= needed {
 		return nil
 	}
-	return Refusal(CodeConflict, "This needs cluster version %d, and the cluster is at version %d. Finish upgrading every node, then retry.", needed, v).
+	return Refusal(CodeConflict, "This feature needs cluster version %d, but your cluster is still at version %d. Finish upgrading every node, then retry.", needed, v).
 		WithNumbers(map[string]int64{"cluster_version": int64(v), "needed": int64(needed)})
 }
 

@@ -129,7 +129,7 @@ func (t *txn) checkStrandsNoCredits(tn *tenant, d *Default) *Error {
 		}
 		if oldest != nil {
 			a := t.s.assignment(oldest)
-			return conflict("This default budget would block calls that are paid for with credits. It would add a second limit on top of %s, which has credits or an overdraft. If you are editing it, do not change its period, models or recipients. For an extra cap, add a separate default budget with a limit above 0.", message.Budget(a.ID))
+			return conflict("This default budget would block calls that use the credits in %s. To add a spending cap, create a separate default budget that resets and has a limit above 0. If you are editing an existing default budget, keep its period, its models and who it applies to unchanged.", message.Budget(a.ID))
 		}
 	}
 	return nil

@@ -109,7 +109,7 @@ func (s *state) checkViewWrite(tn *tenant, old, next *Assignment) *Error {
 		}
 	}
 	if next.awaitsCredits() {
-		return forbidden("Only your vendor can set a limit of 0 that never resets, because that setting is reserved for prepaid credits. To stop calls, set a monthly limit of 0.")
+		return forbidden("Only your vendor can create a prepaid budget, which is one with a limit of 0 that never resets. To stop calls, set a monthly limit of 0 instead.")
 	}
 	return s.checkCeiling(next, s.ceilingOf(tn, next))
 }
@@ -144,7 +144,7 @@ func (p *assignmentPut) checkView() *Error {
 			most = cmp.Or(most, DefaultMaxValues)
 			newValues[sp.pool()]++
 			if len(p.tn.pools[sp.pool()])+newValues[sp.pool()] > most {
-				return forbidden("%s can have budgets for at most %d values of the tag %s. Ask your vendor for more.", message.Entity(sp.Entity), most, sp.SubjectName())
+				return forbidden("%s would have budgets for more than %d different values of the tag %s. Ask your vendor to raise this maximum.", message.Entity(sp.Entity), most, sp.SubjectName())
 			}
 		}
 	}

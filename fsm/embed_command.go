@@ -46,7 +46,7 @@ func (t *txn) checkGrantsNotToView() *Error {
 	}
 	r, _ := t.assignmentNamed(t.s.accounts[c.Account], c.Assignment) // the command reports a missing one
 	if r != nil && r.terms.OfView && r.terms.Cadence.Every == EveryNever {
-		return conflict("%s cannot hold credits yet, because the customer manages it in an embedded view. To take it over, save the budget with a limit of 0 that never resets. Then grant the credits.", message.Budget(c.Assignment))
+		return conflict("%s is managed by the customer, so you cannot grant credits to it yet. Save the budget yourself with a limit of 0 that never resets, which puts it under your control. Then grant the credits.", message.Budget(c.Assignment))
 	}
 	return nil
 }
@@ -82,7 +82,7 @@ func (t *txn) checkViewDefault(tn *tenant, d Default) *Error {
 		return conflict("The ID %q is already used by a default budget in another part of the account. Choose another ID.", d.ID)
 	}
 	if most := max(DefaultMaxValues, old.Max); d.Max > most {
-		return invalid("max", "In this view, a default budget can cover at most %d people or tag values. Enter a lower maximum.", most)
+		return invalid("max", "The maximum number of people or tag values for this default budget is too high. Enter %d or less.", most)
 	}
 	d.Budgets = slices.Clone(d.Budgets)
 	d.normalize()

@@ -25,10 +25,10 @@ func (t *txn) applyMoveEntity(c MoveEntity) *Error {
 		return conflict("%s is the account itself, so it cannot be moved. Move the teams or customers under it instead.", message.Entity(e.ID))
 	}
 	if t.isKey(e.Type) && !t.old(replay.KeysDoNotMove) {
-		return conflict("%s is an API key, so it cannot be moved like a team. For a shared key, use the key's own move action. For a personal key, move the member who owns it.", message.Entity(e.ID))
+		return conflict("%s is an API key, so it cannot be moved this way. If it is a shared key, move it with bursar key move. If it is a personal key, move the member who owns it.", message.Entity(e.ID))
 	}
 	if t.isKey(e.Type) {
-		return conflict("The key %q cannot be moved. Create another key for %q.", e.ID, c.Parent)
+		return conflict("The key %q cannot be moved. Create a new key under %q instead.", e.ID, c.Parent)
 	}
 	if c.Parent == e.Parent {
 		return nil

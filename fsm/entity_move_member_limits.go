@@ -59,7 +59,7 @@ func (t *txn) carryBudgets(tn *tenant, m *MemberMove, from []string) *Error {
 	}
 	write, err := t.checkAssignments(tn, r.copies, "budgets", false)
 	if err != nil {
-		return conflict("The member's own limit cannot move with them to %s. %s", message.Entity(m.To), err.Text)
+		return conflict("The member cannot be moved to %s, because their personal limit cannot be applied there. %s", message.Entity(m.To), err.Text)
 	}
 	firstNew := t.s.nextAssignment
 	write()
@@ -87,7 +87,7 @@ func (s *state) isPrepaid(a *Assignment) bool {
 func (r *relocation) plan() *Error {
 	for _, a := range r.left {
 		if r.t.s.isPrepaid(a) {
-			return conflict("The member has credits in %s, and credits cannot move with a member. First grant the credits at a level above both the old and the new team. Then delete %s, and move the member.", message.Entity(a.Entity), message.Budget(a.ID))
+			return conflict("The member cannot be moved, because their credits in %s would be left behind. Grant them the same credits at a level above both the old and the new team. Then delete %s, and retry the move.", message.Entity(a.Entity), message.Budget(a.ID))
 		}
 		if isOwn := a.Default == "" && a.Policy == ""; isOwn && a.Leased() {
 			if err := r.planOwnLimit(a); err != nil {
@@ -120,7 +120,7 @@ func (r *relocation) planOwnLimit(own *Assignment) *Error {
 	copied := *own
 	for _, there := range r.budgetsAt(r.move.To) {
 		if there.Alike(own) && s.isPrepaid(there) {
-			return conflict("The member cannot be moved, because their limit from %s would replace their prepaid budget in %s. Delete %s first.", message.Entity(own.Entity), message.Entity(there.Entity), message.Budget(own.ID))
+			return conflict("The member cannot be moved, because the limit they have in %s would overwrite their prepaid budget in %s. Remove that limit by deleting %s, then retry the move.", message.Entity(own.Entity), message.Entity(there.Entity), message.Budget(own.ID))
 		}
 		if !there.Alike(own) || !there.Leased() || there.Limit > own.Limit {
 			continue

@@ -66,7 +66,7 @@ func (p *entityPut) checkSwitch(e *Entity) *Error {
 	case stored.after(e.Observe) == stored:
 		return nil
 	case e.Observe > SwitchClear:
-		return invalid("observe", "The command has the unknown value %d for observe.", e.Observe)
+		return invalid("observe", "The observe setting has the invalid value %d. Set it to true or false.", e.Observe)
 	case p.t.isByView():
 		return forbidden("Only your vendor can decide whether limits are enforced. Ask your vendor.")
 	case p.t.isKey(e.Type):

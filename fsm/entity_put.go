@@ -82,7 +82,7 @@ func (p *entityPut) validate() *Error {
 		if e := &p.items[i]; p.tn.entities[e.ID] == nil {
 			p.place(&f, i, e)
 		} else if e.Type == "" {
-			f.add(p.field(i, "type"), "%[2]s already exists, but the request leaves out its type. Send the type %[1]q.", p.tn.entities[e.ID].Type, message.Entity(e.ID))
+			f.add(p.field(i, "type"), "The type is missing. To update %[2]s, include its current type, %[1]q.", p.tn.entities[e.ID].Type, message.Entity(e.ID))
 		}
 	}
 	return f.err()
@@ -119,7 +119,7 @@ func (p *entityPut) place(f *faults, i int, e *Entity) {
 	}
 	switch depth := p.depth(e); {
 	case depth == 0:
-		f.add(p.field(i, "parent"), "With the parent %[1]q, %[2]q would be placed under itself in the hierarchy. Choose another parent.", e.Parent, e.ID)
+		f.add(p.field(i, "parent"), "%[2]q cannot have the parent %[1]q, because the parents in your list would form a loop. Choose another parent.", e.Parent, e.ID)
 	case depth > MaxDepth:
 		f.add(p.field(i, "parent"), "Under %s, the hierarchy would be %d levels deep, and the limit is %d. Choose a parent higher up.", message.Entity(e.Parent), depth, MaxDepth)
 	}
@@ -164,16 +164,16 @@ func (p *entityPut) checkExisting(e *Entity) *Error {
 	case e.ID == p.tn.ID && (e.Type != old.Type || e.Parent != ""):
 		return conflict("The ID %q belongs to the account itself, which has the type %q and no parent. Choose another ID.", e.ID, TypeAccount)
 	case e.ID == p.tn.ID && e.Name != old.Name:
-		return conflict("%[1]s is the account itself, and has the account's name. Rename the account instead.", message.Entity(e.ID), e.ID)
+		return conflict("%[1]s is the account itself, so it cannot be renamed like a team or customer. Change the account's name instead.", message.Entity(e.ID), e.ID)
 	case p.t.isKey(old.Type) && !p.module && (e.Name != old.Name || !maps.Equal(e.Metadata, old.Metadata)):
-		return conflict("%[1]s is an API key, so it cannot be edited like a team or customer. Edit the key instead.", message.Entity(e.ID), p.tn.ID, e.ID)
+		return conflict("%[1]s is an API key, but this request is for editing teams and customers. Make the change in the key's own settings.", message.Entity(e.ID), p.tn.ID, e.ID)
 	case e.Parent != old.Parent && p.customerAt(e.Parent) != p.customerAt(old.Parent):
 		// A move would hand the entity, with all that is below it, to another customer.
 		return conflict("The ID %q is already used elsewhere in the account, and all customers share one set of IDs. Choose another, such as %q.", e.ID, cmp.Or(p.customerAt(e.Parent), e.Parent)+"-"+e.ID)
 	case e.Type != old.Type:
 		return conflict("The ID %q already exists with the type %q, and a type cannot be changed. Choose another ID.", e.ID, old.Type)
 	case e.Parent != old.Parent:
-		return conflict("The ID %[1]q already exists under %[2]s. Move the existing one under %[3]s, or choose another ID.", e.ID, message.Entity(old.Parent), message.Entity(e.Parent), p.tn.ID, e.ID)
+		return conflict("The ID %[1]q is already used under %[2]s. To create something new, choose another ID. To put the existing %[1]q under %[3]s, move it there.", e.ID, message.Entity(old.Parent), message.Entity(e.Parent), p.tn.ID, e.ID)
 	}
 	return nil
 }

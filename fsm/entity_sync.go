@@ -192,7 +192,7 @@ func (s *syncTrial) changeable(id string) (*Entity, *Error) {
 	case err != nil:
 		return nil, err
 	case id == s.tn.ID || e.Type == TypeKey:
-		return nil, conflict("%s is an API key or the account itself, so a sync cannot change it. Leave it out of the list.", message.Entity(id))
+		return nil, conflict("A sync cannot change API keys or the account itself. Remove %s from the list.", message.Entity(id))
 	}
 	return e, nil
 }
@@ -229,7 +229,7 @@ func (s *syncTrial) move(e *Entity, parent string) *Error {
 func (s *syncTrial) checkBillingDay(id, parent string) *Error {
 	for m := s.tn.entities[parent]; m != nil; m = s.tn.entities[m.Parent] {
 		if s.redated[m.ID] && len(s.tn.allocatedBelow(id)) > 0 {
-			return conflict("One sync cannot both move %[2]s and put %[1]s under it. The move changes the billing day, which affects the allocated budget of %[1]s. Move %[2]s in a separate request first.", message.Entity(id), message.Entity(m.ID))
+			return conflict("Moving %[2]s changes its billing day, so the same sync cannot also move %[1]s under it. Move %[2]s in a separate request first, then retry the sync.", message.Entity(id), message.Entity(m.ID))
 		}
 	}
 	return nil

@@ -99,9 +99,9 @@ func (p *syncPlanner) readRows() *Error {
 		old := cmp.Or(p.stored(row.ID), &Entity{})
 		switch {
 		case old.Type == TypeKey:
-			f.add(item("entities", i)+".id", "%s is an API key, which is moved and archived with the team or customer that it belongs to. Leave it out of the list.", message.Entity(row.ID))
+			f.add(item("entities", i)+".id", "%s is an API key, so it cannot be synced. Remove it from the list. Keys are moved and archived along with their team or customer.", message.Entity(row.ID))
 		case old.ID == p.Under && old.ID != "":
-			f.add(item("entities", i)+".id", "The list includes %s itself, but this sync changes only what is under it. Leave it out of the list.", message.Entity(p.Under))
+			f.add(item("entities", i)+".id", "Remove %[1]s from the list. This sync can change only what is under %[1]s.", message.Entity(p.Under))
 		case p.tn.within(p.Under, old.ID) && old.ID != "":
 			f.add(item("entities", i)+".id", "%q is not under %s, so this sync cannot change it. Leave it out of the list.", row.ID, message.Entity(p.Under))
 		case row.Type == "" && old.ID == "":
@@ -153,7 +153,7 @@ func (p *syncPlanner) checkParents() *Error {
 		case !isListed && p.ArchiveMissing:
 			f.add(item("entities", i)+".parent", "The parent %q is not in the list, so it would be archived. Add it to the list, or choose another parent.", parent)
 		case p.level(row.ID) == MaxDepth:
-			f.add(item("entities", i)+".parent", "The parent %q would make a cycle, or a hierarchy more than %d levels deep. Choose another parent.", parent, MaxDepth)
+			f.add(item("entities", i)+".parent", "The parent %q cannot be used, because the hierarchy would either contain a loop or be more than %d levels deep. Choose a parent higher up.", parent, MaxDepth)
 		}
 	}
 	return f.err()

@@ -100,7 +100,7 @@ func (t *txn) applyPutCapabilities(c PutCapabilities) *Error {
 		f.id(field+".id", "metric's ID", e.ID)
 		f.name(field+".unit", "metric's unit", e.Unit)
 		if e.Unit == "" {
-			f.add(field+".unit", "The metric's unit is missing. Enter the name of one unit, such as image.")
+			f.add(field+".unit", "The metric's unit is missing. Enter what the metric counts, in the singular, such as image.")
 		}
 		if e.Decimals > maxDecimals {
 			f.add(field+".decimals", "The number of decimals must be between 0 and %[2]d.", e.Decimals, maxDecimals)
@@ -195,7 +195,7 @@ func (s *state) typeAdvice(also ...string) *message.Text {
 	if len(choices) == 0 {
 		return message.New("Choose an existing type, or define the type first.")
 	}
-	return message.New("Choose one such as %s, or define the type first.", alternatives(choices))
+	return message.New("Choose an existing type, such as %s. To use a new type, define it first.", alternatives(choices))
 }
 
 // parentsInWords lists the types of parent that a type allows.

@@ -149,7 +149,7 @@ func (e *Event) JoinParts() error {
 		}
 		for _, q := range p.Usage {
 			if e.Usage = plus(e.Usage, q.Capability, q.Amount); amountOf(e.Usage, q.Capability) > MaxAmount {
-				return message.New("The call's usage of %s, summed over the parts of the call, must be at most 10^18.", q.Capability)
+				return message.New("The call reports too much usage of %s. Check the amounts: together they must be at most 10^18.", q.Capability)
 			}
 		}
 	}

@@ -99,7 +99,7 @@ func (t *txn) applyForgetEvents(c ForgetEvents) *Error {
 		return err
 	}
 	if c.After != max(tn.mark.Forgotten, tn.mark.Dropped) || c.Through <= c.After || c.Through > tn.mark.Evicted {
-		return conflict("The event IDs of ledger lines %d to %d of %s were to be removed out of order. This is an internal error.", c.After+1, c.Through, message.Account(tn.ID))
+		return conflict("Bursar could not clean up old call IDs in the account %[3]s. Nothing was removed. This is an internal error.", c.After+1, c.Through, message.Account(tn.ID))
 	}
 	for _, id := range c.IDs {
 		t.del(eventKey(tn.ID, id))

@@ -126,7 +126,7 @@ func (v *View) CheckBookable(account string, d Days) *Error {
 		return conflict("Nothing can be booked on %s, because the account keeps its ledger for only %d days. Book the amount on a later day.", d.First, kept)
 	}
 	if tn.refusesNew(start) {
-		return conflict("Nothing can be booked on %s, because that day's ledger lines have passed the retention period or were written off as lost. Book the amount on a later day.", d.First)
+		return conflict("Nothing can be booked on %s, because the ledger's records for that day have expired or were lost. Book the amount on a later day.", d.First)
 	}
 	return nil
 }

@@ -54,12 +54,12 @@ func (x *correction) divide() *Error {
 		return nil
 	}
 	if x.c.Kind != KindReprice || len(repriced) != len(e.parts) || len(x.c.Usage) != 1 || x.c.Usage[0].Capability != CapUSD {
-		return invalid("parts", "The correction's costs do not match the call's %d parts, or the correction is not a repricing. This is an internal error.", len(e.parts))
+		return invalid("parts", "Bursar could not apply the correction to the %d parts of this call. This is an internal error.", len(e.parts))
 	}
 	sum := e.unparted(CapUSD)
 	for i, p := range repriced {
 		if p.USD < 0 || p.USD > MaxAmount {
-			return invalid("parts", "A part of the call has a cost of %d nano-dollars. Each cost must be from 0 to %d.", p.USD, MaxAmount)
+			return invalid("parts", "The new cost for part of this call is negative or too large: %[1]d billionths of a dollar. Check the model's prices.", p.USD, MaxAmount)
 		}
 		sum, x.parts[i].Pricing = saturate.Add(sum, p.USD), p.Pricing
 		if d := p.USD - amountOf(e.parts[i].Usage, CapUSD); d != 0 {

@@ -68,13 +68,13 @@ func (e *Event) callers() []string {
 func (t *txn) replace(tn *tenant, todo []correction, e *Event) *Error {
 	switch x := &todo[0]; {
 	case len(todo) > 1 || x.c.Kind != KindVoid || e.Account != tn.ID:
-		return invalid("replacement", "A replacement needs exactly one correction, which voids a call of the same account.")
+		return invalid("replacement", "The call was not replaced. To replace a call, send exactly one correction, of the kind \"void\". The old and new calls must be in the same account.")
 	case x.event.times > 0: // an operator's word stands
 		return conflict("The call %q has been corrected in the ledger, so this late usage report was not applied. The correction stays in effect.", x.c.Event)
 	case !e.Replaces(&x.event.line.Event):
-		return conflict("The call %q is already in the ledger, so this late usage report was not applied. You can report usage late only for a reservation that you made and that has expired.", x.c.Event)
+		return conflict("Your usage report was not applied, because the call %q is already recorded. A late report can only replace the charge for one of your own expired reservations. To change this call's usage, correct the call in the ledger.", x.c.Event)
 	case t.screenEvent(e) != 0:
-		return conflict("The late usage report for the call %q was not applied, because it is a duplicate or is too old. The call keeps the amount that was charged when its reservation expired. To change that amount, correct the call in the ledger.", e.ID)
+		return conflict("Your usage report for the call %q was not applied, because the report is a duplicate or arrived too late. The call was already charged when its reservation expired. To change the charge, correct the call in the ledger.", e.ID)
 	}
 	t.correct(tn, &todo[0])
 	t.settleEvent(e, settlement{replaces: todo[0].event.line.Seq})

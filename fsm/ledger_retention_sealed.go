@@ -22,7 +22,7 @@ type SealedDrop struct {
 func (t *txn) dropSealed(tn *tenant, d *retiring, c *DropLines) *Error {
 	s := c.Sealed
 	if s == nil || s.After != tn.mark.Dropped || c.Through > min(d.limit, tn.mark.Evicted) || !d.isDue(s.LastSettled, s.LastAt) {
-		return conflict("Lines up to %[1]d cannot be removed from the ledger of %[2]s yet. The account's retention settings require some of those lines to be kept.", c.Through, message.Account(tn.ID))
+		return conflict("Old records cannot be removed from the ledger of %[2]s yet, because the account's retention settings require some of them to be kept.", c.Through, message.Account(tn.ID))
 	}
 	for _, id := range s.Events {
 		var row dedup

@@ -57,7 +57,7 @@ func (t *txn) applyBreakDownLines(c BreakDownLines) *Error {
 		return refusal
 	}
 	if c.Through != tn.mark.notBrokenDown(tn.ledgerSeq) || c.From == 0 || c.From > c.Through {
-		return conflict("Ledger lines %d to %d were to be summed out of order. This is an internal error.", c.From, c.Through)
+		return conflict("Bursar could not add ledger lines %d to %d to the usage totals. This is an internal error.", c.From, c.Through)
 	}
 	sums, doubtful, err := c.decode(tn)
 	if err != nil {

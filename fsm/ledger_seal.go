@@ -94,7 +94,7 @@ func (t *txn) applySealLines(c SealLines) *Error {
 		return err
 	}
 	if f.From != tn.mark.unsealedAfter()+1 || f.Through < f.From || f.Through > tn.ledgerSeq || f.Bytes <= 0 {
-		return conflict("Ledger lines %d to %d of %s cannot be archived, because the next file must begin after line %d. This is an internal error.", f.From, f.Through, message.Account(tn.ID), tn.mark.unsealedAfter())
+		return conflict("Bursar could not archive part of the ledger of %[3]s. The records remain in the database. This is an internal error.", f.From, f.Through, message.Account(tn.ID), tn.mark.unsealedAfter())
 	}
 	var last Line
 	if _, bad := t.get(ledgerKey(tn.ID, f.Through), &last); bad != nil {
@@ -116,7 +116,7 @@ func (t *txn) applyEvictLines(c EvictLines) *Error {
 	}
 	from := tn.mark.storedAfter()
 	if c.Through&(blockLines-1) != 0 || c.Through <= from || c.Through > tn.evictable() {
-		return conflict("The ledger lines of %[2]s up to line %[1]d cannot be moved out of the database. So far, lines up to %[3]d have been moved, and lines up to %[4]d have been archived. This is an internal error.", c.Through, message.Account(tn.ID), from, tn.mark.Sealed)
+		return conflict("Bursar could not move old ledger records of %[2]s out of the database. Nothing was removed. This is an internal error.", c.Through, message.Account(tn.ID), from, tn.mark.Sealed)
 	}
 	if unfiltered := min(c.Through, tn.mark.Filtered-1); unfiltered > from && t.deleteIndexRows(tn, from, unfiltered) != nil { // 0 wraps around
 		return nil // the whole Apply call fails
@@ -166,7 +166,7 @@ func (t *txn) applyMarkArchived(c MarkArchived) *Error {
 	case err != nil:
 		return nil // the whole Apply call fails
 	case !ok || s.File != c.File:
-		return notFound("There is no segment (a file of the ledger's archive) named %s.", c.File.Name())
+		return notFound("There is no ledger file named %s. To list the files, run `bursar ledger segments`.", c.File.Name())
 	}
 	s.Archive = c.Archive
 	t.put(key, &s)

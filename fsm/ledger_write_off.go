@@ -43,11 +43,11 @@ func writeOffOf(s *Segment) WriteOff {
 
 // text names the lines within a sentence.
 func (w WriteOff) text() *message.Text {
-	return message.New("lines %d to %d, of calls from %s to %s", w.From, w.Through, message.Time(w.FirstAt), message.Time(w.LastAt))
+	return message.New("calls from %[3]s to %[4]s", w.From, w.Through, message.Time(w.FirstAt), message.Time(w.LastAt))
 }
 
 func (w WriteOff) refusal() *Error {
-	return conflict("This request needs ledger %s, but those lines were lost and written off. Choose another time range, or view usage by whole hours: hourly totals still include those calls.", w.text())
+	return conflict("This request needs the records of %s, which were permanently lost. Choose another time range, or view hourly usage totals, which still include those calls.", w.text())
 }
 
 type writeOffDocument struct {
@@ -61,7 +61,7 @@ type writeOffDocument struct {
 func (t *txn) applyWriteOffSegment(c WriteOffSegment) *Error {
 	var f faults
 	if f.check("reason", nameFault("reason", c.Reason)); c.Reason == "" {
-		f.add("reason", "The reason is missing. Say how this segment (a file of the ledger's archive) was lost.")
+		f.add("reason", "The reason is missing. Say how this ledger file was lost.")
 	}
 	if err := f.err(); err != nil {
 		return err
@@ -72,7 +72,7 @@ func (t *txn) applyWriteOffSegment(c WriteOffSegment) *Error {
 	case err != nil:
 		return nil // the whole Apply call fails
 	case !ok || s.File != c.File:
-		return notFound("There is no segment (a file of the ledger's archive) named %s.", c.File.Name())
+		return notFound("There is no ledger file named %s. To list the files, run `bursar ledger segments`.", c.File.Name())
 	case s.WrittenOff:
 		return nil
 	}
@@ -155,7 +155,7 @@ func (m *Machine) SegmentNamed(account, name string) (*Segment, error) {
 	s := new(Segment)
 	ok, err := m.get(segmentKey(account, through), s)
 	if err == nil && (!ok || s.File.Name() != name) {
-		return nil, notFound("There is no segment %.200q. Check its name in the list of the ledger's segments.", name)
+		return nil, notFound("There is no ledger file named %.200q. To list the files, run `bursar ledger segments`.", name)
 	}
 	return s, err
 }
@@ -165,9 +165,9 @@ func (m *Machine) SegmentNamed(account, name string) (*Segment, error) {
 func (m *Machine) ConfirmLost(ctx context.Context, f *segment.File) error {
 	switch err := m.segments.Check(ctx, f); {
 	case err == nil:
-		return conflict("The segment %s cannot be written off, because an intact copy of it exists.", f.Name())
+		return conflict("The ledger file %s is not lost: Bursar found an intact copy. You do not need to write it off.", f.Name())
 	case errors.Is(err, segment.ErrArchiveAbsent):
-		return conflict("The segment %s cannot be written off yet, because the ledger's archive may still have a copy. Bursar cannot check, because %v. Ask an operator to reconnect the archive, or to configure a new archive if the old one is gone.", f.Name(), segment.ErrArchiveAbsent)
+		return conflict("The ledger file %s cannot be written off until Bursar has checked the archive for a copy. Right now, %v. Ask an operator to reconnect the archive, or to set up a new one if it is permanently gone.", f.Name(), segment.ErrArchiveAbsent)
 	case !errors.Is(err, segment.ErrLost):
 		return err
 	}

@@ -153,7 +153,7 @@ func (t *txn) roomForNode() *Error {
 		}
 	}
 	if limit := 2 * t.s.settings.Shares; count >= limit {
-		return Refusal(CodeConflict, "The cluster already has the maximum number of nodes. Remove a node first. Then wait for the time set as the cluster's maximum staleness, and retry.").
+		return Refusal(CodeConflict, "The cluster already has the maximum number of nodes. Remove a node, wait 10 seconds, then retry.").
 			WithNumbers(map[string]int64{"nodes": count, "limit": limit})
 	}
 	if len(t.s.nodes) >= 1<<16-1 {

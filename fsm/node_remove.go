@@ -18,7 +18,7 @@ func (t *txn) applyRemoveNode(c RemoveNode) *Error {
 		return notFound("The cluster has no node named %q.", c.Name)
 	}
 	if c.ReplacedBy != "" && !n.Dead {
-		return conflict("The node %q is running again, so it does not need to be replaced. It stays in the cluster.", c.Name)
+		return conflict("The node %q was not replaced, because it is running again. It stays in the cluster.", c.Name)
 	}
 	from, audited := n.document(), n.Removing
 	n = t.change(n)
@@ -90,7 +90,7 @@ func (t *txn) applyFreeLeases(c FreeLeases) *Error {
 		return nil
 	}
 	if t.s.now < t.s.settings.FreesAt(n) {
-		return conflict("The budget reserved for the node %q cannot be released yet, because calls that it allowed may still be in progress. Retry later.", n.Name)
+		return conflict("The node %q may still have calls in progress, so its reserved budget cannot be released yet. Retry later.", n.Name)
 	}
 	n = t.change(n)
 	n.Freed, n.FreedAll = true, !t.old(replay.FreeingSkipsBudgetsThatReset)

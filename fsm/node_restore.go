@@ -55,9 +55,9 @@ func (t *txn) applyRestore(c Restore) *Error {
 	case c.Node == "" || len(c.Node) > MaxIDBytes:
 		return invalid("node", "The node's name must have 1 to %d bytes.", MaxIDBytes)
 	case c.InDoubt > DoubtCharged:
-		return invalid("in_doubt", "Choose what to do with budget that was reserved for the old nodes, which they may have spent after the backup. Use \"wait\" to release it later, \"free\" to release it now, or \"charge\" to count it as used.")
+		return invalid("in_doubt", "The old nodes may have spent their reserved budget after the backup was taken. Choose what to do with that budget: \"wait\" releases it later, \"free\" releases it now, and \"charge\" counts it as spent.")
 	case len(t.s.nodes) >= 1<<16-1:
-		return conflict("This backup cannot be restored, because a restore adds a node. 65,535 nodes have already joined the backed-up cluster, which is the limit over its lifetime. Use an earlier backup.")
+		return conflict("This backup cannot be restored. A restore adds one node, and the backed-up cluster had already reached its lifetime limit of 65,535 nodes. Use an earlier backup.")
 	}
 	from := restoreDocument{ID: t.s.settings.ClusterID, At: timestamp(t.clockBefore), Nodes: len(t.s.nodes)}
 	t.holdPeriods() // before anything renews

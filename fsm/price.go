@@ -224,7 +224,7 @@ func (t *txn) checkPrices(c *PutPrices) *Error {
 func priceError(err error) *Error {
 	faults, ok := errors.AsType[price.Faults](err)
 	if !ok {
-		return invalid("prices", "The built-in prices cannot be read: %v.", err)
+		return invalid("prices", "The built-in prices that come with this version of Bursar could not be read (%v). To use your own prices, import a price file.", err)
 	}
 	all := faults.Text()
 	e := &Error{Code: CodeInvalid, Message: all.Error(), Text: all}

@@ -121,7 +121,7 @@ func (t *txn) checkOverrides(r *PriceRevision) *Error {
 		}
 	}
 	if len(globs) > price.MaxGlobs {
-		return conflict("Price overrides have already used %d model names with a wildcard (*), which is the limit. Import this one in a price file instead.", price.MaxGlobs)
+		return conflict("You cannot add another price override with a wildcard (*) in the model name. The limit is %d such names, including deleted overrides. Import this price in a price file instead.", price.MaxGlobs)
 	}
 	return nil
 }
@@ -152,7 +152,7 @@ func (t *txn) applyPutPriceCatalog(c PutPriceCatalog) *Error {
 			return priceError(err)
 		}
 		if r.Catalog.Models = len(entries); len(entries) == 0 {
-			return invalid("catalog", "The list of built-in prices has no models.")
+			return invalid("catalog", "The built-in prices were not updated, because the price list that comes with this version of Bursar is empty. To add prices yourself, import a price file.")
 		}
 	}
 	if err := t.revise(&r, actionCatalogPut, "builtin", before); err != nil {
@@ -166,7 +166,7 @@ func (t *txn) applyPutPriceCatalog(c PutPriceCatalog) *Error {
 func (t *txn) revise(r *PriceRevision, action, target string, before *PriceRevision) *Error {
 	n := len(t.s.revisions)
 	if n >= MaxPriceRevisions {
-		err := conflict("Prices have been changed %d times through overrides and updates of the built-in prices, which is the limit. To change more prices, import a price file.", n)
+		err := conflict("This change cannot be saved, because you have reached the limit of %d changes to price overrides, price settings and built-in prices. To change a model's prices, import a price file instead.", n)
 		err.Numbers = map[string]int64{"limit": MaxPriceRevisions, "have": int64(n)}
 		return err
 	}

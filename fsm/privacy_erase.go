@@ -419,7 +419,7 @@ func (t *txn) forgetRefusals(x *Erasure) {
 			continue
 		}
 		*r = *r.withoutWords()
-		r.Message = "The request was refused. Send it again to see why."
+		r.Message = "This request was refused earlier, and the reason is no longer stored. Retry the request to see the reason."
 		stored, err := encodeValue(r)
 		t.fail(err)
 		t.fail(t.tail.batch.Set(memoryKey(uint16(r.Seq%memorySize)), stored, nil))

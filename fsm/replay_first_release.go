@@ -168,7 +168,7 @@ func (t *txn) otherBoot(n *Node, boot uint64) *Error {
 	if t.old(replay.BootsAreSessions) {
 		word = "session"
 	}
-	return conflict("The node %[3]q has restarted since it sent this command. It is in %[1]s %[4]d, not %[2]d.", word, boot, n.Name, n.Boot)
+	return conflict("The node %[3]q restarted after it sent this command, so the command was not applied.", word, boot, n.Name, n.Boot)
 }
 
 // checkLegacyPlacement refuses types that entities in a tree would break, as only the first release did.

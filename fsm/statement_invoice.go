@@ -151,7 +151,7 @@ func (t *txn) checkInvoice(s *InvoiceSettings) *Error {
 		f.add("currency", "%q is not a currency code. Use three capital letters, such as USD.", s.Currency)
 	}
 	if t.capability(s.Capability) == nil {
-		f.add("capability", "There is no metric %q. Choose the metric that invoices bill.", s.Capability)
+		f.add("capability", "There is no metric named %q. Choose an existing metric to bill on invoices, such as usd.", s.Capability)
 	}
 	if s.DueDays < 0 || s.DueDays > MaxDueDays {
 		f.add("due_days", "The number of days until an invoice is due must be from 0 to %[2]d.", s.DueDays, MaxDueDays)
@@ -185,7 +185,7 @@ func (t *txn) checkLayout(f *faults, field string, y StatementLayout) {
 	case y.EntityType != "" && y.Depth != 0:
 		f.add(below(field, "depth"), "A statement's rows can be grouped by entity type or by depth in the hierarchy, but not by both. Remove one of them from the layout.")
 	case y.Depth < 0 || y.Depth >= MaxDepth:
-		f.add(below(field, "depth"), "The depth must be from 0 to %[2]d. It sets which level of the hierarchy the statement's rows show, and 0 is the whole account.", y.Depth, MaxDepth-1)
+		f.add(below(field, "depth"), "Choose a depth from 0 to %[2]d. Depth 0 shows the whole account, and each higher number breaks the statement down one level further.", y.Depth, MaxDepth-1)
 	}
 }
 

@@ -36,9 +36,9 @@ func (c BindPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 	}
 	for i, id := range c.Keys {
 		if _, secret := Digest([]byte(id)); secret { // which no error repeats
-			f.Add(fmt.Sprintf("keys[%d]", i), "This is a key's secret. Enter the key's ID, which begins with %s.", IDPrefix)
+			f.Add(fmt.Sprintf("keys[%d]", i), "You entered the secret API key instead of its ID. Enter the key's ID, which begins with %s.", IDPrefix)
 		} else if s.Key(c.Account, id) == nil {
-			f.Add(fmt.Sprintf("keys[%d]", i), "There is no key %[1]q. Enter the ID of each key separately.", id, c.Account)
+			f.Add(fmt.Sprintf("keys[%d]", i), "There is no key with the ID %[1]q. Check the ID. If you meant several keys, enter each ID separately.", id, c.Account)
 		}
 		want[id] = true
 	}
@@ -53,7 +53,7 @@ func (c BindPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 	}
 	for _, id := range slices.Concat(c.Keys, c.Entities) {
 		if k := s.Key(c.Account, id); k != nil && k.Parent != "" {
-			return plan, conflict("The key %s is a child key, so it inherits its parent's policies. Apply the policy to %s instead.", message.Entity(id), message.Entity(k.Top))
+			return plan, conflict("You cannot apply a policy directly to the child key %s. Apply the policy to the key %s instead, and the child key will inherit it.", message.Entity(id), message.Entity(k.Top))
 		}
 	}
 	b := binder{s: s, v: v, borrowed: c.Borrowed, author: c.Author, spread: spread{s: s, v: v, seed: c.Seed, plan: &plan}}
@@ -211,7 +211,7 @@ func (b *binder) rebind(account, key string, policies []string) *fsm.Error {
 			continue
 		}
 		if IsPlanOf(b.v, account, x.Policy, key) {
-			return conflict("The policy %s cannot be removed here, because it is the billing plan of %s. Keep this policy applied, or change the plan instead.", message.Policy(x.Policy), message.Entity(key))
+			return conflict("The policy %s is the billing plan of %s, so you cannot remove it here. To remove it, change the billing plan instead.", message.Policy(x.Policy), message.Entity(key))
 		}
 		p := b.s.Policy(account, x.Policy)
 		b.unbind(p, key)

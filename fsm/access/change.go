@@ -101,7 +101,7 @@ func (c ChangeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 func (k *Key) setDisabled(disabled, asLead bool) *fsm.Error {
 	byAdmin := k.Disabled && !k.ByLead
 	if asLead && byAdmin && !disabled {
-		return forbidden("An admin disabled this key, so you need the permission to change keys to enable it. Ask an admin.")
+		return forbidden("You do not have permission to enable this key, because an admin disabled it. Ask an admin to enable it.")
 	}
 	k.Disabled, k.ByLead = disabled, disabled && asLead && !byAdmin
 	return nil

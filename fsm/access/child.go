@@ -78,7 +78,7 @@ func (c MakeChild) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 		return p, forbidden("This key is not active, so it cannot create child keys. Use an active key.")
 	}
 	if t := c.Trusted; t != nil && t.Trust != "" && !trustsOf(v).Has(t.Account, t.Trust) {
-		return p, forbidden("This token cannot create child keys, because Bursar no longer trusts the service that issued it. Ask an admin to trust that issuer again.")
+		return p, forbidden("Your token comes from an issuer that Bursar no longer trusts, so you cannot create child keys with it. Ask an admin to add the issuer as trusted again.")
 	}
 	if err := cmp.Or(c.check(), s.mayHaveChild(v, parent)); err != nil {
 		return p, err
@@ -92,7 +92,7 @@ func (c MakeChild) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	}
 	swept := s.endedBy(parent.Account, top, limit)
 	if len(s.family(parent.Account, top).ids)-len(swept) >= MaxChildren {
-		e := conflict("A key can have at most %d active child keys below it. Revoke some, or give them shorter lifetimes.", MaxChildren)
+		e := conflict("You have reached the limit of %d active child keys under one top-level key. Revoke some child keys, or wait until some expire.", MaxChildren)
 		e.Numbers = map[string]int64{"limit": MaxChildren}
 		return p, e
 	}
@@ -131,7 +131,7 @@ func (c *MakeChild) check() *fsm.Error {
 		f.Add("budgets", "The child key has %d budgets. Give it at most %d.", len(c.Budgets), MaxChildBudgets)
 	}
 	if c.Digest == [32]byte{} {
-		f.Add("secret", "No secret was generated for the key. This is an internal error.")
+		f.Add("secret", "The key was not created because of an internal error: Bursar did not generate its secret.")
 	}
 	return f.Err()
 }
@@ -166,7 +166,7 @@ func (s *State) mayHaveChild(v fsm.ModuleView, parent *Key) *fsm.Error {
 		}
 	}
 	if parent.Depth >= MaxChildDepth {
-		e := conflict("Child keys can be nested at most %d levels deep. Create the new key from a key higher up, such as the parent of the key that you used.", MaxChildDepth)
+		e := conflict("This key cannot create child keys, because they can be nested at most %d levels deep. Use its parent key instead.", MaxChildDepth)
 		e.Numbers = map[string]int64{"limit": MaxChildDepth}
 		return e
 	}
@@ -179,7 +179,7 @@ func forbidden(format string, args ...any) *fsm.Error {
 
 // fixed refuses a change that a child key does not take.
 func fixed(k *Key, what string) *fsm.Error {
-	return conflict("The key %s is a child key, so its %s cannot be changed. Revoke it, and create another.", message.Entity(k.ID), what)
+	return conflict("The key %s is a child key, so its %s cannot be changed. Revoke this key, and create a new one.", message.Entity(k.ID), what)
 }
 
 // TopID returns the id of the key at the top of k's family, which is k unless it is a child.

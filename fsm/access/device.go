@@ -160,9 +160,9 @@ func (s *State) CheckApproval(v fsm.ModuleView, r *LoginRequest) *fsm.Error {
 	m := ps.Member(a.Account, a.Member)
 	switch {
 	case m == nil || ps.Lacks(people.Shown{Factors: a.Factors, At: a.Since, Epoch: a.Epoch}, ps.ToEnter(m)) != people.LacksNothing:
-		return forbidden("The session that approved this login has ended. Sign in again.")
+		return forbidden("This login cannot be completed, because the session in which you approved it has ended. Sign in again.")
 	case r.Within != "" && r.Within != a.Account:
-		return forbidden("This login was started at a gateway that serves another account. Switch to that account, and approve the login there.")
+		return forbidden("You are signed in to the wrong account for this login. Switch to the account of the gateway where you started the login, and approve it again.")
 	case a.Key == "" && !r.Client.Control:
 		return forbidden("Your roles do not let you make AI calls in %s. Ask an admin for the permission to %s.", message.Account(a.Account), people.KeyOwn.Words())
 	case a.Key == "":
@@ -173,7 +173,7 @@ func (s *State) CheckApproval(v fsm.ModuleView, r *LoginRequest) *fsm.Error {
 	case k == nil || !k.SignIn || k.Member != m.ID || !MaySpendAt(v, m.Rights(), k.Entity):
 		return forbidden("Your roles do not let you make AI calls in the team that you chose. Choose another, or ask an admin for a role there.")
 	case k.Status(v.Now()) != Active:
-		return forbidden("This login cannot be approved. Your logins depend on the API key %s, which is %s. Ask an admin for help.", message.Entity(k.ID), k.Status(v.Now()))
+		return forbidden("You cannot log in, because the API key %s that Bursar uses for your logins is %s. Ask an admin for help.", message.Entity(k.ID), k.Status(v.Now()))
 	}
 	return nil
 }

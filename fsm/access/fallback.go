@@ -34,7 +34,7 @@ func checkFallbacks(f *fsm.Faults, all []Fallback) {
 			f.Add(field+".from", "This model already has a fallback, in entry %[2]d of the list. Keep only one.", first, first+1)
 		}
 		if !isName(x.To) || strings.Contains(x.To, "*") {
-			f.Add(field+".to", "The model to fall back to must be one name of 1 to %d bytes, with no * and no spaces around it.", MaxPatternBytes)
+			f.Add(field+".to", "Enter the exact name of the fallback model, without the wildcard *. Use 1 to %d bytes, with no leading or trailing spaces.", MaxPatternBytes)
 		} else if strings.EqualFold(x.From, x.To) {
 			f.Add(field+".to", "A model cannot fall back to itself. Choose another model.")
 		}

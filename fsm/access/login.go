@@ -214,7 +214,7 @@ func withSecret(old []Secret, latest Secret, now int64) (valid []Secret, over []
 
 func (s *State) checkTokens(tokens *LoginTokens) *fsm.Error {
 	if _, taken := s.ByDigest(tokens.Access); taken || s.loginTokens[tokens.Control] != nil || s.loginTokens[tokens.Refresh] != nil {
-		return conflict("One of the login's new tokens is already in use. Retry to get new ones.")
+		return conflict("Bursar generated a token for this login that is already in use. Retry to generate a new one.")
 	}
 	return nil
 }
@@ -243,7 +243,7 @@ func (c BeginLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error
 	var k *Key
 	if parent := s.Key(a.Account, a.Key); parent != nil {
 		if v.Entity(a.Account, c.Key) != nil || len(s.family(a.Account, parent.ID).ids) >= MaxChildren {
-			return p, conflict("You have too many active logins: each uses a child key, and the limit is %d. End some logins, and retry in a minute.", MaxChildren)
+			return p, conflict("You have reached the limit of %d active logins and child keys combined. End some logins, and retry in a minute.", MaxChildren)
 		}
 		if err := s.roomForKey(a.Account); err != nil {
 			return p, err

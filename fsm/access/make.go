@@ -47,13 +47,13 @@ func (c MakeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	case of == nil:
 		f.Add("entity", "There is no team or customer with the ID %[1]q. Check the ID, or create it before you give it a key.", k.Entity, k.Account)
 	case of.Type == fsm.TypeKey:
-		f.Add("entity", "%s is a key, so another key cannot belong to it. Choose a team or customer.", message.Entity(k.Entity))
+		f.Add("entity", "You chose %s, which is a key. Choose the team or customer that the new key should belong to.", message.Entity(k.Entity))
 	}
 	checkExpiry(&f, k.ExpiresAt, v.Now())
 	checkBudgets(&f, c.Budgets)
 	k.checkDelegation(&f)
 	if len(k.Secrets) != 1 || k.Secrets[0].Digest == [32]byte{} {
-		f.Add("secret", "No secret was generated for the key. This is an internal error.")
+		f.Add("secret", "The key was not created because of an internal error: Bursar did not generate its secret.")
 	}
 	if err := f.Err(); err != nil {
 		return p, err
@@ -91,7 +91,7 @@ func (s *State) roomForKey(account string) *fsm.Error {
 	if n < MaxKeys {
 		return nil
 	}
-	e := conflict("%[2]d keys have been created in the account %[1]s, which is the limit. Revoked keys count too. Rotate an existing key instead of creating one.", message.Account(account), n)
+	e := conflict("The account %[1]s has reached its limit of %[2]d keys, including revoked keys. To get a new secret, rotate an existing key instead.", message.Account(account), n)
 	e.Numbers = map[string]int64{"limit": MaxKeys}
 	return e
 }
@@ -104,7 +104,7 @@ func checkExpiry(f *fsm.Faults, at, now int64) {
 
 func checkBudgets(f *fsm.Faults, budgets []fsm.Assignment) {
 	if len(budgets) > MaxKeyBudgets {
-		f.Add("budgets", "The key has %d budgets. Give it at most %d at a time.", len(budgets), MaxKeyBudgets)
+		f.Add("budgets", "This request gives the key %d budgets. Include at most %d in one request.", len(budgets), MaxKeyBudgets)
 	}
 }
 

@@ -23,12 +23,12 @@ func (c MoveKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	case k.RevokedAt != 0:
 		return p, revoked(k)
 	case k.Parent != "":
-		return p, conflict("The key %s is a child key, which moves with its parent. Move %s instead.", message.Entity(k.ID), message.Entity(k.TopID()))
+		return p, conflict("The key %s is a child key, so it cannot be moved on its own. Move the key %s, and its child keys move too.", message.Entity(k.ID), message.Entity(k.TopID()))
 	case k.Member != "":
 		return p, conflict("The key %s is a personal key, so it cannot be moved on its own. Move the member who owns it, and the key moves too.", message.Entity(k.ID))
 	case v.Entity(c.Account, c.Entity) == nil:
 		var f fsm.Faults
-		f.Add("entity", "There is no team or customer with the ID %[1]q to move the key to.", c.Entity, c.Account)
+		f.Add("entity", "There is no team or customer with the ID %[1]q. Check the ID, or create the team or customer before you move the key.", c.Entity, c.Account)
 		return p, f.Err()
 	case k.Entity == c.Entity:
 		return p, nil

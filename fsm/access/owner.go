@@ -200,7 +200,7 @@ func (c HandOverKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Erro
 	case err != nil:
 		return p, err
 	case old.Parent != "":
-		return p, conflict("The key %s is a child key, so it always has the same owner as its parent key. Hand over %s instead.", message.Entity(old.ID), message.Entity(old.Top))
+		return p, conflict("The key %s is a child key, so it cannot be handed over on its own. Hand over the key %s, which includes its child keys.", message.Entity(old.ID), message.Entity(old.Top))
 	case old.RevokedAt != 0:
 		return p, revoked(old)
 	case old.SignIn:

@@ -79,7 +79,7 @@ func checkAllowance(f *fsm.Faults, a *plan.Allowance, v fsm.ModuleView) {
 	case a.Cadence.Anchored:
 		f.Add("allowance.cadence.anchor", "A plan cannot have a fixed renewal date, because it renews on each customer's own billing day. Remove the date from the plan.")
 	case f.Err() == nil && fsm.MostSeats(&plan.Choice{Terms: *a}) == 0:
-		f.Add("allowance", "The allowance or its price is too large: its total over ten years would be more than Bursar can record. Enter a smaller amount or price.")
+		f.Add("allowance", "The allowance, its rollover or its price is too large. Enter a smaller amount.")
 	}
 }
 
@@ -92,15 +92,15 @@ func checkSubscribers(v fsm.ModuleView, old *Policy, next *plan.Allowance) *fsm.
 	losesPrice := old.Allowance.LosesOveragePrice(next) && !v.Old(replay.OverageOutlivesItsPrice)
 	for customer, choice := range v.Subscribers(old.Account, old.ID) {
 		if !keepsMetric {
-			return conflict("Customers are on the plan %s or will move to it, so it must keep an allowance of %s. "+
-				"Keep the allowance, or move them to another plan first.", message.Policy(old.ID), message.Metric(old.Allowance.Capability))
+			return conflict("The plan %s has current or upcoming customers, so you cannot remove its allowance of %s. "+
+				"Move those customers to another plan first.", message.Policy(old.ID), message.Metric(old.Allowance.Capability))
 		}
 		if losesPrice && v.PlanOf(old.Account, customer).PermitsOverageOn(old.ID) {
-			return conflict("The overage price of the plan %s cannot be removed, because some of its customers are allowed overage. To make overage free, set the price to 0. To stop overage, first set those customers' overage limits to 0.", message.Policy(old.ID))
+			return conflict("You cannot remove the overage price from the plan %s while its customers are allowed overage. Set their overage limits to 0 first. To make overage free instead, set the price to 0.", message.Policy(old.ID))
 		}
 		choice.Terms = *next
 		if choice.Quantity > fsm.MostSeats(&choice) {
-			return conflict("The allowance or price is too large for the plan %s. For one customer, the total for all seats would be more than Bursar can record. Enter a smaller amount, or create a second plan.", message.Policy(old.ID))
+			return conflict("The allowance or price is too large for the number of seats that one customer has on the plan %s. Enter a smaller amount, or create a separate plan with the new amount.", message.Policy(old.ID))
 		}
 	}
 	return nil

@@ -27,7 +27,7 @@ func (c SetPolicies) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.E
 		return plan, notFound("There is no team, customer or key with the ID %[2]q.", c.Account, c.Entity)
 	}
 	if k := s.Key(c.Account, c.Entity); k != nil && k.Parent != "" && len(c.Policies) > 0 {
-		return plan, conflict("The key %s is a child key, so it inherits its parent's policies. Apply the policy to %s instead.", message.Entity(c.Entity), message.Entity(k.Top))
+		return plan, conflict("You cannot apply a policy directly to the child key %s. Apply the policy to the key %s instead, and the child key will inherit it.", message.Entity(c.Entity), message.Entity(k.Top))
 	}
 	b := binder{s: s, v: v, borrowed: c.Borrowed, author: c.Author, spread: spread{s: s, v: v, seed: c.Seed, plan: &plan}}
 	if err := b.rebind(c.Account, c.Entity, c.Policies); err != nil || len(b.changes) == 0 {

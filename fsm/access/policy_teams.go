@@ -86,7 +86,7 @@ func (s *State) RestrictedElsewhere(v fsm.ModuleView, account string, now int64)
 // checkModelsExcept checks the exempt teams, and sorts them.
 func checkModelsExcept(f *fsm.Faults, p *Policy, v fsm.ModuleView) {
 	if len(p.ModelsExcept) > MaxListed {
-		f.Add("models_except", "The policy exempts %d teams from its model lists. List at most %d, or list a project in place of its teams.", len(p.ModelsExcept), MaxListed)
+		f.Add("models_except", "This policy exempts %d teams from its model restrictions, and the maximum is %d. Exempt fewer teams, or exempt the project that they belong to.", len(p.ModelsExcept), MaxListed)
 		return
 	}
 	for i, id := range p.ModelsExcept {

@@ -126,7 +126,7 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 		f.Add("refuse_unpriced", "A policy cannot both allow and refuse calls without a price. Choose one.")
 	}
 	if p.ConfineObjects && p.ShareObjects {
-		f.Add("confine_objects", "This policy has two conflicting settings for files and other objects stored at a provider. One keeps them private, and the other shares them between teams. Turn one of them off.")
+		f.Add("confine_objects", "This policy is set both to keep files stored at a provider private and to share them between teams. Turn off one of the two settings.")
 	}
 	if p.Strict && p.AllowUnpriced {
 		f.Add("strict", "A policy with strict limits cannot allow calls without a price, because their cost cannot be counted against a limit. Turn off one of the two settings.")
@@ -155,7 +155,7 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 		if first := slices.IndexFunc(p.Budgets, func(x fsm.Assignment) bool {
 			return x.Capability == b.Capability && x.Cadence == b.Cadence && slices.Equal(x.Models, b.Models)
 		}); first < i {
-			f.Add(field, "Budget %[2]d of this policy already has the same metric, period and models. Keep only one.", first, first+1)
+			f.Add(field, "This budget has the same metric, period and models as budget %[2]d in the policy's list. Remove one of the two.", first, first+1)
 		}
 	}
 	return f.Err()
@@ -193,14 +193,14 @@ func checkBudget(f *fsm.Faults, field string, b *fsm.Assignment, v fsm.ModuleVie
 		f.Add(field+".limit", "A budget's limit must be between 0 and %[3]s. For no limit, leave it empty.", b.Limit, fsm.MaxAmount, v.Amount(b.Capability, fsm.MaxAmount))
 	}
 	if len(b.Scope) > 0 || b.Mode != fsm.Cap {
-		f.Add(field, "A budget in a policy cannot have a scope or be allocated from another budget. Remove those settings, or create the budget directly on a team or customer.")
+		f.Add(field, "This budget is part of a policy, so it cannot have a scope or be an allocation from another budget. Remove the scope or allocation, or create the budget directly on a team or customer.")
 	}
 	f.Cadence(field+".cadence", b.Cadence)
 	f.Models(field+".models", b.Models)
 	f.Thresholds(field+".alert_thresholds", b.Thresholds)
 	f.CarryOver(field+".carry_over", b)
 	if b.LowBalance != 0 {
-		f.Add(field+".low_balance", "A policy's budget cannot hold credits, so it cannot have a low-balance alert. Remove the alert.")
+		f.Add(field+".low_balance", "Low-balance alerts are only for prepaid credits, and a budget in a policy cannot hold credits. Remove the alert from this budget.")
 	}
 }
 

@@ -36,7 +36,7 @@ func (c RotateKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	now := v.Now()
 	var f fsm.Faults
 	if c.OverlapMS < 0 || c.OverlapMS > MaxOverlap.Milliseconds() {
-		f.Add("overlap_ms", "The overlap, during which the old secret keeps working, must be from 0 to %[3]d days.", c.OverlapMS, MaxOverlap.Milliseconds(), int(MaxOverlap.Hours()/24))
+		f.Add("overlap_ms", "The overlap must be from 0 to %[3]d days. This is how long the old secret keeps working.", c.OverlapMS, MaxOverlap.Milliseconds(), int(MaxOverlap.Hours()/24))
 	}
 	if err := f.Err(); err != nil {
 		return p, err
@@ -53,7 +53,7 @@ func (c RotateKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	case orForever(old.lastExpiry()) <= now:
 		return p, conflict("The key %s has expired, so a new secret would not work. Change its expiry date first.", message.Entity(old.ID))
 	case taken:
-		return p, conflict("The new secret is already in use. Retry to get another.")
+		return p, conflict("The key was not rotated, because the secret generated for it is already in use. Retry to generate a different secret.")
 	}
 	k := *old
 	k.Secrets, k.Old = []Secret{{Digest: c.Digest}}, slices.Clone(old.Old)
@@ -97,7 +97,7 @@ const notDelegated = "Rotating this key reveals its new secret, so you need the 
 func (k *Key) checkDelegation(f *fsm.Faults) {
 	isShared := k.Member == "" && k.Parent == ""
 	if k.LeadsRotate && !isShared {
-		f.Add("leads_may_rotate", "Team leads can be allowed to rotate only shared keys. This is a personal key or a child key, so turn that setting off.")
+		f.Add("leads_may_rotate", "You cannot let team leads rotate this key, because it is a personal key or a child key. Turn off rotation by team leads.")
 	}
 }
 

@@ -75,5 +75,5 @@ func (s *State) SpendingPlaces(v fsm.ModuleView, r *people.Rights) (places []str
 }
 
 func signInKeyFixed(k *Key, what string) *fsm.Error {
-	return conflict("The key %s is reserved for a member's logins, so it cannot be %s. Create another key for %s.", message.Entity(k.ID), what, message.Entity(k.Entity))
+	return conflict("The key %s cannot be %s, because it is only for calls that a member makes with their own login. Create a separate key for %s instead.", message.Entity(k.ID), what, message.Entity(k.Entity))
 }

@@ -145,11 +145,11 @@ func (w *spread) err() *fsm.Error {
 		return nil
 	}
 	if w.defers() { // all else has been deferred
-		e := conflict("This would delete %d budgets, and one change can delete at most %d. Remove the policy from fewer teams, customers or keys at a time, or move them to another policy.", n, MaxSpread)
+		e := conflict("This change would delete %d budgets that come from a policy, and at most %d can be deleted at once. Remove the policy from fewer teams, customers or keys at a time.", n, MaxSpread)
 		e.Numbers = map[string]int64{"limit": MaxSpread, "requested": int64(n), numberRemoved: int64(n)}
 		return e
 	}
-	e := conflict("This policy change would create or delete %d budgets at once, and the limit is %d. Apply the policy to one parent instead of to many teams or customers, or split it into several policies.", n, MaxSpread)
+	e := conflict("This policy change would create or delete %d budgets, and the maximum for one change is %d. Split the policy into several, each for fewer teams or customers. Or apply the policy only to a parent that they share.", n, MaxSpread)
 	e.Numbers = map[string]int64{"limit": MaxSpread, "requested": int64(n)}
 	return e
 }

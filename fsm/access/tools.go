@@ -30,7 +30,7 @@ func CheckTools(f *fsm.Faults, l Lists) {
 	check := func(field string, items []string) {
 		for i, x := range items[:min(len(items), MaxListed)] {
 			if server, tool, _ := strings.Cut(x, "/"); (server == "" || tool == "") && x != "*" && x != HostedMCP {
-				f.Add(fmt.Sprintf("%s[%d]", field, i), "The tool %.40q is not in the form SERVER/TOOL. Enter one such as exa/search, exa/*, */delete_* or %s.", x, HostedMCP)
+				f.Add(fmt.Sprintf("%s[%d]", field, i), "%.40q is not a valid tool name. Use the form SERVER/TOOL, with * for any text. Examples of valid entries: exa/search, exa/*, */delete_* and %s.", x, HostedMCP)
 			}
 		}
 	}

@@ -77,7 +77,7 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 		f.Add("location", "The backup's location has %d bytes. Shorten it to at most %d.", len(r.Location), MaxTextBytes)
 	}
 	if len(r.Error) > MaxTextBytes {
-		f.Add("error", "The backup's error has %d bytes. Shorten it to at most %d.", len(r.Error), MaxTextBytes)
+		f.Add("error", "The error message in this backup report is %d bytes long. Shorten it to at most %d bytes.", len(r.Error), MaxTextBytes)
 	}
 	if err := f.Err(); err != nil {
 		return fsm.Plan{}, err

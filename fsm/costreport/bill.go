@@ -100,13 +100,13 @@ func (s *State) CheckImport(v fsm.ModuleView, b *Bill, logins map[string]string)
 	case v.Account(account) == nil:
 		return fsm.Refusal(fsm.CodeNotFound, "There is no account %q.", account)
 	case s.reports[b.Name] != nil:
-		return conflict("The name %q belongs to a cost report for calls that Bursar has already recorded. Importing a bill under that name would count those calls twice. If the bill is for other spend, choose another report name.", b.Name.ID)
+		return conflict("The cost report %q checks calls that Bursar has already recorded, so importing a bill into it would count them twice. If your bill is for other spend, import it under another report name.", b.Name.ID)
 	case old != nil && old.Vendor != b.Vendor:
 		return conflict("The report %q holds bills from %s. Choose another report name for %s.", b.Name.ID, old.Vendor, b.Vendor)
 	case old == nil && len(s.Bills(account)) >= MaxBills:
-		return conflict("The account has %d reports of imported bills, which is the limit. Use one report for all months of a bill.", MaxBills)
+		return conflict("The account already has the maximum of %d reports for imported bills. Import this bill into an existing report for the same vendor. One report can hold many months.", MaxBills)
 	case count > MaxLogins:
-		f.Add("logins", "The account would have %d links from vendor logins to members, and the limit is %d. To remove a link, send its login with an empty email address.", count, MaxLogins)
+		f.Add("logins", "The account would have %d vendor logins linked to members, and the limit is %d. Unlink the logins that you no longer need by sending each with an empty email address.", count, MaxLogins)
 	}
 	return f.Err()
 }

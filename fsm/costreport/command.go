@@ -108,7 +108,7 @@ func (s *State) put(v fsm.ModuleView, x Settings) (fsm.Plan, *fsm.Error) {
 	case old == nil:
 		f.Add("admin_key", "The admin key is missing. Enter the provider's admin key.")
 	case x.Kind != old.Settings.Kind || x.BaseURL != old.Settings.BaseURL:
-		f.Add("admin_key", "The stored admin key is a secret, so it is never sent to another URL or provider. Enter the admin key again.")
+		f.Add("admin_key", "You changed the URL or the provider, so the saved admin key cannot be reused. Enter the admin key again.")
 	default:
 		x.Sealed = old.Settings.Sealed
 	}
@@ -133,7 +133,7 @@ func (r *Report) document() any {
 
 func (s *State) record(v fsm.ModuleView, r Report, result *Result) (fsm.Plan, *fsm.Error) {
 	if result.Revision != r.Revision {
-		return fsm.Plan{}, conflict("The cost report's settings were changed while it was running. Run it again.")
+		return fsm.Plan{}, conflict("The cost report's settings changed during this run, so the result was not saved. Run the report again.")
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		run := &result.Run

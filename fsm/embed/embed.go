@@ -284,10 +284,10 @@ func (s *State) make(v fsm.ModuleView, k *Token, user string) (fsm.Plan, *fsm.Er
 func (s *State) putOrigins(v fsm.ModuleView, c *Origins) (fsm.Plan, *fsm.Error) {
 	var f fsm.Faults
 	if v.Account(c.Account) == nil {
-		f.Add("account", "There is no account %q to embed views of.", c.Account)
+		f.Add("account", "There is no account %q. Check the account ID.", c.Account)
 	}
 	if len(c.List) > MaxOrigins {
-		f.Add("embed_origins", "There are %d allowed origins. List at most %d.", len(c.List), MaxOrigins)
+		f.Add("embed_origins", "You listed %d allowed origins, and the limit is %d. Remove some from the list.", len(c.List), MaxOrigins)
 		return fsm.Plan{}, f.Err()
 	}
 	for i, origin := range c.List {

@@ -67,7 +67,7 @@ func CheckResponses(all []Response) *fsm.Error {
 	if slices.ContainsFunc(all, func(r Response) bool {
 		return r.ID == "" || r.Tokens < 0 || max(len(r.Account), len(r.ID), len(r.Provider), len(r.Scope), len(r.Model), len(r.Project), len(r.Key)) > maxResponseField
 	}) {
-		f.Add("items", "Each item needs an ID, a token count that is not negative, and fields of at most %d bytes.", maxResponseField)
+		f.Add("items", "An item in the list is not valid. Check that its ID is not empty, its token count is 0 or more, and none of its fields is longer than %d bytes.", maxResponseField)
 	}
 	if slices.ContainsFunc(all, func(r Response) bool { return r.Kind != "" && !slices.Contains(ObjectKinds, r.Kind) }) {
 		f.Add("items", "An item has an unknown kind. Use one of %s.", strings.Join(ObjectKinds, ", "))

@@ -147,11 +147,11 @@ func (m *MCPServer) Check(f *fsm.Faults) {
 	for _, p := range m.Prices {
 		switch folded := modelname.Fold(p.Tool); {
 		case p.Tool == "" || len(p.Tool) > MaxToolNameBytes || strings.TrimSpace(p.Tool) != p.Tool:
-			f.Add("prices", "The tool name %.40q is not valid. Use 1 to %d bytes, with no spaces around them.", p.Tool, MaxToolNameBytes)
+			f.Add("prices", "The tool name %.40q is not valid. Enter a name of 1 to %d bytes that does not begin or end with a space.", p.Tool, MaxToolNameBytes)
 		case p.USD < 0 || p.USD > fsm.MaxAmount:
 			f.Add("prices."+p.Tool, "The price of the tool %q must be from $0 to %s.", p.Tool, maxToolPrice)
 		case seen[folded]:
-			f.Add("prices."+p.Tool, "The tool %q has two prices, because upper and lower case count as the same. Keep only one.", p.Tool)
+			f.Add("prices."+p.Tool, "The tool %q is listed twice in the prices. Tool names are not case-sensitive. Remove one of the two entries.", p.Tool)
 		default:
 			seen[folded] = true
 		}
@@ -250,7 +250,7 @@ func (s *State) putGuardrail(v fsm.ModuleView, g *Guardrail) (fsm.Plan, *fsm.Err
 
 func (s *State) deleteGuardrail(v fsm.ModuleView, n *Name) (fsm.Plan, *fsm.Error) {
 	if by := access.Of(v).NamingGuardrail(n.Account, n.ID); len(by) > 0 {
-		return fsm.Plan{}, fsm.Refusal(fsm.CodeConflict, "The policy %s uses the guardrail %q. Remove it from every policy first.", message.Policy(by[0]), n.ID)
+		return fsm.Plan{}, fsm.Refusal(fsm.CodeConflict, "The guardrail %[2]q cannot be deleted, because the policy %[1]s uses it. First remove the guardrail from every policy that uses it.", message.Policy(by[0]), n.ID)
 	}
 	return remove(s.guardrails, place{n.Account, n.ID}, s, rowGuardrail, "guardrail")
 }

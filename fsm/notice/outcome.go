@@ -142,7 +142,7 @@ func (s *State) test(v fsm.ModuleView, x *Test) (fsm.Plan, *fsm.Error) {
 		return fsm.Plan{}, conflict("The channel %q is disabled: %s. Enable it first.", x.ID, l.channel.Disabled)
 	}
 	if l.channel.Type == Email && len(l.channel.To) == 0 {
-		return fsm.Plan{}, conflict("The channel %q has no address to send a test to, because it emails only the members affected by each alert. Add an email address to it, or test another channel.", x.ID)
+		return fsm.Plan{}, conflict("The channel %q has no fixed email address to send a test to. It only emails the members that an alert affects. Add an address to the channel, or test another channel.", x.ID)
 	}
 	to := l.channel.Listed(v)
 	if l.channel.Type == Email && len(to) == 0 {
@@ -165,13 +165,13 @@ func (s *State) replay(v fsm.ModuleView, given *Delivery) (fsm.Plan, *fsm.Error)
 	case !l.known(d.ID):
 		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "The channel %q has no delivery %q.", d.Channel, d.Name())
 	case l.open[d.ID] != nil:
-		return fsm.Plan{}, conflict("This delivery to the channel %[2]q is still pending, and is retried automatically.", d.Name(), d.Channel)
+		return fsm.Plan{}, conflict("You do not need to resend this alert. Bursar is still trying to deliver it to the channel %[2]q, and retries automatically.", d.Name(), d.Channel)
 	case l.channel.Disabled != "":
 		return fsm.Plan{}, conflict("The channel %q is disabled: %s. Enable it first.", d.Channel, l.channel.Disabled)
 	}
 	d.State, d.Failed, d.Since, d.NextAt, d.Left = Pending, 0, v.Now(), v.Now(), l.channel.recipients(v, &d.Alert)
 	if l.channel.Type == Email && len(d.Left) == 0 {
-		return fsm.Plan{}, conflict("The channel %q has no recipients left for this alert, so it cannot be sent again.", d.Channel)
+		return fsm.Plan{}, conflict("This alert cannot be resent, because the channel %q no longer has anyone to send it to. Add an email address to the channel, then retry.", d.Channel)
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		l.storeDelivery(t, &d)

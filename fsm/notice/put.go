@@ -72,9 +72,9 @@ func (s *State) roomInPart(v fsm.ModuleView, account, part string) *fsm.Error {
 	}
 	switch {
 	case inPart >= MaxChannelsOfPart:
-		return conflict("You cannot add a channel, because there are already %d channels in %s. The limit for admins at your level is %d. %s", inPart, message.Entity(part), MaxChannelsOfPart, advice)
+		return conflict("You cannot add a channel, because %[2]s already has %[1]d channels, and the limit is %[3]d. %[4]s", inPart, message.Entity(part), MaxChannelsOfPart, advice)
 	case len(s.accounts[account]) >= MaxChannels-ReservedChannels:
-		return conflict("The account is near its limit of channels, and only admins of the whole account can add the last %d. %s", ReservedChannels, advice)
+		return conflict("You cannot add a channel, because the account is close to its channel limit. The last %d channels are reserved for admins of the whole account. %s", ReservedChannels, advice)
 	}
 	return nil
 }
@@ -113,7 +113,7 @@ func (c *Channel) check(f *fsm.Faults, v fsm.ModuleView) {
 		f.Add("type", "There is no channel type %q. Choose webhook, slack or email.", c.Type)
 	}
 	if len(c.Events) == 0 || len(c.Events) > MaxEvents {
-		f.Add("events", "The channel has %d events. Choose 1 to %d.", len(c.Events), MaxEvents)
+		f.Add("events", "You selected %d events for this channel. Select 1 to %d.", len(c.Events), MaxEvents)
 	}
 	for _, pattern := range c.Events {
 		if !fsm.ValidEventPattern(pattern) || v.Old(unknownUnder(pattern)) {
@@ -147,7 +147,7 @@ func (s *State) rotate(v fsm.ModuleView, r *Rotate) (fsm.Plan, *fsm.Error) {
 	}
 	var f fsm.Faults
 	if r.OverlapMS < 0 || r.OverlapMS > MaxOverlap.Milliseconds() {
-		f.Add("overlap_ms", "The overlap, during which the old secret keeps working, must be from 0 to %[3]d days.", r.OverlapMS, MaxOverlap.Milliseconds(), int(MaxOverlap.Hours()/24))
+		f.Add("overlap_ms", "The overlap must be from 0 to %[3]d days. This is how long the old secret keeps working.", r.OverlapMS, MaxOverlap.Milliseconds(), int(MaxOverlap.Hours()/24))
 	}
 	if err := f.Err(); err != nil {
 		return fsm.Plan{}, err
@@ -167,7 +167,7 @@ func (s *State) rotate(v fsm.ModuleView, r *Rotate) (fsm.Plan, *fsm.Error) {
 		}
 	}
 	if len(c.Secrets) > MaxSecrets {
-		return fsm.Plan{}, conflict("The channel %[2]q would have %[1]d signing secrets, and the limit is %[3]d. Rotate it without an overlap, or wait until an old secret expires.", len(c.Secrets), c.ID, MaxSecrets)
+		return fsm.Plan{}, conflict("The channel %[2]q can have at most %[3]d signing secrets at a time. Wait until an old secret expires, or rotate with an overlap of 0, which stops all old secrets from working at once.", len(c.Secrets), c.ID, MaxSecrets)
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) { l.store(t, &c, "channel.rotate", l.channel) }}, nil
 }

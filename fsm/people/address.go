@@ -145,7 +145,7 @@ func (a *account) fileAddresses(old, next *Member) {
 	a.index.Store(nil)
 }
 
-var errAddressTaken = conflict("This email address belongs to somebody else. Choose another. To free the address, an owner must remove that member and erase their data.")
+var errAddressTaken = conflict("Somebody else uses this email address, or used it before. Choose another address, or ask an owner to remove that member and erase their data.")
 
 // readdress gives the next form of a member an address in lower case.
 func (s *State) readdress(next *Member, email string) *fsm.Error {

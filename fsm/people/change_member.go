@@ -41,7 +41,7 @@ func (c SetRoles) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) 
 		return p, err
 	}
 	if c.Source == "" && s.makesUnprovenOperator(v, old, &next) {
-		return p, conflict("This role would let the member operate the cluster, and a non-owner has seen their invitation link. To keep that link from being misused, an owner must send the member a new invitation. Then give the role.")
+		return p, conflict("This member needs a new invitation from an owner before they can have this role. The role lets them operate the cluster, and a non-owner could have used their earlier invitation link.")
 	}
 	return s.change(v, old, &next, "member.roles")
 }
@@ -69,7 +69,7 @@ func (s *State) mayRule(v fsm.ModuleView, by *Rights, m *Member) *fsm.Error {
 		}
 	}
 	if len(m.Grants) == 0 && !s.holds(v, by, Write("member"), pathOf(v, m.Account, m.Account)) {
-		return forbidden("You need the permission to change members in all of %s. Ask an owner.", message.Account(m.Account))
+		return forbidden("You do not have permission to change members across the whole account %s. Ask an owner to make this change.", message.Account(m.Account))
 	}
 	return nil
 }

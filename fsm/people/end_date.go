@@ -62,7 +62,7 @@ func (s *State) setEnd(v fsm.ModuleView, by *Rights, next *Member, at int64) *fs
 // mayChangeEnd refuses somebody who stands lower than whoever has set a member's end date.
 func (s *State) mayChangeEnd(v fsm.ModuleView, by *Rights, m *Member) *fsm.Error {
 	if m.EndsAt != 0 && s.highestPlace(v, by, pathOrRoot(v, m.Account, m.EndSetFrom)) == "" {
-		return forbidden("An admin at a higher level set the date on which access ends for %s. Ask an admin at that level to change the date.", message.Member(m.ID))
+		return forbidden("You cannot change when access ends for %s, because a higher-level admin set that date. Ask an admin at that level to change it.", message.Member(m.ID))
 	}
 	return nil
 }

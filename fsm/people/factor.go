@@ -24,7 +24,7 @@ const (
 	MinSecondPassword = 8
 )
 
-var errShort = conflict("A password with fewer than %d characters is allowed only with 2FA. Choose a longer password first.", MinPassword)
+var errShort = conflict("Without 2FA, your password must have at least %d characters. Choose a longer password.", MinPassword)
 
 // owner returns a person as he may be changed. His epoch is that of the session that asks.
 func (s *State) owner(v fsm.ModuleView, id string, epoch uint64) (*Person, *fsm.Error) {
@@ -116,7 +116,7 @@ func (c ConfirmTOTP) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.E
 		return plan, err
 	}
 	if p.TOTP == nil || p.TOTP.Confirmed || !bytes.Equal(p.TOTP.Sealed, c.Sealed) {
-		return plan, conflict("There is no 2FA setup to confirm. Start the setup again.")
+		return plan, conflict("This 2FA setup is no longer in progress. If 2FA is not enabled yet, start the setup again.")
 	}
 	p.TOTP = &TOTP{Sealed: c.Sealed, Confirmed: true, LastStep: c.Step}
 	p.Recovery = c.Recovery

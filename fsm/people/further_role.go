@@ -73,7 +73,7 @@ func (s *State) setRoleEnds(v fsm.ModuleView, by *Rights, next *Member, named []
 		case next.ID == by.ID:
 			return forbidden("You cannot set the end date of your own role. Ask another admin.")
 		case held.Source != "":
-			return conflict("The role %s in %s comes from a group in your identity provider. To end it, take the member out of that group.", message.Role(g.Role), message.Entity(g.Entity))
+			return conflict("You cannot set an end date for the role %s in %s, because the role comes from a group in your identity provider. To end the role, take the member out of that group.", message.Role(g.Role), message.Entity(g.Entity))
 		case g.endsBy(v.Now()):
 			var f fsm.Faults
 			f.Add("ends_at", "The role's end date is in the past. Choose a later date, or remove the role now.")

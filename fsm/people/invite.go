@@ -63,9 +63,9 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 			next.Removed, next.Status = false, Invited
 		}
 	} else if s.Member(c.Account, c.Member) != nil || fresh && s.persons[person.ID] != nil {
-		return p, conflict("The ID generated for the new member is already in use. Retry to generate another.")
+		return p, conflict("Bursar could not create the member, because it generated an ID that is already in use. Retry the invitation.")
 	} else if len(s.in(c.Account).members) >= MaxMembers {
-		return p, conflict("The account %s has had %d members, which is the limit. Removed members count too.", message.Account(c.Account), MaxMembers)
+		return p, conflict("You cannot invite a new member, because the account %s has reached its limit of %d members, including removed members.", message.Account(c.Account), MaxMembers)
 	}
 	if next.Grants, err = s.add(v, by, old, next.Grants, givenBy(c.Grants, c.By, "")); err != nil {
 		return p, err
@@ -118,11 +118,11 @@ func (s *State) invitation(v fsm.ModuleView, by *Rights, m *Member, c *Invite) (
 		return nil, conflict("Bursar could not create a valid invitation link. Send the invitation again.")
 	}
 	if len(m.Grants) == 0 && !s.holds(v, by, Write("member"), pathOf(v, m.Account, m.Account)) {
-		return nil, forbidden("The invitation has no role. Choose a role, and where it applies. Only an admin who can change all members of %s can invite somebody without a role.", message.Account(m.Account))
+		return nil, forbidden("The invitation has no role. Choose a role and where it applies, or ask an owner of %s to send the invitation without one.", message.Account(m.Account))
 	}
 	for _, g := range m.Grants {
 		if role := s.roleAt(v, m.Account, g.Role); role == nil || !s.MayGive(v, by, m.ID, role, g.Entity) {
-			return nil, forbidden("%s is already invited, with roles that you are not allowed to give, so you cannot change the invitation. Add more roles once they have accepted it.", c.Person.Email)
+			return nil, forbidden("%s already has an invitation with roles that you are not allowed to give. Wait until they accept the invitation, and then add more roles.", c.Person.Email)
 		}
 	}
 	inv := c.Invitation
@@ -202,7 +202,7 @@ func (s *State) add(v fsm.ModuleView, by *Rights, m *Member, have, more []Grant)
 		return nil, cmp.Or(refused, err)
 	}
 	if len(out) > MaxGrants {
-		return nil, conflict("A member can have at most %d roles, and this would make %d. Instead of giving a role in each of several teams, give it once at a level that contains them.", MaxGrants, len(out))
+		return nil, conflict("This member would have %[2]d roles, and the limit is %[1]d. Give fewer roles. For example, replace roles in several teams with one role at the level above them.", MaxGrants, len(out))
 	}
 	return out, nil
 }
@@ -230,7 +230,7 @@ func (s *State) mayNotGive(by *Rights, to string, role *Role, entity string) *fs
 	if to != "" && to == by.ID {
 		return forbidden("You cannot give yourself the role %[2]s in %[1]s. Ask another admin.", message.Entity(entity), message.Role(role.ID))
 	}
-	return forbidden("You cannot give or remove the role %s in %s. That needs the permission to change members there, and you must also have all of the role's permissions yourself. Ask an admin at a higher level.", message.Role(role.ID), message.Entity(entity))
+	return forbidden("You are not allowed to give or remove the role %s in %s. Ask an admin who can change members there and has all of that role's permissions.", message.Role(role.ID), message.Entity(entity))
 }
 
 // memberOf returns a person's member in an account, or nil.

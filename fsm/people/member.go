@@ -246,7 +246,7 @@ func (s *State) Accept(v fsm.ModuleView, m *Member) (*Member, *fsm.Error) {
 		return g.Source == "" && (role == nil || !s.MayGive(v, s.rights(v, m.Account, By{ID: g.By}), m.ID, role, g.Entity))
 	})
 	if len(m.Grants) > 0 && len(next.Grants) == 0 {
-		return nil, conflict("This invitation is no longer valid, because its sender is no longer allowed to give the roles that it offers. Ask for a new invitation.")
+		return nil, conflict("This invitation is no longer valid. The person who invited you can no longer give the roles that you were offered. Ask for a new invitation.")
 	}
 	return &next, nil
 }
@@ -262,7 +262,7 @@ func (s *State) acceptLink(v fsm.ModuleView, m *Member) (*Member, *fsm.Error) {
 	}
 	by := s.rights(v, m.Account, By{ID: m.Invitation.By})
 	if slices.ContainsFunc(next.Grants, func(g Grant) bool { return s.mayTake(v, by, g) != nil }) {
-		return nil, conflict("This invitation offers roles that its sender is not allowed to give. Ask for a new invitation.")
+		return nil, conflict("You cannot accept this invitation, because the person who invited you is not allowed to give the roles that you were offered. Ask another admin for a new invitation.")
 	}
 	next.Unproven = !s.Rules(v, by)
 	if s.isInvitedByBackend(v, m) {

@@ -42,7 +42,7 @@ func (c MoveMember) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error
 		if holdsRoleAt(c.To) {
 			return p, nil // a repeated request
 		}
-		return p, conflict("%s has no role and no personal key in %s. Choose the team or project that they are in now.", message.Member(c.Member), message.Entity(c.From))
+		return p, conflict("%s cannot be moved out of %s, because they have no role or personal key there. Move them from the team or project that they are in now.", message.Member(c.Member), message.Entity(c.From))
 	}
 	next := *old
 	next.UpdatedAt = v.Now()
@@ -86,7 +86,7 @@ func (c MoveMember) check(s *State, v fsm.ModuleView) *fsm.Error {
 		case e.Archived:
 			f.Add("to", "Members cannot be moved to %s, because it is archived. Restore it first.", message.Entity(e.ID))
 		case c.From == c.To:
-			f.Add("to", "The member would stay where they are. Choose a different team or project to move them to.")
+			f.Add("to", "You chose the same team or project to move the member from and to. Choose a different destination.")
 		}
 	}
 	return f.Err()

@@ -97,7 +97,7 @@ func (s *State) ProvidersFor(m *Member) (ids []string) {
 // give it himself. source is what has the groups.
 func (s *State) checkGroupRoles(v fsm.ModuleView, f *fsm.Faults, by *Rights, roles []GroupRole, source string) *fsm.Error {
 	if len(roles) > MaxGroupRoles {
-		f.Add("roles", "There are %d mappings of groups to roles. Keep at most %d.", len(roles), MaxGroupRoles)
+		f.Add("roles", "You have listed %d group-to-role mappings, and the limit is %d. Remove some of them.", len(roles), MaxGroupRoles)
 	}
 	if err := f.Err(); err != nil {
 		return err
@@ -129,7 +129,7 @@ func (c PutProvider) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.E
 	}
 	by := s.rights(v, p.Account, c.By)
 	if !s.Rules(v, by) {
-		return plan, forbidden("An identity provider could let somebody sign in as any member of %s, so you need an owner's permissions to set one up. Ask an owner.", message.Account(p.Account))
+		return plan, forbidden("Only an owner can add or change an identity provider, because it controls who can sign in to %s. Ask an owner.", message.Account(p.Account))
 	}
 	var f fsm.Faults
 	f.ID("id", "identity provider's ID", p.ID)
@@ -177,7 +177,7 @@ func (c DeleteProvider) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fs
 		return plan, conflict("The account %s requires SSO, and this is its last identity provider. Stop requiring SSO first.", message.Account(c.Account))
 	}
 	if len(s.Providers(c.Account)) == 1 && s.ownersNeedProvider(c.Account) {
-		return plan, conflict("The owners of %s can sign in only through this identity provider. First invite an owner who signs in with a password.", message.Account(c.Account))
+		return plan, conflict("You cannot delete this identity provider, because the owners of %s have no other way to sign in. First add an owner who signs in with a password.", message.Account(c.Account))
 	}
 	plan.Do = func(t *fsm.Txn) {
 		s.dropGroupRoles(t, &Provider{Account: old.Account, ID: old.ID}, "", func(Grant) bool { return true })

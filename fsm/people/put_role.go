@@ -100,14 +100,14 @@ func (s *State) mayWriteRole(v fsm.ModuleView, by *Rights, r *Role, before []Per
 	}
 	for _, p := range r.Permissions {
 		if !slices.Contains(before, p) && !s.holds(v, by, p, root) {
-			return forbidden("You cannot give a role the permission to %[3]s, because you do not have that permission yourself for the whole account %[2]s. Ask an owner.", p, message.Account(r.Account), p.Words())
+			return forbidden("You cannot add the permission to %[3]s to this role, because you do not have it across the whole account %[2]s. Ask an owner.", p, message.Account(r.Account), p.Words())
 		}
 	}
 	for _, id := range s.MemberIDs(r.Account) { // in order, so that every replica names the same entity
 		m := s.Member(r.Account, id)
 		for _, g := range m.Grants {
 			if g.Role == r.ID && !s.MayGive(v, by, m.ID, r, g.Entity) {
-				return forbidden("You cannot make this change, because members in %s have this role. The role would give them permissions that you are not allowed to give. Create another role instead.", message.Entity(g.Entity))
+				return forbidden("You cannot make this change to the role, because members in %s would get permissions that you are not allowed to give them. Create a new role instead.", message.Entity(g.Entity))
 			}
 		}
 	}

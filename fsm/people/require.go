@@ -56,7 +56,7 @@ func (c RequireSignIn) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm
 	case c.Require == RequireOIDC && len(s.Providers(c.Account)) == 0:
 		return plan, conflict("The account %s cannot require SSO, because it has no identity provider. Add one first.", message.Account(c.Account))
 	case c.Factors != nil && Himself(c.Factors) && c.Require.lacks(c.Account, c.Factors) != LacksNothing:
-		return plan, conflict("You did not sign in with the method that you want to require, so requiring it would lock you out. Sign in with that method yourself first, and then require it.")
+		return plan, conflict("Requiring this sign-in method would lock you out, because you signed in another way. Sign in with this method first, and then require it.")
 	}
 	plan.Do = func(t *fsm.Txn) {
 		if c.Require == RequireNothing {

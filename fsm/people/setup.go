@@ -84,7 +84,7 @@ func (c OfferSetup) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 	case s.HasOwner():
 		return plan, ErrHasOwner
 	case c.Link.Digest == [32]byte{} || c.Link.ExpiresAt <= v.Now():
-		return plan, conflict("The new setup link has no secret, or has already expired. This is an internal error.")
+		return plan, conflict("Bursar could not create a valid setup link, and will retry automatically.")
 	}
 	next := s.setup
 	next.Links = slices.DeleteFunc(slices.Clone(next.Links), func(l SetupLink) bool { return l.Node == c.Link.Node || l.ExpiresAt <= v.Now() })
@@ -149,7 +149,7 @@ func (c FirstOwner) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 	case c.Person.Password == "":
 		return plan, conflict("The first owner needs a password. Enter one.")
 	case s.ids[c.Member] != nil || s.persons[c.Person.ID] != nil:
-		return plan, conflict("The ID generated for the new member is already in use. Retry to generate another.")
+		return plan, conflict("Bursar could not create the member, because it generated an ID that is already in use. Retry the invitation.")
 	}
 	if err := s.checkSession(&x, now); err != nil {
 		return plan, err

@@ -71,16 +71,16 @@ func (s *State) identified(v fsm.ModuleView, provider *Provider, c *SignInOIDC) 
 	old := s.persons[s.identities[id]]
 	if old == nil {
 		if c.Email == "" || !validEmail(c.Email) || !provider.Vouches(c.Email) {
-			return nil, forbidden("The identity provider %q did not send a verified email address in an allowed domain. Ask your admin to check the domains and email verification in the SSO settings.", provider.ID)
+			return nil, forbidden("You cannot sign in through %q, because your email address is missing, is not verified, or is not in an allowed domain. Ask your admin to check the SSO settings.", provider.ID)
 		}
 		if s.refusesAddress(v, c.Account, c.Email) {
-			return nil, forbidden("The email address that the identity provider %q has for you is a member's former address. %s.", provider.ID, formerAddressRemedy)
+			return nil, forbidden("You cannot sign in through %[1]q with this email address, because it used to belong to a member. If you are that member, use your current address. If not, ask an owner to remove that member and erase their data.", provider.ID, formerAddressRemedy)
 		}
 		old = s.personIn(c.Account, c.Email)
 	}
 	if old == nil {
 		if s.persons[c.Person] != nil {
-			return nil, conflict("The user ID that Bursar generated for you is already in use. Sign in again to generate another.")
+			return nil, conflict("Bursar could not sign you in, because it generated a user ID that is already in use. Sign in again.")
 		}
 		old = &Person{ID: c.Person, Email: c.Email, Name: c.Name, CreatedAt: v.Now()}
 		var f fsm.Faults
@@ -95,7 +95,7 @@ func (s *State) identified(v fsm.ModuleView, provider *Provider, c *SignInOIDC) 
 	}
 	p.Identities = s.identitiesLeft(&p, c.Account)
 	if slices.ContainsFunc(p.Identities, func(i AccountIdentity) bool { return i.Account == id.Account && i.Issuer == id.Issuer }) {
-		return nil, forbidden("The address %s belongs to another user of the identity provider %q. Ask an admin to remove that member and invite you.", c.Email, provider.ID)
+		return nil, forbidden("The email address %s belongs to a member who signs in as a different user of %q. If the address is now yours, ask an admin to remove that member and invite you.", c.Email, provider.ID)
 	}
 	p.Identities = append(p.Identities, id)
 	return &p, nil
@@ -116,9 +116,9 @@ func (s *State) admitted(v fsm.ModuleView, provider *Provider, p *Person, c *Sig
 	m := s.memberOf(c.Account, p.ID)
 	switch {
 	case m == nil && s.Member(c.Account, c.Member) != nil:
-		return nil, conflict("The user ID that Bursar generated for you is already in use. Sign in again to generate another.")
+		return nil, conflict("Bursar could not sign you in, because it generated a user ID that is already in use. Sign in again.")
 	case m == nil && len(s.in(c.Account).members) >= MaxMembers:
-		return nil, conflict("The account %s has had %d members, which is the limit. Removed members count too.", message.Account(c.Account), MaxMembers)
+		return nil, conflict("You cannot invite a new member, because the account %s has reached its limit of %d members, including removed members.", message.Account(c.Account), MaxMembers)
 	case m == nil:
 		m = s.follow(v, &Member{ID: c.Member, Account: c.Account, Person: p.ID, Status: Active, Joined: true, Vouched: true, CreatedAt: v.Now()}, provider, c.Groups)
 		if len(m.Grants) == 0 {

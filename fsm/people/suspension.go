@@ -70,7 +70,7 @@ func (s *State) MayEndSuspension(v fsm.ModuleView, by *Rights, m *Member) *fsm.E
 		return nil
 	}
 	if from := suspendedFrom(v, m); s.highestPlace(v, by, from) == "" {
-		return forbidden("An admin at a higher level suspended %s. To resume or remove this member, or give their keys a new owner, you need the permission to change members in %s.", message.Member(m.ID), message.Entity(from[0].ID))
+		return forbidden("You cannot make this change, because a higher-level admin suspended %s. Ask an admin who can change members in %s.", message.Member(m.ID), message.Entity(from[0].ID))
 	}
 	return nil
 }

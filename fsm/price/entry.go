@@ -80,16 +80,16 @@ func (e *Entry) checkPrices(f *Faults) {
 		case !p.Field.valid():
 			f.add(e.Name, "", "One of its prices is in an unknown field. Remove that price.")
 		case i > 0 && e.Prices[i-1].Field >= p.Field:
-			f.add(e.Name, p.Field.String(), "The price is given twice or out of order. List each price once, in order.")
+			f.add(e.Name, p.Field.String(), "This price is listed twice, or the model's prices are in the wrong order. List each price once, and check the order.")
 		case !p.Value.valid():
-			f.add(e.Name, p.Field.String(), "The price is too large or has too many digits. Correct it.")
+			f.add(e.Name, p.Field.String(), "The price is too large or has too many digits. Enter at most 1000000 dollars per unit, with at most 18 significant digits and 30 decimal places.")
 		}
 	}
 }
 
 func (e *Entry) checkExtended(f *Faults) {
 	if e.OffPeak != nil && !e.OffPeak.valid() {
-		f.add(e.Name, fieldOffPeak, "The off-peak hours or prices are out of range or out of order. Correct them.")
+		f.add(e.Name, fieldOffPeak, "The off-peak hours or prices are not valid. Give at least one time range and one price, and check that no ranges overlap and no price is repeated.")
 	}
 	if problem := nameProblem(e.AliasOf); e.AliasOf != "" && problem != nil {
 		f.add(e.Name, fieldAliasOf, "%s", problem)
@@ -98,14 +98,14 @@ func (e *Entry) checkExtended(f *Faults) {
 		f.add(e.Name, fieldSearchUnit, "The billing unit of searches must be %s or %s.", perQuery, perPrompt)
 	}
 	if len(e.Gaps) > maxGaps || slices.ContainsFunc(e.Gaps, func(key string) bool { return key != markText(key) }) {
-		f.add(e.Name, fieldGaps, "The list of unimplemented keys must have at most %d valid key names.", maxGaps)
+		f.add(e.Name, fieldGaps, "This list has too many names, or a name that is not valid. Keep at most %d names, each with up to 58 letters, digits, periods, hyphens or underscores.", maxGaps)
 	}
 }
 
 // nameProblem returns what is wrong with a model's name, or nil.
 func nameProblem(name string) *message.Text {
 	if name == "" {
-		return message.New("A model's name cannot be empty. Enter 1 to 256 bytes.")
+		return message.New("A model's name is empty. Enter a name.")
 	}
 	if len(name) > MaxNameBytes {
 		return message.New("A model's name has %d bytes. Shorten it to at most %d.", len(name), MaxNameBytes)

@@ -43,7 +43,7 @@ func Document(data []byte) ([]byte, error) {
 		return fault(bytes.IndexByte(data, rest[0]), "It must be an object of models, such as {\"gpt-4o\": {\"input_cost_per_token\": 2.5e-06}}.")
 	}
 	if !jsonescape.Whole(data) {
-		return nil, Faults{{Syntax: true, Message: message.New("A Unicode escape in it is half of a surrogate pair. Complete or remove it.")}}
+		return nil, Faults{{Syntax: true, Message: message.New("It has an incomplete Unicode character, such as \\ud83d without the \\u code that must follow. Complete or remove that character.")}}
 	}
 	return data, nil
 }

@@ -139,11 +139,11 @@ func ParseEntry(name string, data []byte) (Entry, error) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(r.ignored)) {
 		if !KnownGap(key) {
-			r.faults.add(name, key, "Bursar knows no price of that name. The common ones are input_cost_per_token and output_cost_per_token.")
+			r.faults.add(name, key, "Bursar does not recognize this price field. Check its spelling. Common fields are input_cost_per_token and output_cost_per_token.")
 		}
 	}
 	if len(r.faults) == 0 && !e.Priced() {
-		r.faults.add(name, "", "It has no price. Give one, such as input_cost_per_token, or name another model in %s.", fieldAliasOf)
+		r.faults.add(name, "", "It has no price. Add one, such as input_cost_per_token. To use another model's prices instead, set %s to that model's name.", fieldAliasOf)
 	}
 	if e.check(&r.faults); len(r.faults) > 0 {
 		return Entry{}, r.faults

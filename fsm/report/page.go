@@ -152,7 +152,7 @@ func (p *page) endGroup() error {
 		switch {
 		case p.q.Capability != "" && p.q.Capability != a.Capability:
 		case a.TooLarge:
-			return conflict("The total of %s for the %s from %s is too large to report. Choose a shorter interval or smaller groups.", message.Metric(a.Capability), p.q.Bucket, message.Time(p.at.Start))
+			return conflict("The total of %s is too large to report for the %s that starts on %s. Choose a shorter interval, or split the usage further, such as by model.", message.Metric(a.Capability), p.q.Bucket, message.Time(p.at.Start))
 		case byCapability:
 			row := group
 			row.Capability, row.Events, row.Usage = a.Capability, a.Events, []fsm.Quantity{a.Quantity}

@@ -91,7 +91,7 @@ func (p *Pass) Tally(ctx context.Context, places []string, spans []Span, queries
 	}
 	for _, t := range tallies {
 		if t.tooLarge != "" {
-			return nil, conflict("The total of %s is too large to report. Choose a shorter time range or smaller groups.", message.Metric(t.tooLarge))
+			return nil, conflict("The total of %s is too large to report. Choose a shorter time range, or split the usage further, such as by model.", message.Metric(t.tooLarge))
 		}
 	}
 	return tallies, nil

@@ -137,7 +137,7 @@ func (p *plan) group() error {
 			p.dimension, p.metadata = byCenter, key
 		}
 		if p.byValue {
-			return invalid("group_by", "These groupings cannot be combined. Keep only one of them. You can also group by model or metric at the same time.")
+			return invalid("group_by", "You chose groupings that cannot be combined. Choose just one, plus model or metric if you need them.")
 		}
 		p.value, p.byValue = "", true
 	}
@@ -168,14 +168,14 @@ func (p *plan) filter() error {
 		p.value = memberSpender + modelname.Fold(q.Spender.ID)
 	case p.dimension == fsm.SumBySubject || q.Subject != "":
 		if q.Entity != "" || q.EntityType != "" || q.Member != "" || p.byValue && p.dimension != fsm.SumBySubject || q.Subject != "" && !strings.HasPrefix(q.Subject, p.stem) {
-			return invalid("subject", "A report by tag cannot also be filtered or grouped by team, member, entity type or a second tag. Remove the tag or the other choice. To combine them, look at the calls in the ledger.")
+			return invalid("subject", "This report combines a tag with a team, member, entity type or second tag, which is not supported. Remove one of those filters or groupings, or look at the individual calls in the ledger.")
 		}
 		p.dimension = fsm.SumBySubject
 		p.value = fsm.FoldedSubject(q.Subject)
 	case p.dimension == fsm.SumByMember:
 		p.value = modelname.Fold(q.Member)
 	case q.Member != "" && (p.byValue || q.Entity != ""):
-		return invalid("member", "A report on one member cannot also be grouped or filtered by team or entity type. Remove the member filter, or the other filter or grouping.")
+		return invalid("member", "You filtered this report by member, so you cannot also filter or group it by team or entity type. Remove one of the two.")
 	case q.Member != "":
 		p.dimension, p.value = fsm.SumByMember, modelname.Fold(q.Member)
 	case p.dimension == fsm.SumByType || q.EntityType != "" && !p.byValue:

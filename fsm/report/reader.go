@@ -58,7 +58,7 @@ func Stored(ctx context.Context, m *fsm.Machine, account string) Source {
 			return nil, "", err
 		}
 		if !isStored(p.dimension) {
-			return nil, "", invalid("group_by", "Usage cannot be grouped by metadata, provider or spender here. Choose another grouping.")
+			return nil, "", invalid("group_by", "This report cannot be grouped by metadata, provider, feature or spender. Choose another grouping, such as entity or model.")
 		}
 		from, err := start(&q)
 		if err != nil {
@@ -225,7 +225,7 @@ func (r *Reader) fill(ctx context.Context, t *table) error {
 		} else if r.engine != nil {
 			advice = "Choose a shorter time range, or wait until the ledger lines have been archived."
 		}
-		return invalid("from", "This report would have to read more than %d old ledger lines. %s", r.MaxLines, advice)
+		return invalid("from", "This report covers too much older usage (more than %d records). %s", r.MaxLines, advice)
 	}
 	for i := 0; i < len(t.filters) && err == nil && len(archived) > 0; i++ {
 		err = r.engine.Subtotals(ctx, t.request(t.filters[i], archived), t.visit)
@@ -239,7 +239,7 @@ func (r *Reader) fill(ctx context.Context, t *table) error {
 // read adds up the lines of one of a table's filters, except for the segments that it returns for the engine.
 func (r *Reader) read(l *fsm.Ledger, t *table, f *fsm.LedgerFilter) (archived []fsm.Segment, err error) {
 	if until, dropped := l.DroppedUntil(); dropped && f.From <= until {
-		return nil, conflict("This report needs individual calls, and retention has removed the calls up to %s. Choose a later start. For earlier times, only hourly, daily and monthly totals by team, by member or by tag remain.", message.Time(until))
+		return nil, conflict("This report cannot include calls up to %s, because they were deleted when their retention period ended. Choose a later start. For earlier dates, you can still get hourly, daily or monthly totals by team, member or tag.", message.Time(until))
 	}
 	if t.fitsSubtotals() {
 		return nil, l.Totals(f, t.visit)

@@ -20,7 +20,7 @@ func StatementDays(ctx context.Context, m *fsm.Machine, s *fsm.Statement) (rows 
 		return nil, err
 	}
 	if sum.lines.Count != s.Lines.Count {
-		return nil, conflict("This format needs usage by day, but only %d of the statement's %d ledger lines remain after retention or a write-off. Choose another format.", sum.lines.Count, s.Lines.Count)
+		return nil, conflict("This statement cannot be exported in FOCUS format, because only %d of its %d usage records remain. The rest were lost, or deleted when their retention period ended. Choose another format.", sum.lines.Count, s.Lines.Count)
 	}
 	for k, each := range sum.rows {
 		row, err := each.row(k)

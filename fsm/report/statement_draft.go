@@ -126,7 +126,7 @@ func (d *draft) draft(q *fsm.StatementQuery) (*fsm.Statement, error) {
 // continues the chain, because only lines in a finalized statement are dropped.
 func (d *draft) kept(head *fsm.StatementHead) error {
 	if until, dropped := d.ledger.DroppedUntil(); head.Loose && dropped && head.From <= until {
-		return conflict("Retention has removed the ledger lines up to %s, so earlier times cannot be previewed. Choose a later start, or open a finalized statement.", message.Time(until))
+		return conflict("You cannot preview a statement for this time range, because the calls up to %s were deleted when their retention period ended. Choose a later start, or open a finalized statement.", message.Time(until))
 	}
 	return nil
 }
@@ -191,7 +191,7 @@ func (d *draft) checkSkipsNoUsage(head *fsm.StatementHead) error {
 		return err
 	}
 	first, _, _ := period.MonthAt(d.timezone, start)
-	return conflict("%s cannot be finalized yet, because earlier months have usage that is not invoiced. Finalize %s first. To leave the earlier months unbilled, for example after a trial, finalize with an opening balance.", message.Month(head.ID), message.Month(first))
+	return conflict("%s cannot be finalized yet, because earlier months have usage that is not invoiced. Finalize %s first. If you never want to invoice that usage, such as after a trial, finalize with --opening-balance (opening_balance in the API).", message.Month(head.ID), message.Month(first))
 }
 
 // firstMonth returns the start of the first month with a line.

@@ -89,7 +89,7 @@ func (x *Trust) checkForm(f *fsm.Faults, version fsm.Version) {
 	}
 	for _, s := range x.Subjects {
 		if _, err := fsm.Subjects(nil).With([]byte(s.Name), []byte("x")); s.Name == fsm.SubjectMember {
-			f.Add("subjects.member", "A trust cannot have a tag named \"member\", because that name is built in. To identify members, set the trust's member claim to the token claim that holds their email address.")
+			f.Add("subjects.member", "The tag name \"member\" is reserved. Rename or remove this tag. To identify members, set the trust's member claim instead, such as to \"email\".")
 		} else if err != nil {
 			f.Add("subjects", "The trust cannot have the tag %.40q. %s", s.Name, err)
 		}
@@ -98,14 +98,14 @@ func (x *Trust) checkForm(f *fsm.Faults, version fsm.Version) {
 	f.Text("member_claim", "claim with the member's email", x.MemberClaim, MaxTextBytes)
 	switch {
 	case (x.Key == "") == (x.MemberClaim == ""):
-		f.Add("key", "The trust must say who is charged for its calls. Either choose an API key, or name the token claim that holds a member's email address. Do not set both.")
+		f.Add("key", "Choose who is charged for this trust's calls: an API key or the member named in each token. Set either the key or the member claim, but not both.")
 	case x.Key != "" && x.Entity != "":
 		f.Add("entity", "This trust charges its calls to a key, so it cannot also name a team to charge. Remove the team.")
 	case version.Old(replay.TrustsNeedNoOwner) && x.Key != "" && !x.narrowed() && slices.Contains(publicIssuers, x.Issuer):
 		f.Add("claims", "Anybody can get a token from %s, so this trust would accept tokens from strangers. Add a claim that says whose tokens to accept, such as sub=repo:acme/*.", x.Issuer)
 	}
 	if len(x.JWKS) > MaxKeySetBytes {
-		f.Add("jwks", "The public keys have %d bytes. Keep at most %d.", len(x.JWKS), MaxKeySetBytes)
+		f.Add("jwks", "The public keys are too large (%d bytes). Shorten the JWKS document to at most %d bytes.", len(x.JWKS), MaxKeySetBytes)
 	}
 }
 
@@ -134,13 +134,13 @@ func (x *Trust) checkTarget(f *fsm.Faults, v fsm.ModuleView) {
 	case k.Parent != "":
 		f.Add("key", "A trust cannot use a child key, because child keys expire automatically. Choose %s instead.", message.Entity(k.Top))
 	case k.SignIn:
-		f.Add("key", "This key is reserved for a member's logins, so a trust cannot use it. Choose another key, or charge each call to the member who is named in the call's token.")
+		f.Add("key", "This key is reserved for a member's logins. Choose another key. To charge each call to the member named in its token, set the trust's member claim instead of a key.")
 	case k.RevokedAt != 0:
 		f.Add("key", "This key is revoked. Choose another key.")
 	}
 	signsIn := func(p *people.Provider) bool { return p.Issuer == x.Issuer && p.ClientID == x.Audience }
 	if !x.narrowed() && slices.ContainsFunc(people.Of(v).Providers(x.Account), signsIn) {
-		f.Add("audience", "The trust's audience is your SSO client ID, so everybody who signs in through SSO could charge calls to this key. Add claims that a token must match, or charge each call to the member named in its token.")
+		f.Add("audience", "Anyone who signs in through your SSO could charge calls to this key, because the trust's audience is your SSO client ID. Add a claim that limits whose tokens are accepted, or set the trust's member claim instead of a key.")
 	}
 }
 
