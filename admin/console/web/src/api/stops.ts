@@ -104,7 +104,7 @@ export async function stoppedByGuarantee(account: string, pool: Balance): Promis
   if (!allocations) {
     return {
       title: "This may stop calls without an allocation",
-      says: "The account has too many budgets to preview this change. Calls that have no amount set aside for them share the rest of this budget, and are refused once it is used up.",
+      says: "Bursar cannot check whether this change would stop any calls, because the account has too many budgets. If you continue, calls without an allocation can use only the unallocated part of this budget. When that part runs out, they are refused.",
     };
   }
   const [left, promised] = [BigInt(pool.available ?? 0), allocations.reduce((sum, a) => sum + BigInt(a.available ?? 0), 0n)];

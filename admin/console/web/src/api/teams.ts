@@ -16,7 +16,7 @@ export const kinds = {
   project: {
     name: "Project",
     lead: "Admin",
-    about: "Its members and keys spend from one budget, and its admin manages them.",
+    about: "A project’s members and keys share one budget. The project’s admin manages those members and keys.",
   },
 };
 

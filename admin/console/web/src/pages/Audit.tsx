@@ -64,7 +64,7 @@ export function Audit() {
       <Failure error={verify.error ?? save.error} />
       {verify.data && (
         <Alert role="status" mb="sm" p="sm" variant="light" color={verify.data.valid ? "teal" : "red"} withCloseButton closeButtonLabel="Close" onClose={() => verify.reset()}>
-          {verify.data.valid ? "All changes are intact: none was altered or removed." : `The hash chain is broken at change ${verify.data.broken_at}, so the audit trail may have been altered. Compare this node's copy with another node's before you trust it.`}
+          {verify.data.valid ? "All changes are intact: none was altered or removed." : `The audit trail failed verification at change ${verify.data.broken_at}: a change may have been altered or removed. Before you rely on this node's audit trail, compare it with the copy on another node.`}
         </Alert>
       )}
       <div className={open ? "split open" : "split"}>

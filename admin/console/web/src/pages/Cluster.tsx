@@ -91,7 +91,7 @@ function Leases({ nodes }: { nodes: string[] }) {
   return (
     <Card title="Leases" note={`the share of a budget that each node can spend without asking the leader, for this account’s ${data?.next ? `${fullest} most used ` : ""}budgets`}>
       <Failure error={error} />
-      {rows?.length === 0 && <Note>There are no leases yet. A lease is a share of a budget that one node reserves. The node gets it when it first checks a call against that budget.</Note>}
+      {rows?.length === 0 && <Note>No node holds a share of a budget yet. A node reserves its share, called a lease, the first time it checks a call against that budget.</Note>}
       {!!rows?.length && (
         <div className="table-scroll" tabIndex={0}><table>
           <thead><tr><th scope="col">Budget</th>{nodes.map((n) => <th key={n} scope="col">{n}</th>)}</tr></thead>
@@ -158,7 +158,7 @@ function Act({ what, of: m, close }: { what: Doing; of: Member; close: () => voi
   const says = {
     lead: ["Transfer leadership", `${m.id} becomes the leader. Calls are still checked meanwhile, but changes pause briefly.`],
     remove: ["Remove", m.status === "live" ? `${m.id} returns its unused share of each budget, waits for its calls in progress to finish, and stops.` : `${m.id} leaves the cluster. Bursar cannot tell how much of its share of each budget was used, so that share cannot be spent until the budget resets, or the replace-after setting releases it.`],
-    forfeit: ["Forfeit", "This node still holds a share of some budgets (its leases), which no other node can spend. Forfeit the leases only if the node's disk is gone and you cannot wait for those budgets to reset. The amounts below are totals across all budgets."],
+    forfeit: ["Forfeit", "This node still holds shares of some budgets, called leases, that other nodes cannot spend. Forfeit them only if the node's disk is lost and you cannot wait for the budgets to reset. Each amount below is a total across all budgets."],
   }[what] as [string, string];
   const cli = what === "remove" ? `cluster remove ${quote(m.id)}${acceptLoss ? " --accept-loss" : ""}` : what === "lead" ? `cluster transfer ${quote(m.id)}` : `cluster forfeit ${quote(m.id)}${charge === "true" ? " --charge" : " --free"}`;
   const call = what === "lead" ? { method: "POST", path: "/v1/cluster/transfer-leadership", body: { to: m.id } } : { method: "POST", path: `/v1/cluster/nodes/${m.id}/${what}${acceptLoss ? "?accept_loss=true" : ""}`, body: what === "forfeit" ? { charge: charge === "true" } : undefined };

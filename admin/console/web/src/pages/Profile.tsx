@@ -21,7 +21,7 @@ export function Profile() {
   const me = useMe();
   const { bySSO } = useSessions(!!me.person);
   if (!me.known) return <div className="page"><Head title="Profile" /><section className="card"><Waiting /></section></div>;
-  if (!me.person) return <div className="page"><Head title="Profile" /><Empty title="You are signed in with an access token"><Note>A token has no profile. Members sign in by email, and manage their password, 2FA and sessions here.</Note></Empty></div>;
+  if (!me.person) return <div className="page"><Head title="Profile" /><Empty title="You are signed in with an access token"><Note>Access tokens have no profile. To manage your password, 2FA and sessions, sign in with your email.</Note></Empty></div>;
   return (
     <div className="page">
       <Head title="Profile" note={me.person.email} />

@@ -196,7 +196,7 @@ function Delete({ of: p, all, mayBeMore, close }: { of: Provider; all: Provider[
         {lost.length > 0 && <li><b>No other provider has {lost.join(", ")}:</b> those requests are refused{unless}.</li>}
         {spares.length > 0 && <li>{lost.length ? "Other requests" : "Requests"} go to {spares.join(", ")} instead, and are still charged.</li>}
         {hasUnchecked && <li>{others.length === 0 && <b>No other provider is listed here. </b>}Requests for models that no other provider serves are refused{unless}.</li>}
-        {budgets.length > 0 && <li>{keepsBudget ? "The provider’s budget is not deleted. It applies to any other provider with the same name." : "Its budget is deleted."}</li>}
+        {budgets.length > 0 && <li>{keepsBudget ? "The provider’s budget is kept, and applies to any other provider that has the same name as this one." : "Its budget is deleted."}</li>}
         <li>Files, conversations and responses stored at this provider can no longer be used.</li>
         {p.credential_set && <li>Its credential is deleted.</li>}
       </ul>

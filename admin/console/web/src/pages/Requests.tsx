@@ -142,7 +142,7 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
           <Same cli={amount === BigInt(r.amount ?? 0) ? `request approve ${quote(account)} ${quote(r.id!)}` : undefined} call={{ method: "POST", path: `/v1/accounts/${account}/requests/${r.id}/approve`, body: { amount, until: r.until } }} />
         </>
       )}
-      {review && !review.may_decide && <Text size="sm">{review.may_raise && !review.approvers.length ? "Nobody else can approve this request. You have permission to raise the limit yourself." : `Waiting for ${approversOf(r)} to decide.`}</Text>}
+      {review && !review.may_decide && <Text size="sm">{review.may_raise && !review.approvers.length ? "There is nobody to approve this request, but you can raise the limit yourself." : `Waiting for ${approversOf(r)} to decide.`}</Text>}
       {review?.may_withdraw && (
         <Group gap={8}>
           {review.may_raise && <Button loading={raise.isPending} onClick={() => raise.mutate(undefined)}>Add {quantity(capability, asked)}</Button>}

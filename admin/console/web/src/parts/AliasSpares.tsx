@@ -49,7 +49,7 @@ function AddSpare({ of: a, close }: { of: Alias; close: () => void }) {
           </b>{" "}
           as {a.model}. Do not add this provider if those prompts must stay in one region.
         </li>
-        <li>Priorities and weights decide which provider is tried first.</li>
+        <li>Each provider’s Priority and Weight settings decide which provider is tried first.</li>
         {!a.spare_own && <li>All accounts can call the alias.</li>}
       </ul>
     </Confirm>

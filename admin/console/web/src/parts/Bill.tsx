@@ -34,7 +34,7 @@ export function Bill() {
   return (
     <div className="sheet bill" data-over={over || undefined} onDragOver={(e) => { e.preventDefault(); setOver(true); }} onDragLeave={() => setOver(false)}
       onDrop={(e) => { e.preventDefault(); setOver(false); void read(e.dataTransfer.files[0]); }}>
-      <Card title="The provider’s bill" note={file?.name ?? "Drop its CSV or .xlsx export here to see where it differs from the ledger."}
+      <Card title="The provider’s bill" note={file?.name ?? "Drop the bill here as a CSV or .xlsx file to compare it with the spend that Bursar recorded."}
         tools={<>
           {!file && addsReports && <NewCostReport />}
           {file && <Button variant="subtle" mr={8} onClick={() => setFile(undefined)}>Close</Button>}

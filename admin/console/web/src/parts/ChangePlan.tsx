@@ -25,7 +25,7 @@ export function ChangePlan({ of: k, close }: { of: Kin; close: () => void }) {
   if (change.data?.warnings) return <Modal opened onClose={close} title={title}><SavedWith warnings={change.data.warnings} close={close} /></Modal>;
   return (
     <FormDialog title={title} close={close} submit={() => change.mutate()}>
-      <MultiSelect {...longPicker} label="Policies" description="If a policy adds a budget that resets, usage from earlier in the current period counts toward that budget." maxValues={16} disabled={!bound.data}
+      <MultiSelect {...longPicker} label="Policies" description="If a policy adds a recurring budget, such as a monthly one, usage so far in the current period counts toward it." maxValues={16} disabled={!bound.data}
         value={body.policies} onChange={setChosen} data={all.data?.items.map((p) => ({ value: p.id!, label: p.name || p.id! })) ?? []} />
       {all.data && bound.data && <Text size="sm" role="status">{budgets.length ? `These policies give it ${budgets.map(limitText).join(", ")}.` : "These policies do not add a budget."}</Text>}
       {chosen && <AlreadyUsed entity={k.id} budgets={budgets} backfill />}

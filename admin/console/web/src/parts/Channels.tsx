@@ -42,7 +42,7 @@ export function Channels() {
     <>
       <div className={open ? "split open" : "split"}>
         <Grid label="Channels" rows={data?.items} error={error} columns={columns} id={(c) => c.id!} selected={(c) => c === open} onSelect={(c) => set({ channel: c?.id }, { replace: !!query.channel })}
-          empty={<div className="empty"><b>No channels yet</b><span>A channel delivers the events that you choose by email, Slack or webhook, for the whole account or one part of it.</span>{me.can("alert:write") && <><Button onClick={() => set({ new: "channel" })}>New channel</Button>{me.holds("alert:write") && <FirstStep to="channel" />}</>}</div>} />
+          empty={<div className="empty"><b>No channels yet</b><span>Create a channel to get notifications by email, Slack or webhook. You choose the events, and whether they come from the whole account or one part, such as a team.</span>{me.can("alert:write") && <><Button onClick={() => set({ new: "channel" })}>New channel</Button>{me.holds("alert:write") && <FirstStep to="channel" />}</>}</div>} />
         {open && <ChannelPanel key={open.id} of={open} close={() => set({ channel: undefined })} />}
       </div>
       {query.new === "channel" && me.can("alert:write") && <ChannelForm close={(id) => set({ new: undefined, channel: id }, { replace: true })} />}

@@ -21,7 +21,7 @@ export function CostCenter({ of: k, close }: { of: Kin; close: () => void }) {
   const save = useChange((_: void, a) => edit(["accounts", a, "entities"], having(data?.metadata?.[key]), having(value.trim())), close);
   return (
     <FormDialog title={`Cost center of ${k.name || k.id}`} close={close} submit={() => save.mutate()}>
-      <Field label="Cost center" description="Everything under it inherits this cost center. Leave the field empty to inherit the cost center from the level above." value={value} onChange={setTyped} data-autofocus />
+      <Field label="Cost center" description="This cost center also applies to the levels below. Leave the field empty to use the cost center from the level above." value={value} onChange={setTyped} data-autofocus />
       {choosesKey && <Field label="Metadata key" required value={key} onChange={(text) => setKey(text.trim())} />}
       <Failure error={error ?? save.error} />
       <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={typed === undefined}>Save</Button></Group>

@@ -41,7 +41,7 @@ export function CostReportForm({ of: r, close }: { of?: CostReport; close: () =>
       <PasswordInput label="Admin key" description="The provider’s admin key, not an API key. Encrypted at rest, and never shown again." placeholder={r && "Leave empty to keep the stored one"} autoComplete="off" value={key} onChange={(e) => setKey(e.currentTarget.value)} />
       {!r && me.operates && <Check label="Only this account’s own providers" description="When this is off, the report covers the providers that all accounts share, and includes every account’s calls to them." checked={own} onChange={setOwn} />}
       <TagsInput label="Providers" description="The providers whose calls this bill covers." data={known.filter((p) => p.own === own).map((p) => p.id!)} value={providers} onChange={setProviders} />
-      <TagsInput label="Models" description="If applications call these models without the gateway and report the usage to Bursar, that usage is also compared with the bill." placeholder={kind === "openai" ? "gpt-*" : "claude-*"} value={models} onChange={setModels} />
+      <TagsInput label="Models" description="List the models that your applications call directly, without the gateway. The usage that they report to Bursar for these models is also compared with the bill." placeholder={kind === "openai" ? "gpt-*" : "claude-*"} value={models} onChange={setModels} />
       <Group grow align="start">
         <Field label="Tolerance in USD a day" inputMode="decimal" value={tolerance} onChange={setTolerance} />
         <Field label="Base URL" placeholder="The provider’s public API" value={url} onChange={setURL} />

@@ -110,7 +110,7 @@ export function LowBalanceForm({ budget: b, close }: { budget: Balance; close: (
       <Field
         mt={8}
         label="Alert at"
-        description="An alert is sent when usage reaches each of these percentages of the active credit grants. After a new grant or a renewal, the same alerts can be sent again."
+        description="You get an alert when each of these percentages of the active credit grants has been used. The alerts can repeat after a new grant or a renewal."
         placeholder="e.g. 50, 80"
         rightSection="%"
         value={alerts ?? stored?.alert_thresholds?.join(", ") ?? ""}

@@ -137,7 +137,7 @@ function Move({ of: k, close }: { of: Kin; close: () => void }) {
   return (
     <FormDialog title={`Move ${k.name || k.id}`} close={close} submit={move.submit}>
       <EntityField label="New parent" value={parent} onChange={setParent} required data-autofocus />
-      <Text size="sm">Everything below it moves too. Later calls are charged to the budgets of its new parents; past spend stays where it was.</Text>
+      <Text size="sm">Everything it contains moves too. Future calls are charged to the budgets above its new position. Past spend does not move.</Text>
       <SaveButtons save={move} label="Move" disabled={!parent} close={close} />
       <Same cli={`entity move ${quote(account)} ${quote(k.id)} ${quote(parent || "PARENT")}`} call={{ method: "POST", path: `/v1/accounts/${account}/entities/${k.id}/move`, body: { parent } }} />
     </FormDialog>

@@ -82,7 +82,7 @@ function Effects({ of: x }: { of: Schemas["Erasure"] }) {
   const removed = Object.entries(x.removed).map(([kind, n]) => `${n.toLocaleString("en")} ${kinds[kind]?.[Number(n) === 1 ? 0 : 1] ?? kind}`);
   return (
     <Text size="sm" component="div">
-      {Number(x.clear_lines) > 0 && <Alert color="orange" p="xs" mb="sm">Some of their usage was recorded without a pseudonym. Those ledger lines keep the name.</Alert>}
+      {Number(x.clear_lines) > 0 && <Alert color="orange" p="xs" mb="sm">This person’s name will remain in some usage records, because those records were saved without a pseudonym.</Alert>}
       <Text size="sm" fw={700}>{x.dry_run ? "Will be removed" : "Removed"}</Text>
       <ul className="says">{removed.length ? removed.map((what) => <li key={what}>{what}</li>) : <li>Nothing was found. Check the spelling.</li>}</ul>
       <Text size="sm" fw={700} mt="sm">Not removed</Text>

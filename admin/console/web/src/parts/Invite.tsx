@@ -59,7 +59,7 @@ function useGrant() {
         <Select label="Role" value={option} onChange={(v) => v && setOption(v)} data={options} />
         {whole ? <TextInput label="At" value={accountName || account} readOnly /> : <EntityField label="At" placeholder={`a ${tiers?.filter((t) => !unused.includes(t)).join(" or ") || "place"}`} type={tiers} value={entity} onChange={setEntity} required />}
       </Group>
-      {place?.budgets.length === 0 && <Warnings of={["Give this team a budget to limit its shared keys. A team admin can create shared keys, and per-member limits do not apply to those keys."]} />}
+      {place?.budgets.length === 0 && <Warnings of={["A team admin can create shared keys, which per-member limits do not cover. To limit spend on those keys, give this team a budget."]} />}
       {says.length > 0 && <Text size="xs" c="dimmed">May {says.slice(0, 6).join(", ")}{says.length > 6 ? ` and ${says.length - 6} more` : ""}.</Text>}
     </>
   );

@@ -46,7 +46,7 @@ function Overrun({ line }: { line: Line }) {
   const [, cause = "", usd = "0", tokens = "0"] = /^(\w+) usd=(\d+) tokens=(\d+)$/.exec(line.metadata[overrunMark] ?? "") ?? [];
   if (!overrunCauses[cause]) return null;
   const excess = usd === "0" ? count(Number(tokens), "token") : costOfCall(BigInt(usd));
-  return <Note>This call exceeded its reservation by {excess}, because {overrunCauses[cause]}.</Note>;
+  return <Note>This call used {excess} more than Bursar had reserved for it, because {overrunCauses[cause]}.</Note>;
 }
 
 const inDollars = (nano: number) => shift(String(nano), -9);

@@ -134,7 +134,7 @@ function Correct({ line, cost, close }: { line: Line; cost: bigint; close: () =>
         <SegmentedControl size="xs" aria-label="Correction" value={kind} onChange={(v) => setKind(v as Kind)} data={[{ value: "void", label: "Void" }, { value: "adjust", label: "Change the cost" }, { value: "reprice", label: "Reprice", disabled: line.cost_stated }]} />
         {kind === "adjust" && <Field label="Correct cost" leftSection="$" value={usd} onChange={setUsd} error={amount === undefined ? `Enter an amount with at most ${decimalsOf("usd")} decimals.` : undefined} />}
         <Field label="Reason" placeholder="Recorded in the ledger" value={reason} onChange={setReason} />
-        {after && <Text size="sm" role="status">It will count as {costOfCall(after.usd ?? 0)} instead of {costOfCall(cost)}. The original line is kept; a new one records the difference, and budgets are updated.</Text>}
+        {after && <Text size="sm" role="status">This call will count as {costOfCall(after.usd ?? 0)} instead of {costOfCall(cost)}, and budgets will be updated. Bursar keeps the original record and adds a correction.</Text>}
         <Failure error={preview.error ?? save.error} />
         <Group gap={8}><Button type="submit" color={kind === "void" ? "red" : undefined} loading={save.isPending} disabled={!ready || !after}>{kind === "void" ? "Void" : "Save"}</Button><Button variant="default" onClick={close}>Cancel</Button></Group>
         <Same cli={`${cli}${reason ? ` --reason ${quote(reason)}` : ""}`} call={{ method: "POST", path: `/v1/accounts/${account}/adjustments`, body }} />

@@ -67,7 +67,7 @@ export function MCPServerForm({ of: was, taken, close }: { of?: MCPServer; taken
   return (
     <FormDialog title={was ? `Edit “${was.id}”` : "New MCP server"} size="lg" close={close} submit={() => { listing.reset(); save.submit(); }}>
       {!was && <Field label="Name" placeholder="exa" value={id} onChange={(text) => setID(text.trim())} error={nameError} required data-autofocus />}
-      <Field label="URL" description="Its Streamable HTTP endpoint. The URL is not encrypted, so keep keys out of it." placeholder="https://mcp.example.com/mcp" value={url} onChange={(text) => setURL(text.trim())} required />
+      <Field label="URL" description="The server’s Streamable HTTP endpoint. Do not put keys in the URL, because Bursar stores it unencrypted." placeholder="https://mcp.example.com/mcp" value={url} onChange={(text) => setURL(text.trim())} required />
       {credential.fields}
       {fields(<SmallButton disabled={!id || !url || !valid || !headersValid} loading={listing.isPending} onClick={() => listing.mutate()}>List its tools</SmallButton>)}
       {listing.data && listed?.url === url && <Objected to={listing.data} />}
@@ -78,7 +78,7 @@ export function MCPServerForm({ of: was, taken, close }: { of?: MCPServer; taken
         <Stack gap="sm" mt="xs">
           <Check label="Errors are free" description="A tool call is not charged if its result has isError set to true." checked={freeErrors} onChange={setFreeErrors} />
           <NumberInput label="Longest silence" description="If the MCP server sends nothing for this long, the gateway ends the call. The call is still charged." placeholder="120 seconds" suffix=" seconds" min={0.1} max={3600} decimalScale={3} value={timeout ? timeout / 1000 : ""} onChange={(v) => setTimeoutMS(Math.round(Number(v) * 1000) || undefined)} />
-          <TagsInput label="Headers" description="For a key that is not sent as a bearer token. Encrypted at rest, and never shown again." placeholder={headers.length ? "" : stored.length ? `Leave empty to keep: ${stored.join(", ")}` : "X-Api-Key: …"}
+          <TagsInput label="Headers" description="If the server expects its key in a custom header instead of as a bearer token, add that header here. Values are stored encrypted and never shown again." placeholder={headers.length ? "" : stored.length ? `Leave empty to keep: ${stored.join(", ")}` : "X-Api-Key: …"}
             value={headers} onChange={setHeaders} splitChars={[]} error={!headersValid && "Write each header as Name: value."} />
           {stored.length > 0 && !headers.length && <Check label="Remove the stored headers" checked={dropsHeaders} onChange={setDropsHeaders} />}
         </Stack>

@@ -65,7 +65,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   })}`;
   return (
     <FormDialog title="New budget" size="lg" close={close} submit={() => create.mutate()}>
-      <EntityField label="For" placeholder="A team, a key, a customer…" value={entity} onChange={setEntity} error={top ? "You cannot add a budget at this level. Choose one of its teams or users." : taken} required data-autofocus={!given || undefined} />
+      <EntityField label="For" placeholder="A team, a key, a customer…" value={entity} onChange={setEntity} error={top ? "You cannot add a budget at this level. Choose a team or user below it." : taken} required data-autofocus={!given || undefined} />
       <BudgetFields value={draft} onChange={setDraft} autoFocus={!!given} />
       {!had && !ofPool && <FollowsPeriod entity={entity} budgets={[budget]} />}
       {above && <SetAside from={above} checked={allocating} onChange={setAllocating} />}

@@ -152,7 +152,7 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
       {canExtend && (
         <Check
           label="Extend the current period to that day"
-          description="Use this to extend a trial, for example. No credits are added. A plan change that is scheduled earlier is postponed to that day."
+          description="Use this to extend a trial, for example. No credits are added. Any plan change that is due before that day is postponed until then."
           checked={extend}
           onChange={setExtend}
         />

@@ -75,7 +75,7 @@ export function Guarantee({ pool: b }: { pool: Balance }) {
   if (b.unallocated == null || b.enforcement !== "hard") return null;
   const used = hasCredits(b) ? " that are left" : `, and have used ${show(b.capability, b.unallocated_used ?? 0)}`;
   const says = b.guarantee_allocations
-    ? `Calls that have no amount set aside for them share the unallocated ${show(b.capability, b.unallocated)}${used}.`
+    ? `Calls without an allocation share the unallocated ${show(b.capability, b.unallocated)}${used}.`
     : "Allocations are limits, not guarantees: calls without an allocation can use up the whole budget.";
   if (!may) return <Text size="xs" c="dimmed" my={6}>{says}</Text>;
   return (

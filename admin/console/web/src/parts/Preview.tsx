@@ -56,7 +56,7 @@ export function Effects({ of }: { of: Preview }) {
       )}
       {changes.length > shownChanges && <Note>And {changes.length - shownChanges} more changes.</Note>}
       {expected.length > 0 && <Details of={expected} />}
-      {of.sample && <Note>The account is large, so this preview uses a sample, and more may be affected.</Note>}
+      {of.sample && <Note>This preview checks only a sample, because the account is large. Your change may affect more than is shown here.</Note>}
     </Stack>
   );
 }

@@ -73,7 +73,7 @@ export function useCredential(kind: Kind, own: boolean, stored: boolean) {
       {parts.map((f) => (f.secret ? secret(f.name, f.label) : <TextInput key={f.name} label={f.label} {...bind(f.name)} />))}
       {method === "structured" && !secretParts && <Textarea label="JSON key file" rows={3} spellCheck={false} {...bind("file")} />}
       <Text size="xs" c="dimmed">
-        {identity ? `The gateway signs in with the identity of ${identity.signsInAs} that it runs in. This method is available only for providers that all accounts share.` : "Encrypted at rest, and never shown again."}
+        {identity ? `No key is needed: the gateway uses the identity of ${identity.signsInAs} where it runs. You can use this method only for a provider that is shared by all accounts.` : "Encrypted at rest, and never shown again."}
       </Text>
     </Stack>
   );

@@ -163,7 +163,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
           {budget.field}
           {!asksModels && modelList}
           <TagsInput label="Model aliases" placeholder={aliases.length ? "" : aliasExamples[kind] ?? "fast = gpt-4o-mini"} value={aliases} onChange={setAliases}
-            error={badAlias && "Write each alias as: name that clients send = provider’s model name."} />
+            error={badAlias && "Write each alias as alias = provider’s model name, such as fast = gpt-4o-mini."} />
           <Check label="Serve only these names" checked={aliasesOnly} onChange={setAliasesOnly}
             description="Calls for these aliases do not go to a provider that serves all models, except that an account’s own provider can serve a shared provider’s alias. A name may end with *, as in groq/* = *" />
           {isHosted && (

@@ -26,7 +26,7 @@ export function useProviderOptions(p?: Provider, usualPrefix?: string) {
   const entries = priceAs.map((text) => pair(text, "=")), sent = headers.map((text) => pair(text, ":"));
   const errors = {
     factor: factor.trim() && (parseDecimal(factor) ?? "0") === "0" && "Enter a number above 0, such as 0.85.",
-    priceAs: incomplete(entries) && "Write each entry as: model = its name on the Prices page.",
+    priceAs: incomplete(entries) && "Write each entry as two model names joined by “=”: first the provider’s name for the model, then the name on the Prices page.",
     headers: incomplete(sent) && "Write each header as Name: value.",
   };
   const body = {

@@ -13,7 +13,7 @@ export function RefreshPrices() {
   const refresh = useChange<void, unknown>(() =>
     take(api.PUT("/v1/prices/refresh", { body: { url: daily ?? publicPriceMap, now: true } })),
   );
-  if (!me.operates) return <Text size="sm">An operator of the cluster can get newer prices.</Text>;
+  if (!me.operates) return <Text size="sm">Ask a cluster operator to refresh the prices.</Text>;
   const about = daily
     ? "Prices are also refreshed daily."
     : "This turns on the daily refresh from LiteLLM’s public price map on GitHub.";
@@ -23,7 +23,7 @@ export function RefreshPrices() {
         Refresh prices now
       </Button>
       <Text size="xs" c="dimmed" role="status">
-        {refresh.isSuccess ? "The refresh has begun. The audit log has its result." : about}
+        {refresh.isSuccess ? "The refresh has started. Check the audit trail for the result." : about}
       </Text>
       <Failure error={layers.error ?? refresh.error} />
     </Stack>

@@ -37,6 +37,6 @@ export function notesOf(entity: Noted, budget: Late | undefined): ReactNode[] {
   return [
     entity.moved_at && <Moved key="moved" of={entity} />,
     budget?.counts_from && <LateStart key="late" of={budget} />,
-    budget?.counting && <p key="counting">Earlier usage of this period is still being counted.</p>,
+    budget?.counting && <p key="counting">Bursar is still adding up usage from earlier in this period.</p>,
   ].filter(Boolean);
 }

@@ -29,7 +29,7 @@ export function Sinks() {
   return (
     <Card title="Log export" tools={writes && <SmallButton onClick={() => setEditing("new")}>New export</SmallButton>}>
       <Loading of={data} error={error} rows={2} />
-      {data?.items.length === 0 && <Note>None. An export (a sink, in the API) sends each request’s time, tokens, cost and latency to Langfuse, Grafana or anything that reads OpenTelemetry.</Note>}
+      {data?.items.length === 0 && <Note>No exports yet. Create one to send each request’s time, tokens, cost and latency to Langfuse, Grafana or another OpenTelemetry tool.</Note>}
       {!!data?.items.length && (
         <div className="table-scroll" tabIndex={0}><table aria-label="Log exports">
           <thead><tr><th scope="col">Name</th><th scope="col" className="text">URL</th><th scope="col" className="text">Requests</th><th scope="col" className="text">Content</th>
@@ -60,7 +60,7 @@ const headerOf = (text: string) => [text.slice(0, Math.max(0, text.indexOf(":"))
 
 const withoutContent =
   "When this is off, the export sends only each request’s time, key, team or customer, provider, model, status, latency, usage, cost, metadata and trace headers. " +
-  "If the ledger uses pseudonyms for members or for tags such as the end user, the export leaves those fields out.";
+  "Member names and tags, such as the end user, are left out if you use pseudonyms for them.";
 
 function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
   const { id: account } = useAccount();

@@ -52,7 +52,7 @@ function WriteOffForm({ segment, close }: { segment: string; close: () => void }
       <code style={{ overflowWrap: "anywhere" }}>{segment}</code>
       <ul className="says">
         <li><b>This cannot be undone.</b> First have an operator try to recover the file from a backup, and let a running restore finish.</li>
-        <li>The ledger lines in this file will be missing from statements that are not finalized yet. Those statements will say so. Balances and usage totals still include the lost lines.</li>
+        <li>Statements that are not finalized yet will leave out the usage recorded in this file, and will note that it is missing. Balances and usage totals still include that usage.</li>
         <li>Only someone with an owner’s permissions can write off this file. Bursar refuses the write-off if a copy of the file still exists.</li>
       </ul>
       <Field mt="sm" label="How it was lost" description="For the audit trail" required value={reason} onChange={setReason} />

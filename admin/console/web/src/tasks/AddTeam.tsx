@@ -94,7 +94,7 @@ function AddPlace({ kind, close }: { kind: Kind; close: () => void }) {
       valid={!!id && !taken && possible && monthly.valid && joining.valid && approval.valid} steps={steps} creation={creation}
       invitees={joining.invitees} next={<><div><SharedLimits chain={above} /></div>{kind === "team" && <Outside team={id} />}</>}
       outcome={`${name.trim()} is ready${monthly.amount ? `, with ${show("usd", monthly.amount)} a month` : ""}.`}>
-      {!possible && <Text size="sm" role="status">{parent ? `This cluster has no ${kind}s yet. An operator can add the first.` : noParent}</Text>}
+      {!possible && <Text size="sm" role="status">{parent ? `Bursar is not set up for ${kind}s yet. Ask an operator to add the first one.` : noParent}</Text>}
       <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
         <Field label="Name" placeholder="Research" value={name} onChange={setName} error={nameError} required data-autofocus />
         {monthly.field(`${kinds[kind].name} budget`, "a month")}

@@ -36,7 +36,7 @@ function useWaiting() {
   const bind = put(old ? undefined : `policy bind ${name} ${quote(account)}`, `${path}/bindings`, { keys: bound?.keys ?? [], entities }, { keys: bound?.keys, entities: bound?.entities });
   return {
     on, known: !!policies && (!old || !!bound), steps: [...(on && (!was || !old.wait_own_keys_only) ? [write] : []), ...(on === was ? [] : [bind])],
-    field: <Check label="Members’ calls wait for the decision" description={`A call that exceeds a member’s limit automatically creates a request for more, and waits up to ${policy.wait_for_approval_ms! / 60_000} minutes. Calls with shared keys do not wait: they are refused at once.`} checked={on} onChange={setOn} />,
+    field: <Check label="Members’ calls wait for the decision" description={`When a member’s call would exceed their limit, Bursar requests more budget for them. The call waits up to ${policy.wait_for_approval_ms! / 60_000} minutes for a decision. Calls made with a shared key are refused without waiting.`} checked={on} onChange={setOn} />,
   };
 }
 

@@ -12,7 +12,7 @@ import { Failure } from "../parts/Say";
 import { useEmails } from "./fields";
 import { moveStep, type Invitees } from "./steps";
 
-const ofAllMembers = "Members move here with their personal keys. People who are not members yet get an invitation.";
+const ofAllMembers = "Existing members are moved here, together with their personal keys. Anyone who is not a member yet gets an invitation.";
 const ofSomeMembers =
   "Members whom you manage move here with their personal keys. Other members get a role here, but their existing keys " +
   "are not moved, and are charged as before. People who are not members yet get an invitation.";
@@ -44,7 +44,7 @@ export function useJoining(team: string, hasBudget: boolean, kind: Kind) {
     adminField: hasLead && (
       <Check
         label="Make them a team admin"
-        description="A team admin can also manage the team’s policies and shared keys. A shared key can make calls in any colleague’s name. A team admin cannot change the team’s budget."
+        description="A team admin can also manage the team’s policies and shared keys, but cannot change its budget. With a shared key, they can make calls in any colleague’s name."
         error={lacksBudget && "Give the team a budget first, so that its keys have a limit."}
         checked={isAdmin}
         onChange={setAdmin}

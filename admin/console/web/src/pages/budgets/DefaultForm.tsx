@@ -23,8 +23,8 @@ import { Taken } from "../../parts/Taken";
 const subjects = { member: "Each member", end_user: "Each end user", session: "Each agent session" };
 const hints: Record<string, string> = {
   "subject:member": "Counts all of a member’s personal keys together.",
-  "subject:end_user": "From the request’s user or safety_identifier field, or the Bursar-Subjects header.",
-  "subject:session": "From a coding agent’s session header, or the Bursar-Subjects header.",
+  "subject:end_user": "Bursar identifies the end user by the request’s user or safety_identifier field, or by its Bursar-Subjects header.",
+  "subject:session": "Bursar identifies the session by the coding agent’s session header, or by the Bursar-Subjects header.",
   "tag:": "From the Bursar-Subjects header, such as task=42.",
 };
 
@@ -112,7 +112,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
       {!was && (
         <Check
           label="Count usage so far this period"
-          description="A budget that never resets counts calls from now on."
+          description="This option does not affect budgets that never reset. They count only new calls."
           checked={countsSoFar}
           onChange={setCountsSoFar}
         />

@@ -100,7 +100,7 @@ function notesOf(report: Report): string[] {
   const isOfFeatures = report.by === "feature";
   if (!isOfFeatures)
     notes.push(
-      "Total margin = earned revenue + lapsed credits + open overage − model cost. Credits lapse if they are unused when their period ends. Open overage is the overage of periods that have not ended yet.",
+      "Total margin = earned revenue + lapsed credits + open overage − model cost. Lapsed credits are credits that expired unused. Open overage is usage beyond a plan’s allowance in a billing period that has not ended yet.",
     );
   if (report.rows > report.items.length)
     notes.push(`The total and the export include all ${report.rows.toLocaleString("en")} rows.`);
@@ -110,7 +110,7 @@ function notesOf(report: Report): string[] {
     );
   if (isOfFeatures)
     notes.push(
-      "Calls are grouped by their “feature” tag or metadata field, or else by the priced feature that they used. Overage is included in revenue only after its billing period ends.",
+      "Each call is listed under the feature named in its “feature” tag or metadata field. A call that names none is listed under the priced feature that it used. Overage counts as revenue only after the billing period ends.",
     );
   return notes;
 }

@@ -20,7 +20,7 @@ export function Credits() {
   return (
     <Box>
       <Stack gap="sm">
-        <Text size="sm">These rates turn each call's cost, or the feature that it used, into credits. The result is rounded up. The rates apply to all accounts, and a change affects only future calls.</Text>
+        <Text size="sm">These rates set how many credits a call uses, based on the call's cost or feature. Each call's credits are rounded up. Changes apply to future calls in all accounts.</Text>
         {own.length > 0 && <Select label="Rates of" value={found?.id ?? "*"} onChange={(v) => setChosen(v!)} data={[...own.map((c) => ({ value: c.id, label: c.id })), { value: "*", label: "A new metric" }]} />}
         <Rates key={found?.id} of={found} saved={setChosen} />
       </Stack>

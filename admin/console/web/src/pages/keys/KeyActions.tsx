@@ -161,7 +161,7 @@ export function MoveKey({ of: k, close }: { of: Key; close: () => void }) {
             A budget of {spent.name || spent.id} is used up, so calls that count toward that budget are refused.
           </li>
         )}
-        <li>It keeps its secret, its own budgets and policies, and its child keys.</li>
+        <li>The key keeps its secret, its own budgets and policies, and its child keys.</li>
         <li>
           What it has spent stays with <Name id={k.entity} />.
         </li>

@@ -219,7 +219,7 @@ export function MemberActions({ of: m }: { of: Member }) {
           same={{ ...same("remove"), call: { method: "DELETE", path } }}
         >
           {withdraws ? (
-            "Its link stops working. You can invite them again later."
+            "Their invitation link stops working. You can invite them again later."
           ) : (
             <>
               <WhatEnds member={m} /> <b>{count(roles, "role is", "roles are")}</b> removed. Inviting them again does

@@ -69,7 +69,7 @@ function Form({ done, close }: { done: (result: Result) => void; close: () => vo
       {preview.data && <Changes of={preview.data} />}
       <Check
         label="Remove members who are not in the file"
-        description="The personal keys of removed members stop working permanently. Members are not removed if they have a role other than Member, or if they are managed through SCIM."
+        description="Removing a member permanently stops their personal keys from working. The import keeps anyone who is managed through SCIM or has a role other than Member."
         checked={removes}
         onChange={setRemoves}
       />

@@ -10,10 +10,10 @@ type Member = Schemas["Member"];
 
 function stateOf(m: Member, renewed?: Member): string {
   if (renewed?.invitation?.link) {
-    return "No mail was sent, so pass on this link yourself. It is shown only now, and the earlier link no longer works.";
+    return "No email was sent, so send them this new link yourself. Copy it now, because it will not be shown again. Their previous link no longer works.";
   }
   if (m.invitation?.not_mailed)
-    return "The invitation has not been mailed. If the mail server is busy, Bursar keeps trying for half an hour.";
+    return "The invitation email has not been sent. If the mail server is busy, Bursar retries for half an hour. If the email still does not arrive, invite them again.";
   if (renewed) return "An email with a new link is on its way. The earlier one no longer works.";
   const hasExpired = Date.parse(m.invitation?.expires_at ?? "") < Date.now();
   return hasExpired ? "The invitation has expired." : "They have not accepted the invitation yet.";

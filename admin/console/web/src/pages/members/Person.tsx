@@ -28,7 +28,7 @@ export function Person({ id }: { id: string }) {
   const budgets = data ? [...data.budgets, ...data.keys.filter((k) => k.key.status === "active").flatMap((k) => k.budgets)] : [];
   const mayHideLimits = member?.status === "invited" && !budgets.length; // from a lead, whose invitation proves nothing
   const raisable = data?.budgets.filter((b) => (b.may_give || b.may_lower) && b.assignment?.startsWith("asg_")) ?? []; // before its first call, a budget has no raises
-  const none = data?.stop && !data.stop.gateway_only ? "Their limits show here once they can make calls again." : mayHideLimits ? "Any limits show here once they have accepted the invitation." : "No budget limits their calls.";
+  const none = data?.stop && !data.stop.gateway_only ? "They cannot make calls right now, so their limits are not shown." : mayHideLimits ? "Any limits show here once they have accepted the invitation." : "No budget limits their calls.";
   return (
     <div className="page home">
       <Head title={name} note={<>{member?.name && member.email} {member?.status === "invited" && <Badge size="sm" variant="light" color="orange">invited</Badge>}</>}>

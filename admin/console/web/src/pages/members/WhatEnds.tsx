@@ -10,7 +10,7 @@ export function WhatEnds({ member: m }: { member: Schemas["Member"] }) {
       This takes effect immediately:
       <ul className="says">
         <li>{keys ? <><b>{count(keys, "API key")}</b> of their own {keys === 1 ? "stops" : "stop"}, with all child keys. To keep one working, <To page="keys" q={{ owner: m.id }} size="sm" underline="always">hand it over</To>.</> : "They have no working API key of their own."}</li>
-        {keys > 0 && <li>Responses that are still streaming stop once they have used the amount reserved for them.</li>}
+        {keys > 0 && <li>A response that is already streaming continues until it finishes or uses up the budget reserved for it.</li>}
         <li>Their terminal logins stop working. JWTs that identify this member are no longer accepted.</li>
         <li>Their sessions and personal tokens end.</li>
         <li>Access tokens that they created stop working, except for service tokens.</li>

@@ -63,7 +63,7 @@ export function Guardrails() {
       {writes && (editing || query.new === "guardrail") && <GuardrailForm of={editing} taken={data?.items.map((g) => g.id) ?? []} close={close} />}
       {deleting && (
         <Confirm title={`Delete the guardrail “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} same={{ cli: `guardrail delete ${quote(account)} ${quote(deleting.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/guardrails/${deleting.id}` } }}>
-          {naming(deleting).length ? `First remove it from these policies: ${naming(deleting).map((p) => p.name || p.id).join(", ")}.` : "No policy uses this guardrail. Its stored credential is deleted too."}
+          {naming(deleting).length ? `First remove it from these policies: ${naming(deleting).map((p) => p.name || p.id).join(", ")}.` : "No policy uses this guardrail. Deleting the guardrail also deletes its stored credential."}
         </Confirm>
       )}
     </Card>

@@ -137,13 +137,13 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
           {box("Forbid child keys", "Keys cannot create keys for sub-agents.", p.forbid_child_keys, (on) => ({ forbid_child_keys: on || undefined }))}
           {box(
             "Refuse calls that name other teams",
-            "A call can ask to be charged to a team other than its key’s team. When this is off, such a call is allowed, but the other team is not charged.",
+            "Refuses a call that asks to be charged to a team that its key does not belong to. When this is off, the call goes through and is charged to the key’s own team.",
             p.named_entities === "own",
             (on) => ({ named_entities: on ? "own" : undefined }),
           )}
           {whole && box(
             "Let keys charge any team that they name",
-            "Use this for a backend service that makes calls on behalf of other teams. Each call is charged to the team or label that it names, unless that team belongs to another customer.",
+            "Lets a backend service make calls for other teams and choose which team pays for each call. A key still cannot charge a team that belongs to another customer.",
             p.named_entities === "any",
             (on) => ({ named_entities: on ? "any" : undefined }),
           )}
@@ -151,7 +151,7 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
         <RuleGroup id="keys" title="Key expiry" hint="Keys may last forever" of={{ max_key_days: p.max_key_days }}>
           <NumberInput
             label="Longest life of a secret, in days"
-            description="Applies to new and rotated keys. Older keys keep working; find them under Keys with the filter “Outlives its policy”."
+            description="Applies when a key is created or rotated. Existing keys keep working. To find those that exceed this limit, go to Keys and filter by “Outlives its policy”."
             placeholder="Unlimited"
             min={1}
             max={3650}
@@ -194,7 +194,7 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
           <GuardrailField value={p.guardrails ?? []} onChange={(ids) => change({ guardrails: ids })} />
           {whole && box(
             "Let keys use other projects’ stored objects",
-            "When this is off, a file, batch or stored response can be used only within the project that created it. A team outside any project counts as a project of its own.",
+            "When this is off, a key can use only the files, batches and stored responses created in its own project. If the key’s team is not in a project, the key can use only those created in that team.",
             p.share_objects,
             (on) => ({ share_objects: on || undefined, confine_objects: undefined }),
           )}
@@ -208,7 +208,7 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
         <RuleGroup id="unpriced" title="Calls without a price" hint="Refused wherever a dollar budget is set to “Refuse calls”"
           of={{ refuse_unpriced_tools: p.refuse_unpriced_tools, allow_unpriced: p.allow_unpriced }}>
           {box("Refuse hosted tools without a price", "When this is off, calls that use such tools are allowed, and their cost is marked as uncertain.", p.refuse_unpriced_tools, (on) => ({ refuse_unpriced_tools: on || undefined }))}
-          {whole && box("Allow calls without a price", "Calls to a model that has no price are allowed, even under a dollar budget that is set to “Refuse calls”. Their cost is marked as uncertain. Strict limits and an operator’s limit on a provider still refuse them.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined, refuse_unpriced: undefined }))}
+          {whole && box("Allow calls without a price", "Allows calls to models that have no price, even if a dollar budget is set to “Refuse calls”. The cost of these calls is marked as uncertain. They are still refused if strict limits apply, or if the cluster’s operator has set a limit on the provider.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined, refuse_unpriced: undefined }))}
         </RuleGroup>
         {mayBecomePlan && (
           <RuleGroup id="plan" title="Plan" hint="No allowance of credits" of={{ allowance: plan.allowance }}>

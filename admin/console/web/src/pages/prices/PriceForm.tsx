@@ -94,7 +94,7 @@ export function PriceForm({ of, close }: { of?: string; close: () => void }) {
           <details className="proof"><summary>Show {others === 1 ? "it" : "them"}</summary><OtherPrices entry={base} /></details>
         </div>
       )}
-      {!isAlias && <TagsInput label="Add or change other prices" description="Write each price as key = number, with the key that price files use. Prices for tokens, characters and pixels are in USD per million. All other prices are in USD per item." placeholder={tags.length ? "" : "output_cost_per_image = 0.04"} splitChars={[]}
+      {!isAlias && <TagsInput label="Add or change other prices" description="Enter each price as key = number, such as output_cost_per_image = 0.04. Use USD per million for tokens, characters and pixels, and USD per item for everything else." placeholder={tags.length ? "" : "output_cost_per_image = 0.04"} splitChars={[]}
         value={tags} onChange={setTags} error={malformed && "Write each price as: key = number."} />}
       <TextInput type="date" label="Effective from" max={today} value={day} onChange={(e) => setDay(e.currentTarget.value)}
         description={now && !now.used ? "Optional. This is the model’s first price, so it also applies to earlier calls when you reprice them." : `If empty, the new price applies from now, and past calls keep their cost.${mayReprice ? " To reprice past calls, choose an earlier day." : ""}`} />

@@ -20,7 +20,7 @@ export function AccountSwitches() {
     <Stack gap="lg" mt="lg">
       <Switch
         label="Refuse calls for unknown teams or customers"
-        description="This setting affects only calls that are checked without an API key, and in which no name exists. When it is off, such a call gets a warning and is charged to the account. Default budgets still limit it, and a name that differs from an existing one only in case is still refused. Usage that an application reports is recorded either way."
+        description="Applies when an application checks a call without an API key and names only teams or customers that do not exist. When this is off, the call gets a warning and is charged to the account, within any default budgets. A name with the wrong capitalization is still refused. Reported usage is always recorded."
         {...setting("refuse_unknown_entities")}
       />
       <Failure error={error ?? save.error} />

@@ -13,7 +13,7 @@ export function DetectSubjects() {
   return (
     <Stack gap="xs" mt="lg">
       <Switch label="Detect end users and sessions" checked={on} disabled={!data || save.isPending || !me.can("account:write")} onChange={(e) => save.mutate(e.currentTarget.checked)}
-        description="The gateway identifies the end user by a request's safety_identifier or user field. It identifies the session by a coding agent's session header. Even when this is off, clients can name both in the Bursar-Subjects header." />
+        description="The gateway reads the end user from a request's safety_identifier or user field, and the session from the header that coding agents send. When this is off, clients can still send the end user and session in the Bursar-Subjects header." />
       <Failure error={error ?? save.error} />
     </Stack>
   );

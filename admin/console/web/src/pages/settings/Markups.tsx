@@ -10,7 +10,7 @@ export function Markups({ of: rules, may, change }: { of: Markup[]; may: boolean
   return (
     <Fieldset legend="Markups and discounts" bg="transparent">
       <Stack gap={6}>
-        <Text size="xs" c="dimmed">Only the most specific markup applies to a call. A markup for the call’s own team or customer overrides one set at a higher level. At the same level, a markup for the call’s model overrides one for all models. For a discount, enter a negative percentage.</Text>
+        <Text size="xs" c="dimmed">Each call gets only one markup: the one set closest to its team or customer. If there is a tie, a markup for the call’s model overrides one for all models. For a discount, enter a negative percentage.</Text>
         {rules.map((r, i) => (
           <Group key={i} gap="xs" align="end" wrap="nowrap">
             <Field size="xs" flex={2} label="ID of a team or customer" placeholder="whole account" readOnly={!may} value={r.entity ?? ""} onChange={(text) => set(i, { entity: text.trim() })} />

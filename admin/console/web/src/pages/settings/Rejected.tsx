@@ -12,7 +12,7 @@ export function Rejected() {
   const { data, error } = useAsk(["rejected"], (a) => get("/v1/accounts/{account}/rejected", { account: a }));
   return (
     <Box>
-      <Note mb="sm">Events that a node rejected as invalid. They are not in the ledger: fix the client, and resend them.</Note>
+      <Note mb="sm">These usage events were invalid, so Bursar did not record them. Fix the application that sent them, then resend them.</Note>
       <Loading of={data} error={error} rows={4} />
       {data?.items.length === 0 && <Text size="sm">None since the nodes started.</Text>}
       {!!data?.items.length && (

@@ -33,7 +33,7 @@ function Keep({ of: r }: { of: Schemas["Retention"] }) {
       <Form submit={() => save.mutate()}>
         <Text size="sm">The ledger has {Number(r.last_seq ?? 0).toLocaleString("en")} lines and takes about {size(Number(r.disk_bytes?.total ?? 0))} on this node's disk.{r.dropped_until ? ` Lines up to ${moment(r.dropped_until, zone)} were dropped.` : ""}</Text>
         <Check label="Keep all lines forever" checked={days === null} disabled={!me.holds("ledger:write")} onChange={(on) => setDays(on ? null : 400)} />
-        {days !== null && <NumberInput label="Days to keep a line" description="Enter at least 30 days. A ledger line is deleted only after the statement for its month is finalized." min={30} max={36500} value={days} disabled={!me.holds("ledger:write")} onChange={(v) => setDays(Number(v) || 30)} />}
+        {days !== null && <NumberInput label="Days to keep a line" description="Enter at least 30 days. Older records are kept until the statement for their month is finalized." min={30} max={36500} value={days} disabled={!me.holds("ledger:write")} onChange={(v) => setDays(Number(v) || 30)} />}
         {days !== null && <Check label="Delete lines only after their export is acknowledged" checked={exported} disabled={!me.holds("ledger:write")} onChange={setExported} />}
         <Failure error={save.error} />
         {me.holds("ledger:write") && <Group><Button type="submit" loading={save.isPending} disabled={days === r.days && exported === (r.require_export ?? false)}>Save</Button></Group>}

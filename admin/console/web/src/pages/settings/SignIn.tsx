@@ -93,7 +93,7 @@ function Providers() {
   );
 }
 
-const follows = "When a change of group puts a member in another team, their personal keys move to that team at their next sign-in. From then on, their calls are charged to the new team. If a member is in several of these groups, the one listed first applies.";
+const follows = "If a member moves to another team’s group, their personal keys move to that team at their next sign-in. Their calls are then charged to the new team. For a member in several groups, the group listed first decides the team.";
 
 function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
   const { id: account } = useAccount();

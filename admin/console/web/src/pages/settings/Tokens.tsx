@@ -53,7 +53,7 @@ const opens: Record<string, string> = { backup: "Backup jobs that use it", servi
 function Revoke({ of: t, close }: { of: Token; close: () => void }) {
   return (
     <Confirm title={`Revoke “${t.name}”?`} action="Revoke" close={close} same={{ cli: `token delete ${quote(t.id!)}`, call: { method: "DELETE", path: `/v1/tokens/${t.id}` } }}>
-      {opens[t.role] ?? "Clients that use it"} will be refused on every node, {t.account ? `in ${t.account}` : "in every account"}, permanently. {t.role === "service" && "Calls in progress can no longer be recorded with this token, so switch the application to another token first."}
+      {opens[t.role] ?? "Clients that use it"} will be refused on every node, {t.account ? `in ${t.account}` : "in every account"}, permanently. {t.role === "service" && "Switch your application to another token first. After you revoke this one, the application cannot use it to record calls that are still in progress."}
     </Confirm>
   );
 }

@@ -131,8 +131,8 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
         nothingFoundMessage="Create a key first"
         required
       />}
-      <TagsInput label="Tags from claims" description="Each entry tags calls with the value of a JWT claim, so callers cannot forge the tag. You can then set a default budget for each value, such as for each job." placeholder={subjects.length ? "" : "job=run_id"} value={subjects} onChange={setSubjects} splitChars={[]} error={!subjects.every(isPair) && "Write each entry as tag=claim."} />
-      <JsonInput label="Public keys (JWKS)" description="Only for an issuer that the nodes cannot reach, such as a private Kubernetes cluster." placeholder='{"keys":[…]}' rows={2} value={pasted} onChange={setPasted} error={jwks === null && "Paste a JSON object with keys"} />
+      <TagsInput label="Tags from claims" description="Enter tag=claim to tag each call with a value from its JWT. Callers cannot forge these tags. You can then set a default budget per value, such as one per job." placeholder={subjects.length ? "" : "job=run_id"} value={subjects} onChange={setSubjects} splitChars={[]} error={!subjects.every(isPair) && "Write each entry as tag=claim."} />
+      <JsonInput label="Public keys (JWKS)" description="Leave this empty unless Bursar cannot reach the issuer, for example in a private Kubernetes cluster." placeholder='{"keys":[…]}' rows={2} value={pasted} onChange={setPasted} error={jwks === null && "Paste a JSON object with keys"} />
       <Failure error={save.error ?? keys.error} />
       <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!complete}>{t ? "Save" : "Create"}</Button></Group>
       <Same cli={cli + replacing(form.how)} call={{ method: "PUT", path: `/v1/accounts/${account}/trusts/${id || "ID"}`, ...form.how, body }} />

@@ -27,7 +27,7 @@ export function BudgetStep({ next }: { next: () => void }) {
     if (strict) await makeStrict(account, account);
   }, next);
   return (
-    <StepForm title="Set a budget" about="Each member gets this budget across all of their personal keys, including people who join later. Calls beyond it are refused until it resets. If the cluster has a mail server, members get an email as it runs low." submit={() => { if (limit) save.mutate(); }}
+    <StepForm title="Set a budget" about="Every member gets this budget, including people who join later. It covers all of their personal keys. When a member’s budget runs out, their calls are refused until it resets. If a mail server is set up, they get a warning by email first." submit={() => { if (limit) save.mutate(); }}
       actions={<>
         <Button type="submit" size="sm" loading={save.isPending} disabled={!limit}>{limit ? `Everybody gets $${exact("usd", limit)} a ${every}` : "Save"}</Button>
         <Button size="sm" variant="subtle" onClick={next}>Skip</Button>

@@ -66,7 +66,7 @@ function Refusal({ call, model, operates }: { call: Schemas["GatewayTest"]; mode
     <Alert role="alert" color={unpriced ? "orange" : "red"} variant="light" p="sm" icon={<IconAlertTriangle size={18} />}>
       <Text size="sm" fw={600}>{unpriced ? `${model} has no price` : `The call failed with HTTP ${call.status}`}</Text>
       {unpriced
-        ? <Text size="sm">A dollar budget needs the model’s price. {operates ? "Enter it below; 0 makes the model free." : "Choose another model, or ask an operator of the cluster to set one."}</Text>
+        ? <Text size="sm">A dollar budget needs the model’s price. {operates ? "Enter it below; 0 makes the model free." : "Choose another model, or ask a cluster operator to set a price for this one."}</Text>
         : <Text size="sm">{call.text} Try another model, or check the <To page="providers">provider</To>.</Text>}
     </Alert>
   );

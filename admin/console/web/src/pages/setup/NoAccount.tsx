@@ -20,6 +20,6 @@ export function NoAccount() {
   if (arrived || !me.known) return null;
   if (first) return <Empty title={`The account “${account}” does not exist, or you have no access to it`}><Text size="sm"><To account={first.id} page="overview">Go to {first.name}</To></Text>{bySSO && <Note>You signed in with SSO, which opens only {first.name}. To open another account, sign out, and use that account’s sign-in method.</Note>}</Empty>;
   if (page === "cluster" && me.operator) return <Cluster />;
-  if (!me.operates) return <Empty title="There is no account yet"><Note>An operator of the cluster creates the first one.</Note></Empty>;
+  if (!me.operates) return <Empty title="There is no account yet"><Note>Ask a cluster operator to create the first account.</Note></Empty>;
   return <div className="page"><Owner /><div className="wizard"><FirstStep to="account" /></div></div>;
 }

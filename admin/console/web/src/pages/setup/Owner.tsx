@@ -35,7 +35,7 @@ export function Owner({ link, leave }: { link?: string; leave?: () => void }) {
     <div className="wizard">
       <Group gap="xs">{link && <Mark size={30} />}<Title order={1} size="h3">Set up Bursar</Title></Group>
       <Steps at="owner" />
-      <StepForm title="Create your account" about="You become its owner and an operator of this cluster: you manage providers, prices and nodes." submit={() => create.mutate()}
+      <StepForm title="Create your account" about="You will own this account. You will also be a cluster operator, so you can manage providers, prices and nodes." submit={() => create.mutate()}
         actions={<>
           <Button type="submit" size="sm" loading={create.isPending || create.isSuccess}>Create account</Button>
           {leave && <Anchor component="button" type="button" size="sm" ml="xs" onClick={leave}>Already set up? Sign in</Anchor>}
@@ -51,7 +51,7 @@ export function Owner({ link, leave }: { link?: string; leave?: () => void }) {
           <Field label="Account id" description="Used in the API; it cannot be changed" required withAsterisk={false} value={account} error={wrong("account")} onChange={setID} />
         </SimpleGrid>
         <Autocomplete label="Time zone" description="Days and months start at midnight in this time zone. It cannot be changed after the first call." placeholder="UTC" data={zones} limit={20} value={zone} error={wrong("timezone")} onChange={setZone} />
-        <Check label="Use pseudonyms for people (recommended)" description="The ledger of calls can never be edited. If it stores pseudonyms instead of names, you can still erase a person later. Reports show real names either way."
+        <Check label="Use pseudonyms for people (recommended)" description="Call records can never be edited. Storing pseudonyms in them instead of names lets you erase a person’s name later. Reports still show real names."
           checked={pseudonyms} onChange={setPseudonyms} />
         {!atFields && <Failure error={create.error} />}
       </StepForm>

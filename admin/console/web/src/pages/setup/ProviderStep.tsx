@@ -53,7 +53,7 @@ export function ProviderStep({ next }: { next: () => void }) {
     if (kind === "demo" && me.operates) await take(api.PUT("/v1/prices/overrides/{model}", { params: { path: { model: "demo" } }, body: demoPrice }));
   }, (failed) => { if (!failed) next(); });
   return (
-    <StepForm title="Connect a provider" about="The gateway forwards calls to it with this API key. People and applications get Bursar’s keys, and never see this one." submit={() => save.mutate(true)}
+    <StepForm title="Connect a provider" about="Bursar uses this API key to send calls to the provider. Your people and applications get their own Bursar keys, and never see the provider’s key." submit={() => save.mutate(true)}
       actions={<>
         <Button type="submit" size="sm" loading={save.isPending} disabled={!price.valid}>Test and save</Button>
         {save.data && <Button size="sm" variant="default" disabled={!price.valid} onClick={() => save.mutate(false)}>Save anyway</Button>}

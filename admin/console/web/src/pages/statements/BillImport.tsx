@@ -123,7 +123,7 @@ export function BillImport({ close }: { close: () => void }) {
         />
         <TagsInput
           label="Logins"
-          description="Match a username or another address in the file to a member’s email. Matches are saved for later imports."
+          description="If the file lists a member by a username or a different email, enter it as username=member’s email. Bursar remembers these matches for later imports."
           placeholder="octocat=kim@example.com"
           value={login}
           onChange={setLogin}

@@ -94,7 +94,7 @@ export function Timeline({ of: balance }: { of: Balance }) {
       <Failure error={closed.error ?? planChanges.error ?? refunds.error} />
       <CreditTimeline budget={balance} may={may} firstShown={10} further={further} />
       {refunds.isPartial && <Note>Older refunds are only in the ledger.</Note>}
-      {planChanges.isPartial && <Note>Older changes of the plan are only in the audit trail.</Note>}
+      {planChanges.isPartial && <Note>To see older plan changes, open the Audit page.</Note>}
     </Card>
   );
 }

@@ -16,7 +16,7 @@ import { useLimitChange, type Limits } from "./useLimitChange";
 type Props = { limit: Limit; limits: Limits; needs?: bigint; close: () => void; children: ReactNode };
 
 const lastsAlways =
-  "You changed the period, so this change cannot be temporary. To stop calls on a certain date, set an end date for the member or an expiry date for the key.";
+  "This change cannot be temporary, because you changed the limit’s period. If you want calls to stop on a certain date, set an end date for the member or an expiry date for the key.";
 
 /** Between lines, and between buttons: wide enough that a button stands nearest to its own label. */
 const radioGap = "6px 24px";

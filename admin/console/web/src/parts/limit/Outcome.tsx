@@ -35,9 +35,9 @@ export function Outcome({ limit, limits, change }: Props) {
     says.push(`The limit becomes ${limitText({ ...limit, cadence, limit: amount })}.`);
     if (isNew && limit.total !== undefined) says.push(`It replaces ${limitText({ ...limit, limit: limit.total })}.`);
     if (isNew && temporary)
-      says.push("Any temporary changes to the old limit end, and any amount carried over is dropped.");
+      says.push("This ends any temporary changes to the old limit, and removes any amount carried over from earlier periods.");
     if (limit.default) says.push("Later changes to the default no longer affect this limit.");
-    if (total !== amount) says.push(`For now it is ${quantity(capability, total)}, because of a temporary change.`);
+    if (total !== amount) says.push(`A temporary change still applies, so for now the limit is ${quantity(capability, total)}.`);
   } else {
     const ends = { today: "today", period: `until it resets ${fromNow(limit.resetsAt ?? "")}` };
     const when = duration === "date" ? `until ${date(change.until!, zone)} begins` : ends[duration];
@@ -45,13 +45,13 @@ export function Outcome({ limit, limits, change }: Props) {
     says.push(
       temporary
         ? "Earlier temporary changes keep their end dates."
-        : `Then it is ${limitText({ ...limit, limit: limit.base })} again.`,
+        : `After that, the limit returns to ${limitText({ ...limit, limit: limit.base })}.`,
     );
   }
   if (meter && isNew) says.push(`It counts the ${quantity(capability, meter.used)} used so far.`);
   else if (isNew && change.period !== "never")
-    says.push(`It counts what was spent earlier this ${change.period}, too.`);
-  else if (isNew) says.push("It counts calls from now on, and nothing that was spent before.");
+    says.push(`Usage from earlier this ${change.period} counts toward the new limit.`);
+  else if (isNew) says.push("Only calls from now on count toward the new limit.");
   if (soft) says.push("Calls over the limit are allowed, and raise an alert.");
   else if (meter && !tighter && remaining > 0n) says.push(`${quantity(capability, remaining)} can still be spent.`);
 
